@@ -342,7 +342,7 @@ struct http_thread *http_thread_start(const struct http_options *options)
         checks_begin(&http->api, http->loop);
         upstreams_begin(&http->api, http->loop);
         channels_begin(&http->api, http->loop, options->channel_listeners,
-                       options->channel_listener_count, work_on_note);
+                       options->channel_listener_count, work_hear);
         messages_begin(&http->api, http->loop);
         past_begin(&http->api, http->loop);
     }

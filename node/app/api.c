@@ -223,20 +223,16 @@ void api_free(struct api *api)
     http_free(&api->http);
 }
 
-/* If the event says that another node is in a new epoch, although it never seemed dead, ends the
- * jobs between that node and this one, as if it had died: it has probably crashed and restarted at
- * once, and knows nothing of them. Call this before the event is applied to the view. */
-static void end_jobs_of_restarted(struct api *api, const struct gossip_event *event)
+/* Returns true if the event says that another node's process has ended, and with it all that this
+ * node knew of our jobs: it seems dead, or it has restarted before it did. Call this before the
+ * event is applied to the view. */
+static bool has_lost_node(const struct api *api, const struct gossip_event *event)
 {
     if (event->kind != GOSSIP_EVENT_MEMBER || event->member.is_self)
-        return;
+        return false;
     const struct view_member *member = view_member_find(&api->view, event->member.tag);
-    if (member == NULL || member->state >= MEMBER_DEAD || member->epoch >= event->member.epoch)
-        return;
-    struct gossip_event death = *event;
-    death.member.state = MEMBER_DEAD;
-    channels_on_event(api, &death);
-    work_on_event(api, &death);
+    return event->member.state >= MEMBER_DEAD ||
+           (member != NULL && member->state < MEMBER_DEAD && member->epoch < event->member.epoch);
 }
 
 void api_on_event(struct api *api, const struct gossip_event *event)
@@ -253,8 +249,8 @@ void api_on_event(struct api *api, const struct gossip_event *event)
     why_record(api->why, &api->view, trouble_now(api), event);
     history_note(api, event);
     workers_on_adoption(api, event);
-    end_jobs_of_restarted(api, event);
     timeline_count(api, event);
+    bool is_lost = has_lost_node(api, event);
     view_apply(&api->view, event);
     timeline_keep(api, known);
     watch_record(api, event, before);
@@ -270,13 +266,17 @@ void api_on_event(struct api *api, const struct gossip_event *event)
     if (event->kind == GOSSIP_EVENT_NOTE) {
         connect_on_note(api, event);
         messages_on_note(api, event);
+        channels_on_note(api, event);
+        work_on_note(api, event);
     }
     if (event->kind == GOSSIP_EVENT_LETTER && !connect_on_letter(api, event))
         messages_on_letter(api, event);
     if (event->kind == GOSSIP_EVENT_PUBLISHED)
         groups_on_published(api, event);
-    channels_on_event(api, event);
-    work_on_event(api, event);
+    if (is_lost) {
+        channels_lose_node(api, event->member.tag);
+        work_lose_node(api, event->member.tag);
+    }
     if (event->kind == GOSSIP_EVENT_STATUS)
         workers_check_health(api);
     checks_on_event(api, event);

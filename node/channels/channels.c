@@ -150,20 +150,24 @@ static void on_core_note(struct channels *all, uint64_t node, struct span text)
                           span_of(text.data + CORE_HEAD_BYTES, text.len - CORE_HEAD_BYTES));
 }
 
-void channels_on_event(struct api *api, const struct gossip_event *event)
+void channels_on_note(struct api *api, const struct gossip_event *event)
 {
     struct channels *all = api->channels;
 
     if (all->loop == NULL)
         return;
-    if (event->kind == GOSSIP_EVENT_MEMBER && event->member.state >= MEMBER_DEAD) {
-        outgoing_drop(all, event->member.tag);
-        incoming_close_from(all, event->member.tag);
-    } else if (event->kind == GOSSIP_EVENT_NOTE && event->note.letter == NULL) {
+    if (event->note.letter == NULL)
         outgoing_renew(all, event->note.node);
-    } else if (event->kind == GOSSIP_EVENT_NOTE) {
+    else
         on_core_note(all, event->note.node, letter_text(event->note.letter));
-    }
+}
+
+void channels_lose_node(struct api *api, uint64_t node)
+{
+    if (api->channels->loop == NULL)
+        return;
+    outgoing_drop(api->channels, node);
+    incoming_close_from(api->channels, node);
 }
 
 bool channels_turn(struct api *api)

@@ -252,28 +252,26 @@ void work_free(struct api *api)
     mem_free(work);
 }
 
-void work_on_note(struct api *api, uint64_t node, struct span text)
+void work_hear(struct api *api, uint64_t node, struct span text)
 {
     work_begin(api);
     jobs_receive(api->work->jobs, api->http.now_ms, node, text);
 }
 
-static void lose_node(struct api *api, uint64_t node)
+void work_lose_node(struct api *api, uint64_t node)
 {
     if (api->work->jobs != NULL)
         jobs_node_gone(api->work->jobs, api->http.now_ms, node);
 }
 
-void work_on_event(struct api *api, const struct gossip_event *event)
+void work_on_note(struct api *api, const struct gossip_event *event)
 {
-    if (api->http.thread != 0)
+    if (api->http.thread != HTTP_FIRST_THREAD)
         return;
-    if (event->kind == GOSSIP_EVENT_NOTE && event->note.letter != NULL)
-        work_on_note(api, event->note.node, letter_text(event->note.letter));
-    else if (event->kind == GOSSIP_EVENT_NOTE)
-        lose_node(api, event->note.node);
-    else if (event->kind == GOSSIP_EVENT_MEMBER && event->member.state >= MEMBER_DEAD)
-        lose_node(api, event->member.tag);
+    if (event->note.letter != NULL)
+        work_hear(api, event->note.node, letter_text(event->note.letter));
+    else
+        work_lose_node(api, event->note.node);
 }
 
 /* --- Workers --- */

@@ -95,9 +95,12 @@ uint64_t connected_worker_brings(struct api *, const struct connected_worker *,
                                  const struct job_ticket *);
 
 /* Handles a note about a job from another node. */
-void work_on_note(struct api *, uint64_t node, struct span text);
-/* Handles events about other nodes: a note about a job has arrived, or a node has gone. */
-void work_on_event(struct api *, const struct gossip_event *);
+void work_hear(struct api *, uint64_t node, struct span text);
+/* Handles GOSSIP_EVENT_NOTE. */
+void work_on_note(struct api *, const struct gossip_event *);
+/* Call this when notes between this node and another may have been lost, or when the other one's
+ * process has ended. Ends all jobs between them. */
+void work_lose_node(struct api *, uint64_t node);
 /* Advances all jobs: searches for workers, sends jobs and answers, and checks timeouts. Call this
  * in each loop iteration. Returns how many milliseconds the next call can wait, or UINT64_MAX if
  * none is needed. */

@@ -144,16 +144,20 @@ static bool peer_has_status(const struct view *view, const struct view_peer *pee
     return status == 0 || (status >> view_peer_is_orphaned(view, peer) & 1) != 0;
 }
 
+static bool matches(const struct view *view, const struct peer_query *query,
+                    const struct view_peer *peer, struct span walked)
+{
+    return peer_is_at(view, peer, query->home) && peer_has_status(view, peer, query->status) &&
+           query_takes(query, peer, walked);
+}
+
 bool selection_matches(const struct view *view, const struct peer_query *query,
                        const struct view_peer *peer)
 {
-    return peer_is_at(view, peer, query->home) && peer_has_status(view, peer, query->status) &&
-           query_takes(query, peer, span_of(NULL, 0));
+    return matches(view, query, peer, span_of(NULL, 0));
 }
 
 bool selection_takes(const struct selection *selection, const struct view_peer *peer)
 {
-    return peer_is_at(selection->view, peer, selection->query->home) &&
-           peer_has_status(selection->view, peer, selection->query->status) &&
-           query_takes(selection->query, peer, selection->walked);
+    return matches(selection->view, selection->query, peer, selection->walked);
 }

@@ -126,7 +126,7 @@ static void core_deliver(void)
     for (size_t i = 0; i < carried_count; i++) {
         const struct gossip_event event = {.kind = GOSSIP_EVENT_NOTE,
                                            .note = {.node = tags[0], .letter = carried[i]}};
-        channels_on_event(&nodes[1].stage->api, &event);
+        channels_on_note(&nodes[1].stage->api, &event);
         if (letter_text(carried[i]).data[0] < 128)
             on_note(&nodes[1].stage->api, tags[0], letter_text(carried[i]));
         letter_release(carried[i]);
@@ -271,7 +271,7 @@ static unsigned send_notes_in_trouble(struct prng *prng, struct buffer *expected
         if (prng_below(prng, 100) == 0)
             cut();
         if (prng_below(prng, 300) == 0)
-            channels_on_event(&nodes[0].stage->api, &lost);
+            channels_on_note(&nodes[0].stage->api, &lost);
     }
     return by_channel;
 }
@@ -321,13 +321,10 @@ Test(channels, nothing_is_lost_if_the_first_one_after_a_restart_breaks)
 
 Test(channels, notes_of_a_node_that_only_seemed_dead_are_not_doubled)
 {
-    const struct gossip_event dead = {.kind = GOSSIP_EVENT_MEMBER,
-                                      .member = {.tag = tags[0], .state = MEMBER_DEAD}};
-
     open_channel();
     cr_assert_eq(tell("a"), CHANNELS_SENT);
     cr_assert(second_hears("a "));
-    channels_on_event(&nodes[1].stage->api, &dead);
+    channels_lose_node(&nodes[1].stage->api, tags[0]);
     for (int i = 0; i < TURNS_MAX && carried_count == 0; i++)
         turn();
     cr_assert(!tell_surely("b"));

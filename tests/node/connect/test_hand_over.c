@@ -123,17 +123,23 @@ Test(hand_over, a_requester_stays_for_its_answer_and_asks_the_next_node_for_more
                      "text {\"type\":\"answer\",\"id\":\"a\",\"from\":\"w\",\"data\":7}\n" LAST);
 }
 
-/* The connection may stay open for a long time, until other jobs are done. */
-Test(hand_over, a_requester_that_can_move_is_told_at_once_to_ask_the_next_node)
+/* Returns a worker that has begun a job, and was then sent to another node. */
+static struct http_conn *busy_worker_sent_on(struct http_conn *requester)
 {
     struct http_conn *worker = client_of(REGISTER("w") ",\"archetypes\":[\"echo\"]}");
-    struct http_conn *requester = conn_upgraded("/v1/connect", "");
 
-    (void)frames_told(requester);
     frame_say_text(worker, "{\"type\":\"work\",\"jobs\":1}");
     frame_say_text(requester, ASK("a"));
     cr_assert(says(hears_of_work(worker), "\"type\":\"job\",\"job\":1"));
     cr_assert(connect_hand_over(worker->stream));
+    return worker;
+}
+
+/* The connection may stay open for a long time, until other jobs are done. */
+Test(hand_over, a_requester_that_can_move_is_told_at_once_to_ask_the_next_node)
+{
+    struct http_conn *worker = busy_worker_sent_on(conn_client());
+
     frame_say_text(worker, "{\"type\":\"ask\",\"id\":\"b\",\"to\":\"x\",\"moves\":true}");
     cr_assert_str_eq(frames_told(worker), "text {\"type\":\"moved\",\"id\":\"b\"}\n");
 }
@@ -153,14 +159,9 @@ Test(hand_over, a_job_that_nobody_has_begun_is_for_the_next_node)
 
 Test(hand_over, a_worker_that_was_sent_on_gets_no_job_by_asking_for_some)
 {
-    struct http_conn *worker = client_of(REGISTER("w") ",\"archetypes\":[\"echo\"]}");
-    struct http_conn *requester = conn_upgraded("/v1/connect", "");
+    struct http_conn *requester = conn_client();
+    struct http_conn *worker = busy_worker_sent_on(requester);
 
-    (void)frames_told(requester);
-    frame_say_text(worker, "{\"type\":\"work\",\"jobs\":1}");
-    frame_say_text(requester, ASK("a"));
-    cr_assert(says(hears_of_work(worker), "\"type\":\"job\",\"job\":1"));
-    cr_assert(connect_hand_over(worker->stream));
     frame_say_text(worker, "{\"type\":\"work\",\"jobs\":2}");
     frame_say_text(requester, ASK("b"));
     cr_assert_str_eq(hears_of_work(worker), "");
