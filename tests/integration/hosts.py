@@ -33,6 +33,7 @@ class Host:
 
     def __init__(self, folder: Path) -> None:
         self.folder = folder
+        self.programs = Path("/usr/local/bin")  # the folder of `aurora` and `aurora-node`
         for inner in ("etc/aurora", "etc/systemd/system", "run/systemd/system", "run/bin",
                       "usr/local", "var/lib/aurora"):  # fmt: skip
             (folder / inner).mkdir(parents=True)
@@ -62,7 +63,7 @@ class Host:
     def do(self, *words: object, status: int = 0) -> str:
         """Runs a command there. It finds only the machine's own programs of Aurora."""
         script = f'for d in {" ".join(FOLDERS)}; do mount --bind "$0/$d" /$d; done && exec "$@"'
-        path = f"/run/bin:/usr/local/bin:{os.environ['PATH']}"
+        path = f"/run/bin:{self.programs}:{os.environ['PATH']}"
         said: str = run("nsenter", "--target", self.pid, "--net", "--uts", "--pid", "--mount",
                         "unshare", "--mount", "sh", "-c", script, self.folder, *words,
                         status=status, env=environment(PATH=path))  # fmt: skip
