@@ -4,10 +4,9 @@ system of another distribution."""
 
 import pathlib
 import shutil
-import subprocess
 from typing import Optional
 
-from harness import BUILD
+from harness import BUILD, alone_in, run
 
 
 def program(
@@ -17,12 +16,12 @@ def program(
     has the same name by default. Returns None without micromamba."""
     folder = BUILD / "conda" / f"{name}-{version}"
     path = folder / inside / name
-    if path.exists():
-        return path
-    if shutil.which("micromamba") is None:
-        return None
-    command = ["micromamba", "create", "-y", "-q", "-p", folder, "-c", "conda-forge"]
-    subprocess.run([*command, f"{package or name}={version}"], check=True, timeout=300)
+    with alone_in(folder.parent):  # all installations share micromamba's cache
+        if not path.exists():
+            if shutil.which("micromamba") is None:
+                return None
+            run("micromamba", "create", "-y", "-q", "-p", folder, "-c", "conda-forge",
+                f"{package or name}={version}")
     return path
 
 

@@ -5,6 +5,8 @@ Ports are never fixed: each node binds port 0 and writes the chosen ones to DATA
 do not sleep, but wait for a condition, with a time limit.
 """
 
+import contextlib
+import fcntl
 import json
 import os
 import pathlib
@@ -70,6 +72,16 @@ def run(*words, status=0, **options):
     done = ended(*words, **{"timeout": 300, **options})
     assert done.returncode == status, f"{words}\n{done.stdout[-9000:]}{done.stderr[-9000:]}"
     return done.stdout if status == 0 else done.stderr
+
+
+@contextlib.contextmanager
+def alone_in(folder):
+    """Makes the folder, and waits until no other test process works in it. For what several tests
+    need, but only the first should build or install."""
+    folder.mkdir(parents=True, exist_ok=True)
+    with open(folder / "lock", "w", encoding="ascii") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        yield
 
 
 def environment(**variables):

@@ -2,7 +2,6 @@
 """Runs Node.js programs that tests talk to, and installs their npm packages."""
 
 import contextlib
-import fcntl
 import json
 import os
 import pathlib
@@ -38,11 +37,9 @@ def installed(sources):
 
 
 def install(project, folder):
-    """Installs the project's packages, under a lock because other test files may do the same
-    now."""
+    """Installs the project's packages, unless another test has done so."""
     lock, done = project / "package-lock.json", folder / "installed.json"
-    with open(folder / "lock", "w", encoding="ascii") as turn:
-        fcntl.flock(turn, fcntl.LOCK_EX)
+    with harness.alone_in(folder):
         if not done.exists() or done.read_bytes() != lock.read_bytes():
             shutil.copy(project / "package.json", folder)
             shutil.copy(lock, folder)

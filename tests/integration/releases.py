@@ -12,7 +12,7 @@ from typing import List, NamedTuple
 
 import pytest
 
-from harness import BUILD, NODE
+from harness import BUILD, NODE, alone_in
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 
@@ -50,11 +50,23 @@ def unpack(release: Release, folder: pathlib.Path) -> None:
     shutil.unpack_archive(archive, folder)
 
 
+def build(release: Release, kept: pathlib.Path) -> None:
+    """Builds in a temporary folder, because `make` reads all dependency files in BUILD, and without
+    the variables of a `make` that runs these tests."""
+    with tempfile.TemporaryDirectory(prefix="aurora-release-") as name:
+        folder = pathlib.Path(name)
+        unpack(release, folder)
+        quick = ["OPTIMISE=-O0", "HARDEN="]  # saves build time, because other tests are waiting
+        words = ["make", *quick, "BUILD=build", "build/aurora-node"]
+        why = f"Release {release.version} cannot be built:"
+        run(words, folder, why, MAKEFLAGS="", MAKELEVEL="0")
+        shutil.copy(folder / "build" / "aurora-node", kept.with_suffix(".new"))
+    kept.with_suffix(".new").rename(kept)
+
+
 def program(release: Release) -> pathlib.Path:
-    """Returns the release's aurora-node. It is built in a temporary folder, because `make` reads
-    all dependency files in BUILD, and without the variables of a `make` that runs these tests.
-    `make test` skips the tests that need it, as building all releases takes minutes; benchmarks and
-    tests/releases/make always build it."""
+    """Returns the release's aurora-node. `make test` skips the tests that need it, as building all
+    releases takes minutes; benchmarks and tests/releases/make always build it."""
     if release == TODAY:
         return NODE
     if "PYTEST_CURRENT_TEST" in os.environ and "AURORA_TEST_ALL" not in os.environ:
@@ -62,16 +74,7 @@ def program(release: Release) -> pathlib.Path:
     if not (ROOT / ".git").exists():
         pytest.skip("releases are built from the git history, and this tree has none")
     kept = BUILD / "releases" / release.commit / "aurora-node"
-    if not kept.exists():
-        with tempfile.TemporaryDirectory(prefix="aurora-release-") as name:
-            folder = pathlib.Path(name)
-            unpack(release, folder)
-            quick = ["OPTIMISE=-O0", "HARDEN="]  # saves build time, because other tests are running
-            words = ["nice", "make", *quick, "BUILD=build", "build/aurora-node"]
-            why = f"Release {release.version} cannot be built:"
-            run(words, folder, why, MAKEFLAGS="", MAKELEVEL="0")
-            kept.parent.mkdir(parents=True, exist_ok=True)
-            new = kept.with_suffix(f".{os.getpid()}")
-            shutil.copy(folder / "build" / "aurora-node", new)
-        new.rename(kept)
+    with alone_in(kept.parent):
+        if not kept.exists():
+            build(release, kept)
     return kept
