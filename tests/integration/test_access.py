@@ -120,10 +120,10 @@ def test_who_is_refused_hears_why(start):
         answer = requests.get(node.url("/discover"), **shown(key), timeout=5)
         return answer.ok or answer.json()["error"]
 
-    assert words(token) is True
+    good = token_of(node, "read")
+    assert words(good) is True
     wait_until(lambda: words(token) == "access token: its time is over", 5, "it ends")
     assert words("rubbish") == "access token: it is none that `aurora token new` has made"
-    good = token_of(node, "read")
     head, payload, signature = good.split(".")
     changed = base64.urlsafe_b64decode(payload + "==").replace(b'"read"', b'"send"')
     forged = base64.urlsafe_b64encode(changed).decode().rstrip("=")
