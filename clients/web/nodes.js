@@ -233,7 +233,7 @@ export class Nodes extends Emitter {
     await this.ask({ path: '/health' }); /* throws a better error if no node answers at all */
     this.refused();
     return faultOf(this.current, 'no-websocket', `no WebSocket goes there, and ${what} need one: ` +
-      'see docs/OPERATIONS.md');
+      'see docs/TURN.md');
   }
 
   /** Ends one use of a WebSocket, such as `watch`. Closes the WebSocket if that was the last one.

@@ -158,7 +158,7 @@ export class Call {
     const urls = this.ice.servers.flatMap((server) => server.urls);
     const relay = urls.find((url) => /^turns?:/.test(url));
     const advice = relay ? `the relay ${relay} does not connect them either`
-      : `add a TURN server, see docs/OPERATIONS.md${this.ice.why ? ` (now: ${this.ice.why})` : ''}`;
+      : `add a TURN server, see docs/TURN.md${this.ice.why ? ` (now: ${this.ice.why})` : ''}`;
     return new AuroraError('no-path', `no network path leads to ${this.peerId}: ${advice}`);
   }
 
