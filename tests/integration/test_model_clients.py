@@ -8,17 +8,43 @@ import pathlib
 import subprocess
 from typing import Any, Dict, List
 
+import pytest
+
 import npm
-from harness import Cluster, wait_until
+from harness import Cluster, Node, wait_until
+from home_router import INNER
 from model_server import WORDS, model_server, serving
+from own_network import own_network  # noqa: F401 (a fixture)
 from running import Running
+from test_network import network  # noqa: F401 (a fixture)
+from test_relay import HUB, homes, lan, start  # noqa: F401 (`lan` is a fixture)
 
 SOURCES = pathlib.Path(__file__).resolve().parent.parent / "models"
 
 
-def test_official_clients_need_to_know_nothing_of_nodes(cluster: Cluster) -> None:
-    near, far = cluster.start(2)
-    folder = npm.installed(SOURCES)
+@pytest.fixture(scope="module", name="folder")
+def installed_clients() -> pathlib.Path:
+    """Installs the clients before a test moves to a network of its own."""
+    return npm.installed(SOURCES)
+
+
+def test_official_clients_need_to_know_nothing_of_nodes(
+    folder: pathlib.Path, cluster: Cluster
+) -> None:
+    use_clients(folder, *cluster.start(2))
+
+
+def test_official_clients_reach_a_server_behind_a_nat(
+    folder: pathlib.Path, lan: Any, cluster: Cluster  # noqa: F811
+) -> None:
+    with homes(lan, is_symmetric=True):
+        binds = [[f"{HUB}:4747"], [f"{INNER}:4747"], [f"{INNER}:4747"]]
+        _, near, far = start(cluster, lan, binds, [f"{HUB}:4747"] * 2)
+        use_clients(folder, near, far)
+
+
+def use_clients(folder: pathlib.Path, near: Node, far: Node) -> None:
+    """Runs the clients at one node, and the servers behind another."""
     with model_server("llama") as server, serving(
         far, "pc", server.url, "--archetype", "gpu"
     ), serving(far, "tools", far.url("/mcp")), Running(
