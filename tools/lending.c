@@ -41,8 +41,9 @@ bool lending_is_wanted(const struct upstream *upstream, const json_t *job)
            plain_host(upstream->base) != NULL;
 }
 
-/* Ignores most errors, because a node without a connection to the server sends its requests to us.
- * A node on another machine has no socket here, so that we stop passing connections to it. */
+/* Passes a connection to the HTTP server on to the node. A failure does no harm: the node then
+ * sends its requests through this worker. ECONNREFUSED means that the node is on another machine,
+ * so no further connections are passed. */
 void lending_pass(struct upstream *upstream, int fd)
 {
     if (upstream->lend_to == NULL) /* an earlier request has shown that the node is elsewhere */

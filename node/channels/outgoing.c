@@ -115,7 +115,8 @@ static bool resend(const struct channels *all, struct outgoing *to)
     return true;
 }
 
-/* Sends a new channel's remaining marks, or a broken channel's notes, through the gossip core.
+/* Finishes a switch between TCP and the gossip core. For a new connection, sends the markers that
+ * keep messages in order (channels.h). For a broken one, resends the unacknowledged messages.
  * Returns false if the core has no room for all of them yet. */
 static bool outgoing_catch_up(const struct channels *all, struct outgoing *to)
 {

@@ -181,7 +181,7 @@ void connect_take_peer(struct connect *connect, const struct pending *registrati
     connect->ask_home_at_ms = connect->take_at_ms = connect->taken_from = 0;
     connect->renewed_ms = api->http.now_ms;
     connect->lost = RESULT_OK;
-    connect->turn = ++api->connects->turns;
+    connect->registration = ++api->connects->registrations;
     connect_work_again(connect);
 }
 

@@ -37,7 +37,8 @@ struct connect;
 /* All connections that belong to this thread. */
 struct connects {
     struct table by_peer_id;
-    uint64_t turns; /* number of the latest registration, copied to its connect.turn */
+    /* Counts registrations, to find the newest of several connections of the same peer. */
+    uint64_t registrations;
 };
 
 void connects_init(struct api *);
@@ -117,7 +118,7 @@ struct connect {
     char token[TOKEN_MAX_BYTES + 1];
     struct connect_terms terms;
     /* increases with each registration; the connection with the highest value is the latest */
-    uint64_t turn;
+    uint64_t registration;
     /* tag (short id) of the node that holds the peer's lease, as far as known */
     uint64_t home;
     uint64_t other_node; /* tag of another node that has a connection for the peer, or 0 */

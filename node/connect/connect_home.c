@@ -55,7 +55,7 @@ struct connect *connect_find(const struct api *api, struct span peer_id)
 
     TABLE_FOREACH(connect, &api->connects->by_peer_id, view_hash(&api->view, peer_id))
         if (span_equal(connect->heartbeat.peer_id, peer_id) &&
-            (latest == NULL || connect->turn > latest->turn))
+            (latest == NULL || connect->registration > latest->registration))
             latest = connect;
     return latest;
 }

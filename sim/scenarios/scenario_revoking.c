@@ -15,8 +15,7 @@ static const char word_id[] = "revoked-token";
 
 enum { WORD_TTL_S = 600, LOOK_MS = 200, KNOWN_BOUND_MS = 2000, LATE_BOUND_MS = 10000 };
 enum { FIRST = 0, ADMINISTRATORS = 1, SETTLE_MS = 120000, NODES_TOLD_MAX = 64 };
-/* How long the home node of the revocation's peer stays down. This is longer than nodes show the
- * peers of a dead home. */
+/* How long the node that announces the revocation stays down: more than the orphan grace. */
 enum { GONE_FOR_MS = 120000 };
 
 enum { REVOKING_KNOWN_MS = 0, REVOKING_LATE_MS, REVOKING_VALUES };

@@ -26,8 +26,8 @@ NOBODY = ["setpriv", "--reuid=65534", "--regid=65534", "--clear-groups"]
 
 @pytest.fixture(params=["http", "https"])
 def node(request: Any, cluster: Any) -> Any:
-    """A node that wants a token for all requests. Neither its certificate's authority nor its name
-    is known on this machine."""
+    """A node that requires a token for all requests. This machine does not trust its certificate,
+    and cannot resolve its host name."""
     keys = harness.secret_file(cluster.folder / "keys", harness.aurora("key", "new"))
     options = ["--key-file", keys, "--access", "all"]
     if request.param == "https":

@@ -43,7 +43,8 @@ def test_agents_of_both_eras_and_over_stdio_work_together(cluster):
 
 def test_a_script_that_ends_its_input_gets_all_answers(node, tmp_path):
     pings = [json.dumps({"jsonrpc": "2.0", "id": number, "method": "ping"}) for number in range(20)]
-    script = tmp_path / "script"  # a file, so that its end immediately follows the last message
+    # From a file, `aurora mcp` reads EOF while all requests still wait for their responses.
+    script = tmp_path / "script"
     script.write_text("\n".join([*pings, ""]))
     with script.open() as source:
         said = run(AURORA, "mcp", "--node", node.url(""), stdin=source)

@@ -172,9 +172,9 @@ class Life:
     async def _connected(
         self, asking: Callable[[Connection], Awaitable[Message]]
     ) -> Message | None:
-        """Sends a request over the connection and returns the answer. A request by HTTP could move
+        """Sends a request over the connection and returns the answer. An HTTP request could move
         the peer to another node, away from the connection that gets its messages. Returns None
-        if there is no connection, or after an error that another node may not have; the
+        if there is no connection, or after an error that is specific to this node; the
         connection is then closed, and the next one is opened elsewhere."""
         connection = await self.keeper.current()
         if connection is None:
