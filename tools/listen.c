@@ -63,7 +63,7 @@ static enum exit_status listen_run(const struct request *request)
     static const struct session_functions functions = {.ready = listen_on_ready,
                                                        .hear = listen_on_hear};
     char name[SESSION_NAME_SIZE];
-    struct session session = {.request = request, .functions = &functions};
+    struct session session = {.request = request, .functions = &functions, .takes_messages = true};
     for (size_t i = 0; i < request->option_count; i++)
         if (strcmp(request->options[i].name, "group") == 0 &&
             !request_is_text(request, "--group", request->options[i].value))

@@ -322,8 +322,11 @@ static void sending_conclude(const struct sending *sending)
 
 static enum exit_status send_run(const struct request *request)
 {
-    static const struct session_functions functions = {
-        sending_on_ready, sending_on_hear, sending_on_lost, input, read_input, NULL};
+    static const struct session_functions functions = {.ready = sending_on_ready,
+                                                       .hear = sending_on_hear,
+                                                       .lost = sending_on_lost,
+                                                       .input = input,
+                                                       .read = read_input};
     struct sending *sending = memory_own(calloc(1, sizeof *sending));
     sending->to = request->words[0];
     sending->session =

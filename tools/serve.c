@@ -61,6 +61,9 @@ static void say_work(struct serving *serving, json_t *tickets)
         json_pack("{s:s, s:I, s:I, s:o}", "type", "work", "jobs",
                   (json_int_t)(serving->is_leaving ? 0 : serving->slots), "busy",
                   busy < serving->slots ? busy : (json_int_t)serving->slots, "tickets", tickets));
+    /* Without another node to take the jobs to, stay: a node that stops then waits for them. */
+    if (serving->session.request->client.nodes.count < 2)
+        json_object_del(said, "tickets");
     auto_free char *text = memory_own(json_dumps(said, JSON_COMPACT));
     if (serving->session.is_ready)
         session_send(&serving->session, text);
@@ -165,6 +168,8 @@ static void work_start(struct serving *serving, struct work *work)
     static const struct itimerspec often = {{0, NEWS_MS * 1000000L}, {0, NEWS_MS * 1000000L}};
     struct epoll_event ended = {.events = EPOLLIN, .data.ptr = work};
     const char *name = request_option(serving->session.request, "id");
+    /* Confirm first: after a crash, a command that may have had an effect must not run again. */
+    session_confirm(&serving->session, work->message);
     if (work_run(work, serving->words, name)) {
         timerfd_settime(serving->timer, 0, &often, NULL);
         if (epoll_ctl(serving->events, EPOLL_CTL_ADD, work->child.process, &ended) != 0)
@@ -229,6 +234,15 @@ static void work_take(struct serving *serving, const char *text, const json_t *s
     start_next(serving);
 }
 
+static bool serving_has_queued(struct session *session, const char *id)
+{
+    const struct work *work;
+    TAILQ_FOREACH(work, &serving_of(session)->works, next)
+    if (work_is_kept(work) && strcmp(work->message, id) == 0)
+        return true;
+    return false;
+}
+
 static bool queue_has_room(const struct serving *serving)
 {
     const struct work *work;
@@ -251,7 +265,7 @@ static void refuse_message(struct serving *serving, const char *from, const char
 static void hear_message(struct serving *serving, const char *text, const json_t *said)
 {
     const json_t *data = json_object_get(said, "data");
-    if (json_object_get(data, "re") != NULL) {
+    if (json_object_get(data, "re") != NULL && json_object_get(data, "text") != NULL) {
         auto_free char *from = output_cell(json_object_get(said, "from"));
         auto_free char *answer = output_cell(json_object_get(data, "text"));
         output_say("%s has answered: %s", from, answer);
@@ -437,12 +451,13 @@ static void read_ended(struct session *session)
         work_end(serving_of(session), ended.data.ptr);
 }
 
-/* Tells the senders of all unfinished messages that the command was stopped. */
+/* Tells the senders of unfinished messages that the command was stopped. Leaves out those that the
+ * node keeps for the next start. */
 static void refuse_messages(struct serving *serving)
 {
     const struct work *work;
     TAILQ_FOREACH(work, &serving->works, next)
-    if (work->is_message)
+    if (work->is_message && !work_is_kept(work))
         refuse_message(serving, work->from, work->message, "it was stopped");
 }
 
@@ -475,14 +490,19 @@ static void watch_commands(struct serving *serving)
 
 static enum exit_status serve_run(const struct request *request)
 {
-    static const struct session_functions functions = {serving_on_ready, serving_on_hear,
-                                                       serving_on_lost,  ended_input,
-                                                       read_ended,       serving_on_stop};
+    static const struct session_functions functions = {.ready = serving_on_ready,
+                                                       .hear = serving_on_hear,
+                                                       .lost = serving_on_lost,
+                                                       .input = ended_input,
+                                                       .read = read_ended,
+                                                       .stop = serving_on_stop,
+                                                       .has_queued = serving_has_queued};
     char name[SESSION_NAME_SIZE];
     const char *id = request_option(request, "id");
-    struct serving serving = {.session = {.request = request, .functions = &functions},
-                              .words = request->words,
-                              .slots = 1};
+    struct serving serving = {
+        .session = {.request = request, .functions = &functions, .takes_messages = true},
+        .words = request->words,
+        .slots = 1};
     if (request_option(request, "http") != NULL)
         return serve_http(request);
     if (request->word_count == 0)

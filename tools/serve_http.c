@@ -424,8 +424,12 @@ static void proxy_close(struct proxy *proxy)
 
 enum exit_status serve_http(const struct request *request)
 {
-    static const struct session_functions functions = {
-        proxy_on_ready, proxy_on_hear, proxy_on_lost, proxy_input, proxy_on_read, proxy_on_stop};
+    static const struct session_functions functions = {.ready = proxy_on_ready,
+                                                       .hear = proxy_on_hear,
+                                                       .lost = proxy_on_lost,
+                                                       .input = proxy_input,
+                                                       .read = proxy_on_read,
+                                                       .stop = proxy_on_stop};
     char name[SESSION_NAME_SIZE];
     const char *id = request_option(request, "id"), *url = request_option(request, "http");
     struct proxy proxy = {.session = {.request = request, .functions = &functions}};

@@ -54,6 +54,15 @@ void session_send_bytes(struct session *session, const char *text, const char *b
     websocket_send_bytes(session->websocket, text, bytes, len);
 }
 
+void session_confirm(struct session *session, const char *id)
+{
+    if (id == NULL || session->websocket == NULL || !session->takes_messages)
+        return;
+    json_auto_t *said = json_pack("{s:s, s:s}", "type", "confirm", "message", id);
+    auto_free char *text = memory_own(json_dumps(said, JSON_COMPACT));
+    websocket_send(session->websocket, text);
+}
+
 void session_end(struct session *session, enum exit_status status)
 {
     if (session->is_ending)
@@ -75,7 +84,8 @@ void session_pass(struct session *session, enum exit_status status)
 static void say_register(struct session *session)
 {
     /* `ends_with_connection` makes the node remove the peer if this program is killed. */
-    json_auto_t *head = json_pack("{s:s, s:b}", "type", "register", "ends_with_connection", 1);
+    json_auto_t *head = json_pack("{s:s, s:b, s:b}", "type", "register", "ends_with_connection", 1,
+                                  "confirms", session->takes_messages);
     if (session->token != NULL)
         json_object_set_new(head, "lease_token", json_string(session->token));
     auto_free char *text = NULL, *begin = json_dumps(head, JSON_COMPACT);
@@ -153,17 +163,25 @@ static void on_refused(struct session *session, const json_t *answer)
 }
 
 /* Returns true if this message has arrived before. Otherwise, remembers its id. */
-static bool is_repeated(struct session *session, const json_t *said)
+static bool is_repeated(struct session *session, const char *id)
 {
-    const char *id = json_text_of(said, "message");
-    if (id == NULL || strcmp(json_text_in(said, "type"), "message") != 0)
-        return false;
     for (size_t i = 0; i < SESSION_HEARD_MAX; i++)
         if (strcmp(session->heard[i], id) == 0)
             return true;
     snprintf(session->heard[session->heard_count++ % SESSION_HEARD_MAX], SESSION_MESSAGE_ID_SIZE,
              "%s", id);
     return false;
+}
+
+/* Passes on a message from another peer that has an id, unless it has come before. */
+static void on_message(struct session *session, const char *text, const json_t *said)
+{
+    const struct session_functions *functions = session->functions;
+    const char *id = json_text_of(said, "message");
+    if (!is_repeated(session, id))
+        functions->hear(session, text, said);
+    if (functions->has_queued == NULL || !functions->has_queued(session, id))
+        session_confirm(session, id);
 }
 
 static void on_text(void *context, const char *text)
@@ -182,7 +200,9 @@ static void on_text(void *context, const char *text)
         on_refused(session, said);
     else if (of != NULL && strcmp(of, "renewal") == 0)
         say_register(session);
-    else if (!is_repeated(session, said))
+    else if (strcmp(type, "message") == 0 && json_text_of(said, "message") != NULL)
+        on_message(session, text, said);
+    else
         session->functions->hear(session, text, said);
 }
 

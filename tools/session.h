@@ -35,6 +35,9 @@ struct session_functions {
     /* Called on Ctrl-C and SIGTERM. Returns true to stop now, or false to continue until
      * session_end() or the next signal. */
     bool (*stop)(struct session *);
+    /* Returns true if the message with this id waits in the command's queue. The node then keeps
+     * it until the command calls session_confirm. Other messages are confirmed after `hear`. */
+    bool (*has_queued)(struct session *, const char *id);
 };
 
 /* How many message ids to remember, to detect repeated messages. As many can wait for a peer. */
@@ -42,11 +45,12 @@ struct session_functions {
 #define SESSION_MESSAGE_ID_SIZE 23
 
 /* A command's connection to the cluster. Each command embeds this in its own struct, and sets the
- * fields up to `registration`. */
+ * fields up to `takes_messages`. */
 struct session {
     const struct request *request;
     const struct session_functions *functions;
     char *registration;   /* owned; the body of POST /v1/peers, or NULL to register no peer */
+    bool takes_messages;  /* the command uses messages from other peers, so it confirms them */
     struct rounds rounds; /* chooses the node; the caller may set `is_hasty` to give up early */
 
     const char *url;
@@ -82,6 +86,9 @@ void session_register(struct session *, char *registration);
 void session_send(struct session *, const char *text);
 /* Sends a message with attached bytes, which nodes older than 1.3.0 refuse. */
 void session_send_bytes(struct session *, const char *text, const char *bytes, size_t len);
+/* Tells the node that it need not keep this message any longer. Does nothing if `id` is NULL, or if
+ * there is no connection: the message then comes again, and is confirmed as a repetition. */
+void session_confirm(struct session *, const char *id);
 /* Ends the session and removes the peer. */
 void session_end(struct session *, enum exit_status);
 /* Call this if the node refuses a request. Returns true if it wants an access token, and we have a

@@ -32,6 +32,11 @@ void work_free(struct work *);
 /* Starts the command, with the peer's name, unless it is NULL, in the environment variable
  * AURORA_ID. Returns false and sets errno on failure. */
 bool work_run(struct work *, const char *const *words, const char *name);
+/* Returns true for a message whose command has not started, and which the node still keeps. */
+static inline bool work_is_kept(const struct work *work)
+{
+    return work->message != NULL && work->input != NULL;
+}
 static inline bool work_is_running(const struct work *work)
 {
     return work->input == NULL && work->output.bytes == NULL;

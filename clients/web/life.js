@@ -154,7 +154,7 @@ export class Life extends Peer {
       return this.#ask({ method: 'POST', path: protect ? '/v1/peers' : '/register', body },
                        protect ? token : null);
     const words = { type: 'register', ends_with_connection: leaves, ends_with_page: leaves,
-                    protect, ...(token ? { lease_token: token } : {}) };
+                    confirms: true, protect, ...(token ? { lease_token: token } : {}) };
     return socket.ask('register', `${JSON.stringify(words).slice(0, -1)},${body.slice(1)}`);
   }
 

@@ -267,8 +267,14 @@ export class Socket {
       this.#tell('work', { socket: this, said: { type, ...said } });
     else if (type === 'moved') this.#moved(said);
     else if (said.group !== undefined) this.#tell('group', { type, ...said });
-    else if (type === 'message') this.#tell('message', said);
+    else if (type === 'message') this.#received(said);
     else this.#watched?.push({ type, id: said.id, data: said });
+  }
+
+  /* The node keeps a message that has an id until it is confirmed, since a tab may be asleep. */
+  #received(said) {
+    if (said.message !== undefined) this.say('confirm', { message: said.message });
+    this.#tell('message', said);
   }
 
   /* Called when the node is stopping, so that this job must continue at another one. The socket may

@@ -185,6 +185,9 @@ static_assert(HTTP_JOB_MAX_BYTES + 1024 <= STREAM_TEXT_MAX_BYTES, "a job does, t
 /* Maximum number of offline peers to remember. Messages for unknown peers are not stored. */
 #define RECEIVERS_MAX     10000
 #define RECEIVERS_SAVE_MS 60000 /* how often to save the list of offline peers */
+/* Up to this many registered peers are remembered, too. Their times are renewed this often. */
+#define LIVE_NAMES_MAX      1000
+#define LIVE_NAMES_RENEW_MS (6 * 3600000)
 /* Delay before a message is offered again to a registered peer that did not accept it. It doubles
  * each time, up to a maximum. Peers that connect get their messages immediately. */
 #define MESSAGE_RETRY_MS     1000

@@ -155,8 +155,22 @@ static struct span say_event(struct connect *connect)
 
 /* --- The connection's peer, and messages to it --- */
 
+static bool has_mailbox(const struct connect *connect)
+{
+    return connect->terms.confirms &&
+           mailbox_connection(connect->conn.api, connect->heartbeat.peer_id) ==
+               &connect->conn.websocket.stream;
+}
+
+static void leave_mailbox(struct connect *connect)
+{
+    if (has_mailbox(connect))
+        mailbox_detach(connect->conn.api, connect->heartbeat.peer_id);
+}
+
 void connect_drop_peer(struct connect *connect)
 {
+    leave_mailbox(connect);
     connect->heartbeat.peer_id.len = 0;
     connect->ask_home_at_ms = connect->take_at_ms = 0;
     connect->must_renew = false;
@@ -182,7 +196,44 @@ void connect_take_peer(struct connect *connect, const struct pending *registrati
     connect->renewed_ms = api->http.now_ms;
     connect->lost = RESULT_OK;
     connect->registration = ++api->connects->registrations;
+    /* The latest connection gets the peer's messages, also those that another has not confirmed. */
+    if (mailbox_connection(api, connect->heartbeat.peer_id) != NULL && !has_mailbox(connect))
+        mailbox_detach(api, connect->heartbeat.peer_id);
     connect_work_again(connect);
+}
+
+/* Writes a message from another peer into the scratch buffer, as the client gets it. */
+static void put_for_client(struct api *api, struct span from, const struct message_head *head,
+                           struct span data)
+{
+    char sent[TIME_TEXT_ISO_BYTES];
+    struct json_writer json;
+
+    api_json_begin(api, &json);
+    writer_put_string(&json, "type", "message");
+    writer_put_text(&json, "from", from);
+    if (head->id.len > 0) {
+        writer_put_text(&json, "message", head->id);
+        writer_put_string(&json, "sent", time_text_iso(head->written_ms * 1000, sent));
+    }
+    writer_put_raw(&json, "data", data);
+    api_json_end(&json);
+}
+
+/* Returns the next message in the peer's mailbox that the client has not been sent yet. */
+static struct span say_mail(struct connect *connect)
+{
+    struct api *api = connect->conn.api;
+    struct message *message =
+        has_mailbox(connect) ? mailbox_next(api, connect->heartbeat.peer_id, NULL) : NULL;
+
+    if (message == NULL)
+        return nothing;
+    message->is_taken = true;
+    put_for_client(api, letter_from(message->letter),
+                   &(struct message_head){span_of_text(message->id), message->written_ms, 0},
+                   letter_text(message->letter));
+    return buffer_span(&api->scratch);
 }
 
 /* Delivers a message from another peer. If the client is reading too slowly, leaves the message
@@ -192,29 +243,24 @@ bool connect_on_letter(struct api *api, const struct gossip_event *event)
 {
     const struct letter *letter = event->letter.letter;
     struct connect *connect = connect_find(api, letter_to(letter));
-    char sent[TIME_TEXT_ISO_BYTES];
     struct message_head head;
-    struct json_writer json;
     struct span data;
 
     if (connect == NULL)
         return false;
-    if (connect->must_go || !client_outbox_has_room(&connect->conn.outbox, letter->text_len) ||
-        !message_head_read(letter_text(letter), &head, &data) ||
+    if (connect->must_go || !message_head_read(letter_text(letter), &head, &data))
+        return true;
+    if (connect->terms.confirms && head.id.len > 0) {
+        mailbox_attach(api, letter_to(letter), &connect->conn.websocket.stream);
+        return false;
+    }
+    if (!client_outbox_has_room(&connect->conn.outbox, letter->text_len) ||
         !checked_text_is_json(&api->checked, data))
         return true;
     bridge_take_letter(event);
     if (message_is_repeated(api, &head, letter))
         return true;
-    api_json_begin(api, &json);
-    writer_put_string(&json, "type", "message");
-    writer_put_text(&json, "from", letter_from(letter));
-    if (head.id.len > 0) {
-        writer_put_text(&json, "message", head.id);
-        writer_put_string(&json, "sent", time_text_iso(head.written_ms * 1000, sent));
-    }
-    writer_put_raw(&json, "data", data);
-    api_json_end(&json);
+    put_for_client(api, letter_from(letter), &head, data);
     client_conn_send_scratch(&connect->conn);
     return true;
 }
@@ -289,6 +335,8 @@ static struct span connect_speak(struct websocket *websocket)
     }
     if (text.data == NULL)
         text = client_conn_next_text(&connect->conn);
+    if (text.data == NULL)
+        text = say_mail(connect);
     return text.data != NULL ? text : say_event(connect);
 }
 
@@ -415,6 +463,7 @@ bool connect_hand_over(struct http_stream *stream)
         connect_let_jobs_move(connect);
     } else {
         connect->must_go = stream->conn->was_refused = true;
+        leave_mailbox(connect);
         http_stream_wake(stream);
     }
     return true;

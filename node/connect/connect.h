@@ -72,6 +72,7 @@ struct connect_request {
 struct connect_terms {
     uint32_t ttl_s;
     bool ends_with_page, ends_with_connection;
+    bool confirms; /* the client confirms each message that has an id, and this node keeps it */
 };
 
 /* Returns how often the lease is renewed. A peer that ends with its connection is renewed more
@@ -148,7 +149,7 @@ void connect_take_peer(struct connect *, const struct pending *registration);
 /* Forgets the connection's peer without notifying the client. */
 void connect_drop_peer(struct connect *);
 /* Handles GOSSIP_EVENT_LETTER: delivers a message from another peer if the client has room for it.
- * Returns false if the receiver is not connected to this thread. */
+ * Returns false if the message belongs into a mailbox instead. */
 bool connect_on_letter(struct api *, const struct gossip_event *);
 
 /* --- The peer's connections and its home node (connect_home.c) --- */

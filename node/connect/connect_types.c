@@ -67,17 +67,19 @@ static void ask_register(struct connect *connect, struct http_exchange *exchange
     struct api *api = connect->conn.api;
     struct registration_body body;
     char room[TOKEN_MAX_BYTES + 2]; /* the token in quotes */
-    struct span shown, protect, with_page, with_connection;
+    struct span shown, protect, with_page, with_connection, confirms;
 
     if (!api_is_ready(api, exchange) ||
         !connect_text(connect, exchange, message, "lease_token", &shown, room, sizeof room) ||
         !connect_value(connect, exchange, message, "protect", &protect) ||
         !connect_value(connect, exchange, message, "ends_with_page", &with_page) ||
-        !connect_value(connect, exchange, message, "ends_with_connection", &with_connection))
+        !connect_value(connect, exchange, message, "ends_with_connection", &with_connection) ||
+        !connect_value(connect, exchange, message, "confirms", &confirms))
         return;
     connect->asked_terms = (struct connect_terms){
         .ends_with_page = is_true(with_page),
         .ends_with_connection = is_true(with_connection),
+        .confirms = is_true(confirms),
     };
     if (registration_body_read(&body, message->text, api->options.ttl_s,
                                connect->has_from ? &connect->from : NULL))
@@ -300,6 +302,20 @@ static void ask_send(struct connect *connect, struct http_exchange *exchange,
     }
 }
 
+/* Removes a message from the peer's mailbox, because the client has it. */
+static void ask_confirm(struct connect *connect, struct http_exchange *exchange,
+                        const struct json_object *message)
+{
+    char room[TOKEN_TEXT_BYTES + 2];
+    struct span id;
+
+    if (!connect_text(connect, exchange, message, "message", &id, room, sizeof room))
+        return;
+    if (connect->heartbeat.peer_id.len > 0)
+        mailbox_note_had(connect->conn.api, connect->heartbeat.peer_id, id);
+    api_answer(connect->conn.api, exchange, &(struct api_answer){.status = 204});
+}
+
 /* --- Jobs --- */
 
 /* Returns false, so that the client gets no answer, if this node is leaving and no peer has started
@@ -332,6 +348,7 @@ static const struct connect_type types[] = {
     {"result", connect_ask_result, NULL, NULL},
     {"moving", connect_ask_moving, NULL, NULL},
     {"goodbye", ask_goodbye, "ended", answered_goodbye},
+    {"confirm", ask_confirm, NULL, NULL},
 };
 #define TYPES (sizeof types / sizeof types[0])
 
@@ -392,14 +409,15 @@ static bool read_type(struct connect *connect, struct http_exchange *exchange, s
 }
 
 /* Returns true if the client must repeat the message on the next node. A node that is leaving
- * accepts no new jobs, and at the very end only heartbeats. */
+ * accepts no new jobs, and at the very end only heartbeats and confirmations. */
 static bool is_for_next_node(struct connect *connect, struct http_exchange *exchange,
                              const struct json_object *message)
 {
     const struct connect_type *type = connect->asked->type;
     bool is_about_jobs = type->ask == connect_ask_job || type->ask == connect_ask_work;
+    bool is_heard_to_the_end = type->ask == ask_heartbeat || type->ask == ask_confirm;
 
-    if (!(connect->must_go ? type->ask != ask_heartbeat : connect->is_sent_on && is_about_jobs))
+    if (!(connect->must_go ? !is_heard_to_the_end : connect->is_sent_on && is_about_jobs))
         return false;
     if (type->ask == connect_ask_job && !connect->must_go)
         connect_send_ask_on(connect, message);

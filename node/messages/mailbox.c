@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-/* mailbox.c - mailboxes for peers that have no connection, and poll this node for messages
- * instead */
+/* mailbox.c - keeps a peer's messages until it has read them: by polling this node, or over a
+ * connection that confirms each */
 #include <string.h>
 
 #include "gossip/base/mem.h"
 #include "node/api/api_command.h"
 #include "node/base/json_scan.h"
+#include "node/http/http_conn.h"
 #include "node/http/http_query.h"
 #include "node/messages/delivery.h"
 #include "node/messages/message_head.h"
@@ -18,6 +19,7 @@
 
 struct mailbox {
     TAILQ_HEAD(, mailbox_reader) readers;
+    struct http_stream *connection; /* set by mailbox_attach, or NULL if the peer only polls */
     /* data from the last registration; its strings are stored in `room` */
     struct peer_description peer;
     uint8_t *room;
@@ -33,6 +35,8 @@ static void wake_readers(struct api *api, struct mailbox *mailbox, enum gossip_r
 {
     struct mailbox_reader *reader;
 
+    if (mailbox->connection != NULL)
+        http_stream_wake(mailbox->connection);
     while ((reader = TAILQ_FIRST(&mailbox->readers)) != NULL) {
         mailbox_leave(reader);
         reader->wake(api, reader, result);
@@ -235,8 +239,13 @@ static void mailbox_empty(struct receiver *receiver)
     struct message *message;
 
     TAILQ_FOREACH(message, &receiver->messages, next)
-    if (message->state == MESSAGE_DELIVERED)
-        message->state = MESSAGE_WAITING;
+    {
+        if (message->state == MESSAGE_DELIVERED)
+            message->state = MESSAGE_WAITING;
+        if (receiver->mailbox->connection != NULL)
+            message->is_taken = false;
+    }
+    receiver->mailbox->connection = NULL;
 }
 
 void mailbox_close(struct api *api, struct receiver *receiver)
@@ -280,7 +289,7 @@ void mailbox_on_update(struct api *api, struct receiver *receiver, const struct 
         return;
     if (receiver->registrations > 0)
         mailbox->seq = is_here ? record->seq : 0;
-    else if (!is_here || record->seq != mailbox->seq)
+    else if (!is_here || (record->seq != mailbox->seq && mailbox->connection == NULL))
         mailbox_unlisted(api, receiver);
 }
 
@@ -316,11 +325,45 @@ void mailbox_on_time(struct api *api, struct receiver *receiver)
         mailbox_leave(reader);
         reader->wake(api, reader, RESULT_OK);
     }
-    if (now_ms >= mailbox->asked_ms + MAILBOX_TTL_S * 1000)
+    if (mailbox->connection == NULL && now_ms >= mailbox->asked_ms + MAILBOX_TTL_S * 1000)
         mailbox_close(api, receiver);
 }
 
+/* --- Connections that confirm their messages --- */
+
+void mailbox_attach(struct api *api, struct span peer_id, struct http_stream *connection)
+{
+    struct mailbox *mailbox = mailbox_of(api, receiver_get(&api->messages->store, peer_id));
+
+    mailbox->connection = connection;
+    mailbox->is_listed = true;
+}
+
+struct http_stream *mailbox_connection(const struct api *api, struct span peer_id)
+{
+    const struct receiver *receiver =
+        api->messages->has_begun ? receiver_find(&api->messages->store, peer_id) : NULL;
+
+    return receiver != NULL && receiver->mailbox != NULL ? receiver->mailbox->connection : NULL;
+}
+
+void mailbox_detach(struct api *api, struct span peer_id)
+{
+    struct receiver *receiver = receiver_find(&api->messages->store, peer_id);
+
+    mailbox_empty(receiver);
+    mailbox_unlisted(api, receiver);
+    receiver_continue(api, receiver);
+}
+
 /* --- Messages that arrive --- */
+
+/* Returns true if the message may not enter its mailbox yet. A connection gets it at once, so the
+ * message would only be lost if both this node and the client crashed before it is saved. */
+static bool waits_for_disk(const struct message *message)
+{
+    return !message->is_saved && message->to->mailbox->connection == NULL;
+}
 
 bool mailbox_take_all(struct api *api, struct receiver *receiver)
 {
@@ -338,10 +381,9 @@ bool mailbox_take_all(struct api *api, struct receiver *receiver)
     {
         if (message->state == MESSAGE_DELIVERED || message->offered != NULL)
             continue;
-        if (!message->is_saved) {
-            message_save(&api->messages->store, message);
+        message_save(&api->messages->store, message);
+        if (waits_for_disk(message))
             continue;
-        }
         message->state = MESSAGE_DELIVERED;
         message_tell_sender(api, message);
         has_any = true;
@@ -403,13 +445,15 @@ void messages_on_letter(struct api *api, const struct gossip_event *event)
         message_drop(&messages->store, message);
         message = NULL;
     }
+    if (message != NULL && message->to != NULL && message->to != receiver)
+        return; /* a faulty node has used the id of a message to another peer */
     if (message == NULL) {
-        if (checked_text_is_json(&api->checked, data) &&
-            message_has_room(&messages->store, receiver, 0, letter_size(letter)))
-            (void)message_arrive(api, &head, letter, data);
-        return;
+        if (!checked_text_is_json(&api->checked, data) ||
+            !message_has_room(&messages->store, receiver, 0, letter_size(letter)))
+            return;
+        message = message_arrive(api, &head, letter, data);
     }
-    if (message->to != NULL && !message->is_saved) {
+    if (message->to != NULL && waits_for_disk(message)) {
         message_save(&messages->store, message);
         return;
     }

@@ -31,7 +31,7 @@ enum message_state {
     MESSAGE_NEW = 0,
     MESSAGE_WAITING,   /* saved until the receiver is back */
     MESSAGE_DELIVERED, /* received by the receiver's connection, or put into its mailbox */
-    MESSAGE_READ,      /* the receiver has fetched it from its mailbox */
+    MESSAGE_READ,      /* the receiver has fetched it from its mailbox, or confirmed it */
     MESSAGE_EXPIRED,
     MESSAGE_STATES
 };
@@ -52,7 +52,7 @@ struct message {
     uint64_t line;
     bool is_unsaved, is_saved; /* being written to disk, or already there */
     bool is_heard;             /* a connection to this node has received the message */
-    /* a response with the message is being written, so no other response may contain it */
+    /* the message is on its way to a client, so no other client may get it */
     bool is_taken;
     /* the message was written on this node, where the receiver also has its mailbox */
     bool is_here;

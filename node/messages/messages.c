@@ -337,7 +337,11 @@ void messages_on_update(struct api *api, const struct gossip_event *event)
     if (!messages->has_begun)
         return;
     statement_record_of(event->peer.record, &record);
-    if (is_down && !is_unlisted(record.peer.archetypes, record.peer.archetype_count))
+    /* Also remember peers that appear, because they may leave while this node is off. In a large
+     * registry, they would only push each other out. */
+    bool is_new =
+        event->kind == GOSSIP_EVENT_PEER_UP && view_peer_count(&api->view) <= LIVE_NAMES_MAX;
+    if ((is_down || is_new) && !is_unlisted(record.peer.archetypes, record.peer.archetype_count))
         receiver_gone(&messages->store, peer_id, wall_ms(api));
     struct receiver *receiver = receiver_find(&messages->store, peer_id);
     if (receiver == NULL)
@@ -348,6 +352,19 @@ void messages_on_update(struct api *api, const struct gossip_event *event)
     receiver->retry_ms = 0;
     receiver->failures = 0;
     receiver_continue(api, receiver);
+}
+
+/* Keeps the names of peers that stay registered from expiring. */
+static void renew_names(struct api *api)
+{
+    struct receiver *receiver;
+
+    TAILQ_FOREACH(receiver, &api->messages->store.receivers, next)
+    if (receiver->gone_ms != 0 && receiver->gone_ms + LIVE_NAMES_RENEW_MS < wall_ms(api) &&
+        view_peer_find(&api->view, receiver_name(receiver)) != NULL) {
+        receiver->gone_ms = wall_ms(api);
+        receiver->is_changed = true;
+    }
 }
 
 void messages_on_time(struct api *api)
@@ -367,6 +384,7 @@ void messages_on_time(struct api *api)
     if (api->http.now_ms < messages->saved_ms + RECEIVERS_SAVE_MS)
         return;
     messages->saved_ms = api->http.now_ms;
+    renew_names(api);
     message_store_sweep(&messages->store, wall_ms(api), api->http.now_ms);
 }
 

@@ -4,10 +4,11 @@
  * A message stays on the node where it was written until the receiver is registered on any node.
  * Then it is sent to that node as a letter (gossip/letters/), which passes it to the receiver's
  * connection. A peer without a connection polls a node, which collects the peer's messages in a
- * *mailbox*. If the peer switches to another node, its unread messages are sent there.
+ * *mailbox*. If the peer switches to another node, its unread messages are sent there. A connection
+ * that confirms its messages has a mailbox, too, so nothing is lost if its client sleeps or dies.
  *
  * A message is written to disk before the sender is told that it is waiting, and before it is put
- * into a mailbox. All of this happens on the first HTTP thread. */
+ * into a mailbox that is polled. All of this happens on the first HTTP thread. */
 #pragma once
 
 #include "node/api/api_answer.h"
@@ -15,6 +16,7 @@
 #include "node/messages/message_store.h"
 
 struct gossip_reply;
+struct http_stream;
 struct loop;
 
 /* The messages on this node. Only used on the first HTTP thread. */
@@ -91,6 +93,15 @@ void mailbox_read_letter(struct api *, struct span peer_id, const struct letter 
  * has crashed since, the client would otherwise get them again. `ids` is a comma-separated list, or
  * empty. */
 void mailbox_note_had(struct api *, struct span peer_id, struct span ids);
+
+/* Keeps the peer's messages in a mailbox, and wakes the connection when there are new ones. The
+ * connection sets is_taken for each that it sends, and calls mailbox_note_had when its client has
+ * confirmed one. */
+void mailbox_attach(struct api *, struct span peer_id, struct http_stream *connection);
+/* Returns the connection that is attached to the peer's mailbox, or NULL. */
+struct http_stream *mailbox_connection(const struct api *, struct span peer_id);
+/* Undoes mailbox_attach. Unconfirmed messages wait for the peer's next connection. */
+void mailbox_detach(struct api *, struct span peer_id);
 
 /* --- Events --- */
 

@@ -6,6 +6,7 @@ import contextlib
 import json
 import os
 import re
+import signal
 
 import pytest
 import websockets
@@ -100,6 +101,64 @@ async def test_messages_wait_for_their_turn_and_a_change_of_node(cluster, tmp_pa
             assert not (tmp_path / "begun-two").exists() or word == "two"
             await asyncio.to_thread((tmp_path / "gate").write_text, f"{word}: ")
             assert (await mia.until("message"))["data"]["text"] == f"{word}: {word}\n"
+
+
+def write(node, text):
+    """Sends kai a message from mia that can wait. Returns the path of its receipt."""
+    return "/v1/messages/" + node.post("/v1/peers/kai/messages?from=mia", text).json()["message"]
+
+
+def wait_state(node, receipt, state):
+    wait_until(lambda: node.get(receipt).json()["state"] == state, 30, f"the message is {state}")
+
+
+@pytest.mark.parametrize("comes_back_at", [0, 1, 2])
+def test_messages_that_a_killed_program_has_not_begun_come_again(cluster, tmp_path, comes_back_at):
+    nodes = cluster.start(3)
+    done = tmp_path / "done"
+    with kai(nodes[1], "exec sleep 60") as server:
+        wait_until(lambda: "kai" in nodes[0].peers(), 10, "kai is known")
+        begun, *queued = [write(nodes[0], word) for word in ("one", "two", "three")]
+        wait_state(nodes[0], begun, "read")
+        wait_state(nodes[0], queued[-1], "delivered")
+        server.process.send_signal(signal.SIGSTOP)  # as on a laptop whose lid is closed
+        last = write(nodes[0], "four")
+    with kai(nodes[comes_back_at], f"echo $(cat) >> {done}"):
+        for receipt in (*queued, last):
+            wait_state(nodes[0], receipt, "read")
+        wait_until(lambda: done.exists() and "four" in done.read_text(), 15, "the last one has run")
+    assert done.read_text().split() == ["two", "three", "four"]
+
+
+def test_a_node_remembers_a_peer_that_left_while_it_was_off(cluster):
+    here, there = cluster.start(2)
+    with kai(there, "cat") as server:
+        wait_until(lambda: "kai" in here.peers(), 10, "kai is known")
+        here.stop()
+        server.process.terminate()
+        server.process.wait(15)
+    there.stop()
+    here.start()
+    answer, _ = wait_until(lambda: here.post("/v1/peers/kai/messages", "x"), 15, "it is taken")
+    assert answer.json()["state"] == "waiting"
+
+
+@pytest.mark.parametrize("count", [1, 2])
+def test_a_node_that_stops_waits_for_clients_that_know_no_other(cluster, tmp_path, count):
+    node = cluster.start(count)[0]
+    os.mkfifo(tmp_path / "gate")
+    with kai(node, f"echo begun >&2; cat {tmp_path}/gate"):
+        requester = Running([node], "ask", "--to", "kai", "x")
+        requester.wait_line("begun", of="err")
+        bystander = Running([node], "listen")
+        bystander.wait_line("listens at", of="err")
+        drain = Running([], "drain", "--data", str(node.data), "--notice", "0", "--wait", "60")
+        bystander.wait_line("has ended the connection", of="err")
+        (tmp_path / "gate").write_text("done\n", "utf-8")
+        requester.wait_line("done")
+        assert (requester.process.wait(15), drain.process.wait(30)) == (0, 0)
+        bystander.process.kill()
+        bystander.process.wait()
 
 
 async def test_who_waits_for_an_answer_hears_that_the_command_was_stopped(node, tmp_path):

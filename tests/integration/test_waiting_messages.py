@@ -118,6 +118,16 @@ def test_nobody_speaks_or_reads_for_a_peer_that_another_has_protected(node):
     assert node.get("/v1/peers/kai/messages", headers=own).status_code == 200
 
 
+def test_clients_confirm_their_messages(nodes, make):
+    kai = make(nodes[:1])
+    kai.listen("message")
+    kai.start_heartbeat()
+    wait_until(lambda: kai.peer_id in nodes[1].peers(), 10, "the peer is known")
+    message = write(nodes[1], kai.peer_id, "Hello").json()["message"]
+    kai.hears(("message", "pi", "Hello"))
+    wait_until(lambda: state(nodes[1], message) == "read", 10, "the sender hears it")
+
+
 # --- Receivers that get a message twice ---
 
 

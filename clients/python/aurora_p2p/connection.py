@@ -266,6 +266,9 @@ class Connection:
             if waiting is not None:
                 waiting.set_exception(Unheard(f"{self.url}: the node stops"))
         else:
+            # The node keeps a message that has an id until it is confirmed.
+            if kind == "message" and "message" in message:
+                self.say(said("confirm", {"message": message["message"]}))
             await self._heard(message)
 
     async def _hear_part(self, name: str, message: Message) -> None:

@@ -145,7 +145,7 @@ class Life:
                 route = "/register" if token is None else "/v1/peers"
                 return self._nodes.ask("POST", route, words, token=token)
             claim: Message = {"protect": False} if token is None else {"lease_token": token}
-            said = {**words, **claim, "ends_with_connection": is_kept}
+            said = {**words, **claim, "ends_with_connection": is_kept, "confirms": True}
             return self._answer(connection, "register", said)
 
         return await self._with_token(say)

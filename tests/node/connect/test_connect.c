@@ -68,7 +68,7 @@ Test(connect, an_unknown_type_is_named_and_the_connection_lives_on)
     cr_assert(answers_with(
         "{\"type\":\"da\\\"nce\"}", "text {\"type\":\"error\",\"status\":400,",
         "type: \\\"da\\\"nce\\\" is unknown; there are register, heartbeat, watch, unwatch, send, "
-        "join, leave, publish, ask, continue, cancel, work, result, moving, goodbye"));
+        "join, leave, publish, ask, continue, cancel, work, result, moving, goodbye, confirm"));
     cr_assert(answers_with("{}", "text {\"type\":\"error\"", "type: missing"));
     cr_assert(answers_with("{\"type\":7}", "text {\"type\":\"error\"", "type: must be a string"));
     cr_assert(answers_with("{\"type\":\"watch\",\"type\":\"goodbye\"}", "text {\"type\":\"error\"",

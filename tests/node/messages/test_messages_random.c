@@ -3,8 +3,9 @@
  * as long as it stays put
  *
  * On both nodes, mia sends numbers to kai. At random moments, kai connects to one of them, reads
- * messages with plain requests, or leaves. The test plays the gossip core, whose replies about
- * messages may be late or lost. SEED=N runs only this seed. */
+ * messages with plain requests, or leaves. Some of its connections confirm messages, and may die
+ * with unconfirmed ones. The test plays the gossip core, whose replies about messages may be late
+ * or lost. SEED=N runs only this seed. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -19,13 +20,15 @@
 #define OFFERS  4
 #define NOBODY  2
 
+#define REGISTER "{\"type\":\"register\",\"peer_id\":\"kai\",\"port\":0,\"protect\":false"
+
 TestSuite(messages_random, .timeout = 300);
 
 static struct prng dice;
 static struct http_stage *nodes[2];
 static unsigned home; /* the node where the receiver "kai" is registered, or NOBODY */
 static struct http_conn *kai;
-static bool is_connected, is_reading;
+static bool is_connected, is_reading, confirms;
 static unsigned count, moves;
 static struct {
     unsigned node, heard, moves; /* `moves`: how often the receiver had moved to another node */
@@ -137,6 +140,22 @@ static void write_number(unsigned node)
     stage_disconnect(mia);
 }
 
+static void hear(unsigned seed);
+
+static void confirm_all(const char *heard, unsigned seed)
+{
+    static const char before[] = "\"message\":\"";
+    char text[80];
+
+    for (const char *at = heard; (at = strstr(at, before)) != NULL;) {
+        at += sizeof before - 1;
+        snprintf(text, sizeof text, "{\"type\":\"confirm\",\"message\":\"%.*s\"}",
+                 (int)strcspn(at, "\""), at);
+        frame_say_text(kai, text);
+        hear(seed); /* the node reads the next frame only after the client has polled */
+    }
+}
+
 static void hear(unsigned seed)
 {
     static const char before[] = "\"data\":\"";
@@ -156,6 +175,8 @@ static void hear(unsigned seed)
                   "seed %u: %u came after %d", seed, number, last[node]);
         last[node] = (int)number;
     }
+    if (confirms)
+        confirm_all(heard, seed);
     if (is_reading && heard[0] != '\0') {
         stage_disconnect(kai);
         kai = NULL;
@@ -166,11 +187,14 @@ static void hear(unsigned seed)
 
 static void leave(unsigned seed)
 {
-    hear(seed);
+    if (confirms && roll(2) == 0)
+        free(frames_heard(kai)); /* kai dies with these messages in its socket */
+    else
+        hear(seed);
     if (kai != NULL)
         stage_disconnect(kai);
     kai = NULL;
-    is_connected = is_reading = false;
+    is_connected = is_reading = confirms = false;
     obey(0);
     obey(1);
 }
@@ -188,8 +212,8 @@ static void come(unsigned node, bool connects, unsigned seed)
         http_conn_feed(kai, "GET /v1/connect" FRAMES_REQUEST "\r\n",
                        strlen("GET /v1/connect" FRAMES_REQUEST "\r\n"));
         free(frames_heard(kai));
-        frame_say_text(kai, "{\"type\":\"register\",\"peer_id\":\"kai\",\"port\":0,"
-                            "\"protect\":false}");
+        confirms = roll(2) == 0;
+        frame_say_text(kai, confirms ? REGISTER ",\"confirms\":true}" : REGISTER "}");
     } else {
         http_conn_feed(kai, reads, strlen(reads));
     }
