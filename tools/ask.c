@@ -292,7 +292,8 @@ static char *question_of(const struct request *request, long *ends_ms)
     json_auto_t *head =
         json_pack("{s:s, s:s, s:b, s:b, s:b, s:b}", "id", "1", to != NULL ? "to" : "query",
                   to != NULL ? to : path + 1, "wait", request_option(request, "wait") != NULL,
-                  "repeat", request_option(request, "repeat") != NULL, "progress", 1, "moves", 1);
+                  "repeat", request_option(request, "repeat") != NULL, "progress", 1, "moves",
+                  request->client.nodes.count > 1);
     if (head == NULL)
         return request_refuse(request, "--to: it is not text in UTF-8"), NULL;
     if (is_for_all)
