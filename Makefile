@@ -145,6 +145,9 @@ $(call add_tests,fuzz,fuzz,-fsanitize=fuzzer -lldns)
 UNIT     := $(foreach a,$(AREAS),$(call tests_of,$(a),test))
 SCENARIO := $(call tests_of,scenario,test)
 FUZZERS  := $(call tests_of,fuzz,fuzz)
+# Optimising the tests themselves takes longer than it saves: four times as long with sanitizers.
+$(UNIT:=.o) $(SCENARIO:=.o): private OPTIMISE += -O0
+$(UNIT:=.o) $(SCENARIO:=.o): private HARDEN :=
 PYTEST   := $(if $(wildcard tests/integration/test_*.py),--pytest tests/integration)
 RUN      := AURORA_BUILD=$(abspath $(BUILD)) tests/run
 
