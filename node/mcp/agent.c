@@ -223,7 +223,12 @@ static const struct job_reply_functions reply_functions = {
 static void on_job_answered(struct http_exchange *exchange)
 {
     struct api *api = exchange->conn->http->application;
+    struct span sender = mcp_member_of(exchange, "from"), from;
+    uint8_t room[2 * PEER_ID_MAX_BYTES + 2];
 
+    /* If the worker has failed, only the error response has its name. */
+    if (sender.len <= sizeof room && json_scan_text(sender, room, &from))
+        hear_content(job_of(exchange), &(struct job_content){.from = from});
     job_of(exchange)->has_ended = true;
     api->mcp->has_news = true;
 }
@@ -366,12 +371,10 @@ static void late_answer_begin(struct api *api, struct agent_job *job)
  * then continues. */
 static bool send_answer(struct api *api, struct agent *agent, struct agent_job *job)
 {
-    const char *from = job->from[0] != '\0' ? job->from : job->whom;
-
     for (;;) {
         if (job->message.len == 0 && !job->is_writing)
             late_answer_begin(api, job);
-        if (job->is_writing || !message_send(api, NULL, &(struct caller){0}, span_of_text(from),
+        if (job->is_writing || !message_send(api, NULL, &(struct caller){0}, agent_job_from(job),
                                              agent_name(agent), buffer_span(&job->message)))
             return false;
         if (job->is_last)

@@ -92,6 +92,11 @@ void agent_list(struct api *, const struct api_call *, const struct agent *);
 /* Gives a task to the peer named `whom`, or to any free peer of that archetype. */
 struct agent_job *agent_job_begin(struct api *, const struct caller *, struct mcp_call *,
                                   struct span whom, struct span task);
+/* Returns the peer that has answered, or else the name or archetype that the agent has asked. */
+static inline struct span agent_job_from(const struct agent_job *job)
+{
+    return span_of_text(job->from[0] != '\0' ? job->from : job->whom);
+}
 void agent_job_free(struct agent_job *);
 /* Detaches the job from its call, which returns before the job has ended. The answer will be sent
  * to the agent as a message. */

@@ -25,6 +25,8 @@ void mcp_call_gone(struct http_exchange *);
 void mcp_call_free(struct mcp_call *);
 /* Sends a progress notification if the client wants them. */
 void mcp_progress(struct mcp_call *, const char *text);
+/* Returns a member of the JSON response to an internal request, or an empty span. */
+struct span mcp_member_of(const struct http_exchange *, const char *key);
 /* Returns the error message in the response to an internal request, decoded into `room`. */
 struct span mcp_error_of(const struct http_exchange *, struct buffer *room);
 
@@ -40,6 +42,8 @@ void mcp_result_begin(struct buffer *, struct json_writer *, struct span id, boo
 void mcp_result_end(struct json_writer *);
 /* Completes the call with this text as its result, and frees it. */
 void mcp_return(struct mcp_call *, struct span text, bool is_error);
+/* Like mcp_return, but marks the text as written by the peer `from`. */
+void mcp_return_answer(struct mcp_call *, struct span from, struct span text, bool is_error);
 /* Completes the call with the agent's unread messages, followed by this text. Marks the messages as
  * read once they are sent. */
 void mcp_return_messages(struct mcp_call *, struct span text);

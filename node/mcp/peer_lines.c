@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "node/base/json_object.h"
+#include "node/mcp/quote.h"
 #include "node/messages/messages.h"
 #include "node/view/health.h"
 #include "node/view/reputation_json.h"
@@ -46,7 +47,7 @@ static void put_member(struct buffer *text, const struct json_object *metadata, 
     if (value.len <= 2 || value.len > sizeof room || !json_scan_text(value, room, &decoded))
         return;
     buffer_add_text(text, before);
-    buffer_add_span(text, decoded);
+    quote_phrase(text, decoded);
 }
 
 static void put_peer(const struct api *api, struct buffer *text, const struct view_peer *peer,
@@ -59,11 +60,11 @@ static void put_peer(const struct api *api, struct buffer *text, const struct vi
     statement_record_of(peer->record, &record);
     struct span home = view_node_name(&api->view, record.home, room);
     (void)json_object_read(&metadata, record.peer.metadata);
-    buffer_add_span(text, record.peer.peer_id);
+    quote_name(text, record.peer.peer_id);
     buffer_add_text(text, is_own(own, record.peer.peer_id) ? " (you): " : ": ");
     for (size_t i = 0; i < record.peer.archetype_count; i++) {
         buffer_add_text(text, i > 0 ? ", " : "");
-        buffer_add_span(text, record.peer.archetypes[i]);
+        quote_name(text, record.peer.archetypes[i]);
     }
     if (record.peer.archetype_count == 0)
         buffer_add_text(text, "no skill named");
@@ -86,7 +87,7 @@ static void put_away(const struct api *api, struct buffer *text, const struct re
     uint64_t minutes = now_ms > receiver->gone_ms ? (now_ms - receiver->gone_ms) / 60000 : 0;
     char since[64];
 
-    buffer_add_span(text, receiver_name(receiver));
+    quote_name(text, receiver_name(receiver));
     if (minutes < 90)
         snprintf(since, sizeof since, ": away for %llu min, messages wait\n",
                  (unsigned long long)minutes);
@@ -165,7 +166,7 @@ void peer_lines_put_skills(const struct api *api, struct buffer *text)
         if (span_equal(archetype->name, span_of_text("agent")))
             continue;
         buffer_add_text(text, count++ > 0 ? ", " : "");
-        buffer_add_span(text, archetype->name);
+        quote_name(text, archetype->name);
     }
     buffer_add_text(text, count == 0 ? "nothing" : "");
 }
@@ -186,7 +187,7 @@ void peer_lines_put_names(const struct api *api, struct buffer *text, struct spa
         if (!selection_takes(&selection, peer) || is_own(own, name) || is_passing(peer))
             continue;
         buffer_add_text(text, count++ > 0 ? ", " : "");
-        buffer_add_span(text, name);
+        quote_name(text, name);
     }
     buffer_add_text(text, count == 0 ? "nobody" : "");
 }

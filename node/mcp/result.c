@@ -8,6 +8,7 @@
 #include "node/base/json_scan.h"
 #include "node/base/utf8.h"
 #include "node/mcp/mcp.h"
+#include "node/mcp/quote.h"
 
 void mcp_answer_begin(struct buffer *out, struct json_writer *json, struct span id)
 {
@@ -58,6 +59,13 @@ void mcp_put_age(struct buffer *text, uint64_t ms)
     buffer_add_text(text, age);
 }
 
+/* Ends the line that names a peer, and writes what that peer has said below it. */
+static void put_said(struct buffer *text, struct span said)
+{
+    buffer_add_text(text, said.len > 0 ? ":\n" : ": (no text)");
+    quote_lines(text, mcp_text_of(said));
+}
+
 /* Writes the content of a message. Writes a string as plain text, an answer to a task ({"re": ...,
  * "text": ...}) in a readable form, and any other JSON unchanged. */
 static void put_data(struct buffer *text, struct span data)
@@ -66,22 +74,17 @@ static void put_data(struct buffer *text, struct span data)
     uint8_t *room = mem_resize(NULL, data.len + 1);
 
     if (re.len > 2 && json_scan_text(re, room, &decoded)) {
-        buffer_add_text(text, ", the answer to \"");
-        buffer_add_span(text, decoded);
-        buffer_add_text(text, "\"");
+        buffer_add_text(text, ", the answer to ");
+        quote_phrase(text, decoded);
     }
-    buffer_add_text(text, ":\n");
-    if (json_scan_text(re.len > 0 ? said : data, room, &decoded))
-        buffer_add_span(text, decoded);
-    else
-        buffer_add_span(text, data);
+    put_said(text, json_scan_text(re.len > 0 ? said : data, room, &decoded) ? decoded : data);
     mem_free(room);
 }
 
 static void put_unread(struct buffer *text, const struct unread_message *message)
 {
     buffer_add_text(text, text->len > 0 ? "\n\nFrom " : "From ");
-    buffer_add_span(text, letter_from(message->letter));
+    quote_name(text, letter_from(message->letter));
     buffer_add_text(text, ", ");
     mcp_put_age(text, message->age_ms);
     buffer_add_text(text, " ago");
@@ -94,8 +97,9 @@ struct result {
     struct large_answer answer; /* must be first, because result_of casts to this struct */
     bool is_modern, is_error, is_event;
     struct buffer id, text;
-    size_t unread;     /* how many messages the agent has not read yet */
-    struct span agent; /* the agent's name, stored after the messages */
+    struct buffer from; /* the peer that has written `text`, or empty if this node has */
+    size_t unread;      /* how many messages the agent has not read yet */
+    struct span agent;  /* the agent's name, stored after the messages */
     size_t count;
     struct unread_message messages[]; /* unread messages, which the result lists before `text` */
 };
@@ -110,6 +114,14 @@ struct span mcp_text_of(struct span bytes)
     return utf8_is_valid(bytes) ? bytes : span_of_text("(bytes that are no text)");
 }
 
+static void put_answer(struct buffer *text, const struct result *result)
+{
+    buffer_add_text(text, "From ");
+    quote_name(text, buffer_span(&result->from));
+    buffer_add_text(text, result->is_error ? ", with an error" : "");
+    put_said(text, buffer_span(&result->text));
+}
+
 /* Writes the text as the tool's result. Also mentions the number of unread messages, because agents
  * do not check for them on their own. */
 static void put_result_text(const struct result *result, struct json_writer *json)
@@ -122,7 +134,10 @@ static void put_result_text(const struct result *result, struct json_writer *jso
         put_unread(&text, &result->messages[i]);
     if (text.len > 0 && result->text.len > 0)
         buffer_add_text(&text, "\n\n");
-    buffer_add_span(&text, mcp_text_of(buffer_span(&result->text)));
+    if (result->from.len > 0)
+        put_answer(&text, result);
+    else
+        buffer_add_span(&text, buffer_span(&result->text));
     if (result->unread > 0) {
         snprintf(note, sizeof note, "\n\n(%zu new message%s: read_messages)", result->unread,
                  result->unread == 1 ? "" : "s");
@@ -187,6 +202,7 @@ static void result_end(struct large_answer *answer, bool is_sent)
     api->mcp->has_news |= result->count > 0;
     buffer_free(&result->id);
     buffer_free(&result->text);
+    buffer_free(&result->from);
     mem_free(result);
 }
 
@@ -215,6 +231,7 @@ static struct result *result_new(const struct mcp_call *call, struct span text, 
     buffer_add_span(&result->id, buffer_span(&call->id));
     buffer_init(&result->text, SIZE_MAX);
     buffer_add_span(&result->text, text);
+    buffer_init(&result->from, SIZE_MAX);
     result->agent = agent_name(call->agent);
     span_take(&result->agent, &room);
     return result;
@@ -229,13 +246,19 @@ static void result_return(struct mcp_call *call, struct result *result, size_t b
     large_answer_begin(&result->answer, api, exchange, bytes);
 }
 
-void mcp_return(struct mcp_call *call, struct span text, bool is_error)
+void mcp_return_answer(struct mcp_call *call, struct span from, struct span text, bool is_error)
 {
     struct result *result = result_new(call, text, 0);
 
+    buffer_add_span(&result->from, from);
     result->is_error = is_error;
     result->unread = call->reader.wake != NULL ? 0 : count_unread(call);
     result_return(call, result, text.len);
+}
+
+void mcp_return(struct mcp_call *call, struct span text, bool is_error)
+{
+    mcp_return_answer(call, span_of("", 0), text, is_error);
 }
 
 void mcp_return_messages(struct mcp_call *call, struct span text)

@@ -13,6 +13,7 @@
 #include "node/base/utf8.h"
 #include "node/mcp/mcp.h"
 #include "node/mcp/peer_lines.h"
+#include "node/mcp/quote.h"
 
 /* --- Arguments and results --- */
 
@@ -109,20 +110,18 @@ static void ask(struct mcp_call *call, const struct api_call *request,
 static void explain_failure(struct mcp_call *call, struct agent_job *job)
 {
     struct api *api = call->api;
-    struct span whom = span_of_text(job->whom), outcome;
+    struct span whom = span_of_text(job->whom), outcome = mcp_member_of(job->exchange, "outcome");
     struct buffer room, there;
 
     buffer_init(&room, SIZE_MAX);
     buffer_init(&there, SIZE_MAX);
-    const struct shared_text *body = job->exchange->body;
-    outcome =
-        body == NULL ? span_of("", 0) : json_scan_member(span_of(body->data, body->len), "outcome");
     struct span why = mcp_error_of(job->exchange, &room);
     peer_lines_put_skills(api, &there);
     buffer_add(&there, "", 1);
-    if (!json_scan_equals(outcome, span_of_text("nobody")))
-        tell_model(call, true, "%s%.*s", job->from[0] != '\0' ? "It has failed: " : "",
-                   (int)why.len, (const char *)why.data);
+    if (json_scan_equals(outcome, span_of_text("failed")))
+        mcp_return_answer(call, agent_job_from(job), why, true);
+    else if (!json_scan_equals(outcome, span_of_text("nobody")))
+        mcp_return(call, why, true);
     else if (view_peer_find(&api->view, whom) != NULL)
         tell_model(call, true, "%s is there, but takes no tasks. Use send_message.", job->whom);
     else if (receiver_find(&api->messages->store, whom) != NULL)
@@ -142,10 +141,7 @@ static void continue_ask(struct mcp_call *call)
     if (job->has_ended && job->exchange->status >= 400) {
         explain_failure(call, job);
     } else if (job->has_ended) {
-        mcp_return(call,
-                   job->answer.len > 0 ? buffer_span(&job->answer)
-                                       : span_of_text("(an empty answer)"),
-                   false);
+        mcp_return_answer(call, agent_job_from(job), buffer_span(&job->answer), false);
     } else if (call->api->http.now_ms >= call->until_ms && call->agent->name_len == 0) {
         tell_model(
             call, true,
@@ -241,7 +237,8 @@ static void put_jobs(const struct mcp_call *call, struct buffer *text)
         buffer_add_text(text, " is still working on your task (");
         mcp_put_age(text, call->api->http.now_ms - job->begun_ms);
         buffer_add_text(text, job->progress[0] != '\0' ? "): " : ")");
-        buffer_add_text(text, job->progress);
+        if (job->progress[0] != '\0')
+            quote_phrase(text, span_of_text(job->progress));
     }
 }
 

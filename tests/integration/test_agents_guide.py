@@ -102,6 +102,6 @@ def test_two_agents_in_five_minutes(home: pathlib.Path) -> None:
             agent.says("kai")
             token = done(home, make_token).split()[0]
             done(home, add, token=token)
-            assert ask_over_mcp(home, "+ a line") == "reviewed for mia: + a line\n"
+            assert ask_over_mcp(home, "+ a line") == "From kai:\n> reviewed for mia: + a line\n"
             done(home, "git init -q . && echo a > a && git add a && echo b > a")
             assert "reviewed for mia: diff --git" in done(home, from_a_script, token=token)

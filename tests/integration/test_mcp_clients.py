@@ -36,7 +36,7 @@ def test_agents_of_both_eras_and_over_stdio_work_together(cluster):
     assert [status for _, status, _ in said] == ["done"] * 7, said
     texts = [text for _, _, text in said]
     assert "kai" in texts[1] and "fixing the tests" in texts[1] and "review" in texts[1]
-    assert texts[2] == "looks good: int main(){}\n"
+    assert texts[2].startswith("From ") and texts[2].endswith(":\n> looks good: int main(){}\n")
     assert "From mia" in texts[4] and "May I rebase?" in texts[4]
     assert any("From kai" in text and "At one." in text for text in texts[5:])
 

@@ -104,7 +104,7 @@ Test(large_answer, an_agent_asks_and_is_answered_at_length)
 
     cr_assert(says(frames_now(worker), "\"data\":\"look at xxx"));
     answer("it\\nis ");
-    cr_assert(hears(asked, 200, "\"text\":\"it\\nis xxx"));
+    cr_assert(hears(asked, 200, "> it\\n> is xxx"));
 }
 
 #define READ_MESSAGES                                                               \
