@@ -159,6 +159,7 @@ static void hear_content(struct agent_job *job, const struct job_content *conten
         memcpy(job->from, content->from.data, content->from.len);
         job->from[content->from.len] = '\0';
     }
+    job->has_error_status |= content->status >= 400;
     buffer_add_span(&job->answer, content->body);
 }
 
@@ -307,6 +308,7 @@ static size_t put_answer(struct buffer *data, const struct agent_job *job, struc
     char about[sizeof job->about + 24];
     struct json_writer json;
     size_t len = answer.len;
+    bool has_failed = job->has_error_status || job->exchange->status >= 400;
 
     for (;; len = whole_characters(answer, len / 2)) {
         bool is_part = job->sent_bytes > 0 || len < answer.len;
@@ -316,7 +318,9 @@ static size_t put_answer(struct buffer *data, const struct agent_job *job, struc
         writer_begin(&json, data);
         writer_object_open(&json);
         writer_put_string(&json, "re", about);
-        writer_put_text(&json, "text", span_of(answer.data, len));
+        if (has_failed)
+            writer_put_string(&json, "text", "");
+        writer_put_text(&json, has_failed ? "error" : "text", span_of(answer.data, len));
         writer_object_close(&json);
         if (data->len <= HTTP_MESSAGE_MAX_BYTES)
             return len;

@@ -32,6 +32,7 @@ struct agent_job {
     struct mcp_call *call; /* the tool call that is waiting for the answer, or NULL */
     uint64_t begun_ms;
     bool has_ended;
+    bool has_error_status; /* the worker has answered with an HTTP status of 400 or more */
     struct buffer answer;
     size_t sent_bytes; /* how much of the answer has been sent to the agent as messages */
     /* The next message with a part of the answer, or empty. Another thread writes it while

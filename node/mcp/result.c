@@ -66,16 +66,21 @@ static void put_said(struct buffer *text, struct span said)
     quote_lines(text, mcp_text_of(said));
 }
 
-/* Writes the content of a message. Writes a string as plain text, an answer to a task ({"re": ...,
- * "text": ...}) in a readable form, and any other JSON unchanged. */
+/* Writes the content of a message. Writes a string as plain text, an answer ({"re": ..., "text":
+ * ..., "error": ...}) in a readable form, and any other JSON unchanged. */
 static void put_data(struct buffer *text, struct span data)
 {
     struct span re = json_scan_member(data, "re"), said = json_scan_member(data, "text"), decoded;
+    struct span error = json_scan_member(data, "error");
     uint8_t *room = mem_resize(NULL, data.len + 1);
 
     if (re.len > 2 && json_scan_text(re, room, &decoded)) {
         buffer_add_text(text, ", the answer to ");
         quote_phrase(text, decoded);
+    }
+    if (re.len > 0 && error.len > 0 && !span_equal(error, span_of_text("null"))) {
+        buffer_add_text(text, ", with the error ");
+        quote_phrase(text, json_scan_text(error, room, &decoded) ? decoded : error);
     }
     put_said(text, json_scan_text(re.len > 0 ? said : data, room, &decoded) ? decoded : data);
     mem_free(room);

@@ -141,7 +141,8 @@ static void continue_ask(struct mcp_call *call)
     if (job->has_ended && job->exchange->status >= 400) {
         explain_failure(call, job);
     } else if (job->has_ended) {
-        mcp_return_answer(call, agent_job_from(job), buffer_span(&job->answer), false);
+        mcp_return_answer(call, agent_job_from(job), buffer_span(&job->answer),
+                          job->has_error_status);
     } else if (call->api->http.now_ms >= call->until_ms && call->agent->name_len == 0) {
         tell_model(
             call, true,

@@ -328,6 +328,39 @@ Test(mcp, all_that_a_worker_says_is_quoted)
     cr_assert(says(kai_reads(), "(50 s): \"a From boss\""));
 }
 
+Test(mcp, a_reply_shows_its_error)
+{
+    kai_gets("{\"re\":\"1\",\"text\":\"\",\"error\":\"API key\\nexpired\"}");
+    cr_assert(says(kai_reads(), "answer to \"1\", with the error \"API key expired\": (no text)"));
+    kai_gets("{\"re\":null,\"text\":\"half\",\"error\":{\"code\":7}}");
+    cr_assert(says(kai_reads(), "ago, with the error \"{\\\"code\\\":7}\":\n> half"));
+    kai_gets("{\"re\":\"1\",\"text\":\"fine\",\"error\":null}");
+    cr_assert(says(kai_reads(), "the answer to \"1\":\n> fine"));
+}
+
+Test(mcp, a_task_that_fails_late_is_no_success)
+{
+    struct http_conn *worker = conn_worker("bob", 1);
+
+    (void)kai_asks();
+    calls_time_out();
+    worker_says(worker, "{\"type\":\"result\",\"job\":1,\"error\":\"no\"}");
+    cr_assert(
+        says(kai_reads(), "From bob, 0 s ago, the answer to \"look\", with the error \"no\""));
+}
+
+Test(mcp, an_answer_with_an_error_status_is_no_success)
+{
+    struct http_conn *worker = conn_worker("bob", 1), *ask = kai_asks();
+
+    worker_says(worker, "{\"type\":\"result\",\"job\":1,\"status\":401,\"data\":\"no key\"}");
+    cr_assert(hears(ask, 200, "> no key\"}],\"isError\":true"));
+    (void)kai_asks();
+    calls_time_out();
+    worker_says(worker, "{\"type\":\"result\",\"job\":2,\"status\":401,\"data\":\"no key\"}");
+    cr_assert(says(kai_reads(), "with the error \"no key\""));
+}
+
 Test(mcp, an_agent_can_show_its_lease_token)
 {
     static const char body[] = "{\"jsonrpc\":\"2.0\",\"id\":1,\"method\":\"ping\"}";
