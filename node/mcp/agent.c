@@ -13,7 +13,6 @@
 #include "jobs/limits.h"
 #include "node/base/json_object.h"
 #include "node/base/net.h"
-#include "node/base/utf8.h"
 #include "node/jobs/job_content.h"
 #include "node/jobs/job_request.h"
 #include "node/mcp/mcp.h"
@@ -130,7 +129,8 @@ void agent_list(struct api *api, const struct api_call *call, const struct agent
 /* Returns `len`, or slightly less if the text would otherwise be cut inside a UTF-8 character. */
 static size_t whole_characters(struct span text, size_t len)
 {
-    while (len > 0 && len < text.len && (text.data[len] & 0xc0) == 0x80)
+    /* A character has at most three continuation bytes. Text that is not UTF-8 may have more. */
+    for (int i = 0; i < 3 && len > 0 && len < text.len && (text.data[len] & 0xc0) == 0x80; i++)
         len--;
     return len;
 }
@@ -205,7 +205,7 @@ static void on_progress(struct api *api, struct http_exchange *exchange,
     line = text.len > 0 ? memrchr(text.data, '\n', text.len) : NULL;
     if (line != NULL)
         text = span_of(line + 1, text.len - (size_t)(line + 1 - text.data));
-    if (text.len == 0 || !utf8_is_valid(text))
+    if (text.len == 0)
         return;
     copy_start(job->progress, sizeof job->progress, text);
     if (job->call != NULL)

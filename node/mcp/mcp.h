@@ -47,7 +47,8 @@ void mcp_return_answer(struct mcp_call *, struct span from, struct span text, bo
 /* Completes the call with the agent's unread messages, followed by this text. Marks the messages as
  * read once they are sent. */
 void mcp_return_messages(struct mcp_call *, struct span text);
-/* Returns the bytes, or a note for the model if they are not valid UTF-8. */
+/* Returns the bytes, or a note for the model if they are binary data: invalid UTF-8 with a NUL
+ * byte. In all other text, the JSON writer replaces each invalid byte with U+FFFD. */
 struct span mcp_text_of(struct span bytes);
 /* Writes a duration, such as "5 min". */
 void mcp_put_age(struct buffer *, uint64_t ms);

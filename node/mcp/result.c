@@ -116,7 +116,10 @@ static struct result *result_of(struct large_answer *answer)
 
 struct span mcp_text_of(struct span bytes)
 {
-    return utf8_is_valid(bytes) ? bytes : span_of_text("(bytes that are no text)");
+    bool is_binary =
+        bytes.len > 0 && memchr(bytes.data, '\0', bytes.len) != NULL && !utf8_is_valid(bytes);
+
+    return is_binary ? span_of_text("(bytes that are no text)") : bytes;
 }
 
 static void put_answer(struct buffer *text, const struct result *result)

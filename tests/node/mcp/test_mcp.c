@@ -361,6 +361,41 @@ Test(mcp, an_answer_with_an_error_status_is_no_success)
     cr_assert(says(kai_reads(), "with the error \"no key\""));
 }
 
+Test(mcp, only_the_bad_bytes_of_a_text_are_replaced)
+{
+    struct http_conn *worker = conn_worker("bob", 1), *ask = kai_asks();
+
+    /* "caf\xe9 au lait", in Latin-1 */
+    worker_says(
+        worker,
+        "{\"type\":\"result\",\"job\":1,\"encoding\":\"base64\",\"data\":\"Y2Fm6SBhdSBsYWl0\"}");
+    cr_assert_str_eq(text_in(ask), "From bob:\n> caf\xef\xbf\xbd au lait");
+    ask = kai_asks();
+    worker_says(
+        worker,
+        "{\"type\":\"result\",\"job\":2,\"encoding\":\"base64\",\"data\":\"/9j/4AAQ\"}"); /* a JPEG
+                                                                                           */
+    cr_assert(says(text_in(ask), "(bytes that are no text)"));
+    (void)kai_asks();
+    calls_time_out();
+    worker_says(
+        worker,
+        "{\"type\":\"result\",\"job\":3,\"encoding\":\"base64\",\"data\":\"Y2Fm6SBhdSBsYWl0\"}");
+    cr_assert(says(kai_reads(), "> caf\xef\xbf\xbd au lait"));
+}
+
+Test(mcp, a_long_answer_without_any_whole_character_ends)
+{
+    struct http_conn *worker = conn_worker("bob", 1);
+
+    (void)kai_asks();
+    calls_time_out();
+    struct agent *kai = TAILQ_FIRST(&stage->api.mcp->agents);
+    memset(buffer_extend(&TAILQ_FIRST(&kai->jobs)->answer, 500000), 0xb0, 500000);
+    worker_says(worker, "{\"type\":\"result\",\"job\":1,\"data\":\"end\"}");
+    cr_assert_eq(kai->job_count, 0U);
+}
+
 Test(mcp, an_agent_can_show_its_lease_token)
 {
     static const char body[] = "{\"jsonrpc\":\"2.0\",\"id\":1,\"method\":\"ping\"}";
