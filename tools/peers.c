@@ -72,6 +72,16 @@ static void show_peers(const json_t *peers)
 
 /* --- Table for scripts --- */
 
+/* Returns what the peer says about itself, beginning with what it is doing. */
+static json_t *own_words_of(const json_t *peer)
+{
+    const json_t *metadata = json_object_get(peer, "metadata");
+    const char *about = json_text_in(metadata, "about"), *doing = json_text_in(metadata, "doing");
+    if (doing[0] == '\0')
+        return json_incref(json_object_get(metadata, "about"));
+    return json_sprintf("now: %s%s%s", doing, about[0] != '\0' ? "; " : "", about);
+}
+
 /* Add new columns at the end, since scripts rely on their positions. */
 static void print_peers(const json_t *peers)
 {
@@ -85,9 +95,12 @@ static void print_peers(const json_t *peers)
         {"ISSUED BY", "issued_by"},
         {"HEALTH", "health"},
         {"JOBS", "metadata.jobs"},
-        {"ABOUT", "metadata.about"},
+        {"ABOUT", "about"},
         {"REPUTATION", "reputation_hint.note"},
     };
+    size_t index;
+    json_t *peer;
+    json_array_foreach(peers, index, peer) json_object_set_new(peer, "about", own_words_of(peer));
     output_table(peers, columns, sizeof columns / sizeof *columns);
 }
 

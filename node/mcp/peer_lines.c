@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "node/base/input.h"
 #include "node/base/json_object.h"
 #include "node/mcp/quote.h"
 #include "node/messages/messages.h"
@@ -50,6 +51,15 @@ static void put_member(struct buffer *text, const struct json_object *metadata, 
     quote_phrase(text, decoded);
 }
 
+/* Returns true if the metadata says how many jobs the peer does at once, as `aurora serve` does.
+ * Other peers may take jobs, too, but only their own node knows that. */
+static bool takes_jobs(const struct json_object *metadata)
+{
+    uint64_t count;
+
+    return input_number(json_object_member(metadata, "jobs"), UINT64_MAX, &count) && count > 0;
+}
+
 static void put_peer(const struct api *api, struct buffer *text, const struct view_peer *peer,
                      struct span own)
 {
@@ -68,6 +78,8 @@ static void put_peer(const struct api *api, struct buffer *text, const struct vi
     }
     if (record.peer.archetype_count == 0)
         buffer_add_text(text, "no skill named");
+    if (takes_jobs(&metadata))
+        buffer_add_text(text, "; takes jobs");
     put_member(text, &metadata, "about", "; ");
     put_member(text, &metadata, "program", "; ");
     put_member(text, &metadata, "doing", "; now: ");

@@ -5,8 +5,10 @@ import json
 import pathlib
 import subprocess
 
+import requests
+
 import npm
-from harness import AURORA, run
+from harness import AURORA, aurora, run, wait_until
 from python_stage import answers
 from test_messages import Listener
 
@@ -39,6 +41,19 @@ def test_agents_of_both_eras_and_over_stdio_work_together(cluster):
     assert texts[2].startswith("From ") and texts[2].endswith(":\n> looks good: int main(){}\n")
     assert "From mia" in texts[4] and "May I rebase?" in texts[4]
     assert any("From kai" in text and "At one." in text for text in texts[5:])
+
+
+def call(node, tool, **arguments):
+    """Calls a tool as the agent mia. Returns the text of its result."""
+    params = {"name": tool, "arguments": arguments}
+    request = {"jsonrpc": "2.0", "id": 1, "method": "tools/call", "params": params}
+    answer = requests.post(node.url("/mcp/mia"), json=request, timeout=120)
+    return answer.json()["result"]["content"][0]["text"]
+
+
+def test_scripts_see_what_an_agent_is_doing(node):
+    call(node, "set_status", doing="fixing tests")
+    wait_until(lambda: "fixing tests" in aurora("peers", "--node", node.http), 60, "its status")
 
 
 def test_a_script_that_ends_its_input_gets_all_answers(node, tmp_path):

@@ -396,6 +396,15 @@ Test(mcp, a_long_answer_without_any_whole_character_ends)
     cr_assert_eq(kai->job_count, 0U);
 }
 
+Test(mcp, the_list_says_who_takes_jobs)
+{
+    stage_peer(stage, STAGE_OTHER, "bob", "review", "{\"jobs\":2}");
+    stage_peer(stage, STAGE_OTHER, "eve", "review", "{\"jobs\":0}");
+    const char *list = text_in(called("kai", "list_peers", "{}"));
+    cr_assert(says(list, "bob: review; takes jobs; at n2"));
+    cr_assert_eq(count_of(list, "takes jobs"), 1U);
+}
+
 Test(mcp, an_agent_can_show_its_lease_token)
 {
     static const char body[] = "{\"jsonrpc\":\"2.0\",\"id\":1,\"method\":\"ping\"}";
