@@ -11,6 +11,15 @@
 #include "node/http/http_conn.h"
 #include "node/messages/messages.h"
 
+/* How many of an agent's latest messages read_messages reports on. Each report costs tokens. */
+#define AGENT_SENT_MAX 16
+
+/* A message that an agent has sent. */
+struct agent_sent {
+    char id[TOKEN_TEXT_BYTES];
+    enum message_state told; /* the last state that the agent was told */
+};
+
 struct agent {
     /* entry in mcp.agents, which is sorted by last activity, most recent last */
     TAILQ_ENTRY(agent) next;
@@ -22,6 +31,8 @@ struct agent {
     struct http_conn conn;
     TAILQ_HEAD(, agent_job) jobs;
     size_t job_count, call_count;
+    struct agent_sent sent[AGENT_SENT_MAX]; /* ring buffer, indexed by sent_count */
+    size_t sent_count;
 };
 
 /* A job that an agent has given to another peer. */

@@ -281,8 +281,7 @@ void mcp_return_messages(struct mcp_call *call, struct span text)
         count++;
         bytes += letter_size(message->letter);
     }
-    struct result *result = result_new(
-        call, count == 0 && text.len == 0 ? span_of_text("No new messages.") : text, count);
+    struct result *result = result_new(call, text, count);
     while (result->count < count) {
         message = mailbox_next(call->api, name, result->count > 0 ? message : NULL);
         struct unread_message *unread = &result->messages[result->count++];

@@ -213,14 +213,25 @@ static void explain_refusal(struct mcp_call *call)
     buffer_free(&there);
 }
 
+/* Tells the agent the id of its message, because replies and later reports refer to it. */
+static void confirm_sending(struct mcp_call *call)
+{
+    struct agent_sent *sent = &call->agent->sent[call->agent->sent_count++ % AGENT_SENT_MAX];
+    struct span id = mcp_member_of(call->sending, "message"); /* in quotes, without escapes */
+    bool waits = call->sending->status == 202;
+
+    snprintf(sent->id, sizeof sent->id, "%.*s", (int)id.len - 2, (const char *)id.data + 1);
+    sent->told = waits ? MESSAGE_WAITING : MESSAGE_DELIVERED;
+    tell_model(call, false, "%s %s. Its id is \"%s\".", call->whom.data,
+               waits ? "is away. The message waits for 7 days" : "has it", sent->id);
+}
+
 static void continue_sending(struct mcp_call *call)
 {
     if (call->sending->status >= 400)
         explain_refusal(call);
-    else if (call->sending->status == 202)
-        tell_model(call, false, "%s is away. The message waits for 7 days.", call->whom.data);
     else
-        tell_model(call, false, "%s has it.", call->whom.data);
+        confirm_sending(call);
 }
 
 /* --- read_messages --- */
@@ -243,12 +254,33 @@ static void put_jobs(const struct mcp_call *call, struct buffer *text)
     }
 }
 
+/* Writes a line for each of the agent's latest messages whose state has changed. */
+static void put_receipts(const struct mcp_call *call, struct buffer *text)
+{
+    struct agent *agent = call->agent;
+
+    for (size_t i = 0; i < AGENT_SENT_MAX; i++) {
+        struct agent_sent *sent = &agent->sent[(agent->sent_count + i) % AGENT_SENT_MAX];
+        const struct message *message =
+            message_find(&call->api->messages->store, span_of_text(sent->id));
+
+        if (message == NULL || message->state == sent->told)
+            continue;
+        sent->told = message->state;
+        buffer_add_text(text, text->len > 0 ? "\n\nYour message " : "Your message ");
+        quote_phrase(text, span_of_text(sent->id));
+        buffer_add_text(text, " to ");
+        quote_name(text, letter_to(message->letter));
+        buffer_add_text(text, " is now: ");
+        buffer_add_text(text, message_state_name(message->state));
+    }
+}
+
 static void on_mailbox(struct api *api, struct mailbox_reader *reader, enum gossip_result result)
 {
     struct mcp_call *call = (struct mcp_call *)(void *)reader;
     struct buffer text;
 
-    (void)api;
     call->is_reading = false;
     if (result != RESULT_OK) {
         tell_model(call, true,
@@ -258,7 +290,10 @@ static void on_mailbox(struct api *api, struct mailbox_reader *reader, enum goss
         return;
     }
     buffer_init(&text, SIZE_MAX);
+    if (mailbox_next(api, agent_name(call->agent), NULL) == NULL)
+        buffer_add_text(&text, "No new messages.");
     put_jobs(call, &text);
+    put_receipts(call, &text);
     mcp_return_messages(call, buffer_span(&text));
     buffer_free(&text);
 }

@@ -405,6 +405,25 @@ Test(mcp, the_list_says_who_takes_jobs)
     cr_assert_eq(count_of(list, "takes jobs"), 1U);
 }
 
+Test(mcp, an_agent_learns_what_became_of_its_message)
+{
+    char words[100];
+
+    (void)called("kai", "list_peers", "{}");
+    receiver_gone(&stage->api.messages->store, span_of_text("mia"), stage->wall_ms);
+    const char *said = text_in(called("kai", "send_message", "{\"to\":\"mia\",\"text\":\"Hi\"}"));
+    (void)called("mia", "list_peers", "{}");
+    const char *id = mailbox_next(&stage->api, span_of_text("mia"), NULL)->id;
+    snprintf(words, sizeof words, "waits for 7 days. Its id is \"%s\".", id);
+    cr_assert(says(said, words));
+    calls_time_out();
+    snprintf(words, sizeof words, "Your message \"%s\" to mia is now: delivered", id);
+    cr_assert(says(kai_reads(), words));
+    cr_assert(tells("mia", "read_messages", "{}", "Hi"));
+    cr_assert(says(kai_reads(), "to mia is now: read"));
+    cr_assert_str_eq(kai_reads(), "No new messages.");
+}
+
 Test(mcp, an_agent_can_show_its_lease_token)
 {
     static const char body[] = "{\"jsonrpc\":\"2.0\",\"id\":1,\"method\":\"ping\"}";
