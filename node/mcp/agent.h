@@ -33,6 +33,7 @@ struct agent {
     size_t job_count, call_count;
     struct agent_sent sent[AGENT_SENT_MAX]; /* ring buffer, indexed by sent_count */
     size_t sent_count;
+    bool knows_of_start; /* read_messages has told the agent when this node started */
 };
 
 /* A job that an agent has given to another peer. */

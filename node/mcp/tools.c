@@ -276,6 +276,19 @@ static void put_receipts(const struct mcp_call *call, struct buffer *text)
     }
 }
 
+/* Warns the agent once that its earlier tasks are lost, or it would wait for their answers forever.
+ * Jobs are only kept in memory, so the node cannot tell whether this agent had any. */
+static void put_start(const struct mcp_call *call, struct buffer *text)
+{
+    if (call->agent->knows_of_start)
+        return;
+    call->agent->knows_of_start = true;
+    buffer_add_text(text, text->len > 0 ? "\n\nThis node started " : "This node started ");
+    mcp_put_age(text, call->api->http.now_ms - call->api->options.started_ms);
+    buffer_add_text(text, " ago. If you still expect the answer to a task that you gave here "
+                          "before then, it is lost: ask again.");
+}
+
 static void on_mailbox(struct api *api, struct mailbox_reader *reader, enum gossip_result result)
 {
     struct mcp_call *call = (struct mcp_call *)(void *)reader;
@@ -294,6 +307,7 @@ static void on_mailbox(struct api *api, struct mailbox_reader *reader, enum goss
         buffer_add_text(&text, "No new messages.");
     put_jobs(call, &text);
     put_receipts(call, &text);
+    put_start(call, &text);
     mcp_return_messages(call, buffer_span(&text));
     buffer_free(&text);
 }

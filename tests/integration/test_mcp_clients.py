@@ -56,6 +56,14 @@ def test_scripts_see_what_an_agent_is_doing(node):
     wait_until(lambda: "fixing tests" in aurora("peers", "--node", node.http), 60, "its status")
 
 
+def test_an_agent_hears_once_that_a_crash_has_ended_its_tasks(node):
+    call(node, "read_messages")
+    node.kill()
+    node.start()
+    assert "it is lost: ask again" in call(node, "read_messages")
+    assert call(node, "read_messages") == "No new messages."
+
+
 def test_a_script_that_ends_its_input_gets_all_answers(node, tmp_path):
     pings = [json.dumps({"jsonrpc": "2.0", "id": number, "method": "ping"}) for number in range(20)]
     # From a file, `aurora mcp` reads EOF while all requests still wait for their responses.
