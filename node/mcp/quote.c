@@ -21,7 +21,7 @@ static size_t line_break_bytes(struct span text, size_t at)
 }
 
 /* Returns the position after the next line break, or the end of the text. */
-static size_t line_end(struct span text, size_t at)
+static size_t next_line_at(struct span text, size_t at)
 {
     for (; (at = text_plain_end(text, at)) < text.len; at++) {
         size_t bytes = line_break_bytes(text, at);
@@ -35,7 +35,7 @@ static size_t line_end(struct span text, size_t at)
 void quote_lines(struct buffer *out, struct span text)
 {
     for (size_t at = 0, end; at < text.len; at = end) {
-        end = line_end(text, at);
+        end = next_line_at(text, at);
         buffer_add_text(out, "> ");
         buffer_add(out, text.data + at, end - at);
     }

@@ -122,7 +122,7 @@ struct span mcp_text_of(struct span bytes)
     return is_binary ? span_of_text("(bytes that are no text)") : bytes;
 }
 
-static void put_answer(struct buffer *text, const struct result *result)
+static void put_peer_text(struct buffer *text, const struct result *result)
 {
     buffer_add_text(text, "From ");
     quote_name(text, buffer_span(&result->from));
@@ -143,7 +143,7 @@ static void put_result_text(const struct result *result, struct json_writer *jso
     if (text.len > 0 && result->text.len > 0)
         buffer_add_text(&text, "\n\n");
     if (result->from.len > 0)
-        put_answer(&text, result);
+        put_peer_text(&text, result);
     else
         buffer_add_span(&text, buffer_span(&result->text));
     if (result->unread > 0) {
