@@ -97,17 +97,30 @@ char *result_next(long long job, struct output *output)
 
 /* --- Replies and progress reports --- */
 
-/* Converts bytes to a JSON string. If they are not valid UTF-8, replaces each non-ASCII byte with
- * '?'. */
+/* Returns the length of the UTF-8 character at the start of `bytes`, or 0 if it is invalid. */
+static size_t character_len(const char *bytes, size_t left)
+{
+    unsigned char first = (unsigned char)bytes[0];
+    size_t len = first < 0x80 ? 1 : first < 0xe0 ? 2 : first < 0xf0 ? 3 : 4;
+    json_auto_t *string = len > 1 && len <= left ? json_stringn(bytes, len) : NULL;
+    return len == 1 || string != NULL ? len : 0;
+}
+
+/* Converts bytes to a JSON string. Replaces each byte that is not valid UTF-8 with '?'. */
 static json_t *any_string(const char *bytes, size_t len)
 {
     json_t *string = json_stringn(bytes, len);
     if (string != NULL)
         return string;
-    auto_free char *ascii = memory_own(malloc(len + 1));
-    for (size_t i = 0; i < len; i++)
-        ascii[i] = (bytes[i] & 0x80) != 0 ? '?' : bytes[i];
-    return json_stringn(ascii, len);
+    auto_free char *valid = memory_own(malloc(len));
+    memcpy(valid, bytes, len);
+    for (size_t at = 0; at < len;) {
+        size_t step = character_len(valid + at, len - at);
+        if (step == 0)
+            valid[at] = '?';
+        at += step;
+    }
+    return json_stringn(valid, len);
 }
 
 char *result_progress(long long job, const char *text)

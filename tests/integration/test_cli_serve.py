@@ -76,6 +76,20 @@ async def test_answers_and_calls_start_nothing(node):
         server.wait_line("mia has answered: Done?[2J", of="err")
 
 
+async def test_a_message_about_something_is_no_answer(node):
+    mia = await peer(node, "mia")
+    with kai(node, "cat"):
+        await mia.say("send", to="kai", id="1", data={"re": "build"})
+        assert (await mia.until("message"))["data"]["text"] == '{"re": "build"}'
+
+
+async def test_only_the_bad_bytes_of_an_answer_are_replaced(node):
+    mia = await peer(node, "mia")
+    with kai(node, r"printf 'caf\351 f\303\274r \342\202'"):
+        await mia.say("send", to="kai", id="1", data="x")
+        assert (await mia.until("message"))["data"]["text"] == "caf? für ??"
+
+
 async def test_a_failure_is_an_answer_with_what_was_written(node):
     mia = await peer(node, "mia")
     with kai(node, "echo half; echo 'no more tokens' >&2; exit 1"):
