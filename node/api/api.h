@@ -68,8 +68,19 @@ struct api_options {
     /* True if --trust-proxy was given. All proxies are then known, so any other address is a
      * client's own. */
     bool knows_proxies;
-    uint32_t ttl_s; /* default lease time */
+    uint32_t ttl_s;           /* default lease time */
+    uint32_t orphan_grace_ms; /* how long the peers of a dead node stay listed */
     uint32_t connections_max, connections_per_address_max;
+};
+
+/* When this node's problems began, for GET /v1/status. The times are on the monotonic clock, and 0
+ * while the node does not have the problem. */
+struct api_problems {
+    unsigned trouble; /* the enum trouble that began at trouble_ms */
+    uint64_t trouble_ms, catching_up_ms;
+    uint64_t refused_first_ms, refused_last_ms;
+    uint64_t refused_count; /* requests refused since refused_first_ms */
+    uint64_t refused_total; /* requests refused since the node started */
 };
 
 struct api {
@@ -97,6 +108,7 @@ struct api {
     /* When `scratch` last held a list of peers. Lists can make it large, so its memory is freed a
      * while later. */
     uint64_t listed_ms;
+    struct api_problems problems;
 
     /* State of the API's modules. The types are opaque, so that only the modules themselves can
      * access it. */
