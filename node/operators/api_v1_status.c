@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* api_v1_status.c - /v1/members, /v1/status and /v1/why: the cluster as this node sees it */
+#include "node/operators/api_v1_status.h"
+
 #include <stdlib.h>
 #include <string.h>
 
@@ -151,7 +153,77 @@ void api_v1_members(struct api *api, const struct api_call *call)
     api_answer_scratch(api, call->exchange, (struct api_answer){.status = 200});
 }
 
+/* --- When problems began --- */
+
+/* Refused requests are reported until the node has refused none for this long. */
+#define REFUSED_QUIET_MS 300000
+
+static void note_refusals(struct api *api)
+{
+    struct api_problems *problems = &api->problems;
+    struct http_stats http; /* totals across all threads */
+
+    http_team_sum(api->http.team, &http);
+    uint64_t total = stat_read(api_stat(&http, refused)) + stat_read(&http.connections_refused);
+    if (api->http.now_ms - problems->refused_last_ms >= REFUSED_QUIET_MS)
+        problems->refused_count = problems->refused_first_ms = 0;
+    if (total == problems->refused_total)
+        return;
+    if (problems->refused_count == 0)
+        problems->refused_first_ms = api->http.now_ms;
+    problems->refused_last_ms = api->http.now_ms;
+    problems->refused_count += total - problems->refused_total;
+    problems->refused_total = total;
+}
+
+void api_v1_status_note(struct api *api)
+{
+    struct api_problems *problems = &api->problems;
+    enum trouble trouble = trouble_now(api);
+
+    if (trouble != problems->trouble)
+        problems->trouble_ms = trouble == TROUBLE_NONE ? 0 : api->http.now_ms;
+    problems->trouble = trouble;
+    if (api->view.status.converged || api->view.status.cut_off)
+        problems->catching_up_ms = 0;
+    else if (problems->catching_up_ms == 0)
+        problems->catching_up_ms = api->http.now_ms;
+    note_refusals(api);
+}
+
+/* Writes a time of the monotonic clock as a date, or null if the time is 0. */
+static void put_since(struct api *api, struct json_writer *json, const char *key, uint64_t mono_ms)
+{
+    char time[TIME_TEXT_ISO_BYTES];
+    uint64_t wall_ms = view_wall_ms(&api->view, (int64_t)mono_ms);
+
+    writer_put_string(json, key, mono_ms != 0 ? time_text_iso(wall_ms * 1000, time) : NULL);
+}
+
+static void put_problems(struct api *api, struct json_writer *json)
+{
+    const struct api_problems *problems = &api->problems;
+
+    api_v1_status_note(api);
+    put_since(api, json, "trouble_since", problems->trouble_ms);
+    put_since(api, json, "catching_up_since", problems->catching_up_ms);
+    put_since(api, json, "refused_since", problems->refused_first_ms);
+    writer_put_number(json, "refused", problems->refused_count);
+}
+
 /* --- /v1/status --- */
+
+/* Writes for how many more seconds the peers of a dead node stay listed. This is an upper limit:
+ * their leases may end earlier, or the node may have been unreachable before it was called dead. */
+static void put_grace(struct api *api, struct json_writer *json, const struct view_home *home)
+{
+    if (home->member == NULL || home->member->state < MEMBER_DEAD)
+        return;
+    int64_t end_ms = home->member->since_ms + api->options.orphan_grace_ms;
+    int64_t left_ms = end_ms - (int64_t)api->http.now_ms;
+
+    writer_put_number(json, "grace_seconds", left_ms > 0 ? (uint64_t)(left_ms + 999) / 1000 : 0);
+}
 
 static const char *home_presence_name(enum home_presence presence)
 {
@@ -180,6 +252,7 @@ static void home_put(struct api *api, struct json_writer *json, const struct vie
     writer_put_number(json, "behind_by", is_behind ? home->head_version - home->applied : 0);
     writer_put_bool(json, "equivocating", home->log_state == LOG_EQUIVOCATING);
     writer_put_string(json, "standing", home_presence_name(home->presence));
+    put_grace(api, json, home);
     writer_object_close(json);
 }
 
@@ -282,6 +355,7 @@ void api_v1_status(struct api *api, const struct api_call *call)
     api_json_begin(api, &json);
     put_node(api, &json);
     put_flags(api, &json);
+    put_problems(api, &json);
     writer_put_string(&json, "view", view_digest_text(&api->view, digest));
     writer_put_number(&json, "peers", view_peer_count(&api->view));
     writer_put_number(&json, "members", api->view.member_count);
