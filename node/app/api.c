@@ -21,6 +21,7 @@
 #include "node/lists/watch.h"
 #include "node/mcp/mcp.h"
 #include "node/messages/messages.h"
+#include "node/operators/api_v1_status.h"
 #include "node/operators/history.h"
 #include "node/operators/past.h"
 #include "node/operators/ready.h"
@@ -278,7 +279,7 @@ void api_on_event(struct api *api, const struct gossip_event *event)
         work_lose_node(api, event->member.tag);
     }
     if (event->kind == GOSSIP_EVENT_STATUS)
-        workers_check_health(api);
+        workers_check_health(api), api_v1_status_note(api);
     checks_on_event(api, event);
     signal_clients_on_event(api, event);
     if (event->kind != GOSSIP_EVENT_REPLY || messages_on_reply(api, &event->reply))
