@@ -14,13 +14,13 @@ function quoted(text) {
   return /^[\w.:@/-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
 }
 
-/** Examples of how to look up the peer.
- * @type {Record<string, (id: string, url: string) => string>} */
+/** Examples of how to look up the peer. `path` is the route that knows it.
+ * @type {Record<string, (id: string, url: string, path: string) => string>} */
 const WAYS = {
-  curl: (id, url) => `curl ${quoted(`${url}/v1/peers/${encodeURIComponent(id)}`)}`,
-  JavaScript: (id, url) => [
+  curl: (_, url, path) => `curl ${quoted(`${url}${path}`)}`,
+  JavaScript: (_, url, path) => [
     `const client = new DiscoveryClient({ endpoints: ${JSON.stringify(url)} })`,
-    `await client.get(${JSON.stringify(`/v1/peers/${encodeURIComponent(id)}`)})`].join('\n'),
+    `await client.get(${JSON.stringify(path)})`].join('\n'),
   'Command line': (id, url) => `aurora --node ${url} why ${quoted(id)}`,
 };
 let way = 'curl';
@@ -30,7 +30,8 @@ export function chooseWay(name) {
   way = name;
 }
 
-function findBox(id, url) {
+function findBox(id, url, isHere) {
+  const path = `/v1/${isHere ? 'peers' : 'why'}/${encodeURIComponent(id)}`;
   const tabs = Object.keys(WAYS).map((name) => make('button', {
     type: 'button', role: 'tab', id: `way-${name.split(' ')[0]}`, 'aria-controls': 'way',
     'aria-selected': String(name === way), tabindex: name === way ? '0' : '-1', 'data-way': name,
@@ -38,7 +39,8 @@ function findBox(id, url) {
   return make('div', { class: 'todo' }, make('h2', {}, 'Find it'),
               make('div', { class: 'tabs', role: 'tablist', 'aria-label': 'Language' }, ...tabs),
               make('pre', { id: 'way', role: 'tabpanel', tabindex: '0',
-                            'aria-labelledby': `way-${way.split(' ')[0]}` }, WAYS[way](id, url)));
+                            'aria-labelledby': `way-${way.split(' ')[0]}` },
+                   WAYS[way](id, url, path)));
 }
 
 /* --- Headlines ------------------------------------------------------------------------------- */
@@ -113,8 +115,9 @@ export const peerView = {
     const url = cluster.status?.http ?? location.origin;
     const crumbs = make('p', { class: 'crumbs' }, make('a', { href: '#peers' }, 'Peers'), ' / ',
                         make('bdi', { class: 'id' }, id));
-    const said = record ? headline(hereSaid(record), findBox(id, url))
-      : headline(goneSaid(id, events), againBox(url));
+    const said = record ? headline(hereSaid(record), findBox(id, url, true))
+      : headline(goneSaid(id, events),
+                 make('div', { class: 'todos' }, againBox(url), findBox(id, url, false)));
     const stays = staysOf(events);
     const registered = record ?? last;
     return { title: id, nodes: [crumbs, said, ...(stays.length ? [staysCard(stays)] : []),

@@ -68,7 +68,9 @@ function stateField(chosen) {
 }
 
 function filterForm(query) {
-  return make('form', { class: 'filter', 'data-to': 'peers' },
+  /* A field keeps what the user has typed. The key makes morph() replace the form when the query
+   * changes. */
+  return make('form', { class: 'filter', 'data-to': 'peers', 'data-key': String(query) },
               field('contains', 'Words, or a part of the id', query.get('contains'), 'any'),
               field('archetype', 'Archetype', query.get('archetype'), 'any'),
               field('home', 'Node', query.get('home'), 'any'),
