@@ -21,6 +21,7 @@ const RANGES = {
 const PEERS_PX = 168;
 const BARS_PX = 54;
 const LANES_MAX = 12;
+const CURVES_MAX = 10;
 
 /** State of the figure. `range` is a key of RANGES: until the user chooses one, the shortest that
  * contains all samples. `at` is the index of the sample whose values are shown, or -1 for the
@@ -51,6 +52,14 @@ function peersIn(name) {
   return (sample) => sample.archetypes.find((one) => one.name === name)?.peers;
 }
 
+/* Returns the archetypes to draw: those of the latest sample, then those that were largest. */
+function archetypesIn(samples) {
+  const earlier = samples.flatMap((sample) => sample?.archetypes ?? [])
+    .sort((a, b) => b.peers - a.peers);
+  const names = [...samples.at(-1)?.archetypes ?? [], ...earlier].map(({ name }) => name);
+  return [...new Set(names)].slice(0, CURVES_MAX);
+}
+
 /* --- Rows ------------------------------------------------------------------------------------ */
 
 function labelled(label, note) {
@@ -67,7 +76,7 @@ function readout(...rows) {
 
 function peersRow(samples) {
   const all = valuesOf(samples, ({ peers }) => peers);
-  const names = (samples.at(-1)?.archetypes ?? []).map(({ name }) => name);
+  const names = archetypesIn(samples);
   const most = mostOf(all);
   const link = (name) => make('a', { href: `#peers?archetype=${encodeURIComponent(name)}` },
                               make('bdi', { class: 'id' }, name));

@@ -67,8 +67,24 @@ const GROUPS = {
 };
 
 /** Describes an event about a group of peers for eventList(). */
-export function toldGroup({ until, event, reason, node, count: number, peer_id: id }) {
+function toldGroup({ until, event, reason, node, count: number, peer_id: id }) {
   const they = number === 1 ? peerName(id) : count(number, 'peer');
   const title = GROUPS[reason ?? event] ?? ((who, where) => phrase`${who} went from ${where}`);
   return { time: until, title: title(they, nodeName(node)) };
+}
+
+const NEWEST_MAX = 10;
+const GRAVE_MAX = 10;
+
+/** Describes the newest events, and also the latest grave ones, so that routine registrations do
+ * not push out yesterday's death of a node. Returns them newest first.
+ * @param {{events: any[], groups: any[]}} cluster */
+export function toldLately({ events, groups }) {
+  const newest = (list, most) => list
+    .sort((a, b) => ((a.until ?? a.time) < (b.until ?? b.time) ? 1 : -1)).slice(0, most);
+  const all = [...events, ...groups];
+  const grave = all.filter(({ event, reason }) => (
+    EVENTS[event]?.[1] === 'bad' || reason === 'home-dead'));
+  const chosen = new Set([...newest(all, NEWEST_MAX), ...newest(grave, GRAVE_MAX)]);
+  return newest([...chosen]).map((one) => (one.until ? toldGroup(one) : told(one)));
 }

@@ -2,13 +2,12 @@
 /* overview.js - the view "Overview": problems, charts and recent events */
 import { make } from '../pages/dom.js';
 import { drawFigure } from './figure.js';
-import { told, toldGroup } from './happened.js';
+import { toldLately } from './happened.js';
 import { adviceBox, card, eventList, headline, muted } from './parts.js';
 import { phrase, plain } from './phrase.js';
 import { agreement, findings } from './verdict.js';
 import { clientsCard } from './work.js';
 
-const EVENTS_MAX = 10;
 const CLIENTS_MAX = 5;
 
 /** @param {import('./cluster.js').Cluster} cluster */
@@ -21,11 +20,8 @@ function drawVerdict(cluster) {
 }
 
 function happenedCard(cluster) {
-  const events = [...cluster.events.slice(-EVENTS_MAX).map(told),
-                  ...cluster.groups.slice(-EVENTS_MAX).map(toldGroup)];
-  events.sort((a, b) => (a.time < b.time ? 1 : -1));
-  return card('What happened', [],
-              events.length ? eventList(events.slice(0, EVENTS_MAX)) : muted('Nothing yet.'));
+  const events = toldLately(cluster);
+  return card('What happened', [], events.length ? eventList(events) : muted('Nothing yet.'));
 }
 
 /* Lists the clients that send this node most requests, if the node tells this page. */
