@@ -1,15 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 /* cluster.js - polls the node for the state of the cluster, and other nodes for their own status */
 import { accessToken } from '../pages/access.js';
+import { Differences } from './differences.js';
 import { heard, mayAsk } from '../pages/members.js';
 
-const ASK_MS = 1500;
+/* Time from the start of one poll to the start of the next. The page must show a problem within
+ * 2 s, so this leaves 1 s for the network. */
+const ASK_MS = 1000;
+const OVERDUE_MS = 2000; /* the page warns if the answer to a poll has not begun after this long */
 const SLOWLY_MS = 10000; /* how often to request data that changes slowly, or is large */
 const AGAIN_MAX_MS = 10000; /* maximum retry delay */
 const WITHIN_MS = 8000;
 const OTHERS_MAX = 8; /* maximum number of other nodes to poll */
-/* Nodes learn of a change at different times, so report only differences that last this long. */
-const DIFFERS_MS = 10000;
 
 /* Browsers keep a record of the last 250 requests for scripts that measure them. Nobody does. */
 performance.setResourceTimingBufferSize(0);
@@ -18,8 +20,8 @@ performance.setResourceTimingBufferSize(0);
 export const HERE = new URL('.', location.href).href;
 
 /** Asks a node, and returns its answer: an object, or the text if it is not JSON. Throws an error
- * with the HTTP `status`, if there was an answer. */
-export async function ask(path, from = HERE) {
+ * with the HTTP `status`, if there was an answer. Calls `onHeaders` when the answer begins. */
+export async function ask(path, from = HERE, onHeaders = () => {}) {
   const token = accessToken();
   const patience = new AbortController();
   const timer = setTimeout(() => patience.abort(new Error('no answer in time')), WITHIN_MS);
@@ -28,6 +30,7 @@ export async function ask(path, from = HERE) {
       headers: token ? { Authorization: `Bearer ${token}` } : {},
       referrerPolicy: 'no-referrer', signal: patience.signal,
     });
+    onHeaders();
     const isJson = response.headers.get('Content-Type')?.startsWith('application/json');
     const said = isJson ? await response.json() : await response.text();
     if (response.ok) return said;
@@ -71,9 +74,6 @@ export class Cluster {
   seconds = 300;
   /** @type {Map<string, any>} other nodes' responses to GET /v1/status, by node id */
   others = new Map();
-  /** Other nodes that list other peers than this one, by id. `ours` and `theirs` are hashes of the
-   * two lists. @type {Map<string, {ours: string, theirs: string, since: number}>} */
-  #differing = new Map();
   /** @type {{since: number, error: any}|null} set while the node does not answer */
   failure = null;
   /** @type {any} the answer to GET /v1/usage, or null if it is refused */
@@ -83,8 +83,9 @@ export class Cluster {
   #onChange;
   #timer = 0;
   #failures = 0;
-  #slowlyAt = -Infinity;
-  #states = '';
+  #differences = new Differences();
+  /** @type {Map<string, {at: number, cause: any, isBusy: boolean}>} the last load of each kind */
+  #loads = new Map();
 
   /** @param {() => void} onChange */
   constructor(onChange) {
@@ -95,35 +96,40 @@ export class Cluster {
   /** Nodes whose list of peers has differed from this node's for a while.
    * @returns {{id: string, since: number}[]} */
   get differing() {
-    return [...this.#differing].map(([id, { since }]) => ({ id, since }))
-      .filter(({ since }) => Date.now() - since > DIFFERS_MS);
+    return this.#differences.lasting;
   }
 
   /** Asks the node for its status now, and then regularly while the page is visible. */
   async look() {
     clearTimeout(this.#timer);
+    const began = Date.now();
+    const overdue = setTimeout(() => {
+      this.failure ??= { since: began, error: new Error('Its answer is overdue') };
+      this.#onChange();
+    }, OVERDUE_MS);
+    /* On a slow network a long answer takes longer than OVERDUE_MS, but it begins in time. */
+    const poll = (path) => ask(path, HERE, () => clearTimeout(overdue));
     try {
-      const [status, { members }] = await Promise.all([ask('v1/status'), ask('v1/members')]);
+      const [status, { members }] = await Promise.all([poll('v1/status'), poll('v1/members')]);
       this.status = status;
-      const cutOff = this.events.filter(({ event }) => event === 'cut_off').at(-1);
-      this.members = heard(members, status.cut_off, cutOff?.time);
+      this.members = heard(members, status.cut_off, status.trouble_since);
       this.failure = null;
       this.#failures = 0;
       this.#lookSlowly();
     } catch (error) {
-      this.failure ??= { since: Date.now(), error };
-      this.failure.error = error;
+      this.failure = { since: this.failure?.since ?? began, error };
       this.#failures++;
     }
+    clearTimeout(overdue);
     this.#onChange();
     clearTimeout(this.#timer);
-    if (!document.hidden) this.#timer = setTimeout(() => this.look(), this.#pauseMs());
+    const spentMs = Math.max(0, Date.now() - began); /* the computer's clock may be set back */
+    if (!document.hidden) this.#timer = setTimeout(() => this.look(), this.#pauseMs() - spentMs);
   }
 
   /** Loads the history again, with samples of this length. */
   chooseSeconds(seconds) {
     this.seconds = seconds;
-    this.#slowlyAt = -Infinity;
     this.look();
   }
 
@@ -132,20 +138,30 @@ export class Cluster {
     return Math.min(ASK_MS * 2 ** Math.max(0, this.#failures - 1), AGAIN_MAX_MS);
   }
 
-  /* Loads the history, the events and the status of other nodes, unless they were loaded recently
-   * and no node's state has changed. */
-  async #lookSlowly() {
+  /* Loads the data that is large or changes slowly. */
+  #lookSlowly() {
+    const { homes, trouble, refused_since: refusedSince } = this.status;
     const states = this.members
       .map(({ id, state, epoch, storage }) => `${id} ${state} ${epoch} ${storage}`).join();
-    const isNew = states !== this.#states;
-    if (!isNew && Date.now() - this.#slowlyAt < SLOWLY_MS) return;
-    this.#states = states;
-    this.#slowlyAt = Date.now();
-    await Promise.allSettled([
-      ask(`v1/history?seconds=${this.seconds}`).then((history) => { this.history = history; }),
-      this.#askEvents(), this.#askOthers(),
-      askMore('v1/usage').then((usage) => { this.usage = usage; }),
-    ]);
+    const orphans = homes.filter(({ standing }) => standing === 'gone').map(({ peers }) => peers);
+    this.#refresh('history', `${states} ${this.seconds}`, async () => {
+      this.history = await ask(`v1/history?seconds=${this.seconds}`);
+    });
+    this.#refresh('events', `${states} ${trouble?.name} ${orphans}`, () => this.#askEvents());
+    this.#refresh('others', this.#differences.areSuspected ? Date.now() : states,
+                  () => this.#askOthers());
+    this.#refresh('usage', refusedSince, async () => { this.usage = await askMore('v1/usage'); });
+  }
+
+  /* Calls `load` every SLOWLY_MS, and at once if `cause` has changed. Waits for the previous load
+   * of this kind, so that requests do not pile up on a slow network. */
+  async #refresh(kind, cause, load) {
+    const last = this.#loads.get(kind);
+    if (last && (last.isBusy || (last.cause === cause && Date.now() - last.at < SLOWLY_MS))) return;
+    const next = { at: Date.now(), cause, isBusy: true };
+    this.#loads.set(kind, next);
+    await load().catch(() => {}); /* look() reports a node that does not answer */
+    next.isBusy = false;
     this.#onChange();
   }
 
@@ -169,17 +185,6 @@ export class Cluster {
     const answers = await Promise.allSettled(asked.map(({ http }) => ask('v1/status', `${http}/`)));
     this.others = new Map(answers.flatMap((answer, at) => (
       answer.status === 'fulfilled' ? [[asked[at].id, answer.value]] : [])));
-    this.#compare();
-  }
-
-  #compare() {
-    const ours = this.status.view;
-    for (const [id, { view: theirs, converged }] of this.others) {
-      const known = this.#differing.get(id);
-      if (theirs === ours || !converged || !this.status.converged) this.#differing.delete(id);
-      else if (known?.ours !== ours || known.theirs !== theirs)
-        this.#differing.set(id, { ours, theirs, since: Date.now() });
-    }
-    for (const id of this.#differing.keys()) if (!this.others.has(id)) this.#differing.delete(id);
+    this.#differences.compare(this.status, this.others);
   }
 }

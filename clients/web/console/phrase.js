@@ -5,7 +5,8 @@
  * markup nor reverse the text direction of the words around it. */
 import { make } from '../pages/dom.js';
 
-/** @typedef {{name: string, to: string|null}} Name `to`: link to the page about it, or null */
+/** @typedef {{name: string, to: string|null, isTimer?: boolean}} Name `to`: link to the page about
+ * it, or null */
 /** @typedef {(string|Name)[]} Phrase */
 
 /** @returns {Name} */
@@ -21,6 +22,12 @@ export function nodeName(name) {
 /** @returns {Name} */
 export function peerName(id) {
   return nameOf(id, `#peers/${encodeURIComponent(id)}`);
+}
+
+/** Marks a text that changes every second, so that screen readers do not announce each change.
+ * @returns {Name} */
+export function countdown(text) {
+  return { name: text, to: null, isTimer: true };
 }
 
 /** Template tag: phrase`${nodeName(node)} died at ${time}.` Values may be phrases, too. A line
@@ -48,6 +55,7 @@ export function plain(parts) {
 export function shown(parts) {
   return parts.map((part) => {
     if (typeof part === 'string') return part;
+    if (part.isTimer) return make('span', { role: 'timer', 'aria-live': 'off' }, part.name);
     const name = make('bdi', { class: 'id' }, part.name);
     return part.to === null ? name : make('a', { href: part.to }, name);
   });

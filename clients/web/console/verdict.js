@@ -4,8 +4,8 @@
  * Each check looks for one kind of problem. The most serious problem becomes the page's
  * headline. */
 import { storageOf } from '../pages/members.js';
-import { listed, nameOf, nodeName, phrase } from './phrase.js';
-import { count, moment, reasonOf, sentence, timeOf } from '../pages/words.js';
+import { countdown, listed, nameOf, nodeName, phrase } from './phrase.js';
+import { count, duration, moment, reasonOf, sentence, timeOf } from '../pages/words.js';
 
 /** @typedef {import('./phrase.js').Phrase} Phrase */
 /** @typedef {{title: string, text?: Phrase, command?: string, note?: Phrase}} Advice */
@@ -66,12 +66,11 @@ const TROUBLES = {
 };
 
 /** @returns {Finding|null} */
-function troubled(cluster) {
-  const { trouble, name } = cluster.status;
+function troubled({ status }) {
+  const { trouble, name } = status;
   if (!trouble) return null;
   const [state, command] = TROUBLES[trouble.name] ?? ['has trouble', 'sudo aurora status'];
-  const began = lastAbout(cluster, name, ({ event, text }) => (
-    text === trouble.text || event === `node.${trouble.name}`));
+  const began = timeOf(status.trouble_since);
   const [what, ...rest] = trouble.text.split('. ');
   return {
     kind: 'bad', title: phrase`${nodeName(name)} ${state}${since(began)}.`, text: [sentence(what)],
@@ -86,8 +85,9 @@ function catchesUp({ status }) {
   const [has, lacks] = [sum('version'), sum('behind_by')];
   const text = lacks > 0 ? phrase`It has ${has} of ${has + lacks} changes.`
     : phrase`It does not know yet whether it has all peers.`;
+  const began = timeOf(status.catching_up_since);
   return {
-    kind: 'warn', title: phrase`${nodeName(status.name)} is catching up.`,
+    kind: 'warn', title: phrase`${nodeName(status.name)} is catching up${since(began)}.`,
     text: phrase`${text} Until then, its lists may lack peers.`,
     advice: { title: 'Wait a few seconds', text: phrase`To wait in a terminal:`,
               command: 'aurora status --wait --timeout 60',
@@ -166,16 +166,21 @@ function countSince({ groups }, name, began, test) {
 function fateOf(cluster, name, began) {
   const moved = countSince(cluster, name, began, ({ event }) => event === 'peer.moved');
   const hidden = countSince(cluster, name, began, ({ reason }) => reason === 'home-dead');
-  const left = cluster.status.homes
-    .filter((home) => home.name === name && home.standing === 'gone')
-    .reduce((sum, home) => sum + home.peers, 0);
+  const homes = cluster.status.homes
+    .filter((home) => home.name === name && home.standing === 'gone');
+  const left = homes.reduce((sum, home) => sum + home.peers, 0);
+  const seconds = Math.max(0, ...homes.map((home) => home.grace_seconds ?? 0));
+  const within = seconds ? phrase`for at most ${countdown(duration(seconds))}` : 'for a moment';
+  /** @type {[number, Phrase][]} */
   const fates = [
-    [moved, 'went on at other nodes by themselves.'],
-    [left, 'can follow within 90 s. After that, a heartbeat brings them back.'],
-    [hidden, 'vanished with it, until their next heartbeat.'],
-  ].filter(([number]) => number > 0);
-  if (fates.length === 0) return phrase`It had no peers.`;
-  return [fates.map(([number, fate]) => `${count(number, 'peer')} ${fate}`).join(' ')];
+    [moved, phrase`went on at other nodes by themselves.`],
+    [left, phrase`can follow ${within}. After that, a heartbeat brings them back.`],
+    [hidden, phrase`vanished with it, until their next heartbeat.`],
+  ];
+  const said = fates.filter(([number]) => number > 0)
+    .flatMap(([number, fate], at) => phrase`${at ? ' ' : ''}${count(number, 'peer')} ${fate}`);
+  /* The node may have had peers that went before this node's events begin. */
+  return said.length ? said : phrase`No peers are listed for it.`;
 }
 
 /** Says what happens to the peers of a node that does not answer, or has left. @returns {Phrase} */
@@ -226,13 +231,12 @@ function incompatible({ status, members }) {
 }
 
 /** @returns {Finding|null} */
-function refusesClients({ status, history, usage }) {
-  const sample = history.samples.at(-1);
-  if (history.seconds > 300 || !sample?.refused) return null;
+function refusesClients({ status, usage }) {
+  if (!status.refused) return null;
   return {
     kind: 'warn',
-    title: phrase`${nodeName(status.name)} refused ${count(sample.refused, 'request')} in the last
-      five minutes.`,
+    title: phrase`${nodeName(status.name)} has refused ${count(status.refused, 'request')}${
+      since(timeOf(status.refused_since))}.`,
     text: phrase`A client asks too often, or the node is full.`,
     advice: { title: 'Find out why', text: phrase`429: a client asks too often, or the node is
                 full. 503: it has too many connections.`,
