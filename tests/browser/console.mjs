@@ -1,19 +1,53 @@
 // SPDX-License-Identifier: Apache-2.0
 /* console.mjs - browser tests of the console, which must report the faults of real nodes */
 import assert from 'node:assert/strict';
+import { readFile } from 'node:fs/promises';
 import { fits, tabTo } from './scenarios.mjs';
+
+/* The page compares nodes every 10 s, and reports a difference after another 10 s. */
+const DIFFERS_WITHIN_MS = 70000;
 
 /** Waits until the page's headline says this. */
 async function says(page, text) {
   await page.getByRole('heading', { level: 1 }).getByText(text).waitFor();
 }
 
-/** Registers a peer as any program can, without a client. */
-async function register(visit, node, peerId, more = {}) {
-  const response = await fetch(`${visit.nodes[node]}/register`, {
+/** Waits until `knows` is true for the node's status and members. Then checks that the very next
+ * poll makes the page say `pattern`. Counting polls works on a busy machine, where measuring time
+ * does not. cluster.test.mjs checks that the page polls once a second. */
+async function saysAtNextPoll(visit, page, knows, pattern) {
+  const get = async (path) => (await fetch(new URL(path, page.url()))).json();
+  await visit.until(async () => knows(await get('v1/status'), (await get('v1/members')).members),
+                    `the node knows ${pattern}`);
+  /* Polls do not overlap. So when the second one begins, the page has drawn the first. */
+  const said = await page.evaluate(() => new Promise((resolve) => {
+    const original = window.fetch;
+    let polls = 0;
+    window.fetch = (url, options) => {
+      if (String(url) === `${location.origin}/v1/status` && ++polls === 2) {
+        window.fetch = original;
+        resolve(document.querySelector('#view .verdict').textContent);
+      }
+      return original(url, options);
+    };
+  }));
+  assert.match(said, pattern);
+}
+
+/** Returns a test for saysAtNextPoll(), which is true if the first member, n0, has this state. */
+const firstIs = (state) => (_, members) => members[0].state === state;
+
+/** Sends a registration as any program can, without a client. */
+function post(visit, node, peerId, more = {}) {
+  return fetch(`${visit.nodes[node]}/register`, {
     method: 'POST',
     body: JSON.stringify({ peer_id: peerId, address: '192.0.2.7', port: 9000, ...more }),
   });
+}
+
+/** Registers a peer, and waits until all nodes know it. */
+async function register(visit, node, peerId, more = {}) {
+  const response = await post(visit, node, peerId, more);
   assert.equal(response.status, 200, await response.text());
   await visit.isKnown(peerId);
 }
@@ -26,11 +60,19 @@ export async function the_console_names_a_dead_node_and_what_follows(visit) {
   await says(page, 'All has been well since');
   await page.getByText('3 nodes agree on 1 peer.').waitFor();
   await visit.kill('n0');
-  await says(page, /^n0 died at \d\d:\d\d\.$/);
-  await page.getByText('1 peer can follow within 90 s.').waitFor();
+  await saysAtNextPoll(visit, page, firstIs('dead'), /n0 died at \d\d:\d\d\./);
+  await page.getByText(/1 peer can follow for at most 9 min \d+ s\./).waitFor();
   await page.getByText('sudo systemctl restart aurora').waitFor();
-  await page.getByText('2 nodes agree on 1 peer.').waitFor();
-  await page.getByRole('heading', { level: 1 }).getByRole('link', { name: 'n0' }).click();
+  /* Only n1 still lists the lamp. A new peer for each request keeps both lists changing. */
+  let number = 0;
+  await page.route(`${visit.nodes.n2}/v1/status`, async (route) => {
+    await post(visit, 'n1', `busy-${number++}`);
+    await route.continue();
+  });
+  await page.getByRole('heading', { level: 1 }).getByText(/^n1 and n2 list different peers since /)
+    .waitFor({ timeout: DIFFERS_WITHIN_MS });
+  await page.unrouteAll({ behavior: 'wait' });
+  await page.locator('.verdict').getByRole('link', { name: 'n0' }).click();
   await says(page, /^n0 has been dead since \d\d:\d\d\.$/);
   await page.getByText(/got no answer from it/).waitFor();
   await visit.kill('n1');
@@ -60,27 +102,82 @@ export async function the_console_names_a_full_disk_until_there_is_room(visit) {
   await says(page, 'All has been well since');
 }
 
-export async function the_console_says_no_more_than_its_node_knows(visit) {
-  const page = await visit.console('n1');
-  const { page: demo } = await visit.demo('n1');
-  await demo.getByText('Nobody is registered yet.').waitFor();
-  const trouble = { name: 'cut-off', text: 'this node is cut off: it hears nobody. Look at it' };
-  for (const one of [page, demo])
-    await visit.nodeSays(one, { cut_off: true, converged: false, trouble });
-  await says(page, 'n1 is cut off');
-  await page.getByText('Look at it.').waitFor();
-  await demo.getByText('n1 is catching up, and does not know all peers yet.').waitFor();
+/** Checks the ranges and the CSV file. A sample takes five minutes, so this adds one from two hours
+ * ago, with an archetype that has died out since. */
+async function showsThePast(page) {
+  await page.route('**/v1/history?seconds=300', async (route) => {
+    const response = await route.fetch();
+    const { seconds, samples } = await response.json();
+    const time = new Date(Date.now() - 2 * 3600000).toISOString().slice(0, -1);
+    const old = { ...samples[0], time, peers: 7, archetypes: [{ name: 'dodo', peers: 7 }] };
+    await route.fulfill({ response, json: { seconds, samples: [old, ...samples] } });
+  });
+  await page.getByRole('button', { name: '1 day' }).click();
+  await page.getByRole('link', { name: 'dodo' }).waitFor();
+  const [download] = await Promise.all([page.waitForEvent('download'),
+                                        page.getByRole('button', { name: 'Save as CSV' }).click()]);
+  assert.match(await readFile(await download.path(), 'utf8'),
+               /^time,peers,.*,"dodo"\n[^,]+,7,.*,7\n/);
+  await page.getByRole('button', { name: '1 hour' }).click();
+  await page.getByRole('link', { name: 'dodo' }).waitFor({ state: 'hidden' });
+}
+
+export async function the_console_names_each_trouble_at_its_next_poll(visit) {
+  visit.mayFail = true; /* a node answers some requests with 503 until it has caught up */
+  const page = await visit.console('n2');
+  const saysNext = (knows, pattern) => saysAtNextPoll(visit, page, knows, pattern);
+  await says(page, /^n2 is catching up since \d\d:\d\d\.$/);
+  const demo = await visit.console('n2', '#try');
+  await demo.getByText('n2 is catching up, and does not know all peers yet.').waitFor();
+  await demo.close();
+  await visit.thaw('n0');
+  await visit.thaw('n1');
+  await page.getByText('3 nodes agree that nobody is registered.').waitFor();
+
+  await visit.freeze('n0');
+  await saysNext(firstIs('suspect'), /n0 has not answered since \d\d:\d\d\.\s?It has a few sec/);
+  await visit.freeze('n1');
+  await saysNext((status) => status.cut_off, /n2 is cut off since \d\d:\d\d\./);
   await page.getByRole('link', { name: 'Nodes' }).click();
-  assert.equal(await page.getByRole('cell', { name: 'unreachable' }).count(), 2);
+  await page.getByRole('row', { name: /^n1 (unreachable|suspect)/ }).waitFor();
+  await page.getByRole('link', { name: 'Overview' }).click();
+  await visit.thaw('n0');
+  await visit.thaw('n1');
+  await says(page, 'All has been well since');
+
+  await visit.until(async () => (await post(visit, 'n2', 'eager')).status === 429, 'a refusal');
+  const refusal = /n2 has refused 1 request since \d\d:\d\d\./;
+  await saysNext(() => true, refusal);
+  await page.getByRole('button', { name: '1 week' }).click();
+  await page.getByText('in 1 h', { exact: true }).waitFor();
+  await saysNext(() => true, refusal);
+  await showsThePast(page);
+
+  await visit.freeze('n2');
+  await says(page, /^n2 has not answered since \d\d:\d\d\.$/);
+  await visit.thaw('n2');
+  await page.locator('.verdict').getByText(refusal).waitFor();
 }
 
 /* --- Looking things up ----------------------------------------------------------------------- */
 
 export async function a_peer_can_be_looked_up_there_or_gone(visit) {
   visit.mayFail = true; /* the page asks for a peer that is gone, and gets 404 */
-  await register(visit, 'n0', 'agent/7',
-                 { archetypes: ['agent', 'gpu'], metadata: { room: 'B2' } });
-  const page = await visit.console('n1', '#peers?archetype=gpu');
+  await register(visit, 'n0', 'agent/7', {
+    archetypes: ['agent', 'gpu'], metadata: { room: 'B2', description: 'reads legal contracts' } });
+  const page = await visit.console('n1', '#peers');
+  const words = page.getByLabel('Words, or a part of the id');
+  const search = async (text) => {
+    await words.fill(text);
+    await words.press('Enter');
+  };
+  await search('contracts medical');
+  await page.locator('#view .empty').getByText('There is no such peer.').waitFor();
+  await page.getByRole('link', { name: 'Peers', exact: true }).click();
+  await page.getByRole('link', { name: 'agent/7' }).waitFor();
+  assert.equal(await words.inputValue(), '');
+  await search('contracts legal');
+  await page.locator('input[value="contracts legal"]').waitFor(); /* drawn with the result */
   const note = 'answered 8 of its last 10 jobs, usually in 1.2 s';
   const withNote = (peer) => ({ ...peer, reputation_hint: { note } });
   await page.route('**/v1/peers?*', async (route) => {
@@ -105,6 +202,8 @@ export async function a_peer_can_be_looked_up_there_or_gone(visit) {
   await fetch(`${visit.nodes.n0}/v1/peers/agent%2F7`, { method: 'DELETE' });
   await says(page, /^agent\/7 went at /);
   await page.getByText('It was at n0, and it left.').waitFor();
+  await page.getByRole('tab', { name: 'curl' }).click();
+  await page.getByRole('tabpanel').getByText('/v1/why/agent%2F7').waitFor();
   await page.keyboard.press('/');
   await page.keyboard.type('n2');
   await page.keyboard.press('Enter');

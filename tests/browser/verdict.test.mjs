@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 /* verdict.test.mjs - tests what the console says about a cluster, and that the most serious problem
- * comes first. console.mjs tests the problems that real nodes can be made to have. */
+ * comes first. console.mjs plays each problem on real nodes, except releases that do not understand
+ * each other: no two such releases exist. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { toldLately } from '../../clients/web/console/happened.js';
 import { plain } from '../../clients/web/console/phrase.js';
 import { agreement, findings } from '../../clients/web/console/verdict.js';
 
@@ -24,8 +26,7 @@ function clusterWith({ status = {}, ...more } = {}) {
               cut_off: false, trouble: null, compatible: true, too_old: false, storage: 'ok',
               started_at: TIME, homes: [home('red'), home('blue')], ...status },
     members: [member('blue'), member('red')], others: new Map([['blue-id', { view: 'a' }]]),
-    events: [], groups: [], differing: [], failure: null,
-    history: { seconds: 300, samples: [] }, ...more,
+    events: [], groups: [], differing: [], failure: null, ...more,
   });
 }
 
@@ -51,16 +52,15 @@ test('a_healthy_cluster_has_nothing_to_do', () => {
 
 test('the_gravest_comes_first', () => {
   const cluster = clusterWith({
-    status: { storage: 'failing', compatible: false, converged: false,
+    status: { storage: 'failing', compatible: false, converged: false, refused: 1207,
               trouble: { name: 'unheard', text: 'nobody hears it. Look at it' } },
     members: [member('red'), member('blue'), member('blue'), member('green', { state: 'dead' })],
     differing: [{ id: 'blue-id', since: Date.parse(TIME) }],
-    history: { seconds: 300, samples: [{ refused: 1207 }] },
   });
   const kinds = [/^red is called dead by the others/, /^2 nodes are called blue/,
                  /^red and blue list different peers/, /^red cannot write to the disk/,
                  /^green died/, /^The nodes run releases .* since /,
-                 /^red refused 1,207 requests/, /^red is catching up/];
+                 /^red has refused 1,207 requests/, /^red is catching up/];
   const said = titles(cluster);
   assert.equal(said.length, kinds.length);
   kinds.forEach((kind, at) => assert.match(said[at], kind));
@@ -97,12 +97,24 @@ test('the_peers_of_a_dead_node_are_accounted_for', () => {
   const group = { node: 'blue', until: TIME, count: 371 };
   const cluster = clusterWith({
     members: [member('red'), member('blue', { state: 'dead', cause: 'nobody is there: start it' })],
-    status: { homes: [home('red'), home('blue', { peers: 41, standing: 'gone' })] },
+    status: { homes: [home('blue', { peers: 41, standing: 'gone', grace_seconds: 17 })] },
     groups: [{ ...group, event: 'peer.moved' }, { ...group, event: 'peer.moved', node: 'green' },
              { ...group, event: 'peer.moved', until: '2026-12-20T00:00:00.000000' }],
   });
   assert.equal(textOf(cluster), '371 peers went on at other nodes by themselves. 41 peers can '
-    + 'follow within 90 s. After that, a heartbeat brings them back. Nobody is there.');
+    + 'follow for at most 17 s. After that, a heartbeat brings them back. Nobody is there.');
+  assert.match(textOf(clusterWith({ members: cluster.members })), /^No peers are listed for it\./);
+});
+
+test('routine_events_do_not_push_out_the_death_of_a_node', () => {
+  const routine = Array.from({ length: 30 }, (_, at) => `2026-12-22T04:${10 + at}:00.000000`);
+  const said = toldLately({
+    events: [{ time: TIME, event: 'member.dead', node: 'blue' },
+             ...routine.map((time) => ({ time, event: 'member.alive', node: 'green' }))],
+    groups: routine.map((until) => ({ until, event: 'peer.up', node: 'red', count: 2 })),
+  });
+  assert.deepEqual([said.length, said[0].time, plain(said.at(-1).title)],
+                   [11, routine.at(-1), 'blue is dead']);
 });
 
 test('a_node_that_catches_up_says_how_far_it_is', () => {

@@ -2,9 +2,11 @@
 /* visit.mjs - helpers for browser tests: opening pages, waiting for their contents, and collecting
  * errors */
 import assert from 'node:assert/strict';
+import { setTimeout } from 'node:timers/promises';
 
 /* Timeout for anything that a page must show, long enough for a busy machine. */
 const WITHIN_MS = 25000;
+const POLL_MS = 25;
 const PHONE = { width: 360, height: 740 };
 const FAILED_REQUEST = /^(Failed to load resource|WebSocket connection to)/;
 const DESK = { width: 1280, height: 900 };
@@ -159,9 +161,18 @@ export class Visit {
   /** Waits until all nodes know the peer, not just the one where it has registered. */
   async isKnown(peerId) {
     const knows = async (url) => (await fetch(`${url}/v1/peers/${encodeURIComponent(peerId)}`)).ok;
+    const allKnow = async () => (
+      (await Promise.all(Object.values(this.nodes).map(knows))).every(Boolean));
+    await this.until(allKnow, `all nodes know ${peerId}`);
+  }
+
+  /** Waits until `test` returns true. */
+  async until(test, what) {
     const end = Date.now() + WITHIN_MS;
-    while (!(await Promise.all(Object.values(this.nodes).map(knows))).every(Boolean))
-      assert.ok(Date.now() < end, `not all nodes know ${peerId}`);
+    while (!await test()) {
+      assert.ok(Date.now() < end, `not in time: ${what}`);
+      await setTimeout(POLL_MS);
+    }
   }
 
   /** Checks the page's accessibility with axe, in light and in dark colours. */
@@ -183,6 +194,16 @@ export class Visit {
   async kill(node) {
     this.mayFail = true;
     await this.#ask('kill', node);
+  }
+
+  /** Stops a node with SIGSTOP, so that it hangs until thaw(). */
+  async freeze(node) {
+    this.mayFail = true;
+    await this.#ask('freeze', node);
+  }
+
+  async thaw(node) {
+    await this.#ask('thaw', node);
   }
 
   /** Frees space on a node's full disk. */

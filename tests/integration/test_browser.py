@@ -17,13 +17,13 @@ from coturn import coturn  # noqa: F401 (a fixture)
 
 SOURCES = pathlib.Path(__file__).resolve().parent.parent / "browser"
 START_TIMEOUT_S = 60
-SCENARIO_TIMEOUT_S = 90
+SCENARIO_TIMEOUT_S = 180
 # Node options that detect dead nodes quickly, but tolerate a slow machine.
 QUICK = ["--probe-interval", "0.3", "--suspicion-min", "1"]
 
 
 def test_what_needs_no_browser():
-    harness.run("node", "--test", SOURCES / "parts.test.mjs", SOURCES / "verdict.test.mjs")
+    harness.run("node", "--test", *sorted(SOURCES.glob("*.test.mjs")))
 
 
 class Browser(npm.Program):
@@ -49,7 +49,8 @@ class Browser(npm.Program):
             if heard["ask"] == "mend":
                 mend()
             else:
-                next(node for node in cluster.nodes if node.name == heard["node"]).kill()
+                node = next(node for node in cluster.nodes if node.name == heard["node"])
+                {"kill": node.kill, "freeze": node.freeze, "thaw": node.thaw}[heard["ask"]]()
             self.say(done=True)
         assert heard.get("passed"), heard.get("failed")
 
@@ -109,8 +110,6 @@ def test_calm(browser, calm, scenario):
     [
         "a_page_survives_the_death_of_its_node",
         "connected_pages_go_on_when_their_node_dies",
-        "the_console_names_a_dead_node_and_what_follows",
-        "the_console_says_no_more_than_its_node_knows",
         "of_very_many_peers_the_first_are_shown",
         "when_all_nodes_are_gone_the_page_says_so",
     ],
@@ -119,6 +118,25 @@ def test_with_deaths(browser, cluster, scenario):
     cluster.options = QUICK
     cluster.start(3)
     browser.run(scenario, cluster)
+
+
+def test_with_a_dead_node(browser, cluster):
+    """n2 hides the peers of a dead node at once, but n1 does not. So their views then differ."""
+    cluster.options = QUICK
+    for name, grace_s in (("n0", "600"), ("n1", "600"), ("n2", "0")):
+        cluster.add(name, ["--orphan-grace", grace_s])
+    cluster.wait_all_alive()
+    browser.run("the_console_names_a_dead_node_and_what_follows", cluster)
+
+
+def test_with_troubles_that_pass(browser, cluster):
+    """n2 cannot catch up until its seed n0 is thawed. A suspected node is never declared dead."""
+    cluster.options = ["--probe-interval", "0.3", "--suspicion-min", "600"]
+    cluster.start(2)
+    cluster.nodes[0].freeze()
+    cluster.nodes[1].freeze()
+    cluster.add("n2", ["--join-wait", "600", "--client-registrations", "1"])
+    browser.run("the_console_names_each_trouble_at_its_next_poll", cluster)
 
 
 def test_with_one_name(browser, cluster, tmp_path):
