@@ -1480,6 +1480,7 @@ components:
         behind_by: {type: integer}
         equivocating: {type: boolean, description: It signed two heads of one version}
         standing: {type: string, enum: [vouches, doubted, gone]}
+        grace_seconds: {type: integer, description: "If the node is dead or has left: its peers stay at most this long"}
     Trouble:
       type: object
       nullable: true
@@ -1508,6 +1509,12 @@ components:
         ready: {type: boolean, description: As GET /ready}
         unready: {type: string, nullable: true, description: Why not}
         trouble: {$ref: "#/components/schemas/Trouble"}
+        trouble_since: {type: string, nullable: true, description: When the trouble began}
+        catching_up_since: {type: string, nullable: true, description: Null if converged or cut off}
+        refused:
+          type: integer
+          description: Requests refused with 429, and connections with 503. It is 0 again after five minutes without any
+        refused_since: {type: string, nullable: true, description: When the first of these was refused}
         mixed: {type: boolean, description: The members run different releases}
         compatible: {type: boolean, description: Each member reads all that the others write}
         too_old: {type: boolean, description: The cluster holds what this node's release cannot read}
