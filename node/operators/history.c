@@ -2,23 +2,26 @@
 /* history.c - GET /v1/history: samples of the last 24 hours, and of the last week */
 #include "node/operators/history.h"
 
+#include <assert.h>
 #include <string.h>
 
 #include "gossip/base/mem.h"
 #include "node/api/api_answer.h"
+#include "node/base/json_scan.h"
 #include "node/base/turns.h"
 #include "node/http/http_query.h"
 #include "node/operators/past.h"
 #include "node/operators/routes.h"
 
+static const uint64_t lengths_ms[] = {
+    [PAST_SAMPLES] = HISTORY_STEP_S * 1000,
+    [PAST_HOURS] = HISTORY_HOUR_S * 1000,
+};
+static_assert(PAST_SAMPLES == 0 && PAST_HOURS == 1, "they are the indexes of history.periods");
+
 void history_init(struct api *api)
 {
     api->history = mem_alloc(sizeof *api->history);
-}
-
-void history_free(struct api *api)
-{
-    mem_free(api->history);
 }
 
 /* --- Samples --- */
@@ -53,7 +56,7 @@ static struct history_sample sums_now(const struct api *api)
     return sums;
 }
 
-/* Returns the sample for the current five minutes, with the counts up to now. */
+/* Returns a sample for the time since the periods were last saved. */
 static struct history_sample sample_now(const struct api *api, const struct history_sample *sums)
 {
     const struct history *history = api->history;
@@ -101,52 +104,140 @@ static void put_sample(struct json_writer *json, const struct history_sample *sa
     writer_object_close(json);
 }
 
-static void sample_keep(struct api *api, enum past_kind kind, const struct history_sample *sample)
+/* Reads the counts of a saved sample. The mean time of requests is saved without the number of
+ * timed requests, so that number is estimated: one request in 16 is timed. */
+static struct history_sample sample_read(struct span object)
 {
+    struct history_sample sample = {
+        .came = (uint32_t)past_number(object, "came"),
+        .went = (uint32_t)past_number(object, "went"),
+        .deaths = (uint32_t)past_number(object, "deaths"),
+        .requests = past_number(object, "requests"),
+        .refused = past_number(object, "refused"),
+        .messages = past_number(object, "messages"),
+        .jobs = past_number(object, "jobs"),
+    };
+    struct span mean_ms = json_scan_member(object, "mean_ms");
+    uint64_t mean_us = 0;
+
+    /* mean_ms has three decimals, so its digits without the point are microseconds. */
+    for (size_t i = 0; i < mean_ms.len; i++)
+        if (mean_ms.data[i] >= '0' && mean_ms.data[i] <= '9')
+            mean_us = 10 * mean_us + (uint64_t)(mean_ms.data[i] - '0');
+    sample.timed = mean_us > 0 ? sample.requests / 16 + 1 : 0;
+    sample.timed_us = sample.timed * mean_us;
+    return sample;
+}
+
+/* Adds up two consecutive samples. The time and the numbers of peers are those of the later one. */
+static struct history_sample sample_sum(const struct history_sample *earlier,
+                                        const struct history_sample *later)
+{
+    struct history_sample sum = *later;
+
+    sum.came += earlier->came;
+    sum.went += earlier->went;
+    sum.deaths += earlier->deaths;
+    sum.requests += earlier->requests;
+    sum.refused += earlier->refused;
+    sum.messages += earlier->messages;
+    sum.jobs += earlier->jobs;
+    sum.timed += earlier->timed;
+    sum.timed_us += earlier->timed_us;
+    return sum;
+}
+
+/* --- Periods --- */
+
+static void period_begin(struct api *api, enum past_kind kind, uint64_t age_ms)
+{
+    api->history->periods[kind] = (struct history_period){
+        .begun_wall_ms = api->http.wall_us / 1000 - age_ms,
+        .ends_ms = api->http.now_ms + lengths_ms[kind] - age_ms,
+    };
+}
+
+static void period_save(struct api *api, enum past_kind kind, bool is_finished)
+{
+    const struct history_period *period = &api->history->periods[kind];
     struct buffer text;
     struct json_writer json;
 
     buffer_init(&text, PAST_OBJECT_MAX_BYTES);
     writer_begin(&json, &text);
-    put_sample(&json, sample);
-    past_keep(api, kind, buffer_span(&text));
+    put_sample(&json, &period->sum);
+    if (is_finished)
+        past_keep(api, kind, period->begun_wall_ms, buffer_span(&text));
+    else
+        past_keep_draft(api, kind, period->begun_wall_ms, buffer_span(&text));
     buffer_free(&text);
 }
 
-/* Adds the next sample to the sum of the current hour. Only the number of peers is not added up:
- * the sum contains the latest number. */
-static struct history_sample hour_with(const struct history *history,
-                                       const struct history_sample *next)
+/* Continues the last period of the previous run, or begins a new period if that one is over. */
+static void period_resume(struct api *api, enum past_kind kind)
 {
-    struct history_sample sum = *next;
+    uint64_t now_ms = api->http.wall_us / 1000, begun_ms;
+    struct span saved = past_latest(api, kind, &begun_ms);
 
-    sum.came += history->hour.came;
-    sum.went += history->hour.went;
-    sum.deaths += history->hour.deaths;
-    sum.requests += history->hour.requests;
-    sum.refused += history->hour.refused;
-    sum.messages += history->hour.messages;
-    sum.jobs += history->hour.jobs;
-    sum.timed += history->hour.timed;
-    sum.timed_us += history->hour.timed_us;
-    return sum;
+    if (begun_ms == 0 || begun_ms > now_ms || now_ms - begun_ms >= lengths_ms[kind]) {
+        period_begin(api, kind, 0);
+        return;
+    }
+    period_begin(api, kind, now_ms - begun_ms);
+    api->history->periods[kind].sum = sample_read(saved);
+    past_keep_draft(api, kind, begun_ms, saved); /* or the answer would list the sample twice */
 }
 
-static void history_step(struct api *api, int64_t now_ms)
+/* Begins the first periods, unless that is done. history_init is too early for this, because the
+ * time and the saved samples are not known then. */
+static void history_begin(struct api *api)
+{
+    if (api->history->has_begun)
+        return;
+    api->history->has_begun = true;
+    api->history->saved_ms = api->http.now_ms;
+    period_resume(api, PAST_SAMPLES);
+    period_resume(api, PAST_HOURS);
+}
+
+/* Adds the latest counts to both periods and saves them. Replaces a period that is over. */
+static void history_save(struct api *api)
 {
     struct history *history = api->history;
     struct history_sample sums = sums_now(api), sample = sample_now(api, &sums);
 
-    sample_keep(api, PAST_SAMPLES, &sample);
-    history->hour = hour_with(history, &sample);
-    if (++history->hour_steps == HISTORY_HOUR_S / HISTORY_STEP_S) {
-        sample_keep(api, PAST_HOURS, &history->hour);
-        history->hour = (struct history_sample){0};
-        history->hour_steps = 0;
+    for (enum past_kind kind = PAST_SAMPLES; kind <= PAST_HOURS; kind++) {
+        struct history_period *period = &history->periods[kind];
+        bool is_over = api->http.now_ms >= period->ends_ms;
+
+        period->sum = sample_sum(&period->sum, &sample);
+        period_save(api, kind, is_over);
+        if (is_over)
+            period_begin(api, kind, 0);
     }
     history->now = (struct history_sample){0};
     history->before = sums;
-    history->begun_ms = now_ms;
+    history->saved_ms = api->http.now_ms;
+}
+
+static void history_on_time(struct api *api)
+{
+    const struct history *history = api->history;
+    uint64_t now_ms = api->http.now_ms;
+
+    if (now_ms >= history->saved_ms + HISTORY_SAVE_S * 1000 ||
+        now_ms >= history->periods[PAST_SAMPLES].ends_ms ||
+        now_ms >= history->periods[PAST_HOURS].ends_ms)
+        history_save(api);
+}
+
+void history_free(struct api *api)
+{
+    if (api->http.thread == HTTP_FIRST_THREAD && api->view.status.synced) {
+        history_begin(api);
+        history_save(api);
+    }
+    mem_free(api->history);
 }
 
 /* Ignores events until the first sync is done: peers that arrive during the sync are not new to the
@@ -158,6 +249,7 @@ void history_note(struct api *api, const struct gossip_event *event)
 
     if (api->http.thread != HTTP_FIRST_THREAD || !api->view.status.synced)
         return;
+    history_begin(api);
     switch (event->kind) {
     case GOSSIP_EVENT_PEER_UP: history->now.came++; break;
     case GOSSIP_EVENT_PEER_DOWN: history->now.went++; break;
@@ -166,12 +258,7 @@ void history_note(struct api *api, const struct gossip_event *event)
         history->now.deaths +=
             event->member.state == MEMBER_DEAD && member != NULL && member->state != MEMBER_DEAD;
         break;
-    case GOSSIP_EVENT_STATUS:
-        if (history->begun_ms == 0)
-            history->begun_ms = (int64_t)event->mono_ms;
-        if ((int64_t)event->mono_ms - history->begun_ms >= HISTORY_STEP_S * 1000)
-            history_step(api, (int64_t)event->mono_ms);
-        break;
+    case GOSSIP_EVENT_STATUS: history_on_time(api); break;
     default: break;
     }
 }
@@ -211,14 +298,15 @@ void api_v1_history(struct api *api, const struct api_call *call)
         api_error(api, call->exchange, 400, error);
         return;
     }
-    bool is_hours = seconds == HISTORY_HOUR_S;
+    history_begin(api);
+    enum past_kind kind = seconds == HISTORY_HOUR_S ? PAST_HOURS : PAST_SAMPLES;
     struct history_sample sums = sums_now(api), now = sample_now(api, &sums);
-    if (is_hours)
-        now = hour_with(api->history, &now);
+
+    now = sample_sum(&api->history->periods[kind].sum, &now);
     api_json_begin(api, &json);
     writer_put_number(&json, "seconds", seconds);
     writer_put_array(&json, "samples");
-    past_put(api, is_hours ? PAST_HOURS : PAST_SAMPLES, &json);
+    past_put(api, kind, &json);
     put_sample(&json, &now);
     writer_array_close(&json);
     api_json_end(&json);

@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 /* history.h - GET /v1/history: samples of the last 24 hours, and of the last week
  *
- * The first HTTP thread collects a sample every five minutes, and combines the samples of each hour
- * into one. All samples survive a restart (past.h). For longer periods, use Prometheus. */
+ * The first HTTP thread collects a sample for every five minutes, and one for every hour. All
+ * samples survive a restart (past.h), and unfinished ones are then continued. For longer periods,
+ * use Prometheus. */
 #pragma once
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -13,7 +15,8 @@
 
 #define HISTORY_STEP_S     300
 #define HISTORY_HOUR_S     3600
-#define HISTORY_ARCHETYPES 6 /* the largest archetypes in a sample */
+#define HISTORY_SAVE_S     60 /* how often unfinished samples are saved: a crash loses no more */
+#define HISTORY_ARCHETYPES 6  /* the largest archetypes in a sample */
 
 struct api;
 
@@ -32,16 +35,23 @@ struct history_sample {
     struct history_count most[HISTORY_ARCHETYPES];
 };
 
+/* An unfinished sample. */
+struct history_period {
+    struct history_sample sum; /* the counts up to history.saved_ms */
+    uint64_t begun_wall_ms;    /* start of the period; also the sample's key in past.h */
+    uint64_t ends_ms;          /* end of the period (monotonic clock) */
+};
+
 struct history {
-    struct history_sample now;    /* the sample for the current five minutes */
-    struct history_sample hour;   /* the sum of the samples in the current hour */
-    unsigned hour_steps;          /* number of samples in `hour` */
-    struct history_sample before; /* request counters when the current sample began */
-    /* when the current sample began (monotonic clock), or 0 before the first one */
-    int64_t begun_ms;
+    bool has_begun;
+    struct history_period periods[2]; /* indexed by PAST_SAMPLES and PAST_HOURS */
+    uint64_t saved_ms;                /* when the periods were last saved (monotonic clock) */
+    struct history_sample now;        /* the events counted since `saved_ms` */
+    struct history_sample before;     /* the request counters at `saved_ms` */
 };
 
 void history_init(struct api *);
+/* Saves the unfinished samples, and frees the history. */
 void history_free(struct api *);
 /* Counts an event. Call this before applying the event to the view. */
 void history_note(struct api *, const struct gossip_event *);

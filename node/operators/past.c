@@ -3,10 +3,13 @@
 #include "node/operators/past.h"
 
 #include <assert.h>
+#include <inttypes.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "gossip/base/mem.h"
 #include "node/api/api.h"
+#include "node/base/digits.h"
 #include "node/base/json_scan.h"
 #include "node/disk/journal.h"
 #include "node/disk/limits.h"
@@ -22,13 +25,15 @@ static const size_t limits[PAST_KINDS] = {
 };
 
 struct past_line {
-    size_t len;
-    char text[]; /* line of the journal: the kind as a digit, the JSON object, and "\n" */
+    uint64_t key;
+    bool is_draft;
+    size_t object_at, len;
+    char text[]; /* line of the journal: the kind as a digit, the key, the JSON object, and "\n" */
 };
 
 struct past {
-    struct past_line **lines[PAST_KINDS]; /* ring buffers; NULL where unused */
-    size_t next[PAST_KINDS];
+    struct past_line **lines[PAST_KINDS]; /* oldest first */
+    size_t counts[PAST_KINDS];
     struct journal *journal; /* NULL without a data directory */
     size_t added;            /* lines added to the journal since it was last replaced */
 };
@@ -44,30 +49,54 @@ void past_free(struct api *api)
 {
     journal_close(api->past->journal, JOURNAL_CLOSE_MS);
     for (size_t kind = 0; kind < PAST_KINDS; kind++) {
-        for (size_t i = 0; i < limits[kind]; i++)
+        for (size_t i = 0; i < api->past->counts[kind]; i++)
             mem_free(api->past->lines[kind][i]);
         mem_free(api->past->lines[kind]);
     }
     mem_free(api->past);
 }
 
-static const struct past_line *line_at(const struct past *past, size_t kind, size_t i)
+static struct span object_of(const struct past_line *line)
 {
-    return past->lines[kind][(past->next[kind] + i) % limits[kind]];
+    return span_of(line->text + line->object_at, line->len - line->object_at - 1);
 }
 
-static const struct past_line *remember(struct past *past, enum past_kind kind, struct span object)
+/* Returns the index of the line with this key, or the number of lines if there is none. */
+static size_t index_of(const struct past *past, enum past_kind kind, uint64_t key)
 {
-    struct past_line *line = mem_alloc(sizeof *line + object.len + 2);
-    struct past_line **place = &past->lines[kind][past->next[kind]];
+    for (size_t at = past->counts[kind]; key != 0 && at-- > 0;)
+        if (past->lines[kind][at]->key == key)
+            return at;
+    return past->counts[kind];
+}
 
-    line->len = object.len + 2;
-    line->text[0] = (char)('0' + kind);
-    memcpy(line->text + 1, object.data, object.len);
-    line->text[object.len + 1] = '\n';
-    mem_free(*place);
-    *place = line;
-    past->next[kind] = (past->next[kind] + 1) % limits[kind];
+static void forget(struct past *past, enum past_kind kind, size_t at)
+{
+    struct past_line **lines = past->lines[kind];
+
+    mem_free(lines[at]);
+    memmove(lines + at, lines + at + 1, (--past->counts[kind] - at) * sizeof *lines);
+}
+
+static struct past_line *remember(struct past *past, enum past_kind kind, uint64_t key,
+                                  struct span object)
+{
+    char front[32];
+    size_t object_at = (size_t)snprintf(front, sizeof front, "%d %" PRIu64 " ", (int)kind, key);
+    struct past_line *line = mem_alloc(sizeof *line + object_at + object.len + 1);
+    size_t same = index_of(past, kind, key);
+
+    line->key = key;
+    line->object_at = object_at;
+    line->len = object_at + object.len + 1;
+    memcpy(line->text, front, object_at);
+    memcpy(line->text + object_at, object.data, object.len);
+    line->text[line->len - 1] = '\n';
+    if (same < past->counts[kind])
+        forget(past, kind, same);
+    else if (past->counts[kind] == limits[kind])
+        forget(past, kind, 0);
+    past->lines[kind][past->counts[kind]++] = line;
     return line;
 }
 
@@ -80,12 +109,8 @@ static void replace_file(struct past *past)
 
     buffer_init(&all, JOURNAL_UNWRITTEN_MAX_BYTES);
     for (size_t kind = 0; kind < PAST_KINDS; kind++)
-        for (size_t i = 0; i < limits[kind]; i++) {
-            const struct past_line *line = line_at(past, kind, i);
-
-            if (line != NULL)
-                buffer_add(&all, line->text, line->len);
-        }
+        for (size_t i = 0; i < past->counts[kind]; i++)
+            buffer_add(&all, past->lines[kind][i]->text, past->lines[kind][i]->len);
     journal_replace(past->journal, buffer_span(&all));
     buffer_free(&all);
     past->added = 0;
@@ -94,12 +119,18 @@ static void replace_file(struct past *past)
 /* Skips lines that a crash has truncated, and kinds that only later releases know. */
 static void past_read_line(struct past *past, struct span line)
 {
-    struct span object = span_of(line.data + 1, line.len - 1);
+    const uint8_t *brace = memchr(line.data, '{', line.len);
     size_t kind = (size_t)(line.data[0] - '0');
+    uint64_t key;
 
-    if (kind < PAST_KINDS && object.len > 0 && object.data[0] == '{' &&
+    if (kind >= PAST_KINDS || brace == NULL || brace - line.data < 4 || line.data[1] != ' ')
+        return;
+    size_t object_at = (size_t)(brace - line.data);
+    struct span object = span_of(brace, line.len - object_at);
+
+    if (digits_read(span_of(line.data + 2, object_at - 3), UINT64_MAX, &key) &&
         json_scan_is_valid(object, NULL))
-        remember(past, (enum past_kind)kind, object);
+        remember(past, (enum past_kind)kind, key, object);
 }
 
 void past_begin(struct api *api, struct loop *loop)
@@ -126,13 +157,13 @@ void past_begin(struct api *api, struct loop *loop)
 
 /* --- Objects --- */
 
-void past_keep(struct api *api, enum past_kind kind, struct span object)
+static void keep(struct past *past, enum past_kind kind, uint64_t key, struct span object,
+                 bool is_draft)
 {
-    struct past *past = api->past;
-
     assert(kind < PAST_KINDS && object.len > 0 && object.data[0] == '{');
-    const struct past_line *line = remember(past, kind, object);
+    struct past_line *line = remember(past, kind, key, object);
 
+    line->is_draft = is_draft;
     if (past->journal == NULL)
         return;
     journal_add(past->journal, span_of(line->text, line->len));
@@ -140,12 +171,36 @@ void past_keep(struct api *api, enum past_kind kind, struct span object)
         replace_file(past);
 }
 
+void past_keep(struct api *api, enum past_kind kind, uint64_t key, struct span object)
+{
+    keep(api->past, kind, key, object, false);
+}
+
+void past_keep_draft(struct api *api, enum past_kind kind, uint64_t key, struct span object)
+{
+    assert(key != 0);
+    keep(api->past, kind, key, object, true);
+}
+
+struct span past_latest(const struct api *api, enum past_kind kind, uint64_t *key)
+{
+    size_t count = api->past->counts[kind];
+    const struct past_line *line = count > 0 ? api->past->lines[kind][count - 1] : NULL;
+
+    *key = line != NULL ? line->key : 0;
+    return line != NULL ? object_of(line) : span_of("", 0);
+}
+
+uint64_t past_number(struct span object, const char *name)
+{
+    uint64_t number;
+
+    return digits_read(json_scan_member(object, name), INT64_MAX, &number) ? number : 0;
+}
+
 void past_put(const struct api *api, enum past_kind kind, struct json_writer *json)
 {
-    for (size_t i = 0; i < limits[kind]; i++) {
-        const struct past_line *line = line_at(api->past, kind, i);
-
-        if (line != NULL)
-            writer_raw(json, span_of(line->text + 1, line->len - 2));
-    }
+    for (size_t i = 0; i < api->past->counts[kind]; i++)
+        if (!api->past->lines[kind][i]->is_draft)
+            writer_raw(json, object_of(api->past->lines[kind][i]));
 }

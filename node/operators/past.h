@@ -8,6 +8,7 @@
 #pragma once
 
 #include <stddef.h>
+#include <stdint.h>
 
 #include "node/base/json_writer.h"
 
@@ -26,7 +27,15 @@ void past_init(struct api *);
 /* Opens the journal and reads it, if the node has a data directory. */
 void past_begin(struct api *, struct loop *);
 void past_free(struct api *);
-/* Adds a JSON object to the history. If there are too many of its kind, drops the oldest. */
-void past_keep(struct api *, enum past_kind, struct span object);
+/* Adds a JSON object to the history, and removes the one with the same key, unless the key is 0. If
+ * there are too many of its kind, drops the oldest. */
+void past_keep(struct api *, enum past_kind, uint64_t key, struct span object);
+/* Like past_keep, for an object that is still changing. past_put leaves it out until the node has
+ * restarted, because the caller has a more recent version. */
+void past_keep_draft(struct api *, enum past_kind, uint64_t key, struct span object);
+/* Returns the object of this kind that was added last, and its key, or an empty span. */
+struct span past_latest(const struct api *, enum past_kind, uint64_t *key);
+/* Returns the value of an object's member, or 0 if it is not a whole number. */
+uint64_t past_number(struct span object, const char *name);
 /* Writes all objects of this kind into the open array, oldest first. */
 void past_put(const struct api *, enum past_kind, struct json_writer *);

@@ -17,7 +17,9 @@
 #define GROUP_QUIET_MS 60000
 /* Maximum duration of a group of events. Later events begin a new group. */
 #define GROUP_MAX_MS 3600000
-#define GROUPS_MAX   32 /* maximum number of open groups; to begin another one, the oldest ends */
+/* How often open groups are saved if they have changed. A crash loses no more. */
+#define GROUP_SAVE_MS 5000
+#define GROUPS_MAX    32 /* maximum number of open groups; to begin another one, the oldest ends */
 
 /* Peers with the same event, reason and node. They are reported as one event. */
 struct group {
@@ -26,12 +28,16 @@ struct group {
     uint64_t node;      /* the peers' home node, or the previous one if they have moved */
     uint64_t first_ms, last_ms;
     uint64_t count;
+    uint64_t saved_count; /* `count` when the group was last saved */
+    uint64_t key;         /* the group's key in past.h */
     size_t id_bytes;
     char id[PEER_ID_MAX_BYTES]; /* id of the latest peer */
 };
 
 struct timeline {
     struct group groups[GROUPS_MAX];
+    uint64_t last_key; /* key of the newest group */
+    uint64_t save_ms;  /* earliest time to save open groups again (monotonic clock) */
 };
 
 void timeline_init(struct api *api)
@@ -57,18 +63,26 @@ static void group_put(const struct api *api, struct json_writer *json, const str
     writer_object_close(json);
 }
 
-static void cause_end(struct api *api, struct group *group)
+static void group_save(struct api *api, struct group *group, bool is_finished)
 {
     struct buffer text;
     struct json_writer json;
 
-    if (group->event == NULL)
-        return;
     buffer_init(&text, PAST_OBJECT_MAX_BYTES);
     writer_begin(&json, &text);
     group_put(api, &json, group);
-    past_keep(api, PAST_PEERS, buffer_span(&text));
+    if (is_finished)
+        past_keep(api, PAST_PEERS, group->key, buffer_span(&text));
+    else
+        past_keep_draft(api, PAST_PEERS, group->key, buffer_span(&text));
     buffer_free(&text);
+    group->saved_count = group->count;
+}
+
+static void cause_end(struct api *api, struct group *group)
+{
+    if (group->event != NULL)
+        group_save(api, group, true);
     group->event = NULL;
 }
 
@@ -79,15 +93,21 @@ void timeline_free(struct api *api)
     mem_free(api->timeline);
 }
 
-static void groups_end_quiet(struct api *api)
+/* Ends the groups that are over, and saves those that have changed. */
+static void groups_on_time(struct api *api)
 {
     uint64_t now_ms = api->http.wall_us / 1000;
+    bool may_save = api->http.now_ms >= api->timeline->save_ms;
 
     for (size_t i = 0; i < GROUPS_MAX; i++) {
         struct group *group = &api->timeline->groups[i];
 
         if (now_ms - group->last_ms > GROUP_QUIET_MS || now_ms - group->first_ms > GROUP_MAX_MS)
             cause_end(api, group);
+        if (may_save && group->count != group->saved_count) {
+            group_save(api, group, false);
+            api->timeline->save_ms = api->http.now_ms + GROUP_SAVE_MS;
+        }
     }
 }
 
@@ -108,6 +128,10 @@ static struct group *group_of(struct api *api, const struct group *cause)
     cause_end(api, oldest);
     *oldest = *cause;
     oldest->first_ms = api->http.wall_us / 1000;
+    /* Keys start at the current time, so that they differ from the keys of earlier runs. */
+    if (api->timeline->last_key == 0)
+        api->timeline->last_key = api->http.wall_us;
+    oldest->key = ++api->timeline->last_key;
     return oldest;
 }
 
@@ -163,7 +187,7 @@ void timeline_count(struct api *api, const struct gossip_event *event)
                                   .reason = down_reason_of(event->peer.reason)->name,
                                   .node = event->peer.home});
         break;
-    case GOSSIP_EVENT_STATUS: groups_end_quiet(api); break;
+    case GOSSIP_EVENT_STATUS: groups_on_time(api); break;
     default: break;
     }
 }
@@ -182,7 +206,7 @@ void timeline_keep(struct api *api, uint64_t since)
         buffer_clear(&text);
         writer_begin(&json, &text);
         if (why_put_news(api->why, &api->view, at, &json))
-            past_keep(api, PAST_NODES, buffer_span(&text));
+            past_keep(api, PAST_NODES, 0, buffer_span(&text));
     }
     buffer_free(&text);
 }

@@ -20,6 +20,6 @@ def test_a_truncated_line_is_skipped(cluster):
     wait_until(past.exists, 5, "the start is saved")
     node.kill()
     with open(past, "a") as file:
-        file.write('9{"of":"a later release"}\n2{"event":"mem')
+        file.write('9 0 {"of":"a later release"}\n2 0 {"event":"mem')
     node.start().wait_converged()
     assert len(node.get("/v1/events").json()["nodes"]) == 2

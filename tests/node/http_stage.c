@@ -101,6 +101,17 @@ struct http_stage *stage_new(void)
 
 struct http_stage *stage_new_on(size_t threads, size_t thread)
 {
+    struct http_stage *stage = stage_new_bare(threads, thread, NULL, STAGE_WALL_MS);
+
+    stage_member(stage, STAGE_OWN, "n1", "1.1.0");
+    stage_member(stage, STAGE_OTHER, "n2", "1.1.0");
+    stage_status(stage, true, true);
+    return stage;
+}
+
+struct http_stage *stage_new_bare(size_t threads, size_t thread, struct store *store,
+                                  uint64_t wall_ms)
+{
     struct http_stage *stage = mem_alloc(sizeof *stage);
     const uint8_t seed[KEY_SEED_BYTES] = {1};
 
@@ -117,6 +128,7 @@ struct http_stage *stage_new_on(size_t threads, size_t thread)
     stage->pace = limiter_new(&(struct rate_limits){.spares_loopback = true});
     const struct api_options options = {
         .bridge = bridge_end_of(stage->bridge, thread),
+        .store = store,
         .name = "n1",
         .cluster = "aurora",
         .zone = "",
@@ -145,11 +157,8 @@ struct http_stage *stage_new_on(size_t threads, size_t thread)
         past_begin(&stage->api, stage->loop);
     }
     stage->mono_ms = STAGE_MONO_MS;
-    stage->wall_ms = STAGE_WALL_MS;
+    stage->wall_ms = wall_ms;
     stage_wait(stage, 0);
-    stage_member(stage, STAGE_OWN, "n1", "1.1.0");
-    stage_member(stage, STAGE_OTHER, "n2", "1.1.0");
-    stage_status(stage, true, true);
     return stage;
 }
 

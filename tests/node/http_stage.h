@@ -47,6 +47,9 @@ struct http_stage {
 struct http_stage *stage_new(void);
 /* Like stage_new, but the node has `threads` HTTP threads, of which this is number `thread`. */
 struct http_stage *stage_new_on(size_t threads, size_t thread);
+/* Like stage_new_on, but the node starts at `wall_ms`, has a data directory if `store` is not NULL,
+ * and has not had any event yet. */
+struct http_stage *stage_new_bare(size_t threads, size_t thread, struct store *, uint64_t wall_ms);
 void stage_free(struct http_stage *);
 void stage_wait(struct http_stage *, uint64_t ms);
 /* Delivers an event, as if it came from the gossip core, and releases the event's content. */

@@ -5,9 +5,9 @@
 
 #include "node/api/limits.h"
 
-#include "tests/node/asking.h"
+#include "tests/node/restarts.h"
 
-TestSuite(timeline, .init = stage_begin, .fini = stage_end);
+TestSuite(timeline, .init = restarts_begin, .fini = restarts_end);
 
 #define QUIET_MS 61000 /* a pause after which events are no longer grouped with earlier ones */
 
@@ -68,4 +68,17 @@ Test(timeline, the_steps_towards_an_event_are_left_to_why)
     stage_home(stage, STAGE_OTHER, HOME_GONE, STAGE_WALL_MS);
     cr_assert(answers("GET", "/v1/why/n2", NULL, 200, "home.gone"));
     cr_assert_not(says(answer_to("GET", "/v1/events", NULL), "home.gone"));
+}
+
+Test(timeline, an_open_group_survives_a_crash_and_is_listed_once)
+{
+    stage_peer(stage, STAGE_OTHER, "a", "", "{}");
+    restarts_run(1);
+    stage_peer(stage, STAGE_OTHER, "b", "", "{}");
+    restarts_run(10);
+    cr_assert_eq(count_of(answer_to("GET", "/v1/events", NULL), "peer.up"), 1);
+    restarts_after_crash("past", "\"count\":2");
+    char *answer = answer_to("GET", "/v1/events", NULL);
+    cr_assert_eq(count_of(answer, "peer.up"), 1);
+    cr_assert(says(answer, "\"node\":\"n2\",\"count\":2"));
 }
