@@ -120,6 +120,9 @@ struct gossip_event {
             uint64_t tag;
             enum member_state state;
             uint64_t epoch, incarnation;
+            /* How long the member has been in this state. Only set for a member that is gone and
+             * has never answered this node, so that the time is known from other nodes. */
+            uint64_t age_ms;
             uint32_t rtt_us; /* smoothed round-trip time; 0 if not measured */
             /* The address at which the member answers, or the one it has announced. */
             struct addr addr;

@@ -182,12 +182,16 @@ static void member_tell(struct gossip *g, const struct member *member, enum memb
                         bool is_dismissed)
 {
     bool has_rtt = state != MEMBER_FORGOTTEN && member->link != NULL;
+    uint32_t rtt_us = has_rtt ? member->link->rtt_us : 0;
+    bool has_age = state >= MEMBER_UNREACHABLE && state != MEMBER_FORGOTTEN && rtt_us == 0;
+    uint64_t age_ms = has_age ? (uint64_t)((int64_t)g->now.mono_ms - member->since_ms) : 0;
     event_push(g, (struct gossip_event){.kind = GOSSIP_EVENT_MEMBER,
                                         .member = {.tag = member->life->tag,
                                                    .state = state,
                                                    .epoch = member->life->epoch,
                                                    .incarnation = member->life->incarnation,
-                                                   .rtt_us = has_rtt ? member->link->rtt_us : 0,
+                                                   .age_ms = age_ms,
+                                                   .rtt_us = rtt_us,
                                                    .addr = path_address(g, member),
                                                    .is_self = member == g->members->self,
                                                    .is_dismissed = is_dismissed,
