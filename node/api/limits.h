@@ -59,6 +59,7 @@
 #define PAST_SAMPLES_MAX      288  /* a day, with a sample every five minutes */
 #define PAST_HOURS_MAX        168  /* a week */
 #define PAST_EVENTS_MAX       512  /* events about nodes, and as many about peers */
+#define PAST_DEATHS_MAX       512  /* nodes whose time of death is remembered */
 #define PAST_OBJECT_MAX_BYTES 4096 /* maximum size of a sample or event as JSON */
 #define PAST_REPLACE_LINES    4096 /* lines appended to the journal before it is rewritten */
 

@@ -10,6 +10,7 @@
 #include "node/base/json_scan.h"
 #include "node/base/turns.h"
 #include "node/http/http_query.h"
+#include "node/operators/deaths.h"
 #include "node/operators/past.h"
 #include "node/operators/routes.h"
 
@@ -255,8 +256,9 @@ void history_note(struct api *api, const struct gossip_event *event)
     case GOSSIP_EVENT_PEER_DOWN: history->now.went++; break;
     case GOSSIP_EVENT_MEMBER:
         member = view_member_find(&api->view, event->member.tag);
-        history->now.deaths +=
-            event->member.state == MEMBER_DEAD && member != NULL && member->state != MEMBER_DEAD;
+        history->now.deaths += event->member.state == MEMBER_DEAD && member != NULL &&
+                               member->state != MEMBER_DEAD &&
+                               deaths_compare(api, event, NULL) != DEATH_REPEATED;
         break;
     case GOSSIP_EVENT_STATUS: history_on_time(api); break;
     default: break;

@@ -10,6 +10,7 @@
 #include "gossip/base/mem.h"
 #include "node/api/api.h"
 #include "node/base/digits.h"
+#include "node/base/file.h"
 #include "node/base/json_scan.h"
 #include "node/disk/journal.h"
 #include "node/disk/limits.h"
@@ -18,10 +19,9 @@
 #define FILE_NAME "past"
 
 static const size_t limits[PAST_KINDS] = {
-    [PAST_SAMPLES] = PAST_SAMPLES_MAX,
-    [PAST_HOURS] = PAST_HOURS_MAX,
-    [PAST_NODES] = PAST_EVENTS_MAX,
-    [PAST_PEERS] = PAST_EVENTS_MAX,
+    [PAST_SAMPLES] = PAST_SAMPLES_MAX, [PAST_HOURS] = PAST_HOURS_MAX,
+    [PAST_NODES] = PAST_EVENTS_MAX,    [PAST_PEERS] = PAST_EVENTS_MAX,
+    [PAST_DEATHS] = PAST_DEATHS_MAX,
 };
 
 struct past_line {
@@ -34,7 +34,7 @@ struct past_line {
 struct past {
     struct past_line **lines[PAST_KINDS]; /* oldest first */
     size_t counts[PAST_KINDS];
-    struct journal *journal; /* NULL without a data directory */
+    struct journal *journal; /* NULL without a data directory, and on all threads but the first */
     size_t added;            /* lines added to the journal since it was last replaced */
 };
 
@@ -139,18 +139,21 @@ void past_begin(struct api *api, struct loop *loop)
 
     if (api->options.store == NULL)
         return;
-    past->journal = journal_open(store_directory(api->options.store), FILE_NAME, loop);
-    struct span all = journal_read(past->journal), rest = all;
+    int dir = store_directory(api->options.store);
+    bool is_first = api->http.thread == HTTP_FIRST_THREAD;
+    struct span all = file_take(dir, FILE_NAME, SIZE_MAX), rest = all;
     const uint8_t *end;
 
     while (rest.len > 0 && (end = memchr(rest.data, '\n', rest.len)) != NULL) {
         size_t len = (size_t)(end - rest.data);
 
-        if (len > 0)
+        if (len > 0 && (is_first || rest.data[0] == '0' + PAST_DEATHS))
             past_read_line(past, span_of(rest.data, len));
         rest = span_of(end + 1, rest.len - len - 1);
     }
-    if (all.len > 0)
+    if (is_first)
+        past->journal = journal_open(dir, FILE_NAME, loop);
+    if (is_first && all.len > 0)
         replace_file(past);
     mem_free((void *)(uintptr_t)all.data);
 }
@@ -180,6 +183,13 @@ void past_keep_draft(struct api *api, enum past_kind kind, uint64_t key, struct 
 {
     assert(key != 0);
     keep(api->past, kind, key, object, true);
+}
+
+struct span past_find(const struct api *api, enum past_kind kind, uint64_t key)
+{
+    size_t at = index_of(api->past, kind, key);
+
+    return at < api->past->counts[kind] ? object_of(api->past->lines[kind][at]) : span_of("", 0);
 }
 
 struct span past_latest(const struct api *api, enum past_kind kind, uint64_t *key)

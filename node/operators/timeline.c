@@ -36,8 +36,9 @@ struct group {
 
 struct timeline {
     struct group groups[GROUPS_MAX];
-    uint64_t last_key; /* key of the newest group */
-    uint64_t save_ms;  /* earliest time to save open groups again (monotonic clock) */
+    uint64_t next_event; /* number of the first event in why.h that has not been looked at */
+    uint64_t last_key;   /* key of the newest group */
+    uint64_t save_ms;    /* earliest time to save open groups again (monotonic clock) */
 };
 
 void timeline_init(struct api *api)
@@ -84,13 +85,6 @@ static void cause_end(struct api *api, struct group *group)
     if (group->event != NULL)
         group_save(api, group, true);
     group->event = NULL;
-}
-
-void timeline_free(struct api *api)
-{
-    for (size_t i = 0; i < GROUPS_MAX; i++)
-        cause_end(api, &api->timeline->groups[i]);
-    mem_free(api->timeline);
 }
 
 /* Ends the groups that are over, and saves those that have changed. */
@@ -194,21 +188,38 @@ void timeline_count(struct api *api, const struct gossip_event *event)
 
 /* --- Nodes --- */
 
-void timeline_keep(struct api *api, uint64_t since)
+/* Saves the new events about nodes. If `may_wait`, stops at one that may still be withdrawn. */
+static void nodes_save(struct api *api, bool may_wait)
 {
+    uint64_t *at = &api->timeline->next_event, end = api->why->count;
     struct json_writer json;
     struct buffer text;
 
     if (api->http.thread != HTTP_FIRST_THREAD)
         return;
     buffer_init(&text, PAST_OBJECT_MAX_BYTES);
-    for (uint64_t at = since; at < api->why->count; at++) {
+    for (; *at < end; ++*at) {
+        if (may_wait && why_is_tentative(api->why, *at) && end - *at < WHY_TENTATIVE_EVENTS)
+            break;
         buffer_clear(&text);
         writer_begin(&json, &text);
-        if (why_put_news(api->why, &api->view, at, &json))
+        if (why_put_news(api->why, &api->view, *at, &json))
             past_keep(api, PAST_NODES, 0, buffer_span(&text));
     }
     buffer_free(&text);
+}
+
+void timeline_keep(struct api *api, const struct gossip_event *event)
+{
+    nodes_save(api, event->kind != GOSSIP_EVENT_STATUS);
+}
+
+void timeline_free(struct api *api)
+{
+    nodes_save(api, false);
+    for (size_t i = 0; i < GROUPS_MAX; i++)
+        cause_end(api, &api->timeline->groups[i]);
+    mem_free(api->timeline);
 }
 
 /* --- GET /v1/events --- */
@@ -221,6 +232,7 @@ void api_v1_events(struct api *api, const struct api_call *call)
         http_exchange_move(call->exchange);
         return;
     }
+    nodes_save(api, false);
     api_json_begin(api, &json);
     writer_put_array(&json, "nodes");
     past_put(api, PAST_NODES, &json);

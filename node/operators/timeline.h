@@ -17,6 +17,6 @@ void timeline_init(struct api *);
 void timeline_free(struct api *);
 /* Counts an event about a peer. Call this before applying the event to the view. */
 void timeline_count(struct api *, const struct gossip_event *);
-/* Saves the events about nodes that /v1/why has recorded, from number `since` on. Call this after
- * applying the event to the view, which then knows the node's name. */
-void timeline_keep(struct api *, uint64_t since);
+/* Saves the events about nodes that /v1/why has recorded. Call this after applying the event to the
+ * view, which then knows the node's name. */
+void timeline_keep(struct api *, const struct gossip_event *);

@@ -10,6 +10,7 @@
 #include "node/api/api.h"
 #include "node/base/closed_port.h"
 #include "node/base/time_text.h"
+#include "node/operators/deaths.h"
 #include "node/view/down_reason.h"
 #include "node/view/health.h"
 #include "node/view/member_event.h"
@@ -23,7 +24,7 @@ struct words {
 };
 
 struct why_event {
-    uint64_t mono_ms;
+    int64_t mono_ms; /* negative if the event is older than the monotonic clock */
     enum gossip_event_kind kind;
     struct words words; /* the event's name and description */
     const char *reason; /* why the peer went down; only for GOSSIP_EVENT_PEER_DOWN */
@@ -33,6 +34,9 @@ struct why_event {
     uint64_t number;    /* incarnation or version, depending on `kind` */
     struct blob *last;  /* the last record of a peer that went down, otherwise NULL */
     bool is_same_state; /* only the member's incarnation has changed */
+    bool is_tentative;  /* see why_is_tentative */
+    bool is_withdrawn;  /* the event was tentative, and has turned out to be false */
+    bool is_repeated;   /* a death that was already known before the last restart */
     uint32_t accusers;
     uint32_t id_bytes;
     char id[PEER_ID_MAX_BYTES]; /* the peer's id, or the name of a forgotten node */
@@ -60,15 +64,17 @@ void why_free(struct api *api)
 
 /* --- Recording --- */
 
-static void why_keep(struct why *why, const struct gossip_event *event, struct words words,
-                     struct why_event kept)
+/* Adds an event to the ring, and returns it there. */
+static struct why_event *why_keep(struct why *why, const struct gossip_event *event,
+                                  struct words words, struct why_event kept)
 {
-    kept.mono_ms = event->mono_ms;
+    kept.mono_ms = (int64_t)event->mono_ms;
     kept.kind = event->kind;
     kept.words = words;
     struct why_event *place = &why->ring[why->count++ % WHY_EVENTS_MAX];
     blob_release(place->last);
     *place = kept;
+    return place;
 }
 
 static void why_keep_id(struct why_event *kept, struct span id)
@@ -117,29 +123,51 @@ static bool why_disk(struct why *why, const struct view_member *known,
     return true;
 }
 
-/* Records a member's event if its state has changed. Ignores updates of the round-trip time. */
-static void why_member(struct why *why, const struct view *view, const struct gossip_event *event)
+/* Withdraws the tentative event that called a member alive, if it was gone by then. */
+static void why_withdraw(struct why *why, uint64_t tag, int64_t gone_ms)
 {
-    const struct view_member *known = view_member_find(view, event->member.tag);
+    for (uint64_t back = 1; back <= why->count && back <= WHY_TENTATIVE_EVENTS; back++) {
+        struct why_event *event = &why->ring[(why->count - back) % WHY_EVENTS_MAX];
+
+        if (event->is_tentative && event->node == tag && event->mono_ms > gone_ms)
+            event->is_withdrawn = true;
+    }
+}
+
+/* Records a member's event if its state has changed. Ignores updates of the round-trip time, and
+ * the steps by which a restarted node learns of a death again. */
+static void why_member(struct api *api, const struct gossip_event *event)
+{
+    const struct view_member *known = view_member_find(&api->view, event->member.tag);
+    int64_t died_ms = 0, since_ms = (int64_t)event->mono_ms - (int64_t)event->member.age_ms;
+    enum death_relation death = deaths_compare(api, event, &died_ms);
     struct why_event kept = {
         .node = event->member.tag,
         .epoch = event->member.epoch,
         .number = event->member.incarnation,
         .is_same_state = known != NULL && known->state == event->member.state &&
-                         known->epoch == event->member.epoch,
+                         known->epoch == event->member.epoch && death != DEATH_REFUTED,
+        .is_tentative =
+            known == NULL && !event->member.is_self && event->member.state == MEMBER_ALIVE,
+        .is_repeated = death == DEATH_REPEATED,
     };
 
-    if (kept.is_same_state && known->incarnation == event->member.incarnation)
+    if ((kept.is_same_state && known->incarnation == event->member.incarnation) ||
+        (kept.is_repeated && event->member.state < MEMBER_DEAD))
         return;
-    if (why_disk(why, known, event, kept) && kept.is_same_state)
+    if (why_disk(api->why, known, event, kept) && kept.is_same_state)
         return;
     if (known != NULL && event->member.state == MEMBER_FORGOTTEN)
         why_keep_id(&kept, known->alive.name);
+    if (event->member.age_ms > 0)
+        why_withdraw(api->why, event->member.tag, since_ms);
     bool is_vacant =
         known != NULL && closed_port_has(known->alive.addresses, known->alive.address_count);
     const struct member_event *member =
         member_event_of(event->member.state, event->member.is_dismissed, is_vacant);
-    why_keep(why, event, (struct words){member->name, member->text}, kept);
+    struct why_event *added =
+        why_keep(api->why, event, (struct words){member->name, member->text}, kept);
+    added->mono_ms = kept.is_repeated ? died_ms : since_ms;
 }
 
 static void why_log(struct why *why, const struct view *view, const struct gossip_event *event)
@@ -206,9 +234,11 @@ static void why_own(struct why *why, const struct view *view, const struct gossi
              (struct why_event){.node = view->own_tag, .epoch = view->status.epoch});
 }
 
-void why_record(struct why *why, const struct view *view, enum trouble trouble,
-                const struct gossip_event *event)
+void why_record(struct api *api, enum trouble trouble, const struct gossip_event *event)
 {
+    struct why *why = api->why;
+    const struct view *view = &api->view;
+
     switch (event->kind) {
     case GOSSIP_EVENT_PEER_UP:
         why_peer(why, event, (struct words){"peer.up", "became visible"});
@@ -219,9 +249,12 @@ void why_record(struct why *why, const struct view *view, enum trouble trouble,
     case GOSSIP_EVENT_PEER_DOWN:
         why_peer(why, event, (struct words){"peer.down", down_reason_of(event->peer.reason)->text});
         break;
-    case GOSSIP_EVENT_MEMBER: why_member(why, view, event); break;
+    case GOSSIP_EVENT_MEMBER: why_member(api, event); break;
     case GOSSIP_EVENT_LOG: why_log(why, view, event); break;
-    case GOSSIP_EVENT_ACCUSED: why_accusation(why, event); break;
+    case GOSSIP_EVENT_ACCUSED:
+        if (deaths_compare(api, event, NULL) != DEATH_REPEATED)
+            why_accusation(why, event);
+        break;
     case GOSSIP_EVENT_HOME: why_home(why, event); break;
     case GOSSIP_EVENT_CONFLICT: why_conflict(why, event); break;
     case GOSSIP_EVENT_STATUS:
@@ -265,7 +298,7 @@ static void event_put(const struct why_event *event, const struct view *view,
     bool is_accused = event->kind == GOSSIP_EVENT_ACCUSED;
 
     writer_object_open(json);
-    uint64_t wall_ms = view_wall_ms(view, (int64_t)event->mono_ms);
+    uint64_t wall_ms = view_wall_ms(view, event->mono_ms);
     writer_put_string(json, "time", time_text_iso(wall_ms * 1000, time));
     writer_put_string(json, "event", event->words.name);
     if (event->reason != NULL)
@@ -300,12 +333,17 @@ static bool is_step(const struct why_event *event)
            strcmp(event->words.name, "log.dropped") == 0;
 }
 
+bool why_is_tentative(const struct why *why, uint64_t at)
+{
+    return why->ring[at % WHY_EVENTS_MAX].is_tentative;
+}
+
 bool why_put_news(const struct why *why, const struct view *view, uint64_t at,
                   struct json_writer *json)
 {
     const struct why_event *event = &why->ring[at % WHY_EVENTS_MAX];
 
-    if (is_peer(event) || is_step(event))
+    if (is_peer(event) || is_step(event) || event->is_withdrawn || event->is_repeated)
         return false;
     event_put(event, view, json);
     return true;
@@ -407,6 +445,8 @@ size_t why_put(const struct why *why, const struct view *view, struct span peer_
         const struct why_event *event = &why->ring[at % WHY_EVENTS_MAX];
 
         if (is_peer(event) ? !event_has_id(event, peer_id) : tag == 0 || event->node != tag)
+            continue;
+        if (event->is_withdrawn)
             continue;
         event_put(event, view, json);
         found++;

@@ -14,6 +14,9 @@
 #include "node/operators/trouble.h"
 #include "node/view/view.h"
 
+/* How many events may come between a tentative event (why_is_tentative) and its correction. */
+#define WHY_TENTATIVE_EVENTS 256
+
 struct api;
 struct why_event;
 
@@ -27,9 +30,12 @@ void why_init(struct api *);
 void why_free(struct api *);
 /* Records an event. Call this before view_apply, because the view's old state shows whether the
  * event changes anything. */
-void why_record(struct why *, const struct view *, enum trouble, const struct gossip_event *);
+void why_record(struct api *, enum trouble, const struct gossip_event *);
+/* Returns true if event number `at` says that a member, unknown until then, is alive. The gossip
+ * core also says that of members that died long ago, and corrects it a moment later. */
+bool why_is_tentative(const struct why *, uint64_t at);
 /* Writes event number `at` as an object. Returns false if the event is not about a node, or if it
- * is a minor one, such as an accusation. */
+ * is a minor one, such as an accusation, or was already known before the last restart. */
 bool why_put_news(const struct why *, const struct view *, uint64_t at, struct json_writer *);
 /* Writes the last registration of a peer that is gone as "last", if it is among the events. */
 void why_put_last(const struct why *, const struct view *, struct span peer_id,

@@ -209,7 +209,7 @@ void view_on_member(struct view *view, const struct gossip_event *event)
     bool is_renamed;
 
     if (member->state != event->member.state || member->epoch != event->member.epoch)
-        member->since_ms = (int64_t)event->mono_ms;
+        member->since_ms = (int64_t)event->mono_ms - (int64_t)event->member.age_ms;
     member->state = event->member.state;
     member->epoch = event->member.epoch;
     member->incarnation = event->member.incarnation;

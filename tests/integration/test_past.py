@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Tests what a node remembers of the past after a restart: GET /v1/events."""
+"""Tests what a node remembers of the past after a restart."""
+
+from datetime import datetime
 
 from harness import wait_until
 
@@ -23,3 +25,39 @@ def test_a_truncated_line_is_skipped(cluster):
         file.write('9 0 {"of":"a later release"}\n2 0 {"event":"mem')
     node.start().wait_converged()
     assert len(node.get("/v1/events").json()["nodes"]) == 2
+
+
+def dead_since(node, name):
+    def since():
+        members = node.get("/v1/members").json()["members"]
+        return [one["since"] for one in members if (one["name"], one["state"]) == (name, "dead")]
+
+    return wait_until(since, 60, f"{name} is dead at {node.name}")[0][0]
+
+
+def events_about(node, name):
+    events = node.get("/v1/events").json()["nodes"]
+    return [(one["event"], one["time"]) for one in events if one["node"] == name]
+
+
+def test_a_restart_neither_repeats_nor_moves_a_death(cluster):
+    first, second, last = cluster.start(3)
+    last.kill()
+    dead_since(first, "n2")
+    died = dead_since(second, "n2")
+    before = events_about(second, "n2")
+    assert ("member.dead", died) in before
+    assert second.stop(30) == 0
+    second.start([first])
+    assert dead_since(second, "n2") == died
+    assert events_about(second, "n2") == before
+
+
+def test_a_new_node_learns_when_an_earlier_death_was(cluster):
+    first, second, last = cluster.start(3)
+    last.kill()
+    died = datetime.fromisoformat(max(dead_since(node, "n2") for node in (first, second)))
+    # The reported time is late by as long as the report takes, so let the death become older.
+    wait_until(lambda: (datetime.utcnow() - died).total_seconds() > 3, 30, "the death is not new")
+    new = cluster.add("n3")
+    assert dead_since(new, "n2") < new.status()["started_at"]

@@ -152,10 +152,9 @@ struct http_stage *stage_new_bare(size_t threads, size_t thread, struct store *s
         .connections_per_address_max = 1000,
     };
     api_init(&stage->api, &options, stage->team, thread);
-    if (thread == HTTP_FIRST_THREAD) {
+    if (thread == HTTP_FIRST_THREAD)
         messages_begin(&stage->api, stage->loop);
-        past_begin(&stage->api, stage->loop);
-    }
+    past_begin(&stage->api, stage->loop);
     stage->mono_ms = STAGE_MONO_MS;
     stage->wall_ms = wall_ms;
     stage_wait(stage, 0);
