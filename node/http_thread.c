@@ -345,8 +345,8 @@ struct http_thread *http_thread_start(const struct http_options *options)
         channels_begin(&http->api, http->loop, options->channel_listeners,
                        options->channel_listener_count, work_hear);
         messages_begin(&http->api, http->loop);
-        past_begin(&http->api, http->loop);
     }
+    past_begin(&http->api, http->loop);
     http->api.http.background = background_new(http->loop);
     set_time(http);
     loop_wake_init(&http->stop_wake, http->loop, http_thread_on_stop, http);

@@ -22,6 +22,7 @@
 #include "node/mcp/mcp.h"
 #include "node/messages/messages.h"
 #include "node/operators/api_v1_status.h"
+#include "node/operators/deaths.h"
 #include "node/operators/history.h"
 #include "node/operators/past.h"
 #include "node/operators/ready.h"
@@ -245,15 +246,15 @@ void api_on_event(struct api *api, const struct gossip_event *event)
            api_remembered_next(api, event->status, &at, &down))
         api_on_event(api, &down);
     struct watch_before before = watch_capture(api->watch, &api->view, event);
-    uint64_t known = api->why->count;
 
-    why_record(api->why, &api->view, trouble_now(api), event);
+    why_record(api, trouble_now(api), event);
     history_note(api, event);
     workers_on_adoption(api, event);
     timeline_count(api, event);
     bool is_lost = has_lost_node(api, event);
     view_apply(&api->view, event);
-    timeline_keep(api, known);
+    deaths_note(api, event);
+    timeline_keep(api, event);
     watch_record(api, event, before);
     /* Remove peers and deliver messages on time even while no clients are connected, because
      * api_on_time does not run then. */
