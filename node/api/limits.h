@@ -55,6 +55,15 @@
 
 #define WHY_EVENTS_MAX 4096 /* events kept for /v1/why: 1 MB, several days in a quiet cluster */
 
+/* Limits on the gone peers that /v1/why remembers (node/operators/departures.h). Each takes about
+ * 400 bytes of memory, and at most 1,200. */
+#define DEPARTURES_RARE_MAX      4096 /* enough for 32 busy hours */
+#define DEPARTURES_RARE_PER_HOUR 128
+#define DEPARTURES_RARE_PER_KIND 32   /* per hour, with the same reason and first archetype */
+#define DEPARTURES_COMMON_MAX    1024 /* the latest departures that are not rare */
+#define DEPARTURES_SAVED_PER_S   32   /* so that saving never takes an HTTP thread a millisecond */
+#define DEPARTURES_LINES_MAX     8192 /* lines in the journal before it is shortened */
+
 /* Limits on the history that the console shows (node/operators/past.h). */
 #define PAST_SAMPLES_MAX      288  /* a day, with a sample every five minutes */
 #define PAST_HOURS_MAX        168  /* a week */

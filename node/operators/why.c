@@ -10,7 +10,9 @@
 #include "node/api/api.h"
 #include "node/base/closed_port.h"
 #include "node/base/time_text.h"
+#include "node/disk/store.h"
 #include "node/operators/deaths.h"
+#include "node/operators/departures.h"
 #include "node/view/down_reason.h"
 #include "node/view/health.h"
 #include "node/view/member_event.h"
@@ -52,10 +54,20 @@ void why_init(struct api *api)
 {
     api->why = mem_alloc(sizeof *api->why);
     api->why->ring = mem_alloc(WHY_EVENTS_MAX * sizeof *api->why->ring);
+    api->why->departures = departures_new(&api->view);
+    api->why->started_ms = (int64_t)api->options.started_ms;
+}
+
+void why_begin(struct api *api, struct loop *loop)
+{
+    if (api->options.store != NULL)
+        departures_open(api->why->departures, store_directory(api->options.store),
+                        api->http.thread == HTTP_FIRST_THREAD ? loop : NULL);
 }
 
 void why_free(struct api *api)
 {
+    departures_free(api->why->departures);
     for (size_t i = 0; i < WHY_EVENTS_MAX; i++)
         blob_release(api->why->ring[i].last);
     mem_free(api->why->ring);
@@ -248,6 +260,8 @@ void why_record(struct api *api, enum trouble trouble, const struct gossip_event
         break;
     case GOSSIP_EVENT_PEER_DOWN:
         why_peer(why, event, (struct words){"peer.down", down_reason_of(event->peer.reason)->text});
+        if (event->peer.record != NULL)
+            departures_add(why->departures, view, event);
         break;
     case GOSSIP_EVENT_MEMBER: why_member(api, event); break;
     case GOSSIP_EVENT_LOG: why_log(why, view, event); break;
@@ -262,6 +276,7 @@ void why_record(struct api *api, enum trouble trouble, const struct gossip_event
         if (trouble != why->trouble && trouble != TROUBLE_ALONE)
             why_own(why, view, event, trouble_event(trouble), trouble_text(trouble));
         why->trouble = trouble;
+        departures_on_time(why->departures);
         break;
     case GOSSIP_EVENT_NARROW:
         why_keep(why, event,
@@ -416,21 +431,72 @@ static size_t health_put(const struct view *view, struct span peer_id, struct js
     return count + 1;
 }
 
-void why_put_last(const struct why *why, const struct view *view, struct span peer_id,
-                  struct json_writer *json)
+/* Returns the peer's latest GOSSIP_EVENT_PEER_DOWN in the ring, or NULL. */
+static const struct why_event *down_of(const struct why *why, struct span peer_id)
 {
     uint64_t first = why->count > WHY_EVENTS_MAX ? why->count - WHY_EVENTS_MAX : 0;
 
     for (uint64_t at = why->count; at-- > first;) {
         const struct why_event *event = &why->ring[at % WHY_EVENTS_MAX];
 
-        if (event->last == NULL || !event_has_id(event, peer_id))
-            continue;
-        writer_put_object(json, "last");
-        peer_json_put_last(view, json, event->last);
-        writer_object_close(json);
-        return;
+        if (event->last != NULL && event_has_id(event, peer_id))
+            return event;
     }
+    return NULL;
+}
+
+void why_put_last(const struct why *why, const struct view *view, struct span peer_id,
+                  struct json_writer *json)
+{
+    const struct departure *departure = departures_find(why->departures, peer_id);
+    const struct why_event *down = departure == NULL ? down_of(why, peer_id) : NULL;
+    char room[NUMBER_HEX_SIZE];
+
+    if (departure == NULL && down == NULL)
+        return;
+    writer_put_object(json, "last");
+    if (departure != NULL)
+        peer_json_put_last(json, departure->record,
+                           span_of(departure->home, departure->home_bytes));
+    else
+        peer_json_put_last(json, down->last, view_node_name(view, down->node, room));
+    writer_object_close(json);
+}
+
+/* Writes the departure of a peer that is gone, if the ring no longer has it. Returns the number of
+ * events written. */
+static size_t departure_put(const struct why *why, const struct view *view, struct span peer_id,
+                            struct json_writer *json)
+{
+    const struct departure *departure = departures_find(why->departures, peer_id);
+    char time[TIME_TEXT_ISO_BYTES];
+    struct record record;
+
+    if (departure == NULL || view_peer_find(view, peer_id) != NULL || down_of(why, peer_id) != NULL)
+        return 0;
+    statement_record_of(departure->record, &record);
+    writer_object_open(json);
+    writer_put_string(json, "time", time_text_iso(departure->wall_ms * 1000, time));
+    writer_put_string(json, "event", "peer.down");
+    writer_put_string(json, "reason", down_reason_of(departure->reason)->name);
+    writer_put_string(json, "text", down_reason_of(departure->reason)->text);
+    writer_put_text(json, "peer_id", peer_id);
+    writer_put_text(json, "home", span_of(departure->home, departure->home_bytes));
+    writer_put_number(json, "epoch", record.epoch);
+    writer_put_number(json, "version", record.version);
+    writer_object_close(json);
+    if (!departure->is_restored)
+        return 1;
+    /* The peer may have come back while this node was down. Clients do not register again if the
+     * last event says "left", so an old departure must not be the last event. */
+    const struct why_event started = {
+        .mono_ms = why->started_ms,
+        .words = {"node.started", "this node started again, and may have missed events before"},
+        .node = view->own_tag,
+        .epoch = view->status.epoch,
+    };
+    event_put(&started, view, json);
+    return 2;
 }
 
 size_t why_put(const struct why *why, const struct view *view, struct span peer_id,
@@ -438,9 +504,9 @@ size_t why_put(const struct why *why, const struct view *view, struct span peer_
 {
     uint64_t at = why->count > WHY_EVENTS_MAX ? why->count - WHY_EVENTS_MAX : 0;
     uint64_t tag = node != NULL ? node->tag : forgotten_of(why, peer_id);
-    size_t found = 0;
 
     writer_array_open(json);
+    size_t found = departure_put(why, view, peer_id, json);
     for (; at < why->count; at++) {
         const struct why_event *event = &why->ring[at % WHY_EVENTS_MAX];
 

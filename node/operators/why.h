@@ -2,7 +2,8 @@
 /* why.h - GET /v1/why: recent events about a peer or a node
  *
  * Events are kept in a ring buffer, where new events replace the oldest. The system allocates its
- * memory page by page, as the buffer fills. */
+ * memory page by page, as the buffer fills. Why a peer went is remembered for longer
+ * (departures.h). */
 #pragma once
 
 #include <stdbool.h>
@@ -18,15 +19,21 @@
 #define WHY_TENTATIVE_EVENTS 256
 
 struct api;
+struct departures;
+struct loop;
 struct why_event;
 
 struct why {
     struct why_event *ring; /* array of WHY_EVENTS_MAX events */
     uint64_t count;         /* total number of events ever recorded */
     enum trouble trouble;   /* this node's problem as of the last status event */
+    struct departures *departures;
+    int64_t started_ms; /* when this node started (monotonic clock) */
 };
 
 void why_init(struct api *);
+/* Reads the saved departures, if the node has a data directory. */
+void why_begin(struct api *, struct loop *);
 void why_free(struct api *);
 /* Records an event. Call this before view_apply, because the view's old state shows whether the
  * event changes anything. */
@@ -37,7 +44,7 @@ bool why_is_tentative(const struct why *, uint64_t at);
 /* Writes event number `at` as an object. Returns false if the event is not about a node, or if it
  * is a minor one, such as an accusation, or was already known before the last restart. */
 bool why_put_news(const struct why *, const struct view *, uint64_t at, struct json_writer *);
-/* Writes the last registration of a peer that is gone as "last", if it is among the events. */
+/* Writes the last registration of a peer that is gone as "last", if it is known. */
 void why_put_last(const struct why *, const struct view *, struct span peer_id,
                   struct json_writer *);
 /* Writes an array of the events about this peer or node, oldest first, and returns their number.

@@ -98,15 +98,15 @@ void peer_json_put(struct view *view, struct json_writer *json, struct view_peer
     put_rest(view, json, peer, now_wall_us);
 }
 
-void peer_json_put_last(const struct view *view, struct json_writer *json, const struct blob *last)
+void peer_json_put_last(struct json_writer *json, const struct blob *last, struct span home)
 {
-    char time[TIME_TEXT_ISO_BYTES], room[NUMBER_HEX_SIZE];
+    char time[TIME_TEXT_ISO_BYTES];
     struct record record;
 
     statement_record_of(last, &record);
     fragment_put_description(json, &record.peer);
     put_optional_texts(json, &record.peer);
-    writer_put_text(json, "home", view_node_name(view, record.home, room));
+    writer_put_text(json, "home", home);
     writer_put_number(json, "ttl_seconds", record.peer.ttl_s);
     writer_put_string(json, "registered_at", time_text_iso(record.registered_at_ms * 1000, time));
     writer_put_bool(json, "has_token", record.has_token);

@@ -7,8 +7,8 @@
 
 /* Writes the record's members into the JSON object that the caller has just opened. */
 void peer_json_put(struct view *, struct json_writer *, struct view_peer *, uint64_t now_wall_us);
-/* Writes the last record of a peer that no longer exists. */
-void peer_json_put_last(const struct view *, struct json_writer *, const struct blob *record);
+/* Writes the last record of a peer that no longer exists. `home` is the name of its home node. */
+void peer_json_put_last(struct json_writer *, const struct blob *record, struct span home);
 /* Like peer_json_put, but includes the signed statement, because clients need its exact bytes to
  * verify the signature. */
 void peer_json_put_whole(struct view *, struct json_writer *, struct view_peer *,

@@ -61,3 +61,16 @@ def test_a_new_node_learns_when_an_earlier_death_was(cluster):
     wait_until(lambda: (datetime.utcnow() - died).total_seconds() > 3, 30, "the death is not new")
     new = cluster.add("n3")
     assert dead_since(new, "n2") < new.status()["started_at"]
+
+
+def test_samples_and_departures_survive_a_restart(cluster):
+    node = cluster.add("n0", ["--http-threads", "2"]).wait_converged(60)
+    assert node.register("lamp", metadata={"room": "B2"}).status_code == 200
+    assert node.session.delete(node.url("/v1/peers/lamp"), timeout=30).ok
+    before = node.get("/v1/why/lamp").json()
+    assert node.stop(30) == 0
+    node.start().wait_converged(60)
+    after = node.get("/v1/why/lamp").json()
+    assert (after["last"], after["events"][0]) == (before["last"], before["events"][-1])
+    (hour,) = node.get("/v1/history?seconds=3600").json()["samples"]
+    assert (hour["came"], hour["went"]) == (1, 1)

@@ -12,6 +12,7 @@
 #include "node/access/invitations.h"
 #include "node/messages/messages.h"
 #include "node/operators/past.h"
+#include "node/operators/why.h"
 #include "node/peers/registration_body.h"
 
 /* `conn` must be the first member, because pointers to it are cast back to this struct. */
@@ -155,6 +156,7 @@ struct http_stage *stage_new_bare(size_t threads, size_t thread, struct store *s
     if (thread == HTTP_FIRST_THREAD)
         messages_begin(&stage->api, stage->loop);
     past_begin(&stage->api, stage->loop);
+    why_begin(&stage->api, stage->loop);
     stage->mono_ms = STAGE_MONO_MS;
     stage->wall_ms = wall_ms;
     stage_wait(stage, 0);

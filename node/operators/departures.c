@@ -1,0 +1,299 @@
+// SPDX-License-Identifier: Apache-2.0
+/* departures.c - remembers why peers went and what they had registered, also across restarts */
+#include "node/operators/departures.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "crypto/base64.h"
+#include "gossip/base/mem.h"
+#include "node/api/limits.h"
+#include "node/base/digits.h"
+#include "node/base/file.h"
+#include "node/base/unlisted.h"
+#include "node/disk/journal.h"
+#include "node/disk/limits.h"
+
+#define FILE_NAME "departures"
+#define HOUR_MS   3600000
+/* Maximum size of a line: three numbers, and the home node's name and the record in base64. */
+#define LINE_MAX_BYTES (64 + BASE64_SIZE(NODE_NAME_MAX_BYTES) + BASE64_SIZE(STATEMENT_MAX_BYTES))
+
+struct departure_list {
+    TAILQ_HEAD(departure_queue, departure) all; /* oldest first */
+    size_t count;
+    struct departure *unsaved; /* the oldest departure that is not in the journal yet, or NULL */
+};
+
+struct departures {
+    uint8_t hash_key[HASH_SHORT_KEY_BYTES];
+    struct table by_id;
+    struct departure_list lists[2]; /* indexed by is_rare */
+    struct journal *journal;        /* NULL if departures are not saved */
+    size_t line_count;              /* lines in the journal */
+};
+
+static struct departures *new_with_key(const uint8_t hash_key[HASH_SHORT_KEY_BYTES])
+{
+    struct departures *departures = mem_alloc(sizeof *departures);
+
+    memcpy(departures->hash_key, hash_key, sizeof departures->hash_key);
+    TAILQ_INIT(&departures->lists[false].all);
+    TAILQ_INIT(&departures->lists[true].all);
+    return departures;
+}
+
+struct departures *departures_new(const struct view *view)
+{
+    return new_with_key(view->hash_key);
+}
+
+/* --- In memory --- */
+
+static uint64_t text_hash(const struct departures *departures, struct span text)
+{
+    return hash_short(text.data, text.len, departures->hash_key);
+}
+
+static struct span id_of(const struct departure *departure)
+{
+    return statement_peer_id_of(blob_span(departure->record));
+}
+
+static struct departure *find(const struct departures *departures, struct span peer_id)
+{
+    uint64_t hash = text_hash(departures, peer_id);
+    struct departure *departure;
+
+    TABLE_FOREACH(departure, &departures->by_id, hash)
+        if (span_equal(id_of(departure), peer_id))
+            break;
+    return departure;
+}
+
+const struct departure *departures_find(const struct departures *departures, struct span peer_id)
+{
+    return find(departures, peer_id);
+}
+
+static void forget(struct departures *departures, struct departure *departure)
+{
+    if (departure == NULL)
+        return;
+    struct departure_list *list = &departures->lists[departure->is_rare];
+
+    if (list->unsaved == departure)
+        list->unsaved = TAILQ_NEXT(departure, in_list);
+    TAILQ_REMOVE(&list->all, departure, in_list);
+    list->count--;
+    table_remove(&departures->by_id, text_hash(departures, id_of(departure)), departure);
+    blob_release(departure->record);
+    mem_free(departure);
+}
+
+/* Makes a departure without its time and record, and forgets the peer's previous one. */
+static struct departure *departure_new(struct departures *departures, const struct record *record,
+                                       enum peer_down_reason reason, struct span home)
+{
+    const struct peer_description *peer = &record->peer;
+    struct departure *departure = mem_alloc(sizeof *departure + home.len);
+
+    forget(departures, find(departures, peer->peer_id));
+    departure->reason = reason;
+    departure->kind =
+        (peer->archetype_count > 0 ? text_hash(departures, peer->archetypes[0]) : 0) + reason;
+    departure->home_bytes = home.len;
+    memcpy(departure->home, home.data, home.len);
+    return departure;
+}
+
+static void insert(struct departures *departures, struct departure *departure)
+{
+    struct departure_list *list = &departures->lists[departure->is_rare];
+
+    if (list->count == (departure->is_rare ? DEPARTURES_RARE_MAX : DEPARTURES_COMMON_MAX))
+        forget(departures, TAILQ_FIRST(&list->all));
+    TAILQ_INSERT_TAIL(&list->all, departure, in_list);
+    list->count++;
+    table_add(&departures->by_id, text_hash(departures, id_of(departure)), departure);
+    if (list->unsaved == NULL && !departure->is_restored)
+        list->unsaved = departure;
+}
+
+/* Returns true if the departure's hour has room for another rare departure of its kind. */
+static bool is_rare(const struct departures *departures, const struct departure *departure)
+{
+    const struct departure *earlier;
+    size_t count = 0, same_count = 0;
+
+    TAILQ_FOREACH_REVERSE(earlier, &departures->lists[true].all, departure_queue, in_list)
+    {
+        if (earlier->wall_ms / HOUR_MS != departure->wall_ms / HOUR_MS)
+            break;
+        same_count += earlier->kind == departure->kind;
+        if (++count == DEPARTURES_RARE_PER_HOUR || same_count == DEPARTURES_RARE_PER_KIND)
+            return false;
+    }
+    return true;
+}
+
+void departures_add(struct departures *departures, const struct view *view,
+                    const struct gossip_event *event)
+{
+    char room[NUMBER_HEX_SIZE];
+    struct record record;
+
+    statement_record_of(event->peer.record, &record);
+    if (is_unlisted(record.peer.archetypes, record.peer.archetype_count))
+        return;
+    struct departure *departure = departure_new(departures, &record, event->peer.reason,
+                                                view_node_name(view, event->peer.home, room));
+
+    departure->record = blob_retain(event->peer.record);
+    departure->wall_ms = view_wall_ms(view, (int64_t)event->mono_ms);
+    departure->is_rare = is_rare(departures, departure);
+    insert(departures, departure);
+}
+
+/* --- Lines of the journal: "IS_RARE WALL_MS REASON HOME RECORD", the last two in base64 --- */
+
+static struct span line_of(const struct departure *departure, char line[LINE_MAX_BYTES])
+{
+    size_t len = (size_t)snprintf(line, LINE_MAX_BYTES, "%d %" PRIu64 " %d ", departure->is_rare,
+                                  departure->wall_ms, (int)departure->reason);
+
+    len += base64_encode(BASE64_STANDARD, departure->home, departure->home_bytes, line + len,
+                         LINE_MAX_BYTES - len);
+    line[len++] = ' ';
+    len += base64_encode(BASE64_STANDARD, departure->record->bytes, departure->record->len,
+                         line + len, LINE_MAX_BYTES - len);
+    line[len++] = '\n';
+    return span_of(line, len);
+}
+
+/* Removes the text up to and including the next separator from `rest`, and returns that text. */
+static struct span take_until(struct span *rest, char separator)
+{
+    const uint8_t *end = memchr(rest->data, separator, rest->len);
+    struct span taken = span_of(rest->data, end != NULL ? (size_t)(end - rest->data) : rest->len);
+    size_t len = taken.len + (end != NULL);
+
+    *rest = span_of(rest->data + len, rest->len - len);
+    return taken;
+}
+
+static bool take_base64(struct span *rest, uint8_t *room, size_t capacity, struct span *bytes)
+{
+    struct span text = take_until(rest, ' ');
+
+    bytes->data = room;
+    return base64_decode(BASE64_STANDARD, (const char *)text.data, text.len, room, capacity,
+                         &bytes->len);
+}
+
+/* Skips a line that a crash has truncated, or whose reason only later releases know. */
+static void line_read(struct departures *departures, struct span line)
+{
+    uint8_t home_room[NODE_NAME_MAX_BYTES], record_room[STATEMENT_MAX_BYTES];
+    uint64_t rare, wall_ms, reason;
+    struct span home, bytes;
+    struct record record;
+
+    if (!digits_read(take_until(&line, ' '), 1, &rare) ||
+        !digits_read(take_until(&line, ' '), UINT64_MAX / 1000, &wall_ms) ||
+        !digits_read(take_until(&line, ' '), PEER_DOWN_SWEPT, &reason) ||
+        reason < PEER_DOWN_EXPIRED || !take_base64(&line, home_room, sizeof home_room, &home) ||
+        !take_base64(&line, record_room, sizeof record_room, &bytes) ||
+        !statement_read_record(bytes, &record))
+        return;
+    struct departure *departure =
+        departure_new(departures, &record, (enum peer_down_reason)reason, home);
+
+    departure->record = blob_new(bytes);
+    departure->wall_ms = wall_ms;
+    departure->is_rare = rare == 1;
+    departure->is_restored = true;
+    insert(departures, departure);
+}
+
+static void lines_read(struct departures *departures, struct span lines)
+{
+    for (; lines.len > 0; departures->line_count++)
+        line_read(departures, take_until(&lines, '\n'));
+}
+
+/* --- The journal --- */
+
+/* Keeps only the lines that a restart would keep. Runs on the journal's thread. */
+static void shorten(const void *hash_key, struct span lines, struct buffer *out)
+{
+    struct departures *kept = new_with_key(hash_key);
+    const struct departure *departure;
+    char line[LINE_MAX_BYTES];
+
+    lines_read(kept, lines);
+    for (size_t i = 0; i < 2; i++)
+        TAILQ_FOREACH(departure, &kept->lists[i].all, in_list)
+    buffer_add_span(out, line_of(departure, line));
+    departures_free(kept);
+}
+
+void departures_open(struct departures *departures, int dir, struct loop *loop)
+{
+    struct span lines = file_take(dir, FILE_NAME, SIZE_MAX);
+
+    lines_read(departures, lines);
+    if (loop != NULL)
+        departures->journal = journal_open(dir, FILE_NAME, loop);
+    /* End a line that a crash has truncated, or the next line would be lost with it. */
+    if (loop != NULL && lines.len > 0 && lines.data[lines.len - 1] != '\n')
+        journal_add(departures->journal, span_of_text("\n"));
+    mem_free((void *)(uintptr_t)lines.data);
+}
+
+/* Passes up to `count_max` unsaved departures to the journal, the rare ones first. */
+static void save(struct departures *departures, size_t count_max)
+{
+    char line[LINE_MAX_BYTES];
+    struct buffer lines;
+    size_t count = 0;
+
+    buffer_init(&lines, JOURNAL_UNWRITTEN_MAX_BYTES);
+    for (size_t i = 2; i-- > 0;) {
+        struct departure_list *list = &departures->lists[i];
+
+        for (; list->unsaved != NULL && count < count_max; count++) {
+            buffer_add_span(&lines, line_of(list->unsaved, line));
+            list->unsaved = TAILQ_NEXT(list->unsaved, in_list);
+        }
+    }
+    if (count > 0)
+        journal_add(departures->journal, buffer_span(&lines));
+    departures->line_count += count;
+    buffer_free(&lines);
+}
+
+void departures_on_time(struct departures *departures)
+{
+    /* While the disk fails, departures wait in the lists, whose length is limited. */
+    if (departures->journal == NULL || journal_is_failing(departures->journal))
+        return;
+    save(departures, DEPARTURES_SAVED_PER_S);
+    if (departures->line_count > DEPARTURES_LINES_MAX) {
+        journal_shorten(departures->journal, shorten, departures->hash_key);
+        departures->line_count = departures->by_id.count;
+    }
+}
+
+void departures_free(struct departures *departures)
+{
+    if (departures->journal != NULL)
+        save(departures, SIZE_MAX);
+    journal_close(departures->journal, JOURNAL_CLOSE_MS);
+    for (size_t i = 0; i < 2; i++)
+        while (!TAILQ_EMPTY(&departures->lists[i].all))
+            forget(departures, TAILQ_FIRST(&departures->lists[i].all));
+    table_free(&departures->by_id);
+    mem_free(departures);
+}
