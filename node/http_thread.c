@@ -28,6 +28,7 @@
 #include "node/messages/messages.h"
 #include "node/operators/metrics.h"
 #include "node/operators/past.h"
+#include "node/operators/why.h"
 #include "node/peers/checks.h"
 #include "node/upstream/upstream.h"
 
@@ -347,6 +348,7 @@ struct http_thread *http_thread_start(const struct http_options *options)
         messages_begin(&http->api, http->loop);
     }
     past_begin(&http->api, http->loop);
+    why_begin(&http->api, http->loop);
     http->api.http.background = background_new(http->loop);
     set_time(http);
     loop_wake_init(&http->stop_wake, http->loop, http_thread_on_stop, http);
