@@ -61,7 +61,7 @@ static struct span id_of(const struct departure *departure)
     return statement_peer_id_of(blob_span(departure->record));
 }
 
-static struct departure *find(const struct departures *departures, struct span peer_id)
+static struct departure *departure_of(const struct departures *departures, struct span peer_id)
 {
     uint64_t hash = text_hash(departures, peer_id);
     struct departure *departure;
@@ -74,10 +74,10 @@ static struct departure *find(const struct departures *departures, struct span p
 
 const struct departure *departures_find(const struct departures *departures, struct span peer_id)
 {
-    return find(departures, peer_id);
+    return departure_of(departures, peer_id);
 }
 
-static void forget(struct departures *departures, struct departure *departure)
+static void departure_forget(struct departures *departures, struct departure *departure)
 {
     if (departure == NULL)
         return;
@@ -99,7 +99,7 @@ static struct departure *departure_new(struct departures *departures, const stru
     const struct peer_description *peer = &record->peer;
     struct departure *departure = mem_alloc(sizeof *departure + home.len);
 
-    forget(departures, find(departures, peer->peer_id));
+    departure_forget(departures, departure_of(departures, peer->peer_id));
     departure->reason = reason;
     departure->kind =
         (peer->archetype_count > 0 ? text_hash(departures, peer->archetypes[0]) : 0) + reason;
@@ -108,12 +108,12 @@ static struct departure *departure_new(struct departures *departures, const stru
     return departure;
 }
 
-static void insert(struct departures *departures, struct departure *departure)
+static void departure_insert(struct departures *departures, struct departure *departure)
 {
     struct departure_list *list = &departures->lists[departure->is_rare];
 
     if (list->count == (departure->is_rare ? DEPARTURES_RARE_MAX : DEPARTURES_COMMON_MAX))
-        forget(departures, TAILQ_FIRST(&list->all));
+        departure_forget(departures, TAILQ_FIRST(&list->all));
     TAILQ_INSERT_TAIL(&list->all, departure, in_list);
     list->count++;
     table_add(&departures->by_id, text_hash(departures, id_of(departure)), departure);
@@ -153,7 +153,7 @@ void departures_add(struct departures *departures, const struct view *view,
     departure->record = blob_retain(event->peer.record);
     departure->wall_ms = view_wall_ms(view, (int64_t)event->mono_ms);
     departure->is_rare = is_rare(departures, departure);
-    insert(departures, departure);
+    departure_insert(departures, departure);
 }
 
 /* --- Lines of the journal: "IS_RARE WALL_MS REASON HOME RECORD", the last two in base64 --- */
@@ -193,7 +193,7 @@ static bool take_base64(struct span *rest, uint8_t *room, size_t capacity, struc
 }
 
 /* Skips a line that a crash has truncated, or whose reason only later releases know. */
-static void line_read(struct departures *departures, struct span line)
+static void departure_read(struct departures *departures, struct span line)
 {
     uint8_t home_room[NODE_NAME_MAX_BYTES], record_room[STATEMENT_MAX_BYTES];
     uint64_t rare, wall_ms, reason;
@@ -214,19 +214,19 @@ static void line_read(struct departures *departures, struct span line)
     departure->wall_ms = wall_ms;
     departure->is_rare = rare == 1;
     departure->is_restored = true;
-    insert(departures, departure);
+    departure_insert(departures, departure);
 }
 
 static void lines_read(struct departures *departures, struct span lines)
 {
     for (; lines.len > 0; departures->line_count++)
-        line_read(departures, take_until(&lines, '\n'));
+        departure_read(departures, take_until(&lines, '\n'));
 }
 
 /* --- The journal --- */
 
 /* Keeps only the lines that a restart would keep. Runs on the journal's thread. */
-static void shorten(const void *hash_key, struct span lines, struct buffer *out)
+static void departures_shorten(const void *hash_key, struct span lines, struct buffer *out)
 {
     struct departures *kept = new_with_key(hash_key);
     const struct departure *departure;
@@ -253,7 +253,7 @@ void departures_open(struct departures *departures, int dir, struct loop *loop)
 }
 
 /* Passes up to `count_max` unsaved departures to the journal, the rare ones first. */
-static void save(struct departures *departures, size_t count_max)
+static void departures_save(struct departures *departures, size_t count_max)
 {
     char line[LINE_MAX_BYTES];
     struct buffer lines;
@@ -279,9 +279,9 @@ void departures_on_time(struct departures *departures)
     /* While the disk fails, departures wait in the lists, whose length is limited. */
     if (departures->journal == NULL || journal_is_failing(departures->journal))
         return;
-    save(departures, DEPARTURES_SAVED_PER_S);
+    departures_save(departures, DEPARTURES_SAVED_PER_S);
     if (departures->line_count > DEPARTURES_LINES_MAX) {
-        journal_shorten(departures->journal, shorten, departures->hash_key);
+        journal_shorten(departures->journal, departures_shorten, departures->hash_key);
         departures->line_count = departures->by_id.count;
     }
 }
@@ -289,11 +289,11 @@ void departures_on_time(struct departures *departures)
 void departures_free(struct departures *departures)
 {
     if (departures->journal != NULL)
-        save(departures, SIZE_MAX);
+        departures_save(departures, SIZE_MAX);
     journal_close(departures->journal, JOURNAL_CLOSE_MS);
     for (size_t i = 0; i < 2; i++)
         while (!TAILQ_EMPTY(&departures->lists[i].all))
-            forget(departures, TAILQ_FIRST(&departures->lists[i].all));
+            departure_forget(departures, TAILQ_FIRST(&departures->lists[i].all));
     table_free(&departures->by_id);
     mem_free(departures);
 }

@@ -70,7 +70,7 @@ static size_t index_of(const struct past *past, enum past_kind kind, uint64_t ke
     return past->counts[kind];
 }
 
-static void forget(struct past *past, enum past_kind kind, size_t at)
+static void past_forget(struct past *past, enum past_kind kind, size_t at)
 {
     struct past_line **lines = past->lines[kind];
 
@@ -93,9 +93,9 @@ static struct past_line *remember(struct past *past, enum past_kind kind, uint64
     memcpy(line->text + object_at, object.data, object.len);
     line->text[line->len - 1] = '\n';
     if (same < past->counts[kind])
-        forget(past, kind, same);
+        past_forget(past, kind, same);
     else if (past->counts[kind] == limits[kind])
-        forget(past, kind, 0);
+        past_forget(past, kind, 0);
     past->lines[kind][past->counts[kind]++] = line;
     return line;
 }
@@ -160,8 +160,8 @@ void past_begin(struct api *api, struct loop *loop)
 
 /* --- Objects --- */
 
-static void keep(struct past *past, enum past_kind kind, uint64_t key, struct span object,
-                 bool is_draft)
+static void past_add(struct past *past, enum past_kind kind, uint64_t key, struct span object,
+                     bool is_draft)
 {
     assert(kind < PAST_KINDS && object.len > 0 && object.data[0] == '{');
     struct past_line *line = remember(past, kind, key, object);
@@ -176,13 +176,13 @@ static void keep(struct past *past, enum past_kind kind, uint64_t key, struct sp
 
 void past_keep(struct api *api, enum past_kind kind, uint64_t key, struct span object)
 {
-    keep(api->past, kind, key, object, false);
+    past_add(api->past, kind, key, object, false);
 }
 
 void past_keep_draft(struct api *api, enum past_kind kind, uint64_t key, struct span object)
 {
     assert(key != 0);
-    keep(api->past, kind, key, object, true);
+    past_add(api->past, kind, key, object, true);
 }
 
 struct span past_find(const struct api *api, enum past_kind kind, uint64_t key)

@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "node/api/limits.h"
+#include "node/base/clock.h"
 
 #include "tests/node/restarts.h"
 #include "tests/support/folder.h"
@@ -93,7 +94,7 @@ Test(departures, a_busy_day_does_not_push_out_a_rare_departure)
     cr_assert(lamp_is_explained("\"left\""));
 }
 
-Test(departures, a_long_file_is_shortened_and_damaged_lines_are_skipped, .timeout = 120)
+Test(departures, a_long_file_is_shortened_and_damaged_lines_are_skipped)
 {
     static char text[1024 + 8 * DEPARTURES_LINES_MAX];
 
@@ -101,13 +102,14 @@ Test(departures, a_long_file_is_shortened_and_damaged_lines_are_skipped, .timeou
     restarts_cleanly(1, 1); /* this thread does not write, so the test may change the file */
     size_t len = folder_read("departures", text, sizeof text);
     for (unsigned i = 0; i < DEPARTURES_LINES_MAX; i++)
-        len += (size_t)sprintf(text + len, i % 2 ? "\n1 2 1" : "\n1 2 99 ");
+        len += (size_t)snprintf(text + len, sizeof text - len, i % 2 ? "\n1 2 1" : "\n1 2 99 ");
     folder_put("departures", text, len);
     restarts_cleanly(1, HTTP_FIRST_THREAD);
     churn(1);
     restarts_run(1);
-    while (folder_size("departures") >= len)
-        sched_yield();
+    for (uint64_t until_ms = clock_mono_ms() + 60000; folder_size("departures") >= len;
+         sched_yield())
+        cr_assert_lt(clock_mono_ms(), until_ms, "the file was never shortened");
     restarts_cleanly(1, HTTP_FIRST_THREAD);
     cr_assert(lamp_is_explained("\"expired\""));
     cr_assert(answers("GET", "/v1/why/p0", NULL, 200, "\"left\""));
