@@ -90,7 +90,7 @@ function recordCard(record, isHere) {
 
 function historyCard(events) {
   const newest = events.map(told).reverse().sort((a, b) => b.time.localeCompare(a.time));
-  return card('Its history', [muted('since this node started')],
+  return card('Its history', [muted('as this node has seen it')],
               newest.length ? eventList(newest) : muted('Nothing is known.'));
 }
 
