@@ -569,7 +569,7 @@ paths:
                   type: object
                   required: [text]
                   properties:
-                    text: {type: string, description: "What you need, in up to 16 KiB"}
+                    text: {type: string, description: "What you need. The whole request has at most 16 KiB"}
                     filter:
                       type: object
                       description: Each is a text or an array of them, of which one must fit

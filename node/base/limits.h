@@ -18,8 +18,8 @@
 #define TEXT_COPIED_MAX_BYTES (64u << 10)
 
 /* Longer texts are read and written by a background thread (background.h). Handling this many bytes
- * takes up to half a millisecond. */
-#define BACKGROUND_TEXT_BYTES (32u << 10)
+ * takes up to 0.7 ms on a slow processor. */
+#define BACKGROUND_TEXT_BYTES (16u << 10)
 /* Maximum number of tasks waiting for a background thread (background.h). This is enough, because
  * other limits allow only about 1,000 large messages at a time. Must be a power of two. */
 #define BACKGROUND_TASKS_MAX 1024

@@ -156,6 +156,8 @@ static const char *search_read(struct catalogue_query *query, struct span text, 
 {
     struct json_object body, asked;
 
+    if (text.len > SEARCH_MAX_BYTES)
+        return "body: a search has at most 16 KiB";
     if (!json_object_read(&body, text))
         return "body: must be a JSON object";
     if (!json_object_read(&asked, json_object_member(&body, "query")))
@@ -163,8 +165,6 @@ static const char *search_read(struct catalogue_query *query, struct span text, 
     if (!json_scan_text(json_object_member(&asked, "text"), room, &query->text) ||
         query->text.len == 0)
         return "query.text: must say what you need, in words";
-    if (query->text.len > SEARCH_TEXT_MAX_BYTES)
-        return "query.text: has at most 16 KiB";
     const char *fault = page_read(query, &body);
     return fault != NULL ? fault
                          : filter_read(query, json_object_member(&asked, "filter"), own_url);

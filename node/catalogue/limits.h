@@ -4,8 +4,8 @@
 
 #define SEARCH_FOUND_DEFAULT 10 /* default value in the ARD specification */
 #define SEARCH_FOUND_MAX     100
-/* Maximum length of a search text. Splitting this many bytes into words takes 0.3 ms. */
-#define SEARCH_TEXT_MAX_BYTES (16u << 10)
+/* Maximum size of a search request. Parsing it and splitting it into words takes up to 0.7 ms. */
+#define SEARCH_MAX_BYTES (16u << 10)
 /* Maximum number of peers in the static catalogue. Writing this many takes half a millisecond.
  * Clients find the others through the search. */
 #define CATALOGUE_LISTED_MAX 200

@@ -5,7 +5,7 @@
  * table in milliseconds, with a row for each use of a message (such as a job) and a column for each
  * kind of text. Takes the best of several rounds.
  *
- * Another thread reads messages over 32 KiB. So there is a table for the longest messages, one for
+ * Another thread reads messages over 16 KiB. So there is a table for the longest messages, one for
  * the longest bodies of other requests, and one for messages that the HTTP thread reads itself.
  *
  *     build/tests/bench/large_texts [WORD]     only rows whose name contains WORD */
