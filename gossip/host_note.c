@@ -18,12 +18,11 @@ void host_note_send(struct gossip *g, const struct gossip_note *note)
 {
     struct member *member = members_find(g, note->node);
     struct body body = {
-        .letter = letter_new(span_of(NULL, 0), span_of(NULL, 0), note->text.len),
+        .letter = letter_of_text(note->text),
         .lane = (uint8_t)(1 + note->order % GOSSIP_NOTE_QUEUES),
         .head_len = 1,
         .head = {BODY_NOTE},
     };
-    letter_write(body.letter, 0, note->text);
     if (member != NULL && stream_send(g, member, &body))
         return;
     letter_release(body.letter);
@@ -32,8 +31,7 @@ void host_note_send(struct gossip *g, const struct gossip_note *note)
 
 void host_note_on_body(struct gossip *g, struct member *from, struct span body)
 {
-    struct letter *letter = letter_new(span_of(NULL, 0), span_of(NULL, 0), body.len - 1);
-    letter_write(letter, 0, span_of(body.data + 1, body.len - 1));
+    struct letter *letter = letter_of_text(span_of(body.data + 1, body.len - 1));
     tell_host(g, from->life->tag, letter);
 }
 

@@ -6,13 +6,15 @@
 
 #include "gossip/base/mem.h"
 
-struct letter *letter_new(struct span from, struct span to, size_t text_len)
+/* Does not initialise the text: zeroing a megabyte takes as long as copying it. */
+static struct letter *letter_begin(struct span from, struct span to, size_t text_len)
 {
-    struct letter *letter = mem_alloc(sizeof *letter + from.len + to.len + text_len);
+    struct letter *letter = mem_resize(NULL, sizeof *letter + from.len + to.len + text_len);
     atomic_init(&letter->references, 1);
     letter->from_len = (uint32_t)from.len;
     letter->to_len = (uint32_t)to.len;
     letter->text_len = (uint32_t)text_len;
+    letter->streams = 0;
     if (from.len > 0)
         memcpy(letter->bytes, from.data, from.len);
     if (to.len > 0)
@@ -20,12 +22,34 @@ struct letter *letter_new(struct span from, struct span to, size_t text_len)
     return letter;
 }
 
-struct letter *letter_of_text(struct span text)
+struct letter *letter_new(struct span from, struct span to, size_t text_len)
 {
-    struct letter *letter = letter_new(span_of("", 0), span_of("", 0), text.len);
+    struct letter *letter = letter_begin(from, to, text_len);
+
+    memset(letter->bytes + from.len + to.len, 0, text_len);
+    return letter;
+}
+
+struct letter *letter_with_text(struct span from, struct span to, struct span text)
+{
+    struct letter *letter = letter_begin(from, to, text.len);
 
     letter_write(letter, 0, text);
     return letter;
+}
+
+struct letter *letter_of_parts(struct span head, struct span rest)
+{
+    struct letter *letter = letter_begin(span_of("", 0), span_of("", 0), head.len + rest.len);
+
+    letter_write(letter, 0, head);
+    letter_write(letter, head.len, rest);
+    return letter;
+}
+
+struct letter *letter_of_text(struct span text)
+{
+    return letter_with_text(span_of("", 0), span_of("", 0), text);
 }
 
 struct letter *letter_retain(struct letter *letter)

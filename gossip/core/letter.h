@@ -20,8 +20,10 @@ struct letter {
 /* Creates a letter with a zeroed text of this length, to be filled with letter_write. The caller
  * owns the reference. */
 struct letter *letter_new(struct span from, struct span to, size_t text_len);
-/* Creates a letter with text but no sender or receiver. */
+struct letter *letter_with_text(struct span from, struct span to, struct span text);
+/* These create a letter with text but no sender or receiver. */
 struct letter *letter_of_text(struct span);
+struct letter *letter_of_parts(struct span head, struct span rest);
 struct letter *letter_retain(struct letter *);
 /* Drops a reference, and frees the letter if it was the last one. Does nothing for NULL. */
 void letter_release(struct letter *);

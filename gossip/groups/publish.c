@@ -137,9 +137,8 @@ void publish(struct gossip *g, uint64_t request, const struct gossip_publication
         return;
     }
     assert(message->from.len <= PEER_ID_MAX_BYTES);
-    struct letter *letter = letter_new(
-        message->from, span_of(message->group.bytes, GROUP_NAME_BYTES), message->text.len);
-    letter_write(letter, 0, message->text);
+    struct letter *letter = letter_with_text(
+        message->from, span_of(message->group.bytes, GROUP_NAME_BYTES), message->text);
     uint32_t ticket;
     presence_follow(g);
     g->groups->publications.item_bytes = sizeof(struct publication);
@@ -186,9 +185,8 @@ void publish_on_message(struct gossip *g, struct member *from, struct span body)
         return; /* the last member has just left, or the sender does not know our groups yet */
     struct span text =
         span_of(at + GROUP_NAME_BYTES, body.len - HEAD_BYTES - from_len - GROUP_NAME_BYTES);
-    struct letter *letter = letter_new(span_of(body.data + HEAD_BYTES, from_len),
-                                       span_of(name.bytes, GROUP_NAME_BYTES), text.len);
-    letter_write(letter, 0, text);
+    struct letter *letter = letter_with_text(span_of(body.data + HEAD_BYTES, from_len),
+                                             span_of(name.bytes, GROUP_NAME_BYTES), text);
     g->stats.published_here++;
     g->stats.published_missed += missed_in(body.data);
     event_push(g, (struct gossip_event){.kind = GOSSIP_EVENT_PUBLISHED,

@@ -74,9 +74,7 @@ struct letter *run_read(struct span body, struct run_step *step)
     if (step->number == 0 || text.len > LETTER_MAX_BYTES ||
         !text_is_clean(from, 1, PEER_ID_MAX_BYTES) || !text_is_clean(to, 1, PEER_ID_MAX_BYTES))
         return NULL;
-    struct letter *letter = letter_new(from, to, text.len);
-    letter_write(letter, 0, text);
-    return letter;
+    return letter_with_text(from, to, text);
 }
 
 void run_send_fate(struct gossip *g, struct member *origin, const struct hash *pair,

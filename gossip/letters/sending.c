@@ -457,8 +457,7 @@ void sending_enter(struct gossip *g, uint64_t request, const struct gossip_lette
     }
     g->stats.letters_sent++;
     g->stats.letters_bytes += given->text.len;
-    struct letter *letter = letter_new(given->from, given->to, given->text.len);
-    letter_write(letter, 0, given->text);
+    struct letter *letter = letter_with_text(given->from, given->to, given->text);
     if (!shares_take(&g->letters->out, letter)) {
         letter_release(letter);
         count_end(&g->stats, RESULT_BUSY);

@@ -67,7 +67,7 @@ void *spares_take(struct spares *spares, size_t bytes)
     if (spare != NULL)
         spares->own = spare->next;
     else
-        spare = mem_alloc(sizeof *spare + (is_large ? bytes : spares->item_bytes));
+        spare = mem_resize(NULL, sizeof *spare + (is_large ? bytes : spares->item_bytes));
     spare->home = is_large ? NULL : spares;
     return spare->item;
 }

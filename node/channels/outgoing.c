@@ -102,9 +102,7 @@ static bool resend(const struct channels *all, struct outgoing *to)
     while (to->again != NULL || channel_take_back(&to->channel, &note)) {
         if (to->again == NULL) {
             core_head_write(head, CORE_AGAIN, to->number, to->channel.taken);
-            to->again = letter_new(span_of("", 0), span_of("", 0), sizeof head + note.text.len);
-            letter_write(to->again, 0, span_of(head, sizeof head));
-            letter_write(to->again, sizeof head, note.text);
+            to->again = letter_of_parts(span_of(head, sizeof head), note.text);
             to->again_queue = note.queue;
         }
         if (!core_tell(all, to, to->again_queue, letter_text(to->again)))

@@ -237,15 +237,11 @@ static void job_request_end_with_token(struct hold *hold)
 static struct letter *text_of(struct api *api, const struct job_content *content)
 {
     struct job_content head = *content;
-    const struct span nobody = span_of("", 0);
 
     head.body = span_of("", 0);
     buffer_clear(&api->scratch);
     job_content_write(&api->scratch, &head);
-    struct letter *letter = letter_new(nobody, nobody, api->scratch.len + content->body.len);
-    letter_write(letter, 0, buffer_span(&api->scratch));
-    letter_write(letter, api->scratch.len, content->body);
-    return letter;
+    return letter_of_parts(buffer_span(&api->scratch), content->body);
 }
 
 static void job_request_refuse(struct api *api, struct job_request *request)

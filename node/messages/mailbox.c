@@ -412,10 +412,9 @@ static struct message *message_of_offer(const struct api *api, const struct rece
 static struct message *message_arrive(struct api *api, const struct message_head *head,
                                       struct letter *letter, struct span data)
 {
-    struct letter *copy = letter_new(letter_from(letter), letter_to(letter), data.len);
+    struct letter *copy = letter_with_text(letter_from(letter), letter_to(letter), data);
     uint64_t written_ms = head->written_ms != 0 ? head->written_ms : api->http.wall_us / 1000;
 
-    letter_write(copy, 0, data);
     struct message *message =
         message_add(&api->messages->store, head->id, copy, written_ms, head->origin);
     message->offered = letter_retain(letter);

@@ -466,9 +466,7 @@ static void read_message(struct message_store *store, const struct json_object *
         if (to.len == 0 || to.len > PEER_ID_MAX_BYTES || from.len > PEER_ID_MAX_BYTES ||
             !line_number(line, "written", &written_ms) || !line_number(line, "origin", &origin))
             return;
-        struct letter *letter = letter_new(from, to, data.len);
-        letter_write(letter, 0, data);
-        message = message_add(store, id, letter, written_ms, origin);
+        message = message_add(store, id, letter_with_text(from, to, data), written_ms, origin);
     }
     message->state = state;
     if (data.len == 0 && message->to != NULL)

@@ -91,10 +91,7 @@ static struct letter *letter_with_head(const struct api *api, const struct messa
 
     if (view_member_reads(view_member_find(&api->view, home), MESSAGE_HEAD_VERSION))
         len = message_head_write(&head, room);
-    struct letter *text = letter_new(span_of("", 0), span_of("", 0), len + data.len);
-    letter_write(text, 0, span_of(room, len));
-    letter_write(text, len, data);
-    return text;
+    return letter_of_parts(span_of(room, len), data);
 }
 
 static void send_first(struct api *api, struct receiver *receiver, const struct view_peer *peer)
@@ -278,8 +275,7 @@ bool message_send(struct api *api, struct http_exchange *exchange, const struct 
                       "too many messages wait for this peer, or too many of yours");
         return false;
     }
-    struct letter *letter = letter_new(from, to, data.len);
-    letter_write(letter, 0, data);
+    struct letter *letter = letter_with_text(from, to, data);
     /* Even if the clock was set back, this message must not be sorted before earlier ones. */
     struct message *message = message_add(
         store, span_of("", 0), letter,
