@@ -107,9 +107,9 @@ void client_conn_send(struct client_conn *conn, struct span text)
     conn_send(conn, shared_text_new(&conn->api->http.unread, text));
 }
 
-void client_conn_send_scratch(struct client_conn *conn)
+void client_conn_send_buffer(struct client_conn *conn, struct buffer *text)
 {
-    conn_send(conn, shared_text_take(&conn->api->http.unread, &conn->api->scratch));
+    conn_send(conn, shared_text_take(&conn->api->http.unread, text));
 }
 
 bool client_conn_offer(struct client_conn *conn, struct shared_text *text)

@@ -45,8 +45,8 @@ void client_request_free(struct client_conn *, struct client_request *);
 
 /* Queues text for the client, even if the client has many unread messages. */
 void client_conn_send(struct client_conn *, struct span text);
-/* Queues the content of the scratch buffer and clears the buffer. */
-void client_conn_send_scratch(struct client_conn *);
+/* Queues the content of the buffer, without copying it if it is large, and clears the buffer. */
+void client_conn_send_buffer(struct client_conn *, struct buffer *);
 /* Queues text for the client. Returns false if the client has too many unread messages. */
 bool client_conn_offer(struct client_conn *, struct shared_text *);
 /* Returns the next text to send, which is valid until the next call, or a span with NULL data. */

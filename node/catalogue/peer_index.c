@@ -212,14 +212,17 @@ void question_read(struct question *question, const struct peer_index *index, st
     struct words words = {.text = text};
     struct meaning_sum meaning = {0};
     size_t peers = index->by_id.count;
-    uint32_t word;
 
     *question = (struct question){.length_mean = 1};
     if (index->length_sum > 0)
         question->length_mean = (float)index->length_sum / (float)peers;
-    while (question->count < QUESTION_WORDS_MAX && (word = word_next(&words)) != 0) {
+    for (size_t read = 0; read < QUESTION_READ_MAX && question->count < QUESTION_WORDS_MAX;
+         read++) {
+        uint32_t word = word_next(&words);
         size_t at = question->count;
 
+        if (word == 0)
+            break;
         meaning_add(&meaning, words.spelling, 1);
         if (question_has(question, word))
             continue;

@@ -23,6 +23,8 @@
  * ones are ignored. */
 #define PEER_WORDS_MAX     128
 #define QUESTION_WORDS_MAX 32
+/* Limit that also counts repeated words, since each takes time to look up. */
+#define QUESTION_READ_MAX 256
 
 /* Size of the table that counts how many peers use each word. Words whose hashes start with the
  * same 16 bits share a counter, and so seem slightly more common than they are. */

@@ -261,7 +261,7 @@ bool connect_on_letter(struct api *api, const struct gossip_event *event)
     if (message_is_repeated(api, &head, letter))
         return true;
     put_for_client(api, letter_from(letter), &head, data);
-    client_conn_send_scratch(&connect->conn);
+    client_conn_send_buffer(&connect->conn, &connect->conn.api->scratch);
     return true;
 }
 

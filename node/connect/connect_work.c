@@ -302,7 +302,7 @@ static void say_open(struct connect *connect)
     writer_put_bool(&json, "bytes", true);
     writer_put_number(&json, "open", connect->upstream.busy_count);
     api_json_end(&json);
-    client_conn_send_scratch(&connect->conn);
+    client_conn_send_buffer(&connect->conn, &connect->conn.api->scratch);
 }
 
 /* Called when a request to the worker's HTTP server has ended. */

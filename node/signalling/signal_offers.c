@@ -395,7 +395,8 @@ static void offer_give(struct kept_peer *kept, struct offers *offers)
                                                    span_of(from.data + 1, from.len - 2), offer_id),
                             .node = offers_number(offers, "node"),
                             .client = offers_number(offers, "client")});
-    client_conn_send(&client->conn, offer_heard(&said, offers));
+    (void)offer_heard(&said, offers);
+    client_conn_send_buffer(&client->conn, &said);
     buffer_free(&said);
 }
 

@@ -13,7 +13,7 @@
 #define INTERVAL_S      120 /* how often clients should announce themselves */
 /* How many torrents of a scrape to ask the gossip core about before other clients get a turn. Each
  * takes a few microseconds. */
-#define TORRENTS_PER_STEP 64
+#define TORRENTS_PER_STEP 16
 
 /* --- Reading --- */
 

@@ -10,7 +10,7 @@
 
 /* How many topics (rooms) to join or leave before other clients get a turn. Each takes a few
  * microseconds. */
-#define TOPICS_PER_STEP 64
+#define TOPICS_PER_STEP 16
 
 /* Gives the connection a random id, because y-webrtc clients have none. */
 static void yjs_begin(struct signal_client *client, struct span query)
