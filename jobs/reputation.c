@@ -178,7 +178,7 @@ static void history_share(struct job_history *history, int64_t now_ms)
     history->sum.askers = 0;
     for (unsigned i = 0; i < HISTORY_ASKERS; i++)
         if (counts[i] > 0)
-            history->sum.askers++;
+            history->sum.askers |= (uint16_t)(1u << i);
 }
 
 void history_restore(struct job_history *history, const struct reputation *reputation)
@@ -187,20 +187,27 @@ void history_restore(struct job_history *history, const struct reputation *reput
     /* Do not copy reputation->answered, because a few requesters may have submitted most of those
      * jobs. `share` gives all requesters the same influence. */
     unsigned answered = (jobs * reputation->share + 50) / 100;
-    unsigned askers = reputation->askers;
+    unsigned askers[HISTORY_ASKERS] = {0}, count = 0;
 
+    for (unsigned i = 0; i < HISTORY_ASKERS; i++)
+        if ((reputation->askers >> i & 1) != 0)
+            askers[count++] = i;
     *history = (struct job_history){.sum = *reputation};
     history->sum.jobs = (uint8_t)jobs;
     history->sum.answered = (uint8_t)answered;
-    /* The summary does not say which jobs failed, so spread them evenly. */
+    /* The summary does not say who submitted which job, or which jobs failed. So give each
+     * requester an equal run of jobs, and spread the failures evenly. */
     for (unsigned i = 0; i < jobs; i++)
         history->jobs[i] = (struct job_history_entry){
-            .asker = (askers == 0 ? 0 : i % askers) % HISTORY_ASKERS,
+            .asker = askers[i * count / jobs] % HISTORY_ASKERS,
             .is_answered = (i + 1) * answered / jobs > i * answered / jobs,
             .duration = reputation->usual,
         };
+    /* Several requesters can only have more than HISTORY_SHARE jobs each if all but one were
+     * silent. Treating them as active would make the next job cut the history short. */
+    bool were_silent = count > 1 && jobs > count * HISTORY_SHARE;
     for (unsigned i = 0; i < HISTORY_ASKERS; i++)
-        history->asked_ms[i] = reputation->last_ms;
+        history->asked_ms[i] = reputation->last_ms - (were_silent ? HISTORY_SILENT_MS : 0);
 }
 
 void history_add(struct job_history *history, int64_t now_ms, uint32_t asker,

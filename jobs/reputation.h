@@ -24,7 +24,7 @@ struct reputation {
      * minority of them cannot distort it. */
     uint8_t share;
     uint8_t usual;         /* median duration of the answered jobs, as a duration_level */
-    uint8_t askers;        /* number of different requesters, at most HISTORY_ASKERS */
+    uint16_t askers;       /* one bit for each of the HISTORY_ASKERS hashes that has jobs */
     enum job_outcome last; /* how the latest job ended */
     int64_t last_ms;       /* time when the latest job ended */
 };

@@ -321,7 +321,8 @@ static void worker_fail(struct jobs *jobs, struct worker *worker, uint32_t asker
 
     /* If there are other requesters, count repeated failures of the same one only once: its jobs
      * may be what makes the worker fail. `asker` is 0 if no single requester is to blame. */
-    if (worker->history.sum.askers > 1 && asker != 0 && asker == worker->failed_for)
+    if (__builtin_popcount(worker->history.sum.askers) > 1 && asker != 0 &&
+        asker == worker->failed_for)
         return;
     worker->failed_for = asker;
     worker->failures++;

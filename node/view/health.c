@@ -13,13 +13,12 @@
  * HAS_REPUTATION. Release 1.2.0 then reads the result, but no address. Without a health check, only
  * `home` precedes the reputation, with all bits inverted, so that 1.2.0 ignores everything.
  *
- *    0      1          2       3       4      5             9
- *   +------+----------+-------+-------+------+-------------+
- *   | jobs | answered | share | usual | last | last_ms, s  |
- *   +------+----------+-------+-------+------+-------------+
+ *    0      1          2       3       4      5            9        11
+ *   +------+----------+-------+-------+------+------------+--------+
+ *   | jobs | answered | share | usual | last | last_ms, s | askers |
+ *   +------+----------+-------+-------+------+------------+--------+
  *
- * `last` is an enum job_outcome in the lower half of the byte, and the number of requesters minus
- * one in the upper half. */
+ * `last` is an enum job_outcome in the lower half of the byte. */
 #include "node/view/health.h"
 
 #include <assert.h>
@@ -30,7 +29,7 @@
 
 #define ADDRESS_AT       21
 #define HAS_REPUTATION   0x10
-#define REPUTATION_BYTES 9
+#define REPUTATION_BYTES 11
 static_assert(ADDRESS_AT + 16 + HEALTH_PATH_MAX_BYTES <= OBSERVED_MAX_BYTES, "room for any path");
 
 bool health_path_is_fine(struct span path)
@@ -66,7 +65,7 @@ static struct reputation reputation_read(const uint8_t at[REPUTATION_BYTES])
         .share = at[2],
         .usual = at[3],
         .last = at[4] & 15,
-        .askers = (uint8_t)((at[4] >> 4) + 1),
+        .askers = (uint16_t)short_read(at + 9),
         .last_ms = ((int64_t)short_read(at + 5) << 16 | short_read(at + 7)) * 1000,
     };
 
@@ -80,14 +79,14 @@ static void reputation_write(const struct reputation *reputation, uint8_t at[REP
 {
     uint64_t last_s = (uint64_t)reputation->last_ms / 1000;
 
-    assert(reputation->askers >= 1 && reputation->askers <= HISTORY_ASKERS);
     at[0] = reputation->jobs;
     at[1] = reputation->answered;
     at[2] = reputation->share;
     at[3] = reputation->usual;
-    at[4] = (uint8_t)((reputation->askers - 1) << 4 | (int)reputation->last);
+    at[4] = (uint8_t)reputation->last;
     short_write((unsigned)(last_s >> 16), at + 5);
     short_write((unsigned)last_s, at + 7);
+    short_write(reputation->askers, at + 9);
 }
 
 bool health_of_seen(struct span seen, uint64_t by, struct health *health)

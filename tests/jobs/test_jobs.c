@@ -378,7 +378,7 @@ Test(jobs, a_worker_that_never_ends_its_only_job_is_known_to_fail)
  * hangs. */
 Test(jobs, a_worker_with_several_requesters_is_known_to_hang_too)
 {
-    const struct reputation known = {.jobs = 10, .answered = 10, .share = 100, .askers = 2};
+    const struct reputation known = {.jobs = 10, .answered = 10, .share = 100, .askers = 0x3};
 
     market_hire(0, 1, "resize", 2, NEVER);
     jobs_worker_restore(market_node(1), 0, &known);

@@ -114,9 +114,52 @@ Test(reputation, after_a_move_the_past_counts_as_much_as_before)
     }
 }
 
+static void restart(void)
+{
+    struct reputation told = history.sum;
+
+    history_restore(&history, &told);
+}
+
+Test(reputation, after_a_restart_a_requester_continues_its_own_jobs)
+{
+    for (uint32_t asker = 1; asker <= 40; asker++) {
+        begin();
+        add(100, asker, OUTCOME_ANSWERED);
+        restart();
+        add(3, asker, OUTCOME_FAILED);
+        cr_assert(history.sum.answered == 97 && score() == 95, "%u: %u", asker, score());
+        add(100, asker, OUTCOME_FAILED);
+        restart();
+        add(3, asker, OUTCOME_ANSWERED);
+        cr_assert(history.sum.answered == 3 && score() == 6, "%u: %u", asker, score());
+    }
+}
+
+Test(reputation, after_a_restart_a_silent_requester_does_not_shorten_the_history)
+{
+    add(10, 1, OUTCOME_ANSWERED);
+    now_ms += HOUR_MS;
+    add(80, 2, OUTCOME_ANSWERED);
+    restart();
+    add(3, 2, OUTCOME_FAILED);
+    cr_assert_geq(history.sum.jobs, 90);
+}
+
+Test(reputation, a_restart_spreads_the_failures_over_all_requesters)
+{
+    for (uint32_t asker = 1; asker <= 4; asker++) {
+        add(6, asker, OUTCOME_ANSWERED);
+        add(2, asker, OUTCOME_FAILED);
+    }
+    restart();
+    add(1, 1, OUTCOME_FAILED);
+    cr_assert_eq(history.sum.share, 75);
+}
+
 Test(reputation, after_a_move_the_jobs_of_many_requesters_still_count)
 {
-    for (uint32_t asker = 0; history.sum.askers < HISTORY_ASKERS; asker++)
+    for (uint32_t asker = 0; history.sum.askers != UINT16_MAX; asker++)
         add(1, asker, OUTCOME_ANSWERED);
     struct reputation told = history.sum;
     history_restore(&history, &told);

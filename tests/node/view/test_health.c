@@ -76,7 +76,7 @@ static const struct reputation done = {
     .answered = 98,
     .share = 98,
     .usual = 70,
-    .askers = 3,
+    .askers = 0x8003,
     .last = OUTCOME_LATE,
     .last_ms = 1795348800000,
 };
@@ -98,7 +98,7 @@ Test(health, earlier_releases_read_it_beside_a_reputation)
     seen = health_write(&(struct health){.by = 7, .reputation = done}, room);
     cr_assert_neq(seen.data[7], 7);
     cr_assert_not(health_of_seen(seen, 7, &read));
-    cr_assert(read.reputation.jobs == 100 && read.reputation.askers == 3 &&
+    cr_assert(read.reputation.jobs == 100 && read.reputation.askers == 0x8003 &&
               read.reputation.last == OUTCOME_LATE && read.reputation.usual == 70);
 }
 
