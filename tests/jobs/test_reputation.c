@@ -94,6 +94,28 @@ Test(reputation, one_requester_neither_praises_nor_slanders)
     cr_assert_geq(score(), alone);
 }
 
+/* SECURITY.md quotes these figures. */
+Test(reputation, a_cheat_weighs_as_much_as_three_honest_jobs)
+{
+    static const struct {
+        unsigned first, second; /* answered jobs of two honest requesters */
+        unsigned before, after; /* score before and after the cheat's failed jobs */
+    } cases[] = {{1, 1, 78, 20}, {1, 2, 81, 55}, {2, 2, 83, 92}};
+
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        begin();
+        add(cases[i].first, 1, OUTCOME_ANSWERED);
+        add(cases[i].second, 2, OUTCOME_ANSWERED);
+        cr_assert_eq(score(), cases[i].before, "%zu: %u", i, score());
+        add(1000, 3, OUTCOME_FAILED);
+        cr_assert_eq(score(), cases[i].after, "%zu: %u", i, score());
+    }
+    begin();
+    add(100, 1, OUTCOME_ANSWERED);
+    add(3, 2, OUTCOME_FAILED);
+    cr_assert_eq(score(), 55U, "one requester's hundred jobs weigh three, too");
+}
+
 Test(reputation, one_against_one_moves_it_halfway)
 {
     add(10, 1, OUTCOME_FAILED);
