@@ -149,8 +149,8 @@ enum job_part {
     PART_PROGRESS,
 };
 /* Reports the HTTP status of an answer, before its last part. A status of 500 or more counts as a
- * failure of the worker. With 400 to 499, the job was at fault, so it does not affect the worker's
- * reputation. The client gets the answer in any case. */
+ * failure of the worker. With 400 to 499, the job counts as refused, which does not affect the
+ * worker's reputation. The client gets the answer in any case. */
 void jobs_answer_status(struct jobs *, uint64_t worker, uint64_t run, unsigned status);
 /* Forwards a part of the answer to the client. `run` is the number from the JOB_START for this
  * worker. Calls with any other number are ignored. `bytes` counts as unread until JOB_READ reports

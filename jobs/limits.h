@@ -77,6 +77,9 @@
 #define WORKER_FAILURES_MAX 3
 #define WORKER_REST_MS      1000
 #define WORKER_REST_MAX_MS  60000
+/* A worker that has refused this many more of a query's last 16 jobs than another one counts as
+ * worse. A smaller difference may be chance, if clients often ask for things that do not exist. */
+#define WORKER_REFUSALS_MORE 8
 /* A timeout counts as a failure of the worker only if the worker sent nothing for at least this
  * long. */
 #define WORKER_SILENT_MS 500

@@ -21,7 +21,8 @@ static void kind_add(struct kind *kind, struct worker *worker)
         worker->kind_capacity = worker->kind_capacity == 0 ? 4 : 2 * worker->kind_capacity;
         worker->kinds = mem_resize(worker->kinds, worker->kind_capacity * sizeof *worker->kinds);
     }
-    kind->workers[kind->worker_count] = (struct kind_worker){worker, worker->kind_count};
+    kind->workers[kind->worker_count] =
+        (struct kind_worker){.worker = worker, .at = worker->kind_count};
     worker->kinds[worker->kind_count++] = (struct worker_kind){kind, kind->worker_count++};
 }
 
@@ -174,23 +175,48 @@ static bool kind_is_failing(const struct kind *kind)
     return true;
 }
 
+/* Returns true if `link` has refused clearly more of the query's jobs than `other`. */
+static bool refuses_more(const struct kind_worker *link, const struct kind_worker *other)
+{
+    return link->refusals != 0 && __builtin_popcount(link->refusals) >=
+                                      __builtin_popcount(other->refusals) + WORKER_REFUSALS_MORE;
+}
+
+/* Returns true if the worker has refused all its last jobs with this query, and should leave the
+ * next ones to a worker that does them. Refusing is quick, so it would otherwise take most jobs
+ * while the others are busy. */
+static bool worker_stands_aside(const struct jobs *jobs, const struct kind_worker *link,
+                                const struct kind *kind)
+{
+    if (link->refusals != UINT16_MAX || jobs->now_ms >= link->worker->rests_until_ms)
+        return false;
+    for (size_t i = 0; i < kind->worker_count; i++)
+        if (refuses_more(link, &kind->workers[i]) &&
+            kind->workers[i].worker->failures < WORKER_FAILURES_MAX)
+            return true;
+    return false;
+}
+
 /* Returns true if the worker can take a job now. A worker that fails repeatedly gets no jobs for a
  * while, unless all other workers for this query are failing as well. */
-static bool worker_may_take(const struct jobs *jobs, const struct worker *worker,
+static bool worker_may_take(const struct jobs *jobs, const struct kind_worker *link,
                             const struct kind *kind)
 {
+    const struct worker *worker = link->worker;
+
     return worker->busy + worker->elsewhere < worker->slots && !worker->is_stalled &&
-           (!worker_is_paused(worker, jobs->now_ms) || kind_is_failing(kind));
+           (!worker_is_paused(worker, jobs->now_ms) || kind_is_failing(kind)) &&
+           !worker_stands_aside(jobs, link, kind);
 }
 
 /* Returns the free worker whose turn it is, or NULL. */
-static struct worker *kind_next_worker(const struct jobs *jobs, const struct kind *kind,
-                                       size_t *turn)
+static const struct kind_worker *kind_next_worker(const struct jobs *jobs, const struct kind *kind,
+                                                  size_t *turn)
 {
     for (size_t i = 0; i < kind->worker_count; i++) {
-        struct worker *worker = kind->workers[(*turn)++ % kind->worker_count].worker;
-        if (worker_may_take(jobs, worker, kind))
-            return worker;
+        const struct kind_worker *link = &kind->workers[(*turn)++ % kind->worker_count];
+        if (worker_may_take(jobs, link, kind))
+            return link;
     }
     return NULL;
 }
@@ -207,6 +233,23 @@ static bool worker_is_better(const struct worker *other, const struct worker *wo
     return reputation_cost(&a) * percent < reputation_cost(&b) * 100;
 }
 
+/* Returns true if `other` should get the job instead of `link`. Refusals count before speed. */
+static bool link_is_better(const struct kind_worker *other, const struct kind_worker *link,
+                           unsigned percent)
+{
+    return refuses_more(link, other) ||
+           (!refuses_more(other, link) && worker_is_better(other->worker, link->worker, percent));
+}
+
+/* Returns the query's entry for this worker, or NULL if the worker no longer matches the query. */
+static struct kind_worker *kind_link(const struct kind *kind, const struct worker *worker)
+{
+    for (size_t i = 0; i < worker->kind_count; i++)
+        if (worker->kinds[i].kind == kind)
+            return &kind->workers[worker->kinds[i].at];
+    return NULL;
+}
+
 static bool kind_gives_chance(const struct kind *kind)
 {
     return kind->choices % WORKER_CHANCE_EVERY == 0;
@@ -214,11 +257,11 @@ static bool kind_gives_chance(const struct kind *kind)
 
 /* Returns the worker with this index in a random sample. As in "the power of two choices",
  * comparing a worker with a small sample is enough. */
-static struct worker *kind_sample(const struct kind *kind, size_t number)
+static const struct kind_worker *kind_sample(const struct kind *kind, size_t number)
 {
     uint64_t from = kind->choices * UINT64_C(0x9e3779b97f4a7c15) >> 32;
 
-    return kind->workers[(from + number) % kind->worker_count].worker;
+    return &kind->workers[(from + number) % kind->worker_count];
 }
 
 static size_t kind_sample_size(const struct kind *kind)
@@ -230,24 +273,28 @@ struct worker *kind_free_worker(const struct jobs *jobs, struct kind *kind)
 {
     kind->choices++;
     bool is_chance = kind_gives_chance(kind);
-    struct worker *best = kind_next_worker(jobs, kind, is_chance ? &kind->chance : &kind->turn);
+    const struct kind_worker *best =
+        kind_next_worker(jobs, kind, is_chance ? &kind->chance : &kind->turn);
 
-    if (best == NULL || is_chance || jobs->takes_turns)
-        return best;
+    if (best == NULL)
+        return NULL;
+    if (is_chance || jobs->takes_turns)
+        return best->worker;
     for (size_t i = 0; i < kind_sample_size(kind); i++) {
-        struct worker *other = kind_sample(kind, i);
-        if (worker_is_better(other, best, WORKER_BETTER_PCT) && worker_may_take(jobs, other, kind))
+        const struct kind_worker *other = kind_sample(kind, i);
+        if (link_is_better(other, best, WORKER_BETTER_PCT) && worker_may_take(jobs, other, kind))
             best = other;
     }
-    return best;
+    return best->worker;
 }
 
 bool kind_has_better(const struct jobs *jobs, const struct kind *kind, const struct worker *worker)
 {
     if (jobs->takes_turns || kind_gives_chance(kind))
         return false;
+    const struct kind_worker *link = kind_link(kind, worker);
     for (size_t i = 0; i < kind_sample_size(kind); i++)
-        if (worker_is_better(kind_sample(kind, i), worker, WORKER_POOR_PCT))
+        if (link_is_better(kind_sample(kind, i), link, WORKER_POOR_PCT))
             return true;
     return false;
 }
@@ -260,7 +307,7 @@ struct worker *kind_worker_ahead(const struct kind *kind)
         struct worker *worker = kind->workers[i].worker;
         if (worker->busy + worker->elsewhere < worker->slots + worker->ahead &&
             !worker->is_stalled && worker->failures < WORKER_FAILURES_MAX &&
-            (best == NULL || worker->busy < best->busy))
+            kind->workers[i].refusals != UINT16_MAX && (best == NULL || worker->busy < best->busy))
             best = worker;
     }
     return best;
@@ -272,7 +319,8 @@ struct kind *worker_next_kind(const struct jobs *jobs, const struct worker *work
 
     for (size_t i = 0; i < worker->kind_count; i++) {
         struct kind *kind = worker->kinds[i].kind;
-        if (!TAILQ_EMPTY(&kind->waiting) && worker_may_take(jobs, worker, kind) &&
+        if (!TAILQ_EMPTY(&kind->waiting) &&
+            worker_may_take(jobs, &kind->workers[worker->kinds[i].at], kind) &&
             (next == NULL ||
              offer_is_older(TAILQ_FIRST(&kind->waiting), TAILQ_FIRST(&next->waiting))))
             next = kind;
@@ -340,6 +388,20 @@ void worker_record(struct jobs *jobs, struct worker *worker, uint32_t asker, boo
         worker->failures = worker->failed_for = 0;
     else
         worker_fail(jobs, worker, asker);
+}
+
+void worker_record_refusal(struct jobs *jobs, struct worker *worker, struct kind *kind,
+                           bool is_refused)
+{
+    struct kind_worker *link = kind_link(kind, worker);
+
+    if (link == NULL)
+        return;
+    link->refusals = (uint16_t)(link->refusals << 1 | is_refused);
+    if (link->refusals != UINT16_MAX)
+        return;
+    worker->rests_until_ms = jobs->now_ms + WORKER_REST_MS;
+    job_timer_set(jobs, &worker->rest, JOB_TIMER_REST, worker->rests_until_ms);
 }
 
 void worker_answers(struct worker *worker, uint64_t took_ms)

@@ -24,6 +24,9 @@ struct offer;
 struct kind_worker {
     struct worker *worker;
     size_t at; /* worker->kinds[at] refers to this kind */
+    /* One bit for each of the worker's last 16 jobs with this query, set if it refused the job.
+     * Counted per query, so that nonsense addressed to one worker does not cost it other jobs. */
+    uint16_t refusals;
 };
 
 struct worker_kind {
@@ -93,6 +96,9 @@ void worker_remember(struct jobs *, struct worker *, uint32_t asker, enum job_ou
                      uint64_t took_ms);
 /* Records the success or failure of a job. Do not call this for cancelled jobs. */
 void worker_record(struct jobs *, struct worker *, uint32_t asker, bool is_well);
+/* Records whether the worker refused a job with this query. Refusals influence which worker gets
+ * the next job, but not the reputation, because the job may have been at fault. */
+void worker_record_refusal(struct jobs *, struct worker *, struct kind *, bool is_refused);
 /* Records how long the worker took until its first answer to a job. */
 void worker_answers(struct worker *, uint64_t took_ms);
 /* Records that a job has timed out without any answer. Returns true if this counts as a failure of

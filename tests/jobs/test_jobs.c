@@ -329,6 +329,61 @@ Test(jobs, a_worker_that_fails_again_and_again_gets_few)
     cr_assert_not(jobs_worker_paused(market_node(1), 0), "it has shown that it works");
 }
 
+/* Submits 200 jobs at this interval. Returns how many of them were refused. */
+static uint64_t refused_of_200(uint64_t every_ms)
+{
+    uint64_t before = jobs_count_now(market_node(1)).ended[JOB_REFUSED];
+
+    for (int i = 0; i < 200; i++) {
+        market_ask(1, "resize", PATIENCE_MS, false, false);
+        market_run(every_ms);
+    }
+    market_run(5000);
+    cr_assert_eq(jobs_count_now(market_node(1)).open, 0U);
+    return jobs_count_now(market_node(1)).ended[JOB_REFUSED] - before;
+}
+
+Test(jobs, a_worker_that_refuses_everything_gets_few_and_keeps_its_reputation)
+{
+    uint64_t traffic_bytes;
+
+    market_hire(0, 1, "resize", 1, 1);
+    market_hire(1, 1, "resize", 1, 10);
+    market_let_fail(0, PART_REFUSED);
+    cr_assert_leq(refused_of_200(20), 12U);
+    cr_assert_leq(refused_of_200(5), 12U, "also while the other one is busy");
+    cr_assert_eq(jobs_worker_reputation(market_node(1), 0, &traffic_bytes).jobs, 0);
+    cr_assert_not(jobs_worker_paused(market_node(1), 0));
+    market_let_fail(0, PART_LAST);
+    cr_assert_eq(refused_of_200(5), 0U);
+    cr_assert_geq(jobs_worker_reputation(market_node(1), 0, &traffic_bytes).jobs, 50);
+}
+
+Test(jobs, workers_that_all_refuse_still_get_jobs)
+{
+    for (size_t worker = 0; worker < 2; worker++) {
+        market_hire(worker, 1, "resize", 1, 1);
+        market_let_fail(worker, PART_REFUSED);
+    }
+    cr_assert_eq(refused_of_200(5), 200U);
+}
+
+Test(jobs, nonsense_that_is_aimed_at_one_worker_does_not_cost_it_other_jobs)
+{
+    market_hire(0, 1, "resize", 1, 1);
+    market_hire(1, 1, "resize", 1, 1);
+    market_let_fail(1, PART_REFUSED);
+    for (int i = 0; i < 50; i++) {
+        struct market_job *job = market_ask_highest(0, "resize", PATIENCE_MS);
+        market_run(10);
+        cr_assert_eq(job->end, JOB_REFUSED);
+    }
+    market_let_fail(1, PART_LAST);
+    (void)refused_of_200(5);
+    uint64_t traffic_bytes;
+    cr_assert_geq(jobs_worker_reputation(market_node(1), 1, &traffic_bytes).jobs, 90);
+}
+
 Test(jobs, a_worker_that_fails_and_is_the_only_one_still_gets_jobs)
 {
     market_hire(0, 1, "resize", 1, 1);
