@@ -97,9 +97,13 @@
  * acknowledgement. */
 #define REPUTATION_SHARE_PCT   1
 #define REPUTATION_WRITE_BYTES 550
-/* If the score falls by this many hundredths, it is written even if that exceeds
- * REPUTATION_SHARE_PCT. */
-#define REPUTATION_FALL 20
+/* Any change is written after this time, even if that exceeds REPUTATION_SHARE_PCT. */
+#define REPUTATION_LAG_MS (3 * 60 * 1000ull)
+/* A score that has changed by this many hundredths is urgent, and does not wait that long. */
+#define REPUTATION_JUMP 20
+/* How many urgent changes may be written in quick succession. After that, it is one in
+ * REPUTATION_LAG_MS, so that a score that jumps up and down causes little traffic. */
+#define REPUTATION_URGENT_MAX 5
 /* A worker's reputation is written to its record once no job has ended for REPUTATION_PAUSE_MS.
  * While jobs keep ending, it is written at most every REPUTATION_EVERY_MS. */
 #define REPUTATION_PAUSE_MS 2000

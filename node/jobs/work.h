@@ -37,6 +37,8 @@ struct connected_worker {
      * register another peer. told_bytes: traffic caused by writing the reputation into the peer's
      * record. told_ms: when it was last written, or when the peer connected. */
     uint64_t known_as, told_bytes, told_ms;
+    /* Each urgent write of the reputation moves this time REPUTATION_LAG_MS into the future. */
+    uint64_t urgent_until_ms;
     /* Sends the worker an action: JOB_START, JOB_READ, JOB_STOP, JOB_RETURN or JOB_MOVED. Returns
      * false for a JOB_START if the worker still has unread messages. */
     bool (*send)(struct connected_worker *, const struct job_action *);
@@ -113,8 +115,12 @@ void workers_check_health(struct api *);
 
 /* --- Reputation (worker_reputation.c) --- */
 
-/* Writes the worker's reputation into its peer's record, if it has changed, and is urgent or within
- * the traffic budget. Waits for a pause between jobs, unless `is_last` says that the worker
+/* Replaces `told`, the reputation from the peer's record, with the worker's current one. Returns
+ * false, and leaves it alone, if the worker has nothing newer to say. */
+bool worker_update_reputation(const struct api *, const struct connected_worker *,
+                              struct reputation *told);
+/* Writes the worker's reputation into its peer's record, if it has changed, and is urgent, overdue
+ * or within the traffic budget. Writes any change at once if `is_last` says that the worker
  * disconnects. */
 void worker_tell_reputation(struct api *, struct connected_worker *, bool is_last);
 /* Restores the worker's reputation from the peer's record. Does nothing if it was already called

@@ -8,9 +8,9 @@
 /* Compares the health in the peer's record, and updates it if it differs. Then returns false,
  * because the core ignores the update if the record has changed meanwhile: the caller must check
  * again. */
-static bool worker_tell(struct api *api, struct span peer_id, bool is_failing)
+static bool worker_tell(struct api *api, const struct connected_worker *worker, bool is_failing)
 {
-    const struct view_peer *peer = view_peer_find(&api->view, peer_id);
+    const struct view_peer *peer = view_peer_find(&api->view, worker->peer_id);
     struct record record;
     struct health health;
 
@@ -20,6 +20,8 @@ static bool worker_tell(struct api *api, struct span peer_id, bool is_failing)
     (void)health_read(&record, &health);
     if ((health.sight == SEEN_FAILING) == is_failing)
         return true;
+    /* The record is written anyway, so the jobs that explain the new health come for free. */
+    (void)worker_update_reputation(api, worker, &health.reputation);
     (void)health_tell(api, &record, &health, is_failing ? SEEN_FAILING : SEEN_NOTHING);
     return false;
 }
@@ -40,7 +42,7 @@ void workers_check_health(struct api *api)
             continue;
         bool is_failing = jobs_worker_paused(api->work->jobs, worker->number);
         if (!worker->is_known || is_failing != worker->is_failing)
-            worker->is_known = worker_tell(api, worker->peer_id, is_failing);
+            worker->is_known = worker_tell(api, worker, is_failing);
         worker->is_failing = is_failing;
         /* The core ignores a second update of the same record version, so health goes first. */
         if (worker->is_known)

@@ -2,8 +2,11 @@
 /* worker_reputation.c - saves the workers' reputations in their peers' records, and restores them
  *
  * Each change to a record is sent to all nodes, so the traffic is limited: a worker's reputation
- * may cost at most REPUTATION_SHARE_PCT of the traffic of its jobs between nodes. Only urgent news
- * is written without delay, at the expense of later changes. */
+ * may cost REPUTATION_SHARE_PCT of the traffic of its jobs between nodes. Urgent changes, and those
+ * that have waited for REPUTATION_LAG_MS, are written anyway, at the expense of later ones. So a
+ * worker with few jobs may exceed that share. */
+#include <stdlib.h>
+
 #include "node/api/api.h"
 #include "node/api/api_command.h"
 #include "node/base/clock.h"
@@ -19,20 +22,32 @@ static uint64_t write_cost(const struct api *api, const struct view_peer *peer)
     return members > 1 ? (members - 1) * (REPUTATION_WRITE_BYTES + peer->record->len) : 0;
 }
 
-/* Returns true if the reputation in the peer's record, `told`, is still up to date. */
+/* Returns true if the reputation in the peer's record, `told`, is still up to date. The usual
+ * duration may be off by one level, because a median keeps moving between neighbouring ones. */
 static bool is_told(const struct reputation *told, const struct reputation *now)
 {
     return told->jobs == now->jobs && told->answered == now->answered && told->last == now->last &&
-           told->share == now->share && told->usual == now->usual &&
-           now->last_ms - told->last_ms < REPUTATION_OLD_MS;
+           told->share == now->share && told->askers == now->askers &&
+           abs(told->usual - now->usual) <= 1 && now->last_ms - told->last_ms < REPUTATION_OLD_MS;
 }
 
-/* Returns true if the change is urgent: the first jobs of a new peer, or a lower score. Otherwise,
- * a peer could hide its failures by connecting again. */
-static bool may_not_wait(const struct reputation *told, const struct reputation *now, bool is_last)
+/* Returns true if the change is urgent: the score has jumped, or it rests on far more jobs. */
+static bool is_urgent(const struct reputation *told, const struct reputation *now)
 {
     return now->jobs >= 10 * told->jobs ||
-           reputation_score(now) + (is_last ? 1 : REPUTATION_FALL) <= reputation_score(told);
+           (now->jobs == HISTORY_JOBS_MAX && told->jobs < HISTORY_JOBS_MAX) ||
+           abs((int)reputation_score(now) - (int)reputation_score(told)) >= REPUTATION_JUMP;
+}
+
+/* Counts an urgent write. Returns false if there have been too many lately. */
+static bool urgent_take(struct connected_worker *worker, uint64_t now_ms)
+{
+    uint64_t from_ms = worker->urgent_until_ms > now_ms ? worker->urgent_until_ms : now_ms;
+
+    if (from_ms - now_ms > (REPUTATION_URGENT_MAX - 1) * REPUTATION_LAG_MS)
+        return false;
+    worker->urgent_until_ms = from_ms + REPUTATION_LAG_MS;
+    return true;
 }
 
 static struct gossip_command observe(const struct api *api, const struct record *record,
@@ -43,6 +58,23 @@ static struct gossip_command observe(const struct api *api, const struct record 
         .kind = GOSSIP_OBSERVE,
         .seen = {record->peer.peer_id, health_write(health, room), record->version},
     };
+}
+
+bool worker_update_reputation(const struct api *api, const struct connected_worker *worker,
+                              struct reputation *told)
+{
+    uint64_t traffic_bytes;
+    struct reputation now = jobs_worker_reputation(api->work->jobs, worker->number, &traffic_bytes);
+    int64_t wall_ms = (int64_t)view_wall_ms(&api->view, (int64_t)api->http.now_ms);
+
+    now.last_ms = (int64_t)view_wall_ms(&api->view, now.last_ms);
+    /* Another connection of the same peer may have had a later job. A time in the future only
+     * means that a clock was wrong. */
+    bool is_outdated = now.last_ms < told->last_ms && told->last_ms <= wall_ms;
+    if (now.jobs == 0 || is_outdated || is_told(told, &now))
+        return false;
+    *told = now;
+    return true;
 }
 
 void worker_tell_reputation(struct api *api, struct connected_worker *worker, bool is_last)
@@ -60,17 +92,19 @@ void worker_tell_reputation(struct api *api, struct connected_worker *worker, bo
         worker->known_as != view_hash(&api->view, worker->peer_id) ||
         now_ms - worker->told_ms < wait_ms)
         return;
-    uint64_t cost_bytes = write_cost(api, peer);
-    bool is_paid = worker->told_bytes + cost_bytes <= traffic_bytes * REPUTATION_SHARE_PCT / 100;
-    now.last_ms = (int64_t)view_wall_ms(&api->view, now.last_ms);
     statement_record_of(peer->record, &record);
     (void)health_read(&record, &health);
-    if (is_told(&health.reputation, &now) ||
-        !(is_paid || may_not_wait(&health.reputation, &now, is_last)))
+    struct reputation told = health.reputation;
+    if (!worker_update_reputation(api, worker, &health.reputation))
         return;
-    health.reputation = now;
+    uint64_t cost_bytes = write_cost(api, peer);
+    bool is_due = is_last || now_ms - worker->told_ms >= REPUTATION_LAG_MS ||
+                  worker->told_bytes + cost_bytes <= traffic_bytes * REPUTATION_SHARE_PCT / 100;
+    if (!is_due && !(is_urgent(&told, &health.reputation) && urgent_take(worker, now_ms)))
+        return;
     struct gossip_command command = observe(api, &record, &health, room);
-    if (!api_tell_core(api, &command))
+    /* Beside a long health check path, the record has no room for the reputation. */
+    if (span_equal(command.seen.text, statement_observed(&record)) || !api_tell_core(api, &command))
         return;
     worker->told_bytes += cost_bytes;
     worker->told_ms = now_ms;

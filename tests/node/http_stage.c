@@ -180,8 +180,8 @@ void stage_free(struct http_stage *stage)
 
 /* --- Peers --- */
 
-static void peer_event(struct http_stage *stage, uint64_t home,
-                       const struct gossip_registration *registration)
+static void peer_event_at(struct http_stage *stage, uint64_t home,
+                          const struct gossip_registration *registration, uint64_t registered_at_ms)
 {
     bool is_known = view_peer_find(&stage->api.view, registration->peer.peer_id) != NULL;
     struct gossip_event event = {.kind =
@@ -192,7 +192,7 @@ static void peer_event(struct http_stage *stage, uint64_t home,
         .version = ++stage->version,
         .peer = registration->peer,
         .seq = stage->wall_ms + stage->version,
-        .registered_at_ms = stage->wall_ms,
+        .registered_at_ms = registered_at_ms,
         .has_token = registration->has_token,
     };
 
@@ -208,6 +208,12 @@ static void peer_event(struct http_stage *stage, uint64_t home,
     event.peer.expires_in_ms = home == STAGE_OWN ? record.peer.ttl_s * 1000ull : 0;
     event.peer.view_digest[0] = stage->api.view.digest[0] + record.version;
     stage_event(stage, event);
+}
+
+static void peer_event(struct http_stage *stage, uint64_t home,
+                       const struct gossip_registration *registration)
+{
+    peer_event_at(stage, home, registration, stage->wall_ms);
 }
 
 void stage_peer(struct http_stage *stage, uint64_t home, const char *peer_id,
@@ -347,8 +353,10 @@ static enum gossip_result observe(struct http_stage *stage, const struct gossip_
         return RESULT_OK;
     struct blob *known = blob_retain(peer->record);
     statement_record_of(known, &record);
-    peer_event(stage, STAGE_OWN,
-               &(struct gossip_registration){.peer = record.peer, .seen = seen->text});
+    struct gossip_registration same = {
+        .peer = record.peer, .has_token = record.has_token, .seen = seen->text};
+    memcpy(same.token_hash, record.token_hash, sizeof same.token_hash);
+    peer_event_at(stage, STAGE_OWN, &same, record.registered_at_ms);
     blob_release(known);
     return RESULT_OK;
 }

@@ -565,35 +565,48 @@ Test(work, no_header_can_be_made_of_a_strangers_type)
     cr_assert_null(strstr(answer, "Set-Cookie"));
 }
 
-/* Has bob do a job, and fail it if `error` is set. Then there is a pause, in which his reputation
- * may be written. */
-static void job_of_bob(struct http_conn *bob, struct http_conn *requester, const char *error)
+/* Lets time pass, and then has the node look at its workers, as it does once a second. */
+static void workers_checked_after(uint64_t ms)
 {
-    const struct table *workers = &stage->api.work->workers;
+    stage->keeps_observed = true;
+    stage_wait(stage, ms);
+    stage->api.checks->loop = stage->loop;
+    workers_check_health(&stage->api);
+    stage->api.checks->loop = NULL;
+    stage_obey(stage);
+}
+
+/* Has bob do this many jobs in no time, and fail them if `error` is set. */
+static void jobs_of_bob(struct http_conn *bob, struct http_conn *requester, unsigned count,
+                        const char *error)
+{
     unsigned long long job;
     char text[100];
 
-    frame_say_text(requester, ASK);
-    cr_assert_eq(sscanf(hears_now(bob), "text {\"type\":\"job\",\"job\":%llu", &job), 1);
-    snprintf(text, sizeof text, "{\"type\":\"result\",\"job\":%llu%s}", job, error);
-    frame_say_text(bob, text);
-    (void)hears_now(requester);
-    stage_wait(stage, WORKER_REST_MAX_MS);
-    for (size_t i = 0; i < workers->capacity; i++)
-        if (workers->slots[i].item != NULL)
-            worker_tell_reputation(&stage->api, workers->slots[i].item, false);
-    stage_obey(stage);
+    while (count-- > 0) {
+        frame_say_text(requester, ASK);
+        cr_assert_eq(sscanf(hears_now(bob), "text {\"type\":\"job\",\"job\":%llu", &job), 1);
+        snprintf(text, sizeof text, "{\"type\":\"result\",\"job\":%llu%s}", job, error);
+        frame_say_text(bob, text);
+        (void)hears_now(requester);
+    }
 }
 
 #define FAILED ",\"error\":\"broken\""
 
-static unsigned score_of_bob(void)
+static struct reputation reputation_of_bob(void)
 {
     const struct view_peer *peer = view_peer_find(&stage->api.view, span_of_text("bob"));
     struct record record;
 
     statement_record_of(peer->record, &record);
-    struct reputation reputation = reputation_of_record(&record);
+    return reputation_of_record(&record);
+}
+
+static unsigned score_of_bob(void)
+{
+    struct reputation reputation = reputation_of_bob();
+
     return reputation_score(&reputation);
 }
 
@@ -604,34 +617,136 @@ Test(work, telling_how_a_worker_does_costs_little_beside_its_jobs)
     struct http_conn *bob = conn_worker("bob", 1), *requester = conn_client();
     size_t jobs = 10000, least_bytes = REPUTATION_WRITE_BYTES;
 
-    stage->keeps_observed = true;
-    for (size_t job = 1; job <= jobs; job++)
-        job_of_bob(bob, requester, job % 3 == 0 ? FAILED : "");
+    for (size_t job = 1; job <= jobs; job++) {
+        jobs_of_bob(bob, requester, 1, job % 3 == 0 ? FAILED : "");
+        workers_checked_after(100);
+    }
     cr_assert_geq(stage->observed, 5U);
     cr_assert_leq(stage->observed * least_bytes,
                   jobs * (JOB_TRAFFIC_BYTES + strlen(ASK)) * REPUTATION_SHARE_PCT / 100,
                   "%zu times", stage->observed);
 }
 
-/* Otherwise, a peer could hide its failures by connecting again. */
-Test(work, a_fall_of_the_score_is_told_whatever_it_costs)
+/* Connects bob in a cluster so large that his jobs never pay for writing his reputation. */
+static struct http_conn *bob_among_many(void)
 {
-    struct http_conn *bob = conn_worker("bob", 1), *requester = conn_client();
-
-    stage->keeps_observed = true;
     stage->api.view.status.members_alive = 1000;
-    for (size_t job = 1; job <= 10; job++)
-        job_of_bob(bob, requester, "");
-    cr_assert_eq(score_of_bob(), 90U);
-    for (size_t job = 1; job <= 10; job++)
-        job_of_bob(bob, requester, FAILED);
-    cr_assert_leq(score_of_bob(), 90U - REPUTATION_FALL);
-    unsigned told = score_of_bob();
-    job_of_bob(bob, requester, FAILED);
-    cr_assert_eq(score_of_bob(), told, "less than REPUTATION_FALL");
+    return conn_worker("bob", 1);
+}
+
+/* Like jobs_of_bob, but every other job is answered, so that bob never counts as unhealthy. */
+static void mixed_jobs_of_bob(struct http_conn *bob, struct http_conn *requester, unsigned pairs)
+{
+    while (pairs-- > 0) {
+        jobs_of_bob(bob, requester, 1, FAILED);
+        jobs_of_bob(bob, requester, 1, "");
+    }
+}
+
+Test(work, a_large_change_of_the_score_is_told_after_a_pause)
+{
+    struct http_conn *bob = bob_among_many(), *requester = conn_client();
+
+    mixed_jobs_of_bob(bob, requester, 50);
+    workers_checked_after(REPUTATION_PAUSE_MS);
+    cr_assert_eq(score_of_bob(), 50U);
+    jobs_of_bob(bob, requester, 100, "");
+    workers_checked_after(REPUTATION_PAUSE_MS);
+    cr_assert_eq(score_of_bob(), 98U);
+    mixed_jobs_of_bob(bob, requester, 50);
+    workers_checked_after(REPUTATION_PAUSE_MS);
+    cr_assert_eq(score_of_bob(), 50U);
+}
+
+Test(work, a_history_that_has_become_full_is_told_after_a_pause)
+{
+    struct http_conn *bob = bob_among_many(), *requester = conn_client();
+
+    jobs_of_bob(bob, requester, 12, "");
+    workers_checked_after(REPUTATION_PAUSE_MS);
+    jobs_of_bob(bob, requester, 88, "");
+    workers_checked_after(REPUTATION_PAUSE_MS);
+    cr_assert_eq(reputation_of_bob().jobs, 100);
+}
+
+Test(work, a_small_change_is_told_within_minutes_or_when_the_worker_leaves)
+{
+    struct http_conn *bob = bob_among_many(), *requester = conn_client();
+
+    jobs_of_bob(bob, requester, 12, "");
+    workers_checked_after(REPUTATION_PAUSE_MS);
+    jobs_of_bob(bob, requester, 1, "");
+    workers_checked_after(REPUTATION_LAG_MS - 1);
+    cr_assert_eq(reputation_of_bob().jobs, 12);
+    workers_checked_after(1);
+    cr_assert_eq(reputation_of_bob().jobs, 13);
+    workers_checked_after(10 * REPUTATION_LAG_MS);
+    cr_assert_eq(stage->observed, 2U, "nothing has changed");
+    jobs_of_bob(bob, requester, 1, "");
     stage_disconnect(bob);
     stage_obey(stage);
-    cr_assert_lt(score_of_bob(), told);
+    cr_assert_eq(reputation_of_bob().jobs, 14);
+}
+
+Test(work, a_score_that_jumps_up_and_down_is_not_told_each_time)
+{
+    struct http_conn *bob = bob_among_many(), *requester = conn_client();
+
+    for (int i = 0; i < 10; i++) {
+        mixed_jobs_of_bob(bob, requester, 50);
+        workers_checked_after(REPUTATION_PAUSE_MS);
+        jobs_of_bob(bob, requester, 100, "");
+        workers_checked_after(REPUTATION_PAUSE_MS);
+    }
+    cr_assert_eq(stage->observed, (size_t)REPUTATION_URGENT_MAX);
+}
+
+Test(work, a_worker_that_becomes_unhealthy_shows_its_failures)
+{
+    struct http_conn *bob = bob_among_many(), *requester = conn_client();
+
+    jobs_of_bob(bob, requester, 100, "");
+    workers_checked_after(REPUTATION_PAUSE_MS);
+    jobs_of_bob(bob, requester, 5, FAILED);
+    workers_checked_after(1);
+    cr_assert(answers("GET", "/v1/peers/bob", NULL, 200, "\"unhealthy\""));
+    cr_assert_eq(reputation_of_bob().answered, 95);
+}
+
+/* Connects bob as a worker. `claim` says how he protects his id. */
+static struct http_conn *bob_with(const char *claim)
+{
+    struct http_conn *bob = conn_client();
+    char text[200];
+
+    snprintf(text, sizeof text,
+             "{\"type\":\"register\",\"peer_id\":\"bob\",\"port\":0,\"archetypes\":[\"echo\"],%s}",
+             claim);
+    frame_say_text(bob, text);
+    cr_assert(says(frames_told(bob), "\"registered\""));
+    frame_say_text(bob, "{\"type\":\"work\",\"jobs\":1}");
+    cr_assert(says(frames_told(bob), "\"working\""));
+    return bob;
+}
+
+#define OPEN  "\"protect\":false"
+#define TOKEN "\"lease_token\":\"0123456789abcdef0123456789abcdef\""
+
+/* Two programs may work as the same peer, and each connection has its own history. */
+Test(work, two_connections_of_a_peer_do_not_overwrite_each_other_for_ever)
+{
+    struct http_conn *workers[3] = {bob_with(TOKEN), bob_with(TOKEN)}, *requester = conn_client();
+
+    for (int i = 0; i < 3; i++) {
+        (void)keeper_of(requester, workers, "k");
+        stage_wait(stage, 5000);
+    }
+    for (int i = 0; i < 3; i++)
+        workers_checked_after(REPUTATION_LAG_MS);
+    size_t observed = stage->observed;
+    for (int i = 0; i < 3; i++)
+        workers_checked_after(REPUTATION_LAG_MS);
+    cr_assert(observed > 0 && stage->observed == observed);
 }
 
 /* The core ignores an update of a record that has changed since. So health and reputation must not
