@@ -122,7 +122,7 @@ void jobs_leave(struct jobs *);
 /* Allows sending up to `ahead` jobs to this worker while it is busy, so that it can start the next
  * one without delay. Use this for workers whose jobs are short. */
 void jobs_worker_ahead(struct jobs *, uint64_t worker, unsigned ahead);
-/* Restores a worker's reputation from its record. Call this once, before the worker's first job. */
+/* Replaces a worker's history with the reputation from its record. */
 void jobs_worker_restore(struct jobs *, uint64_t worker, const struct reputation *);
 /* Returns how the worker did its last jobs. `traffic_bytes` is set to the size of all its jobs and
  * answers. */

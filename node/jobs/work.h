@@ -33,9 +33,9 @@ struct connected_worker {
     bool brings_jobs;
     /* is_failing: the peer's record says that the worker keeps failing; only valid if is_known */
     bool is_known, is_failing;
-    /* known_as: hash of the peer_id to which the reputation belongs, because the connection can
-     * register another peer. told_bytes: traffic caused by writing the reputation into the peer's
-     * record. told_ms: when it was last written, or when the peer connected. */
+    /* known_as: hash of the peer and its owner, to whom the reputation belongs. told_bytes: traffic
+     * caused by writing the reputation into the peer's record. told_ms: when it was last written,
+     * or when the peer connected. */
     uint64_t known_as, told_bytes, told_ms;
     /* Each urgent write of the reputation moves this time REPUTATION_LAG_MS into the future. */
     uint64_t urgent_until_ms;
@@ -123,9 +123,9 @@ bool worker_update_reputation(const struct api *, const struct connected_worker 
  * or within the traffic budget. Writes any change at once if `is_last` says that the worker
  * disconnects. */
 void worker_tell_reputation(struct api *, struct connected_worker *, bool is_last);
-/* Restores the worker's reputation from the peer's record. Does nothing if it was already called
- * for this peer. */
-void worker_restore_reputation(struct api *, struct connected_worker *);
+/* Replaces the worker's history with the reputation in its peer's record, if the worker is new or
+ * the peer has another owner. */
+void worker_follow_record(struct api *, struct connected_worker *);
 /* When this node takes over a peer from another node, keeps the peer's reputation, which the gossip
  * core would drop. Call this before the event has been applied to the view. */
 void workers_on_adoption(struct api *, const struct gossip_event *);

@@ -40,6 +40,7 @@ void workers_check_health(struct api *api)
             workers->slots[api->work->looked_at++ % workers->capacity].item;
         if (worker == NULL)
             continue;
+        worker_follow_record(api, worker);
         bool is_failing = jobs_worker_paused(api->work->jobs, worker->number);
         if (!worker->is_known || is_failing != worker->is_failing)
             worker->is_known = worker_tell(api, worker, is_failing);

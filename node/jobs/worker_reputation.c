@@ -14,6 +14,19 @@
 #include "node/peers/checks.h"
 #include "node/view/health.h"
 
+/* Returns a hash of the peer's id and of whoever holds that id. Anybody can take over an open id,
+ * so each of its registrations counts as another owner. */
+static uint64_t owner_of(const struct api *api, const struct record *record)
+{
+    uint64_t id = view_hash(&api->view, record->peer.peer_id);
+
+    if (record->peer.is_signed)
+        return id;
+    if (record->has_token)
+        return id ^ view_hash(&api->view, span_of(record->token_hash, sizeof record->token_hash));
+    return id ^ record->registered_at_ms;
+}
+
 /* Returns what it costs to send a peer's record to all other members, in bytes. */
 static uint64_t write_cost(const struct api *api, const struct view_peer *peer)
 {
@@ -89,10 +102,11 @@ void worker_tell_reputation(struct api *api, struct connected_worker *worker, bo
     struct health health;
 
     if (now.jobs == 0 || peer == NULL || view_lease_of(&api->view, peer) == NULL ||
-        worker->known_as != view_hash(&api->view, worker->peer_id) ||
         now_ms - worker->told_ms < wait_ms)
         return;
     statement_record_of(peer->record, &record);
+    if (worker->known_as != owner_of(api, &record))
+        return;
     (void)health_read(&record, &health);
     struct reputation told = health.reputation;
     if (!worker_update_reputation(api, worker, &health.reputation))
@@ -110,23 +124,22 @@ void worker_tell_reputation(struct api *api, struct connected_worker *worker, bo
     worker->told_ms = now_ms;
 }
 
-void worker_restore_reputation(struct api *api, struct connected_worker *worker)
+void worker_follow_record(struct api *api, struct connected_worker *worker)
 {
     const struct view_peer *peer = view_peer_find(&api->view, worker->peer_id);
-    uint64_t peer_hash = view_hash(&api->view, worker->peer_id);
-    struct reputation reputation = {0};
     struct record record;
 
-    if (worker->known_as == peer_hash)
+    if (peer == NULL)
         return;
-    worker->known_as = peer_hash;
-    worker->told_ms = api->http.now_ms;
-    if (peer != NULL) {
-        statement_record_of(peer->record, &record);
-        reputation = reputation_of_record(&record);
+    statement_record_of(peer->record, &record);
+    struct reputation reputation = reputation_of_record(&record);
+    uint64_t owner = owner_of(api, &record);
+    if (worker->known_as != owner) {
+        worker->known_as = owner;
+        worker->told_ms = api->http.now_ms;
         reputation.last_ms -= api->view.wall_ahead_ms;
+        jobs_worker_restore(api->work->jobs, worker->number, &reputation);
     }
-    jobs_worker_restore(api->work->jobs, worker->number, &reputation);
 }
 
 void workers_on_adoption(struct api *api, const struct gossip_event *event)

@@ -749,6 +749,40 @@ Test(work, two_connections_of_a_peer_do_not_overwrite_each_other_for_ever)
     cr_assert(observed > 0 && stage->observed == observed);
 }
 
+Test(work, who_takes_over_an_open_id_does_not_inherit_its_reputation)
+{
+    struct http_conn *bob = bob_with(OPEN), *requester = conn_client();
+
+    jobs_of_bob(bob, requester, 2, FAILED);
+    workers_checked_after(REPUTATION_PAUSE_MS);
+    cr_assert_eq(reputation_of_bob().jobs, 2);
+    stage_peer(stage, STAGE_OWN, "bob", "echo", "");
+    for (int i = 0; i < 2; i++)
+        workers_checked_after(REPUTATION_LAG_MS);
+    cr_assert_eq(reputation_of_bob().jobs, 0);
+    jobs_of_bob(bob, requester, 1, "");
+    workers_checked_after(REPUTATION_PAUSE_MS);
+    cr_assert_eq(reputation_of_bob().jobs, 1);
+}
+
+Test(work, who_protects_an_open_id_does_not_inherit_its_reputation)
+{
+    jobs_of_bob(bob_with(OPEN), conn_client(), 2, FAILED);
+    workers_checked_after(REPUTATION_PAUSE_MS);
+    (void)bob_with(TOKEN);
+    workers_checked_after(REPUTATION_LAG_MS);
+    cr_assert_eq(reputation_of_bob().jobs, 0);
+}
+
+Test(work, a_protected_id_keeps_unpublished_jobs_when_it_registers_again)
+{
+    jobs_of_bob(bob_with(TOKEN), conn_client(), 2, FAILED);
+    stage_wait(stage, 1);
+    (void)bob_with(TOKEN);
+    workers_checked_after(REPUTATION_PAUSE_MS);
+    cr_assert_eq(reputation_of_bob().jobs, 2);
+}
+
 /* The core ignores an update of a record that has changed since. So health and reputation must not
  * be written at the same time, and the health must be written until the record has it. */
 Test(work, a_failing_worker_is_reported_until_its_record_says_so)
