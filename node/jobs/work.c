@@ -285,6 +285,7 @@ void connected_worker_set(struct api *api, struct connected_worker *worker, unsi
         worker->number = ++api->work->numbers;
         table_add(&api->work->workers, worker->number, worker);
     }
+    worker->slots = slots;
     worker->is_known = false; /* makes worker_health.c check the worker again */
     jobs_worker_elsewhere(api->work->jobs, worker->number, worker->elsewhere);
     jobs_worker(api->work->jobs, api->http.now_ms, worker->number, slots);

@@ -25,6 +25,9 @@ struct query;
 struct connected_worker {
     uint64_t number;     /* the worker's number in jobs/, or 0 if it takes no jobs */
     struct span peer_id; /* owned by the connection */
+    unsigned slots;      /* how many jobs the worker does at the same time */
+    /* score in the peer's record when the worker was last compared with the queries of jobs */
+    unsigned score;
     /* how many jobs the worker accepts in advance while it is busy (jobs_worker_ahead) */
     unsigned ahead;
     /* how many of its slots the worker has reported as occupied by work other than jobs */
@@ -124,7 +127,8 @@ bool worker_update_reputation(const struct api *, const struct connected_worker 
  * disconnects. */
 void worker_tell_reputation(struct api *, struct connected_worker *, bool is_last);
 /* Replaces the worker's history with the reputation in its peer's record, if the worker is new or
- * the peer has another owner. */
+ * the peer has another owner. If the score has changed, finds out anew which queries the worker
+ * matches, because they may have min_reputation. */
 void worker_follow_record(struct api *, struct connected_worker *);
 /* When this node takes over a peer from another node, keeps the peer's reputation, which the gossip
  * core would drop. Call this before the event has been applied to the view. */

@@ -140,6 +140,10 @@ void worker_follow_record(struct api *api, struct connected_worker *worker)
         reputation.last_ms -= api->view.wall_ahead_ms;
         jobs_worker_restore(api->work->jobs, worker->number, &reputation);
     }
+    if (worker->score != reputation_score(&reputation)) {
+        worker->score = reputation_score(&reputation);
+        jobs_worker(api->work->jobs, api->http.now_ms, worker->number, worker->slots);
+    }
 }
 
 void workers_on_adoption(struct api *api, const struct gossip_event *event)

@@ -576,23 +576,30 @@ static void workers_checked_after(uint64_t ms)
     stage_obey(stage);
 }
 
-/* Has bob do this many jobs in no time, and fail them if `error` is set. */
-static void jobs_of_bob(struct http_conn *bob, struct http_conn *requester, unsigned count,
-                        const char *error)
+/* Has bob end the job that he has just got, with `error` if that is not empty. */
+static void bob_ends_job(struct http_conn *bob, struct http_conn *requester, const char *error)
 {
     unsigned long long job;
     char text[100];
 
+    cr_assert_eq(sscanf(hears_now(bob), "text {\"type\":\"job\",\"job\":%llu", &job), 1);
+    snprintf(text, sizeof text, "{\"type\":\"result\",\"job\":%llu%s}", job, error);
+    frame_say_text(bob, text);
+    (void)hears_now(requester);
+}
+
+/* Has bob do this many jobs in no time. */
+static void jobs_of_bob(struct http_conn *bob, struct http_conn *requester, unsigned count,
+                        const char *error)
+{
     while (count-- > 0) {
         frame_say_text(requester, ASK);
-        cr_assert_eq(sscanf(hears_now(bob), "text {\"type\":\"job\",\"job\":%llu", &job), 1);
-        snprintf(text, sizeof text, "{\"type\":\"result\",\"job\":%llu%s}", job, error);
-        frame_say_text(bob, text);
-        (void)hears_now(requester);
+        bob_ends_job(bob, requester, error);
     }
 }
 
-#define FAILED ",\"error\":\"broken\""
+#define FAILED  ",\"error\":\"broken\""
+#define REFUSED ",\"error\":\"nonsense\",\"fault\":\"job\""
 
 static struct reputation reputation_of_bob(void)
 {
@@ -781,6 +788,49 @@ Test(work, a_protected_id_keeps_unpublished_jobs_when_it_registers_again)
     (void)bob_with(TOKEN);
     workers_checked_after(REPUTATION_PAUSE_MS);
     cr_assert_eq(reputation_of_bob().jobs, 2);
+}
+
+#define ASK_GOOD "{\"type\":\"ask\",\"id\":\"a\",\"query\":\"archetype=echo&min_reputation=0.6\"}"
+
+/* Submits ten jobs with min_reputation. Returns how many of them bob gets, and not ann. */
+static unsigned good_jobs_of_bob(struct http_conn *bob, struct http_conn *ann,
+                                 struct http_conn *requester)
+{
+    struct http_conn *workers[] = {bob, ann};
+    unsigned long long job;
+    unsigned counts[2] = {0};
+    char text[100];
+
+    for (int i = 0; i < 10; i++) {
+        frame_say_text(requester, ASK_GOOD);
+        for (int w = 0; w < 2; w++) {
+            if (sscanf(hears_now(workers[w]), "text {\"type\":\"job\",\"job\":%llu", &job) != 1)
+                continue;
+            /* A refusal leaves the reputation as it is. */
+            snprintf(text, sizeof text, "{\"type\":\"result\",\"job\":%llu%s}", job, REFUSED);
+            frame_say_text(workers[w], text);
+            counts[w]++;
+        }
+        (void)hears_now(requester);
+    }
+    cr_assert_eq(counts[0] + counts[1], 10U);
+    return counts[0];
+}
+
+Test(work, min_reputation_follows_the_score_of_a_connected_worker)
+{
+    struct http_conn *bob = conn_worker("bob", 1), *ann = conn_worker("ann", 1);
+    struct http_conn *requester = conn_client();
+
+    cr_assert_gt(good_jobs_of_bob(bob, ann, requester), 0U);
+    for (int i = 0; i < 2; i++) {
+        frame_say_text(requester, "{\"type\":\"ask\",\"id\":\"a\",\"to\":\"bob\"}");
+        bob_ends_job(bob, requester, FAILED);
+    }
+    workers_checked_after(REPUTATION_PAUSE_MS);
+    workers_checked_after(1000);
+    cr_assert_eq(score_of_bob(), 50U);
+    cr_assert_eq(good_jobs_of_bob(bob, ann, requester), 0U);
 }
 
 /* The core ignores an update of a record that has changed since. So health and reputation must not
