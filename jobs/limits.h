@@ -90,9 +90,10 @@
 /* Minimum traffic between nodes for a job, besides its text. It is reached when the nodes are busy,
  * because several messages then share a packet. */
 #define JOB_TRAFFIC_BYTES 50
-/* Without new jobs, a worker's earlier ones are forgotten over a week, except for the last few. */
-#define REPUTATION_FADE_MS (7 * 24 * 3600 * 1000ll)
-#define REPUTATION_KEPT    10
+/* Without new jobs, a worker's earlier ones are forgotten over a week. */
+#define REPUTATION_FADE_DAYS 7
+/* Requesters that have gone silent are only forgotten while more jobs than this remain. */
+#define REPUTATION_KEPT 10
 /* When workers are compared, each is forgiven this many failures, which may be accidents. */
 #define REPUTATION_FORGIVEN 2
 /* Differences in duration below this are noise. */

@@ -7,31 +7,42 @@
 
 #include "jobs/limits.h"
 
+#define DAY_MS  (24 * 3600 * 1000ll)
+#define FADE_MS (REPUTATION_FADE_DAYS * DAY_MS)
+
 /* --- Summary --- */
 
 unsigned reputation_score(const struct reputation *reputation)
 {
-    unsigned answered = (unsigned)reputation->share * reputation->jobs; /* in hundredths */
+    assert(reputation->idle_days <= REPUTATION_FADE_DAYS);
+    unsigned weight = reputation->jobs * (unsigned)(REPUTATION_FADE_DAYS - reputation->idle_days);
+    unsigned start_weight = REPUTATION_START_JOBS * REPUTATION_FADE_DAYS;
 
-    return (answered + REPUTATION_START * REPUTATION_START_JOBS) /
-           (reputation->jobs + REPUTATION_START_JOBS);
+    return (reputation->share * weight + REPUTATION_START * start_weight) / (weight + start_weight);
 }
 
-/* Returns how many of `jobs` are still remembered after this time without new ones. The oldest are
- * forgotten first, but the last REPUTATION_KEPT are always kept. */
-static unsigned faded(unsigned jobs, int64_t idle_ms)
+/* Returns the time since the latest job, from 0 to REPUTATION_FADE_DAYS. */
+static int64_t idle_ms(const struct reputation *reputation, int64_t now_ms)
 {
-    int64_t forgotten =
-        idle_ms <= 0 ? 0 : idle_ms / (REPUTATION_FADE_MS / (HISTORY_JOBS_MAX - REPUTATION_KEPT));
+    int64_t ms = now_ms - reputation->last_ms;
 
-    if (jobs <= REPUTATION_KEPT)
-        return jobs;
-    return forgotten < jobs - REPUTATION_KEPT ? jobs - (unsigned)forgotten : REPUTATION_KEPT;
+    return ms < 0 ? 0 : ms < FADE_MS ? ms : FADE_MS;
+}
+
+void reputation_fade(struct reputation *reputation, int64_t now_ms)
+{
+    reputation->idle_days = (uint8_t)(idle_ms(reputation, now_ms) / DAY_MS);
+}
+
+/* Returns how many of the worker's jobs are still remembered, if it has had no new ones. */
+static unsigned faded(const struct reputation *reputation, int64_t now_ms)
+{
+    return reputation->jobs - (unsigned)(reputation->jobs * idle_ms(reputation, now_ms) / FADE_MS);
 }
 
 unsigned reputation_confidence(const struct reputation *reputation, int64_t now_ms)
 {
-    unsigned jobs = faded(reputation->jobs, now_ms - reputation->last_ms);
+    unsigned jobs = faded(reputation, now_ms);
 
     return 100 * (jobs + 1) / (jobs + 10);
 }
@@ -214,7 +225,7 @@ void history_add(struct job_history *history, int64_t now_ms, uint32_t asker,
                  enum job_outcome outcome, uint64_t took_ms)
 {
     struct reputation *sum = &history->sum;
-    unsigned kept = faded(sum->jobs, now_ms - sum->last_ms);
+    unsigned kept = faded(sum, now_ms);
 
     if (outcome == OUTCOME_NONE)
         return;
@@ -236,4 +247,5 @@ void history_add(struct job_history *history, int64_t now_ms, uint32_t asker,
     sum->usual = usual_of(history);
     sum->last = outcome;
     sum->last_ms = now_ms;
+    sum->idle_days = 0;
 }

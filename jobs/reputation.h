@@ -24,14 +24,19 @@ struct reputation {
      * minority of them cannot distort it. */
     uint8_t share;
     uint8_t usual;         /* median duration of the answered jobs, as a duration_level */
+    uint8_t idle_days;     /* days without jobs, as of the last call of reputation_fade */
     uint16_t askers;       /* one bit for each of the HISTORY_ASKERS hashes that has jobs */
     enum job_outcome last; /* how the latest job ended */
     int64_t last_ms;       /* time when the latest job ended */
 };
 
 /* Returns the share of jobs that the worker can be expected to answer, in hundredths. Each worker
- * starts with REPUTATION_START, which counts like a few jobs. */
+ * starts with REPUTATION_START, which counts like a few jobs, and returns to it while it is idle.
+ */
 unsigned reputation_score(const struct reputation *);
+/* Updates idle_days. The score does not read the time itself, because watches and cached answers
+ * only notice changes of the record. */
+void reputation_fade(struct reputation *, int64_t now_ms);
 /* Returns how reliable the worker's score is, in hundredths. Decreases during a week without
  * jobs. */
 unsigned reputation_confidence(const struct reputation *, int64_t now_ms);

@@ -41,7 +41,8 @@ static bool is_told(const struct reputation *told, const struct reputation *now)
 {
     return told->jobs == now->jobs && told->answered == now->answered && told->last == now->last &&
            told->share == now->share && told->askers == now->askers &&
-           abs(told->usual - now->usual) <= 1 && now->last_ms - told->last_ms < REPUTATION_OLD_MS;
+           reputation_score(told) == reputation_score(now) && abs(told->usual - now->usual) <= 1 &&
+           now->last_ms - told->last_ms < REPUTATION_OLD_MS;
 }
 
 /* Returns true if the change is urgent: the score has jumped, or it rests on far more jobs. */
@@ -81,6 +82,7 @@ bool worker_update_reputation(const struct api *api, const struct connected_work
     int64_t wall_ms = (int64_t)view_wall_ms(&api->view, (int64_t)api->http.now_ms);
 
     now.last_ms = (int64_t)view_wall_ms(&api->view, now.last_ms);
+    reputation_fade(&now, wall_ms);
     /* Another connection of the same peer may have had a later job. A time in the future only
      * means that a clock was wrong. */
     bool is_outdated = now.last_ms < told->last_ms && told->last_ms <= wall_ms;

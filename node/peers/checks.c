@@ -422,6 +422,7 @@ bool checks_enter(struct api *api, struct gossip_registration *registration,
         wanted.reputation = ended_peers_find(&api->checks->ended, registration);
     else if (record.has_token || record.peer.is_signed)
         wanted.reputation = known.reputation;
+    reputation_fade(&wanted.reputation, (int64_t)(api->http.wall_us / 1000));
     wanted.by = api->view.own_tag;
     registration->seen = health_write(&wanted, room);
     return true;

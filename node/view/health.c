@@ -18,13 +18,14 @@
  *   | jobs | answered | share | usual | last | last_ms, s | askers |
  *   +------+----------+-------+-------+------+------------+--------+
  *
- * `last` is an enum job_outcome in the lower half of the byte. */
+ * `last` is an enum job_outcome in the lower half of the byte, and idle_days in the upper half. */
 #include "node/view/health.h"
 
 #include <assert.h>
 #include <stdio.h>
 
 #include "crypto/number.h"
+#include "jobs/limits.h"
 #include "node/base/net.h"
 
 #define ADDRESS_AT       21
@@ -65,12 +66,13 @@ static struct reputation reputation_read(const uint8_t at[REPUTATION_BYTES])
         .share = at[2],
         .usual = at[3],
         .last = at[4] & 15,
+        .idle_days = (uint8_t)(at[4] >> 4),
         .askers = (uint16_t)short_read(at + 9),
         .last_ms = ((int64_t)short_read(at + 5) << 16 | short_read(at + 7)) * 1000,
     };
 
     return at[0] == 0 || at[0] > HISTORY_JOBS_MAX || at[1] > at[0] || at[2] > 100 ||
-                   reputation.last >= OUTCOMES
+                   reputation.last >= OUTCOMES || reputation.idle_days > REPUTATION_FADE_DAYS
                ? (struct reputation){0}
                : reputation;
 }
@@ -83,7 +85,7 @@ static void reputation_write(const struct reputation *reputation, uint8_t at[REP
     at[1] = reputation->answered;
     at[2] = reputation->share;
     at[3] = reputation->usual;
-    at[4] = (uint8_t)reputation->last;
+    at[4] = (uint8_t)(reputation->idle_days << 4 | (int)reputation->last);
     short_write((unsigned)(last_s >> 16), at + 5);
     short_write((unsigned)last_s, at + 7);
     short_write(reputation->askers, at + 9);

@@ -49,18 +49,40 @@ Test(reputation, the_last_hundred_jobs_count)
     cr_assert(usual_ms > 1100 && usual_ms < 1300, "%zu", (size_t)usual_ms);
 }
 
-Test(reputation, jobs_are_forgotten_over_a_week_but_never_the_last_ten)
+Test(reputation, jobs_are_forgotten_over_a_week)
 {
     add(90, 1, OUTCOME_FAILED);
     add(10, 1, OUTCOME_ANSWERED);
     unsigned before = reputation_confidence(&history.sum, now_ms);
     now_ms += 84 * HOUR_MS;
     add(1, 1, OUTCOME_ANSWERED);
-    cr_assert_eq(history.sum.jobs, 56);
+    cr_assert_eq(history.sum.jobs, 51);
     now_ms += 1000 * HOUR_MS;
     cr_assert_lt(reputation_confidence(&history.sum, now_ms), before);
     add(1, 1, OUTCOME_ANSWERED);
-    cr_assert(history.sum.jobs == 11 && history.sum.answered == 11);
+    cr_assert(history.sum.jobs == 1 && history.sum.answered == 1);
+}
+
+static unsigned score_after_days(int64_t days)
+{
+    struct reputation later = history.sum;
+
+    reputation_fade(&later, now_ms + days * 24 * HOUR_MS);
+    return reputation_score(&later);
+}
+
+Test(reputation, the_score_returns_to_that_of_a_newcomer_in_an_idle_week)
+{
+    add(3, 1, OUTCOME_FAILED);
+    cr_assert(score_after_days(-1) == 43 && score_after_days(0) == 43);
+    for (int day = 1; day <= 7; day++)
+        cr_assert_gt(score_after_days(day), score_after_days(day - 1));
+    cr_assert(score_after_days(7) == 70 && score_after_days(1000) == 70);
+    now_ms += 7 * 24 * HOUR_MS;
+    add(1, 1, OUTCOME_ANSWERED);
+    cr_assert_gt(score(), 70U, "the next job does not bring the failures back");
+    add(100, 1, OUTCOME_ANSWERED);
+    cr_assert(score_after_days(6) < score() && score_after_days(7) == 70);
 }
 
 Test(reputation, who_asks_no_more_is_forgotten_as_others_ask)
@@ -70,7 +92,7 @@ Test(reputation, who_asks_no_more_is_forgotten_as_others_ask)
     now_ms += 2 * HOUR_MS;
     add(5, 5, OUTCOME_FAILED);
     add(5, 6, OUTCOME_FAILED);
-    cr_assert_eq(history.sum.jobs, 49, "one has faded, but a few jobs replace none");
+    cr_assert_eq(history.sum.jobs, 50, "a few jobs replace none");
     for (int i = 0; i < 50; i++) {
         add(1, 5, OUTCOME_FAILED);
         add(1, 6, OUTCOME_FAILED);

@@ -790,6 +790,20 @@ Test(work, a_protected_id_keeps_unpublished_jobs_when_it_registers_again)
     cr_assert_eq(reputation_of_bob().jobs, 2);
 }
 
+Test(work, an_idle_worker_is_not_left_out_for_ever)
+{
+    struct http_conn *bob = bob_among_many();
+    const char *target = "/v1/peers?min_reputation=0.7";
+
+    jobs_of_bob(bob, conn_client(), 2, FAILED);
+    workers_checked_after(REPUTATION_PAUSE_MS);
+    cr_assert(answers("GET", target, NULL, 200, "\"count\":0"));
+    for (int hour = 0; hour < 10 * 24; hour++)
+        workers_checked_after(3600 * 1000);
+    cr_assert(answers("GET", target, NULL, 200, "\"score\":0.70"));
+    cr_assert_eq(stage->observed, 1U + REPUTATION_FADE_DAYS);
+}
+
 #define ASK_GOOD "{\"type\":\"ask\",\"id\":\"a\",\"query\":\"archetype=echo&min_reputation=0.6\"}"
 
 /* Submits ten jobs with min_reputation. Returns how many of them bob gets, and not ann. */

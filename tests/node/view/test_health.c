@@ -119,4 +119,7 @@ Test(health, a_reputation_that_cannot_be_is_ignored)
         (void)health_of_seen(span_of(seen.data, len), 7, &read);
         cr_assert_eq(read.reputation.jobs, 0, "%zu", len);
     }
+    room[12] |= 0x80;
+    (void)health_of_seen(seen, 7, &read);
+    cr_assert_eq(read.reputation.jobs, 0, "idle for more days than it takes to fade");
 }
