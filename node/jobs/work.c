@@ -289,7 +289,7 @@ void connected_worker_set(struct api *api, struct connected_worker *worker, unsi
     worker->is_known = false; /* makes worker_health.c check the worker again */
     jobs_worker_elsewhere(api->work->jobs, worker->number, worker->elsewhere);
     jobs_worker(api->work->jobs, api->http.now_ms, worker->number, slots);
-    worker_follow_record(api, worker);
+    (void)worker_follow_record(api, worker);
     jobs_worker_ahead(api->work->jobs, worker->number, slots == 0 ? 0 : worker->ahead);
 }
 

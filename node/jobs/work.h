@@ -127,9 +127,9 @@ bool worker_update_reputation(const struct api *, const struct connected_worker 
  * disconnects. */
 void worker_tell_reputation(struct api *, struct connected_worker *, bool is_last);
 /* Replaces the worker's history with the reputation in its peer's record, if the worker is new or
- * the peer has another owner. If the score has changed, finds out anew which queries the worker
- * matches, because they may have min_reputation. */
-void worker_follow_record(struct api *, struct connected_worker *);
+ * the peer has another owner. Returns true if the record's score has changed since the last call.
+ */
+bool worker_follow_record(struct api *, struct connected_worker *);
 /* When this node takes over a peer from another node, keeps the peer's reputation, which the gossip
  * core would drop. Call this before the event has been applied to the view. */
 void workers_on_adoption(struct api *, const struct gossip_event *);

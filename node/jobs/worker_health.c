@@ -40,7 +40,9 @@ void workers_check_health(struct api *api)
             workers->slots[api->work->looked_at++ % workers->capacity].item;
         if (worker == NULL)
             continue;
-        worker_follow_record(api, worker);
+        /* With another score, the worker may match other queries with min_reputation. */
+        if (worker_follow_record(api, worker))
+            jobs_worker(api->work->jobs, api->http.now_ms, worker->number, worker->slots);
         bool is_failing = jobs_worker_paused(api->work->jobs, worker->number);
         if (!worker->is_known || is_failing != worker->is_failing)
             worker->is_known = worker_tell(api, worker, is_failing);

@@ -126,13 +126,13 @@ void worker_tell_reputation(struct api *api, struct connected_worker *worker, bo
     worker->told_ms = now_ms;
 }
 
-void worker_follow_record(struct api *api, struct connected_worker *worker)
+bool worker_follow_record(struct api *api, struct connected_worker *worker)
 {
     const struct view_peer *peer = view_peer_find(&api->view, worker->peer_id);
     struct record record;
 
     if (peer == NULL)
-        return;
+        return false;
     statement_record_of(peer->record, &record);
     struct reputation reputation = reputation_of_record(&record);
     uint64_t owner = owner_of(api, &record);
@@ -142,10 +142,9 @@ void worker_follow_record(struct api *api, struct connected_worker *worker)
         reputation.last_ms -= api->view.wall_ahead_ms;
         jobs_worker_restore(api->work->jobs, worker->number, &reputation);
     }
-    if (worker->score != reputation_score(&reputation)) {
-        worker->score = reputation_score(&reputation);
-        jobs_worker(api->work->jobs, api->http.now_ms, worker->number, worker->slots);
-    }
+    unsigned before = worker->score;
+    worker->score = reputation_score(&reputation);
+    return worker->score != before;
 }
 
 void workers_on_adoption(struct api *api, const struct gossip_event *event)
