@@ -15,3 +15,6 @@
  * messages that a node may hold. */
 #define JOURNAL_UNWRITTEN_MAX_BYTES (256u << 20)
 #define JOURNAL_CLOSE_MS            1000 /* time for writing the last lines when the node stops */
+
+/* Maximum size of DATA/ended. It is enough for twice ENDED_PEERS_MAX records of maximum size. */
+#define ENDED_FILE_MAX_BYTES (8u << 20)

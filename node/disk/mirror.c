@@ -33,6 +33,8 @@ struct mirror {
     uint32_t dirty_first, dirty_last;
     uint32_t walk; /* item that mirror_walk_next returns next, or 0 */
     size_t count, lease_count, bytes;
+    struct blob **expired; /* records that mirror_expire has removed */
+    size_t expired_count;
     uint8_t hash_key[HASH_SHORT_KEY_BYTES];
 };
 
@@ -56,6 +58,7 @@ void mirror_free(struct mirror *mirror)
         return;
     for (uint32_t at = mirror->first; at != 0; at = item_at(mirror, at)->next)
         blob_release(item_at(mirror, at)->blob);
+    mirror_forget_expired(mirror);
     refs_free(&mirror->refs);
     cells_free(&mirror->cells);
     mem_free(mirror);
@@ -350,14 +353,32 @@ void mirror_expire(struct mirror *mirror, uint64_t wall_ms)
 {
     uint32_t next;
 
+    mirror_forget_expired(mirror);
     for (uint32_t at = mirror->first; at != 0; at = next) {
         const struct item *item = item_at(mirror, at);
 
         next = item->next;
-        if (item->restored_ttl_s != 0 && !item->is_dirty && wall_ms > item->wall_ms &&
-            wall_ms - item->wall_ms > item->restored_ttl_s * 1000ull)
-            item_remove(mirror, at);
+        if (item->restored_ttl_s == 0 || item->is_dirty || wall_ms <= item->wall_ms ||
+            wall_ms - item->wall_ms <= item->restored_ttl_s * 1000ull)
+            continue;
+        if (mirror->expired == NULL)
+            mirror->expired = mem_alloc(mirror->count * sizeof *mirror->expired);
+        mirror->expired[mirror->expired_count++] = blob_retain(item->blob);
+        item_remove(mirror, at);
     }
+}
+
+struct blob *mirror_expired_at(const struct mirror *mirror, size_t index)
+{
+    return index < mirror->expired_count ? mirror->expired[index] : NULL;
+}
+
+void mirror_forget_expired(struct mirror *mirror)
+{
+    while (mirror->expired_count > 0)
+        blob_release(mirror->expired[--mirror->expired_count]);
+    mem_free(mirror->expired);
+    mirror->expired = NULL;
 }
 
 /* --- Writing the file --- */

@@ -37,8 +37,12 @@ void mirror_clock_set(struct mirror *, int64_t by_ms);
  * must be loaded in file order. Returns false and changes nothing if this release cannot read the
  * entry. */
 bool mirror_load(struct mirror *, const struct snapshot_entry *);
-/* Removes restored leases that expired while the node was not running. */
+/* Removes restored leases that expired while the node was not running. Keeps their records until
+ * mirror_forget_expired is called. */
 void mirror_expire(struct mirror *, uint64_t wall_ms);
+/* Returns the record of an expired lease, or NULL if there are no more than `index` of them. */
+struct blob *mirror_expired_at(const struct mirror *, size_t index);
+void mirror_forget_expired(struct mirror *);
 
 /* A copy of an entry, which can be written to the file without access to the mirror. Do not move
  * it, because `bytes` may point to `tag`. */

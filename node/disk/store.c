@@ -225,6 +225,11 @@ struct mirror *store_mirror(struct store *store)
     return store->mirror;
 }
 
+struct blob *store_expired_at(const struct store *store, size_t index)
+{
+    return mirror_expired_at(store->mirror, index);
+}
+
 /* --- Called by the gossip thread --- */
 
 /* Locks the store for a change; call end_change afterwards. Returns false if there is no store. */
@@ -489,6 +494,7 @@ static void *store_run(void *context)
 bool store_start(struct store *store)
 {
     assert(!store->has_thread);
+    mirror_forget_expired(store->mirror);
     store->has_thread = thread_start(&store->thread, "aurora-store", store_run, store);
     return store->has_thread;
 }

@@ -372,6 +372,7 @@ void checks_on_event(struct api *api, const struct gossip_event *event)
 void checks_init(struct api *api)
 {
     api->checks = mem_alloc(sizeof *api->checks);
+    ended_peers_load(&api->checks->ended, api->options.store);
 }
 
 void checks_begin(struct api *api, struct loop *loop)
@@ -380,6 +381,7 @@ void checks_begin(struct api *api, struct loop *loop)
     check_schedule_init(&api->checks->turns, http_team_capacity(api->http.team)->checks);
     TAILQ_INIT(&api->checks->under_way);
     loop_timer_init(&api->checks->timer, loop, on_checks_time, api);
+    ended_peers_save(&api->checks->ended, api->options.store, loop);
 }
 
 void checks_free(struct api *api)

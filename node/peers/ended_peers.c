@@ -3,8 +3,40 @@
  * in case they return */
 #include "node/peers/ended_peers.h"
 
+#include <assert.h>
+
 #include "crypto/key.h"
+#include "node/disk/ended_file.h"
+#include "node/disk/journal.h"
+#include "node/disk/limits.h"
+#include "node/disk/store.h"
 #include "node/view/health.h"
+
+/* The file is rewritten without the forgotten peers when it has this many lines. */
+#define LINES_MAX (2 * ENDED_PEERS_MAX)
+static_assert(LINES_MAX * (2 * STATEMENT_MAX_BYTES + 1) <= ENDED_FILE_MAX_BYTES, "all lines fit");
+
+static size_t kept_count(const struct ended_peers *ended)
+{
+    return ended->count < ENDED_PEERS_MAX ? ended->count : ENDED_PEERS_MAX;
+}
+
+/* Appends the newest peer to the file, or replaces the file with all peers. */
+static void write_lines(struct ended_peers *ended, bool replaces)
+{
+    size_t count = replaces ? kept_count(ended) : 1;
+    struct buffer lines;
+
+    buffer_init(&lines, ENDED_FILE_MAX_BYTES);
+    for (size_t i = ended->count - count; i < ended->count; i++)
+        ended_file_put(&lines, ended->records[i % ENDED_PEERS_MAX]);
+    if (replaces)
+        (void)journal_replace(ended->journal, buffer_span(&lines));
+    else
+        (void)journal_add(ended->journal, buffer_span(&lines));
+    ended->line_count = replaces ? count : ended->line_count + 1;
+    buffer_free(&lines);
+}
 
 void ended_peers_add(struct ended_peers *ended, struct blob *statement)
 {
@@ -18,6 +50,34 @@ void ended_peers_add(struct ended_peers *ended, struct blob *statement)
     blob_release(*place);
     *place = statement;
     ended->count++;
+    /* The first write replaces the file, because a crash may have left half a line at its end. */
+    if (ended->journal != NULL)
+        write_lines(ended, ended->line_count == 0 || ended->line_count == LINES_MAX);
+}
+
+static void take_saved(void *ended, struct blob *statement)
+{
+    ended_peers_add(ended, statement);
+}
+
+void ended_peers_load(struct ended_peers *ended, const struct store *store)
+{
+    struct blob *expired;
+
+    if (store == NULL)
+        return;
+    ended_file_read(store_directory(store), take_saved, ended);
+    for (size_t i = 0; (expired = store_expired_at(store, i)) != NULL; i++)
+        ended_peers_add(ended, expired);
+}
+
+void ended_peers_save(struct ended_peers *ended, const struct store *store, struct loop *loop)
+{
+    if (store == NULL)
+        return;
+    ended->journal = journal_open(store_directory(store), ENDED_FILE_NAME, loop);
+    if (ended->count > 0) /* the next snapshot no longer has the expired leases */
+        write_lines(ended, true);
 }
 
 /* Returns true if both have the same owner. If the id is a public key, nodes have already verified
@@ -33,7 +93,7 @@ static bool is_same_owner(const struct record *record,
 struct reputation ended_peers_find(const struct ended_peers *ended,
                                    const struct gossip_registration *registration)
 {
-    size_t kept = ended->count < ENDED_PEERS_MAX ? ended->count : ENDED_PEERS_MAX;
+    size_t kept = kept_count(ended);
     struct record record;
 
     for (size_t i = 1; i <= kept; i++) {
@@ -49,6 +109,7 @@ struct reputation ended_peers_find(const struct ended_peers *ended,
 
 void ended_peers_free(struct ended_peers *ended)
 {
+    journal_close(ended->journal, JOURNAL_CLOSE_MS);
     for (size_t i = 0; i < ENDED_PEERS_MAX; i++)
         blob_release(ended->records[i]);
 }

@@ -9,11 +9,24 @@
 #include "jobs/reputation.h"
 #include "node/api/limits.h"
 
+struct journal;
+struct loop;
+struct store;
+
 /* A ring buffer. Initialise it with zeros. */
 struct ended_peers {
     struct blob *records[ENDED_PEERS_MAX];
-    size_t count; /* number of peers that were ever added */
+    size_t count;            /* number of peers that were ever added */
+    struct journal *journal; /* DATA/ended; NULL without --data, or if another thread writes it */
+    size_t line_count;       /* number of lines in DATA/ended */
 };
+
+/* Remembers the peers that had ended before the node restarted, and those whose leases expired
+ * while it was down. Call this before store_start. Does nothing if `store` is NULL. */
+void ended_peers_load(struct ended_peers *, const struct store *);
+/* Saves the peers in DATA/ended from now on. Call it on only one thread per node. Does nothing if
+ * `store` is NULL. */
+void ended_peers_save(struct ended_peers *, const struct store *, struct loop *);
 
 /* Remembers a peer by its last record, if it had a reputation and is protected. */
 void ended_peers_add(struct ended_peers *, struct blob *record);
