@@ -301,7 +301,7 @@ void connected_worker_remove(struct api *api, struct connected_worker *worker)
     jobs_worker_lost(api->work->jobs, api->http.now_ms, worker->number);
     job_runs_lose(&api->work->runs, worker->number);
     worker_tell_reputation(api, worker, true);
-    worker->known_as = worker->told_bytes = 0;
+    worker->known_id = worker->told_bytes = 0;
     jobs_worker_gone(api->work->jobs, api->http.now_ms, worker->number);
     table_remove(&api->work->workers, worker->number, worker);
     worker->number = 0;

@@ -20,6 +20,7 @@
 struct api;
 struct gossip_event;
 struct query;
+struct record;
 
 /* A connected worker. It is embedded in the struct of its connection. */
 struct connected_worker {
@@ -36,10 +37,15 @@ struct connected_worker {
     bool brings_jobs;
     /* is_failing: the peer's record says that the worker keeps failing; only valid if is_known */
     bool is_known, is_failing;
-    /* known_as: hash of the peer and its owner, to whom the reputation belongs. told_bytes: traffic
-     * caused by writing the reputation into the peer's record. told_ms: when it was last written,
-     * or when the peer connected. */
-    uint64_t known_as, told_bytes, told_ms;
+    /* Set by the connection when it has registered its peer. The worker then keeps its history,
+     * even if the id is open. */
+    bool has_registered;
+    /* Hashes of the peer to which the worker's history belongs, of that peer's owner, and of the
+     * owner in the latest record. */
+    uint64_t known_id, known_as, seen_owner;
+    /* told_bytes: traffic caused by writing the reputation into the peer's record. told_ms: when it
+     * was last written, or when the peer connected. */
+    uint64_t told_bytes, told_ms;
     /* Each urgent write of the reputation moves this time REPUTATION_LAG_MS into the future. */
     uint64_t urgent_until_ms;
     /* Sends the worker an action: JOB_START, JOB_READ, JOB_STOP, JOB_RETURN or JOB_MOVED. Returns
@@ -119,9 +125,10 @@ void workers_check_health(struct api *);
 /* --- Reputation (worker_reputation.c) --- */
 
 /* Replaces `told`, the reputation from the peer's record, with the worker's current one. Returns
- * false, and leaves it alone, if the worker has nothing newer to say. */
+ * false, and leaves it alone, if the worker has nothing newer to say, or the peer has another
+ * owner. */
 bool worker_update_reputation(const struct api *, const struct connected_worker *,
-                              struct reputation *told);
+                              const struct record *, struct reputation *told);
 /* Writes the worker's reputation into its peer's record, if it has changed, and is urgent, overdue
  * or within the traffic budget. Writes any change at once if `is_last` says that the worker
  * disconnects. */

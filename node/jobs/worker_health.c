@@ -21,7 +21,7 @@ static bool worker_tell(struct api *api, const struct connected_worker *worker, 
     if ((health.sight == SEEN_FAILING) == is_failing)
         return true;
     /* The record is written anyway, so the jobs that explain the new health come for free. */
-    (void)worker_update_reputation(api, worker, &health.reputation);
+    (void)worker_update_reputation(api, worker, &record, &health.reputation);
     (void)health_tell(api, &record, &health, is_failing ? SEEN_FAILING : SEEN_NOTHING);
     return false;
 }

@@ -75,7 +75,7 @@ static struct gossip_command observe(const struct api *api, const struct record 
 }
 
 bool worker_update_reputation(const struct api *api, const struct connected_worker *worker,
-                              struct reputation *told)
+                              const struct record *record, struct reputation *told)
 {
     uint64_t traffic_bytes;
     struct reputation now = jobs_worker_reputation(api->work->jobs, worker->number, &traffic_bytes);
@@ -86,7 +86,8 @@ bool worker_update_reputation(const struct api *api, const struct connected_work
     /* Another connection of the same peer may have had a later job. A time in the future only
      * means that a clock was wrong. */
     bool is_outdated = now.last_ms < told->last_ms && told->last_ms <= wall_ms;
-    if (now.jobs == 0 || is_outdated || is_told(told, &now))
+    if (now.jobs == 0 || worker->known_as != owner_of(api, record) || is_outdated ||
+        is_told(told, &now))
         return false;
     *told = now;
     return true;
@@ -107,11 +108,9 @@ void worker_tell_reputation(struct api *api, struct connected_worker *worker, bo
         now_ms - worker->told_ms < wait_ms)
         return;
     statement_record_of(peer->record, &record);
-    if (worker->known_as != owner_of(api, &record))
-        return;
     (void)health_read(&record, &health);
     struct reputation told = health.reputation;
-    if (!worker_update_reputation(api, worker, &health.reputation))
+    if (!worker_update_reputation(api, worker, &record, &health.reputation))
         return;
     uint64_t cost_bytes = write_cost(api, peer);
     bool is_due = is_last || now_ms - worker->told_ms >= REPUTATION_LAG_MS ||
@@ -135,13 +134,20 @@ bool worker_follow_record(struct api *api, struct connected_worker *worker)
         return false;
     statement_record_of(peer->record, &record);
     struct reputation reputation = reputation_of_record(&record);
-    uint64_t owner = owner_of(api, &record);
-    if (worker->known_as != owner) {
+    uint64_t id = view_hash(&api->view, worker->peer_id), owner = owner_of(api, &record);
+    if (worker->known_id == id && worker->has_registered)
+        worker->known_as = owner;
+    /* The record changes before the connection learns that the registration was its own. So
+     * another owner only counts if it is still there at the next call. */
+    if (worker->known_id != id || (worker->known_as != owner && worker->seen_owner == owner)) {
+        worker->known_id = id;
         worker->known_as = owner;
         worker->told_ms = api->http.now_ms;
         reputation.last_ms -= api->view.wall_ahead_ms;
         jobs_worker_restore(api->work->jobs, worker->number, &reputation);
     }
+    worker->seen_owner = owner;
+    worker->has_registered = false;
     unsigned before = worker->score;
     worker->score = reputation_score(&reputation);
     return worker->score != before;
