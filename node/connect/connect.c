@@ -196,6 +196,7 @@ void connect_take_peer(struct connect *connect, const struct pending *registrati
     connect->renewed_ms = api->http.now_ms;
     connect->lost = RESULT_OK;
     connect->registration = ++api->connects->registrations;
+    connect->worker.has_registered = true;
     /* The latest connection gets the peer's messages, also those that another has not confirmed. */
     if (mailbox_connection(api, connect->heartbeat.peer_id) != NULL && !has_mailbox(connect))
         mailbox_detach(api, connect->heartbeat.peer_id);

@@ -772,6 +772,20 @@ Test(work, who_takes_over_an_open_id_does_not_inherit_its_reputation)
     cr_assert_eq(reputation_of_bob().jobs, 1);
 }
 
+Test(work, an_open_id_keeps_its_reputation_if_its_own_connection_registers_again)
+{
+    struct http_conn *bob = bob_with(OPEN);
+
+    jobs_of_bob(bob, conn_client(), 2, FAILED);
+    workers_checked_after(REPUTATION_PAUSE_MS);
+    (void)hears_now(bob); /* discard any reply to the last result */
+    frame_say_text(bob, "{\"type\":\"register\",\"peer_id\":\"bob\",\"port\":1," OPEN "}");
+    cr_assert(says(frames_told(bob), "\"registered\""));
+    for (int i = 0; i < 3; i++)
+        workers_checked_after(REPUTATION_PAUSE_MS);
+    cr_assert_eq(reputation_of_bob().jobs, 2);
+}
+
 Test(work, who_protects_an_open_id_does_not_inherit_its_reputation)
 {
     jobs_of_bob(bob_with(OPEN), conn_client(), 2, FAILED);
