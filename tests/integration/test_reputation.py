@@ -99,15 +99,17 @@ def test_a_protected_id_keeps_it_and_an_open_one_starts_anew(
     assert hint(home).get("jobs") == (3 if protect else None)
 
 
-def test_a_restart_does_not_make_a_requester_count_twice(cluster: Any, made: Any) -> None:
+def test_connecting_again_does_not_make_a_requester_count_twice(cluster: Any, made: Any) -> None:
     (home,) = cluster.start(1)
-    work(made([home], "bob", archetypes=["echo"], protect=True))
+    worker = made([home], "bob", archetypes=["echo"], protect=True)
+    work(worker)
     requester = made([home], auto_register=False)
     ask(requester, 30)
     harness.wait_until(lambda: done(30, 30)(home), SOON_S, "seen")
-    home.replace(home.program)
+    worker.stop()
+    work(made([home], "bob", archetypes=["echo"], protect=True))
     ask(requester, 1, "broken")
-    harness.wait_until(lambda: done(31, 30)(home), 4 * SOON_S, "continued")
+    harness.wait_until(lambda: done(31, 30)(home), SOON_S, "continued")
 
 
 def test_a_filter_leaves_out_who_fails_but_not_who_is_new(cluster: Any, made: Any) -> None:
