@@ -386,12 +386,11 @@ static void offer_end(struct jobs *jobs, struct offer *offer, enum job_part last
     uint64_t took_ms = offer_took_ms(jobs, offer);
     uint32_t asker = offer->asker;
     bool is_wanted = offer->state == OFFER_RUNS;
-    enum job_outcome outcome = offer_outcome(offer, last);
 
-    if (is_wanted)
-        worker_remember(jobs, worker, offer->asker, outcome, took_ms);
-    if (is_wanted && outcome != OUTCOME_FAILED)
-        worker_record_refusal(jobs, worker, offer->kind, outcome == OUTCOME_NONE);
+    if (is_wanted) {
+        worker_remember(jobs, worker, asker, offer_outcome(offer, last), took_ms);
+        worker_record_refusal(jobs, worker, offer->kind, offer_outcome(offer, last));
+    }
     if (is_wanted && offer->is_held) {
         offer_leave_worker(jobs, offer);
         offer->state = OFFER_ENDED;

@@ -175,11 +175,21 @@ static bool kind_is_failing(const struct kind *kind)
     return true;
 }
 
+/* __builtin_popcount would need a function of libgcc, which this module must not use. */
+static unsigned bit_count(unsigned bits)
+{
+    unsigned count = 0;
+
+    for (; bits != 0; bits &= bits - 1)
+        count++;
+    return count;
+}
+
 /* Returns true if `link` has refused clearly more of the query's jobs than `other`. */
 static bool refuses_more(const struct kind_worker *link, const struct kind_worker *other)
 {
-    return link->refusals != 0 && __builtin_popcount(link->refusals) >=
-                                      __builtin_popcount(other->refusals) + WORKER_REFUSALS_MORE;
+    return link->refusals != 0 &&
+           bit_count(link->refusals) >= bit_count(other->refusals) + WORKER_REFUSALS_MORE;
 }
 
 /* Returns true if the worker has refused all its last jobs with this query, and should leave the
@@ -369,8 +379,7 @@ static void worker_fail(struct jobs *jobs, struct worker *worker, uint32_t asker
 
     /* If there are other requesters, count repeated failures of the same one only once: its jobs
      * may be what makes the worker fail. `asker` is 0 if no single requester is to blame. */
-    if (__builtin_popcount(worker->history.sum.askers) > 1 && asker != 0 &&
-        asker == worker->failed_for)
+    if (bit_count(worker->history.sum.askers) > 1 && asker != 0 && asker == worker->failed_for)
         return;
     worker->failed_for = asker;
     worker->failures++;
@@ -391,13 +400,13 @@ void worker_record(struct jobs *jobs, struct worker *worker, uint32_t asker, boo
 }
 
 void worker_record_refusal(struct jobs *jobs, struct worker *worker, struct kind *kind,
-                           bool is_refused)
+                           enum job_outcome outcome)
 {
     struct kind_worker *link = kind_link(kind, worker);
 
-    if (link == NULL)
+    if (link == NULL || outcome == OUTCOME_FAILED)
         return;
-    link->refusals = (uint16_t)(link->refusals << 1 | is_refused);
+    link->refusals = (uint16_t)(link->refusals << 1 | (outcome == OUTCOME_NONE));
     if (link->refusals != UINT16_MAX)
         return;
     worker->rests_until_ms = jobs->now_ms + WORKER_REST_MS;

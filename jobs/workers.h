@@ -96,9 +96,9 @@ void worker_remember(struct jobs *, struct worker *, uint32_t asker, enum job_ou
                      uint64_t took_ms);
 /* Records the success or failure of a job. Do not call this for cancelled jobs. */
 void worker_record(struct jobs *, struct worker *, uint32_t asker, bool is_well);
-/* Records whether the worker refused a job with this query. Refusals influence which worker gets
- * the next job, but not the reputation, because the job may have been at fault. */
-void worker_record_refusal(struct jobs *, struct worker *, struct kind *, bool is_refused);
+/* Records whether the worker refused a job with this query (OUTCOME_NONE). Refusals influence which
+ * worker gets the next job, but not the reputation, because the job may have been at fault. */
+void worker_record_refusal(struct jobs *, struct worker *, struct kind *, enum job_outcome);
 /* Records how long the worker took until its first answer to a job. */
 void worker_answers(struct worker *, uint64_t took_ms);
 /* Records that a job has timed out without any answer. Returns true if this counts as a failure of

@@ -46,7 +46,7 @@ static bool is_told(const struct reputation *told, const struct reputation *now)
 }
 
 /* Returns true if the change is urgent: the score has jumped, or it rests on far more jobs. */
-static bool is_urgent(const struct reputation *told, const struct reputation *now)
+static bool may_not_wait(const struct reputation *told, const struct reputation *now)
 {
     return now->jobs >= 10 * told->jobs ||
            (now->jobs == HISTORY_JOBS_MAX && told->jobs < HISTORY_JOBS_MAX) ||
@@ -115,7 +115,7 @@ void worker_tell_reputation(struct api *api, struct connected_worker *worker, bo
     uint64_t cost_bytes = write_cost(api, peer);
     bool is_due = is_last || now_ms - worker->told_ms >= REPUTATION_LAG_MS ||
                   worker->told_bytes + cost_bytes <= traffic_bytes * REPUTATION_SHARE_PCT / 100;
-    if (!is_due && !(is_urgent(&told, &health.reputation) && urgent_take(worker, now_ms)))
+    if (!is_due && !(may_not_wait(&told, &health.reputation) && urgent_take(worker, now_ms)))
         return;
     struct gossip_command command = observe(api, &record, &health, room);
     /* Beside a long health check path, the record has no room for the reputation. */

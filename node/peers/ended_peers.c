@@ -22,7 +22,7 @@ static size_t kept_count(const struct ended_peers *ended)
 }
 
 /* Appends the newest peer to the file, or replaces the file with all peers. */
-static void write_lines(struct ended_peers *ended, bool replaces)
+static void ended_peers_write(struct ended_peers *ended, bool replaces)
 {
     size_t count = replaces ? kept_count(ended) : 1;
     struct buffer lines;
@@ -52,7 +52,7 @@ void ended_peers_add(struct ended_peers *ended, struct blob *statement)
     ended->count++;
     /* The first write replaces the file, because a crash may have left half a line at its end. */
     if (ended->journal != NULL)
-        write_lines(ended, ended->line_count == 0 || ended->line_count == LINES_MAX);
+        ended_peers_write(ended, ended->line_count == 0 || ended->line_count == LINES_MAX);
 }
 
 static void take_saved(void *ended, struct blob *statement)
@@ -77,7 +77,7 @@ void ended_peers_save(struct ended_peers *ended, const struct store *store, stru
         return;
     ended->journal = journal_open(store_directory(store), ENDED_FILE_NAME, loop);
     if (ended->count > 0) /* the next snapshot no longer has the expired leases */
-        write_lines(ended, true);
+        ended_peers_write(ended, true);
 }
 
 /* Returns true if both have the same owner. If the id is a public key, nodes have already verified
