@@ -185,6 +185,17 @@ def test_a_job_goes_to_whom_it_is_for(nodes: Nodes, make: Make) -> None:
     assert nobody.value.status == 404
 
 
+def test_a_worker_gets_jobs_again_after_its_only_node_has_restarted(
+    cluster: Cluster, make: Make
+) -> None:
+    (node,) = cluster.start(1)
+    kept(make, [node], archetypes=["echo"]).work()
+    for _ in range(2):
+        wait_until(lambda: node.post("/v1/ask?archetype=echo", "7"), 30, "the worker answers")
+        node.replace(node.program)
+    wait_until(lambda: node.post("/v1/ask?archetype=echo", "7"), 30, "the worker answers")
+
+
 LONG = json.dumps([{"price": 1.0, "text": '"'}] * 10000)
 
 

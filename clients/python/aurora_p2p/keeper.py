@@ -129,7 +129,10 @@ class Keeper(Changing):
                     self._backoff.worked()
                 delay = every_s()
             except Exception as error:  # a malformed response can raise anything
-                self._life.failed(explained(error, self._nodes.urls[0]))
+                fault = explained(error, self._nodes.urls[0])
+                self._life.failed(fault)
+                if fault.may_succeed_elsewhere:
+                    self._without_until = 0.0  # plain requests fail, too, so the node was down
                 is_urgent = time.monotonic() < self._broke_at + URGENT_S
                 self._backoff.cap = URGENT_CAP_S if is_urgent else min(RETRY_CAP_S, every_s())
                 delay = self._backoff.next_delay()

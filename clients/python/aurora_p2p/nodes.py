@@ -363,7 +363,9 @@ class Nodes:
         })  # fmt: skip
         if reply.status != 101 or reply.headers["Sec-WebSocket-Accept"] != digest_of(key):
             reply.link.close()
-            raise NoWebSocket(f"{url}: answers {reply.status}, and no WebSocket")
+            is_for_now = reply.status in (429, 503)  # the node is busy, starting or stopping
+            kind = AuroraUnavailable if is_for_now else NoWebSocket
+            raise kind(f"{url}: answers {reply.status}, and no WebSocket")
         return reply.link
 
     async def _begun(self, url: str, headers: dict[str, str]) -> Reply:
