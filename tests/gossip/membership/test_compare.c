@@ -162,7 +162,7 @@ static void add_members(struct cast *cast, size_t count)
     for (size_t i = 0; i < count; i++) {
         uint8_t seed[KEY_SEED_BYTES] = {(uint8_t)i, (uint8_t)(i >> 8), 99};
         struct key_pair pair;
-        char name[16];
+        char name[24];
         key_pair_from_seed(seed, &pair);
         snprintf(name, sizeof name, "m%zu", i);
         struct alive alive = sample_alive(&pair);

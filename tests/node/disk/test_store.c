@@ -111,7 +111,7 @@ static void set_lease(const char *peer_id, uint64_t version)
 /* Stores leases for the peers "p0", "p1" and so on. The caller releases the records. */
 static void set_leases(struct blob **records, size_t count)
 {
-    char id[16];
+    char id[24];
 
     for (size_t i = 0; i < count; i++) {
         snprintf(id, sizeof id, "p%zu", i);

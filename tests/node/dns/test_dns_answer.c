@@ -347,7 +347,7 @@ Test(dns_answer, changes_its_order_so_that_clients_spread)
 
 static void many_registered(unsigned count)
 {
-    char id[16], address[16];
+    char id[24], address[24];
 
     for (unsigned i = 0; i < count; i++) {
         snprintf(id, sizeof id, "printer-%u", i);
