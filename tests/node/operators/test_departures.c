@@ -77,7 +77,8 @@ Test(departures, only_the_latest_departure_of_a_peer_that_is_gone_is_told)
     restarts_cleanly(5000, HTTP_FIRST_THREAD);
     cr_assert(lamp_is_explained("\"expired\""));
     stage_peer(stage, STAGE_OWN, "lamp", "light", "{}");
-    cr_assert(answers("GET", "/v1/why/lamp", NULL, 200, "\"count\":1"));
+    const char *answer = answer_to("GET", "/v1/why/lamp", NULL);
+    cr_assert(says(answer, "peer.up") && !says(answer, "peer.down"), "%s", answer);
 }
 
 Test(departures, a_busy_day_does_not_push_out_a_rare_departure)

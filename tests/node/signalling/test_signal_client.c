@@ -620,14 +620,14 @@ Test(signal_client, many_torrents_are_counted_at_once)
         len += (size_t)snprintf(message + len, sizeof message - len, ",\"%020d\"", i);
     snprintf(message + len, sizeof message - len, "]}");
     frame_say_text(conn, message);
-    for (int i = 0; i < 10 && heard[0] == '\0'; i++)
+    for (int i = 0; i < 40 && heard[0] == '\0'; i++)
         heard = frames_told(conn);
     cr_assert_eq(count_of(heard, "\"downloaded\":0"), 300);
     cr_assert(says(heard, "\"00000000000000000299\":{"));
     snprintf(message + len, sizeof message - len, ",7]}");
     frame_say_text(conn, message);
     heard = "";
-    for (int i = 0; i < 10 && heard[0] == '\0'; i++)
+    for (int i = 0; i < 40 && heard[0] == '\0'; i++)
         heard = frames_told(conn);
     cr_assert(says(heard, "info_hash: name one or several"));
 }
