@@ -383,17 +383,17 @@ static uint64_t forgotten_of(const struct why *why, struct span name)
     return 0;
 }
 
-/* Writes the peer's reputation as an event, which has the time of its last job, or else of its
- * registration. */
-static void reputation_put(const struct view *view, const struct record *record,
-                           const struct reputation *reputation, struct json_writer *json)
+/* Writes the peer's reputation as an event. Returns the number of events written, which is 0 if the
+ * peer has no reputation yet. */
+static size_t reputation_put(const struct view *view, const struct record *record,
+                             const struct reputation *reputation, struct json_writer *json)
 {
     char time[TIME_TEXT_ISO_BYTES], text[REPUTATION_TEXT_BYTES], room[NUMBER_HEX_SIZE];
-    uint64_t wall_ms =
-        reputation->jobs > 0 ? (uint64_t)reputation->last_ms : record->registered_at_ms;
 
+    if (reputation->jobs == 0)
+        return 0;
     writer_object_open(json);
-    writer_put_string(json, "time", time_text_iso(wall_ms * 1000, time));
+    writer_put_string(json, "time", time_text_iso((uint64_t)reputation->last_ms * 1000, time));
     writer_put_string(json, "event", "peer.reputation");
     writer_put_string(json, "text", reputation_text(reputation, text));
     writer_put_text(json, "peer_id", record->peer.peer_id);
@@ -401,6 +401,7 @@ static void reputation_put(const struct view *view, const struct record *record,
     writer_put_number(json, "epoch", record->epoch);
     writer_put_number(json, "version", record->version);
     writer_object_close(json);
+    return 1;
 }
 
 /* Writes the peer's reputation and current health as the last events. Both are in the peer's
@@ -415,9 +416,9 @@ static size_t health_put(const struct view *view, struct span peer_id, struct js
     if (peer == NULL || !statement_read_record(blob_span(peer->record), &record))
         return 0;
     bool has_health = health_read(&record, &health);
-    reputation_put(view, &record, &health.reputation, json);
+    size_t count = reputation_put(view, &record, &health.reputation, json);
     if (!has_health)
-        return 1;
+        return count;
     writer_object_open(json);
     writer_put_string(json, "time", time_text_iso(health.since_ms * 1000, time));
     writer_put_string(json, "event", "peer.health");
@@ -427,7 +428,7 @@ static size_t health_put(const struct view *view, struct span peer_id, struct js
     writer_put_number(json, "epoch", record.epoch);
     writer_put_number(json, "version", record.version);
     writer_object_close(json);
-    return 2;
+    return count + 1;
 }
 
 /* Returns the peer's latest GOSSIP_EVENT_PEER_DOWN in the ring, or NULL. */

@@ -214,13 +214,6 @@ Test(api_v1, why_tells_what_happened_to_a_peer)
     cr_assert(answers("GET", "/v1/why/nobody", NULL, 404, "nothing is known"));
 }
 
-Test(api_v1, why_tells_that_a_peer_is_new)
-{
-    stage_peer(stage, STAGE_OWN, "p", "", "");
-    cr_assert(answers("GET", "/v1/why/p", NULL, 200,
-                      "\"event\":\"peer.reputation\",\"text\":\"new: it has had no jobs yet\""));
-}
-
 Test(api_v1, why_tells_who_accused_a_node)
 {
     struct gossip_event event = {.kind = GOSSIP_EVENT_ACCUSED};
@@ -244,8 +237,8 @@ Test(api_v1, why_forgets_the_oldest)
         stage_peer(stage, STAGE_OTHER, id, "", "");
     }
     json_t *answer = ask_json("GET", "/v1/why/p0", NULL);
-    cr_assert_eq(json_array_size(json_object_get(answer, "events")), 1, "only its reputation");
-    cr_assert(answers("GET", "/v1/why/p4000", NULL, 200, "\"count\":2"));
+    cr_assert_eq(json_array_size(json_object_get(answer, "events")), 0);
+    cr_assert(answers("GET", "/v1/why/p4000", NULL, 200, "\"count\":1"));
 }
 
 Test(api_v1, metrics_name_every_drop_and_every_counter)
