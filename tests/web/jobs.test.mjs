@@ -226,13 +226,18 @@ testOf('what a quick worker has got ahead goes to another if it takes longer', a
 });
 
 testOf('a worker that is closed finishes what it has begun, and no more', async (keep) => {
-  const long = promised();
-  const { kind, worker } = await working(keep, (data) => (data === 'long' ? long.promise : data));
+  const [begun, long] = [promised(), promised()];
+  const { kind, worker } = await working(keep, (data) => {
+    if (data !== 'long') return data;
+    begun.keep();
+    return long.promise;
+  });
   const client = await asking(keep);
   for (let i = 0; i < 100; i++) await client.ask(kind, i, { wait: true });
   const first = client.ask(kind, 'long');
   const others = Promise.all([1, 2, 3].map((data) => client.ask(kind, data, { wait: true })));
   await client.ask(null, null, { to: worker.peerId, timeout: 20 }).catch(() => {});
+  await begun.promise;
   const closed = worker.close();
   const other = keep(await create({ endpoints: nodes.n2, archetypes: [kind] }));
   await other.answer((data) => -data);
