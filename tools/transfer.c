@@ -502,12 +502,22 @@ static void send_last_part(struct transfer *transfer)
     (void)say_with_data(transfer->upstream, message, len > 0 ? bytes : NULL, len);
 }
 
+/* Returns true for Server-Sent Events. After those, llama.cpp closes the connection without having
+ * announced it, so the node must not get it. */
+static bool was_event_stream(const struct transfer *transfer)
+{
+    static const char wanted[] = "text/event-stream";
+    const char *type = NULL;
+    curl_easy_getinfo(transfer->curl, CURLINFO_CONTENT_TYPE, &type);
+    return type != NULL && strncmp(type, wanted, sizeof wanted - 1) == 0;
+}
+
 void transfer_end(struct transfer *transfer, CURLcode code)
 {
     const struct upstream *upstream = transfer->upstream;
     if (code == CURLE_OK) {
         send_last_part(transfer);
-        if (transfer->socket >= 0)
+        if (transfer->socket >= 0 && !was_event_stream(transfer))
             lending_pass(transfer->upstream, transfer->socket);
     } else if (upstream_is_down(code) && !transfer->has_spoken) {
         upstream_say(upstream, json_pack("{s:s, s:I, s:b}", "type", "result", "job", transfer->job,

@@ -211,6 +211,16 @@ static void upstream_conn_answer(struct upstream_conn *conn, enum job_part part)
     buffer_free(&headers);
 }
 
+/* Returns true for Server-Sent Events. After those, llama.cpp closes the connection without having
+ * announced it, and a POST that follows at once would be lost. */
+static bool is_event_stream(const struct http_response *response)
+{
+    static const char line[] = "content-type:text/event-stream";
+
+    return response->headers.len > 0 &&
+           memmem(response->headers.data, response->headers.len, line, sizeof line - 1) != NULL;
+}
+
 /* Continues after a read: passes on a part of the response, or ends the request. Sends the headers
  * of a body without a length immediately, because an event stream may stay silent for long. */
 static void upstream_conn_pass_on(struct upstream_conn *conn)
@@ -225,7 +235,8 @@ static void upstream_conn_pass_on(struct upstream_conn *conn)
         upstream_conn_watch(conn);
         return;
     }
-    bool keeps = response->keeps && conn->sent == conn->head.len + conn->content.body.len;
+    bool keeps = response->keeps && !is_event_stream(response) &&
+                 conn->sent == conn->head.len + conn->content.body.len;
     upstream_conn_answer(conn, PART_LAST);
     /* The server may have restarted and be loading its model. Without idle connections, the next
      * request goes through the worker, which checks this. */

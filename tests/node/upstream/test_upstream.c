@@ -174,6 +174,20 @@ Test(upstream, what_takes_long_arrives_as_it_comes)
     close(server);
 }
 
+Test(upstream, a_connection_is_not_used_again_after_an_event_stream)
+{
+    struct http_conn *pc = worker();
+    int server = lent();
+    struct http_conn *asker = asks("/to/pc/");
+
+    serve(server, "HTTP/1.1 200 OK\r\nContent-Type: text/event-stream\r\n"
+                  "Transfer-Encoding: chunked\r\n\r\n3\r\none\r\n0\r\n\r\n");
+    cr_assert(says(answer_heard(asker), "one"));
+    (void)asks("/to/pc/next");
+    cr_assert(says(frames_now(pc), "\"path\":\"/next\""), "the worker gets the next request");
+    close(server);
+}
+
 Test(upstream, a_server_that_has_closed_its_connection_gets_the_request_from_the_worker)
 {
     struct http_conn *pc = worker();
