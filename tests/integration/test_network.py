@@ -41,13 +41,16 @@ class Network:
             ip("-n", host, "link", "set", "eth0", "up")
             ip("-n", host, "link", "set", "lo", "up")
 
+    def drop(self, host, target):
+        """Drops all packets from one host to another, but not those that come back."""
+        ip("-n", self.hosts[host], "route", "add", "blackhole", f"10.213.77.{target + 1}/32")
+
     def isolate(self, hosts, others):
         """Drops all packets between the two sets of hosts. Both still reach the test."""
         for a in hosts:
             for b in others:
-                for host, target in ((a, b), (b, a)):
-                    address = f"10.213.77.{target + 1}/32"
-                    ip("-n", self.hosts[host], "route", "add", "blackhole", address)
+                self.drop(a, b)
+                self.drop(b, a)
 
     def dial(self, host, address):
         """Opens a connection from this host. The socket stays in the host's namespace."""

@@ -85,8 +85,11 @@ def request(a: Node, b: Node) -> None:
         assert shown(answer)["body"] == b"body"
 
 
-async def test_spokes_of_a_hub(lan: Any, cluster: Cluster) -> None:
-    lan.isolate([1], [2])
+@pytest.mark.parametrize("works_one_way", [False, True])
+async def test_spokes_of_a_hub(lan: Any, cluster: Cluster, works_one_way: bool) -> None:
+    lan.drop(1, 2)
+    if not works_one_way:
+        lan.drop(2, 1)
     binds = [[f"10.213.77.{i}:4747"] for i in (1, 2, 3)]
     nodes = start(cluster, lan, binds, ["10.213.77.1:4747"] * 2)
     await exchange(*nodes[1:])
