@@ -5,7 +5,7 @@ take turns. And what it costs to tell all nodes of a worker's reputation."""
 import json
 
 from asking import MODULE, SOURCES
-from measure import run_text
+from measure import column, in_turns, run_text
 from nodes import cluster_in
 from releases import RELEASES, TODAY, program
 from table import row
@@ -32,10 +32,11 @@ def records_percent(folder):
 
 def reputation(folder, seconds):
     """Measures how long answers take, how many jobs fail, and the traffic for reputation."""
-    before, now = (load(folder, one, int(seconds or SECONDS)) for one in (RELEASES[2], TODAY))
+    seen = in_turns({one: lambda one=one: load(folder, one, int(seconds or SECONDS))
+                     for one in (RELEASES[2], TODAY)})  # fmt: skip
     return [
         row(f"three slow workers of 30, two that fail half of the time: {what}",
-            now[key], before[key], RIVAL, demand)
+            column(seen, TODAY, key), column(seen, RELEASES[2], key), RIVAL, demand)
         for what, key, demand in (
             ("the slowest hundredth of the answers takes, in ms", "p99_ms", "ratio <= 0.5"),
             ("jobs that fail, in %", "failed_percent", "ratio <= 0.25"),
