@@ -94,7 +94,7 @@
 #define REPUTATION_FADE_DAYS 7
 /* Requesters that have gone silent are only forgotten while more jobs than this remain. */
 #define REPUTATION_KEPT 10
-/* When workers are compared, each is forgiven this many failures, which may be accidents. */
+/* When workers are compared, this many failures may be accidents. If there are more, all count. */
 #define REPUTATION_FORGIVEN 2
 /* Differences in duration below this are noise. */
 #define REPUTATION_NOISE_MS 10
@@ -116,4 +116,4 @@
 #define WORKER_POOR_MS  50
 /* One in this many jobs goes to the worker whose turn it is, however bad, because it may have
  * recovered. */
-#define WORKER_CHANCE_EVERY 96
+#define WORKER_CHANCE_EVERY 128

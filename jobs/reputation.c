@@ -54,8 +54,8 @@ uint64_t reputation_usual_ms(const struct reputation *reputation)
 
 uint64_t reputation_cost(const struct reputation *reputation)
 {
-    unsigned failures = (100u - reputation->share) * reputation->jobs / 100;
-    unsigned counted = failures < REPUTATION_FORGIVEN ? 0 : failures - REPUTATION_FORGIVEN;
+    unsigned failures = ((100u - reputation->share) * reputation->jobs + 50) / 100;
+    unsigned counted = failures <= REPUTATION_FORGIVEN ? 0 : failures;
     uint64_t well = 100 - 100 * counted / (reputation->jobs + REPUTATION_START_JOBS);
 
     /* A failure costs the client far more than the time until the next attempt, so the share of

@@ -221,6 +221,17 @@ Test(reputation, a_worker_that_fails_or_is_slow_costs_more)
     cr_assert_gt(reputation_cost(&history.sum), 2 * good);
 }
 
+Test(reputation, a_lucky_job_does_not_undo_three_failures)
+{
+    add(4, 1, OUTCOME_ANSWERED);
+    uint64_t good = reputation_cost(&history.sum);
+    add(3, 1, OUTCOME_FAILED);
+    for (int i = 0; i < 8; i++) {
+        cr_assert_gt(reputation_cost(&history.sum) * 100, good * WORKER_BETTER_PCT, "%d", i);
+        add(1, 1, OUTCOME_ANSWERED);
+    }
+}
+
 Test(reputation, durations_are_kept_to_a_sixteenth)
 {
     for (uint64_t ms = 0; ms < UINT64_C(1) << 32; ms += 1 + ms / 7) {
