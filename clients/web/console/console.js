@@ -31,7 +31,7 @@ const VIEWS = {
   '': [overview], peers: [peersView, peerView], nodes: [nodesView, nodeView], work: [workView],
 };
 
-const cluster = new Cluster(drawView);
+const cluster = new Cluster(onClusterChange);
 const view = byId('view');
 const search = byId('search');
 /** The view that the URL's fragment names, and the view's data once it is loaded. */
@@ -91,6 +91,14 @@ function drawView() {
   morph(view, drawn.nodes);
   document.title = `${drawn.title} – ${cluster.status?.cluster ?? 'Aurora'}`;
   if (document.getElementById('scrub')) readFigure();
+}
+
+/* The list of peers is costly to draw, and is drawn anyway with each load of its data. So a poll
+ * redraws it only to show or remove the warning that the node does not answer. */
+function onClusterChange() {
+  const isCurrent = route.view === peersView && !cluster.failure &&
+    view.querySelector('form.filter') && !view.querySelector('.trouble');
+  if (!isCurrent) drawView();
 }
 
 /* --- Moving between views -------------------------------------------------------------------- */
