@@ -20,8 +20,8 @@ void api_remember(struct api *api, struct remembered *remembered, uint64_t for_m
     api->remembered_until_ms = api->http.now_ms + for_ms;
 }
 
-/* Usually finds no peer to remove: by the time the cluster has converged, it has normally confirmed
- * all remembered peers. */
+/* Finds the next peer from before the restart that the cluster has not confirmed, and that must be
+ * removed. Once the cluster has converged, there is usually none. */
 bool api_remembered_next(struct api *api, const struct gossip_status *status, size_t *at,
                          struct gossip_event *down)
 {

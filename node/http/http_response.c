@@ -94,7 +94,8 @@ static int on_response_body(http_parser *parser, const char *data, size_t len)
 {
     struct http_response *response = parser->data;
 
-    if (response->body.len == 0) { /* usually, the input has only one piece of the body */
+    /* Do not copy the first piece of the body: usually it is the only one in this input. */
+    if (response->body.len == 0) {
         response->body = span_of(data, len);
         return 0;
     }

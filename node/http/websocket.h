@@ -51,8 +51,8 @@ struct websocket_functions {
      * the text and what read_begin has returned, where it stores its result. `hear` finds that in
      * websocket.read_text. */
     void (*read)(void *read_text, struct span text);
-    /* Called before `read`, on the HTTP thread. Returns memory for the result, together with all
-     * that `read` needs to know about the client. */
+    /* Called before `read`, on the HTTP thread. Allocates a context that holds the result, and
+     * the client's state that `read` needs. */
     void *(*read_begin)(struct websocket *);
     void (*read_free)(void *read_text);
     /* Called instead of `hear` if a message was too large. `text` is a summary of the message
@@ -96,7 +96,9 @@ struct websocket {
     size_t control_bytes;
 
     struct buffer output; /* encoded frames that are being sent */
-    struct span text;     /* if is_lasting: text of the last frame, sent directly after `output` */
+    /* If is_lasting, the caller keeps the last frame's text until it is sent, so it is not copied
+     * into `output`, but sent after it. */
+    struct span text;
     bool is_lasting;
     size_t sent;
     bool owes_ping, owes_pong, has_closed;

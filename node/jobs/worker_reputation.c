@@ -53,7 +53,8 @@ static bool may_not_wait(const struct reputation *told, const struct reputation 
            abs((int)reputation_score(now) - (int)reputation_score(told)) >= REPUTATION_JUMP;
 }
 
-/* Counts an urgent write. Returns false if there have been too many lately. */
+/* Limits how often a worker's reputation is published outside its traffic budget. Returns false if
+ * that has happened too often lately. */
 static bool urgent_take(struct connected_worker *worker, uint64_t now_ms)
 {
     uint64_t from_ms = worker->urgent_until_ms > now_ms ? worker->urgent_until_ms : now_ms;

@@ -186,7 +186,8 @@ static void period_resume(struct api *api, enum past_kind kind)
     }
     period_begin(api, kind, now_ms - begun_ms);
     api->history->periods[kind].sum = sample_read(saved);
-    past_keep_draft(api, kind, begun_ms, saved); /* or the answer would list the sample twice */
+    /* Mark the saved sample as unfinished, or /v1/history would list it beside its continuation. */
+    past_keep_draft(api, kind, begun_ms, saved);
 }
 
 /* Begins the first periods, unless that is done. history_init is too early for this, because the

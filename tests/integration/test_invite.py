@@ -162,7 +162,7 @@ def installed_hosts(tmp_path: Path) -> Iterator[List[Host]]:
         for host in hosts:
             shutil.copy(ROOT / "packaging" / "node.conf", host.folder / "etc/aurora/node.conf")
             secret_file(host.folder / "etc/aurora/keys", aurora("key", "new") + "\n")
-            # In the build directory, the programs would find the nodes of `make run`.
+            # Use copies: programs in the build directory would connect to the nodes of `make run`.
             for program in ("aurora", "aurora-node"):
                 shutil.copy(BUILD / program, host.folder / "run/bin")
             host.do("systemctl", "restart", "aurora")

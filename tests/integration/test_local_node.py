@@ -60,7 +60,7 @@ COMMANDS = [
 def test_an_administrator_types_the_command_and_nothing_else(
     node: Any, how: str, tmp_path: Any
 ) -> None:
-    # In the build directory, the program would find the nodes of `make run`.
+    # Use a copy: a program in the build directory would connect to the nodes of `make run`.
     before = [shutil.copy(harness.AURORA, tmp_path)]
     variables = {}
     if how == "--data":

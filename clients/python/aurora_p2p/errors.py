@@ -96,5 +96,5 @@ class AuroraTLSError(AuroraUnavailable):
 
 
 class AuroraProtocolError(AuroraUnavailable):
-    """The answer does not come from an Aurora node: it is not JSON, has a wrong structure, or is
+    """The response did not come from an Aurora node: it is not JSON, has the wrong structure, or is
     too large."""

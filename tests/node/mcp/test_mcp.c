@@ -81,7 +81,7 @@ static struct http_conn *kai_asks(void)
     return called("kai", "ask", "{\"to\":\"echo\",\"task\":\"look\"}");
 }
 
-/* Lets so much time pass that all calls of `ask` return without their answers. */
+/* Advances the clock until all calls of `ask` time out. */
 static void calls_time_out(void)
 {
     stage_wait(stage, MCP_CALL_MS);
