@@ -65,7 +65,10 @@ void path_on_refutation(struct gossip *g, struct member *member)
 /* If the member's packets come from a new address, probes the member there. This is unnecessary
  * while its known address is verified and does not refuse packets, unless it belongs to a relay and
  * the packet came directly. Small packets do not count, because our PING must not be larger than
- * the packet that it answers. */
+ * the packet that it answers.
+ *
+ * Known fault: an ACK and a PING to a new address can share a packet, which is then 5 bytes larger
+ * than the PING that it answers. `aurora-sim replay 856716980` shows this, and breaks I13. */
 void path_on_packet(struct gossip *g, struct member *member, const struct addr *from, size_t len)
 {
     const struct link *link = link_of(g, member);
