@@ -246,6 +246,11 @@ static struct parcel *find_waiting(struct gossip *g, enum priority priority, con
     return NULL;
 }
 
+bool outbox_has_probe(struct gossip *g, const struct addr *to, uint64_t receiver)
+{
+    return find_waiting(g, PRIORITY_PROBE, to, receiver, 0) != NULL;
+}
+
 /* Appends an empty packet to its queue. Returns NULL if the queue is full. */
 static struct parcel *parcel_add(struct gossip *g, const struct addr *to, uint64_t receiver,
                                  enum priority priority)

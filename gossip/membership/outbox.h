@@ -101,6 +101,8 @@ bool outbox_relay(struct gossip *, const struct addr *to, enum priority, const s
  * already waiting for its rate limit. In that case, do not answer its requests: otherwise a member
  * that sends too many of them would fill the queue at the expense of all others. */
 bool outbox_is_long(struct gossip *, struct member *);
+/* Returns true if a PING or ACK for this member is waiting to be sent to this address. */
+bool outbox_has_probe(struct gossip *, const struct addr *to, uint64_t receiver);
 /* Returns true if a rate limit is delaying packets now. */
 bool outbox_is_paced(const struct gossip *);
 /* Takes the most important packet that may be sent now. Returns false if there is none, and starts

@@ -6,6 +6,7 @@
 #include "gossip/core/core.h"
 #include "gossip/membership/join.h"
 #include "gossip/membership/members.h"
+#include "gossip/membership/outbox.h"
 #include "gossip/membership/own.h"
 #include "gossip/membership/probes.h"
 #include "gossip/membership/suspicion.h"
@@ -64,11 +65,8 @@ void path_on_refutation(struct gossip *g, struct member *member)
 
 /* If the member's packets come from a new address, probes the member there. This is unnecessary
  * while its known address is verified and does not refuse packets, unless it belongs to a relay and
- * the packet came directly. Small packets do not count, because our PING must not be larger than
- * the packet that it answers.
- *
- * Known fault: an ACK and a PING to a new address can share a packet, which is then 5 bytes larger
- * than the PING that it answers. `aurora-sim replay 856716980` shows this, and breaks I13. */
+ * the packet came directly. Small packets do not count, because our PING, together with any ACK,
+ * must not be larger than the packet that it answers. */
 void path_on_packet(struct gossip *g, struct member *member, const struct addr *from, size_t len)
 {
     const struct link *link = link_of(g, member);
@@ -76,8 +74,10 @@ void path_on_packet(struct gossip *g, struct member *member, const struct addr *
         return;
     bool is_refused = path_is_refused(member);
     bool is_shorter = link->is_relayed && g->relay.family == ADDR_NONE;
-    if ((link->is_verified && !is_refused && !is_shorter) ||
-        len < (is_refused ? QUESTION_BYTES : ANSWER_AND_QUESTION_BYTES))
+    if (link->is_verified && !is_refused && !is_shorter)
+        return;
+    bool is_ping_alone = is_refused && !outbox_has_probe(g, from, member->life->tag);
+    if (len < (is_ping_alone ? QUESTION_BYTES : ANSWER_AND_QUESTION_BYTES))
         return;
     if (!probes_open_at(g, PROBE_PATH, member, from))
         path_probe(g, member, from);

@@ -168,6 +168,24 @@ Test(refusal, who_objects_lives_elsewhere_and_is_asked_there)
     cr_assert(cast_heard_at(cast, &nat, WIRE_PING, 0, NULL));
 }
 
+/* The NAT changes the port twice, so the core still probes the first new port when a PING arrives
+ * from the second. An ACK and a PING together would be larger than that PING. */
+Test(refusal, a_new_address_gets_no_more_than_its_ping)
+{
+    struct addr nat = {.family = ADDR_IPV4, .ip = {192, 0, 2, 1}};
+    struct wire_message ping = {.type = WIRE_PING, .probe = {.random = UINT64_MAX}};
+    ping.probe.members_digest = UINT64_MAX;
+    ping.probe.records_digest = UINT32_MAX; /* makes the packet just over QUESTION_BYTES long */
+    struct cast *cast = make();
+    accuse(cast, 1, true);
+    cr_assert_eq(cast_give_alive(cast, 0, CAST_EPOCH, 2), NEWS_NEW);
+    for (nat.port = 20001; nat.port <= 20002; nat.port++) {
+        cr_assert_eq(cast_say_from(cast, 0, &nat, &ping), DROP_NONE);
+        cr_assert_gt(cast_bytes_to(cast, &nat), 0U);
+        cr_assert_leq(cast_bytes_to(cast, &nat), cast->said_len, "port %d", nat.port);
+    }
+}
+
 /* A member whose port refuses packets is declared dead sooner. So the accused node refutes
  * immediately, without first finding out whether others receive its packets. */
 Test(refusal, who_is_accused_because_its_address_refuses_tells_everybody_at_once)
