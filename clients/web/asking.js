@@ -130,7 +130,9 @@ export class Asking extends Groups {
   async #ask(question, deadline, hear) {
     let lost = null;
     const heard = (part) => {
-      question.repeat = false; /* a repeated job would send the caller this part twice */
+      /* Once a part of the answer has arrived, never repeat the job: the caller would get that part
+       * twice. */
+      question.repeat = false;
       hear(part);
     };
     /* Called if the node stops. With a ticket, the next node continues the job. Without one, no

@@ -23,7 +23,8 @@ function secretMade(fs, file, folder, random) {
   try {
     fs.linkSync(draft, file);
   } catch (error) {
-    if (error.code !== 'EEXIST') throw error; /* another program created one first: use that */
+    /* EEXIST is fine: another program has just created the secret, and we use that one. */
+    if (error.code !== 'EEXIST') throw error;
   } finally {
     fs.unlinkSync(draft);
   }

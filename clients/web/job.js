@@ -23,8 +23,8 @@ async function* piecesOf(data) {
 /* Unlike `instanceof`, this also recognises the Response classes of node-fetch and undici. */
 const isResponse = (result) => Object.prototype.toString.call(result) === '[object Response]';
 
-/* Replaces the TypeError that fetch() throws if its connection breaks. From a worker, a TypeError
- * would mean that the job is invalid. */
+/* Rethrows an error from reading a Response as `failed`. fetch() throws a TypeError if its
+ * connection breaks, and a worker's TypeError would tell the requester that the job is invalid. */
 const unread = (error) => {
   throw new AuroraError('failed', `the Response cannot be read: ${error?.message}`,
                         { cause: error });
@@ -80,7 +80,8 @@ export class Job {
   #wake = (_) => {};
   /** @type {object[] | null} messages for the next node, while the job moves there */
   #held = null;
-  /** @type {string | null} lets the next node continue the job */
+  /** A token from a stopping node, with which the next node continues the job.
+   * @type {string | null} */
   ticket = null;
   /** The WebSocket to the node that we have asked to continue the job. */
   ticketSocket = null;

@@ -223,7 +223,8 @@ export class Life extends Peer {
     } catch (error) {
       if (error.code === 'unknown-peer') this.#forgotten();
       else if (!socket || !isNodeFault(error)) throw error;
-      else await this.#until(() => this.#isPlaced); /* wait for another node */
+      /* The WebSocket's node has failed: wait until the peer is registered at another one. */
+      else await this.#until(() => this.#isPlaced);
       return this.#make(this.socket);
     }
   }

@@ -77,7 +77,7 @@ export class Peer extends Finder {
     return this.ready();
   }
 
-  /** Overridden by Life, which sends the heartbeats. */
+  /** True while heartbeats are on. Always false here; the subclass Life overrides it. */
   get isHeartbeating() {
     return false;
   }

@@ -43,8 +43,8 @@ const UNKNOWN_AUTHORITY = new Set([
 export class Deadline {
   /** Why the request was aborted. @type {AuroraError | null} */
   why = null;
-  /** @type {AbortController | null} created on first use, since creating one takes longer than a
-   * short job */
+  /** Aborts the request. Created on first use, since that takes longer than a whole short job.
+   * @type {AbortController | null} */
   #controller = null;
   #end;
   /** Rejects when the deadline passes or the caller aborts, unless end() came first.
@@ -110,7 +110,8 @@ export class Deadline {
    */
   async *read(body) {
     const reader = body?.getReader();
-    this.over.catch(() => reader?.cancel()).catch(() => {}); /* the loop below throws the error */
+    /* Cancel the reader at the deadline or on abort. The loop below throws the reason. */
+    this.over.catch(() => reader?.cancel()).catch(() => {});
     while (reader) {
       const { done, value } = await Promise.race([reader.read(), this.over]);
       if (done) return;
@@ -129,7 +130,7 @@ export function objectOf(read, fault, endpoint) {
   try {
     const value = JSON.parse(read());
     if (value !== null && typeof value === 'object' && !Array.isArray(value)) return value;
-  } catch { /* not JSON: treat it like JSON that is not an object */ }
+  } catch { /* invalid JSON gets the same error as any other value that is not an object */ }
   throw new AuroraError('nonsense', fault, { endpoint });
 }
 

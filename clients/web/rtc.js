@@ -195,8 +195,8 @@ export class Call {
     this.connection.close();
   }
 
-  /** Ends the call, and notifies the other peer unless `isTold` is false. @param {AuroraError}
-   * [error] for connect() */
+  /** Ends the call, and notifies the other peer unless `isTold` is false.
+   * @param {AuroraError} [error] what a pending connect() throws */
   end(error, isTold = true) {
     if (this.isOver) return;
     const rtc = { session: this.session, end: error?.message ?? 'closed' };

@@ -140,7 +140,8 @@ export class Socket {
     const socket = await within(timeoutMs, new Promise((resolve) => {
       web = new Web(`${endpoint.replace(/^http/, 'ws')}/v1/connect${query}`);
       web.onopen = () => resolve(new Socket(web, endpoint, tell));
-      web.onerror = web.onclose = () => resolve(null); /* Node.js calls only one of these */
+      /* Listen for both events, because Node.js fires only one of them if connecting fails. */
+      web.onerror = web.onclose = () => resolve(null);
     }));
     if (!socket) web?.close();
     return socket ?? null;
@@ -165,7 +166,7 @@ export class Socket {
   ask(type, message = {}, { hear, deadline, moved } = {}) {
     return new Promise((resolve, reject) => {
       const id = NAMED.has(type) ? String(++this.#lastId) : undefined;
-      /* Keep `...message` last: otherwise, this takes 4 us instead of 0.1 in Node.js 20. */
+      /* Keep `...message` last: otherwise Node.js 20 takes 4 us instead of 0.1 for the object. */
       const said = typeof message === 'string' ? message : jsonOf({ type, id, ...message });
       const text = () => (!deadline ? said
         : `{"timeout_ms":${Math.max(1, deadline.until - Date.now())},${said.slice(1)}`);
@@ -228,9 +229,9 @@ export class Socket {
     }
   }
 
-  /* Removes and returns the request that a response belongs to. Older nodes refuse requests whose
-   * type they do not support, without saying which one. For them, assumes the oldest request of a
-   * newer type. */
+  /* Removes and returns the request that a response belongs to. Older nodes refuse request types
+   * that they do not support without naming the request. So if `type` is missing, takes the oldest
+   * request of a type that such nodes lack (NEW). */
   #questionOf(type, id) {
     const at = this.#questions.findIndex((one) => (type ? one.type === type && one.id === id
       : NEW.has(one.type)));
@@ -271,7 +272,8 @@ export class Socket {
     else this.#watched?.push({ type, id: said.id, data: said });
   }
 
-  /* The node keeps a message that has an id until it is confirmed, since a tab may be asleep. */
+  /* Passes on a message from another peer, and confirms it if it has an id. The node keeps such a
+   * message until then, since a sleeping tab may never read it. */
   #received(said) {
     if (said.message !== undefined) this.say('confirm', { message: said.message });
     this.#tell('message', said);
@@ -287,7 +289,8 @@ export class Socket {
   }
 
   #answered(type, said) {
-    /* Tell the worker at once, since messages about its jobs may follow. */
+    /* Pass `working` to the worker synchronously: the next messages may be about its jobs, and
+     * would be handled before the request's promise resolves. */
     if (type === 'working') this.#tell('work', { socket: this, said: { type, ...said } });
     const question = this.#questionOf(ANSWERS[type], said.id);
     if (question) question.resolve(said);

@@ -86,7 +86,9 @@ export class PeerWatch extends Emitter {
     await null; /* give the program a chance to add listeners */
     for (let failures = 0; !signal.aborted;)
       try {
-        await this.#stream(signal); /* returns regularly, so that other requests get a turn */
+        /* A stream over HTTP ends every few seconds, so that other requests can use its connection.
+         * This loop then opens the next one. */
+        await this.#stream(signal);
       } catch (error) {
         if (signal.aborted) return;
         if (!isNodeFault(error)) {

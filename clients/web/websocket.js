@@ -9,7 +9,8 @@ const TEXT = 1, CLOSE = 8, PING = 9, PONG = 10;
 const KEY_SUFFIX = '258EAFA5-E914-47DA-95CA-C5AB0DC85B11';
 const BROKEN = 1006;
 const MASK_BYTES = 4;
-const MASKS = 1024; /* random masks to generate at once, which is as fast as a single one */
+/* Number of random frame masks to generate per call. Generating many takes no longer than one. */
+const MASKS = 1024;
 const READ_BYTES = 65536;
 const CLOSING_MS = 1000;
 

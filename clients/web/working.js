@@ -59,8 +59,8 @@ export class Working extends Asking {
     return this.#answer !== null && !this.#isFinishing;
   }
 
-  /* Starts accepting jobs, or stops if `answer` is null. Also applies after a switch to another
-   * node. */
+  /* Starts accepting jobs, or stops if `answer` is null. The setting stays in effect when the
+   * client switches to another node. */
   async answer(answer, { jobs = 1 } = {}) {
     if (answer !== null && typeof answer !== 'function') throw invalid('answer', 'a function');
     const socket = await this.reach();
@@ -74,8 +74,8 @@ export class Working extends Asking {
     }
   }
 
-  /* Tells the node how many jobs we accept. If that is 0, also returns the jobs that have not
-   * started, for other workers. */
+  /* Tells the node how many jobs we accept. If that is 0, also gives back the jobs that have not
+   * started, so that the node can offer them to other workers. */
   async #begin(socket) {
     const moved = this.#moving.filter((job) => job.ticket && job.ticketSocket !== socket);
     for (const job of moved) job.ticketSocket = socket;

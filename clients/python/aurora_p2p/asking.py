@@ -58,8 +58,8 @@ def question_of(
 
 
 def _take_ticket(question: Message, moved: Message) -> None:
-    """The requester's node stops. If a peer has begun the job, it goes on at the next node with
-    this ticket. Otherwise, that node gets it anew."""
+    """Stores the ticket from a stopping node's `moved` message in the request. With a ticket, the
+    next node continues the job. Without one, no peer has begun the job, so it is sent again."""
     question.pop("ticket", None)
     if moved.get("ticket"):
         question["ticket"] = moved["ticket"]
@@ -102,8 +102,8 @@ async def _whole(
     connection: Connection, question: Message, told: list[Message], ends: float,
     ended: Callable[[asyncio.Future[Message]], None],
 ) -> Any:
-    """Returns the complete answer. If it arrives in parts, adds them to those that have been told
-    before, joins strings and bytes, and returns other data as a list."""
+    """Returns the complete answer. If it arrives in parts, collects them in `told`, after any from
+    an earlier node. Joins strings and bytes, and returns other data as a list."""
     answer = _begin(connection, question, ends, told.append)
     answer.add_done_callback(ended)
     last = await within(_left_s(ends) + LATE_S, answer, lambda: f"{connection.url}: no answer")
@@ -128,7 +128,7 @@ class Asker(Finder):
     def interactions(self) -> list[dict[str, Any]]:
         """Returns how jobs have ended since the last call, for programs that compute their own
         reputation: {"peer_id": id, "type": "ask", "success": bool}, the oldest first. Keeps the
-        last 1,000. Leaves out jobs that were wrong, went to all peers, or reached no peer."""
+        last 1,000. Leaves out invalid jobs, jobs for all peers, and jobs that reached no peer."""
         count = len(self._interactions)
         return [self._interactions.popleft() for _ in range(count)]
 

@@ -252,7 +252,9 @@ class Connection:
         if kind == "error":
             await self._hear_error(message)
         elif kind in NAMED_ANSWERS or kind in ANSWERS:
-            if kind == "working":  # the worker must handle this before messages about its jobs
+            # Pass `working` to the worker now: the next messages may be about its jobs, and would
+            # be handled before the task that awaits this answer wakes up.
+            if kind == "working":
                 await self._heard(message)
             waiting = self._asked(message.get("id") or ANSWERS.get(kind))
             if waiting is not None:
@@ -266,7 +268,8 @@ class Connection:
             if waiting is not None:
                 waiting.set_exception(Unheard(f"{self.url}: the node stops"))
         else:
-            # The node keeps a message that has an id until it is confirmed.
+            # Confirm a peer's message if it has an id (the field `message`). Until then, the node
+            # keeps it, and may send it again.
             if kind == "message" and "message" in message:
                 self.say(said("confirm", {"message": message["message"]}))
             await self._heard(message)

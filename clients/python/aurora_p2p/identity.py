@@ -138,8 +138,8 @@ def peer_body(peer: Mapping[str, Any]) -> bytes:
     """Returns the description of a peer in MessagePack, as it is signed.
 
     `metadata` is the exact JSON text that will be sent. Repeated archetypes are signed once, as
-    nodes store them. A missing optional field is "", and is left out if only missing ones
-    follow. Raises AuroraArgumentError like check_peer().
+    nodes store them. A missing optional field is encoded as "", or left out if it comes at the
+    end. Raises AuroraArgumentError like check_peer().
     """
     check_peer(peer)
     once = list(dict.fromkeys(peer["archetypes"]))

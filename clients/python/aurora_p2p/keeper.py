@@ -132,7 +132,9 @@ class Keeper(Changing):
                 fault = explained(error, self._nodes.urls[0])
                 self._life.failed(fault)
                 if fault.may_succeed_elsewhere:
-                    self._without_until = 0.0  # plain requests fail, too, so the node was down
+                    # The node is down, which may be why it offered no WebSocket. So allow the next
+                    # attempt to open one, instead of staying with plain HTTP.
+                    self._without_until = 0.0
                 is_urgent = time.monotonic() < self._broke_at + URGENT_S
                 self._backoff.cap = URGENT_CAP_S if is_urgent else min(RETRY_CAP_S, every_s())
                 delay = self._backoff.next_delay()

@@ -45,8 +45,8 @@ OLD_NODE = re.compile(r"(0|1\.[01])\.")
 
 @dataclass(eq=False, repr=False)
 class Life:
-    """`_told` is called with each new state and its reason, `_heard` with messages from others.
-    Connection explains `has_room`."""
+    """Registers, renews and removes the client's peer. `_told` is called with each new state and
+    its reason, and `_heard` with each message from another peer. For `has_room`, see Connection."""
 
     _nodes: Nodes
     _registration: Registration

@@ -104,7 +104,7 @@ class Registration:
         }
         ttl_s = self.ttl or ttl_s
         if self.identity is not None:
-            # The TTL is part of what is signed, so the node cannot choose it.
+            # The peer signs its TTL, so use our own default instead of leaving that to the node.
             ttl_s = ttl_s or DEFAULT_TTL_S
         if ttl_s is not None:
             words["ttl_seconds"] = ttl_s

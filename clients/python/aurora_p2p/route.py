@@ -34,8 +34,8 @@ def is_here(url: str) -> bool:
 
 
 def proxy_for(url: str) -> str | None:
-    """Returns the URL of the proxy to use for a node, or None. `requests` decides as for its own
-    requests."""
+    """Returns the URL of the proxy to use for a node, or None. Reads the environment's proxy
+    settings by the same rules as the `requests` library."""
     if is_here(url):
         return None
     found = requests.utils.select_proxy(url, requests.utils.get_environ_proxies(url))

@@ -47,7 +47,7 @@ class PeerEvent:
 
     @property
     def peer_id(self) -> str:
-        """The peer's id; "" for "synced"."""
+        """The peer's id, or "" for a "synced" event, which has no peer."""
         return self.peer.peer_id if self.peer is not None else ""
 
 
@@ -194,7 +194,7 @@ class Watch:
         raise StopIteration
 
     def take(self) -> Event | None:
-        """Returns an event that has already arrived, or None. Then fill() waits for more."""
+        """Returns the next event without waiting, or None. To wait for one, call fill()."""
         try:
             event = self._ready.popleft()
         except IndexError:

@@ -66,8 +66,8 @@ def unpacked(message: Message) -> Any:
 
 
 def _given(message: Message) -> Any:
-    """Returns the data of a job. Raises ValueError if they are invalid, which blames the job, not
-    the worker."""
+    """Returns the data of a job. Raises ValueError if they are invalid, so that the failure is
+    blamed on the job, not on the worker."""
     try:
         return unpacked(message)
     except AuroraError as error:
@@ -130,7 +130,7 @@ class Job(Changing):
         self.number = told["job"]
         # While the job moves to another node, the messages to send there. Otherwise None.
         self.held: list[bytes] | None = None
-        # Lets the next node continue the job.
+        # A token from a stopping node, with which the next node continues the job.
         self.ticket: str | None = None
         self._loop = loop
         # Size of our peer's id in JSON. The node adds it to each part, and counts it towards the
@@ -164,7 +164,7 @@ class Job(Changing):
         say()
 
     def say(self, text: bytes) -> None:
-        """Sends a message about the job, or keeps it for the next node."""
+        """Sends a message about the job, or queues it while the job moves to another node."""
         if self.held is None:
             self.connection.say(b'{"job":%d,' % self.number + text[1:])
         else:
@@ -201,7 +201,8 @@ class Job(Changing):
     def failed(self, error: BaseException) -> bytes:
         """Returns the final message of a job that has failed. ValueError and TypeError mean that
         the job is invalid."""
-        is_ours = isinstance(error, AuroraError)  # not the job's fault, even if it is a ValueError
+        # An AuroraError does not mean that the job is invalid, even if it is also a ValueError.
+        is_ours = isinstance(error, AuroraError)
         is_of_job = isinstance(error, (ValueError, TypeError)) and not is_ours
         if not is_of_job and not self.is_stopped:
             log.warning("a job failed", exc_info=error)
@@ -311,7 +312,7 @@ class Worker(Changing):
         self._slots = slots
 
     def follow(self, connection: Connection | None) -> None:
-        """Accepts jobs over this connection, over which the peer is registered."""
+        """Starts accepting jobs over the connection on which the peer is registered."""
         if self._slots == 0 or connection is None or connection.fault is not None:
             return
         tickets = [] if connection is self._at else self._tickets()
@@ -336,7 +337,8 @@ class Worker(Changing):
         return [job.ticket for job in self._jobs if job.ticket is not None]
 
     def _stop(self, connection: Connection | None) -> None:
-        """Stops the jobs of a connection that has ended, except those that move, or all jobs."""
+        """Stops the jobs of a connection that has ended, except those that move to another node. If
+        `connection` is None, stops all jobs."""
         for job in list(self._jobs):
             if connection is None or (job.connection is connection and job.ticket is None):
                 self._stop_job(job)
@@ -403,12 +405,14 @@ class Worker(Changing):
             job.has_read(int(message.get("bytes") or 0))
             return
         job.ticket = message.get("ticket")
-        if job.ticket is None:  # cancelled, or nobody waits for the answer any more
+        # Without a ticket for another node, the job was cancelled or its requester is gone.
+        if job.ticket is None:
             self._stop_job(job)
 
     def _go_on(self, connection: Connection, numbers: list[int]) -> None:
-        """Continues the jobs whose tickets the node has taken. A job without a number is lost, as
-        all are at a node of release 1.2.0."""
+        """Continues the jobs that have moved to this node. `numbers` contains each job's new
+        number, or 0 if the job is lost. It is empty if the node runs release 1.2.0, so all are
+        lost."""
         moving = [job for job in self._jobs if job.ticket is not None]
         for job, number in zip(moving, itertools.chain(numbers, itertools.repeat(0))):
             if number == 0:

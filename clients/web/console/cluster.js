@@ -13,7 +13,7 @@ const AGAIN_MAX_MS = 10000; /* maximum retry delay */
 const WITHIN_MS = 8000;
 const OTHERS_MAX = 8; /* maximum number of other nodes to poll */
 
-/* Browsers keep a record of the last 250 requests for scripts that measure them. Nobody does. */
+/* Browsers keep the timings of 250 requests. The console never reads them, so keep none. */
 performance.setResourceTimingBufferSize(0);
 
 /** The URL of the node that served this page. */
@@ -44,8 +44,8 @@ export async function ask(path, from = HERE, onHeaders = () => {}) {
 /* Requests that a node has refused. An open page does not repeat them. */
 const refused = new Set();
 
-/** Requests data that only administrators may see. If the node has no key file, everybody on its
- * machine may. Returns null if the node refuses, or does not answer. */
+/** Requests data that only administrators may see. If the node has no key file, that includes
+ * everybody on its machine. Returns null if the node refuses, or does not answer. */
 export async function askMore(path, from = HERE) {
   const asked = `${from} ${path.split('?')[0]} ${accessToken()}`;
   if (refused.has(asked)) return null;
@@ -70,7 +70,7 @@ export class Cluster {
   groups = [];
   /** @type {{seconds: number, samples: any[]}} */
   history = { seconds: 300, samples: [] };
-  /** Length of the requested samples: 300 s for a day, 3600 s for a week. */
+  /** Seconds that each sample of the history covers: 300 to show a day, 3600 to show a week. */
   seconds = 300;
   /** @type {Map<string, any>} other nodes' responses to GET /v1/status, by node id */
   others = new Map();
@@ -107,7 +107,8 @@ export class Cluster {
       this.failure ??= { since: began, error: new Error('Its answer is overdue') };
       this.#onChange();
     }, OVERDUE_MS);
-    /* On a slow network a long answer takes longer than OVERDUE_MS, but it begins in time. */
+    /* Cancel the "overdue" warning as soon as the headers arrive: on a slow network, a healthy
+     * node's whole answer can take longer than OVERDUE_MS. */
     const poll = (path) => ask(path, HERE, () => clearTimeout(overdue));
     try {
       const [status, { members }] = await Promise.all([poll('v1/status'), poll('v1/members')]);
@@ -127,7 +128,7 @@ export class Cluster {
     if (!document.hidden) this.#timer = setTimeout(() => this.look(), this.#pauseMs() - spentMs);
   }
 
-  /** Loads the history again, with samples of this length. */
+  /** Reloads the history, with samples that each cover this many seconds. */
   chooseSeconds(seconds) {
     this.seconds = seconds;
     this.look();
@@ -160,7 +161,8 @@ export class Cluster {
     if (last && (last.isBusy || (last.cause === cause && Date.now() - last.at < SLOWLY_MS))) return;
     const next = { at: Date.now(), cause, isBusy: true };
     this.#loads.set(kind, next);
-    await load().catch(() => {}); /* look() reports a node that does not answer */
+    /* Ignore errors: if the node does not answer, the regular poll in look() reports that. */
+    await load().catch(() => {});
     next.isBusy = false;
     this.#onChange();
   }

@@ -24,8 +24,8 @@ const LOAD_MS = 3000;
  *   draw: (cluster: Cluster, id: string, query: URLSearchParams, data: any) =>
  *     {title: string, nodes: Node[]}}} View */
 
-/** For each view in the address: how to show the whole list, and a single item, as in
- * #peers/agent-7.
+/** Maps the first part of the URL's fragment to two views: one for the list, as in #peers, and one
+ * for a single item, as in #peers/agent-7.
  * @type {Record<string, [View, View?]>} */
 const VIEWS = {
   '': [overview], peers: [peersView, peerView], nodes: [nodesView, nodeView], work: [workView],
@@ -37,7 +37,8 @@ const search = byId('search');
 /** The view that the URL's fragment names, and the view's data once it is loaded. */
 let route = routeOf();
 
-/** Returns the id in an address that somebody may have typed by hand. */
+/** Percent-decodes an id from the URL. Returns it unchanged if its encoding is invalid, as it may
+ * be in a URL that was typed by hand. */
 function idOf(text) {
   try {
     return decodeURIComponent(text);
@@ -239,7 +240,8 @@ view.addEventListener('pointerout', (event) => {
   if (isIn(event.target) && !isIn(event.relatedTarget)) readFigure(-1);
 });
 
-accessToken(); /* reads the token before anything else changes the address */
+/* Save the access token from the URL's fragment before the next line replaces the URL. */
+accessToken();
 if (/\/demo$/.test(location.pathname)) history.replaceState(null, '', './#try');
 showRoute();
 cluster.look();

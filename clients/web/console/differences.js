@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-/* differences.js - finds nodes that keep listing other peers than this node
+/* differences.js - finds nodes whose list of peers keeps differing from this node's
  *
  * Two nodes are never asked at the same instant. So while peers keep changing, the hashes of their
- * lists differ even in a healthy cluster. A fault is one and the same difference that stays. */
+ * lists differ even in a healthy cluster. Only a difference that stays the same counts as a
+ * fault. */
 
 /* Nodes learn of a change at different times, so report only differences that last this long. */
 const DIFFERS_MS = 10000;

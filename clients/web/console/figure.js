@@ -52,7 +52,8 @@ function peersIn(name) {
   return (sample) => sample.archetypes.find((one) => one.name === name)?.peers;
 }
 
-/* Returns the archetypes to draw: those of the latest sample, then those that were largest. */
+/* Returns the archetypes to draw: first those of the latest sample, then those that had the most
+ * peers in earlier samples. */
 function archetypesIn(samples) {
   const earlier = samples.flatMap((sample) => sample?.archetypes ?? [])
     .sort((a, b) => b.peers - a.peers);
@@ -167,7 +168,7 @@ function axis(from, to) {
   const { tickMs } = RANGES[figure.range];
   const shift = new Date(to).getTimezoneOffset() * MINUTE_MS;
   const ticks = [];
-  const end = to - (to - from) / 20; /* leaves room for "now" */
+  const end = to - (to - from) / 20; /* no ticks at the right end, where the label "now" is */
   for (let ms = Math.ceil((from - shift) / tickMs) * tickMs + shift; ms < end; ms += tickMs) {
     const date = new Date(ms);
     const tick = make('span', {}, tickMs < 24 * HOUR_MS ? date.toTimeString().slice(0, 5)

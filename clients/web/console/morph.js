@@ -4,7 +4,7 @@
  * So a view can always draw everything again, without losing the user's focus, selection and scroll
  * position. An element with the same `data-same` as before is skipped, including its children. */
 
-/* Attributes that the user changes, such as by opening a <details> element. */
+/* Attributes that the user sets, such as by opening a <details> element. A redraw keeps them. */
 const CHANGED_BY_USERS = new Set(['open']);
 
 function isAlike(one, other) {

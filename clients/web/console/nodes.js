@@ -120,7 +120,8 @@ export const nodeView = {
                         make('bdi', { class: 'id' }, name));
     const found = cluster.members.filter((one) => one.name === name || one.id === name);
     const about = events.filter(({ node }) => node !== undefined);
-    /* From before its last start, this node has kept only the most important events. */
+    /* Add events from before the start of the node that serves this page. It keeps only the most
+     * important events across a restart, and those are in cluster.events. */
     const earlier = cluster.events.filter(({ node, time }) => (
       node === name && time < cluster.status.started_at));
     const known = [...earlier, ...about].map(told).reverse();

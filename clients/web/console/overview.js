@@ -24,7 +24,7 @@ function happenedCard(cluster) {
   return card('What happened', [], events.length ? eventList(events) : muted('Nothing yet.'));
 }
 
-/* Lists the clients that send this node most requests, if the node tells this page. */
+/* Lists the clients that send this node the most requests, if this page may see its usage data. */
 function clientsOf({ status, usage }) {
   if (!usage) return [];
   const clients = usage.clients.slice(0, CLIENTS_MAX);

@@ -14,7 +14,7 @@ function quoted(text) {
   return /^[\w.:@/-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
 }
 
-/** Examples of how to look up the peer. `path` is the route that knows it.
+/** Examples of how to look up the peer, by language. `path` is the API path to request.
  * @type {Record<string, (id: string, url: string, path: string) => string>} */
 const WAYS = {
   curl: (_, url, path) => `curl ${quoted(`${url}${path}`)}`,

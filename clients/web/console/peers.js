@@ -68,8 +68,8 @@ function stateField(chosen) {
 }
 
 function filterForm(query) {
-  /* A field keeps what the user has typed. The key makes morph() replace the form when the query
-   * changes. */
+  /* morph() leaves the user's input in existing fields. Using the query as `data-key` makes it
+   * replace the form when the query changes, so that the fields show the new values. */
   return make('form', { class: 'filter', 'data-to': 'peers', 'data-key': String(query) },
               field('contains', 'Words, or a part of the id', query.get('contains'), 'any'),
               field('archetype', 'Archetype', query.get('archetype'), 'any'),

@@ -24,7 +24,7 @@ export function line(values, most, height, hue, isFilled = false) {
   const runs = runsOf(values).map((run) => {
     const point = (value, at) => `${(at * step).toFixed(1)} ${y(value)}`;
     const points = run.values.map((value, i) => point(value, run.at + i));
-    /* A single value is a short line, since a point has no length. */
+    /* Draw an isolated value as a short line, since a path with one point would be invisible. */
     return points.length > 1 ? points : [point(run.values[0], run.at - 0.7), ...points];
   });
   const path = runs.map((points) => `M${points.join('L')}`).join('');

@@ -179,7 +179,7 @@ function fateOf(cluster, name, began) {
   ];
   const said = fates.filter(([number]) => number > 0)
     .flatMap(([number, fate], at) => phrase`${at ? ' ' : ''}${count(number, 'peer')} ${fate}`);
-  /* The node may have had peers that went before this node's events begin. */
+  /* Do not claim that the node had no peers: they may have gone before our earliest event. */
   return said.length ? said : phrase`No peers are listed for it.`;
 }
 
@@ -210,7 +210,8 @@ function goneNode(cluster, member) {
 
 /** @returns {Finding[]} */
 function goneNodes(cluster) {
-  if (cluster.status.cut_off) return []; /* the other nodes only seem to be gone */
+  /* To a node that is cut off, all others seem gone, so do not report them. */
+  if (cluster.status.cut_off) return [];
   return Object.keys(GONE).flatMap((state) => cluster.members
     .filter((member) => member.state === state).map((member) => goneNode(cluster, member)));
 }

@@ -11,7 +11,7 @@ import { moment, timeOf } from '../pages/words.js';
 const NODES_MAX = 16;
 const LINES_MAX = 20;
 
-/** @type {[string, string][]} headline and metric */
+/** The heading and the metric of each column about jobs. @type {[string, string][]} */
 const JOBS = [
   ['#Waiting', 'jobs_waiting'], ['#Running', 'jobs_running'],
   ['#Answered', 'jobs_total{outcome="answered"}'], ['#Refused', 'jobs_total{outcome="refused"}'],

@@ -2,7 +2,9 @@
 /* redraw.js - limits how often a page is redrawn */
 
 const SHARE = 25; /* redrawing takes at most 1/25 of the time, however much changes */
-const PAUSE_MAX_MS = 5000; /* drawing may have been slow only because the machine was busy */
+/* Longest pause between two drawings. The pause grows with the time that the last drawing took,
+ * which may have been long only because the machine was busy. */
+const PAUSE_MAX_MS = 5000;
 
 export class Redraw {
   /** Minimum time between two drawings, in milliseconds. */
@@ -40,8 +42,9 @@ export class Redraw {
     this.#timer = null;
     this.#isWanted = false;
     this.#isPainting = true;
-    /* The browser's layout and painting follow, and take longer than drawing. Hidden pages are not
-     * painted, so they wait here until they are seen. */
+    /* Plan the next drawing only after the browser's layout and painting, which take longer than
+     * #draw() and must count towards the pause. A hidden page is not painted, so it is not redrawn
+     * until it becomes visible. */
     requestAnimationFrame(() => setTimeout(() => {
       this.#isPainting = false;
       const pauseMs = Math.min(PAUSE_MAX_MS, SHARE * (performance.now() - begun));

@@ -28,7 +28,8 @@ async function say(channel, parts) {
 export function echo(channel) {
   let last = Promise.resolve();
   channel.addEventListener('message', ({ data }) => {
-    last = last.then(() => say(channel, [data])).catch(() => {}); /* the other peer has left */
+    /* Ignore errors from sending, which mean that the other peer has left. */
+    last = last.then(() => say(channel, [data])).catch(() => {});
   });
 }
 

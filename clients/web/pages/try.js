@@ -46,8 +46,8 @@ function draw() {
   if (!byId('try-view').checkVisibility()) return; /* the user is in another view */
   calmDown();
   const peers = [...session.peers.values()];
-  /* The picture comes first, because it needs its size: after other changes, the browser would have
-   * to lay out the page for that. */
+  /* Draw the picture first, because it reads its own size. After other changes to the page, reading
+   * a size would force the browser to lay out the page again. */
   picture.show({
     isBusy: drawn.isBusy, members: session.members, peers, counts: homeCounts(), me: you.peerId,
     talksTo: session.isLive ? session.node : null,
