@@ -63,7 +63,8 @@ uint64_t hash_short(const void *data, size_t length, const uint8_t key[HASH_SHOR
 
     assert(data != NULL || length == 0);
     crypto_shorthash(bytes, length > 0 ? data : key, length, key);
-    for (size_t i = sizeof(bytes); i-- > 0;) /* little-endian on all machines */
+    /* Read the hash as a little-endian number, so that it is the same on all machines. */
+    for (size_t i = sizeof(bytes); i-- > 0;)
         value = value << 8 | bytes[i];
     return value;
 }
