@@ -54,8 +54,8 @@ void effects_run(struct gossip *g)
         case NOTICE_NEWS: spread_news(g, notice.statement); break;
         case NOTICE_FIRST_SYNC:
             reissue_begin(g);
-            /* compare peer records with others again, because the first sync may have missed
-             * some */
+            /* Compare logs with other nodes again, because the first sync may have missed some peer
+             * records. */
             sync_operation_seen(g);
             break;
         case NOTICE_FLOW: batch_on_room(g); break;

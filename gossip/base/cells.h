@@ -10,7 +10,9 @@
 
 /* To create an empty pool, zero this struct and set item_bytes. */
 struct cells {
-    size_t item_bytes; /* a multiple of the size of a pointer, which freed items contain */
+    /* Size of an item: a multiple of the size of a pointer, since freed items store the link of the
+     * free list. */
+    size_t item_bytes;
     char **pieces;
     uint32_t piece_count, piece_capacity;
     uint32_t fresh; /* highest reference used so far */

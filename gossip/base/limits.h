@@ -280,7 +280,7 @@ static_assert(LETTER_PART_BYTES + LETTER_OVERHEAD_MAX_BYTES <= MESSAGE_MAX_BYTES
 #define LETTER_SILENCE_MS 1000
 /* How often to look up where a letter's receiver is. */
 #define LETTER_LOOK_MS 50
-/* Longest time before a letter is offered to the host program again. */
+/* Longest pause before a letter that the host program has not accepted is offered to it again. */
 #define LETTER_OFFER_MS 400
 /* Longest time between two requests for a letter's outcome, unless the link is slower. */
 #define LETTER_ASK_MS 250
@@ -321,7 +321,7 @@ static_assert(LETTER_PART_BYTES + LETTER_OVERHEAD_MAX_BYTES <= MESSAGE_MAX_BYTES
 #define OLD_MEMBER_PROBE_MS  10000
 #define OLD_MEMBER_FORGET_MS (24ull * 3600 * 1000)
 /* How often a dead member is probed by its successor on the ring. After five minutes, the interval
- * grows to 1/600 of the time since the death. This adds up to 3,400 more probes in the day before
+ * grows to 1/600 of the time since the death. That makes about 3,400 more probes in the day before
  * the member is forgotten. */
 #define RECONNECT_PROBE_MS      500
 #define RECONNECT_BACKOFF_SHARE 600
@@ -352,9 +352,12 @@ static_assert(LETTER_PART_BYTES + LETTER_OVERHEAD_MAX_BYTES <= MESSAGE_MAX_BYTES
 #define DAMPING_SOUND_PERCENT 90
 /* Length of the first round of PINGs, which tests whether our packets get through. Answers that
  * arrive after the end of a round do not count. */
-#define DAMPING_ROUND_MS  2000
-#define DAMPING_DOUBLINGS 2 /* how many times the length of a round of PINGs doubles */
-#define DAMPING_STEPS_MAX 4 /* a larger gap in packet counters counts as an outage, not as loss */
+#define DAMPING_ROUND_MS 2000
+/* How many times DAMPING_ROUND_MS may be doubled for later rounds of PINGs. */
+#define DAMPING_DOUBLINGS 2
+/* Gaps in a member's packet counter show how many of its packets were lost. They are capped at this
+ * size, because a larger gap is an outage, which would distort the loss rate. */
+#define DAMPING_STEPS_MAX 4
 /* If a node is declared dead twice within this time, it does not refute again until its packets
  * have been getting through to others for READMIT_HOLD_MS. That must be longer than 20 s, because
  * even unstable links have been seen to work for that long. */
@@ -399,9 +402,11 @@ static_assert(LETTER_PART_BYTES + LETTER_OVERHEAD_MAX_BYTES <= MESSAGE_MAX_BYTES
 #define FLOW_BATCHES_MAX REORDER_BATCHES_MAX
 /* Flow control adjusts the number of batches in flight so that, under overload, a batch's
  * acknowledgement spends about this long in queues. Probes are delayed by the same amount. */
-#define FLOW_ANSWER_MS    50
-#define ANNOUNCE_COUNT    2
-#define ANNOUNCE_DELAY_MS 20 /* let new operations arrive by broadcast before announcing them */
+#define FLOW_ANSWER_MS 50
+#define ANNOUNCE_COUNT 2
+/* Delay before announcing a log's new version, so that its operations can first reach the other
+ * nodes by broadcast. */
+#define ANNOUNCE_DELAY_MS 20
 #define GAP_ANNOUNCED_MS  8
 /* How long to wait for a missing batch of log operations before requesting it. In the broadcast
  * tree, batches often overtake each other. */
@@ -439,8 +444,8 @@ static_assert(LETTER_PART_BYTES + LETTER_OVERHEAD_MAX_BYTES <= MESSAGE_MAX_BYTES
 /* Number of counters for the queued packets of each pair of members. Pairs share one if their
  * hashes are equal, so there should be more counters than busy pairs. */
 #define RELAY_PAIRS 256
-/* A member that has answered directly within this time needs no relay. If it does not answer
- * something else, it or its network is overloaded, and detours would add to the load. */
+/* A member that has answered directly within this time needs no relay. If it then leaves a packet
+ * unanswered, it or its network is overloaded, and relaying would add to the load. */
 #define RELAY_REACHED_MS 2000
 /* How long to look for a better relay before using one of last resort, such as a laptop. */
 #define RELAY_LAST_MS 250

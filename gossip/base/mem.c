@@ -6,8 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* For small sizes, calloc is slower than realloc and memset: before glibc 2.41, it does not reuse
- * recently freed memory that is still in the CPU cache. */
+/* Up to this size, mem_alloc uses realloc and memset, which are faster than calloc: before glibc
+ * 2.41, calloc does not reuse recently freed memory that is still in the CPU cache. */
 #define AT_HAND_BYTES 1024
 
 /* Aborts if there is no memory left, because restarting is safer than leaving a packet half

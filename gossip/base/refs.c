@@ -109,7 +109,8 @@ static void slot_empty(struct refs_part *part, uint32_t hole)
          next = slot_after(part, next)) {
         uint32_t home = slot_home(part, part->slots[next].hash);
         uint32_t round = part->capacity;
-        /* Skip items whose search begins after the hole, because it would not find them there. */
+        /* Leave an item in place if its search starts after the hole: moved into the hole, it could
+         * no longer be found. */
         if ((next + round - home) % round < (next + round - hole) % round)
             continue;
         part->slots[hole] = part->slots[next];

@@ -31,8 +31,8 @@ struct refs {
 };
 
 void refs_free(struct refs *);
-/* Adds a reference. Only the lowest 32 bits of the hash are used, so they must be well distributed.
- * Those of hash_short are. */
+/* Adds a reference. Only the lowest 32 bits of the hash are used, so they must be well distributed,
+ * as they are with hash_short(). */
 void refs_add(struct refs *, uint64_t hash, uint32_t reference);
 /* Removes a reference, which must be in the table. */
 void refs_remove(struct refs *, uint64_t hash, uint32_t reference);

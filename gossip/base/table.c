@@ -73,7 +73,8 @@ void table_remove(struct table *table, uint64_t hash, const void *item)
     for (size_t next = (hole + 1) & mask; table->slots[next].item != NULL;
          next = (next + 1) & mask) {
         size_t home = table_home(table, table->slots[next].hash);
-        /* Skip items whose search begins after the hole, because it would not find them there. */
+        /* Leave an item in place if its search starts after the hole: moved into the hole, it could
+         * no longer be found. */
         if (((next - home) & mask) < ((next - hole) & mask))
             continue;
         table->slots[hole] = table->slots[next];

@@ -44,7 +44,7 @@ enum timer_kind {
     TIMER_SENDING,   /* continues sending a letter (sending.c) */
     TIMER_ARRIVAL,   /* continues delivering a letter to a peer on this node (arrival.c) */
     TIMER_STREAM,    /* resends unacknowledged parts of a stream */
-    /* Answers clients that wait to join a group even if some nodes have not acknowledged them
+    /* Ends a client's wait to join a group, even if some nodes have not acknowledged the join yet
      * (presence.c). */
     TIMER_GROUPS,
 };
@@ -62,7 +62,8 @@ struct timers {
         /* A copy of the timer's deadline. Comparing these copies avoids a cache miss for each
          * timer. */
         uint64_t at_ms;
-        /* Timers with equal deadlines fire in this order, so that simulator runs are repeatable. */
+        /* Sequence number from when the timer was set. It breaks ties between equal deadlines, so
+         * that simulator runs are repeatable. */
         uint64_t order;
         struct timer *timer;
     } * heap;

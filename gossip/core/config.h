@@ -34,17 +34,17 @@ enum gossip_detector {
     DETECTOR_SWIM,
 };
 
-/* Whether a node relays packets between members that cannot reach each other (relay.h). The numbers
- * are part of its ALIVE. */
+/* Whether a node relays packets between members that cannot reach each other (relay.h). The numeric
+ * values are sent in the node's ALIVE statement, so they must not change. */
 enum relay_mode {
     RELAY_ON = 0,
-    RELAY_LAST, /* only if no other member can, for example because this node is a laptop */
+    RELAY_LAST, /* relay only as a last resort, for example because this node is a laptop */
     RELAY_OFF,
 };
 
 /* Call gossip_config_defaults first to set all fields that have a default. */
 struct gossip_config {
-    /* Up to CLUSTER_NAME_MAX_BYTES long; like all strings here, it is copied. */
+    /* The cluster's name, of up to CLUSTER_NAME_MAX_BYTES. The core copies all strings here. */
     const char *cluster;
     const char *name; /* up to NODE_NAME_MAX_BYTES long */
     const char *zone; /* may be "" */

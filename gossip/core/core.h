@@ -53,7 +53,7 @@ struct gossip {
 
     struct gossip_stats stats;
     const struct detector_rules *rules;
-    struct gossip_config config; /* its strings point to the arrays below */
+    struct gossip_config config; /* our own copy; its strings are stored in this struct */
     struct sign_scope scope;
     struct signed_root last_root;
     struct timer leave; /* TIMER_LEAVE: stops the node after LEFT was sent */

@@ -79,8 +79,7 @@ enum gossip_event_kind {
 };
 
 enum gossip_conflict {
-    /* Two live members, one of which may be this node, have the same name. This is only
-     * reported. */
+    /* Two live members, one of which may be this node, have the same name. Both keep running. */
     CONFLICT_NAME = 1,
     CONFLICT_KEY_IN_USE, /* a running process answered with our key, so this node must not start */
     CONFLICT_KEY_HIGHER, /* our key is used with a higher epoch, so this node must stop */
@@ -120,8 +119,8 @@ struct gossip_event {
             uint64_t tag;
             enum member_state state;
             uint64_t epoch, incarnation;
-            /* How long the member has been in this state. Only set for a member that is gone and
-             * has never answered this node, so that the time is known from other nodes. */
+            /* How long the member has been in this state, as reported by other nodes. Only set for
+             * a member that is gone and has never answered this node. */
             uint64_t age_ms;
             uint32_t rtt_us; /* smoothed round-trip time; 0 if not measured */
             /* The address at which the member answers, or the one it has announced. */

@@ -21,7 +21,7 @@ struct letter {
  * owns the reference. */
 struct letter *letter_new(struct span from, struct span to, size_t text_len);
 struct letter *letter_with_text(struct span from, struct span to, struct span text);
-/* These create a letter with text but no sender or receiver. */
+/* The letter_of_* functions create a letter with text but no sender or receiver. */
 struct letter *letter_of_text(struct span);
 struct letter *letter_of_parts(struct span head, struct span rest);
 struct letter *letter_retain(struct letter *);

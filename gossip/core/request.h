@@ -50,10 +50,10 @@ struct gossip_registration {
     /* The set of connections that keeps the lease alive (conn_set.h), or 0. */
     uint64_t conn_set;
     struct peer_description peer; /* its spans point to the caller's memory, and are copied */
-    bool has_token; /* true if a token, whose hash follows, will protect the new record */
+    bool has_token; /* true if the new record will be protected by the token in `token_hash` */
     uint8_t token_hash[LEASE_TOKEN_HASH_BYTES];
-    /* True if the client sent a token, whose hash follows, to prove that it may replace the current
-     * record. */
+    /* True if the client sent a token to prove that it may replace the current record. `shown_hash`
+     * is then the token's hash. */
     bool has_shown;
     uint8_t shown_hash[LEASE_TOKEN_HASH_BYTES];
     struct span seen; /* observations about the peer (struct gossip_observed) */
@@ -101,8 +101,8 @@ struct gossip_publication {
  * it. */
 struct gossip_note {
     uint64_t node; /* tag of the receiving node */
-    /* Messages with the same number arrive in order. Modulo GOSSIP_NOTE_QUEUES, it determines the
-     * queue. */
+    /* Ordering key: notes with the same value arrive in order. A note's queue is
+     * `order % GOSSIP_NOTE_QUEUES`. */
     uint64_t order;
     struct span text; /* up to STREAM_TEXT_MAX_BYTES */
 };

@@ -182,7 +182,9 @@ void publish_on_message(struct gossip *g, struct member *from, struct span body)
     memcpy(name.bytes, at, GROUP_NAME_BYTES);
     const struct group *group = group_find(g, &name);
     if (group == NULL || group->members == 0)
-        return; /* the last member has just left, or the sender does not know our groups yet */
+        /* Drop the message: the group's last member here has just left, or the sender does not know
+         * our groups yet. */
+        return;
     struct span text =
         span_of(at + GROUP_NAME_BYTES, body.len - HEAD_BYTES - from_len - GROUP_NAME_BYTES);
     struct letter *letter = letter_with_text(span_of(body.data + HEAD_BYTES, from_len),

@@ -99,8 +99,8 @@ void batch_skip(struct gossip *g)
 {
     g->leases->batch_from = g->registry->own->applied;
     g->leases->batch_bytes = 0;
-    /* Send all replies that clients are waiting for. Do not compare log versions: if a new epoch
-     * has begun, those of the replies refer to the old log. */
+    /* Send all replies that clients are waiting for, whatever their log versions: if a new epoch
+     * has begun, these versions refer to the old log and cannot be compared with the new one. */
     replies_release(g, UINT64_MAX);
 }
 

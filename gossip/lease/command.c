@@ -102,7 +102,9 @@ static void number_set(struct origin *origin, uint64_t number)
     uint64_t ahead = number > origin->highest ? number - origin->highest : 0;
     if (ahead >= NUMBERS_WINDOW)
         memset(origin->window, 0, sizeof origin->window);
-    else /* count down, because counting up to `number` could overflow */
+    else
+        /* Clear the bits of the numbers that enter the window. Count down, because counting up to
+         * `number` could overflow. */
         for (uint64_t n = number; n != number - ahead; n--)
             origin->window[n % NUMBERS_WINDOW / 64] &= ~(UINT64_C(1) << (n % 64));
     origin->highest += ahead;

@@ -150,7 +150,7 @@ static void forward_end_here(struct gossip *g, struct forward *forward)
     enum command_route route = command_route(g, forward->command.peer_id, &peer, &home);
     if (route != ROUTE_UNKNOWN)
         command_run(g, peer, &forward->command, &reply);
-    else /* the peer is gone, so deregistering it has succeeded */
+    else /* the peer no longer exists: a deregistration succeeds, any other command fails */
         reply.result = is_ending(&forward->command) ? RESULT_OK : RESULT_UNKNOWN_PEER;
     batch_reply(g, reply, applied_before);
     forward_drop(g, forward);
