@@ -4,8 +4,8 @@
 #include "gossip/lease/reissue.h"
 #include "gossip/state.h"
 
-/* Uses only the member's addresses, to rejoin the cluster. Everything else about the member is
- * then fetched from there. */
+/* Takes a member's addresses from its saved ALIVE, to rejoin the cluster through them. Nothing else
+ * is restored, because joining fetches the current member list. */
 bool gossip_restore_member(struct gossip *g, struct span alive_statement)
 {
     struct alive alive;

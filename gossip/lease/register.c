@@ -241,8 +241,9 @@ size_t register_all(struct gossip *g, struct gossip_command *const *commands, si
     return done;
 }
 
-/* Removes another home node's observations about the peer. We would trust any that named this node
- * as the observer, which would let that home make us send health checks to any address. */
+/* Removes what another home node has observed about the peer, such as its health. Otherwise, a
+ * malicious home could name this node as the observer, and we would trust the observation and send
+ * health checks to any address that it chose. */
 static void drop_foreign_observed(const struct gossip *g, struct record *record,
                                   uint8_t room[STATEMENT_MAX_BYTES])
 {

@@ -353,8 +353,8 @@ static void attempt_begin(struct gossip *g, struct sending *sending, const struc
         timer_in(g, sending, LETTER_LOOK_MS);
         run_extend(g, sending, home);
         if (sending->number == 0)
-            /* The stream's queue is full, so try again later. sending_look() only does that if the
-             * destination has changed, so clear it. */
+            /* The stream's queue is full, so the letter must be sent later. sending_look() tries
+             * again only if the destination has changed, so clear the stored destination. */
             sending->aim = (struct aim){0};
         return;
     }

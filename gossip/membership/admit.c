@@ -57,7 +57,8 @@ static void admit_newcomer(struct gossip *g, const struct member *newcomer)
             member->life->epoch > newcomer->life->epoch)
             continue;
         member->is_replaced = true;
-        member->round = g->detector->round; /* probably gone: skip it in this probe round */
+        /* The older member is probably gone, so mark it as already probed in this round. */
+        member->round = g->detector->round;
         if (rounds_is_observer(g->members, member))
             probes_soon(g, member, prng_below(&g->prng, OBSERVER_JITTER_MS + 1));
     }
@@ -148,8 +149,8 @@ enum news_verdict admit_left(struct gossip *g, struct span statement, int64_t si
     if (blob == NULL)
         return NEWS_BAD;
     if (member == g->members->self) {
-        /* Another process has signed this LEFT with our key. If instead it is our own, this node is
-         * leaving, and own_refute() does nothing. */
+        /* Refute a LEFT that another process has signed with our key. If we signed the LEFT
+         * ourselves, this node is leaving, and own_refute() does nothing. */
         own_refute(g, 0);
         blob_release(blob);
         return NEWS_KNOWN;

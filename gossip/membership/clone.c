@@ -98,8 +98,8 @@ bool clone_on_packet(struct gossip *g, const struct wire_header *header, const s
     if ((message.probe.random | 1) == (join->key_random | 1))
         return clone_on_own_question(g, message.probe.random);
     if (join->phase != JOIN_DONE && !join->is_alone)
-        /* This process is also still joining, so do not answer. Which of the two may stay depends
-         * on what the other members remember. */
+        /* Another process asks whether our key is in use, but we are still joining ourselves, so do
+         * not answer. What the other members remember decides which process may stay. */
         return false;
     struct wire_message ack = {.type = WIRE_ACK, .probe = {.random = message.probe.random}};
     outbox_send_to(g, from, g->tag, PRIORITY_PROBE, &ack);
@@ -132,7 +132,9 @@ static bool clone_pass_answer(struct gossip *g, const struct member *member,
         struct key_question *question = &g->join->questions[i];
         if (question->random != message->probe.random || question->requester.family == ADDR_NONE)
             continue;
-        if (from->family == ADDR_IPV4) { /* an IPv6 address would make the ACK too long */
+        /* Tell the requester where the other process answered, but only for IPv4: an IPv6 address
+         * would make the ACK longer than the PING. */
+        if (from->family == ADDR_IPV4) {
             ack.type = WIRE_ACK_MOVED;
             ack.probe.address = span_of(address, wire_address_write(from, address));
         }
@@ -188,7 +190,9 @@ void clone_on_alive(struct gossip *g, const struct alive *alive, struct blob *bl
     bool is_last = alive->epoch > LIFE_NUMBER_MAX || alive->incarnation > LIFE_NUMBER_MAX;
     for (size_t i = 0; i < alive->address_count; i++)
         is_here |= own_has_address(g, &alive->addresses[i]);
-    if (order > 0 && is_last && !g->is_leaving) { /* no ALIVE of ours can supersede this one */
+    /* If the other process's epoch or incarnation is above LIFE_NUMBER_MAX, we may have no number
+     * left to supersede its ALIVE, so this node stops. */
+    if (order > 0 && is_last && !g->is_leaving) {
         clone_stop_for(g, CONFLICT_KEY_HIGHER, &alive->addresses[0], blob_retain(blob));
     } else if (order > 0 && alive->epoch == g->epoch) {
         if (*refuted_ms != 0 && g->now.mono_ms < *refuted_ms + OWN_CLAIM_INTERVAL_MS)

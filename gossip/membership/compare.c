@@ -168,8 +168,8 @@ static uint32_t send_one_list(struct gossip *g, struct member *to, struct part p
     return listed;
 }
 
-/* Starts at a random bucket. Otherwise, if there are too many buckets to send, the same ones would
- * be left out every time. */
+/* Lists the members in these buckets for the other node, starting at a random bucket. Otherwise, if
+ * there are too many buckets to send, the same ones would be left out every time. */
 static void send_list(struct gossip *g, struct member *to, struct part part, uint32_t buckets,
                       bool is_answer)
 {

@@ -68,8 +68,8 @@ struct damping_step {
  * answer to it. `steps` is the result of link_steps() for the answer's packet. */
 void damping_on_ping(struct damping *, uint64_t target, uint64_t random, uint64_t now_ms);
 void damping_on_answer(struct damping *, uint64_t random, uint32_t steps, uint64_t now_ms);
-/* Returns true if other members have also left several of our latest PINGs unanswered. In that
- * case, packets are probably being lost near us, and this member's silence means less. */
+/* Returns true if several of our latest PINGs to members other than `member` went unanswered.
+ * Packets are then probably being lost near us, so the silence of `member` is weaker evidence. */
 bool damping_misses_others(const struct damping *, uint64_t member);
 /* Returns true if packet loss affects other members as much as this node. */
 bool damping_shares_losses(const struct damping *, size_t quorum);

@@ -39,8 +39,8 @@ uint32_t fallback_ask(struct fallback *fallback)
     return fallback->asked++;
 }
 
-/* Judges the member only by this PING and earlier ones, because answers to later ones may still be
- * on their way. */
+/* Records the answer to a PING, and decides whether the member reliably receives our packets. Later
+ * PINGs do not count, because their answers may still be on the way. */
 void fallback_on_answer(struct fallback *fallback, uint64_t number, bool is_dead, uint64_t now_ms)
 {
     uint64_t since = fallback->asked - 1 - number;

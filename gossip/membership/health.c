@@ -14,8 +14,8 @@ void health_improve(struct health *h)
         h->doubts--;
 }
 
-/* Does nothing while this node is cut off: bad health makes probe intervals longer, which would
- * only delay recovery. */
+/* Worsens our local health score, except while this node is cut off: bad health makes probe
+ * intervals longer, which would only delay recovery. */
 void health_worsen(struct health *h, uint32_t by)
 {
     if (h->rules->has_health && !h->is_cut_off)

@@ -68,8 +68,8 @@ void join_init(struct gossip *g, const struct gossip_config *config)
     join_wake_in(g, 0);
 }
 
-/* Skips joining, because the host program has restored the members and there is nothing to fetch.
- * With done_ms at 0, join_is_recent() returns false. */
+/* Skips joining, because the simulator has already filled the member table (known.c). Leaves
+ * done_ms at 0, so that join_is_recent() returns false. */
 void join_begin_known(struct gossip *g)
 {
     struct join *join = g->join;

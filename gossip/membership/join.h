@@ -40,7 +40,7 @@ struct join {
     struct addr extra[SEEDS_MAX]; /* addresses from gossip_join() and of restored members */
     size_t extra_count;
     bool is_alone;        /* true after telling the host program that no other node was found */
-    bool is_joined;       /* true if a seed has answered, or the members were restored */
+    bool is_joined;       /* true if a seed has answered, or join_begin_known() was called */
     uint64_t done_ms;     /* time at which the phase became JOIN_DONE */
     struct addr answered; /* address of the seed that answered our JOIN */
     uint64_t seed;        /* tag of the seed that answered; we sync records with it first */
@@ -82,7 +82,7 @@ struct join {
 
 void join_init(struct gossip *, const struct gossip_config *);
 void join_on_timer(struct gossip *);
-/* Skips joining, because the host program has restored the members. */
+/* Skips joining, because the simulator has already filled the member table (known.c). */
 void join_begin_known(struct gossip *);
 void join_on_reply(struct gossip *, struct member *from, const struct addr *,
                    const struct wire_message *);

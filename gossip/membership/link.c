@@ -122,7 +122,8 @@ void link_hop_answered(struct gossip *g, struct member *member, uint64_t sent_ms
 void link_rtt_sample(struct link *link, uint32_t rtt_us)
 {
     if (rtt_us == 0)
-        rtt_us = 1; /* 0 means that there is no sample */
+        /* An rtt_us of 0 in the link means "no sample yet", so round up. */
+        rtt_us = 1;
     if (link->rtt_least_us == 0 || rtt_us < link->rtt_least_us)
         link->rtt_least_us = rtt_us;
     if (link->rtt_us == 0) {

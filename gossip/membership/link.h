@@ -46,9 +46,9 @@ struct link {
     struct bucket egress; /* token bucket for EGRESS_PEER_BYTES_PER_S (outbox.c) */
     struct mtu mtu;
 
-    /* Lowest of the latest round-trip times, if all of these were longer than rtt_least_us. If
-     * enough answers in a row are that slow, the path has become longer, and this is the new
-     * rtt_least_us. */
+    /* Candidate for a new rtt_least_us: the lowest round-trip time in the current run of slower
+     * answers. It replaces rtt_least_us if the run lasts, because the path has then become
+     * longer. */
     uint32_t rtt_longer_us;
     /* Number of answers in a row with a round-trip time longer than rtt_least_us. Excludes answers
      * that were delayed by other work. */

@@ -73,7 +73,8 @@ void liveness_on_proof(struct gossip *g, struct member *from, const struct wire_
     else if (signature.len != SIGN_BYTES)
         drop_count(g, DROP_MALFORMED);
     else if (requester == g->tag)
-        return; /* a relay of release 1.2.0 sends us a PROOF, but its ACK is enough */
+        /* Relays of release 1.2.0 forward a PROOF for our own probe. We need only their ACK. */
+        return;
     else if (to != NULL && probes_requested(g, from, requester, random))
         liveness_send(g, to, requester, random, signature);
     else

@@ -114,8 +114,8 @@ struct suspicion_terms members_terms(const struct gossip *g)
 {
     struct suspicion_terms terms = suspicion_terms_of(g->rules, &g->config, members_n(g->members),
                                                       health_slowness(&g->detector->health));
-    /* Add the time it takes for the accusation to reach the subject and for the refutation to come
-     * back, each through another member. */
+    /* Give the suspect more time to refute: two round trips, because the accusation and the
+     * refutation each travel through another member. */
     terms.refused_ms += UINT64_C(2) * g->members->typical.rtt_us / 1000;
     return terms;
 }

@@ -71,8 +71,8 @@ struct departure {
     enum priority priority;
     /* True if the packet has a PING or ACK, so membership updates may be added to it. */
     bool may_piggyback;
-    /* True if nobody has answered at this address yet, so we must send a PING there
-     * (probe_path). */
+    /* True if we have sent a fair amount to this unverified address, so the caller must PING it
+     * (probes_path) before the limit for unanswered bytes is reached. */
     bool must_ask;
     /* True if this address has received too many bytes without answering. Discard this packet and
      * take the next one. */

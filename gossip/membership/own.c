@@ -54,7 +54,8 @@ static void own_renew(struct gossip *g, uint64_t incarnation, uint64_t oldest)
         notice_news(g, g->members->self->life->statement);
 }
 
-/* Does nothing while this node is leaving, because its LEFT must remain its last statement. */
+/* Refutes a false statement about this node by signing a new ALIVE. Does nothing while this node is
+ * leaving, because its LEFT must remain its last statement. */
 void own_refute(struct gossip *g, uint64_t at_least_incarnation)
 {
     const struct life *life = g->members->self->life;

@@ -13,8 +13,9 @@
 #include "gossip/membership/outbox.h"
 #include "gossip/membership/path.h"
 
-/* Number of extra PINGs to a member's own address after a relay has replaced it, and the time
- * between them. At 40 % packet loss, one in three is answered. */
+/* When we switch to a relay to reach a member, we send this many more PINGs to its direct address,
+ * with these pauses. Many are needed, because at 40 % packet loss only one PING in three is
+ * answered. */
 #define RETURN_PINGS    16
 #define RETURN_PAUSE_MS 100
 

@@ -114,8 +114,8 @@ static void reconnect_probe_more(struct gossip *g)
     }
 }
 
-/* After any death, this node may have to probe more members: the dead one may have been responsible
- * for others. */
+/* Schedules probes after a member's state has changed. When a member dies, this node may have to
+ * take over probing the dead members for which that member was responsible. */
 void reconnect_on_change(struct gossip *g, const struct member *member)
 {
     const struct timer *timer = &g->detector->reconnect;

@@ -70,7 +70,7 @@ static bool may_use_last(struct gossip *g, struct member *member)
 {
     struct link *link = link_of(g, member);
     if (link->search_ms == 0 || link->answered_ms >= link->search_ms)
-        link->search_ms = g->now.mono_ms; /* a new search begins */
+        link->search_ms = g->now.mono_ms; /* start timing a new search for a relay */
     return g->now.mono_ms >= link->search_ms + RELAY_LAST_MS;
 }
 

@@ -51,8 +51,8 @@ uint64_t schedule_pause_ms(struct gossip *g)
     uint64_t interval_ms = health_interval_ms(&g->detector->health);
     if (!g->rules->has_tree)
         return prng_jitter(&g->prng, interval_ms, PROBE_INTERVAL_JITTER_PERCENT);
-    /* The interval begins and ends with a probe, and both are shifted at random. So shift each by
-     * half of the allowed jitter. */
+    /* The probes at both ends of an interval are shifted at random, and their shifts add up. So
+     * each gets only half of the jitter that is allowed for the interval. */
     return prng_jitter(&g->prng, own_moment_ms(g, interval_ms), PROBE_INTERVAL_JITTER_PERCENT / 2);
 }
 

@@ -11,8 +11,8 @@
 
 /* Lifeguard's factor alpha for the duration of suspicions (Dadgar, Phillips and Currey 2017). */
 #define LIFEGUARD_ALPHA 5
-/* Initial capacity for accusations against one member. This is enough for a quorum. After a
- * partition, there may be five or six. */
+/* Initial capacity of the array of accusations against one member. Three are enough for a quorum.
+ * The array grows if there are more, such as five or six after a partition. */
 #define HELD_FIRST 3
 /* log2(10), as a fixed-point number with 16 fractional bits. */
 #define LOG2_OF_10_Q16 217706u
@@ -26,7 +26,8 @@ static uint32_t log2_q16(uint64_t x)
     assert(x >= 1);
     uint32_t result = 0;
     while (x >= UINT64_C(1) << 16 << 1) {
-        /* The bit that is lost here hardly matters, because x is at least 2^17. */
+        /* Halve x and add 1 to the logarithm. Losing the lowest bit hardly changes the result,
+         * because x is at least 2^17. */
         x >>= 1;
         result += 1u << 16;
     }
@@ -145,7 +146,8 @@ static struct accusation_held *held_new(struct suspicion *s)
     return &s->held[s->count++];
 }
 
-/* If the list is full, replaces the accuser whose last accusation is the oldest. */
+/* Stores an accusation, in place of any earlier one by the same accuser. If the array is full,
+ * replaces the accusation that we heard longest ago. */
 struct accusation_held *suspicion_hold(struct suspicion *s, uint64_t accuser, uint64_t stamp,
                                        struct blob *blob, uint64_t now_ms)
 {

@@ -28,12 +28,12 @@ static bool hides(const struct entry *delete, bool is_vouched_for)
     return false;
 }
 
-/* Returns true if other nodes show the peer again even though this delete still hides it here.
+/* Returns true if other nodes show the peer again, even though this delete still hides it here.
  *
  * This can happen if a home node dies right after deleting a record. Nodes that did not receive the
  * delete drop the record when its TTL ends, and then show the record from the peer's new home. To
- * agree with them, the caller hides the delete. If the dead home returns, the delete becomes
- * effective again. */
+ * agree with them, the caller suspends the delete (is_hidden). If the dead home returns, the delete
+ * becomes effective again. */
 static bool is_over_elsewhere(const struct gossip *g, const struct entry *delete)
 {
     return home_state_is_final(delete->log) &&

@@ -40,7 +40,8 @@ uint64_t slot_version(struct log_slot slot)
 size_t entries_after(const struct log *log, uint64_t version)
 {
     size_t low = 0, high = log->slot_count;
-    /* Shortcut, because nearly all new operations have the highest version. */
+    /* Skip the binary search if no slot has a higher version. This is the usual case, because
+     * nearly all new operations are appended. */
     if (high == 0 || slot_version(log->slots[high - 1]) <= version)
         return high;
     while (low < high) {

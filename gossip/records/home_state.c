@@ -102,8 +102,8 @@ void home_state_entry_added(struct gossip *g, struct entry *entry)
         log->hidden_count++;
         due = home_state_ttl_end(log, ttl_s);
     }
-    /* If orphans.c is currently checking this log, it may have already passed this entry. So
-     * include the entry in the result. */
+    /* orphans.c may be in the middle of a pass over this log, and already beyond this entry. Update
+     * the earliest expiry time that it has found, or the entry could expire too late. */
     state->due = earlier(state->due, due);
     if (!timer_is_set(&state->timer) || due < (int64_t)state->timer.at_ms)
         home_state_timer_at(g, log, due);

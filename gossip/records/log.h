@@ -29,8 +29,8 @@ struct buffered_batch; /* a batch that arrived out of order (reorder.c) */
  * of entries. There can be a million entries, so to save memory, values like seq, ttl_s and
  * peer_version are read from the signed statement when they are needed (entry_order). */
 struct entry {
-    /* root.c reads these fields for each record that it hashes, so they should share a cache
-     * line. */
+    /* root.c reads blob, next_in_leaf and key for each record that it hashes, so keep them together
+     * in one cache line. */
     struct blob *blob; /* the signed statement; owned */
     union {
         /* Only for records: next record in the same leaf of the hash tree. */
@@ -149,7 +149,7 @@ struct log {
         STAILQ_ENTRY(log) next; /* next in the queue of logs to be pulled */
         bool is_waiting;
         uint64_t from;    /* tag of the last member that had a newer version than we did */
-        uint64_t version; /* version of the log at member `from` */
+        uint64_t version; /* version of the log that the member `from` has */
     } wanted;
     /* The versions after `from`, up to `to`, were accepted because a signed MANIFEST contains the
      * hashes of their ranges. The home node's signatures on the individual statements have yet to

@@ -101,8 +101,8 @@ static enum log_state state_of(const struct gossip *g, struct log *log)
     /* Once a home node is gone, its log can't be DIVERGED: other nodes drop the peers that it left
      * behind at different times, and nobody can say which content is right. */
     enum log_state unequal = log_is_over(log) ? LOG_BEHIND : LOG_DIVERGED;
-    /* Our copy can be compared with a HEAD only if both have the same version. Until then, the
-     * state stays as it was. */
+    /* The state to keep while our copy can't be compared with the HEAD, for example because their
+     * versions differ. */
     enum log_state before = log->state == LOG_DIVERGED ? unequal : log->state;
     if (log->applied < log_target(log))
         return before == LOG_DIVERGED ? LOG_DIVERGED : LOG_BEHIND;

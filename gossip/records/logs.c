@@ -184,8 +184,8 @@ void logs_member_gone(struct gossip *g, struct member *member)
         logs_drop(g, member_logs(member));
 }
 
-/* Creates the log for our current epoch, at the start and whenever the epoch has been raised.
- * own_raise_epoch then adds all current leases to it. */
+/* Creates the log for our current epoch, at the start and whenever the epoch has been raised. In
+ * the latter case, reissue_epoch_raised then adds all current leases to the log. */
 void logs_own_follow(struct gossip *g)
 {
     struct member *self = g->members->self;

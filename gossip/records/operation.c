@@ -46,8 +46,8 @@ struct log_signer operation_signer(struct gossip *g, const struct log *log)
 struct blob *operation_verify_home(const struct log_signer *signer, struct span statement,
                                    enum statement_kind kind)
 {
-    /* Two records can share a signature, which is verified only once. So do not count the second
-     * record, whose place is 3. */
+    /* Count verified signatures for the statistics. Two records can share one signature, so skip
+     * the second of them, for which statement_place returns 3. */
     *signer->verified += statement_place(statement.data) != 3;
     return statement_verify_next(signer->store, signer->last_root, statement, kind, signer->home,
                                  signer->scope);

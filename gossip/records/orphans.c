@@ -95,8 +95,8 @@ static void pass_ended(struct gossip *g, struct log *log)
         return;
     else if (now < end)
         home_state_timer_at(g, log, end);
-    /* A pull is in progress, so check again later. The + 1 avoids a busy loop if the grace period
-     * is 0. */
+    /* The log can't be dropped while it is being pulled, so check again after another grace period.
+     * The + 1 avoids a busy loop if the grace period is 0. */
     else if (log->pull != NULL)
         home_state_timer_at(g, log, now + (int64_t)g->config.orphan_grace_ms + 1);
     else

@@ -91,7 +91,8 @@ bool pull_is_held(const struct gossip *g)
 static uint64_t bytes_to(const struct log *log, uint64_t target)
 {
     uint64_t versions = target > log->applied ? target - log->applied : 0;
-    /* Limit the number to prevent an overflow. No log can really be this far behind. */
+    /* Cap the number of missing versions, so that the multiplication can't overflow. No log can
+     * really be this far behind. */
     return (versions > RECORDS_MAX ? RECORDS_MAX : versions) * VERSION_BYTES;
 }
 
@@ -223,7 +224,7 @@ void pull_enqueue(struct gossip *g, struct log *log, struct member *from, uint64
     }
     if (log->pull == NULL)
         wanted_add(g->puller, log);
-    log_state_check(g, log); /* the log now counts as behind, so no repair starts */
+    log_state_check(g, log); /* ignore the result: a log that is behind needs no repair */
 }
 
 /* After an incomplete reset (copy of the whole log), drops the records above `applied`. Deletes are
@@ -355,8 +356,8 @@ static struct member *live_or_null(struct gossip *g, uint64_t tag)
     return member != NULL && member_is_live(g, member) ? member : NULL;
 }
 
-/* Returns the member to ask next. If the first packet was lost, this is the same member as
- * before. */
+/* Returns the member to ask after a failed request. If the first failure was a lost packet, this is
+ * the same member again. */
 static struct member *source_next(struct gossip *g, const struct pull *pull, bool is_lost)
 {
     struct member *same = live_or_null(g, pull->from);

@@ -120,8 +120,8 @@ static void peer_free(struct registry *registry, struct peer *peer, struct span 
     cells_give(&registry->peers, reference);
 }
 
-/* Returns true if operation `a` takes precedence over `b`. A hidden delete loses to every other
- * operation (deletes.c). */
+/* Returns true if operation `a` takes precedence over `b`. A delete with is_hidden set has been
+ * suspended because its home node is gone (deletes.c), and loses to every other operation. */
 static bool is_above(const struct entry *a, const struct entry *b)
 {
     bool is_a_back = a->is_delete && a->is_hidden, is_b_back = b->is_delete && b->is_hidden;
@@ -282,8 +282,8 @@ static void entry_unlink(struct gossip *g, struct entry *entry)
     entry->peer = NULL;
 }
 
-/* If this operation makes the peer disappear, returns the reason. A delete contains its reason. A
- * record does so only if it is an orphan, or if we can't read it. */
+/* Returns the reason to report if this operation makes the peer disappear. A delete states its own
+ * reason. A record makes a peer disappear only if it is an orphan, or if we can't read it. */
 static enum peer_down_reason entry_down_reason(const struct entry *entry)
 {
     struct deletion deletion;
@@ -336,8 +336,8 @@ void registry_entry_set(struct gossip *g, struct log *log, struct entry *entry, 
     peer_reelect(g, peer, before, reason, runs_ms);
     if (old != NULL)
         entry_free(g->registry, old);
-    /* Even if this delete does not win, it may apply to the record from which our lease was
-     * restored. So have the lease checked. */
+    /* A delete that does not win may still show that the client deregistered this peer before we
+     * restored its lease from an outdated snapshot. Notify lease.c, which then ends the lease. */
     if (entry->is_delete && peer->winner != entry && peer->lease != NULL)
         notice_winner(g, peer->winner);
     drop_superseded(g, peer);

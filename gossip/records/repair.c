@@ -55,7 +55,8 @@ static void repair_begin(struct gossip *g, struct log *log)
                   at_ms > log->repair.at_ms ? at_ms : log->repair.at_ms);
         return;
     }
-    /* Start with a small request. It is enough for most logs, and servers answer it immediately. */
+    /* Request the whole log again, but start with a small window. That is enough for most logs, and
+     * servers answer small requests with a higher priority. */
     pull_reset_from(g, pull, pull->from);
     pull->window_bytes = SMALL_WINDOW_BYTES;
     pull_ask(g, pull);

@@ -201,7 +201,7 @@ void serve_root_pull(struct gossip *g, struct member *from, const struct wire_me
     const struct log *log = logs_find(g, message->buckets.home, message->buckets.epoch);
     uint8_t hashes[ROOT_PAGE_BUCKETS];
     if (!serve_allows(log))
-        return; /* the member will ask another member */
+        return; /* without an answer, the requester will try another member */
     /* Send hashes that match none of the member's own, so that it pulls the whole log. Each byte is
      * the number 1 in MessagePack. */
     memset(hashes, 1, sizeof hashes);

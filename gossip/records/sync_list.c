@@ -440,9 +440,9 @@ static void send_sums(struct gossip *g, struct member *to, const uint64_t *hashe
     outbox_send(g, to, PRIORITY_SET, &message);
 }
 
-/* Asks for the logs of our own earlier epochs, which comparisons leave out some time after a
- * restart. The answer lists home nodes with a tag above `after`, so with our tag - 1, it begins
- * with this node. */
+/* Asks for the logs of our own earlier epochs, because some time after a restart, regular
+ * comparisons no longer include them. The answer lists home nodes with a tag above `after`, so
+ * asking for our tag - 1 puts this node's logs first. */
 static void ask_old_epochs(struct gossip *g, struct member *with)
 {
     struct wire_message message = {
@@ -524,7 +524,8 @@ void sync_list_on_hashes(struct gossip *g, struct member *from, const struct wir
     struct wire_list hashes = message->hashes.hashes;
     uint64_t total;
     if (!g->sync->is_first_done)
-        return; /* the first sync will pull all logs anyway */
+        /* Do not compare logs during the first sync, which pulls all of them anyway. */
+        return;
     if (hashes.count == COMPARE_BUCKETS)
         on_sums(g, from, hashes);
     else if (hashes.count == 1 && wire_list_uint(&hashes, &total))

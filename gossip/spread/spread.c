@@ -207,7 +207,7 @@ static void sending_count(struct gossip *g, bool is_first)
             *left = RESENDS_SAVED_MAX;
     } else {
         g->stats.spread_resent++;
-        if (*left > 0) /* our own ALIVE is resent even if the budget is used up */
+        if (*left > 0) /* may be 0 already: our own ALIVE is resent regardless of the budget */
             --*left;
     }
 }
@@ -254,7 +254,7 @@ static void hop_send(struct gossip *g, struct hop *hop, struct member *to)
     hop->addr = link->addr;
     if (link->hop_asked_ms == 0)
         link->hop_asked_ms = g->now.mono_ms;
-    /* Check soon: if a later packet has already been acknowledged, this one was lost. */
+    /* Set a short timer if possible: acknowledgements of later packets may reveal a loss early. */
     bool is_soon = link->rtt_us != 0 && !is_urgent(hop);
     hop_look_in(g, hop,
                 is_soon ? 2 + 2 * link->rtt_us / 1000 : link_answer_ms(g, to, HOP_TIMEOUT_MIN_MS));

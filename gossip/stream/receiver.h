@@ -26,8 +26,8 @@ struct receiver {
 };
 
 void receiver_free(struct receiver *);
-/* Returns the memory used for lists. Incomplete bodies are not included, because `held` counts
- * them. */
+/* Returns the memory used to keep track of lanes and buffered parts. Incomplete bodies are not
+ * included, because the shared counter `held` covers them. */
 size_t receiver_list_bytes(const struct receiver *);
 enum part_verdict { PART_USED, PART_REPEATED, PART_LATE_SESSION, PART_NO_ROOM, PART_BAD };
 /* Handles a received part of a message. Afterwards, call receiver_next() until it returns false.

@@ -397,8 +397,8 @@ static void window_cut(struct sender *sender, uint32_t window)
     sender->cut = sender->flight;
 }
 
-/* Marks parts as lost if enough later packets have arrived. New parts are sent in order, so the
- * search ends at the first new part for which this is not the case. */
+/* Marks parts as lost if enough later packets have arrived. Except for resent ones, parts are sent
+ * in order, so the search ends at the first part that was neither resent nor overtaken. */
 static void lane_find_lost(struct sender *sender, struct sending_lane *lane)
 {
     for (uint64_t i = lane->acked + 1; i < lane->next; i++) {
@@ -431,8 +431,8 @@ bool sender_on_ack(struct sender *sender, const struct stream_ack *ack, uint64_t
     if (lane == NULL || ack->session != sender->session || ack->upto >= lane->next)
         return false;
     if (ack->upto < lane->acked)
-        /* This is not an error: an old acknowledgement has arrived late, or the receiver has
-         * restarted and can't get the missing parts any more. */
+        /* Ignore an acknowledgement for fewer parts than an earlier one. It is not an error: it has
+         * arrived late, or the receiver has restarted and can't get the missing parts any more. */
         return true;
     sender->heard_ms = now_ms;
     lane->room = ack->room < STREAM_PARTS_AHEAD ? ack->room : STREAM_PARTS_AHEAD;

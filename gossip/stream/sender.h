@@ -68,7 +68,7 @@ struct sender {
 };
 
 void sender_free(struct sender *);
-/* Returns the memory used for lists, not counting the bodies. */
+/* Returns the memory used by the lanes and their ring buffers, not counting the message bodies. */
 size_t sender_list_bytes(const struct sender *);
 /* Adds a message body to a queue, and takes ownership of the reference to its letter. Returns false
  * if the queue is full. In that case, the caller keeps the reference. */

@@ -18,8 +18,8 @@
 #include "gossip/membership/relay.h"
 #include "gossip/stream/receiver.h"
 
-/* Number of message parts in a packet, until large packets are known to reach the member. If such a
- * packet is dropped, its small parts can be resent in smaller packets. */
+/* Until large packets are known to reach a member, parts are kept so small that this many fit into
+ * a packet. If the path drops that packet, its parts can be resent in smaller ones. */
 #define PARTS_A_PACKET 3
 
 struct stream_peer {

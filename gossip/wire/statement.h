@@ -245,7 +245,9 @@ enum command_kind { COMMAND_HEARTBEAT = 1, COMMAND_DEREGISTER = 2 };
 enum { HEARTBEAT_SAYS = 0 HEARTBEAT_NUMBERS(HEARTBEAT_NUMBER_COUNT) };
 
 struct heartbeat {
-    uint32_t numbers[HEARTBEAT_SAYS]; /* each value that the client sent, plus one; otherwise 0 */
+    /* For each of HEARTBEAT_NUMBERS, the value that the client sent plus one, or 0 if it sent
+     * none. */
+    uint32_t numbers[HEARTBEAT_SAYS];
 };
 
 struct heartbeat_number {
@@ -306,7 +308,7 @@ struct blob *statement_of_record(const struct record *, const struct key_pair *,
                                  const struct sign_scope *);
 /* An encoded record that is not signed yet, so that two can be signed together. */
 struct statement_draft {
-    /* The encoded body at the end, after free space for the signature and the Merkle path. */
+    /* Free space for the signature and the Merkle path, followed by the encoded body. */
     uint8_t bytes[STATEMENT_PATH_BYTES + STATEMENT_MAX_BYTES];
     size_t body_len;
 };
@@ -379,8 +381,8 @@ static inline size_t statement_front_bytes(const uint8_t *statement)
 {
     return STATEMENT_SIGNATURE_BYTES + (statement_has_path(statement) ? STATEMENT_PATH_BYTES : 0);
 }
-/* Returns 1 for a record that was signed individually, and 2 or 3 for one of two that share a
- * signature. Signature and place together identify a statement. */
+/* Returns a record's place: 1 if it was signed individually, and 2 or 3 if it is the first or
+ * second of two that share a signature. Signature and place together identify a statement. */
 static inline uint8_t statement_place(const uint8_t *statement)
 {
     uint8_t position = statement[STATEMENT_SIGNATURE_BYTES + 2];

@@ -56,8 +56,9 @@ bool peer_text_is_fine(const struct peer_text *field, struct span text)
     }
 }
 
-/* Rejects ids that look like a key but are not valid, because people might trust them. Also rejects
- * signatures with any other id, because they prove nothing. */
+/* Returns true if the peer_id is valid. Rejects an id that only looks like a key, because people
+ * might trust it. Also rejects a signed peer whose id is not a key, because its signature proves
+ * nothing. */
 static bool peer_id_is_fine(const struct peer_description *peer)
 {
     struct key_public key;

@@ -163,7 +163,8 @@ static void read_versions(struct body *body, struct alive *alive)
         return;
     body->unknown--;
     alive->whole_at = body_number(body, 0, STATEMENT_NUMBER_MAX);
-    /* An element of another kind is from a later version. Leave it for the caller to skip. */
+    /* `relay` and `disk` are optional numbers. A later version may put other types here, so read
+     * them with a copy of the cursor, and leave the elements for the caller to skip. */
     struct cursor next = body->cursor;
     uint64_t relay = body->unknown > 0 ? cursor_uint(&next) : 0;
     alive->relay = next.is_bad ? 0 : relay;

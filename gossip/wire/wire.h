@@ -79,8 +79,8 @@ enum wire_type {
     WIRE_STREAM,     /* fields: epoch, lane, session, number, size, bytes (bin) */
     WIRE_STREAM_ACK, /* fields: lane, session, upto, bits (bit set), room */
     /* --- Indirect probes (liveness.h) --- */
-    /* A node's signed proof that it is alive, or a request for one, whose signature has at most one
-     * byte. Fields: requester, random, signature (bin). */
+    /* A node's signed proof that it is alive. With a signature of at most one byte, the message
+     * requests such a proof instead. Fields: requester, random, signature (bin). */
     WIRE_PROOF,
     WIRE_TYPES
 };
@@ -209,7 +209,7 @@ struct wire_message {
         struct {
             uint64_t request, home, epoch, version, number, after_index;
             bool is_last;
-            struct wire_list list; /* hashes or statements */
+            struct wire_list list; /* hashes in a ROOT_PAGE, statements in a BUCKET */
         } buckets; /* used by WIRE_ROOT_PULL, WIRE_ROOT_PAGE, WIRE_BUCKET_PULL and WIRE_BUCKET */
         struct {
             struct span statement;

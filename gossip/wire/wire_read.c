@@ -6,7 +6,7 @@
 #include "gossip/wire/wire.h"
 #include "gossip/wire/wire_shape.h"
 
-#define HEADER_ELEMENTS 4 /* without the one that a relay adds */
+#define HEADER_ELEMENTS 4 /* in a packet header, not counting the address that a relay adds */
 
 static void skip_rest(struct cursor *cursor, uint32_t count, uint32_t known)
 {
@@ -126,7 +126,8 @@ enum wire_next wire_read_next(struct wire_reader *reader, struct wire_message *m
     return shape == NULL ? WIRE_NEXT_SKIPPED : WIRE_NEXT_MESSAGE;
 }
 
-/* Advances the list only if the element had the expected type. */
+/* Moves the list past the element that the cursor `after` has read. Returns false and changes
+ * nothing if the element had the wrong type. */
 static bool list_step(struct wire_list *list, const struct cursor *after)
 {
     if (after->is_bad)
