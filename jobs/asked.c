@@ -316,7 +316,8 @@ static void hear_refusal(struct jobs *jobs, struct job *job, struct place *place
     bool was_granted = job->is_granted;
     job->is_granted = false;
     job->held_at = 0;
-    /* Running jobs don't expire. This one wasn't running after all, so its time may be over. */
+    /* A job with is_open ignores its expiry timer while a node has the right to start it. Now that
+     * no node has, check whether the job has expired in the meantime. */
     if (jobs->now_ms >= job->expires_ms) {
         job_expire(jobs, job);
         return;
@@ -357,7 +358,7 @@ static void job_lose(struct jobs *jobs, struct job *job)
         job_timer_set(jobs, &job->expiry, JOB_TIMER_EXPIRY, job->expires_ms);
     }
     job->spread = 0;
-    /* Do not ask any node again until a new search has found it, because it may be dead. */
+    /* Any of the job's nodes may be dead, so ask none of them until a new search finds it again. */
     for (size_t i = 0; i < job->place_count; i++)
         job->places[i].state = PLACE_EMPTY;
     job_look(jobs, job);
@@ -502,7 +503,8 @@ size_t asked_waiting(const struct asked *asked, uint64_t after, struct job_waiti
     const struct job *job;
     size_t count = 0, newer = 0;
 
-    /* The list begins with the newest job, so a job's place is known only after counting. */
+    /* Count the waiting jobs first: the list is sorted newest first and `out` oldest first, so a
+     * job's index in `out` depends on the total. */
     LIST_FOREACH(job, &asked->all, beside)
     count += !job->is_granted && job->number > after;
     LIST_FOREACH(job, &asked->all, beside)

@@ -21,7 +21,7 @@ void jobs_free(struct jobs *jobs)
 {
     if (jobs == NULL)
         return;
-    /* This must come first, because it accesses timers that are part of the other objects. */
+    /* Free the timers first, because timers_free accesses timers embedded in the objects below. */
     timers_free(&jobs->timers);
     asked_free(jobs);
     offers_free(jobs);

@@ -51,7 +51,7 @@ struct jobs *jobs_new(const struct jobs_config *, uint64_t now_ms);
 void jobs_free(struct jobs *);
 
 /* From now on, free workers take turns, whatever their reputation, as in release 1.2.0. The
- * simulator uses this to compare the two methods. */
+ * simulator uses this to compare taking turns with choosing by reputation. */
 void jobs_take_turns(struct jobs *);
 
 /* --- Input from clients --- */
@@ -96,9 +96,9 @@ void jobs_send_piece(struct jobs *, uint64_t now_ms, uint64_t job, struct span p
 /* A node that has suitable workers for a job. */
 struct job_place {
     uint64_t tag; /* the node's tag; it may be this node */
-    /* Selects workers on this node. If it is empty, the job's own query applies. If it is set,
-     * nodes are asked one at a time, in this order, and the job waits at the first one that has a
-     * worker. */
+    /* Selects workers on that node, or is empty if the job's own query applies. If it is set, the
+     * nodes are asked one at a time, in the order given to jobs_found, and the job waits at the
+     * first one that has a worker. */
     struct span query;
 };
 /* Answers JOB_LOOK, immediately or later, with the nodes that have suitable peers, best first. Set
@@ -124,8 +124,8 @@ void jobs_leave(struct jobs *);
 void jobs_worker_ahead(struct jobs *, uint64_t worker, unsigned ahead);
 /* Replaces a worker's history with the reputation from its record. */
 void jobs_worker_restore(struct jobs *, uint64_t worker, const struct reputation *);
-/* Returns how the worker did its last jobs. `traffic_bytes` is set to the size of all its jobs and
- * answers. */
+/* Returns a summary of the worker's recent jobs. Sets *traffic_bytes to the total size of all its
+ * jobs and answers. */
 struct reputation jobs_worker_reputation(const struct jobs *, uint64_t worker,
                                          uint64_t *traffic_bytes);
 /* Sets how many of the worker's slots are occupied by other work, such as messages. Call
@@ -249,7 +249,7 @@ size_t jobs_held_bytes(const struct jobs *);
 /* --- Statistics --- */
 
 struct jobs_count {
-    /* Totals since the start; `ended` is indexed by enum job_end. */
+    /* Numbers of jobs submitted and ended since the start. `ended` is indexed by enum job_end. */
     uint64_t asked, ended[JOB_LOST + 1];
     size_t open, open_bytes; /* unfinished jobs of this node's clients */
     /* Jobs waiting for this node's workers, or running on them. */
@@ -261,8 +261,8 @@ struct job_waiting {
     uint64_t job, since_ms;
     struct span query, text; /* valid until the next call */
 };
-/* Writes the jobs that wait and have a number above `after`, oldest first. Returns how many there
- * are, which may be more than `max`. */
+/* Fills `out` with up to `max` waiting jobs whose numbers are above `after`, oldest first. Returns
+ * how many such jobs there are, which may be more than `max`. */
 size_t jobs_waiting(const struct jobs *, uint64_t after, struct job_waiting *out, size_t max);
 /* Returns true if this worker gets fewer jobs because it has failed several times in a row. */
 bool jobs_worker_paused(const struct jobs *, uint64_t worker);
