@@ -67,8 +67,8 @@
  * again, which would be expensive for larger ones. */
 #define JOB_AHEAD_MAX_BYTES (16u << 10)
 
-/* Bounds for the average duration of a worker's jobs. Longer jobs count as one second, and no job
- * is faster than a round trip to the worker. */
+/* Bounds for the average duration of a worker's jobs. Longer jobs count as one second. The lower
+ * bound is a round trip to the worker, since no job can be faster. */
 #define WORKER_JOB_MAX_MS 1000
 #define WORKER_JOB_MIN_US 50
 
@@ -87,16 +87,19 @@
 /* Initial reputation of a worker, in hundredths, and the number of jobs that it counts as. */
 #define REPUTATION_START      70
 #define REPUTATION_START_JOBS 5
-/* Minimum traffic between nodes for a job, besides its text. It is reached when the nodes are busy,
- * because several messages then share a packet. */
+/* Bytes of traffic between nodes that are counted for each job, in addition to its text. This is
+ * the lowest overhead, reached when busy nodes put several messages into one packet. */
 #define JOB_TRAFFIC_BYTES 50
 /* Without new jobs, a worker's earlier ones are forgotten over a week. */
 #define REPUTATION_FADE_DAYS 7
-/* Requesters that have gone silent are only forgotten while more jobs than this remain. */
+/* Jobs of silent requesters are dropped from a worker's history only while it holds more than this
+ * many jobs. */
 #define REPUTATION_KEPT 10
-/* When workers are compared, this many failures may be accidents. If there are more, all count. */
+/* When workers are compared, up to this many failures are ignored as accidents. If a worker has
+ * more, all of its failures count. */
 #define REPUTATION_FORGIVEN 2
-/* Differences in duration below this are noise. */
+/* Added to each worker's typical job duration when workers are compared, so that differences of a
+ * few milliseconds, which are noise, matter little. */
 #define REPUTATION_NOISE_MS 10
 /* Maximum number of jobs per requester in a worker's history, if several requesters have submitted
  * jobs within HISTORY_SILENT_MS. */
@@ -110,8 +113,8 @@
  * decide which worker gets most jobs. */
 #define WORKER_LOOKS      16
 #define WORKER_BETTER_PCT 125
-/* If busy workers are better than a free one by this percentage, the job first waits for
- * WORKER_POOR_MS, so that a better worker at another node can claim it. */
+/* If busy workers are this good compared with a free one (400: four times as good), the job first
+ * waits for WORKER_POOR_MS, so that a better worker at another node can claim it. */
 #define WORKER_POOR_PCT 400
 #define WORKER_POOR_MS  50
 /* One in this many jobs goes to the worker whose turn it is, however bad, because it may have

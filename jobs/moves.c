@@ -190,6 +190,6 @@ void offer_change_owner(struct jobs *jobs, uint64_t node, const struct note *not
         offer_free(jobs, offer);
     else if (offer->worker->secret != 0)
         offer_move(jobs, offer);
-    else if (offer->is_ahead) /* the worker may still be busy with another job */
+    else if (offer->is_ahead) /* sent early to a busy worker: recall it if it does not start soon */
         job_timer_set(jobs, &offer->timer, JOB_TIMER_CLAIM, jobs->now_ms + JOB_KEPT_MS);
 }

@@ -33,7 +33,7 @@ enum note_kind {
      * node. */
     NOTE_NOBODY,
     /* Asks the owner for permission to start the job on a worker that this node has reserved.
-     * number: counts this job's claims. */
+     * number: sequence number of this claim for the job. */
     NOTE_CLAIM,
     /* Sends a part of the answer. flag: enum job_part; text: the part; number: how many unread
      * bytes it counts as, or 0 for its length. */

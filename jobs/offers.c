@@ -557,7 +557,7 @@ void offers_lose(struct jobs *jobs, struct worker *worker)
         struct offer *offer = LIST_FIRST(&worker->offers);
         if (offer->state == OFFER_RUNS) {
             offer_tell(jobs, offer, NOTE_LOST, 0);
-            if (!jobs->is_leaving) /* otherwise, this node closed the connection */
+            if (!jobs->is_leaving) /* a stopping node closed the connection itself */
                 worker_remember(jobs, worker, offer->asker, OUTCOME_LOST,
                                 offer_took_ms(jobs, offer));
         }

@@ -58,8 +58,8 @@ uint64_t reputation_cost(const struct reputation *reputation)
     unsigned counted = failures <= REPUTATION_FORGIVEN ? 0 : failures;
     uint64_t well = 100 - 100 * counted / (reputation->jobs + REPUTATION_START_JOBS);
 
-    /* A failure costs the client far more than the time until the next attempt, so the share of
-     * answered jobs counts three times. */
+    /* Divide by the cube of the success rate (`well`), because a failure costs the client far more
+     * than just the time of another attempt. */
     return (reputation_usual_ms(reputation) + REPUTATION_NOISE_MS) * 1000000 / (well * well * well);
 }
 
@@ -80,7 +80,7 @@ uint64_t duration_of_level(uint8_t level)
     unsigned shift = level < 16 ? 0 : (level >> 3) - 1u;
     uint64_t least = level < 16 ? level : (uint64_t)(8 + (level & 7)) << shift;
 
-    return least + ((UINT64_C(1) << shift) >> 1); /* the middle of the level's range */
+    return least + ((UINT64_C(1) << shift) >> 1); /* the middle of the durations at this level */
 }
 
 /* --- History --- */
@@ -172,8 +172,8 @@ static unsigned count_askers(const struct job_history *history, int64_t now_ms,
 }
 
 /* If several requesters have submitted jobs lately, forgets all but the last HISTORY_SHARE jobs of
- * each, so that none of them determines the reputation alone. Each time, also forgets a job of a
- * silent requester, so that newer jobs gradually replace those. */
+ * each, so that none of them determines the reputation alone. If that removed a job, also forgets
+ * one job of a silent requester, so that newer jobs gradually replace such old ones. */
 static void history_share(struct job_history *history, int64_t now_ms)
 {
     uint8_t counts[HISTORY_ASKERS];
@@ -214,8 +214,9 @@ void history_restore(struct job_history *history, const struct reputation *reput
             .is_answered = (i + 1) * answered / jobs > i * answered / jobs,
             .duration = reputation->usual,
         };
-    /* Several requesters can only have more than HISTORY_SHARE jobs each if all but one were
-     * silent. Treating them as active would make the next job cut the history short. */
+    /* If the history has more than HISTORY_SHARE jobs per requester, all but one requester must
+     * have been silent. Restore them as silent, or the next job would trim each to
+     * HISTORY_SHARE. */
     bool were_silent = count > 1 && jobs > count * HISTORY_SHARE;
     for (unsigned i = 0; i < HISTORY_ASKERS; i++)
         history->asked_ms[i] = reputation->last_ms - (were_silent ? HISTORY_SILENT_MS : 0);

@@ -34,15 +34,15 @@ struct reputation {
  * starts with REPUTATION_START, which counts like a few jobs, and returns to it while it is idle.
  */
 unsigned reputation_score(const struct reputation *);
-/* Updates idle_days. The score does not read the time itself, because watches and cached answers
- * only notice changes of the record. */
+/* Updates idle_days. reputation_score uses that field instead of the clock, because watches and
+ * cached answers would miss a score that changed without a change to the peer's record. */
 void reputation_fade(struct reputation *, int64_t now_ms);
 /* Returns how reliable the worker's score is, in hundredths. Decreases during a week without
  * jobs. */
 unsigned reputation_confidence(const struct reputation *, int64_t now_ms);
 uint64_t reputation_usual_ms(const struct reputation *);
 /* Returns the time that an answer from this worker is expected to take, including other attempts if
- * it fails. Only meaningful in comparison. */
+ * it fails. Use the value only to compare workers. */
 uint64_t reputation_cost(const struct reputation *);
 
 /* Durations are stored with three significant bits, so that they fit into a byte. */

@@ -231,8 +231,9 @@ static const struct kind_worker *kind_next_worker(const struct jobs *jobs, const
     return NULL;
 }
 
-/* Returns true if `other` will probably answer a job sooner, by this percentage. A worker with few
- * answers counts as fast as the other one, so that it gets its share of the jobs. */
+/* Returns true if `other` will probably answer a job sooner than `worker`, by a factor of more than
+ * `percent` / 100. Ignores speed if either has few answers, so that a new worker gets its share of
+ * the jobs. */
 static bool worker_is_better(const struct worker *other, const struct worker *worker,
                              unsigned percent)
 {

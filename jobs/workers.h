@@ -25,7 +25,8 @@ struct kind_worker {
     struct worker *worker;
     size_t at; /* worker->kinds[at] refers to this kind */
     /* One bit for each of the worker's last 16 jobs with this query, set if it refused the job.
-     * Counted per query, so that nonsense addressed to one worker does not cost it other jobs. */
+     * Kept per query, so that refusing invalid jobs of one query does not cost the worker jobs of
+     * other queries. */
     uint16_t refusals;
 };
 
