@@ -22,7 +22,7 @@
 #define CONFIG_GOSSIP_PORT 4747
 #define CONFIG_HTTP_PORT   4780
 #define CONFIG_STUN_PORT   3478 /* RFC 8489, section 18.6 */
-/* Not 53, which needs root and is often taken by the system's resolver. */
+/* Default port for DNS. Port 53 would need root, and is often taken by the system's resolver. */
 #define CONFIG_DNS_PORT 4753
 
 /* Whether the node searches the local network for other nodes, and answers their searches. By

@@ -58,7 +58,7 @@ struct control_request {
     bool has_notice;
     /* time for load balancers to notice the shutdown before clients are sent away */
     uint64_t notice_s;
-    uint64_t jobs_s; /* time for running jobs that cannot continue on another node */
+    uint64_t jobs_s; /* time to wait for running jobs that cannot move to another node */
     char error[ERROR_MAX_BYTES];
 };
 

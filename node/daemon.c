@@ -82,9 +82,9 @@ static bool say_bind_failed(const char *option, const struct addr *addr)
     return notify_failed("bind.failed", why, error);
 }
 
-/* Listens for connections from other nodes, on the same ports as for packets. If another program
- * uses them, the other nodes send everything in packets. Call this after opening all other sockets,
- * because HTTP may have the same port number as the packets. */
+/* Listens for TCP connections from other nodes, on the same port numbers as gossip over UDP. If a
+ * port is taken, the other nodes send everything over UDP. Call this after opening all other
+ * sockets, so that HTTP gets the TCP port if it has the same number. */
 static void open_channel_listeners(struct daemon *daemon)
 {
     struct http_options *http = &daemon->http_options;
@@ -97,8 +97,9 @@ static void open_channel_listeners(struct daemon *daemon)
     }
 }
 
-/* Opens a listener for HTTP. A laptop has some of its addresses only at home. That must not keep it
- * from starting elsewhere, if its own programs reach it at a loopback address. */
+/* Opens a listener for HTTP. If the first --http address is loopback, tolerates an address that
+ * this machine does not have now. A laptop can then start away from its usual network, and still
+ * serve its local programs. */
 static int open_http(const struct node_config *config, struct addr *addr)
 {
     int fd = net_open(SOCK_STREAM, addr);
@@ -303,7 +304,7 @@ static void daemon_stop(struct daemon *daemon)
     bool is_closed = store_close(daemon->store, STORE_GRACE_MS);
     for (size_t i = 0; i < sizeof daemon->signals / sizeof daemon->signals[0]; i++)
         loop_signal_stop(&daemon->signals[i]);
-    if (is_closed) /* if not, the store's thread may still be saving the access tokens */
+    if (is_closed) /* otherwise the store's thread may still need the secrets to save tokens */
         secrets_close(&daemon->secrets);
     loop_free(daemon->loop);
     key_wipe(&daemon->identity, sizeof daemon->identity);

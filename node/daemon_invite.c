@@ -16,9 +16,9 @@
 #include "node/daemon_parts.h"
 
 /* Writes the addresses at which the new node may reach this one, and returns how many there are.
- * With a wildcard as --bind, gossip also arrives at the address of --http, from which the new node
- * gets its invitation. That one comes first, because --advertise may be outdated: it keeps its
- * address when the machine moves to another network. */
+ * With a wildcard as --bind, gossip also arrives at the IP address of --http, from which the new
+ * node gets its invitation. That address comes first, because --advertise is outdated if the
+ * machine has moved to another network. */
 static size_t own_seeds(const struct daemon *daemon, struct addr out[2 * NODE_ADDRESSES_MAX])
 {
     const struct http_options *http = &daemon->http_options;

@@ -40,9 +40,9 @@ static bool is_address_gone(const struct udp *udp)
     return false;
 }
 
-/* Returns the reason why nodes cannot reach each other. Once it is TROUBLE_UNHEARD, it does not
- * become TROUBLE_CUT_OFF: members that consider this node dead soon stop sending to it, so their
- * silence proves nothing. */
+/* Returns the reason why nodes cannot reach each other. TROUBLE_UNHEARD (the others do not hear us)
+ * never turns into TROUBLE_CUT_OFF (we do not hear them): members that consider this node dead soon
+ * stop sending to it, so their silence proves nothing. */
 static enum trouble trouble_of(const struct udp *udp, bool is_mute_now, enum unready why,
                                bool is_alone, enum trouble before)
 {

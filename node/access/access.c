@@ -27,8 +27,9 @@ struct access {
     char cluster[CLUSTER_NAME_MAX_BYTES + 1];
     atomic_uint_fast64_t moment;
     pthread_mutex_t lock; /* protects everything below */
-    /* Fingerprints of the cluster's keys. If they change, the list of tokens is discarded. They are
-     * kept while there is no key file, so that starting once without it doesn't lose the list. */
+    /* Fingerprints of the cluster's keys. Listed tokens are dropped once all their keys are gone,
+     * so the fingerprints are kept while there is no key file. Otherwise, starting once without
+     * that file would lose the token list. */
     struct known_keys known;
     /* Keys that sign tokens and administrators' orders, derived from the cluster's keys. */
     struct key_pair pairs[SEAL_KEYS_MAX];

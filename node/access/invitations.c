@@ -125,7 +125,8 @@ static bool name_is_taken(const struct invitations *invitations, const struct sp
     return false;
 }
 
-/* Writes the name for a new node that would like to be called `wish`. Writes "" if that is "". */
+/* Writes the name for a new node: `wish`, with a number appended if that name is taken. An empty
+ * `wish` gives an empty name. */
 static void name_choose(const struct invitations *invitations, const struct span *names,
                         size_t name_count, const char *wish, uint64_t now_s,
                         char name[INVITATION_NAME_BYTES + 1])

@@ -42,10 +42,10 @@ enum invitation_result {
     INVITATION_USED,
     INVITATION_UNKNOWN, /* no invitation has this secret, or it has expired */
 };
-/* Answers a client's request to join (`question`, see crypto/invitation.h) with the text of the
- * matching invitation, and on a line of its own the new node's name: what it asked for, or if that
- * is one of `names`, the same with a number, such as "raspberrypi-2". The invitation can then no
- * longer be used. */
+/* Answers a client's request to join (`question`, see crypto/invitation.h), and uses up the
+ * matching invitation. The answer is the invitation's text, then a line with the new node's name.
+ * This is the name that the client asked for, with a number appended if it is already in `names`,
+ * such as "raspberrypi-2". */
 enum invitation_result invitations_accept(struct invitations *,
                                           const uint8_t question[INVITATION_QUESTION_BYTES],
                                           const struct span *names, size_t name_count,

@@ -31,6 +31,6 @@ struct known_keys known_keys_next(const struct known_keys *, const struct seal_k
 /* Returns the key's position in the list, or `count` if it is not in the list. */
 size_t known_keys_find(const struct known_keys *, const char *name);
 uint8_t known_keys_all(const struct known_keys *);
-/* Returns the newest key as a set, which contains several keys if they were added at the same
- * time. */
+/* Returns a bit set with the position of the newest key. Several bits are set if several keys were
+ * added at the same time. */
 uint8_t known_keys_newest(const struct known_keys *);

@@ -136,8 +136,8 @@ struct shared_text *api_scratch_body(struct api *api, struct http_exchange *exch
      * reported. */
     if (!api->scratch.is_full &&
         (len < HTTP_BODY_MAX_BYTES || bodies->bytes + len <= ANSWER_BODIES_MAX_BYTES))
-        /* Do not copy a long list, which would take milliseconds. Copy all others, so that the
-         * buffer keeps its memory for the next answer. */
+        /* Hand over the buffer of a very large body, because copying would take milliseconds. Copy
+         * smaller bodies, so that the scratch buffer keeps its memory for the next answer. */
         return len > HTTP_MESSAGE_MAX_BYTES ? shared_text_take(bodies, &api->scratch)
                                             : shared_text_new(bodies, buffer_span(&api->scratch));
     buffer_free(&api->scratch);

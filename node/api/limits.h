@@ -57,16 +57,19 @@
 
 /* Limits on the gone peers that /v1/why remembers (node/operators/departures.h). Each takes about
  * 400 bytes of memory, and at most 1,200. */
-#define DEPARTURES_RARE_MAX      4096 /* enough for 32 busy hours */
+
+/* Maximum number of rare departures, which are the first few of each kind in each hour. Enough for
+ * 32 hours at DEPARTURES_RARE_PER_HOUR. */
+#define DEPARTURES_RARE_MAX      4096
 #define DEPARTURES_RARE_PER_HOUR 128
-#define DEPARTURES_RARE_PER_KIND 32   /* per hour, with the same reason and first archetype */
-#define DEPARTURES_COMMON_MAX    1024 /* the latest departures that are not rare */
-#define DEPARTURES_SAVED_PER_S   32   /* so that saving never takes an HTTP thread a millisecond */
+#define DEPARTURES_RARE_PER_KIND 32   /* rare departures per hour, reason and first archetype */
+#define DEPARTURES_COMMON_MAX    1024 /* latest departures to keep besides the rare ones */
+#define DEPARTURES_SAVED_PER_S   32   /* departures to save per second, which takes under 1 ms */
 #define DEPARTURES_LINES_MAX     8192 /* lines in the journal before it is shortened */
 
 /* Limits on the history that the console shows (node/operators/past.h). */
 #define PAST_SAMPLES_MAX      288  /* a day, with a sample every five minutes */
-#define PAST_HOURS_MAX        168  /* a week */
+#define PAST_HOURS_MAX        168  /* hourly samples to keep: a week */
 #define PAST_EVENTS_MAX       512  /* events about nodes, and as many about peers */
 #define PAST_DEATHS_MAX       512  /* nodes whose time of death is remembered */
 #define PAST_OBJECT_MAX_BYTES 4096 /* maximum size of a sample or event as JSON */
@@ -97,12 +100,15 @@
  * acknowledgement. */
 #define REPUTATION_SHARE_PCT   1
 #define REPUTATION_WRITE_BYTES 550
-/* Any change is written after this time, even if that exceeds REPUTATION_SHARE_PCT. */
+/* A changed reputation is written to the peer's record after this time at the latest, even if that
+ * exceeds the traffic budget (REPUTATION_SHARE_PCT). */
 #define REPUTATION_LAG_MS (3 * 60 * 1000ull)
-/* A score that has changed by this many hundredths is urgent, and does not wait that long. */
+/* A reputation score that has changed by this many hundredths is urgent: it is written to the
+ * peer's record without waiting for REPUTATION_LAG_MS. */
 #define REPUTATION_JUMP 20
-/* How many urgent changes may be written in quick succession. After that, it is one in
- * REPUTATION_LAG_MS, so that a score that jumps up and down causes little traffic. */
+/* How many urgent changes of a reputation may be written in quick succession. After that, only one
+ * per REPUTATION_LAG_MS is allowed, so that a score that jumps up and down causes little
+ * traffic. */
 #define REPUTATION_URGENT_MAX 5
 /* A worker's reputation is written to its record once no job has ended for REPUTATION_PAUSE_MS.
  * While jobs keep ending, it is written at most every REPUTATION_EVERY_MS. */
@@ -199,7 +205,9 @@ static_assert(HTTP_JOB_MAX_BYTES + 1024 <= STREAM_TEXT_MAX_BYTES, "a job does, t
 /* Maximum number of offline peers to remember. Messages for unknown peers are not stored. */
 #define RECEIVERS_MAX     10000
 #define RECEIVERS_SAVE_MS 60000 /* how often to save the list of offline peers */
-/* Up to this many registered peers are remembered, too. Their times are renewed this often. */
+/* While the registry has at most this many peers, each new one is remembered as a receiver of
+ * stored messages, because it may go offline while this node is down. LIVE_NAMES_RENEW_MS is how
+ * often such entries are renewed, so that they do not expire while the peer is registered. */
 #define LIVE_NAMES_MAX      1000
 #define LIVE_NAMES_RENEW_MS (6 * 3600000)
 /* Delay before a message is offered again to a registered peer that did not accept it. It doubles
@@ -250,7 +258,7 @@ static_assert(HTTP_JOB_MAX_BYTES + 1024 <= STREAM_TEXT_MAX_BYTES, "a job does, t
 #define SIGNAL_RECENT_MAX 32
 /* Maximum number of offers per announce, as in WebTorrent's own tracker. */
 #define SIGNAL_OFFERS_MAX 82
-/* How long an offer remains open to answers. WebTorrent clients drop their offers after 50 s. */
+/* How long a WebRTC offer can be answered. WebTorrent clients drop their offers after 50 s. */
 #define SIGNAL_OFFER_MS 60000
 /* How many received WebRTC offers a client can still answer. If there are more, the oldest is
  * forgotten. */
@@ -259,8 +267,8 @@ static_assert(HTTP_JOB_MAX_BYTES + 1024 <= STREAM_TEXT_MAX_BYTES, "a job does, t
  * client that cannot have the ID should be told within a second. The time is only checked every
  * HTTP_TICK_MS. */
 #define SIGNAL_TAKEN_MS 400
-/* How long a client waits for an ID after the ID's current holder has not answered a ping. The
- * holder's connection is about to be closed. */
+/* How much longer a signalling client waits for an ID once the ID's current holder has failed to
+ * answer a ping. This leaves time for the holder's connection to be closed. */
 #define SIGNAL_UNHEARD_MS 1000
 /* How long the holder of an ID has to answer a ping if another client wants the same ID. The holder
  * may be a phone that has to wake up first, or a lost packet may have to be sent again. Together
@@ -281,9 +289,9 @@ static_assert(HTTP_JOB_MAX_BYTES + 1024 <= STREAM_TEXT_MAX_BYTES, "a job does, t
  * the other. */
 #define SIGNAL_DELAY_MS      1000
 #define SIGNAL_LONG_DELAY_MS 3000
-/* Maximum number of messages that are held back for a client by these delays. Each comes from
- * another client that has just joined, so no more clients than this can join a room during the
- * delay. */
+/* Maximum number of messages that are held back for one client by SIGNAL_DELAY_MS or
+ * SIGNAL_LONG_DELAY_MS. Each comes from another client that has just joined, so no more clients
+ * than this can join a room during the delay. */
 #define SIGNAL_DELAYED_MAX 1024
 
 /* --- GET /v1/watch --- */

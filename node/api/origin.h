@@ -12,13 +12,13 @@
 
 /* This node's host names, to recognise web pages that it has served itself. */
 struct origin_names {
-    /* Port of the API, or 0 if other machines can reach it. The Host header may then contain any
-     * name. */
+    /* Port of the API, for checking the Host header. 0 if other machines can reach the API, in
+     * which case Host may contain any name. */
     uint16_t port;
     const char *host_name;
     const char *own_url;
-    /* If true, pages from this machine may change data, whatever their port, and "*" in
-     * --cors-origin does not extend this to other sites. */
+    /* If true, web pages from this machine may change data, whatever their port. Pages from other
+     * sites may not, even if --cors-origin is "*". */
     bool is_local;
 };
 
@@ -40,8 +40,8 @@ const char *origin_refusal(const struct http_request *, const char *allowed,
  * forwarded the request, or if the page's site has pointed its own DNS name at this machine. */
 bool origin_is_this_machine(const struct http_request *, const struct origin_names *);
 
-/* Returns true if the user has followed a link to this address. Pages cannot fake this, because it
- * is the browser that sets the headers. Browsers only send them to https:// sites and to this
+/* Returns true if the user has followed a link to this address, according to the Sec-Fetch-*
+ * headers. Pages cannot fake these, but browsers only send them to https:// sites and to this
  * machine. Call this only if all headers of the request were kept (HEADER_REST). */
 bool origin_is_link(const struct http_request *);
 

@@ -225,9 +225,9 @@ void api_free(struct api *api)
     http_free(&api->http);
 }
 
-/* Returns true if the event says that another node's process has ended, and with it all that this
- * node knew of our jobs: it seems dead, or it has restarted before it did. Call this before the
- * event is applied to the view. */
+/* Returns true if the event says that another node has died or restarted, and so has forgotten our
+ * jobs. A quick restart shows only as a higher epoch. Call this before the event is applied to the
+ * view, which still has the old epoch. */
 static bool has_lost_node(const struct api *api, const struct gossip_event *event)
 {
     if (event->kind != GOSSIP_EVENT_MEMBER || event->member.is_self)

@@ -38,8 +38,8 @@ bool installer_split(struct span file, struct span *programs, struct span *scrip
     return true;
 }
 
-/* Maps a program's file into memory until the process ends. The file must not change or shrink:
- * Linux does not allow anybody to write to a running program, and dpkg replaces files whole. */
+/* Maps a program's file into memory until the process ends. This is safe because the file cannot
+ * change or shrink: Linux forbids writing to a running program, and dpkg replaces files whole. */
 static struct span file_map(const char *path)
 {
     struct stat about;

@@ -32,7 +32,7 @@ void pages_free(struct api *api)
 
 const struct page_file *pages_find(struct span path)
 {
-    /* The console shows its view "Try it" if its address is /demo. */
+    /* /demo serves the console, which opens its "Try it" view at that path. */
     if (span_equal(path, span_of_text("/demo")))
         path = span_of_text("/");
     for (size_t i = 0; i < page_files_count; i++)

@@ -39,7 +39,7 @@ struct page_file {
     const char *path;    /* URL path, such as "/clients/web/..." */
     const char *type;    /* Content-Type */
     const char *etag;    /* weak ETag, derived from the file's hash */
-    const char *headers; /* the first one, PAGE_PACKED, is only for the compressed file */
+    const char *headers; /* header lines; the first (PAGE_PACKED) is only sent with gzip */
     const char *data, *end;
     const char *packed, *packed_end; /* the file, compressed with gzip */
 };

@@ -104,8 +104,8 @@ static bool path_is(struct span path, const struct route *route, struct span *id
 {
     const char *pattern = route->path;
 
-    /* Fast path, since most routes have no "{...}". Do not use it if the request's own path
-     * contains a "{". */
+    /* Fast path, since most routes have no "{...}". Skip it for a route that has one, because `id`
+     * must be set even if the path contains that placeholder literally. */
     if (path.len == route->len && memcmp(path.data, pattern, path.len) == 0 &&
         strchr(pattern, '{') == NULL)
         return true;

@@ -39,8 +39,8 @@ enum {
     WANTS_RPC = 1024, /* expects a JSON-RPC message, read with rpc_body_of */
     TAKES_REQUESTS = PASSES_ON | TAKES_JOBS,
     TAKES_LETTERS = TAKES_JOBS | WANTS_JSON,
-    /* Without --key-file, there are no access tokens. Programs on this machine, and its pages, then
-     * need none for this route. */
+    /* Without --key-file, no access tokens exist, so programs and web pages on this machine may use
+     * this route without one. */
     OPEN_ON_HOST = 2048,
     /* This bit and all higher bits contain the right that the client needs (caller.h). Rights that
      * depend on the peer are checked by the route's function. */

@@ -5,7 +5,8 @@
 #include <stdlib.h>
 #include <time.h>
 
-/* Tolerated difference between the clocks. NTP may slew a clock by up to 1.8 s per hour. */
+/* Drift between the wall clock and the monotonic clock that clock_follow ignores. NTP may slew a
+ * clock by up to 1.8 s per hour. */
 #define AHEAD_SLACK_MS 1000
 
 static uint64_t clock_us(clockid_t id)

@@ -5,9 +5,10 @@
 #include <malloc.h>
 #include <stdlib.h>
 
-/* Twice this much free memory stays in the heap. A message of 1 MiB is copied a few times on its
- * way through the node. In new pages, each copy takes five times as long, and together they would
- * keep an HTTP thread busy for over two milliseconds. */
+/* Size of the block that heap_init frees, which makes glibc keep twice this much free memory in the
+ * heap. A message of 1 MiB is copied a few times on its way through the node. In new pages, each
+ * copy takes five times as long, and together they would keep an HTTP thread busy for over two
+ * milliseconds. */
 #define HEAP_BLOCK_BYTES (4u << 20)
 
 /* Sets up malloc. Call this before starting threads, or each gets a heap of its own. */
@@ -16,10 +17,11 @@ static inline void heap_init(void)
     /* Limits glibc to two heaps, one for gossip and one for HTTP. By default, each thread gets its
      * own, which never shrinks. */
     mallopt(M_ARENA_MAX, 2);
-    /* glibc raises its limits to the largest block that was freed so far, up to 32 MiB. Do not set
-     * them with mallopt, because they would then stay as they are: large answers could not reuse
-     * each other's memory, and new pages would cost ten times as much as writing the answer.
-     * `volatile` keeps the compiler from removing both calls. */
+    /* Freeing a large block raises glibc's mmap and trim thresholds, which follow the largest block
+     * freed so far, up to 32 MiB. Do not set them with mallopt, because they would then stop
+     * rising: large answers could not reuse each other's memory, and new pages would cost ten times
+     * as much as writing the answer. `volatile` keeps the compiler from removing the malloc and the
+     * free. */
     void *volatile block = malloc(HEAP_BLOCK_BYTES);
     free(block);
 }

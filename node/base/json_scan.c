@@ -291,8 +291,8 @@ bool json_scan_equals(struct span string, struct span text)
     uint32_t code;
     size_t at = 0;
 
-    /* The JSON string needs room for the text and two quotes, because an escape sequence is never
-     * shorter than its character. */
+    /* A JSON string shorter than `text` plus two quotes cannot equal it, because an escape sequence
+     * is never shorter than its character. */
     if (string.len < text.len + 2)
         return false;
     if (has_quotes(string) && !has_escapes(string))

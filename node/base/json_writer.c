@@ -171,7 +171,7 @@ void writer_text(struct json_writer *json, struct span text)
             writer_escape(json->out, code);
         at = end + (code >= 0x80 && code != TEXT_NO_CHARACTER ? 2 : 1);
     }
-    if (end > at) /* an empty text may be NULL */
+    if (end > at) /* skip an empty text, whose data may be NULL */
         buffer_add(json->out, text.data + at, end - at);
     buffer_add(json->out, "\"", 1);
 }

@@ -165,8 +165,8 @@ void loop_measure(struct loop *loop, struct turns *of)
     loop->woken.data = loop->waits.data = loop;
     ev_check_start(loop->ev, &loop->woken);
     ev_prepare_start(loop->ev, &loop->waits);
-    /* The two watchers only measure time, so they should not keep the loop running when all others
-     * have stopped. */
+    /* The `woken` and `waits` watchers only measure time, so they should not keep the loop running
+     * when all others have stopped. */
     ev_unref(loop->ev);
     ev_unref(loop->ev);
 }
@@ -179,7 +179,7 @@ static void on_io(struct ev_loop *ev, ev_io *io, int revents)
     unsigned ready = 0;
 
     (void)ev;
-    if (revents & (EV_READ | EV_ERROR)) /* reading will then return the error */
+    if (revents & (EV_READ | EV_ERROR)) /* after an error, the callback's read will report it */
         ready |= LOOP_READ;
     if (revents & EV_WRITE)
         ready |= LOOP_WRITE;

@@ -34,7 +34,7 @@ struct addr net_from_system(const struct sockaddr *);
  * a listener. If the port is 0, the system chooses one, which is stored in *addr. IPv6 sockets do
  * not accept IPv4. Returns -1 and sets errno on failure. */
 int net_open(int type, struct addr *addr);
-/* Like net_open, but this machine may get the address later. */
+/* Like net_open, but also binds to an address that this machine does not have yet. */
 int net_open_early(int type, struct addr *addr);
 
 /* Returns the part of the address that identifies a client. For IPv6, this is the /64 prefix,

@@ -18,6 +18,6 @@
  * (loop_visit). This takes about 0.1 ms, during which neither thread can do anything else, such as
  * answering a probe. */
 #define BRIDGE_VISIT_MAX 8
-/* Larger messages are never processed on behalf of a sleeping thread. It is woken for them
- * instead. */
+/* Maximum size of a message that one thread processes on behalf of a sleeping one (loop_visit). For
+ * a larger message, the sleeping thread is woken. */
 #define BRIDGE_VISIT_TEXT_BYTES (16u << 10)

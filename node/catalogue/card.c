@@ -156,6 +156,6 @@ void card_entry_put(struct json_writer *json, const struct profile *profile, con
     for (size_t i = 0; i < peer->archetype_count; i++)
         writer_text(json, peer->archetypes[i]);
     writer_array_close(json);
-    if (profile->example_count > 1) /* ARD requires at least two */
+    if (profile->example_count > 1) /* ARD requires at least two example queries */
         put_examples(json, "representativeQueries", profile);
 }

@@ -6,15 +6,16 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Length of the vectors in struct meaning. Large enough for good precision. Only a component that
- * has more than a quarter of the whole length would exceed an int8_t, and is limited to that. */
+/* Euclidean length to which the vectors in struct meaning are scaled. It is large for good
+ * precision. Only a component of more than about a quarter of this length exceeds an int8_t, and is
+ * clamped to 127. */
 #define MEANING_LENGTH 450
 
 /* A word in meanings.bin, which is sorted by hash. */
 struct known_word {
     uint8_t hash[4];                       /* big-endian */
-    uint8_t length;                        /* frequent words have short vectors */
-    uint8_t steps[MEANING_DIMENSIONS / 4]; /* 2 bits for each dimension: 0 to 3 for -3, -1, 1, 3 */
+    uint8_t length;                        /* the vector's scale; small for frequent words */
+    uint8_t steps[MEANING_DIMENSIONS / 4]; /* 2 bits per dimension, meaning -3, -1, 1 or 3 */
 };
 
 /* Embeds meanings.bin with the assembler, because C11 has no #embed. */

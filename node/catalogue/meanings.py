@@ -25,8 +25,8 @@ import spacy
 
 WORDS = 50000
 DIMENSIONS = 192
-FREQUENT = 1e-3  # a word that makes up this share of all texts gets a vector of half the length
-COMMON = 3  # number of directions to remove, in which the vectors of all texts are alike
+FREQUENT = 1e-3  # word frequency at which a word's vector is halved; frequent words count less
+COMMON = 3  # number of principal directions to remove, because all texts are alike along them
 SPLITTER = pathlib.Path(__file__).with_name("words.c")  # has the list of stop words
 
 

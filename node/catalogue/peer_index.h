@@ -23,7 +23,8 @@
  * ones are ignored. */
 #define PEER_WORDS_MAX     128
 #define QUESTION_WORDS_MAX 32
-/* Limit that also counts repeated words, since each takes time to look up. */
+/* Maximum number of words to read from a search text, including repeated ones, since each takes
+ * time to look up. */
 #define QUESTION_READ_MAX 256
 
 /* Size of the table that counts how many peers use each word. Words whose hashes start with the

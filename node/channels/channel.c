@@ -148,7 +148,7 @@ bool channel_hear(struct channel *channel, struct buffer *room)
     if (len <= 0)
         return len < 0 && errno == EAGAIN;
     channel->is_ready = tls_has_input(channel->tls);
-    /* Each number is a TLS record of its own, so it always arrives whole. */
+    /* Each acknowledgement is a TLS record of its own, so its 8 bytes always arrive together. */
     return len % NUMBER_BYTES == 0 &&
            forget_taken(channel, number_from_bytes(numbers + len - NUMBER_BYTES));
 }

@@ -9,14 +9,14 @@
 #include "crypto/key.h"
 #include "node/http/tls.h"
 
-/* TLS_AES_128_GCM_SHA256, as RFC 8446, appendix B.4, writes it. A pre-shared key belongs to the
- * hash of a cipher suite. */
+/* The ID of the cipher suite TLS_AES_128_GCM_SHA256 (RFC 8446, appendix B.4). OpenSSL needs a suite
+ * for each pre-shared key, because TLS 1.3 ties the key to the suite's hash function. */
 static const unsigned char cipher_number[] = {0x13, 0x01};
 
 /* --- Keys --- */
 
-/* Includes the cluster's name, so that a node never connects to another cluster with the same
- * key. */
+/* Derives a channel's key from a cluster key. Mixes in the cluster's name, so that a node never
+ * connects to another cluster that has the same key. */
 static struct channel_key channel_key_of(const struct seal_keyring *ring, size_t index)
 {
     struct channel_key key;
@@ -67,8 +67,9 @@ static struct channel_keys *keys_of(const SSL *ssl)
     return SSL_CTX_get_app_data(SSL_get_SSL_CTX(ssl));
 }
 
-/* Selects the first key, like seal_packet. OpenSSL copies the name before it calls this function
- * again. Without a key, the handshake fails. */
+/* OpenSSL's callback for the sender's pre-shared key: selects the first key, like seal_packet. One
+ * buffer per thread is enough for the key's name, because OpenSSL copies it before the next call.
+ * Without a key, the handshake fails. */
 static int choose_key(SSL *ssl, const EVP_MD *hash, const unsigned char **name, size_t *len,
                       SSL_SESSION **session)
 {
@@ -98,7 +99,8 @@ static const struct channel_key *key_named(const struct channel_keys *keys, cons
     return NULL;
 }
 
-/* Stores the key's name with the connection, for channel_keys_allow. */
+/* OpenSSL's callback for the receiver's pre-shared key: finds the key that the sender has named.
+ * Stores that name with the connection, for channel_keys_allow. */
 static int find_key(SSL *ssl, const unsigned char *name, size_t len, SSL_SESSION **session)
 {
     struct channel_keys *keys = keys_of(ssl);

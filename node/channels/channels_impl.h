@@ -40,10 +40,10 @@ struct channels {
  * messages begin with other bytes. */
 #define CORE_FIRST_BYTE 250
 enum core_kind {
-    CORE_MARK = 1, /* the notes after this one are in the channel */
+    CORE_MARK = 1, /* the sender has switched to TCP: later notes arrive on the channel */
     CORE_AGAIN,    /* a note follows that may have got lost in a broken channel */
 };
-#define CORE_HEAD_BYTES 18 /* first byte, kind, the channel's number, and the note's */
+#define CORE_HEAD_BYTES 18 /* CORE_FIRST_BYTE, kind, channel number, note number */
 void core_head_write(uint8_t out[CORE_HEAD_BYTES], enum core_kind, uint64_t channel, uint64_t note);
 
 /* Starts the timer for the channels' timeouts. Call this when there is a new channel. */
@@ -57,8 +57,8 @@ void outgoing_flush(struct channels *);
 void outgoing_on_time(struct channels *);
 /* Closes all channels. Later notes open new ones, unless the node is stopping. */
 void outgoing_close_all(struct channels *);
-/* Closes the channel to this node. Call this if the gossip core may have lost its marks, because
- * the receiver does not read the channel without them. */
+/* Closes the channel to this node. Call this if the gossip core may have lost the marks that
+ * announce the switch to TCP (channels.h): the receiver does not read the channel without them. */
 void outgoing_renew(struct channels *, uint64_t node);
 /* Forgets all notes to this node, which is dead, or all notes if `node` is 0. */
 void outgoing_drop(struct channels *, uint64_t node);
@@ -79,7 +79,7 @@ void incoming_on_again(struct channels *, uint64_t node, uint64_t number, uint64
 void incoming_on_time(struct channels *);
 /* Closes the channels whose key is no longer valid. */
 void incoming_check_keys(struct channels *);
-/* Closes all channels from this node, which seems to be dead. If it is not, it sends again what we
- * have not acknowledged, and we still recognise those notes. */
+/* Closes all channels from a node that seems to be dead. If the node is alive after all, it resends
+ * the notes that we have not acknowledged, and we can still detect duplicates among them. */
 void incoming_close_from(struct channels *, uint64_t node);
 void incoming_free_all(struct channels *);

@@ -12,14 +12,14 @@
 #include "node/channels/channels_impl.h"
 #include "node/channels/limits.h"
 
-/* After its connection has ended, a channel is kept until the next one from the same node is in
- * use, or until incoming_on_time frees it. Meanwhile, notes that the sender sends again must be
- * recognised. */
+/* A channel from another node. It outlives its connection, so that duplicates can be detected among
+ * the notes that the sender resends. It is freed once the next channel from that node is in use, or
+ * by incoming_on_time. */
 struct incoming {
     LIST_ENTRY(incoming) next;
     uint64_t node, number; /* 0 until the sender has introduced itself */
     size_t marks;          /* number of core queues whose mark has arrived (channels.h) */
-    uint64_t until_ms;     /* when all marks must have arrived */
+    uint64_t until_ms;     /* deadline for the marks that open the channel (channels.h) */
     size_t unacknowledged_bytes;
     struct channel channel;
 };
@@ -58,8 +58,8 @@ static void on_incoming_ready(void *owner, unsigned ready)
 
     (void)ready;
     from->channel.is_ready = true;
-    /* Do not read notes before the marks have arrived. Until then, the loop would report the same
-     * input again and again. */
+    /* Notes must not be read before the sender's marks have arrived (channels.h). Stop watching the
+     * socket until then, or the loop would report the same input again and again. */
     if (from->node != 0 && !incoming_is_open(from))
         loop_fd_watch(&from->channel.watcher, 0);
 }
@@ -110,8 +110,8 @@ static void incoming_acknowledge(struct channels *all, struct incoming *from)
     from->unacknowledged_bytes = 0;
 }
 
-/* Reads the first message, in which the sender introduces itself. Returns false if it is invalid.
- * The receiver's tag is wrong if we have taken over another node's address. */
+/* Reads the first message, in which the sender introduces itself. Returns false if it is invalid or
+ * meant for another node, as happens if we have taken over that node's address. */
 static bool incoming_meet(struct channels *all, struct incoming *from, struct span hello)
 {
     const struct api *api = all->api;
@@ -173,7 +173,7 @@ static struct incoming *incoming_find(const struct channels *all, uint64_t node,
     return from;
 }
 
-/* Frees the earlier channels of a node, whose notes have all arrived. */
+/* Frees the node's channels other than `now` that were in use. All their notes have arrived. */
 static void forget_earlier(struct channels *all, const struct incoming *now)
 {
     struct incoming *next;
@@ -211,8 +211,8 @@ void incoming_on_again(struct channels *all, uint64_t node, uint64_t number, uin
 
 /* --- Time, and other nodes --- */
 
-/* Frees channels that take too long to open, and those that were last used so long ago that the
- * sender has closed them, and has sent again what was missing. */
+/* Frees channels that take too long to open. Also frees long-unused ones: by now their sender has
+ * closed them and resent any missing notes. */
 void incoming_on_time(struct channels *all)
 {
     struct incoming *next;

@@ -2,7 +2,7 @@
 /* limits.h - all limits of connections between nodes, and the reasons for them */
 #pragma once
 
-/* Maximum amount of data that waits for a slow node. What belongs to a single job is limited by
+/* Maximum amount of data that is queued for a slow node. A single job's share of it is limited by
  * JOB_UNREAD_MAX_BYTES. */
 #define CHANNEL_UNSENT_MAX_BYTES (32u << 20)
 #define CHANNEL_KEPT_BYTES       (256u << 10) /* larger buffers are freed once they are empty */
@@ -22,7 +22,7 @@
  * up to the maximum. */
 #define CHANNEL_RETRY_MS     5000
 #define CHANNEL_RETRY_MAX_MS (10 * 60 * 1000)
-/* Channels that carried nothing for this long are closed. Firewalls keep connections for longer. */
+/* Channels that carried nothing for this long are closed, before a firewall would drop them. */
 #define CHANNEL_IDLE_MS 30000
 /* If the other node acknowledges nothing for this long, the channel is broken, as in
  * gossip/stream/. */

@@ -17,7 +17,7 @@
 
 enum outgoing_state {
     OUTGOING_RESTS = 0, /* there is no connection; one may be opened at `until_ms` */
-    OUTGOING_WAITS,     /* for the receiver to accept the channel, until `until_ms` */
+    OUTGOING_WAITS,     /* waiting until `until_ms` for the receiver to accept the channel */
     OUTGOING_MARKS,     /* accepted; sending a mark through each core queue (channels.h) */
     OUTGOING_OPEN,
     OUTGOING_BROKEN, /* resending unacknowledged notes through the gossip core */
@@ -26,8 +26,8 @@ enum outgoing_state {
 struct outgoing {
     LIST_ENTRY(outgoing) next;
     uint64_t node;
-    /* Identifies the channel. Random, because the receiver may still know those from before a
-     * restart. */
+    /* Identifies the channel. Random, because the receiver may still remember our channel numbers
+     * from before a restart. */
     uint64_t number;
     enum outgoing_state state;
     uint8_t marks; /* number of core queues that have got a mark (channels.h) */
@@ -92,8 +92,8 @@ static bool send_marks(const struct channels *all, struct outgoing *to)
     return true;
 }
 
-/* Sends the notes that the receiver has not taken. They have numbers, because it may have taken
- * some without having told us. Returns false if the core has no room for more at the moment. */
+/* Resends unacknowledged notes through the gossip core. Each is numbered, so that the receiver can
+ * skip those that it already has. Returns false if the core has no room for more at the moment. */
 static bool resend(const struct channels *all, struct outgoing *to)
 {
     struct channel_note note;
@@ -233,7 +233,8 @@ void outgoing_turn(struct channels *all)
     {
         if (!to->channel.is_ready)
             continue;
-        /* New channels and those that are still sending are not idle. */
+        /* Activity on the socket counts as use, so that a channel is not closed as idle while it is
+         * new or its notes are still being acknowledged. */
         to->channel.used_ms = all->api->http.now_ms;
         if (!channel_hear(&to->channel, &all->room)) {
             outgoing_fail(all, to);

@@ -197,7 +197,8 @@ void connect_take_peer(struct connect *connect, const struct pending *registrati
     connect->lost = RESULT_OK;
     connect->registration = ++api->connects->registrations;
     connect->worker.has_registered = true;
-    /* The latest connection gets the peer's messages, also those that another has not confirmed. */
+    /* The latest connection gets the peer's messages, including those that an earlier connection
+     * has not confirmed. So detach the mailbox from the earlier one. */
     if (mailbox_connection(api, connect->heartbeat.peer_id) != NULL && !has_mailbox(connect))
         mailbox_detach(api, connect->heartbeat.peer_id);
     connect_work_again(connect);

@@ -72,7 +72,7 @@ struct connect_request {
 struct connect_terms {
     uint32_t ttl_s;
     bool ends_with_page, ends_with_connection;
-    bool confirms; /* the client confirms each message that has an id, and this node keeps it */
+    bool confirms; /* the client confirms messages with an id; they are stored until then */
 };
 
 /* Returns how often the lease is renewed. A peer that ends with its connection is renewed more

@@ -282,9 +282,9 @@ void connect_pass_on(struct connect *connect)
     connect->other_node = 0;
 }
 
-/* Handles a note that another node also has a connection for this peer. If this node took the peer
- * over from that node, the other connection must be newer, because there was none at the time. In
- * this case, hands the peer back. */
+/* Handles a note that `node` also has a connection for this peer. If we took the peer over from
+ * `node`, which had no connection then, its connection must be newer than ours. In that case, hands
+ * the peer back. */
 static void hear_of_other(struct connect *connect, uint64_t node)
 {
     bool is_later = node == connect->taken_from;

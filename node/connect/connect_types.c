@@ -236,7 +236,7 @@ static void begin_watch(struct connect *connect, struct http_exchange *exchange,
     connect->watcher = watcher_new(api, watch_filter_new(&api->query.peers, api->view.hash_key),
                                    api->query.last_event_id);
     connect->watcher->stream.conn = connect->conn.websocket.stream.conn;
-    /* The client gets no answer to this request, only the events. */
+    /* A watch request gets no answer of its own, only the watch's events. */
     api_answer(api, exchange, &(struct api_answer){.status = 204});
 }
 

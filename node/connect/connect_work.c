@@ -291,7 +291,7 @@ static void refuse_long_job(struct connect *connect, uint64_t run)
 }
 
 /* Tells a worker that takes no more jobs how many requests to its HTTP server are still under way,
- * so that it does not end before them. */
+ * so that the worker does not exit before they finish. */
 static void say_open(struct connect *connect)
 {
     struct json_writer json;

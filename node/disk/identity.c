@@ -124,8 +124,8 @@ uint64_t identity_next_epoch(int dir, uint64_t wall_ms)
 
     line[len > 0 ? len : 0] = '\0';
     if ((len >= 0 || errno != ENOENT) && !epoch_parse(line, &last)) {
-        /* Continue without it: the epoch can be derived from the wall clock, and if that is too
-         * low, another member corrects it when the node joins. */
+        /* Continue without the saved epoch: a new one can be derived from the wall clock, and if
+         * that is too low, another member corrects it when the node joins. */
         log_say(LOG_LEVEL_WARNING, "store.epoch_damaged",
                 "the file `epoch` is damaged; going on from the wall clock");
         last = 0;

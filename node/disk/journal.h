@@ -26,8 +26,8 @@ struct span journal_read(const struct journal *);
 /* Queues a line, which must end with "\n". Returns its number, which is higher than all previous
  * ones, or 0 if too many bytes are waiting for a slow disk. */
 uint64_t journal_add(struct journal *, struct span line);
-/* Replaces all lines, including queued ones. This counts as one more line, whose number is
- * returned. */
+/* Replaces all lines, including queued ones. Returns a new line number, like journal_add, which
+ * journal_written reaches once the replacement is on the disk. */
 uint64_t journal_replace(struct journal *, struct span lines);
 /* Writes a shorter version of the lines to `out`, for example without outdated ones. Runs on the
  * journal's thread, so it must not use any data that can change. */

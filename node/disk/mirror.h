@@ -40,7 +40,7 @@ bool mirror_load(struct mirror *, const struct snapshot_entry *);
 /* Removes restored leases that expired while the node was not running. Keeps their records until
  * mirror_forget_expired is called. */
 void mirror_expire(struct mirror *, uint64_t wall_ms);
-/* Returns the record of an expired lease, or NULL if there are no more than `index` of them. */
+/* Returns the record of the expired lease at `index`, or NULL if `index` is past the last one. */
 struct blob *mirror_expired_at(const struct mirror *, size_t index);
 void mirror_forget_expired(struct mirror *);
 

@@ -47,8 +47,8 @@ int store_directory(const struct store *);
 /* Returns the content of the snapshot, to be read with mirror_walk_begin and mirror_walk_next. Call
  * this only before store_start. */
 struct mirror *store_mirror(struct store *);
-/* Returns the record of a lease that expired while the node was not running, or NULL if there are
- * no more than `index` of them. After store_start, there are none. */
+/* Returns the record at `index` among the leases that expired while the node was not running, or
+ * NULL if `index` is past the last one. After store_start, there are none. */
 struct blob *store_expired_at(const struct store *, size_t index);
 /* Starts the writing thread. Returns false if the system cannot create one. */
 bool store_start(struct store *);

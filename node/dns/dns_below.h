@@ -11,6 +11,7 @@
 #include "node/dns/dns_name.h"
 #include "node/view/view.h"
 
-/* Returns true if this name has subdomains. Returns false without checking if there are too many
- * names: few resolvers ask label by label, and most of them continue anyway. */
+/* Returns true if this name has subdomains. If there are too many names to search (DNS_LOOKS_MAX),
+ * returns false. That does little harm: few resolvers ask label by label, and most of those
+ * continue even after being told that a name does not exist. */
 bool dns_has_below(const struct view *, const struct dns_name *);

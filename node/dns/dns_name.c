@@ -105,9 +105,9 @@ static enum dns_kind read_archetype(struct dns_name *name, const struct span *la
     return name->text.len > 0 ? DNS_ARCHETYPE : DNS_NOTHING;
 }
 
-/* Splits the labels into archetype and zone. The archetype is the first label, or the first two if
- * they form a service name such as "_printer._tcp". The rest is the zone, so a zone may contain
- * dots. */
+/* Splits the labels into archetype and zone. After a service name such as "_printer._tcp", all
+ * remaining labels are the zone, which may then contain dots. Otherwise the zone is the last label,
+ * and the archetype is everything before it. */
 static enum dns_kind read_zone(struct dns_name *name, const struct span *labels, size_t count)
 {
     size_t own = is_service(labels, count) ? 2 : count > 0 ? count - 1 : 0;
@@ -145,8 +145,8 @@ static enum dns_kind read_peer(struct dns_name *name, const struct span *labels,
     return DNS_PEER;
 }
 
-/* Reads the end of a name such as "printer.80.reputation". Returns false if it is another name,
- * such as that of the archetype "reputation". */
+/* Reads the minimum reputation from a name such as "printer.80.reputation". Returns false if the
+ * name does not end like this, as for the archetype "reputation" itself. */
 static bool read_min_score(struct dns_name *name, const struct span *labels, size_t count)
 {
     uint64_t score;

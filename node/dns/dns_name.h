@@ -65,8 +65,8 @@ void dns_name_map(struct dns_name *);
 /* Writes a peer's DNS name in wire format. */
 void dns_name_of_peer(struct span peer_id, const struct dns_domain *,
                       uint8_t out[DNS_NAME_MAX_BYTES], size_t *len);
-/* Writes a node's DNS name in wire format. If the node's own name is not a valid host name, writes
- * the name that all nodes share. */
+/* Writes a node's DNS name in wire format. If the node's own name is not a valid host name, leaves
+ * it out, which gives a name such as "node.aurora.". */
 void dns_name_of_node(struct span node_name, const struct dns_domain *,
                       uint8_t out[DNS_NAME_MAX_BYTES], size_t *len);
 /* Converts a host name to DNS wire format. Returns false if it is invalid. */
