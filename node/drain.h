@@ -27,9 +27,10 @@ struct drain {
     size_t thread_count;
     enum drain_phase phase;
     uint64_t until_ms; /* when the phase ends, even if clients or messages are left */
-    /* Clients left when until_ms was last set. If there are fewer by then, it is extended. */
+    /* Number of clients that remained when until_ms was last set. If fewer remain at until_ms, the
+     * phase is extended. */
     uint64_t clients;
-    uint64_t jobs_ms; /* time for running jobs to finish, once load balancers know */
+    uint64_t jobs_ms; /* time for running jobs to finish, after the notice phase */
     uint64_t jobs_until_ms;
     uint64_t extended_ms; /* when the service manager was last asked for more time */
     struct loop_timer timer;

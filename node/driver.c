@@ -184,7 +184,7 @@ static void drain_events(struct driver *driver)
 
     while (bridge_has_room(driver->bridge) && gossip_next_event(driver->gossip, &event)) {
         if (accused_is_told(&driver->accused, &event))
-            continue; /* already reported, and this kind of event holds no memory to release */
+            continue; /* a repeated accusation; such events hold no memory to release */
         narrate_event(driver->narrator, &event);
         act_on(driver, &event);
         bridge_push_event(driver->bridge, &event);
@@ -275,8 +275,9 @@ static void driver_on_readable(void *context, unsigned ready)
     driver_receive(socket->driver, socket->number);
 }
 
-/* Tells the other nodes when this one can no longer save its data, and when it can again. A disk
- * that is nearly full may fail every other time, so it counts as well only after DISK_WELL_MS. */
+/* Tells the other nodes when this one can no longer save its data, and when it can again. A nearly
+ * full disk may fail intermittently, so it only counts as recovered after DISK_WELL_MS without
+ * failures. */
 static void tell_disk(struct driver *driver, struct gossip_time now)
 {
     if (driver->store != NULL && store_is_failing(driver->store)) {

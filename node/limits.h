@@ -9,7 +9,7 @@
 #define CONFIG_HOST_MAX_BYTES 255 /* RFC 1035, section 2.3.4 */
 /* Addresses kept per host name. The node contacts at most SEEDS_MAX in total. */
 #define HOST_ADDRESSES_MAX 64
-/* small, because every request's path is compared with each prefix */
+/* Maximum number of URL prefixes. Small, because every request's path is compared with each one. */
 #define CONFIG_PREFIXES_MAX     8
 #define CONFIG_PREFIX_MAX_BYTES 64
 #define CONFIG_FILE_MAX_BYTES   65536
@@ -35,7 +35,8 @@
  * takes effect soon. */
 #define CERTIFICATE_LOOK_MS 2000
 
-/* How long a disk must work again before the other nodes are told. Each change is sent to all. */
+/* How long a failed disk must work again before the node announces its recovery. Each announcement
+ * goes to all nodes, so a flapping disk would otherwise cause a lot of traffic. */
 #define DISK_WELL_MS 5000
 
 /* Administrators' orders, such as revoked tokens, spread through the cluster as peers. This is how

@@ -24,7 +24,7 @@ void nearby_keyring(const struct seal_keyring *cluster, struct seal_keyring *out
     memcpy(out->scope, cluster->scope, sizeof out->scope);
     for (size_t i = 0; i < cluster->count; i++) {
         hash_of("nearby-key", cluster->keys[i].bytes, SEAL_KEY_BYTES, &key);
-        /* cannot fail: `cluster` has the same number of keys, and all are different */
+        /* cannot fail: the keyring has room, and distinct cluster keys give distinct hashes */
         (void)seal_keyring_add(out, key.bytes);
     }
     key_wipe(&key, sizeof key);

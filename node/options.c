@@ -528,8 +528,8 @@ void option_set_default(const struct option *option, struct node_config *config)
     assert(is_set);
     (void)is_set;
     if (option->says_more)
-        /* the hash of an unset option, so that a reload notices if someone sets the default
-         * explicitly */
+        /* Reset the hash to 0, which means "not set", so that a reload notices if somebody sets the
+         * option explicitly to its default. */
         config->option_hashes[option - options] = 0;
 }
 

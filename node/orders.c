@@ -21,8 +21,8 @@ static uint64_t now_s(void)
     return clock_wall_ms() / 1000;
 }
 
-/* Schedules a check that all nodes know the administrators' orders, unless one is due soon.
- * Postponing it on every call could delay it forever. */
+/* Schedules a check that all nodes know the administrators' orders. Does nothing if one is already
+ * due soon, because restarting the timer on every call could delay the check forever. */
 static void look_soon(struct orders *orders)
 {
     if (!orders->will_look_soon)

@@ -18,8 +18,8 @@
 /* maximum number of conflicting client peers to replace per check; the next check follows soon */
 #define ORDERS_RIVALS_MAX 16
 
-/* A client's peer whose id is reserved for announcing a revoked token. A client can take this id
- * after the node that announced the revocation has died. */
+/* A peer that a client has registered under an id that is reserved for announcing a revoked token.
+ * This can happen after the node that announced the revocation has died. */
 struct order_rival {
     char token_id[CLAIMS_ID_SIZE];
     /* hash of the lease token, needed to replace the peer */
@@ -32,7 +32,8 @@ struct orders {
     struct store *store;
     struct loop_wake changed;
     struct loop_timer timer;
-    /* Dead members to forget, which other nodes may still consider alive. */
+    /* Administrators' orders to forget a dead member. Each is retried while the gossip core still
+     * considers the member alive. */
     struct order forgets[ORDERS_FORGET_MAX];
     size_t forget_count;
     struct order_rival rivals[ORDERS_RIVALS_MAX];
@@ -43,8 +44,8 @@ struct orders {
      * and `listed_at` are the positions in the lists of revoked and known tokens. */
     bool is_under_way;
     size_t revoked_at, listed_at;
-    /* True if the check also renews the peers that announce orders and tokens, before their leases
-     * expire. */
+    /* True if the current check of tokens must also renew the peers that announce orders and
+     * tokens, before their leases expire. */
     bool must_renew;
     uint64_t renewed_ms;
 };

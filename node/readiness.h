@@ -28,8 +28,8 @@ struct judgement {
     uint64_t doubted_since_ms;
     uint64_t looked_ms;
     struct heard {
-        /* Number of packets at the last check, and when packets from members that seem dead first
-         * and last arrived, or 0. */
+        /* packets: how many had been received in total at the last check. first_ms and last_ms:
+         * when the first and the latest packet from a seemingly dead member arrived, or 0. */
         uint64_t packets, first_ms, last_ms;
     } heard; /* packets that arrived while all other members seemed dead */
 };

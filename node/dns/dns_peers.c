@@ -22,7 +22,7 @@ static struct span peer_zone(const struct view *view, const struct view_peer *pe
 
 bool dns_zone_is_known(const struct view *view, struct span zone)
 {
-    if (zone.len == 0) /* dns_name_map leaves it empty if it is too long */
+    if (zone.len == 0) /* an overlong zone name maps to an empty one (dns_name_map) */
         return false;
     for (size_t i = 0; i < view->member_count; i++)
         if (view->members[i]->state < MEMBER_DEAD && span_equal(view->members[i]->dns_zone, zone))

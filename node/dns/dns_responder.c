@@ -42,8 +42,8 @@ static bool desk_apply(struct dns_responder *desk)
 }
 
 /* Applies pending events first, because the whole node has to wait if their queue is full. Then
- * computes the canonical forms of new names. One name takes as long as a batch of events, so only
- * one is handled at a time. */
+ * converts new names to their canonical DNS form. Converting one name takes as long as a batch of
+ * events, so this checks for new events after each name. */
 void dns_responder_catch_up(struct dns_responder *desk)
 {
     uint64_t until_us = clock_mono_us() + DNS_EVENTS_SHARE_US;

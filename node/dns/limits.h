@@ -20,7 +20,7 @@
 #define DNS_LOOKS_MAX 4096
 /* How many peers ahead of the current one to prefetch into the CPU cache. */
 #define DNS_PREFETCH 8
-/* how much of each record to prefetch; most addresses are in this part */
+/* How many bytes of each peer's record to prefetch. The address is usually within them. */
 #define DNS_PREFETCH_BYTES 256
 /* Maximum number of archetypes with the same canonical name, such as "Web" and "WEB". */
 #define DNS_SPELLINGS_MAX 32
@@ -53,8 +53,9 @@
 #define DNS_LOCAL_MAX_BYTES 65000
 #define DNS_MAX_BYTES       65535
 
-/* Size of the answer cache (dns_cache.h), which takes up to 2 MiB. A question is answered from the
- * cache only if it is repeated at least 400 times per second. */
+/* Size of the answer cache (dns_cache.h), which takes up to 2 MiB. A question is only served from
+ * the cache once it has had DNS_CACHE_ANSWERS answers within DNS_CACHE_MS, which takes 400
+ * repetitions per second. */
 #define DNS_CACHE_ENTRIES        32
 #define DNS_CACHE_ANSWERS        8
 #define DNS_CACHE_ANSWER_BYTES   8192
@@ -66,10 +67,10 @@
 #define DNS_BATCH    32
 #define DNS_BATCH_US 300
 
-/* Bytes per second for one client, as described in docs/DNS.md. The limit is low because an
- * attacker can forge a victim's address to direct answers at it. Real clients that need more can
- * use TCP, where this is impossible. The last quarter is reserved for short answers that tell them
- * to do so. */
+/* Bytes per second of UDP answers to one client, as described in docs/DNS.md. The limit is low
+ * because an attacker can forge a victim's address to direct answers at it. Real clients that need
+ * more can use TCP, where addresses cannot be forged. The last quarter of the limit is reserved for
+ * truncated answers, which tell clients to retry over TCP. */
 #define DNS_BYTES_PER_S       65536
 #define DNS_WHOLE_BYTES_PER_S (DNS_BYTES_PER_S / 4 * 3)
 /* Limit for a whole network, as a multiple of the limit for one client. It is needed because an

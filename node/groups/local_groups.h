@@ -80,8 +80,8 @@ bool group_claim(struct group_member *);
 /* Returns what all members need from the message, such as its decrypted text. Only the first call
  * reads it. Call this from a member's `hear` function. The member must have set `reading_new`. */
 struct group_reading *group_read(struct group_member *, struct shared_text *text);
-/* Prepares to read a large message on another thread. Returns NULL if its group has no members that
- * need this. The caller owns the result. */
+/* Prepares to parse or decrypt a large message on another thread. Returns NULL if no member of its
+ * group needs it parsed or decrypted. The caller owns the result. */
 struct group_reading *group_reading_begin(const struct api *, const struct letter *);
 /* Returns a different member of the same group on each call (round robin). Clients of several
  * protocols may have joined the same group, so check the member's `hear` function first. */

@@ -407,8 +407,8 @@ bool http_exchange_is_early(const struct http_exchange *exchange)
     return conn->deferred != exchange && fair_owner_has_work(&conn->client->work[TURN_LONG]);
 }
 
-/* Limits how many responses to one client make progress at the same time, because each may use a
- * lot of memory. */
+/* Requeues an unfinished response so that at most HTTP_LONG_AT_ONCE responses to one client make
+ * progress at the same time, because each may use a lot of memory. */
 void http_conn_resume(struct http_conn *conn)
 {
     if (conn->deferred == NULL)
@@ -469,8 +469,8 @@ void http_stream_wake(struct http_stream *stream)
     http_conn_enqueue(stream->conn, TURN_STREAM);
 }
 
-/* Ends the stream. Sets was_refused, so that the socket stays open until the client has read
- * everything. While the server is stopping, this would take too long. */
+/* Ends the stream. Sets was_refused, which keeps the socket open until the client has read
+ * everything, except when the server is stopping and has no time to wait. */
 void http_stream_end(struct http_stream *stream)
 {
     struct http_conn *conn = stream->conn;

@@ -99,8 +99,8 @@ static inline void http_put_text(struct http_exchange *exchange, const char *tex
 
 void http_put_number(struct http_exchange *, uint64_t);
 
-/* Header names and most values are literals, whose lengths the compiler computes. This saves time,
- * since each response has a dozen headers. */
+/* Appends a string literal to the headers. Its length is known at compile time, which saves a
+ * strlen() for each of a response's dozen headers. */
 #define HTTP_PUT(exchange, literal)      http_put(exchange, "" literal, sizeof literal - 1)
 #define HTTP_PUT_LINE(exchange, literal) HTTP_PUT(exchange, literal "\r\n")
 #define HTTP_PUT_HEADER(exchange, name, value) \

@@ -28,7 +28,8 @@ struct idle_client {
 
 struct idle_clients {
     size_t conn_count;
-    /* The clients of each class, in the order in which they joined it. */
+    /* Clients grouped by their number of idle connections (IDLE_CLASSES). Each list is in order of
+     * insertion. */
     TAILQ_HEAD(, idle_client) classes[IDLE_CLASSES];
 };
 
@@ -41,8 +42,8 @@ void idle_begin(struct idle_clients *, struct idle_client *, struct idle_conn *,
 void idle_end(struct idle_clients *, struct idle_conn *);
 /* Returns the client's longest idle connection, or NULL if none is idle. */
 struct idle_conn *idle_longest_of(const struct idle_client *);
-/* Returns the longest idle connection of a client with more idle connections than most, or NULL if
- * no connection is idle. */
+/* Picks one of the clients with the most idle connections, and returns its longest-idle connection.
+ * Returns NULL if no connection is idle. */
 struct idle_conn *idle_longest(const struct idle_clients *);
 /* Returns the same client's connection that became idle after this one, or NULL. */
 struct idle_conn *idle_next(const struct idle_conn *);

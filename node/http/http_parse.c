@@ -535,7 +535,7 @@ void http_parse_rest(struct http_parse *parse, bool is_last)
 {
     if (is_last || parse->message.head.capacity > HTTP_KEEP_HEAD_BYTES) {
         buffer_free(&parse->message.head);
-        buffer_free(&parse->repeat); /* a repeated request would reuse the headers just freed */
+        buffer_free(&parse->repeat); /* the cached request relies on the headers just freed */
     }
     buffer_free(&parse->message.body);
     parse->is_reading = false;

@@ -8,8 +8,8 @@
 void http_message_init(struct http_message *message)
 {
     *message = (struct http_message){0};
-    /* Twice the limit, because http_parse.c copies a header's value when another line continues
-     * it. */
+    /* Allow twice the size limit for headers, because http_parse.c copies a header's value when
+     * another line continues it. */
     buffer_init(&message->head, 2 * HTTP_HEAD_MAX_BYTES);
     buffer_init(&message->body, HTTP_BODY_MAX_BYTES);
 }

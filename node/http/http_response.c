@@ -71,7 +71,8 @@ static int on_response_value(http_parser *parser, const char *data, size_t len)
     return 0;
 }
 
-/* Returns 1 if the response has no body although its headers describe one. */
+/* Called when the headers are complete. Returns 1 for a response to HEAD, which tells http-parser
+ * to expect no body even though the headers describe one. */
 static int on_response_head(http_parser *parser)
 {
     struct http_response *response = parser->data;
@@ -81,7 +82,8 @@ static int on_response_head(http_parser *parser)
     if (response_is_interim(parser))
         return 0;
     response_end_value(response);
-    /* HTTP has no higher status. It means an error of the server (RFC 9110, section 15). */
+    /* A status above 599 is invalid, and must be treated as a server error (RFC 9110, section
+     * 15). */
     response->status = parser->status_code < HTTP_STATUS_END ? parser->status_code : 502;
     response->has_head = true;
     response->has_length = (parser->flags & F_CONTENTLENGTH) != 0;

@@ -48,7 +48,7 @@ struct http_team {
     struct table by_address;
     /* Connections, except those that stay open only until the client has read everything. */
     size_t count;
-    size_t socket_count; /* all connections */
+    size_t socket_count; /* number of connections, including lingering ones */
     size_t size;
     struct http_seat seats[];
 };

@@ -83,8 +83,8 @@
  * Envoy for an hour. If new connections need room, idle ones are closed earlier (http_idle.h). */
 #define HTTP_IDLE_MS 3660000
 /* Time after a response during which a connection is not closed to make room for another connection
- * of the same client, since its next request may be on the way. The shorter time applies when file
- * descriptors are scarce. */
+ * of the same client, since its next request may be on the way. HTTP_IN_USE_SHORT_MS applies
+ * instead when file descriptors are scarce. */
 #define HTTP_IN_USE_MS       1000
 #define HTTP_IN_USE_SHORT_MS 20
 /* Time limit for the TLS handshake, during which a connection needs the most memory. */
@@ -127,16 +127,15 @@
 
 /* --- Descriptors (http_capacity.h) --- */
 
-/* File descriptors reserved for the rest of the node: 23 if all options are used, 8 for clients of
- * the control socket, and some for short-lived ones, such as files, name lookups and
- * certificates. */
+/* File descriptors reserved for the rest of the node: up to 23 that stay open, 8 for clients of the
+ * control socket, and some for short-lived uses, such as files, name lookups and certificates. */
 #define HTTP_OTHERS_DESCRIPTORS 48
 #define HTTP_THREAD_DESCRIPTORS 2  /* for each thread's event loop and its wake-up */
 #define HTTP_CHECKS_MAX         64 /* simultaneous health checks of peers */
 /* Connections to the HTTP servers behind workers on this machine. */
 #define HTTP_UPSTREAMS_MAX 256
-/* TCP connections to other nodes, and as many from them (node/channels/). Larger clusters use them
- * for the nodes that have exchanged jobs lately. */
+/* Maximum number of TCP connections to other nodes, and separately from them (node/channels/). In a
+ * cluster with more nodes, they go to the nodes with which we have recently exchanged jobs. */
 #define HTTP_CHANNELS_MAX 64
 /* Even if file descriptors are scarce, HTTP gets at least a sixth of them. */
 #define HTTP_FEW_SHARE 6

@@ -40,7 +40,7 @@ struct ssl_ctx_st;
 struct tls;
 
 struct tls *tls_new(struct tls_certificate *, int number);
-/* Like tls_new, but with other settings, and for either side of a connection. */
+/* Like tls_new, but uses the given OpenSSL context, and can act as either client or server. */
 struct tls *tls_new_with(struct ssl_ctx_st *, int number, bool is_client);
 void tls_free(struct tls *);
 
@@ -49,7 +49,7 @@ void tls_free(struct tls *);
  * EAGAIN, try again later. */
 ssize_t tls_receive(struct tls *, void *out, size_t size, struct buffer *room);
 ssize_t tls_send(struct tls *, const struct iovec *, int count, struct buffer *room);
-/* Returns what a callback of the settings has stored with SSL_set_app_data, or NULL. */
+/* Returns the value that an OpenSSL callback has stored with SSL_set_app_data, or NULL. */
 void *tls_app_data(const struct tls *);
 /* Returns true if there is more input to read. Always check this, because the event loop does not
  * notice input that has already been read from the socket. */

@@ -209,7 +209,8 @@ static bool pem_use(SSL_CTX *context, const struct pem_pair *pair, const struct 
     X509_free(own);
     if (!is_right)
         return pem_refuse_by_library(&files[0], "clients would not accept it", error);
-    /* If our certificate was not the first one, the others are probably out of order as well. */
+    /* If the key's certificate was not the first in the file, the rest of the chain is probably out
+     * of order as well, so let OpenSSL sort it. */
     if (place > 0)
         SSL_CTX_build_cert_chain(context, SSL_BUILD_CHAIN_FLAG_CHECK |
                                               SSL_BUILD_CHAIN_FLAG_IGNORE_ERROR |

@@ -96,8 +96,8 @@ struct websocket {
     size_t control_bytes;
 
     struct buffer output; /* encoded frames that are being sent */
-    /* If is_lasting, the caller keeps the last frame's text until it is sent, so it is not copied
-     * into `output`, but sent after it. */
+    /* Payload of the last frame if is_lasting is set. The application keeps this text valid until
+     * it is sent, so it is sent after `output` instead of being copied there. */
     struct span text;
     bool is_lasting;
     size_t sent;

@@ -60,7 +60,7 @@ static bool hear_one(struct api *api, struct http_exchange *exchange,
     struct json_writer json;
 
     if (one.kind == BODY_TEXT && job_content_is(&one, "application/json")) {
-        one.kind = BODY_JSON; /* the whole line is JSON, so there is no need to state the type */
+        one.kind = BODY_JSON; /* embed it in the line as JSON, which needs no content type */
         one.type = span_of("", 0);
     }
     if (exchange->state != EXCHANGE_IN_PARTS)

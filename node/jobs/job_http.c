@@ -118,7 +118,8 @@ static void answer(struct api *api, struct http_exchange *exchange,
     char type[TYPE_MAX_BYTES];
     struct buffer lines;
 
-    /* This is half of what http_put_more accepts, so there is room for the node's other headers. */
+    /* Limit these headers to half of what http_put_more accepts, to leave room for the headers that
+     * the node adds. */
     buffer_init(&lines, HTTP_HEAD_MAX_BYTES);
     buffer_add_text(&lines, UNTRUSTED_HEADERS);
     put_headers(&lines, content);

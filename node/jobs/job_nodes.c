@@ -168,7 +168,7 @@ static bool job_search_take(const struct api *api, struct job_search *search,
 
     search->matches++;
     if (names == NULL) {
-        /* If the job has a key, all peers must be ranked, because any of them may come first. */
+        /* A search for a job with a key never ends early, because any peer may rank first. */
         add_peer(api, &search->places, peer, key, search->job);
         return key == NULL && !search->is_again && search->matches == JOB_SEARCH_MATCHES_MAX;
     }
@@ -274,8 +274,8 @@ static void job_search_enqueue(struct api *api, struct job_search *search)
                           &search->turn, search->last != NULL ? 0 : SIZE_MAX);
 }
 
-/* Starts a search. Runs its first step immediately, which is enough for most searches. Only queues
- * a search that repeats an earlier one for the same job, because it is less urgent. */
+/* Starts a search, and runs its first step immediately, which is enough for most searches. A
+ * repeated search for the same job is less urgent, so it is queued instead. */
 static void job_search_begin(struct api *api, struct job_search *search)
 {
     search->slot->search = search;
@@ -348,7 +348,7 @@ static void take_steps(struct api *api, struct fair_queue *queue, uint64_t until
 
     while (clock_mono_us() < until_us && (next = fair_queue_next(queue)) != NULL) {
         struct job_search *search =
-            (struct job_search *)(void *)next; /* `turn` is the struct's first member */
+            (struct job_search *)(void *)next; /* `next` points to the search's first member */
         if (job_search_step(api, search, until_us))
             job_search_end(api, search);
         else

@@ -380,7 +380,7 @@ bool job_requests_want_json(const struct api *api, const struct job_action *act)
 
     struct job_content content;
 
-    /* Errors are always sent as JSON. */
+    /* A worker's error is converted to JSON even for clients that otherwise get raw bytes. */
     return job != NULL &&
            (job->request->reply->wants_json ||
             (job_content_read(letter_text(act->text), &content) && content.error.data != NULL));

@@ -29,7 +29,9 @@ struct job_requests {
 
 /* A job that a client has requested on one node, and continues on another. */
 struct left_job {
-    struct job_ticket ticket; /* its secret is 0 if no peer has begun the job: submit it again */
+    /* Lets the client continue the job. If ticket.secret is 0, no worker had started the job, and
+     * it must be submitted again. */
+    struct job_ticket ticket;
     char peer_id[PEER_ID_MAX_BYTES + 1]; /* "" unless the request was for all matching peers */
 };
 struct left_jobs {
@@ -51,7 +53,7 @@ struct job_request_terms {
     bool is_open;
     bool waits, repeats;
     bool is_pipe;          /* the worker may switch to a different protocol; see job_request_hear */
-    struct left_jobs left; /* set if the request was made on another node */
+    struct left_jobs left; /* jobs to continue, if the client has come from another node */
     /* all matching peers do the job, and each peer's answer becomes a part of the whole answer */
     bool is_for_all;
 };

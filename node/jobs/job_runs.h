@@ -15,7 +15,7 @@
 
 struct job_run {
     uint64_t worker, run; /* numbers of the worker and its job in jobs/; never reused */
-    uint64_t began_ms;    /* wall-clock time */
+    uint64_t began_ms;    /* when the worker got the job (wall clock) */
     const char *state;    /* such as "running" or "failed"; NULL if this place is free */
     char peer_id[PEER_ID_MAX_BYTES];
     size_t peer_id_len;
@@ -29,7 +29,8 @@ struct job_runs {
 
 void job_runs_begin(struct job_runs *, uint64_t worker, uint64_t run, struct span peer_id,
                     uint64_t wall_ms);
-/* Sets how a job ended. `state` is a constant. Ignores jobs that are not running or not kept. */
+/* Records how a job ended. `state` must be a string literal. Does nothing if the job has already
+ * ended, or is no longer in the ring buffer. */
 void job_runs_end(struct job_runs *, uint64_t run, const char *state);
 /* Ends all running jobs of a worker whose connection is lost. */
 void job_runs_lose(struct job_runs *, uint64_t worker);

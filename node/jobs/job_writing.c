@@ -128,7 +128,7 @@ bool job_writing_read(const struct api *api, struct job_content *content, const 
     if (text != writing->text || writing->is_running)
         return job_text_read(content, letter_text(text));
     *content = writing->content;
-    content->room = NULL; /* `writing` still owns it */
+    content->room = NULL; /* the caller must not free this buffer: `writing` owns it */
     content->written = buffer_span(&writing->body);
     return writing->is_valid;
 }

@@ -37,16 +37,18 @@ struct connected_worker {
     bool brings_jobs;
     /* is_failing: the peer's record says that the worker keeps failing; only valid if is_known */
     bool is_known, is_failing;
-    /* Set by the connection when it has registered its peer. The worker then keeps its history,
-     * even if the id is open. */
+    /* Set when this worker's own connection has registered the peer. The worker then keeps its job
+     * history, although the new registration may look like a change of owner. */
     bool has_registered;
-    /* Hashes of the peer to which the worker's history belongs, of that peer's owner, and of the
-     * owner in the latest record. */
+    /* Hashes for detecting that the job history belongs to somebody else. known_id and known_as:
+     * the peer id and the owner that the history belongs to. seen_owner: the owner in the latest
+     * record. */
     uint64_t known_id, known_as, seen_owner;
     /* told_bytes: traffic caused by writing the reputation into the peer's record. told_ms: when it
      * was last written, or when the peer connected. */
     uint64_t told_bytes, told_ms;
-    /* Each urgent write of the reputation moves this time REPUTATION_LAG_MS into the future. */
+    /* Rate limit for urgent writes of the reputation: each one adds REPUTATION_LAG_MS to this time,
+     * and none is allowed while it is too far in the future. */
     uint64_t urgent_until_ms;
     /* Sends the worker an action: JOB_START, JOB_READ, JOB_STOP, JOB_RETURN or JOB_MOVED. Returns
      * false for a JOB_START if the worker still has unread messages. */
@@ -125,13 +127,12 @@ void workers_check_health(struct api *);
 /* --- Reputation (worker_reputation.c) --- */
 
 /* Replaces `told`, the reputation from the peer's record, with the worker's current one. Returns
- * false, and leaves it alone, if the worker has nothing newer to say, or the peer has another
- * owner. */
+ * false, and leaves `told` unchanged, if it is already up to date or the peer has a new owner. */
 bool worker_update_reputation(const struct api *, const struct connected_worker *,
                               const struct record *, struct reputation *told);
-/* Writes the worker's reputation into its peer's record, if it has changed, and is urgent, overdue
- * or within the traffic budget. Writes any change at once if `is_last` says that the worker
- * disconnects. */
+/* Writes the worker's changed reputation into its peer's record, provided that the change is
+ * urgent, overdue or within the traffic budget. Set `is_last` if the worker is disconnecting: any
+ * change is then written at once. */
 void worker_tell_reputation(struct api *, struct connected_worker *, bool is_last);
 /* Replaces the worker's history with the reputation in its peer's record, if the worker is new or
  * the peer has another owner. Returns true if the record's score has changed since the last call.

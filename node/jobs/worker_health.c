@@ -5,9 +5,9 @@
 #include "node/jobs/work.h"
 #include "node/peers/checks.h"
 
-/* Compares the health in the peer's record, and updates it if it differs. Then returns false,
- * because the core ignores the update if the record has changed meanwhile: the caller must check
- * again. */
+/* Updates the peer's record if it disagrees with `is_failing`. Returns false if an update was
+ * needed. The caller must then check again later, because the gossip core ignores the update if the
+ * record has changed in the meantime. */
 static bool worker_tell(struct api *api, const struct connected_worker *worker, bool is_failing)
 {
     const struct view_peer *peer = view_peer_find(&api->view, worker->peer_id);
@@ -20,7 +20,8 @@ static bool worker_tell(struct api *api, const struct connected_worker *worker, 
     (void)health_read(&record, &health);
     if ((health.sight == SEEN_FAILING) == is_failing)
         return true;
-    /* The record is written anyway, so the jobs that explain the new health come for free. */
+    /* The record is about to be rewritten anyway, so add the latest reputation, which explains the
+     * change in health, at no extra cost. */
     (void)worker_update_reputation(api, worker, &record, &health.reputation);
     (void)health_tell(api, &record, &health, is_failing ? SEEN_FAILING : SEEN_NOTHING);
     return false;
@@ -40,14 +41,16 @@ void workers_check_health(struct api *api)
             workers->slots[api->work->looked_at++ % workers->capacity].item;
         if (worker == NULL)
             continue;
-        /* With another score, the worker may match other queries with min_reputation. */
+        /* If the worker's score has changed, match it against the jobs again, because their queries
+         * may contain min_reputation. */
         if (worker_follow_record(api, worker))
             jobs_worker(api->work->jobs, api->http.now_ms, worker->number, worker->slots);
         bool is_failing = jobs_worker_paused(api->work->jobs, worker->number);
         if (!worker->is_known || is_failing != worker->is_failing)
             worker->is_known = worker_tell(api, worker, is_failing);
         worker->is_failing = is_failing;
-        /* The core ignores a second update of the same record version, so health goes first. */
+        /* Publish the reputation only once the record shows the right health, because the gossip
+         * core accepts only one update per version of a record. */
         if (worker->is_known)
             worker_tell_reputation(api, worker, false);
     }

@@ -14,8 +14,9 @@
 #include "node/peers/checks.h"
 #include "node/view/health.h"
 
-/* Returns a hash of the peer's id and of whoever holds that id. Anybody can take over an open id,
- * so each of its registrations counts as another owner. */
+/* Returns a hash that identifies the peer's id and its owner. Anybody can take over an id that has
+ * neither a signature nor a lease token, so each registration of such an id counts as a new
+ * owner. */
 static uint64_t owner_of(const struct api *api, const struct record *record)
 {
     uint64_t id = view_hash(&api->view, record->peer.peer_id);
@@ -35,8 +36,9 @@ static uint64_t write_cost(const struct api *api, const struct view_peer *peer)
     return members > 1 ? (members - 1) * (REPUTATION_WRITE_BYTES + peer->record->len) : 0;
 }
 
-/* Returns true if the reputation in the peer's record, `told`, is still up to date. The usual
- * duration may be off by one level, because a median keeps moving between neighbouring ones. */
+/* Returns true if the reputation in the peer's record, `told`, is still up to date. The median job
+ * duration (`usual`) may differ by one step of its scale, because it keeps alternating between
+ * neighbouring steps. */
 static bool is_told(const struct reputation *told, const struct reputation *now)
 {
     return told->jobs == now->jobs && told->answered == now->answered && told->last == now->last &&
@@ -45,7 +47,8 @@ static bool is_told(const struct reputation *told, const struct reputation *now)
            now->last_ms - told->last_ms < REPUTATION_OLD_MS;
 }
 
-/* Returns true if the change is urgent: the score has jumped, or it rests on far more jobs. */
+/* Returns true if the new reputation must be published soon: its score has jumped, or it is based
+ * on far more jobs than the published one. */
 static bool may_not_wait(const struct reputation *told, const struct reputation *now)
 {
     return now->jobs >= 10 * told->jobs ||
@@ -84,8 +87,9 @@ bool worker_update_reputation(const struct api *api, const struct connected_work
 
     now.last_ms = (int64_t)view_wall_ms(&api->view, now.last_ms);
     reputation_fade(&now, wall_ms);
-    /* Another connection of the same peer may have had a later job. A time in the future only
-     * means that a clock was wrong. */
+    /* Do not overwrite a newer reputation, which another connection of the same peer may have
+     * written. If its last job lies in the future, a clock was wrong, so it does not count as
+     * newer. */
     bool is_outdated = now.last_ms < told->last_ms && told->last_ms <= wall_ms;
     if (now.jobs == 0 || worker->known_as != owner_of(api, record) || is_outdated ||
         is_told(told, &now))
@@ -119,7 +123,8 @@ void worker_tell_reputation(struct api *api, struct connected_worker *worker, bo
     if (!is_due && !(may_not_wait(&told, &health.reputation) && urgent_take(worker, now_ms)))
         return;
     struct gossip_command command = observe(api, &record, &health, room);
-    /* Beside a long health check path, the record has no room for the reputation. */
+    /* Skip a write that would not change the record. This happens if a long health check path
+     * leaves no room for the reputation. */
     if (span_equal(command.seen.text, statement_observed(&record)) || !api_tell_core(api, &command))
         return;
     worker->told_bytes += cost_bytes;
@@ -138,8 +143,9 @@ bool worker_follow_record(struct api *api, struct connected_worker *worker)
     uint64_t id = view_hash(&api->view, worker->peer_id), owner = owner_of(api, &record);
     if (worker->known_id == id && worker->has_registered)
         worker->known_as = owner;
-    /* The record changes before the connection learns that the registration was its own. So
-     * another owner only counts if it is still there at the next call. */
+    /* Reload the reputation if the worker is new or its peer has a new owner. A new owner must be
+     * seen on two calls in a row: when the worker itself registers again, the record changes before
+     * has_registered is set. */
     if (worker->known_id != id || (worker->known_as != owner && worker->seen_owner == owner)) {
         worker->known_id = id;
         worker->known_as = owner;

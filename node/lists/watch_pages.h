@@ -29,9 +29,10 @@ struct watch_page {
     /* Number of the first change after the page was made, and the time at which the page was
      * made. */
     uint64_t change, made_ms;
-    /* Owned. NULL if none of the checked peers matched the filter. */
+    /* The page's text (owned), or NULL if none of the checked peers matched the filter. */
     struct shared_text *text;
-    /* Lengths of the peer ids in `after` and `last`. `bytes` is 0 if the cache entry is free. */
+    /* Lengths of the peer ids in `after` and `last`, respectively. `bytes` is 0 if the cache entry
+     * is free. */
     size_t after_bytes, bytes;
     char after[PEER_ID_MAX_BYTES];
     char last[PEER_ID_MAX_BYTES]; /* the last peer that was checked for this page */

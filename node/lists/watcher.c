@@ -327,7 +327,7 @@ static enum offer watcher_look(struct api *api, struct watcher *watcher)
 
 struct piece {
     const char *line;
-    struct shared_text *text; /* not owned */
+    struct shared_text *text; /* the event without its first line; not owned */
 };
 
 /* Determines the event that tells the client about a change. Returns false if the change does not

@@ -129,7 +129,8 @@ void agent_list(struct api *api, const struct api_call *call, const struct agent
 /* Returns `len`, or slightly less if the text would otherwise be cut inside a UTF-8 character. */
 static size_t whole_characters(struct span text, size_t len)
 {
-    /* A character has at most three continuation bytes. Text that is not UTF-8 may have more. */
+    /* Step back over at most three continuation bytes, the most that a UTF-8 character has. Invalid
+     * text could contain any number of them. */
     for (int i = 0; i < 3 && len > 0 && len < text.len && (text.data[len] & 0xc0) == 0x80; i++)
         len--;
     return len;
@@ -227,7 +228,8 @@ static void on_job_answered(struct http_exchange *exchange)
     struct span sender = mcp_member_of(exchange, "from"), from;
     uint8_t room[2 * PEER_ID_MAX_BYTES + 2];
 
-    /* If the worker has failed, only the error response has its name. */
+    /* Take the worker's name from the response's "from": if the job failed, we have no other source
+     * for it. */
     if (sender.len <= sizeof room && json_scan_text(sender, room, &from))
         hear_content(job_of(exchange), &(struct job_content){.from = from});
     job_of(exchange)->has_ended = true;

@@ -17,7 +17,7 @@
 /* A message that an agent has sent. */
 struct agent_sent {
     char id[TOKEN_TEXT_BYTES];
-    enum message_state told; /* the last state that the agent was told */
+    enum message_state told; /* the message's state as last reported to the agent */
 };
 
 struct agent {

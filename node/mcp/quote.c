@@ -13,9 +13,9 @@ static size_t line_break_bytes(struct span text, size_t at)
 
     if (next[0] >= '\n' && next[0] <= '\r')
         return left >= 2 && memcmp(next, "\r\n", 2) == 0 ? 2 : 1;
-    if (left >= 2 && next[0] == 0xc2 && next[1] == 0x85) /* U+0085 */
+    if (left >= 2 && next[0] == 0xc2 && next[1] == 0x85) /* U+0085, "next line" */
         return 2;
-    if (left >= 3 && next[0] == 0xe2 && next[1] == 0x80) /* U+2028 and U+2029 */
+    if (left >= 3 && next[0] == 0xe2 && next[1] == 0x80) /* line and paragraph separators */
         return next[2] == 0xa8 || next[2] == 0xa9 ? 3 : 0;
     return 0;
 }

@@ -196,7 +196,7 @@ static void result_write(struct large_answer *answer)
     }
 }
 
-/* Marks the messages as read if the agent gets them. */
+/* Frees the tool's result. If it was sent to the agent, marks the messages in it as read. */
 static void result_end(struct large_answer *answer, bool is_sent)
 {
     struct result *result = result_of(answer);
@@ -206,7 +206,7 @@ static void result_end(struct large_answer *answer, bool is_sent)
         mailbox_read_letter(api, result->agent, result->messages[i].letter, is_sent);
         letter_release(result->messages[i].letter);
     }
-    /* The mailbox may have room now for job answers that did not fit. */
+    /* Reading has made room in the mailbox, so let mcp_turn retry job answers that did not fit. */
     api->mcp->has_news |= result->count > 0;
     buffer_free(&result->id);
     buffer_free(&result->text);

@@ -276,8 +276,9 @@ static void put_receipts(const struct mcp_call *call, struct buffer *text)
     }
 }
 
-/* Warns the agent once that its earlier tasks are lost, or it would wait for their answers forever.
- * Jobs are only kept in memory, so the node cannot tell whether this agent had any. */
+/* Tells the agent, once, when this node started and that tasks given before then are lost, so that
+ * it does not wait for their answers forever. Every agent gets this warning: jobs are only kept in
+ * memory, so the node cannot tell which agents had any. */
 static void put_start(const struct mcp_call *call, struct buffer *text)
 {
     if (call->agent->knows_of_start)

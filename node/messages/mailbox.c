@@ -358,8 +358,9 @@ void mailbox_detach(struct api *api, struct span peer_id)
 
 /* --- Messages that arrive --- */
 
-/* Returns true if the message may not enter its mailbox yet. A connection gets it at once, so the
- * message would only be lost if both this node and the client crashed before it is saved. */
+/* Returns true if the message must reach the disk before it enters its mailbox. A mailbox with a
+ * connection does not wait: its client gets the message at once, so the message is only lost if
+ * both this node and the client crash before it is saved. */
 static bool waits_for_disk(const struct message *message)
 {
     return !message->is_saved && message->to->mailbox->connection == NULL;

@@ -456,7 +456,7 @@ static void read_message(struct message_store *store, const struct json_object *
 
     (void)line_number(line, "ended", &ended_ms);
     if (message != NULL && message->to == NULL && data.len > 0) {
-        receipt_drop(store, message); /* returned unread, so the message is waiting again */
+        receipt_drop(store, message); /* the message came back unread, so it is waiting again */
         message = NULL;
     }
     if (message == NULL) {

@@ -43,7 +43,7 @@ struct message {
     struct receiver *to;         /* NULL once the message is finished */
     char id[TOKEN_TEXT_BYTES];
     enum message_state state;
-    uint64_t written_ms, ended_ms; /* wall-clock times */
+    uint64_t written_ms, ended_ms; /* when the message was written and finished (wall clock) */
     uint64_t origin;               /* tag (short id) of the node where the message was written */
     uint64_t holder;               /* client whose memory quota includes this message, or 0 */
     /* sender, receiver and data; without data once the message is finished */

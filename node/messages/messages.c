@@ -333,8 +333,9 @@ void messages_on_update(struct api *api, const struct gossip_event *event)
     if (!messages->has_begun)
         return;
     statement_record_of(event->peer.record, &record);
-    /* Also remember peers that appear, because they may leave while this node is off. In a large
-     * registry, they would only push each other out. */
+    /* Remember a peer's name when it appears, not only when it leaves, because it may leave while
+     * this node is down, and messages to unknown names are refused. Skip this in a large registry,
+     * where the names would only evict each other. */
     bool is_new =
         event->kind == GOSSIP_EVENT_PEER_UP && view_peer_count(&api->view) <= LIVE_NAMES_MAX;
     if ((is_down || is_new) && !is_unlisted(record.peer.archetypes, record.peer.archetype_count))
@@ -350,7 +351,8 @@ void messages_on_update(struct api *api, const struct gossip_event *event)
     receiver_continue(api, receiver);
 }
 
-/* Keeps the names of peers that stay registered from expiring. */
+/* Refreshes the last-seen time of remembered peers that are still registered, so that their names
+ * do not expire. */
 static void renew_names(struct api *api)
 {
     struct receiver *receiver;

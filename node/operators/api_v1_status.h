@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* api_v1_status.h - records when the problems began that GET /v1/status reports */
+/* api_v1_status.h - records the start time of each problem that GET /v1/status reports */
 #pragma once
 
 struct api;

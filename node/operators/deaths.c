@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* deaths.c - remembers when nodes died or left, so that a restart does not make it news again */
+/* deaths.c - remembers when nodes died or left, so that these events are not reported again after a
+ * restart */
 #include "node/operators/deaths.h"
 
 #include <string.h>
@@ -10,7 +11,8 @@
 /* A death is saved under the node's tag. When the node is back, an empty object replaces it. */
 static const char no_death[] = "{}";
 
-/* Returns true if this run of the node, in this incarnation, is covered by the saved death. */
+/* Returns true if this epoch and incarnation of a node are no newer than those of its saved death,
+ * so that they are no evidence that the node is back. */
 static bool is_covered(struct span death, uint64_t epoch, uint64_t incarnation)
 {
     uint64_t dead_epoch = past_number(death, "epoch");

@@ -92,7 +92,8 @@ static void departure_forget(struct departures *departures, struct departure *de
     mem_free(departure);
 }
 
-/* Makes a departure without its time and record, and forgets the peer's previous one. */
+/* Creates an entry for a peer's departure, and forgets the peer's previous one. The caller fills in
+ * the time and the record. */
 static struct departure *departure_new(struct departures *departures, const struct record *record,
                                        enum peer_down_reason reason, struct span home)
 {
@@ -121,7 +122,8 @@ static void departure_insert(struct departures *departures, struct departure *de
         list->unsaved = departure;
 }
 
-/* Returns true if the departure's hour has room for another rare departure of its kind. */
+/* Returns true if the departure counts as rare, which protects it from being pushed out by a busy
+ * hour. Only the first few departures of each kind in each hour do, up to an hourly total. */
 static bool is_rare(const struct departures *departures, const struct departure *departure)
 {
     const struct departure *earlier;
@@ -276,7 +278,8 @@ static void departures_save(struct departures *departures, size_t count_max)
 
 void departures_on_time(struct departures *departures)
 {
-    /* While the disk fails, departures wait in the lists, whose length is limited. */
+    /* Write nothing while the disk is failing. Unsaved departures wait in memory, in lists of
+     * limited length. */
     if (departures->journal == NULL || journal_is_failing(departures->journal))
         return;
     departures_save(departures, DEPARTURES_SAVED_PER_S);

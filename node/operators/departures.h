@@ -34,7 +34,7 @@ struct departures *departures_new(const struct view *);
 /* Reads the journal in the data directory `dir`. Later departures are saved there, unless `loop` is
  * NULL. */
 void departures_open(struct departures *, int dir, struct loop *);
-/* Saves the remaining departures, and frees all. */
+/* Writes any unsaved departures to the journal, and frees all memory. */
 void departures_free(struct departures *);
 /* Remembers a GOSSIP_EVENT_PEER_DOWN. */
 void departures_add(struct departures *, const struct view *, const struct gossip_event *);

@@ -46,8 +46,8 @@ static struct history_sample sums_now(const struct api *api)
 
     http_team_sum(api->http.team, &stats);
     sums.requests = stat_read(&stats.requests);
-    /* Count only what this node itself has refused. The status does not tell: workers may answer
-     * with 429, too. */
+    /* Count only requests that this node itself has refused. Counting responses with status 429
+     * would be wrong, because workers may also answer jobs with that status. */
     sums.refused = stat_read(api_stat(&stats, refused)) + stat_read(&stats.connections_refused);
     sums.messages = api->view.status.stats.letters_delivered;
     sums.jobs = stat_read(api_stat(&stats, jobs_answered));
@@ -57,7 +57,7 @@ static struct history_sample sums_now(const struct api *api)
     return sums;
 }
 
-/* Returns a sample for the time since the periods were last saved. */
+/* Returns the counts since the five-minute and hourly samples were last saved. */
 static struct history_sample sample_now(const struct api *api, const struct history_sample *sums)
 {
     const struct history *history = api->history;
@@ -174,7 +174,8 @@ static void period_save(struct api *api, enum past_kind kind, bool is_finished)
     buffer_free(&text);
 }
 
-/* Continues the last period of the previous run, or begins a new period if that one is over. */
+/* After a restart, resumes the sampling period that was saved last, or begins a new period if the
+ * saved one has ended. */
 static void period_resume(struct api *api, enum past_kind kind)
 {
     uint64_t now_ms = api->http.wall_us / 1000, begun_ms;
@@ -190,8 +191,8 @@ static void period_resume(struct api *api, enum past_kind kind)
     past_keep_draft(api, kind, begun_ms, saved);
 }
 
-/* Begins the first periods, unless that is done. history_init is too early for this, because the
- * time and the saved samples are not known then. */
+/* Starts the five-minute and hourly sampling periods, on the first call only. history_init cannot
+ * do this, because the time and the saved samples are not known yet when it runs. */
 static void history_begin(struct api *api)
 {
     if (api->history->has_begun)
@@ -202,7 +203,8 @@ static void history_begin(struct api *api)
     period_resume(api, PAST_HOURS);
 }
 
-/* Adds the latest counts to both periods and saves them. Replaces a period that is over. */
+/* Adds the latest counts to the current five-minute and hourly samples, and saves both. Starts a
+ * new sample for a period that has ended. */
 static void history_save(struct api *api)
 {
     struct history *history = api->history;

@@ -15,8 +15,8 @@
 
 #define HISTORY_STEP_S     300
 #define HISTORY_HOUR_S     3600
-#define HISTORY_SAVE_S     60 /* how often unfinished samples are saved: a crash loses no more */
-#define HISTORY_ARCHETYPES 6  /* the largest archetypes in a sample */
+#define HISTORY_SAVE_S     60 /* how often unfinished samples are saved, in case of a crash */
+#define HISTORY_ARCHETYPES 6  /* how many of the most common archetypes a sample lists */
 
 struct api;
 

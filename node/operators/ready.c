@@ -27,8 +27,8 @@ const char *unready_text(enum unready why)
     return words[why].text;
 }
 
-/* Checks this thread's view of the cluster as well, because it completes the first sync slightly
- * later than the gossip thread. */
+/* Besides the gossip thread's verdict, checks this thread's view of the cluster, which completes
+ * the first sync slightly later. */
 enum unready ready_why_not(const struct api *api)
 {
     const struct ready_sign *sign = api->options.ready;

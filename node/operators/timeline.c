@@ -12,31 +12,31 @@
 #include "node/operators/why.h"
 #include "node/view/down_reason.h"
 
-/* Events of peers that have the same cause form a group. It ends if there are no more for this
- * long. */
+/* Peer events with the same cause are reported as one group. A group ends once it has had no new
+ * event for this long. */
 #define GROUP_QUIET_MS 60000
 /* Maximum duration of a group of events. Later events begin a new group. */
 #define GROUP_MAX_MS 3600000
-/* How often open groups are saved if they have changed. A crash loses no more. */
+/* How often unfinished groups of events are saved. A crash loses at most this much of them. */
 #define GROUP_SAVE_MS 5000
 #define GROUPS_MAX    32 /* maximum number of open groups; to begin another one, the oldest ends */
 
 /* Peers with the same event, reason and node. They are reported as one event. */
 struct group {
-    const char *event;  /* NULL if unused */
+    const char *event;  /* name of the event, or NULL if this entry is unused */
     const char *reason; /* why the peers went down, or NULL */
     uint64_t node;      /* the peers' home node, or the previous one if they have moved */
     uint64_t first_ms, last_ms;
     uint64_t count;
     uint64_t saved_count; /* `count` when the group was last saved */
-    uint64_t key;         /* the group's key in past.h */
+    uint64_t key;         /* key under which past_keep saves this group */
     size_t id_bytes;
     char id[PEER_ID_MAX_BYTES]; /* id of the latest peer */
 };
 
 struct timeline {
     struct group groups[GROUPS_MAX];
-    uint64_t next_event; /* number of the first event in why.h that has not been looked at */
+    uint64_t next_event; /* number of the next event to read from the ring buffer in why.h */
     uint64_t last_key;   /* key of the newest group */
     uint64_t save_ms;    /* earliest time to save open groups again (monotonic clock) */
 };
@@ -188,7 +188,8 @@ void timeline_count(struct api *api, const struct gossip_event *event)
 
 /* --- Nodes --- */
 
-/* Saves the new events about nodes. If `may_wait`, stops at one that may still be withdrawn. */
+/* Saves the new events about nodes. If `may_wait` is set, stops before an event that may still turn
+ * out to be false (why_is_tentative). */
 static void nodes_save(struct api *api, bool may_wait)
 {
     uint64_t *at = &api->timeline->next_event, end = api->why->count;

@@ -35,8 +35,8 @@ static const struct {
                          "keys with theirs, then look at --advertise, and at firewalls between"},
 };
 
-/* Checks this thread's view of the cluster as well: it may already show that the node is cut off,
- * while the gossip thread updates its diagnosis only once a second. */
+/* Besides the gossip thread's diagnosis, which is updated only once a second, checks this thread's
+ * view of the cluster: the view may already show that the node is cut off. */
 enum trouble trouble_now(const struct api *api)
 {
     const struct ready_sign *sign = api->options.ready;

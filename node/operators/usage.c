@@ -34,12 +34,13 @@ struct client_use {
 
 static struct {
     pthread_mutex_t lock;
-    uint64_t since_ms; /* wall-clock time */
+    uint64_t since_ms; /* when the counting last restarted (wall clock) */
     size_t count;
     struct client_use all[CLIENTS_COUNTED];
 } clients = {.lock = PTHREAD_MUTEX_INITIALIZER};
 
-/* Returns the client's place in the table. */
+/* Returns the client's entry in the table of request counts. If the table is full, a new client
+ * takes over the entry with the fewest requests. */
 static struct client_use *client_place(uint64_t holder)
 {
     struct client_use *least = &clients.all[0];

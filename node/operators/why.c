@@ -26,7 +26,8 @@ struct words {
 };
 
 struct why_event {
-    int64_t mono_ms; /* negative if the event is older than the monotonic clock */
+    /* Time of the event on the monotonic clock. Negative if it happened before that clock began. */
+    int64_t mono_ms;
     enum gossip_event_kind kind;
     struct words words; /* the event's name and description */
     const char *reason; /* why the peer went down; only for GOSSIP_EVENT_PEER_DOWN */
@@ -76,7 +77,7 @@ void why_free(struct api *api)
 
 /* --- Recording --- */
 
-/* Adds an event to the ring, and returns it there. */
+/* Copies an event into the ring buffer, and returns a pointer to the copy. */
 static struct why_event *why_keep(struct why *why, const struct gossip_event *event,
                                   struct words words, struct why_event kept)
 {
@@ -114,7 +115,8 @@ static void why_peer(struct why *why, const struct gossip_event *event, struct w
     why_keep(why, event, words, kept);
 }
 
-/* Records that a member's disk has begun or ceased to fail. Returns false if it has not changed. */
+/* Records that a member's disk has started failing or has recovered. Returns false if the disk's
+ * state has not changed. */
 static bool why_disk(struct why *why, const struct view_member *known,
                      const struct gossip_event *event, struct why_event kept)
 {
@@ -125,7 +127,7 @@ static bool why_disk(struct why *why, const struct view_member *known,
 
     if (event->member.alive == NULL ||
         !statement_read_alive(blob_span(event->member.alive), &alive) ||
-        (known == NULL && !event->member.is_self)) /* unknown when its disk failed */
+        (known == NULL && !event->member.is_self)) /* for a new member, we saw no change */
         return false;
     bool is_failing = alive.disk == DISK_FAILING;
     if (is_failing == (known != NULL && known->alive.disk == DISK_FAILING))
@@ -135,7 +137,8 @@ static bool why_disk(struct why *why, const struct view_member *known,
     return true;
 }
 
-/* Withdraws the tentative event that called a member alive, if it was gone by then. */
+/* Marks as false any recent event that reported this member as newly alive (why_is_tentative) later
+ * than `gone_ms`, when the member had in fact already died or left. */
 static void why_withdraw(struct why *why, uint64_t tag, int64_t gone_ms)
 {
     for (uint64_t back = 1; back <= why->count && back <= WHY_TENTATIVE_EVENTS; back++) {
@@ -146,8 +149,9 @@ static void why_withdraw(struct why *why, uint64_t tag, int64_t gone_ms)
     }
 }
 
-/* Records a member's event if its state has changed. Ignores updates of the round-trip time, and
- * the steps by which a restarted node learns of a death again. */
+/* Records an event about a member if its state has changed. Ignores updates of the round-trip time.
+ * After a restart, also ignores the "alive" and "suspect" events that precede a death which this
+ * node already knew of. */
 static void why_member(struct api *api, const struct gossip_event *event)
 {
     const struct view_member *known = view_member_find(&api->view, event->member.tag);
@@ -324,7 +328,8 @@ static void event_put(const struct why_event *event, const struct view *view,
         writer_put_string(json, "text", event->words.text);
     if (is_peer(event))
         writer_put_text(json, "peer_id", span_of(event->id, event->id_bytes));
-    bool is_named = !is_peer(event) && event->id_bytes > 0; /* a node that the view has forgotten */
+    /* Events about a forgotten node carry its name in `id`, because the view no longer has it. */
+    bool is_named = !is_peer(event) && event->id_bytes > 0;
     writer_put_text(json, is_peer(event) ? "home" : "node",
                     is_named ? span_of(event->id, event->id_bytes)
                              : view_node_name(view, event->node, room));
@@ -463,8 +468,8 @@ void why_put_last(const struct why *why, const struct view *view, struct span pe
     writer_object_close(json);
 }
 
-/* Writes the departure of a peer that is gone, if the ring no longer has it. Returns the number of
- * events written. */
+/* If the peer is gone and its "peer.down" event is no longer in the ring buffer, writes that event
+ * from the saved departures (departures.h). Returns the number of events written. */
 static size_t departure_put(const struct why *why, const struct view *view, struct span peer_id,
                             struct json_writer *json)
 {
@@ -487,8 +492,9 @@ static size_t departure_put(const struct why *why, const struct view *view, stru
     writer_object_close(json);
     if (!departure->is_restored)
         return 1;
-    /* The peer may have come back while this node was down. Clients do not register again if the
-     * last event says "left", so an old departure must not be the last event. */
+    /* This departure predates our restart, and the peer may have come back while we were down. Add
+     * a "node.started" event after it: a client that saw "left" as the last event would conclude
+     * that it was deregistered, and would not register again. */
     const struct why_event started = {
         .mono_ms = why->started_ms,
         .words = {"node.started", "this node started again, and may have missed events before"},

@@ -15,7 +15,8 @@
 #include "node/operators/trouble.h"
 #include "node/view/view.h"
 
-/* How many events may come between a tentative event (why_is_tentative) and its correction. */
+/* The gossip core may report a dead member as alive, and correct this a moment later
+ * (why_is_tentative). This is how many other events may come between the two. */
 #define WHY_TENTATIVE_EVENTS 256
 
 struct api;
@@ -38,8 +39,9 @@ void why_free(struct api *);
 /* Records an event. Call this before view_apply, because the view's old state shows whether the
  * event changes anything. */
 void why_record(struct api *, enum trouble, const struct gossip_event *);
-/* Returns true if event number `at` says that a member, unknown until then, is alive. The gossip
- * core also says that of members that died long ago, and corrects it a moment later. */
+/* Returns true if event number `at` reports a previously unknown member as alive. Such an event may
+ * be false: the gossip core first reports even long-dead members as alive, and corrects this a
+ * moment later. */
 bool why_is_tentative(const struct why *, uint64_t at);
 /* Writes event number `at` as an object. Returns false if the event is not about a node, or if it
  * is a minor one, such as an accusation, or was already known before the last restart. */

@@ -119,8 +119,8 @@ static bool client_may_begin(const struct check_schedule *turns, struct check_cl
     return false;
 }
 
-/* Takes the first waiting client that may start a check. Finds it quickly, because it skips only
- * clients that have a check running or have just started several. */
+/* Returns a check of the first waiting client that is allowed to start one. The linear search is
+ * short, because it skips only clients that have a check running or have just started several. */
 struct check_entry *check_schedule_next(struct check_schedule *turns, uint64_t now_ms,
                                         uint64_t *again_ms)
 {

@@ -76,12 +76,14 @@ void ended_peers_save(struct ended_peers *ended, const struct store *store, stru
     if (store == NULL)
         return;
     ended->journal = journal_open(store_directory(store), ENDED_FILE_NAME, loop);
-    if (ended->count > 0) /* the next snapshot no longer has the expired leases */
+    /* Write the file now, because the store's next snapshot drops the expired leases from which
+     * some of these peers were loaded. */
+    if (ended->count > 0)
         ended_peers_write(ended, true);
 }
 
-/* Returns true if both have the same owner. If the id is a public key, nodes have already verified
- * the signature. */
+/* Returns true if the new registration comes from the owner of the old record. For a signed peer,
+ * the id is a public key, and nodes accept no registration for it without a valid signature. */
 static bool is_same_owner(const struct record *record,
                           const struct gossip_registration *registration)
 {

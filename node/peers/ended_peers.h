@@ -28,9 +28,10 @@ void ended_peers_load(struct ended_peers *, const struct store *);
  * `store` is NULL. */
 void ended_peers_save(struct ended_peers *, const struct store *, struct loop *);
 
-/* Remembers a peer by its last record, if it had a reputation and is protected. */
+/* Remembers a peer's last record, if the peer had a reputation and its id was protected by a lease
+ * token or a signature. */
 void ended_peers_add(struct ended_peers *, struct blob *record);
-/* Returns the reputation that this peer had when it ended. Returns zeros if it is unknown or
- * belonged to somebody else. */
+/* Returns the reputation that this peer had when its previous registration ended. Returns zeros if
+ * the peer is unknown, or if its id had a different owner. */
 struct reputation ended_peers_find(const struct ended_peers *, const struct gossip_registration *);
 void ended_peers_free(struct ended_peers *);

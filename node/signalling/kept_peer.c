@@ -276,7 +276,8 @@ void kept_peers_recheck(struct api *api, const struct blob *record, bool is_gone
     if (api->signal_clients->by_id.count == 0)
         return;
     struct span peer_id = statement_peer_id_of(blob_span(record));
-    /* Include peers that are still being registered. They are renewed right afterwards. */
+    /* Make the clients that use this id renew their peer. If its registration is still pending, the
+     * renewal follows as soon as that is complete. */
     TABLE_FOREACH(kept, &api->signal_clients->by_id, view_hash(&api->view, peer_id)) {
         if (!kept->is_requested || !span_equal(span_of_text(kept->identity.peer_id), peer_id) ||
             (is_gone && kept->has_moved && !kept->client->protocol->is_at_many_nodes))
@@ -370,7 +371,7 @@ void kept_peer_refuse(struct kept_peer *kept, const struct signal_request *ask, 
     else if (ask->kind != ASK_REGISTER_AGAIN)
         message = client->heard;
     if (client->heard.data != NULL && span_equal(message, client->heard)) {
-        message = client->heard; /* signal_value need not parse this copy again */
+        message = client->heard; /* signal_value has already parsed this identical text */
         client->was_refused = true;
     }
     client->protocol->refused(client, status, message);
