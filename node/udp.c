@@ -15,8 +15,8 @@
 #include "node/base/net.h"
 #include "node/udp_errors.h"
 
-/* Longest piece of data that the kernel returns at once. With UDP_GRO, it joins datagrams of the
- * same length and sender. */
+/* Maximum size of one message from recvmmsg. With UDP_GRO, the kernel merges datagrams of the same
+ * length and sender into one message. */
 #define RECEIVED_MAX_BYTES 65536
 
 /* The datagrams that the last system call returned. */
@@ -119,8 +119,9 @@ static void count_overflows(uint64_t *seen, uint32_t dropped)
     *seen = dropped;
 }
 
-/* Reads what the kernel says about the next message: how many datagrams this socket has dropped
- * (SO_RXQ_OVFL), and the length of each that it has joined (UDP_GRO). */
+/* Reads the control data of the next message: how many datagrams the socket has dropped
+ * (SO_RXQ_OVFL) and, if the kernel has merged several datagrams into this message, the length of
+ * each (UDP_GRO). */
 static void received_open(struct udp_received *received, uint64_t *overflows)
 {
     struct mmsghdr *header = &received->headers[received->next];

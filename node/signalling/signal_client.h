@@ -154,7 +154,8 @@ void signal_client_open(struct api *, const struct api_call *, const struct sign
  * be delivered. */
 bool signal_letter_open(struct kept_peer *, struct letter *, struct span *text);
 void signal_letter_close(struct signal_client *);
-/* Parse a message, on another thread if it is large. See websocket_functions. */
+/* The next three functions are the callbacks `read`, `read_begin` and `read_free` of struct
+ * websocket_functions. They parse a client's message, on another thread if it is large. */
 void signal_read(void *read, struct span text);
 void *signal_read_begin(struct websocket *);
 void signal_read_free(void *read);
@@ -261,15 +262,15 @@ size_t signal_count(const struct api *, const char *archetype);
 /* Renews all leases that would expire before the next call, which follows in `within_ms`. */
 void kept_peers_renew(struct signal_client *, uint64_t within_ms);
 void kept_peers_free(struct signal_client *);
-/* Makes all clients on this node that hold this peer renew its lease, because another node has
- * taken it over, or the peer is gone. */
+/* Call this when another node has taken over the record's peer, or the peer is gone. Makes each
+ * client on this node that wants that peer registered renew its lease or register it again. */
 void kept_peers_recheck(struct api *, const struct blob *record, bool is_gone);
 
 /* --- signal_letters.c: messages from one client to another --- */
 
-/* Sends a message from one client to another. If delivery fails, the sender gets the text
- * `otherwise`. If `otherwise` is not empty, a receiver that is not registered yet gets a moment to
- * do so. */
+/* Sends a message from one client to another. `otherwise` is the error message that the sender gets
+ * if delivery fails, or empty for none. If there is one, a receiver that is not registered yet is
+ * given a moment to register before delivery counts as failed. */
 void signal_send(struct signal_client *, const struct signal_identity *from,
                  const struct signal_identity *to, struct span text, struct span otherwise);
 /* Like signal_send, but for text that is already encrypted. */
@@ -283,11 +284,11 @@ void signal_ping_holder(struct kept_peer *);
  * clients receive each other's first message at the same moment, both start a call, and often
  * neither answers. */
 void signal_publish(struct signal_client *, const struct signal_identity *from, struct span sealed);
-/* Keeps an encrypted message for a short time, for members on nodes without group support that have
- * registered, but are not visible here yet. Otherwise two clients that join at the same time on
- * different nodes could miss each other. Each client sends its first message after registering, so
- * at least one of them gets the other's. With `is_for_one`, only the first such member gets the
- * message. */
+/* Keeps an encrypted message for a short time, and sends it to room members that become visible in
+ * that time. This is for members on nodes without group support: otherwise two clients that join at
+ * the same time on different nodes could miss each other. Each client sends its first message after
+ * registering, so at least one of them gets the other's. With `is_for_one`, only the first such
+ * member gets the message. */
 void signal_keep_recent(struct kept_peer *, struct span sealed, bool is_for_one);
 
 /* A request to the gossip core on behalf of a client. */

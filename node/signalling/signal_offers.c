@@ -90,10 +90,8 @@ static uint64_t hash_of_offer(const struct api *api, struct span from, struct sp
     char room[SIGNAL_NAME_MAX_BYTES];
     struct span id = offer_id;
 
-    (void)signal_name_read(offer_id, room,
-                           /* Decode the id, because the client may escape it differently in its
-                            * answer. */
-                           &id);
+    /* Unescape the offer's id, because the client may escape it differently in its answer. */
+    (void)signal_name_read(offer_id, room, &id);
     return hash_short(from.data, from.len, api->view.hash_key) ^
            hash_short(id.data, id.len, api->view.hash_key) * 3;
 }

@@ -13,7 +13,7 @@ struct signal_opening {
     const struct signal_protocol *protocol;
     struct signal_identity identity; /* identity of the receiver */
     struct letter *letter;           /* owned */
-    uint8_t *room;                   /* owned */
+    uint8_t *room;                   /* owned: the buffer that holds the decrypted text */
     struct span text;                /* decrypted text, or empty if it must not be delivered */
 };
 

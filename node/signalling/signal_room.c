@@ -157,7 +157,7 @@ struct room_news {
     struct group_reading reading; /* must be first */
     struct signal_identity identity;
     struct buffer opened;
-    /* Owned: the decrypted text as soon as a member needs it, or NULL. */
+    /* Owned: the decrypted text, shared by all members. NULL until the first one needs it. */
     struct shared_text *text;
     char from[SIGNAL_TEXT_SIZE];
     /* For a client's first message, the clients whose own first messages it has not received yet (a
@@ -355,7 +355,8 @@ static void room_sending_publish(struct signal_client *client, const struct room
         group_publish_at(client->conn.api, exchange, group, sending->node, data);
         return;
     }
-    /* Nodes without group support refuse longer messages. */
+    /* Members on nodes without group support get the message as a letter, unless it exceeds
+     * LETTER_PARTED_MAX_BYTES, which those nodes would refuse. */
     if (node_lacks_groups(client->conn.api, 0) && sending->sealed.len <= LETTER_PARTED_MAX_BYTES) {
         if (kept != NULL)
             signal_keep_recent(kept, buffer_span(&sending->sealed), false);

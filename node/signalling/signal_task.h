@@ -17,7 +17,8 @@ struct signal_task {
 };
 
 /* Runs a task for a message of this size, on another thread if the message is large. A client's
- * tasks end in the order in which they began. Until then, the node stops reading from it. */
+ * tasks end in the order in which they began. The node reads no more from the client until all of
+ * them have ended. */
 void signal_task_begin(struct signal_client *, struct signal_task *, size_t bytes);
 /* Sets `client` to NULL in all unfinished tasks. Call this when the client disconnects. */
 void signal_tasks_leave(struct signal_client *);

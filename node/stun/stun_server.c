@@ -75,7 +75,9 @@ static void on_stun_readable(void *context, unsigned ready)
 
         if (len < 0 && errno == EAGAIN)
             return;
-        if (len >= 0) /* an error may be an ICMP reply to an earlier answer, so keep reading */
+        /* Keep reading after other errors: they may only report an ICMP reply to an earlier
+         * answer. */
+        if (len >= 0)
             answer_request(&datagram, span_of(bytes, (size_t)len), &from, socket);
     }
 }

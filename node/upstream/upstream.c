@@ -26,8 +26,8 @@
 #include "node/http/limits.h"
 #include "node/upstream/upstream_text.h"
 
-/* Maximum size of a single read. With its headers, a larger part of an answer could exceed
- * HTTP_BODY_MAX_BYTES, and would need another thread. */
+/* Maximum size of a single read, whose data becomes one part of an answer. This leaves room for the
+ * headers within HTTP_BODY_MAX_BYTES, above which a message counts as large. */
 #define READ_BYTES (48u << 10)
 /* Maximum size of a part of an answer after the first one. */
 #define PART_MAX_BYTES (READ_BYTES + 1024)
@@ -79,7 +79,8 @@ static void upstream_conn_watch(struct upstream_conn *conn)
 
     if (events == conn->events)
         return;
-    /* Removes a paused connection, or epoll would report again and again that it has ended. */
+    /* Remove a paused connection (events == 0) from epoll. Otherwise, if the server hangs up, epoll
+     * would keep reporting that, even with no events requested. */
     (void)epoll_ctl(all->events,
                     events == 0         ? EPOLL_CTL_DEL
                     : conn->events == 0 ? EPOLL_CTL_ADD
@@ -157,8 +158,9 @@ static void upstream_conn_end(struct upstream_conn *conn, bool keeps)
     upstream->on_end(upstream);
 }
 
-/* Returns true if the server's system has received a request that may have an effect, such as a
- * POST, before it closed the connection. Otherwise, it would have reset the connection. */
+/* Returns true if the request is unsafe to repeat: it may have side effects, like a POST, and the
+ * server's kernel acknowledged all of it before closing the connection. Had the server closed
+ * first, its kernel would have reset the connection instead. */
 static bool may_have_effect(const struct upstream_conn *conn)
 {
     struct span method = conn->content.method;
@@ -170,10 +172,10 @@ static bool may_have_effect(const struct upstream_conn *conn)
            info.tcpi_state == TCP_CLOSE_WAIT && info.tcpi_unacked == 0;
 }
 
-/* Handles the end of a connection before the end of the response. If it came at once and without
- * any response, the server has probably closed the connection before it got the request, so the
- * request is repeated. Closes the idle connections, too, so that the worker handles it this time.
- */
+/* Handles a connection that ended before the response was complete. If it ended right after the
+ * request was sent, and without any response, the server had probably closed it already, so the
+ * request is repeated. In that case, closes all idle connections, so that the second attempt goes
+ * through the worker. */
 static void upstream_conn_fail(struct upstream_conn *conn, const char *why)
 {
     struct upstream *upstream = conn->upstream;
@@ -238,8 +240,8 @@ static void upstream_conn_pass_on(struct upstream_conn *conn)
     bool keeps = response->keeps && !is_event_stream(response) &&
                  conn->sent == conn->head.len + conn->content.body.len;
     upstream_conn_answer(conn, PART_LAST);
-    /* The server may have restarted and be loading its model. Without idle connections, the next
-     * request goes through the worker, which checks this. */
+    /* A 503 may mean that the server has restarted and is loading its model. Close the idle
+     * connections, so that the next request goes through the worker, which checks for that. */
     if (response->status == 503)
         close_idle(upstream);
     upstream_conn_end(conn, keeps && response->status != 503);
@@ -407,7 +409,8 @@ static void take_conn(const struct upstreams *all)
     } control;
     int fd;
     struct iovec piece = {text, sizeof text};
-    /* CMSG_SPACE may have room for two descriptors, and nobody would close the second. */
+    /* Use CMSG_LEN, to receive only one descriptor. The padding in CMSG_SPACE may have room for a
+     * second, which would leak. */
     struct msghdr message = {.msg_iov = &piece,
                              .msg_iovlen = 1,
                              .msg_control = control.room,
@@ -505,7 +508,8 @@ void upstreams_turn(struct api *api)
     struct epoll_event events[READY_MAX];
 
     free_closed(all);
-    /* While other nodes cannot take more answers, let the servers wait. */
+    /* Backpressure: stop reading from the HTTP servers while other nodes cannot accept more of
+     * their answers. */
     if (all->has_begun)
         loop_fd_watch(&all->watcher, api->work->is_stuck ? 0 : LOOP_READ);
     if (!all->is_ready || api->work->is_stuck)

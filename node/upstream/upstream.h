@@ -33,7 +33,7 @@ struct upstream_conn;
 struct upstream {
     struct api *api;
     struct connected_worker *worker;
-    /* Called when a request has ended that upstream_begin has accepted. */
+    /* Called at the end of each request that upstream_begin accepted. */
     void (*on_end)(struct upstream *);
     /* The worker sends this number with each connection, to prove who it is. 0 until upstream_open
      * is called. */
@@ -56,9 +56,10 @@ void upstreams_begin(struct api *, struct loop *);
  * work_turn. */
 void upstreams_turn(struct api *);
 
-/* Allows the worker to pass connections. Returns the name of the abstract Unix socket that takes
- * them, or NULL if this is not possible. The datagram contains the secret in hexadecimal, a space,
- * and the server's name and port. */
+/* Allows the worker to pass its server connections to the node. Returns the name of the abstract
+ * Unix socket to send them to, or NULL if this is not possible. The worker attaches each connection
+ * to a datagram that contains upstream.secret in hexadecimal, a space, and the server's name and
+ * port. */
 const char *upstream_open(struct upstream *);
 /* Closes all connections. Their requests get no answer, and on_end is not called for them. */
 void upstream_close(struct upstream *);

@@ -37,8 +37,8 @@ bool a2a_peer_has_server(const struct view_peer *peer)
 
 /* The body of a request. */
 struct a2a_body {
-    struct json_object rpc;     /* has no "jsonrpc" if this is not an A2A message */
-    struct json_object message; /* the member params.message */
+    struct json_object rpc;     /* the whole body; lacks "jsonrpc" unless it is an A2A message */
+    struct json_object message; /* the JSON-RPC request's params.message */
     struct buffer text;         /* the message's text parts, joined with line feeds */
 };
 

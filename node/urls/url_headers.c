@@ -14,7 +14,7 @@
 static bool list_has_name(const char *const *list, size_t count, struct span name)
 {
     for (size_t i = 0; i < count; i++) {
-        /* Compare the first letters before anything else, since few headers pass this. */
+        /* Fast path: most names already differ in the first letter, ignoring case. */
         if (name.len == 0 || ((name.data[0] ^ (uint8_t)list[i][0]) & ~0x20) != 0)
             continue;
         size_t len = strlen(list[i]);

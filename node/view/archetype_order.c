@@ -102,8 +102,8 @@ size_t archetype_order_largest(const struct archetype_order *order,
 {
     size_t len = list_insert(order, 1, out, 0, most);
 
-    /* Each archetype in the heap comes after its parent. So the next one in the order is either
-     * already in the list, or a child of one that is. */
+    /* No archetype in the heap is larger than its parent. So the next largest is either already in
+     * `out`, or a child of an archetype in `out`. */
     for (size_t i = 0; i < len; i++) {
         size_t child = 2 * (size_t)out[i]->place;
 

@@ -370,7 +370,8 @@ static void on_heartbeat(struct view *view, const struct gossip_event *event)
     lease->heartbeat_ms = (int64_t)event->mono_ms;
     lease->expires_ms = (int64_t)(event->mono_ms + event->heartbeat.expires_in_ms);
     for (int i = 0; i < HEARTBEAT_SAYS; i++)
-        /* Numbers missing from the heartbeat keep their old values. */
+        /* A client may report numbers with its heartbeat. 0 means that it left this one out, so
+         * keep the old value. */
         if (event->heartbeat.said.numbers[i] > 0)
             lease->said.numbers[i] = event->heartbeat.said.numbers[i];
 }

@@ -145,7 +145,7 @@ static void view_member_free(struct view_member *member)
     mem_free(member);
 }
 
-/* Stores the member in the entries for all its runs (one per start of the node). Otherwise, listing
+/* Points each view_home with this tag (there is one per epoch) to `member`. Otherwise, listing
  * peers would search for the member once per peer, which takes milliseconds in a large cluster. */
 static void homes_link(struct view *view, uint64_t tag, struct view_member *member)
 {

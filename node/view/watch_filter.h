@@ -13,7 +13,7 @@ struct watch_facts {
     struct blob *record; /* owned, because the strings below point into it */
     struct span peer_id, metadata;
     enum health_state health;
-    unsigned score; /* reputation_score */
+    unsigned score; /* how well the peer's recent jobs went (reputation_score) */
     bool is_unlisted;
     size_t archetype_count;
     struct span archetypes[];

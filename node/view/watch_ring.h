@@ -36,10 +36,10 @@ struct watch_change {
      * about a node (WATCH_HOME), `before` and `after` are NULL. */
     struct watch_facts *before, *after;
     struct shared_text *text; /* the event without its first line, which differs per client */
-    /* The event for clients whose filter the peer matches only before the change. NULL until a
-     * client needs it. */
+    /* The event for clients whose filter the peer no longer matches after this change (WATCH_OUT).
+     * NULL until a client needs it. */
     struct shared_text *out;
-    /* cached results; a filter's hash determines its index */
+    /* Cached results of applying filters to this change, indexed by the filter's hash. */
     struct watch_finding found[WATCH_FINDINGS];
 };
 
