@@ -378,7 +378,7 @@ static bool read_word(struct cli *cli, const struct given *given)
         return cli_error(
             "replay needs a seed, or the address of a live page; say aurora-sim replay SEED");
     if (cli->command == CLI_REPLAY && strchr(word, '#') != NULL)
-        return true; /* the address is parsed in replay_page.c */
+        return true; /* a URL from the page /sim, not a seed: replay_page.c parses it */
     if (cli->command == CLI_REPLAY)
         return read_whole("the seed", word, 1, UINT64_MAX, &cli->seed);
     if (cli->command == CLI_PLAN)

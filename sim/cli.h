@@ -57,7 +57,7 @@ struct cli {
     uint64_t first; /* swarm: the first seed; default: 1 */
     double minutes; /* swarm and replay: duration of each world, or 0 */
     /* Arguments of the command: `plan` takes a file; `why` takes a trace, an observer and a
-     * subject; `replay` takes the URL of a live page. */
+     * subject; `replay` takes the URL of a run in the browser simulator (/sim). */
     const char *word[CLI_WORDS_MAX];
     struct cli_range range[CLI_RANGES_MAX]; /* for detect, limits and sweep */
     size_t ranges;
@@ -77,8 +77,8 @@ bool help_has(const char *topic);
 int settings_main(const struct cli *);
 int run_main(const struct cli *);   /* in run.c */
 int swarm_main(const struct cli *); /* in swarm.c */
-/* The two forms of `aurora-sim replay`: replay_main repeats one world of a swarm (swarm.c), and
- * replay_page_main a run from the URL of a live page. */
+/* The two forms of `aurora-sim replay`: replay_main repeats one random world of `aurora-sim swarm`
+ * (swarm.c), and replay_page_main a run in the browser simulator (/sim), given its URL. */
 int replay_main(const struct cli *);
 int replay_page_main(const struct cli *);
 int plan_main(const struct cli *);   /* in planning.c */

@@ -49,7 +49,8 @@ static int cli_run(const struct cli *cli)
 static void begin_with_large_pages(char **argv)
 {
     static const char name[] = "GLIBC_TUNABLES";
-    char path[4096] = ""; /* use the real path, or the new process would be named "exe" */
+    /* The program's real path. Executing /proc/self/exe itself would name the process "exe". */
+    char path[4096] = "";
 
     if (getenv(name) == NULL && setenv(name, "glibc.malloc.hugetlb=1", 0) == 0 &&
         readlink("/proc/self/exe", path, sizeof(path) - 1) > 0)

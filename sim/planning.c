@@ -176,7 +176,7 @@ int plan_main(const struct cli *cli)
     static struct plan plan;
     struct outputs outputs = {0};
     enum exit_status status = EXIT_USAGE;
-    /* Several processes would interleave their lines in the trace. */
+    /* When tracing, use one process, because several would interleave their lines. */
     size_t workers = cli->trace != NULL ? 1 : cli->workers;
 
     if (!check_settings(&cli->settings) || !read_plan(&plan, cli->word[0]))

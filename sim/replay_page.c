@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* replay_page.c - `aurora-sim replay ADDRESS`: repeats a run from a live page in the native
- * simulator, so that it can be traced */
+/* replay_page.c - `aurora-sim replay ADDRESS`: takes the URL of a run in the browser simulator
+ * (/sim) and repeats that run in the native simulator, so that it can be traced */
 #include "sim/outputs.h"
 
 #include "sim/web/live.h"

@@ -92,12 +92,15 @@ uint64_t bound_lag_us(size_t nodes);
  * compared. */
 #define BOUND_CATCH_UP_US (15 * BOUND_SECOND_US)
 /* Returns how long after a client's last action a node may still show its peer (invariant I9). This
- * is the sum of the ttl; a third of it, if the home node restarted; the time to detect the home's
- * death plus the grace period for its peers (at most the ttl), if it died at the last moment; and
- * the time for the deletion to arrive. Clocks may be 10 % slow. */
+ * is the sum of:
+ * - the ttl, and another third of the ttl in case the home node restarted;
+ * - the time to detect the home's death and the grace period for its peers (at most the ttl), in
+ *   case the home died at the last moment;
+ * - the time for the deletion to arrive.
+ * The result allows for clocks that are 10 % slow. */
 uint64_t bound_served_us(const struct gossip_config *, size_t members, uint32_t ttl_s);
-/* Return how long a node may store a record, or a deletion, after its creation or its home node's
- * death. */
+/* These two functions return how long a node may store a record or a deletion, respectively,
+ * counted from its creation or from its home node's death. */
 uint64_t bound_record_held_us(const struct gossip_config *, size_t members, uint32_t ttl_s);
 uint64_t bound_delete_held_us(const struct gossip_config *, size_t members, uint32_t ttl_s);
 
@@ -141,9 +144,9 @@ uint64_t bound_egress_bytes(uint64_t bytes_per_s, uint64_t window_us);
 /* Memory per member that is or was suspected: room for 16 accusations. */
 #define BOUND_SUSPICION_BYTES 5000
 /* Memory per operation: the statement (at most 1,000 bytes), its lease and its table entries.
- * Structs for peers (48 bytes) and table entries (56 bytes) are reused but never freed, so their
- * memory depends on the highest number ever in use. Up to half of those allocated may never have
- * been used. */
+ * BOUND_CELL_BYTES covers the pooled structs for a peer (48 bytes) and a table entry (56 bytes),
+ * plus spare ones. Pools never shrink, so it is multiplied by the highest number of operations that
+ * the node ever held. */
 #define BOUND_OPERATION_BYTES 1300
 #define BOUND_CELL_BYTES      160
 /* Memory per log: its struct, its signed summary (HEAD) and any evidence of contradictory ones. In

@@ -151,8 +151,8 @@ static void ended(struct world *world, size_t node, const struct gossip_event *e
                         "is ended, and its client has not asked for it");
 }
 
-/* A node that restarts with its clock set back extends its leases by mistake. To allow for that,
- * this treats all clients as if they had just been active. */
+/* Called when a node starts. If it restarts with its clock set back, it extends its leases by
+ * mistake. The checker allows for that by treating all clients as if they had just been active. */
 void check_client_start(struct world *world, size_t node)
 {
     struct checks *checks = world->checks;
@@ -194,7 +194,8 @@ static void went(struct world *world, size_t node, size_t peer)
 {
     const struct client_check *client = client_of(world, peer);
 
-    /* Shortly after a registration, the deletion of the previous one may still be arriving. */
+    /* A peer may still disappear shortly after it registers, because the deletion of its previous
+     * registration may be in transit. */
     if (world->now_us > client->since_us + bound_visible_us(world->options.nodes) &&
         lease_runs(world, client) && had_met_home(world, node, client) &&
         is_home_calm(world, client))

@@ -206,10 +206,10 @@ static bool is_cut(const struct world *world, size_t a, size_t b)
 }
 
 /* Records suspicions between the two sides of a partition. Neither side can know whether the other
- * is alive, so such a death is not an error, even if it is declared or passed on after the
- * partition has healed. For each epoch and incarnation of a member, the map has one bit per node
- * that suspected it across a partition. Word 0 is set once one of these nodes has declared it
- * dead. */
+ * is alive, so a death that follows is not an error, even if it is declared or passed on after the
+ * partition has healed. For each epoch and incarnation of a member, the map `parted` holds an array
+ * of 64-bit words. Words 1 and up have one bit per node that suspected the member across a
+ * partition. Word 0 is set once one of these nodes has declared the member dead. */
 static void note_parted(struct world *world, size_t node, const struct gossip_event *event)
 {
     struct map *parted = &world->checks->parted;

@@ -95,7 +95,8 @@ static void readers_check(struct world *world, size_t home, uint64_t since_us, u
         uint64_t applied = known > 0 ? known - 1 : 0, late_s = behind_s(checks, home, applied);
         bool is_late = late_s > bound_us / BOUND_SECOND_US + 1;
 
-        /* This check comes last because it is the slowest. */
+        /* A node is excused if it has only recently met the home node. have_met is slow, so call it
+         * only for nodes that lag behind. */
         if (is_late && !have_met(world, i, home, bound_us))
             continue;
         check_asked(world, I24);

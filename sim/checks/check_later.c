@@ -100,8 +100,9 @@ static bool is_home_current(const struct world *world, const struct later_peer *
            alive.epoch == operation.epoch;
 }
 
-/* Returns true if the home node is gone, but all nodes had its operation. They must keep it for its
- * ttl (lifetime); to be safe, the check requires only half of that. */
+/* Returns true if all nodes must still hold the peer's unreadable operation although its home node
+ * has stopped. Nodes that had the operation must keep it for its ttl; to be safe, the check
+ * requires only half of that. */
 static bool is_left_behind(const struct world *world, const struct later_peer *peer)
 {
     return peer->unread != NULL && peer->was_everywhere && peer->gone_us != 0 &&
@@ -235,8 +236,8 @@ static void look_at_status(struct world *world, size_t node, bool is_any_unread)
 
 /* --- Invariant I22: unknown elements of a record survive --- */
 
-/* Returns true if the record still has the elements that a later release added in `expected`, or if
- * it was written before that. */
+/* Returns true if the node's record (`info`) still has the extra elements that a later release
+ * added to `expected`, or if the record is older than `expected`. */
 static bool has_tail(const struct gossip_peer_info *info, const struct blob *expected)
 {
     struct record record, tailed;

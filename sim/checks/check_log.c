@@ -119,9 +119,9 @@ static void lease_ended(struct world *world, size_t node, const struct gossip_ev
     checks->ended_now[checks->ended_now_count++] = *index - 1;
 }
 
-/* Records the deletion that caused a PEER_DOWN event. It is the newest statement about the peer,
- * unless another one has arrived since. Later events in the same simulation step may describe an
- * earlier state, so they are not compared with this deletion. */
+/* Records the deletion that caused a PEER_DOWN event, unless the core already has a newer record of
+ * the peer. Also stores the current simulation step: other events of this step may describe the
+ * state before the deletion, so they must not be checked against it. */
 static void delete_applied(struct world *world, size_t node, const struct gossip_event *event)
 {
     struct node_checks *checks = &world->checks->nodes[node];
@@ -138,9 +138,9 @@ static void delete_applied(struct world *world, size_t node, const struct gossip
         *deleted = world->steps << VERSION_BITS | peer.version;
 }
 
-/* Returns true if the node has forgotten this deletion. It then depends on other nodes to have
- * deleted the record as well. If a Byzantine home node withheld the deletion from one of them, that
- * node can bring the record back, until the Merkle roots are compared. */
+/* Returns true if the node has forgotten the deletion with this log version. The node can then no
+ * longer reject the deleted record. If a Byzantine home withheld the deletion from another node,
+ * that node can bring the record back until the logs' Merkle roots are compared. */
 static bool is_delete_forgotten(const struct world *world, size_t node,
                                 const struct gossip_event *event, uint64_t version)
 {
@@ -192,9 +192,9 @@ static void delete_failed(struct world *world, size_t node, size_t peer, uint64_
         (int)id.len, (const char *)id.data, version, (ssize_t)world_node_of_tag(world, home));
 }
 
-/* Forgets the deletion once the home node itself shows the peer again, because its log then has a
- * newer record instead. A node that fetches the log page by page may already have passed the
- * deletion, and shows the old record until the last page arrives. */
+/* Stops checking a peer's deletion once the home node itself shows the peer again. The home's log
+ * then has a newer record in place of the deletion. So a node that fetches the log page by page may
+ * never get the deletion, and may rightly show the old record until the last page arrives. */
 static void began_anew(struct world *world, const struct gossip_event *event, size_t number)
 {
     const uint64_t *index =

@@ -95,8 +95,8 @@ static void check_counts(struct world *world, size_t node, const struct gossip_m
     must_be(world, node, "logs", memory->logs, BOUND_LOGS_PER_HOME * memory->members);
     must_be(world, node, "records", memory->records,
             records.live + checks->operations - records.operations + SPARE);
-    /* A node that joins copies deletions from others and keeps each for its full time again, so the
-     * count is checked only if no node started or stopped. */
+    /* A joining node copies deletions from others and restarts their retention time, so check the
+     * number of deletions only if no node has started or stopped recently. */
     if (checks->changes == deletes.changes)
         must_be(world, node, "deletes", memory->deletes,
                 checks->operations - deletes.operations + SPARE);

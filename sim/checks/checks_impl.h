@@ -162,7 +162,8 @@ struct group_stay {
 struct group_heard {
     size_t next; /* index + 1 of the first message not yet counted as received or missed */
     uint64_t missed, told;
-    uint64_t untold_us; /* when the node first missed messages without being told, or 0 */
+    /* Since when the node has missed more messages than its core has reported, or 0. */
+    uint64_t untold_us;
 };
 
 /* A job that a client submitted, and what happened to it. */
@@ -189,8 +190,8 @@ struct checks {
     size_t crash_count, crash_capacity;
     struct client_check *clients; /* state of each peer's client, indexed by peer number */
     size_t client_capacity;
-    /* Broadcast counters: `relays` of the whole cluster at the last check, `relays_over` of stopped
-     * nodes. */
+    /* Counts of broadcasts made, and of copies sent and resent. `relays` has the whole cluster's
+     * totals at the last check; `relays_over` has those of the nodes that have stopped. */
     struct relays {
         uint64_t made, sent, resent;
     } relays, relays_over;
@@ -240,7 +241,8 @@ struct checks {
     struct map ended; /* index + 1 in `ends`, keyed by (home, epoch, peer) */
     struct ended {
         uint64_t version; /* version of the last record before the deletion */
-        /* A node has received the deletion once it has applied a later log version than this. */
+        /* Version of the home's log when the lease ended. A node that has applied a later version
+         * must have the deletion. */
         uint64_t applied;
         uint64_t home, epoch;
         size_t peer;
@@ -316,8 +318,9 @@ bool calm_has_byzantine(const struct world *);
 /* Returns true if the network has had little loss, low latency and no bursts since `since_us`, and
  * these settings have not changed. */
 bool calm_is_mild(const struct world *, uint64_t since_us);
-/* Returns true if calm_is_mild returns true, no node is Byzantine, and no node has had a fault
- * since `since_us`. Faults of the node `but` are ignored, unless it is SIZE_MAX. */
+/* Returns true if, since `since_us`, the network has been good (calm_is_mild) and no node has had a
+ * fault, and if no node is Byzantine. Ignores faults of the node `but`; pass SIZE_MAX to ignore
+ * none. */
 bool calm_is_everywhere(const struct world *, uint64_t since_us, size_t but);
 /* Returns true if, at `by_us`, the node and all seeds had been running for long enough to know each
  * other. */
@@ -328,8 +331,8 @@ bool calm_has_joined(const struct world *, size_t node, uint64_t by_us);
 /* check_log.c: log versions never decrease, and deleted records stay deleted (invariants I1, I3) */
 void check_log_event(struct world *, size_t node, const struct gossip_event *);
 void check_log_second(struct world *, size_t node);
-/* Returns the version + 1 up to which a watched node had applied the log at the last check, or 0 if
- * it did not have the log. */
+/* Returns 1 + the version of this log that the node had applied at the last check, or 0 if it did
+ * not have the log. Only for nodes in the sample that is checked closely (checks_watch). */
 uint64_t check_log_applied(const struct node_checks *, uint64_t home, uint64_t epoch);
 void check_ends_second(struct world *);
 /* Records leases that home nodes end. Call this for all nodes, not only for the sample that is

@@ -211,7 +211,9 @@ void cluster_heal_all(struct cluster *cluster)
     struct world *world = cluster->world;
 
     trace_fault(cluster, SIZE_MAX, 'H', 0);
-    cluster_heal(cluster); /* must come first, or the packets released below would be lost */
+    /* End partitions first: heal_node releases the packets that blocked nodes have queued, and a
+     * partition would drop them. */
+    cluster_heal(cluster);
     cluster_set_faults(cluster, NULL);
     for (size_t i = 0; i < world->options.nodes; i++) {
         if (world->network.node_loss != NULL)

@@ -5,7 +5,8 @@
 enum { DEPENDENCIES_MAX = 9 };
 
 /* Settings that have no effect unless at least one of their dependencies is set. Each list of
- * dependencies ends with 0. That is also SET_DETECTOR, but no setting depends on it. */
+ * dependencies ends with 0. SET_DETECTOR is 0 as well, so it cannot be listed, but no setting
+ * depends on it. */
 static const struct {
     enum setting setting, dependencies[DEPENDENCIES_MAX];
 } table[] = {

@@ -106,11 +106,12 @@ enum setting {
     SET_LATER_WRITE,
     SET_LATER_EARLY,
 
-    /* Belongs to GROUP_SCENARIO, but must stay at the end: a setting inserted earlier would change
-     * the random numbers of all settings after it. */
+    /* Belongs to GROUP_SCENARIO, but new settings go at the end: a setting's number seeds its
+     * random generator, so renumbering settings would change the results of existing seeds. */
     SET_LATER_NODES,
     SET_PROTOCOL,
-    /* In GROUP_NETWORK, but at the end, so that older settings keep their random numbers. */
+    /* Belongs to GROUP_NETWORK, but is at the end so that older settings keep their numbers, which
+     * seed their random generators. */
     SET_REFUSALS,
     SET_FALSE_REFUSAL,
 

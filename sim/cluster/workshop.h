@@ -21,10 +21,10 @@ void workshop_take_turns(struct workshop *);
 
 /* How a worker differs from the others. */
 struct workshop_manner {
-    double slowness; /* its jobs take this many times as long, or as long as usual if 0 */
-    double failing;  /* share of its jobs that fail */
-    /* If not 0: a client that sees the opposite of what others see. Its jobs fail when theirs would
-     * succeed, and vice versa. */
+    double slowness; /* how many times longer the worker takes for a job; 0 means normal speed */
+    double failing;  /* share of the worker's jobs that fail */
+    /* Number of a client for which the worker inverts its results, or 0 for none. This client's
+     * jobs fail when they would otherwise succeed, and vice versa. */
     uint64_t exception;
 };
 void workshop_set_manner(struct workshop *, size_t worker, const struct workshop_manner *);

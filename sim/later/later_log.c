@@ -58,7 +58,8 @@ bool later_log_operation(struct cluster *cluster, const struct later_writer *wri
         .seq = seq,
         .ttl_s = writer->ttl_s,
         .is_signed = statement_peer_key(span_of_text(peer_id), &key),
-        /* must increase with each operation, even after restarts, so use the wall-clock time */
+        /* peer_version must increase with each operation, even across restarts, so use `seq`, which
+         * is at least the wall-clock time. */
         .peer_version = seq,
         .tail = later_tail(core, bytes),
         .tail_count = LATER_TAIL_ELEMENTS,

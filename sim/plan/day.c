@@ -8,8 +8,8 @@ enum {
     /* Events closer together than this are simulated in one world, because they may affect each
      * other. */
     TOGETHER_S = 600,
-    /* Dead nodes stay dead, so their events have no end. They count as over after this time, when
-     * all other nodes have noticed. */
+    /* An event that kills nodes has no end, because they stay dead. It counts as over after this
+     * time, when all other nodes have noticed. */
     DEATH_S = 60,
 };
 

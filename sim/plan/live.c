@@ -85,8 +85,8 @@ static void set_losses(struct life *life)
     }
 }
 
-/* Writes the current packet loss rates into the text of the trace. The hash only records that they
- * changed. */
+/* Writes the current packet loss rates to the trace file. The trace's hash records only that they
+ * changed, not their values. */
 static void tell_losses(const struct life *life)
 {
     struct world *world = cluster_world(life->cluster);
@@ -390,7 +390,7 @@ static void life_start(struct life *life, uint64_t seed, struct outcome *out)
 
     settings_to_config(planned->settings, &config);
     settings_to_cluster(planned->settings, &options);
-    options.latency_ms = -1; /* none, because each path between sites has its own latency */
+    options.latency_ms = -1; /* no general latency: each path between sites has its own */
     life->cluster = cluster_new(&options);
     set_sites(life);
     cluster_world(life->cluster)->network.sites = &life->sites;

@@ -12,7 +12,8 @@ void result_sum(struct result *result, const struct outcome *outcomes)
         const struct outcome *outcome = &outcomes[i];
         enum exit_status status = outcome_status(outcome);
 
-        /* The hash of a single world is used unchanged, so that a replay shows the same one. */
+        /* If only one world ran, report its trace hash unmixed, so that it matches the hash that a
+         * replay of this world shows. */
         result->trace_hash = result->cells == 1
                                  ? outcome->trace_hash
                                  : trace_mix(result->trace_hash, outcome->trace_hash);

@@ -16,12 +16,12 @@ enum {
     LEFT = 84,
     INNER = 600,       /* width of the plot area */
     RIGHT_LEAST = 220, /* smallest margin for the names of the lines */
-    NAME_LEFT = 31,    /* distance from the plot area to a name */
+    NAME_LEFT = 31,    /* distance from the plot area to a line's name */
     HEAD = 64,         /* space above the first plot */
     TOP = 44,          /* space for each plot's title */
     BOTTOM = 62,       /* space for each plot's x axis */
     HEIGHT = 300,
-    LABEL_STEP = 17,   /* distance between two names */
+    LABEL_STEP = 17,   /* vertical distance between the names of two lines */
     CHARACTER = 7,     /* approximate width of a character in a name */
     COMMAND_STEP = 15, /* distance between lines of the command at the bottom */
     COMMAND_MAX = 110, /* maximum number of characters per line of the command */
@@ -206,7 +206,8 @@ static int compare_labels(const void *a, const void *b)
     return first->series < second->series ? -1 : 1;
 }
 
-/* Moves overlapping names down, and then up again if they extend past the bottom. */
+/* Moves the lines' labels down until they no longer overlap, and then up again if they extend past
+ * the bottom of the plot. */
 static void spread_labels(struct label *labels, size_t count, double bottom)
 {
     for (size_t i = 0; i < count; i++) {

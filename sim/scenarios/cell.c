@@ -22,8 +22,8 @@ uint64_t cell_seed(const struct cell *cell, size_t repetition)
 {
     struct random random = {cell->run->seed};
 
-    /* The first world uses the run's own seed, because it is the one that people usually look
-     * at. */
+    /* Repetition 0 skips this loop and uses the run's seed unchanged, because that is the world
+     * that people usually look at. */
     for (size_t i = 0; i < repetition; i++)
         random.state = random_next(&random);
     return random.state ? random.state : 1;

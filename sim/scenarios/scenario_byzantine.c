@@ -218,7 +218,8 @@ static const struct {
     bool (*lie)(struct cluster *, size_t liar);
 } equivocations[] = {
     {"the last", byzantine_equivocate},
-    {"one before the last", byzantine_equivocate_late}, /* lies about an old version of its log */
+    /* The Byzantine node signs two different heads for an earlier version of its log. */
+    {"one before the last", byzantine_equivocate_late},
 };
 
 static bool shows_equivocation(struct cluster *c, size_t node, size_t home)

@@ -199,7 +199,8 @@ static void old_nodes_are_there(struct story *story)
     /* The last node with the later release starts only at the end. */
     size_t last = story->later - 1;
 
-    /* These two values are measured only when an old node joins. */
+    /* EPOCHS and SHOWN_MS measure what happens when an old node joins late, which does not occur in
+     * this kind of world. */
     story->cell->out->value[EPOCHS] = story->cell->out->value[SHOWN_MS] = NAN;
     mixed_start(story, 0, last);
     mixed_start(story, story->later, story->nodes);

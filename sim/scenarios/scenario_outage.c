@@ -124,7 +124,8 @@ static void outage_live(struct cell *cell, struct cluster *c)
                                      cluster_peers_visible(c, 0) != peers + 3))
         check_failed(cluster_world(c), 0, I10, "%zu of %zu peers after the outage",
                      cluster_peers_visible(c, 0), peers + 3);
-    /* The checks expect that the effects of the partition are over, so wait first. */
+    /* cluster_check_settled requires equal views and complete logs, so let the nodes recover from
+     * the partition first. */
     cluster_run_for(c, QUIET_MS);
     cluster_check_settled(c);
 }

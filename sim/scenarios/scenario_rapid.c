@@ -18,8 +18,8 @@ enum { WATCH_MS = 1000, SECONDS_MAX = 600, WELL_ASKED = 50 };
 /* The values that each world measures. VIEWS is followed by the mean number of members that a node
  * sees, for each second. */
 enum {
-    /* How many times a healthy node removed the worst faulty node or added it again: median over
-     * the healthy nodes. */
+    /* How many times a healthy node removed a faulty node or added it again: the median over the
+     * healthy nodes, for the faulty node where that median is highest. */
     TURNS_MEDIAN = 0,
     /* Highest number of times that any healthy node removed a faulty one or added it again. */
     TURNS_WORST,

@@ -47,8 +47,9 @@ enum { HOME = 1, OTHER = 3, STEPS = 12, STEP_MS = 5000, QUIET_MS = 15000 };
  * registered again, or its client stops. */
 enum fate { STAYS = 0, RETURNS, DIES, FATES };
 
-/* Clients use another node, so that their heartbeats reach the home node as packets, which can be
- * recorded. */
+/* Registers the peers at the home node, then gives each its fate (enum fate). Their clients send
+ * heartbeats through another node, so that these reach the home as packets, which the attacker can
+ * record. */
 static void live_and_leave(struct cluster *c, size_t peers)
 {
     const size_t other[] = {OTHER};
@@ -139,7 +140,8 @@ static const struct {
     uint64_t by;
 } endings[] = {
     {"just above the record", 1},
-    {"an hour above it", 3600000}, /* sequence numbers are times in milliseconds */
+    /* A deletion's sequence number is a time in milliseconds, so this is one hour. */
+    {"an hour above it", 3600000},
 };
 
 /* Registers the peer again, as its client would do once no node knows the peer. Returns how long it

@@ -154,7 +154,8 @@ static void restart_live(struct cell *cell, struct cluster *c)
     value[BACK] = (double)cluster_peers_visible(c, 0);
     /* Traffic since the nodes restarted. */
     value[KB_PER_NODE] = (double)cluster_stats(c).bytes_out / 1024 / (double)cluster_nodes(c);
-    /* The checks expect that the effects of the restarts are over, so wait first. */
+    /* cluster_check_settled requires equal views and complete logs, so let the nodes recover from
+     * the restarts first. */
     cluster_run_for(c, BOUND_MS);
     cluster_check_settled(c);
 }

@@ -71,8 +71,8 @@ static void two_clusters(const struct run *run, struct cluster_options *options)
     options->foreign = options->nodes / 2;
 }
 
-/* Counts members of the other cluster that have leaked into this one, so that a node here
- * knows them, or shows their peers. */
+/* Counts leaks between the two clusters: pairs in which a node knows a member of the other cluster,
+ * or shows a peer that is registered with that member. */
 static double merged(struct cluster *c)
 {
     size_t nodes = cluster_nodes(c), own = nodes - nodes / 2;

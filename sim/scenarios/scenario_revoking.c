@@ -51,8 +51,9 @@ static int side_at(struct cluster *c, size_t node)
     return record.has_token ? record.token_hash[0] : 0;
 }
 
-/* Does what node/orders.c does in the daemon: each node that knows of the revocation registers the
- * peer again if it is missing or was replaced by the holder of the revoked token. */
+/* Nodes announce a revocation by registering a special peer. Each node that knows of the revocation
+ * registers that peer again if it is missing, or if the holder of the revoked token has replaced
+ * it. In the daemon, node/orders.c does this. */
 static void revocation_keep(struct cluster *c, bool knows[])
 {
     for (size_t i = 0; i < cluster_nodes(c); i++) {
@@ -68,8 +69,8 @@ static void revocation_keep(struct cluster *c, bool knows[])
     }
 }
 
-/* Registers the peer with each running node, as the holder of the revoked token would, to replace
- * the registration that spreads the revocation. */
+/* Acts as the holder of the revoked token: at each running node, overwrites the peer that announces
+ * the revocation with a registration of its own. */
 static void fight(struct cluster *c)
 {
     const struct gossip_registration word = word_of(HOLDERS_SIDE, HOLDERS_SIDE);

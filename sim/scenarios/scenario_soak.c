@@ -14,9 +14,9 @@ enum { CORE_BYTES = 0, PROCESS_BYTES, RECORDS, MEMBERS, LOGS, VISIBLE, PER_DAY }
 enum { DAYS = DAYS_MAX * PER_DAY, FALSE_POSITIVES, BYTES_OUT, VALUES };
 
 /* The highest allowed growth: memory in the last third of the days, divided by that in the
- * preceding third. Single days vary, because a node allocates a table when it first forgets a
- * member (24 KB of about 50). If each peer leaked one record, the memory would grow by a factor of
- * ten. */
+ * preceding third. Single days vary too much to compare: when a node first forgets a member, it
+ * allocates a 24 KB table, and it uses only about 50 KB in all. If each peer leaked one record, the
+ * memory would grow by a factor of ten. */
 static const double growth_most = 1.25;
 enum { THIRD_LEAST = 7 };
 
@@ -107,8 +107,8 @@ static void residents_move_in(struct cell *cell, struct cluster *c)
     }
 }
 
-/* Registers permanent peers again if they have disappeared. Their clients only send heartbeats,
- * which then fail with a 404. */
+/* Registers permanent peers again if they have disappeared. Their simulated clients never do so
+ * themselves: they would only keep sending heartbeats that fail with a 404. */
 static void residents_return(struct cluster *c, size_t count, uint32_t ttl_s)
 {
     char id[ID_BYTES];

@@ -185,8 +185,8 @@ static double chance_of_wait(size_t m, size_t slots)
 }
 
 /* Predicts the mean number of periods from a crash to the first ping, if m members probe
- * independently in shuffled rounds of m probes. For `whole`, each wait is rounded up to whole
- * periods, as in the paper's formula, e / (e - 1). */
+ * independently in shuffled rounds of m probes. *periods is the exact mean. *whole is the mean if
+ * each wait is rounded up to whole periods, as in the SWIM paper's formula, e / (e - 1). */
 static void predict(size_t m, double *periods, double *whole)
 {
     enum { STEPS = 64 };

@@ -12,8 +12,8 @@
 #include <math.h>
 
 enum { ANSWERED = 0, FAILED, ACCUSATIONS, DEATHS, VALUES };
-/* Each world runs for as many probes as should give FAILURES_WANTED failures, which means an error
- * of 2 or 3 %, within these limits. */
+/* Each world runs enough probes to expect FAILURES_WANTED failed ones, for a statistical error of 2
+ * or 3 %, but at least PROBES_LEAST and at most PROBES_MOST. */
 enum { FAILURES_WANTED = 2000, PROBES_LEAST = 20000, PROBES_MOST = 400000 };
 
 #define SIGMAS 3

@@ -15,7 +15,7 @@ enum {
     QUIET_MS = 20000,
     RECHECK_MS = 10000,
     START_SPREAD_MOST_S = 15,
-    /* Number of checks (over five seconds) before a stopped seed is started again. */
+    /* How many polls, 100 ms apart, must find a seed stopped before it is started again. */
     SEED_DOWN_LOOKS = 50
 };
 
