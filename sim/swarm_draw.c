@@ -20,7 +20,8 @@ enum { NODES_MOST = 50 };
  * otherwise it keeps its default. */
 struct draw {
     enum setting setting;
-    /* Probability, or 0 to use the one that was drawn for all faults of this world. */
+    /* Probability that the setting gets a random value. 0 means the probability that was drawn once
+     * for all faults of this world. */
     double chance;
     double least, most;
     enum shape {

@@ -32,7 +32,8 @@ struct trace_line {
 struct exchange {
     double at_s;
     size_t other;
-    /* `is_in_vain` means that the packet was sent while the subject was down or paused. */
+    /* `is_question`: the packet was sent to the subject, not by it. `is_in_vain`: the subject was
+     * down or paused at that time. */
     bool is_question, is_lost, is_cut, is_in_vain;
 };
 

@@ -21,9 +21,10 @@ enum storm_value {
     STORM_VISIBLE_P50_MS,
     STORM_VISIBLE_P99_MS,
     STORM_VISIBLE_MAX_MS,
-    /* Number of faults by kind: STORM_FAULTS + setting - SET_CUT. */
+    /* First of the fault counters. A setting's counter is at STORM_FAULTS + setting - SET_CUT. */
     STORM_FAULTS,
-    STORM_AT_S = STORM_FAULTS + SETTINGS - SET_CUT, /* first of the samples over time, for plots */
+    /* First of STORM_SAMPLES slots with the time of each sample for the plots, in seconds. */
+    STORM_AT_S = STORM_FAULTS + SETTINGS - SET_CUT,
     STORM_RUNNING = STORM_AT_S + STORM_SAMPLES,
     /* Samples of how many live members a node sees: the minimum over all nodes. */
     STORM_ALIVE_LEAST = STORM_RUNNING + STORM_SAMPLES,

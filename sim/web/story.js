@@ -221,7 +221,7 @@ export class Story {
   }
 
   /** Reports a peer that gets a new home node. This happens when its client sends the first
-   * heartbeat after the old one died. */
+   * heartbeat after the old home node has died. */
   #heardHome(number, node, home) {
     const peer = this.#peers[number];
     if (home !== peer.home && this.lives[peer.home] === false) {

@@ -255,8 +255,8 @@ static bool is_helped(struct ahead *ahead)
            trial_is_second(&ahead->trial, ahead->world->steps, ahead->now_s);
 }
 
-/* Stops before the next full second, when the checkers inspect all nodes, and before the next
- * cleanup of the statements that nodes share. */
+/* Nodes must not run ahead past the next full second, when the checkers inspect all of them, or
+ * past the next cleanup of the statements that they share. */
 void ahead_look(struct ahead *ahead, uint64_t limit_us)
 {
     struct world *world = ahead->world;

@@ -19,7 +19,7 @@
 
 /* Probabilities are from 0 to 1. */
 struct network_faults {
-    uint32_t latency_us; /* constant, or the median if latency varies */
+    uint32_t latency_us; /* one-way latency; its median if it varies */
     /* Log-normal latency: standard deviation of its logarithm. 0.5 is typical of a busy local
      * network. */
     double latency_sigma;

@@ -61,7 +61,7 @@ bool trace_begin(FILE *file)
     return fflush(file) == 0 && !ferror(file);
 }
 
-/* When a process is killed, the kernel may write only part of its last line. */
+/* Removes an incomplete last line, which a process may leave if it is killed while writing. */
 void trace_trim(FILE *file)
 {
     char tail[LINE_MAX_BYTES];
