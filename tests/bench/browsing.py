@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What the console costs: the time until its first sentence on a slow network, and a tab's CPU time
-and memory while much changes.
+"""Measures the web console: the time until it shows its headline on a slow network, and a tab's CPU
+time and memory while many peers change.
 
 Chromium runs without a graphics card, and so paints with the processor.
 """
@@ -27,7 +27,7 @@ PEERS = 100
 RATE = 100  # changes a second
 SECONDS = 10
 SETTLE_S = 5
-# Ten minutes with RATE changes a second have as many as one minute with this:
+# Changes a second for the memory benchmark: one minute stands in for ten minutes at RATE.
 MANY = 10 * RATE
 ROUND_TRIP_S, BYTES_PER_S = 0.4, 50000
 ROUNDS = 3
@@ -126,7 +126,7 @@ def changing(node):
 
 
 def busy_rows(folder, seconds):
-    """A tab in each view, while peers come and go."""
+    """Measures a tab's CPU time in each view of the console, while peers come and go."""
     seconds = seconds or SECONDS
     rows = []
     with cluster_in(folder, LASTING) as cluster:
@@ -145,13 +145,14 @@ def busy_rows(folder, seconds):
 
 
 def memory_rows(folder):
-    """Compiled code grows for a while, so V8 only interprets here."""
+    """Measures whether a tab's heap grows while peers change. V8's JIT compilers are off, because
+    the code that they generate would look like a leak."""
     with cluster_in(folder, LASTING) as cluster:
         node = cluster.start(3)[0]
         fill(node, 1, PEERS)
         tab = Tab(folder, node.url("/#try"), "--js-flags=--no-opt --no-sparkplug --no-maglev")
         with contextlib.closing(tab), registering(node, 1, PEERS, MANY, 90):
-            time.sleep(30)  # until the log is full
+            time.sleep(30)  # until the page's list of events has reached its maximum length
             early = tab.heap_bytes()
             time.sleep(60)
             late = tab.heap_bytes()
@@ -160,7 +161,8 @@ def memory_rows(folder):
 
 
 async def first_sentence_s(tab, node):
-    """Returns how long the console takes to say how the cluster is, from the first request on."""
+    """Returns the seconds from the first request until the console shows its headline about the
+    cluster's health."""
     async with slow_network(node.http, ROUND_TRIP_S, BYTES_PER_S) as url:
         result = await tab.converse(
             ("Page.enable", {}),
@@ -172,7 +174,7 @@ async def first_sentence_s(tab, node):
 
 
 def slow_rows(folder):
-    """A first visit over a slow network."""
+    """Measures how long a first visit to the console takes over a slow network."""
     seen = []
     with cluster_in(folder) as cluster:
         node = cluster.start(3)[0]

@@ -34,8 +34,9 @@ def settle_s(count):
 
 
 def watch_idle(pids, seconds, sent=lambda: 0):
-    """Returns {memory, cpu_ms, sent} per node: bytes, and for each of five windows the CPU time in
-    ms/s and the bytes sent per second. `sent` returns the bytes that all nodes have sent so far."""
+    """Measures idle processes. Returns, per node: `memory` in bytes, and for each of five time
+    windows `cpu_ms` per second and bytes `sent` per second. The argument `sent` is a function that
+    returns the bytes that all nodes have sent so far."""
     time.sleep(settle_s(len(pids)))
     windows = {"cpu_ms": [], "sent": []}
     for _ in range(ROUNDS):

@@ -109,7 +109,8 @@ def detection(folder, _seconds):
 
 
 def under_load(folder, seconds):
-    """No node dies here, so each declared death is false."""
+    """Counts false deaths while all cores are busy. No node is killed, so every declared death is
+    false."""
     seconds = seconds or SATURATED_S
     with cluster_in(folder) as cluster:
         nodes = cluster.start(NODES)

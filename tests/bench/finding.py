@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Does POST /search find the right one of 199 tools? Beside a plain count of common words.
+"""Measures how often POST /search finds the right one of 199 tools, compared with simply counting
+the words that a question and a tool have in common.
 
 The questions are those of ToolE, the data set of MetaTool by Yue Huang and others (MIT licence,
 https://arxiv.org/abs/2310.03128): 20,614 questions, which language models have written and its

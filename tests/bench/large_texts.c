@@ -263,7 +263,7 @@ static void post_publication(struct span text)
 
 static void post_text(struct span text)
 {
-    text.len /= 2; /* escapes double the size of some texts */
+    text.len /= 2; /* leave room for JSON escapes, which double the size of some texts */
     post("/v1/groups/g", "text/plain", "", text, "");
     run_turns();
 }

@@ -2,8 +2,8 @@
 """Runs the load generators and parses their output: our own for HTTP/1.1, h2load and
 redis-benchmark.
 
-If a parser does not find what it needs, it raises an exception, since no figure is better than a
-wrong one.
+If a parser does not find what it needs, it raises an exception, since a wrong figure is worse
+than none.
 """
 
 import csv
@@ -98,7 +98,7 @@ def parse_h2load(text, log, bytes_each_min):
 
 
 def h2load(folder, url, seconds, bytes_each_min, *options):
-    """Sends one request at a time on each of 64 connections."""
+    """Runs h2load with one request at a time on each of 64 connections. Returns its figures."""
     require("h2load", "nghttp2-client")
     log = folder / "h2load.log"
     log.unlink(missing_ok=True)

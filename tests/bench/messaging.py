@@ -40,8 +40,8 @@ def two_nodes(folder):
 
 
 def trip(folder, seconds):
-    """Measures a message and its answer, which takes two messages between peers, but only one with
-    the echo server."""
+    """Measures the round trip of a message and its answer. Between peers that takes two deliveries,
+    but with the echo server only one."""
     rounds = max(5, int(TRIP_ROUNDS * (seconds or 1)))
     with two_nodes(folder) as (nodes, _, echo, _):
         seen = in_turns(
@@ -115,7 +115,8 @@ def resident_bytes(pid):
 
 
 def held(pid, seconds, *arguments):
-    """Returns what this many idle connections cost the server: memory, and CPU time in cores."""
+    """Runs `messages hold` with these arguments. Returns what its idle connections cost the server:
+    memory, and CPU time in cores."""
     command = [helper("messages"), "hold", *map(str, arguments)]
     pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "text": True}
     with subprocess.Popen(command, **pipes) as clients:

@@ -3,8 +3,9 @@
 simulator of any build. Uses only scenarios and settings that all releases have, because it compares
 two builds.
 
-Under heavy loss, a node that returns sooner can be declared dead more often. So the time for which
-nodes are wrongly believed dead matters more than the number of such deaths."""
+Under heavy loss, a node that recovers sooner from a false death has more chances to be declared
+dead again. So the time for which nodes are wrongly believed dead matters more than the number of
+such deaths."""
 
 import json
 import pathlib

@@ -9,9 +9,9 @@ a memory file system, to the same load generator (asker.c). etcd stores each pee
 expires, like a peer, and the ids of an archetype in a set.
 
 /discover returns the records of all live peers of an archetype, to a client that knows no ids. The
-same in Redis is one command, SORT of the set BY nosort GET peer:*, and this is the rival. MGET,
-which needs all ids, and HVALS of one hash, in which nothing can expire (Redis 7.0), do less, and
-are shown without a demand.
+equivalent in Redis is `SORT set BY nosort GET peer:*`, so our target is relative to that. MGET and
+HVALS are shown without a target, because they do less: MGET needs all ids, and the fields of a hash
+cannot expire (Redis 7.0).
 """
 
 import contextlib
@@ -90,8 +90,8 @@ def costed(process, url, seconds):
 
 
 def bare(body_bytes, seconds):
-    """Measures the limit that sockets set: a server that sends as many bytes without parsing the
-    request."""
+    """Measures the best that sockets allow: a server that answers with `body_bytes` bytes without
+    parsing the request."""
     with helper_server("bare_server", body_bytes) as (pid, url):
         return with_cpu(pid, lambda: ask(f"{url}/", seconds))
 
@@ -161,9 +161,9 @@ def conditional(seconds, node):
 
 
 def while_written(seconds, node):
-    """Each registration updates a peer of the requested archetype. There are many short rounds,
-    because the machine's speed changes within seconds, by more than the difference that is
-    measured."""
+    """Compares the speed of /discover with and without concurrent updates to the peers that it
+    returns. Uses many short rounds, because the machine's speed changes within seconds by more than
+    the difference to be measured."""
     rounds, seconds = 4 * ROUNDS, seconds / 4
     rows = []
     for count in COUNTS:
@@ -198,7 +198,7 @@ def one_node(folder):
 
 
 def static_files(stack, node):
-    """Stores our answers as files in memory."""
+    """Saves the node's /discover responses as files in memory for nginx. Returns their folder."""
     root = memory_folder(stack)
     for count in COUNTS:
         (root / f"{count}.json").write_bytes(node.get(path_of(count)).content)

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Jobs for 30 workers, of which some are slow or fail, compared with release 1.2.0, whose workers
-take turns. And what it costs to tell all nodes of a worker's reputation."""
+"""Measures jobs for 30 workers, some of which are slow or fail, compared with release 1.2.0, which
+assigns jobs round-robin. Also measures the traffic that spreads a worker's reputation."""
 
 import json
 
@@ -23,7 +23,7 @@ def load(folder, release, seconds):
 
 
 def records_percent(folder):
-    """Returns what nodes send for records with a reputation, in % of what they send for jobs."""
+    """Returns the traffic between nodes for reputation updates, in % of their traffic for jobs."""
     with cluster_in(folder) as cluster:
         servers = [node.url("") for node in cluster.start(2)]
         words = ["node", str(SOURCES / "reputation.mjs"), MODULE.as_uri(), *servers]

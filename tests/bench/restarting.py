@@ -18,8 +18,8 @@ TAKEN_OVER_TIMEOUT_S = 300
 
 
 def lists_all(node):
-    """Returns whether the node answers searches. Its first answer must already be complete, which
-    one archetype shows as well as all."""
+    """Returns whether the node answers searches. Raises an error if its first answer lacks peers.
+    Checking one archetype is enough for that."""
     answer = node.get("/discover", params={"archetype": ZONE})
     if answer.status_code != 200:
         return False

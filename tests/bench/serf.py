@@ -93,8 +93,8 @@ class Agent:
             return False
 
     def says(self, member, wanted, unwanted):
-        """Asks for the members that match. Waits until the answer contains `wanted` or `unwanted`,
-        and returns whether it was `wanted`."""
+        """Asks the agent for the members that match the filter `member`. Reads until the answer
+        contains the bytes `wanted` or `unwanted`, and returns whether it was `wanted`."""
         if self.asking is None:
             self.asking = self.connect()
             self.asking.settimeout(ANSWER_TIMEOUT_S)
@@ -169,8 +169,8 @@ class SerfCluster:
 
     @staticmethod
     def wait_said(among, member, wanted, unwanted):
-        """Waits until all these agents answer `wanted`. They are polled one after the other, which
-        costs little, and the last of them decides."""
+        """Waits until says() is true for all these agents. Polling them one after the other costs
+        little, and still ends when the slowest one agrees."""
         for agent in among:
             wait_until(
                 lambda: agent.says(member, wanted, unwanted) or pause(), START_TIMEOUT_S, wanted

@@ -38,7 +38,7 @@ def speed(_folder, seconds):
 
 
 def thousand(_folder, _seconds):
-    """Runs the scenarios that new users try first with 1,000 nodes."""
+    """Times the scenarios that new users try first, each with 1,000 nodes."""
     rows = []
     for words, wanted_s in (("idle --duration 600", 4), ("storm", 60), ("regions", 60)):
         progress(words)

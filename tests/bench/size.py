@@ -117,7 +117,8 @@ def memory_of_each(node):
 
 
 def turn_counts(node, loop):
-    """Returns how many iterations of this event loop took at most how long, as {seconds: count}."""
+    """Returns the cumulative histogram of this event loop's iteration times, as {upper bound in
+    seconds: count}."""
     return {
         float(bound): int(count)
         for name, bound, count in TURN.findall(node.get("/metrics").text)

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """A slow network: a proxy that delays what passes it, like a long line with little bandwidth.
 
-It has no packets, and so no slow start of TCP, which may add a tenth of a second.
+It delays bytes, not packets, so it leaves out TCP's slow start, which may add another 0.1 s.
 """
 
 import asyncio

@@ -113,7 +113,7 @@ def of_serf(folder, count, dice):
 
 
 def spreading_of(count, wanted_ms, wanted_p99_ms):
-    """Returns the part for a cluster of this size. Its duration is fixed."""
+    """Returns the benchmark function for a cluster of `count` nodes. It ignores --seconds."""
 
     def spreading(folder, _seconds):
         seen = ours(folder, count, random.Random(SEED))

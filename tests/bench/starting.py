@@ -12,7 +12,7 @@ from nodes import cluster_in
 from table import row
 
 NODES = 10
-STARTS = 20  # for each program
+STARTS = 20  # measured starts of each build of aurora-node
 
 
 def starting(folder, _seconds):
@@ -61,7 +61,8 @@ def start_ms(program, data):
 
 
 def starting_one(folder, _seconds):
-    """The first start is left out, because it also creates the node's identity."""
+    """Measures the time from a node's start to its first answer. The first start is left out,
+    because it also creates the node's identity."""
     programs = {"aurora-node": BUILD / "aurora-node", "static": BUILD / "static" / "aurora-node"}
     return [
         row(f"{name}: from its start to its first answer, ms",

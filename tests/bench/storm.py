@@ -27,7 +27,8 @@ def deaths(nodes):
 
 
 def storm(folder, seconds):
-    """Uses all nodes only at the usual length. A shorter run just shows whether it works."""
+    """Counts false deaths in an overloaded cluster. With --seconds, it starts fewer nodes, since
+    such a run is only a smoke test."""
     count = FEWER_NODES if seconds else NODES
     seconds = seconds or SECONDS
     with cluster_in(folder) as cluster:

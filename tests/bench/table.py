@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Formats results as a table and as JSON: our figure, the rival's, their ratio, and the demand."""
+"""Formats results as a table and as JSON: our figure, the rival's, their ratio, and the demand (the
+target that the figure should meet)."""
 
 import datetime
 import json
@@ -34,8 +35,8 @@ def row(what, value, rival=None, of="", demand="", slowness=None):
 
 
 def ratio_of(value, rival):
-    """Returns the ratio of two figures. Each round is compared with the rival's in the same turn,
-    since the machine's speed may change by a quarter until the next."""
+    """Returns our figure divided by the rival's. With several rounds, takes the median of each
+    round's ratio, since the machine's speed may change by a quarter between rounds."""
     are_rounds = isinstance(value, list) and isinstance(rival, list) and len(value) == len(rival)
     if are_rounds and all(rival):
         return middle([ours / theirs for ours, theirs in zip(value, rival, strict=True)])
@@ -43,8 +44,8 @@ def ratio_of(value, rival):
 
 
 def at_par(value, demand, slowness):
-    """Converts a figure to the speed of the machine for which the demands were set, where a
-    signature takes SIGNATURE_US. Rates become higher, and times shorter."""
+    """Scales a figure to the reference machine for which the targets were set, where a signature
+    takes SIGNATURE_US. If this machine is slower, rates become higher and times shorter."""
     if slowness is None:
         return {}
     is_rate = ">=" in demand
@@ -58,7 +59,8 @@ def at_par(value, demand, slowness):
 
 
 def par_text(one):
-    """Returns the text about the converted figure, for the end of the row."""
+    """Returns the note at the end of a row that gives its figure scaled to the reference machine
+    (see at_par), or an empty string."""
     if "at_par" not in one:
         return ""
     verdict = "yes" if one["holds_at_par"] else "no"
@@ -71,8 +73,8 @@ def middle(value):
 
 
 def holds(demand, value, ratio):
-    """Returns whether the demand is met, or None if there is nothing to compare. It fails no
-    run."""
+    """Returns whether a target such as `ratio >= 0.95` is met, or None if there is nothing to
+    compare. A missed target is only reported, and does not fail the run."""
     if not demand:
         return None
     matched = DEMAND.fullmatch(demand)

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""URLs that nodes pass on to a server behind a peer, compared with nginx as a proxy of the same
-server. All ways take turns, and share all cores."""
+"""Measures HTTP requests that nodes forward to a server behind a peer, compared with nginx as a
+proxy for the same server. The routes are measured in turn, and all processes share all cores."""
 
 import contextlib
 import json
@@ -40,7 +40,7 @@ QUESTION = {"prompt": "the", "max_tokens": 3, "stream": True, "grammar": "root :
 
 
 class Files(Nginx):
-    """The server itself, on any core."""
+    """nginx as the origin server that all routes lead to. It may use any core."""
 
     cores = f"0-{os.cpu_count() - 1}"
 
@@ -65,7 +65,7 @@ class Proxy(Files):
 
 
 class Line:
-    """A kept connection, with one request at a time."""
+    """A keep-alive connection, with one request at a time."""
 
     def __init__(self, address, path):
         host, port = address.split(":")
@@ -87,7 +87,7 @@ class Line:
         self.left = int(length[1]) - len(body)
 
     def more(self):
-        """Returns whatever comes next."""
+        """Returns the next bytes from the socket. Raises an error if the server has closed it."""
         data = self.socket.recv(READ_BYTES)
         if not data:
             raise RuntimeError("the answer was cut short")
@@ -163,7 +163,8 @@ def megabytes_per_s(address, path, seconds):
 
 @contextlib.contextmanager
 def ways_to(folder, address, options=FOR_FILES):
-    """Yields {name: (address, prefix)} of all ways to the server with this address."""
+    """Yields {name: (address, path prefix)} for each route to the server at this address: direct,
+    through nginx, and through one or two nodes."""
     with contextlib.ExitStack() as stack:
         proxy = stack.enter_context(contextlib.closing(Proxy(folder, address, options)))
         far, near = stack.enter_context(cluster_in(folder)).start(2)
@@ -180,8 +181,8 @@ def ways_to(folder, address, options=FOR_FILES):
 
 @contextlib.contextmanager
 def ways_to_server(folder):
-    """Yields all ways to a server with two files. One of them leads through two relays that do
-    nothing else."""
+    """Starts a server with a small and a large file. Yields the routes of ways_to(), plus one
+    through relay.c, which shows the minimum cost of two hops."""
     with contextlib.ExitStack() as stack:
         root = memory_folder(stack)
         (root / "small").write_bytes(b"x" * SMALL_BYTES)
@@ -199,8 +200,8 @@ def ways_to_server(folder):
 
 
 def words_of_model(folder, seconds):
-    """Returns the rows for a real model server, with a tiny model. Larger ones take longer to
-    answer, so that the way there matters even less."""
+    """Returns the rows for llama.cpp's server with a tiny model. That is the worst case: larger
+    models take longer to answer, so the proxy's overhead matters less."""
     program = llama_program()
     if program is None:
         raise Missing("llama-server", "micromamba")

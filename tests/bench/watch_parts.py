@@ -40,7 +40,8 @@ def watchers(node, seconds):
 
 
 def watch(folder, seconds):
-    """The node is one of three, so that its failure detector has work meanwhile."""
+    """Measures a node with many open event streams. It is in a cluster of three, so that its
+    failure detector runs under this load."""
     seconds = int(seconds or 20)
     room = str(WATCHERS * 14 // 10)
     options = ["--http-connections", room, "--http-connections-per-address", room]

@@ -60,8 +60,8 @@ def heartbeats(node, ids):
 
 
 def ours(folder, seconds):
-    """Measures a new node: an HTTP exchange with the same bytes, registrations, and heartbeats.
-    Also measures a signature and a parse alone, in the middle of the run."""
+    """Measures registrations and heartbeats on a fresh node. As baselines, also measures a bare
+    HTTP exchange of the same bytes, one signature, and parsing one registration."""
     with cluster_in(folder) as cluster:
         node = single_node(cluster)
 

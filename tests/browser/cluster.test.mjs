@@ -64,8 +64,9 @@ test('a_hung_node_is_reported_after_2_s_but_a_long_answer_is_not', async (t) => 
   assert.equal(cluster.failure, null);
 });
 
-/** Compares two nodes every 10 s, while peers keep changing at a third one. `homeAt` returns the
- * version and the number of peers that node 0 or 1 has of one more log. */
+/** Returns the lasting differences that the console finds when it compares two nodes every 10 s.
+ * The log of one home node keeps changing. For a second log, `homeAt(node, round)` gives the
+ * version and number of peers that node 0 or 1 has. */
 function lastingWith(homeAt) {
   const differences = new Differences();
   for (const round of [0, 1, 2, 3]) {

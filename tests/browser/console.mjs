@@ -63,7 +63,8 @@ export async function the_console_names_a_dead_node_and_what_follows(visit) {
   await saysAtNextPoll(visit, page, firstIs('dead'), /n0 died at \d\d:\d\d\./);
   await page.getByText(/1 peer can follow for at most 9 min \d+ s\./).waitFor();
   await page.getByText('sudo systemctl restart aurora').waitFor();
-  /* Only n1 still lists the lamp. A new peer for each request keeps both lists changing. */
+  /* n2 has hidden the dead node's peer `lamp`, but n1 still lists it. The page must notice that
+   * even while both lists keep changing, so register a new peer each time it polls n2. */
   let number = 0;
   await page.route(`${visit.nodes.n2}/v1/status`, async (route) => {
     await post(visit, 'n1', `busy-${number++}`);
@@ -102,8 +103,8 @@ export async function the_console_names_a_full_disk_until_there_is_room(visit) {
   await says(page, 'All has been well since');
 }
 
-/** Checks the ranges and the CSV file. A sample takes five minutes, so this adds one from two hours
- * ago, with an archetype that has died out since. */
+/** Checks the history's time ranges and its CSV export. Nodes take a sample only every five
+ * minutes, so this fakes one from two hours ago, with an archetype that no longer has peers. */
 async function showsThePast(page) {
   await page.route('**/v1/history?seconds=300', async (route) => {
     const response = await route.fetch();
@@ -177,7 +178,8 @@ export async function a_peer_can_be_looked_up_there_or_gone(visit) {
   await page.getByRole('link', { name: 'agent/7' }).waitFor();
   assert.equal(await words.inputValue(), '');
   await search('contracts legal');
-  await page.locator('input[value="contracts legal"]').waitFor(); /* drawn with the result */
+  /* The input gets this attribute when the search results are drawn, so this waits for them. */
+  await page.locator('input[value="contracts legal"]').waitFor();
   const note = 'answered 8 of its last 10 jobs, usually in 1.2 s';
   const withNote = (peer) => ({ ...peer, reputation_hint: { note } });
   await page.route('**/v1/peers?*', async (route) => {

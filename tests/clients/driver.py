@@ -91,8 +91,8 @@ def loop(order: Order) -> None:
 
 
 def answer(order: Order) -> None:
-    """Answers jobs with their own data and, for plain HTTP, the headers. A job may also say the
-    Response that it wants."""
+    """Makes the client a worker that echoes each job's data, with its sender or HTTP headers.
+    Client.work() in tests/integration/drivers.py describes jobs that ask for other answers."""
 
     def work(data: Any, job: Any) -> Any:
         if data == "wait":

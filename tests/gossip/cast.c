@@ -279,8 +279,8 @@ struct blob *cast_longer(const struct cast *cast, size_t actor, struct blob *sta
 
     wire_put_array(&writer, (statement->bytes[front] & 0x0fu) + 4);
     wire_put_encoded(&writer, known);
-    /* The core may read these three elements as known fields of an ALIVE, so they need valid
-     * values. */
+    /* The core may read the first three extra elements as known fields of an ALIVE, so they need
+     * valid values. */
     wire_put_uint(&writer, 1);
     wire_put_text(&writer, span_of_text("later"));
     /* A byte string fills the rest. With its header, it can take 257 or 259 bytes, but not 258. If

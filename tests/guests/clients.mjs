@@ -33,8 +33,8 @@ function peerjs({ servers: [server], room, name, calls = false }, tell) {
     if (calls) connection.on('open', say);
     connection.on('data', (text) => {
       tell('heard', text);
-      /* Replies with the name instead of sending it first, because messages sent before the other
-       * client's first one are sometimes lost. The connection may not be open yet. */
+      /* The called client sends its name only as a reply, because PeerJS sometimes loses messages
+       * sent before the caller's first one. Even then, the connection may not be open yet. */
       if (!calls && connection.open) say();
       else if (!calls) connection.on('open', say);
     });

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Programs that Debian 12 does not have, or only in an old version, from conda-forge, and the file
-system of another distribution."""
+"""Installs from conda-forge what Debian 12 lacks: missing or newer programs, and the file system of
+another distribution."""
 
 import pathlib
 import shutil

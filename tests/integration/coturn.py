@@ -13,7 +13,8 @@ PROGRAMS = ("turnserver", "turnutils_uclient")
 
 
 class Coturn:
-    """One TURN relay. It may relay to loopback, since a test has nothing else there to protect."""
+    """A running TURN server. Relaying to loopback, which coturn forbids by default, is allowed
+    because the tests' clients are there."""
 
     def __init__(self, folder, secret):
         missing = [name for name in PROGRAMS if not shutil.which(name)]

@@ -86,8 +86,8 @@ class Driver(Program):
 
 
 class Client:
-    """A client in the other program. Any method works: client.send("p1", "hello") waits for the
-    answer."""
+    """A proxy for a client in the driver program. Method calls are forwarded: for example,
+    client.send("p1", "hello") calls send() there and waits for the result."""
 
     peer_id: str
 
@@ -129,10 +129,10 @@ class Client:
         self.ask("follow", archetype)
 
     def work(self) -> None:
-        """Answers each job with its sender and data, and plain HTTP jobs also with the headers.
-        Jobs `wait` are never answered. The answer to {"read": path} is that file, and to
-        {"body": ..., "more": [status, headers]} that Response; a body of bytes is a list of
-        numbers."""
+        """Makes the client a worker. It answers each job with [sender, data], or a plain HTTP job
+        with [headers, data]. Special jobs: `wait` is never answered, {"read": path} returns that
+        file, and {"body": ..., "more": [status, headers]} returns that Response (a list of numbers
+        as body stands for bytes)."""
         self.ask("answer")
 
     def join(self, group: str) -> None:

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A router as people have it at home: its NAT gives all that its host sends the router's own
-address, and lets in only answers."""
+"""Simulates a home router: its NAT rewrites the source of outgoing packets to the router's own
+address, and lets in only replies."""
 
 from __future__ import annotations
 
@@ -47,8 +47,8 @@ def parse(packet: bytes) -> tuple[Address, Address, bytes] | None:
 
 class HomeRouter(threading.Thread):
     """Connects a network namespace to the network of the thread that creates the router. `outer` is
-    the router's address there. Most routers use one port for all that a socket of the host sends.
-    One that `is_symmetric` uses another port for each receiver."""
+    the router's address there. By default, each socket of the host is mapped to one outer port, as
+    in most routers. With `is_symmetric`, it gets a different port for each destination."""
 
     def __init__(self, host: str, outer: str, is_symmetric: bool) -> None:
         super().__init__(daemon=True)

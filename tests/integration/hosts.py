@@ -61,7 +61,8 @@ class Host:
         run("nsenter", "--target", self.pid, "--net", "ip", *words)
 
     def do(self, *words: object, status: int = 0) -> str:
-        """Runs a command there. It finds only the machine's own programs of Aurora."""
+        """Runs a command on this machine, with its own Aurora programs ahead of any others in
+        PATH."""
         script = f'for d in {" ".join(FOLDERS)}; do mount --bind "$0/$d" /$d; done && exec "$@"'
         path = f"/run/bin:{self.programs}:{os.environ['PATH']}"
         said: str = run("nsenter", "--target", self.pid, "--net", "--uts", "--pid", "--mount",

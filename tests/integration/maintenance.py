@@ -70,7 +70,8 @@ class Clients:
         raise NotImplementedError
 
     def listed(self, number: int, there: Sequence[str]) -> None:
-        """Checks that a list, which this client received, has all peers."""
+        """Records a fault if `there`, the peer ids that client `number` received, lacks any other
+        client's peer."""
         self.lists += 1
         missing = self.everybody - {self.ids[number], *there}
         if missing:
@@ -161,7 +162,7 @@ class PlainClients(Clients):
         self.beating.start()
 
     def beat(self) -> None:
-        """Sends heartbeats, one for each client in a quarter of the ttl."""
+        """Sends a heartbeat for each client every TTL_S / 4 seconds, evenly spaced."""
         while True:
             for peer_id in self.ids:
                 if self.must_stop.wait(TTL_S / 4 / len(self.ids)):
@@ -185,7 +186,7 @@ class PlainClients(Clients):
 
 
 class WebClients:
-    """Clients of the browser's package, in a Node.js process."""
+    """JavaScript clients, which run in a Node.js process."""
 
     def __init__(
         self, urls: Sequence[str], ids: Sequence[str], everybody: Sequence[str], faults: Faults

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A small HTTP server with some paths of a model server, and one that shows each request."""
+"""A small HTTP server that imitates some paths of a model server, and has one that echoes each
+request."""
 
 from __future__ import annotations
 
@@ -18,7 +19,7 @@ WORDS = ["The", "quick", "brown", "fox"]
 
 
 class Models(http.server.ThreadingHTTPServer):
-    """Sends one word of a stream each time that `go_on` is set."""
+    """A fake model server. Its streamed answers send one word each time the test sets `go_on`."""
 
     daemon_threads = True
 
@@ -192,6 +193,6 @@ def serving(node: Node, peer_id: str, url: str, *words: str) -> Iterator[Running
 
 
 def shown(answer: Any) -> Dict[str, Union[str, bytes, Dict[str, str]]]:
-    """Reads the request that the server has shown."""
+    """Decodes an answer in which the server has echoed the request (see Handler.show)."""
     said = answer.json()
     return {**said, "headers": dict(said["headers"]), "body": bytes.fromhex(said["body"])}

@@ -187,9 +187,9 @@ def black_hole():
 
 
 def scripted_stream(*scripts):
-    """Serves one event stream per connection, in turn, and refuses WebSockets. A script is the text
-    to send, after which the connection stays open, or (text, True), after which it ends. `last_ids`
-    collects the ids from which clients go on."""
+    """Serves the next script as an event stream on each connection, and refuses WebSockets. A
+    script is the text to send, after which the connection stays open, or (text, True), after which
+    it ends. `last_ids` collects the event ids from which clients ask to resume."""
     waiting = list(scripts)
     last_ids = []
 

@@ -51,8 +51,9 @@ def unpack(release: Release, folder: pathlib.Path) -> None:
 
 
 def build(release: Release, kept: pathlib.Path) -> None:
-    """Builds in a temporary folder, because `make` reads all dependency files in BUILD, and without
-    the variables of a `make` that runs these tests."""
+    """Builds a release's aurora-node. Uses a temporary folder, because our own `make` would read
+    any dependency files under BUILD. Clears MAKEFLAGS, which a `make` that runs these tests
+    sets."""
     with tempfile.TemporaryDirectory(prefix="aurora-release-") as name:
         folder = pathlib.Path(name)
         unpack(release, folder)

@@ -42,7 +42,8 @@ def shown(token):
 
 
 def wait_said(node, event, *texts):
-    """Waits, because nodes write their log after they have answered."""
+    """Waits until the node has logged this event with all these texts. A node may write its log
+    after it has answered the request."""
     wait_until(lambda: any(all(text in line for text in texts) for line in node.said(event)), 5,
                f"{node.name} says {event}: {texts}")  # fmt: skip
 
@@ -177,7 +178,8 @@ def test_a_revocation_cannot_be_prevented(start):
 
 
 def test_nobody_takes_the_place_of_a_revocation_whose_node_is_gone(start, cluster):
-    """Other nodes pass the revocation on to new ones, even if someone registers its name first."""
+    """A revocation is spread as a peer. If its home node dies and someone registers that peer's id,
+    nodes that join later must still learn of the revocation."""
     cluster.options += ["--probe-interval", "0.2", "--suspicion-min", "0.5", "--orphan-grace", "1"]
     first, second, third = start("write", 3)
     cluster.wait_all_alive()

@@ -33,7 +33,7 @@ echo "reviewed for $AURORA_FROM: $(cat)"
 
 @pytest.fixture
 def home(own_network: None, tmp_path: pathlib.Path) -> Iterator[pathlib.Path]:  # noqa: F811
-    """A user's home on the first machine."""
+    """The home directory of the user on the guide's first machine."""
     subprocess.run(["ip", "address", "add", "192.168.1.20/32", "dev", "lo"], check=True)
     (tmp_path / "bin").mkdir()
     for program in (harness.NODE, harness.AURORA):
@@ -51,7 +51,7 @@ def environment(home: pathlib.Path, **variables: str) -> dict[str, str]:
 
 @contextlib.contextmanager
 def running(home: pathlib.Path, step: str) -> Iterator[Program]:
-    """Runs a step that goes on until it is stopped, with all that it has started."""
+    """Runs a long-running step of the guide during the block, then kills it and its children."""
     program = Program(
         "sh", "-ec", step, env=environment(home), cwd=home, start_new_session=True
     )
@@ -78,7 +78,8 @@ def done(home: pathlib.Path, step: str, **variables: str) -> str:
 
 
 def ask_over_mcp(home: pathlib.Path, task: str) -> str:
-    """Does what the agent on the laptop does, with the server that it was told of."""
+    """Sends a task over MCP, as the guide's agent on the laptop would. Uses the URL and header that
+    were given to `claude mcp add`."""
     words = (home / "added").read_text().splitlines()
     (url,) = [word for word in words if word.startswith("http://")]
     name, _, value = words[words.index("--header") + 1].partition(": ")

@@ -41,9 +41,9 @@ sys.stdin.read()
 
 
 class Deaths:
-    """Two workers. bob is a process connected to n1 that finishes no new job until told to. eve is
-    connected to n2 and finishes all at once. The requester uses n0, or n2 when n0 is gone. Its key
-    assigns all jobs to bob."""
+    """Two workers and a requester. bob is a process connected to n1 that finishes no new job until
+    told to. eve is connected to n2 and answers immediately. The requester uses n0, or n2 when n0 is
+    gone, and sends its jobs with a routing `key` that selects bob."""
 
     def __init__(self, nodes: List[Node], make: Callable[..., AuroraP2PClient]) -> None:
         self.nodes = nodes
@@ -63,7 +63,7 @@ class Deaths:
         return "eve"
 
     def ask(self, name: str, **options: Any) -> Future[Tuple[str, float]]:
-        """Asks for a job. Returns the Future of its outcome and the time."""
+        """Sends a job. Returns a Future of (its outcome, the monotonic time when it ended)."""
 
         def outcome() -> Tuple[str, float]:
             try:

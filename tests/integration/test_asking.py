@@ -35,7 +35,8 @@ def serving(node: Node, *words: str) -> Iterator[Running]:
     finally:
         for _ in range(50):
             if server.process.poll() is None:
-                server.process.terminate()  # the second signal also stops running jobs
+                # Signal repeatedly, since only a second SIGTERM ends running jobs.
+                server.process.terminate()
                 with contextlib.suppress(subprocess.TimeoutExpired):
                     server.process.wait(0.2)
         server.process.kill()
@@ -158,7 +159,8 @@ def test_jobs_and_answers_are_any_bytes(cluster, tmp_path):
 
 
 def test_a_command_learns_no_token_of_its_server(cluster, monkeypatch):
-    """Whoever sends a job may make the command print its environment."""
+    """`aurora serve` must hide its tokens from the command that it runs, because a malicious job
+    could make that command print its environment."""
     node = cluster.add("n0").wait_converged()
     monkeypatch.setenv("AURORA_API_KEY", "secret-1")
     monkeypatch.setenv("AURORA_TOKEN", "secret-2")

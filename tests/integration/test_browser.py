@@ -37,7 +37,8 @@ class Browser(npm.Program):
         assert self.hear(START_TIMEOUT_S), "the browser does not start"
 
     def run(self, scenario, cluster, mend=None):
-        """`mend` ends a fault that the test has caused, when the scenario asks for it."""
+        """Runs a scenario in the browser. `mend` is called when the scenario asks the test to end
+        the fault that it has set up."""
         nodes = {node.name: node.url("") for node in cluster.running()}
         until = time.monotonic() + SCENARIO_TIMEOUT_S
         self.say(scenario=scenario, nodes=nodes)
@@ -121,7 +122,8 @@ def test_with_deaths(browser, cluster, scenario):
 
 
 def test_with_a_dead_node(browser, cluster):
-    """n2 hides the peers of a dead node at once, but n1 does not. So their views then differ."""
+    """Gives n2 no grace period for the peers of a dead node, and n1 a long one. So after n0 dies,
+    the two list different peers, which the console must report."""
     cluster.options = QUICK
     for name, grace_s in (("n0", "600"), ("n1", "600"), ("n2", "0")):
         cluster.add(name, ["--orphan-grace", grace_s])
@@ -130,7 +132,8 @@ def test_with_a_dead_node(browser, cluster):
 
 
 def test_with_troubles_that_pass(browser, cluster):
-    """n2 cannot catch up until its seed n0 is thawed. A suspected node is never declared dead."""
+    """n2 cannot finish its first sync while its seed n0 is frozen. The long --suspicion-min keeps
+    frozen nodes from being declared dead."""
     cluster.options = ["--probe-interval", "0.3", "--suspicion-min", "600"]
     cluster.start(2)
     cluster.nodes[0].freeze()

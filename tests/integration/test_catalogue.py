@@ -5,7 +5,8 @@ import re
 
 from harness import wait_until
 
-URN = re.compile(r"urn:air:[a-zA-Z0-9.-]+(:[a-zA-Z0-9._-]+)+")  # the pattern in ARD's schema
+# The pattern for identifiers in the schema of Agentic Resource Discovery (ARD).
+URN = re.compile(r"urn:air:[a-zA-Z0-9.-]+(:[a-zA-Z0-9._-]+)+")
 
 
 def found(node, text):

@@ -234,7 +234,8 @@ def test_nothing_that_stands_there_meanwhile_ends_or_stops_the_node(served: Serv
 
 
 def test_links_may_change_to_other_files(served: Served) -> None:
-    """Certbot replaces one symbolic link after the other, and the new files may be older."""
+    """Certbot renews by repointing the two symbolic links, one after the other. The node must
+    notice that even if the new files have older time stamps."""
     chain, key = served.authority.sign("next")
     for path in (chain, key):
         os.utime(path, (1, 1))
@@ -255,7 +256,8 @@ def test_a_certificate_out_of_its_time_replaces_no_good_one(served: Served) -> N
 def test_a_node_starts_with_a_certificate_that_has_ended_and_says_so(
     cluster: Cluster, tmp_path: pathlib.Path
 ) -> None:
-    """A cluster must be able to start. Any newer certificate then replaces the expired one."""
+    """An expired certificate must not keep a cluster from starting. The node logs the problem, and
+    switches to a newer certificate as soon as there is one."""
     authority = Authority(tmp_path / "authority")
     chain, key = authority.sign("old", begins=-9, ends=-1)
     node = cluster.add("n0", ["--tls-cert", chain, "--tls-key", key])

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Which names a user of the command line can have, also after a crash."""
+"""Tests which peer ids a user of the command line can take, including after a crash."""
 
 import contextlib
 import os

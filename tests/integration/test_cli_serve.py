@@ -118,7 +118,8 @@ async def test_messages_wait_for_their_turn_and_a_change_of_node(cluster, tmp_pa
 
 
 def write(node, text):
-    """Sends kai a message from mia that can wait. Returns the path of its receipt."""
+    """Sends a message from mia to kai, which is stored if kai is away. Returns its receipt's
+    path."""
     return "/v1/messages/" + node.post("/v1/peers/kai/messages?from=mia", text).json()["message"]
 
 
@@ -211,7 +212,7 @@ def test_a_node_that_knows_no_progress_gets_none(cluster):
 
 
 async def hesitate(connection, _path):
-    """Plays a node that says something else before it gives a new peer jobs."""
+    """Acts as a node that sends an unrelated error before it confirms that a peer takes jobs."""
     async for text in connection:
         if json.loads(text)["type"] == "register":
             await connection.send('{"type":"registered","peer_id":"bob","ttl_expires":""}')

@@ -66,7 +66,8 @@ def test_older_nodes_deliver_as_before(cluster, release):
     assert send(node, "kai", "one", "--from", "mia") == "kai has got the message"
     assert send(node, "kai", "two") == "kai has got the message"
     kai.wait_line("mia: one")
-    # Without --from, the sender gets a new name, because the last one may be another user's.
+    # Without --from, the sender gets a random name, cli-..., instead of reusing mia, which may be
+    # another user's name.
     kai.wait_line("cli-", ": two")
     assert "unknown peer" in send(node, "eve", "x", status=4)
     assert kai.stop() == 0

@@ -51,7 +51,8 @@ def test_a_silent_node_costs_one_timeout(node: Node, server: Serve, make: Make) 
 
 OK = b"HTTP/1.1 200 OK\r\n"
 CHUNKED = OK + b"Transfer-Encoding: chunked\r\n\r\n"
-NO_HTTP = "nonsense or unreachable"  # error codes for invalid HTTP, which depend on the client
+# Clients report invalid HTTP with either of these two error codes.
+NO_HTTP = "nonsense or unreachable"
 
 MISBEHAVIOUR = {
     "silent": (silent, "timeout"),
@@ -133,9 +134,9 @@ SYNCED = ("synced", "")
 
 
 def test_a_broken_stream_goes_on_after_its_last_event(server: Serve, make: Make) -> None:
-    """After a lost connection, a watch asks for the events after the last id, which may have come
-    with a comment. A snapshot counts only when complete. Of a second one, the watch reports the
-    differences from the peers that it knows."""
+    """After a lost connection, a watch resumes from the last event id, even one that came with a
+    keep-alive comment. An incomplete snapshot is ignored. If a second snapshot arrives, the watch
+    reports only how it differs from the peers already known."""
     stream = scripted_stream(
         ("retry: 10\n\n" + snapshot([record("lost")], more=True), True),
         (snapshot([record("a")], more=True) + snapshot([record("b"), record("c")], False, "s-1")

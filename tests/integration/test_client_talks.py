@@ -115,8 +115,8 @@ def test_members_of_a_group_hear_one_another(nodes: Nodes, make: Make) -> None:
 
 
 def test_a_peer_and_its_groups_share_one_connection(cluster: Cluster, make: Make) -> None:
-    """A client's groups and its peer use one WebSocket. stop_heartbeat() ends it, and the client
-    joins its groups again."""
+    """A client's groups and its peer share one WebSocket. stop_heartbeat() closes that socket, so
+    the client joins its groups again on a new one."""
     node = cluster.add("n0")
     client, other = make([node]), make([node])
     client.listen("missed")
@@ -168,8 +168,8 @@ def test_a_job_gets_an_answer_from_a_peer_of_its_kind(nodes: Nodes, make: Make) 
 
 
 def test_a_job_goes_to_whom_it_is_for(nodes: Nodes, make: Make) -> None:
-    """A job may be for peers with this metadata, for the same peer each time (`key`), for one peer,
-    or for all."""
+    """A job can be addressed by metadata, by a `key` that always picks the same peer, to one peer,
+    or to all peers."""
     kind = new("kind")
     worker = kept(make, nodes[:1], archetypes=[kind], metadata={"lang": "de"})
     worker.work()
@@ -230,8 +230,8 @@ def test_an_answer_has_any_length(nodes: Nodes, make: Make) -> None:
 
 
 def test_a_job_that_may_have_been_done_is_lost(cluster: Cluster, make: Make) -> None:
-    """If the requester's node dies, its job is reported as lost, since it may have been done. With
-    `repeat` too, if no other worker is free."""
+    """If the requester's node dies, its job is reported as lost, since it may have been done. This
+    holds even with `repeat`, if no other worker is free."""
     nodes = cluster.start(3)
     worker, requester = kept(make, nodes[2:], archetypes=["a"]), make(nodes[:2])
     worker.work()

@@ -29,8 +29,8 @@ BUSY = 2  # factor by which a busy machine may exceed the promised times
 def programs(
     kind: str, authority: Authority, tmp_path_factory: pytest.TempPathFactory
 ) -> Iterator[Programs]:
-    """Returns as many running programs as asked for, which the test may kill. It reuses
-    survivors."""
+    """Yields a function that returns `count` running client programs, which the test may kill.
+    Programs that earlier tests left alive are reused."""
     home = tmp_path_factory.mktemp("programs")
     made: List[Driver] = []
 
@@ -253,8 +253,8 @@ def test_two_programs_with_one_peer_do_not_fight(nodes: Nodes, make: Make) -> No
 
 
 def test_a_peer_may_outlive_its_client(nodes: Nodes, make: Make) -> None:
-    """After stop(), the peer stays for its ttl, which becomes longer than the 15 s of a running
-    program."""
+    """A running client registers with a ttl of 15 s. stop() raises the ttl, and the peer stays
+    until that expires."""
     client = kept(make, nodes[:1])
     assert record(nodes[0], client.peer_id)["ttl_seconds"] == 15
     client.stop()
@@ -404,7 +404,8 @@ def test_asynchronous_callbacks_hear_changes_in_order(nodes: Nodes, make: Make) 
 
 
 def test_access_tokens(cluster: Cluster, make: Make, tmp_path: Path) -> None:
-    """The client sends its access token, `api_key`. Without one, such a node answers with 401."""
+    """The client sends its access token, `api_key`. Without one, a node with --access all answers
+    with 401."""
     keys = secret_file(tmp_path / "keys", aurora("key", "new"))
     node = cluster.add("n0", ["--access", "all", "--key-file", keys])
     with pytest.raises(Refusal) as refused:

@@ -68,7 +68,8 @@ def test_even_with_fewer_than_the_node_would_keep_somebody_is_answered(cluster: 
 
 
 def test_a_client_that_asks_now_and_then_keeps_its_connection(cluster: Any) -> None:
-    """Only the address with many connections loses some of them."""
+    """When descriptors run out, the node closes idle connections of the address that has many, not
+    the single connection of another client."""
     node = started(cluster)
     host, _, port = node.http.rpartition(":")
     client = http.client.HTTPConnection(host, int(port), 5, source_address=("127.0.0.2", 0))
@@ -83,7 +84,8 @@ def test_a_client_that_asks_now_and_then_keeps_its_connection(cluster: Any) -> N
 
 
 def test_what_is_in_use_is_not_closed(cluster: Any) -> None:
-    """One address can open a limited number of streams. Others still have room."""
+    """Open streams are never closed to make room. Instead, each address may open only a limited
+    number, which leaves room for other clients."""
     node = started(cluster)
     watch = b"GET /v1/watch HTTP/1.1\r\nHost: x\r\n\r\n"
     with contextlib.ExitStack() as stack:

@@ -210,7 +210,8 @@ def test_a_host_name_as_address_is_followed_by_systemd_resolved(town: Town) -> N
 
 
 def test_haproxy_knows_each_peer_of_a_large_service(town: Town) -> None:
-    """HAProxy drops answers that are longer than the size it announced."""
+    """HAProxy drops DNS answers that exceed the size it announced in its query, so the node must
+    fit all peers into that size."""
     addresses = {f"127.0.1.{number}" for number in range(MANY)}
     for address in addresses:
         peer = f"one-of-many-whose-id-is-as-long-as-a-uuid-{address}"
@@ -229,7 +230,7 @@ def test_haproxy_knows_each_peer_of_a_large_service(town: Town) -> None:
 
 
 def through(port: int) -> Set[str]:
-    """Returns the peers that answer behind a proxy."""
+    """Sends a dozen requests to the proxy on this port. Returns the peers that answered."""
     reached = set()
     for _ in range(12):
         with contextlib.suppress(OSError):

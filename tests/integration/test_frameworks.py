@@ -30,7 +30,8 @@ SAMPLES = {PRINTER: "printer", "agent-1": "agent", "tab-7f3a": "browser"}
 
 
 class Place:
-    """A node with the sample peers of `make run`, and the programs, each in its own folder."""
+    """Where the example programs run: a node with the sample peers of `make run`, and a folder for
+    each program."""
 
     def __init__(self, folder: pathlib.Path, node: harness.Node) -> None:
         self.folder = folder
@@ -122,8 +123,8 @@ def django(place: Place, text: str) -> Callable[[], None]:
 
 
 def celery(place: Place, text: str) -> Callable[[], None]:
-    """Uses a folder as message broker. The link lets the worker read the tasks that a client
-    writes."""
+    """Starts a Celery worker with a folder as message broker. Clients write tasks to data_out and
+    workers read data_in, so one is a symbolic link to the other."""
     folder = place.write("celery/tasks.py", text)
     (folder / "data_in").mkdir()
     (folder / "data_out").symlink_to("data_in")

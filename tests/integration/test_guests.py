@@ -53,7 +53,7 @@ def test_the_clients_own_servers_do_the_same(clients):
 
 @pytest.mark.parametrize("kind", KINDS)
 def test_two_that_start_at_the_same_moment_meet(kind, clients, calm):
-    """y-webrtc announces itself only once, so nodes may not lose an announcement."""
+    """y-webrtc announces itself only once, so nodes must not lose that announcement."""
     for number in range(ROUNDS):
         meet(kind, clients, [calm[number % 3], calm[(number + 1) % 3]], at_once=True)
 

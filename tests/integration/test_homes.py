@@ -40,7 +40,7 @@ def connect(laptop: Host, router: Host, network: str) -> None:
 
 
 def laptop_behind(router: Host) -> Host:
-    """Makes a laptop. In each home, it has the same address and the same name."""
+    """Makes a laptop behind this router. All laptops get the same private address and host name."""
     laptop = Host(router.folder / "laptop")
     laptop.ip(*"link set lo up".split())
     connect(laptop, router, "192.168.1")
@@ -87,7 +87,7 @@ def test_from_an_invitation_to_the_first_job(world: World) -> None:
 
 
 def test_laptops_wake_up_in_other_networks(world: World) -> None:
-    """Nobody restarts their nodes or tells them anything."""
+    """The laptops' nodes must rejoin from their new networks without a restart or any command."""
     server, (ann, bob), (home_of_ann, _, hotspot) = world
     invite(server, [ann, bob])
     serve(ann, "ann")

@@ -122,7 +122,7 @@ def test_the_limits_are_those_of_all_threads_together(cluster, option):
     node.session.close()
     connections = []
 
-    def is_full():  # earlier connections may take a moment to close
+    def is_full():  # polled, because earlier connections may take a moment to close
         connection = http.client.HTTPConnection(node.http, timeout=10)
         if ask(connection, "GET", "/health")[0] == 200:
             connections.append(connection)

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""`aurora invite` prints one line, which makes another machine a member. Whoever reads or changes
-what the two machines say gets nothing."""
+"""`aurora invite` prints a command that makes another machine a member. An attacker who reads or
+alters the traffic between the two machines gains nothing."""
 
 from __future__ import annotations
 
@@ -188,7 +188,7 @@ def test_two_lines_make_a_cluster_of_new_installations(installed: List[Host]) ->
 
 
 def invite_from(host: Host, address: str) -> List[str]:
-    """Returns the words of the command for another machine."""
+    """Runs `aurora invite` on this host. Returns the command that it prints, split into words."""
     return shlex.split(host.do("aurora", "invite", "--bind", address))
 
 

@@ -105,7 +105,8 @@ def take_by_itself(node: Node, *keys: str) -> None:
 
 
 def take_by_restart(node: Node, *keys: str) -> None:
-    """systemd reads a service's credentials only when it starts."""
+    """Changes the node's keys and restarts it. This is needed under systemd, which reads a
+    service's credentials only when it starts."""
     put(key_file(node), *keys)
     node.replace(NODE)
     node.wait_converged()
@@ -143,8 +144,8 @@ def new_token(node: Node, name: str, **by: str) -> str:
 
 
 def test_listed_tokens_outlive_the_key_and_its_thief_does_not(cluster):
-    """The thief runs a node with the old key. Other nodes accept it as long as they have that
-    key."""
+    """A thief who stole the old cluster key runs a node with it. The other nodes accept that node
+    only until the old key is removed from their key files."""
     old, new = new_key(), new_key()
     cluster.options += ["--access", "all"]
     nodes = list(started(cluster, old, count=2))
@@ -257,8 +258,8 @@ def test_key_status_where_tokens_are_needed(cluster):
 
 
 def test_streams_end_with_the_key_of_their_token(cluster):
-    """Uses a token that is valid for a minute, since such tokens are not listed, and so depend on
-    the key."""
+    """Removing a key ends the streams opened with its tokens. The test's token lasts only a minute,
+    because longer-lived ones are put on the token list and would outlive the key."""
     path = put(cluster.folder / "keys", new_key())
     node = cluster.add("n0", ["--key-file", str(path), "--access", "all"])
     token = aurora("token", "new", "--data", str(node.data), "--can", "read", "--for", "1m")

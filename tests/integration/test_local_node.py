@@ -20,7 +20,8 @@ from running import Running
 PACKAGED = """mount -t tmpfs none /var/lib && mkdir /var/lib/aurora &&
 mount --bind "$0" /var/lib/aurora && exec "$@\""""
 MOUNTS = ["unshare", "--map-root-user", "--mount"]
-ALONE = ["unshare", "--net"]  # out of reach of a node that listens at the default address
+# Runs a command without a network, so that it cannot reach a node at the default address.
+ALONE = ["unshare", "--net"]
 NOBODY = ["setpriv", "--reuid=65534", "--regid=65534", "--clear-groups"]
 
 
@@ -90,7 +91,8 @@ def test_peers_of_the_command_line_need_no_token_either(node: Any) -> None:
 
 
 def test_jobs_need_no_token_either(cluster: Any) -> None:
-    """With --access write, a connection needs no token, but the job does."""
+    """With --access write, connecting needs no token, but sending a job does. So `aurora ask` must
+    use the token from the data directory, although it could connect without one."""
     keys = harness.secret_file(cluster.folder / "keys", harness.aurora("key", "new"))
     node = cluster.add("n0", ["--key-file", keys, "--access", "write"])
     data = ["--data", str(node.data)]

@@ -135,8 +135,8 @@ def test_who_waits_for_too_long_is_told_that_no_answer_came(cluster: Any, is_sig
 
 
 class Leaving:
-    """A server like a node that stops: it closes a connection with this code when a message
-    arrives."""
+    """Imitates a node that is stopping: closes a WebSocket with `code` as soon as a message arrives
+    on it."""
 
     def __init__(self, code: int) -> None:
         self.code = code

@@ -83,7 +83,7 @@ def test_a_batch_is_refused_not_ignored(node):
 def test_the_next_node_is_asked_if_one_is_stopping(node, server):
     stopping = server(answers('{"error":"this node is stopping"}', "503 Service Unavailable"))
     ping = json.dumps({"jsonrpc": "2.0", "id": 1, "method": "ping"})
-    nodes = ["--node", node.url(""), "--node", stopping.url]  # the last one is asked first
+    nodes = ["--node", node.url(""), "--node", stopping.url]  # the last --node is tried first
     said = run(AURORA, "mcp", *nodes, input=ping + "\n")
     assert stopping.connections > 0 and json.loads(said).get("result") == {}, said
 

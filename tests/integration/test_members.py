@@ -86,7 +86,8 @@ def test_who_does_not_answer_is_listed_with_the_reason(cluster: Any) -> None:
 
 
 def test_an_address_that_leads_to_another_node_is_told(cluster: Any) -> None:
-    """Happens if the --http address of every node is on loopback."""
+    """`aurora members --all` reports a node whose HTTP URL leads to a different node. This happens
+    if every node's --http address is on loopback."""
     first = cluster.add("n0").wait_converged()
     cluster.add("n1", ["--http-url", f"http://{first.http}"])
     cluster.wait_all_alive()

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The official clients of OpenAI, Ollama, MCP and A2A use servers behind peers, and peers."""
+"""The official clients of OpenAI, Ollama, MCP and A2A work through a node, both with peers and with
+HTTP servers behind peers."""
 
 from __future__ import annotations
 

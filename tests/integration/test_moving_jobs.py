@@ -31,7 +31,7 @@ def serving(nodes: list[Node], *command: str) -> Iterator[Running]:
 
 @pytest.fixture
 def pipe(tmp_path: Path) -> Path:
-    """The worker's command, `cat`, answers what the test writes here."""
+    """A FIFO from which the worker reads its answer, so a job lasts until the test writes to it."""
     os.mkfifo(tmp_path / "pipe")
     return tmp_path / "pipe"
 
@@ -74,8 +74,8 @@ def test_a_requester_gets_its_answer_though_its_node_is_restarted(cluster, pipe:
 def test_clients_take_their_jobs_along(
     cluster: Cluster, make: Make, pipe: Path, to_all: bool
 ) -> None:
-    """A worker and a requester go from node to node while all are restarted, and with them a job.
-    Its answer then comes in parts."""
+    """A running job survives while all nodes restart in turn: its worker and its requester take it
+    along to the next node. The answer is long enough to arrive in parts."""
     nodes = cluster.start(3)
     worker, requester = kept(make, nodes, archetypes=["review"]), make(nodes)
     worker.work()

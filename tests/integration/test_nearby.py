@@ -112,7 +112,7 @@ def waiting(opened: socket.socket) -> list[bytes]:
 
 @pytest.fixture
 def strangers(network: Any) -> Iterator[list[socket.socket]]:  # noqa: F811
-    """Two hosts that are no nodes."""
+    """Yields two sockets on the nodes' network, at addresses that belong to no node."""
     with contextlib.ExitStack() as stack:
         opened = []
         for number in (201, 202):
@@ -146,7 +146,8 @@ def test_a_node_that_has_moved_is_found_at_its_new_address(
     network: Any,  # noqa: F811
     cluster: Any,
 ) -> None:
-    """It advertises an address of another network, and having a seed, it does not ask itself."""
+    """The first node still advertises an address of its old network. It has a seed, so it sends no
+    discovery queries: the second node must find it."""
     moved = ["--bind", "0.0.0.0:4747", "--advertise", "10.213.99.1", "--seed", "10.213.99.2"]
     start(cluster, network, 0, *moved)
     start(cluster, network, 1)
@@ -167,8 +168,9 @@ def test_a_cluster_that_is_found_is_silent_and_others_stay_apart(
     network: Any,  # noqa: F811
     cluster: Any,
 ) -> None:
-    """A node of another cluster keeps asking. Its fourth question shows that enough time has passed
-    for the others to ask, too."""
+    """Nodes that have found each other send no more discovery queries. A lone node of another
+    cluster keeps sending them, and serves as a clock: by its fourth, the others would have sent
+    one."""
     start(cluster, network, 0)
     start(cluster, network, 1)
     cluster.wait_all_alive(20)
@@ -185,7 +187,8 @@ def test_a_new_node_brings_parts_together_that_have_formed_apart(
     network: Any,  # noqa: F811
     cluster: Any,
 ) -> None:
-    """Nodes that are not alone ask nobody. So at first, the two pairs do not know of each other."""
+    """Only a node that is alone sends discovery queries. So two pairs of nodes that formed
+    separately stay apart until a fifth node starts and finds both."""
     introduce(network)
     for host in range(4):
         set_floods(network, host, "off")
@@ -239,8 +242,8 @@ def test_only_who_asks_in_its_own_name_gets_an_answer(
     cluster: Any,
     strangers: list[socket.socket],
 ) -> None:
-    """The node reads packets in order. So once it answers the last question, it has ignored all
-    earlier ones."""
+    """Replayed, foreign and malformed discovery queries get no answer. A valid query is sent last:
+    the node reads packets in order, so its answer proves that the others were ignored."""
     start(cluster, network, 0)
     repeating, asking = strangers
     node = (ipv4(1), PORT)
@@ -282,8 +285,8 @@ def test_an_answer_to_another_question_leads_nowhere(
     cluster: Any,
     strangers: list[socket.socket],
 ) -> None:
-    """The node reads packets in order. So when it joins by the second answer, it has ignored the
-    first one."""
+    """The node gets two answers to its discovery query, the first with a wrong request id. It reads
+    packets in order, so contacting the second address proves that it ignored the first."""
     with listener("") as heard, contextlib.ExitStack() as stack:
         named = [stack.enter_context(listener(ipv4(number), 4747)) for number in (201, 202)]
         start(cluster, network, 0)

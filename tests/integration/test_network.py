@@ -153,7 +153,8 @@ def test_a_partition_heals_into_one_view_without_an_operator(network, cluster):
 
 
 async def seconds_until_open(node, path):
-    """Returns the seconds until a page gets its PeerJS id, which may be taken at first."""
+    """Reconnects until the node grants the PeerJS id, which an old connection may still hold.
+    Returns the seconds that took."""
     began = time.monotonic()
     told = None
     while told != "OPEN":
@@ -179,7 +180,8 @@ async def test_an_id_is_free_soon_after_its_connection_fell_silent(network, clus
 
 
 def test_hosts_that_all_get_other_addresses_need_one_join(network, cluster):
-    """HTTP uses another network, so that the test can still reach the nodes."""
+    """Every host's gossip address changes. The nodes serve HTTP on a second subnet that stays the
+    same, so that the test can still reach them."""
     ip("addr", "add", "10.213.78.254/24", "dev", network.bridge)
     nodes = []
     for i, host in enumerate(network.hosts[:3], 1):

@@ -104,7 +104,9 @@ def test_the_tabulator_completes(shell: str, tmp_path: pathlib.Path) -> None:
 def test_the_check_that_the_configuration_names_knows_each_option_in_it(
     tmp_path: pathlib.Path,
 ) -> None:
-    """Includes the options that the service adds, since tokens, for example, need a key."""
+    """Runs the --check command that node.conf suggests, with all its example options enabled. The
+    command must include the options that the service adds, since tokens, for example, need a
+    key."""
     text = (PACKAGING / "node.conf").read_text()
     config, keys = tmp_path / "node.conf", tmp_path / "keys"
     keys.write_text(aurora("key", "new"))
@@ -147,7 +149,7 @@ def test_a_check_by_root_finds_what_the_user_of_the_service_cannot_read() -> Non
 
 
 def test_a_package_of_a_later_commit_has_a_higher_version(tmp_path: pathlib.Path) -> None:
-    """Otherwise apt would not install the newer one."""
+    """apt upgrades only to a higher version, so each later commit must get one."""
     (tmp_path / "debian").mkdir()
     shutil.copy(ROOT / "debian" / "changelog", tmp_path / "debian")
     made: list[str] = []
@@ -169,7 +171,7 @@ def test_a_package_of_a_later_commit_has_a_higher_version(tmp_path: pathlib.Path
 
 
 def test_the_user_of_a_container_is_a_number() -> None:
-    """Kubernetes' runAsNonRoot cannot check a user name."""
+    """Kubernetes' runAsNonRoot rejects an image whose USER is a name instead of a numeric id."""
     text = (ROOT / "Containerfile").read_text()
     (user,) = re.findall("^USER (.*)", text, re.M)
     assert int(user) > 0 and f"useradd --system --uid {user} " in text

@@ -57,7 +57,8 @@ def test_a_new_node_learns_when_an_earlier_death_was(cluster):
     first, second, last = cluster.start(3)
     last.kill()
     died = datetime.fromisoformat(max(dead_since(node, "n2") for node in (first, second)))
-    # The reported time is late by as long as the report takes, so let the death become older.
+    # A new node's time of the death is late by however long the news took to reach it. So wait
+    # until the death is clearly earlier than the new node's start.
     wait_until(lambda: (datetime.utcnow() - died).total_seconds() > 3, 30, "the death is not new")
     new = cluster.add("n3")
     assert dead_since(new, "n2") < new.status()["started_at"]

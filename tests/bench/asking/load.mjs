@@ -66,7 +66,8 @@ async function nats() {
     async (kind, answer) => {
       const worker = await dial();
       const subscription = worker.subscribe(kind, { queue: 'all' });
-      await worker.flush(); /* or early requests would find no worker */
+      /* Wait until the server has the subscription, or early requests would find no worker. */
+      await worker.flush();
       (async () => {
         for await (const message of subscription)
           message.respond(code.encode(await answer(code.decode(message.data))));
@@ -113,7 +114,7 @@ async function bad(hire, ask) {
     });
   await sleep(1000);
   for (const ends = performance.now() + endMs; performance.now() < ends;) {
-    await sleep(2 * MEAN_MS / WORKERS); /* keeps half of the workers busy */
+    await sleep(2 * MEAN_MS / WORKERS); /* this rate of jobs keeps half of the workers busy */
     const asked = performance.now();
     open.push(ask('work', null).then(
       () => { took.push(performance.now() - asked); },

@@ -9,11 +9,11 @@
 import { execFileSync } from 'node:child_process';
 
 const BURSTS = 20;
-const JOBS = 150; /* in a burst */
+const JOBS = 150; /* jobs per burst */
 const AT_ONCE = 64;
-const RECORDS = 50; /* how many to write to measure the cost of one */
+const RECORDS = 50; /* record updates over which the cost of one is averaged */
 const PAUSE_MS = 3500; /* the node writes the reputation within 3 s */
-const UDP_BYTES = 28, TCP_BYTES = 52; /* headers, with those of IPv4 */
+const UDP_BYTES = 28, TCP_BYTES = 52; /* header sizes, including the IPv4 header */
 
 const [module, ...servers] = process.argv.slice(2);
 const { DiscoveryClient } = await import(module);

@@ -13,7 +13,7 @@ Test(mem, fresh_memory_is_zero)
         uint8_t *bytes = mem_alloc(5000);
         for (size_t i = 0; i < 5000; i++)
             cr_assert_eq(bytes[i], 0);
-        memset(bytes, 0xff, 5000); /* the next iteration may reuse this memory */
+        memset(bytes, 0xff, 5000); /* dirty the memory, since the next round may get it again */
         mem_free(bytes);
     }
 }
@@ -31,8 +31,9 @@ Test(mem, resizing_keeps_the_contents)
     mem_free(NULL);
 }
 
-/* IS_WATCHED is 1 with AddressSanitizer, which gcc and clang report differently. It ends the
- * process without SIGABRT, so the last test is skipped. */
+/* IS_WATCHED is 1 under AddressSanitizer, which gcc and clang signal with different macros. The
+ * sanitizer exits without SIGABRT when an allocation fails, so the out-of-memory test is
+ * skipped. */
 #if defined(__SANITIZE_ADDRESS__)
 #define IS_WATCHED 1
 #elif defined(__has_feature)

@@ -140,7 +140,7 @@ Test(register, client_that_fills_a_home_keeps_nobody_out)
 {
     struct gossip_config config;
     cast_config(&config);
-    config.records_per_home_max = 80; /* plus 4 places for clients that have few peers */
+    config.records_per_home_max = 80; /* 4 more are reserved for clients with few peers */
     struct cast *lone = lone_new(&config);
     for (int i = 0; i < 80; i++)
         cr_assert_eq(registers(lone, 1, i), RESULT_OK);

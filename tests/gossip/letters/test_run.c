@@ -108,8 +108,8 @@ Test(run, a_malformed_letter_is_no_letter)
     cr_assert(run_read(span_of(bytes, 34), &step) == NULL, "without a number");
 }
 
-/* The home node reports over its stream whether these letters were delivered. The sender expects a
- * LETTER_ACK only for the first letter to a peer, and drops any others. */
+/* A LETTER_ACK is expected only for the first letter to a peer. For later letters, the home node
+ * reports delivery over its stream, so the sender must drop a LETTER_ACK for them. */
 Test(run, a_home_says_what_became_of_them_over_its_stream_alone)
 {
     struct cast *stage = stage_with_peer();

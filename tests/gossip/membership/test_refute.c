@@ -139,8 +139,8 @@ static void some_answer(struct cast *cast, size_t count)
         cast->actors[i].answers = true;
 }
 
-/* Makes SEEDS cores that only a few members answer. Returns how many of them refute an accusation
- * within a second. */
+/* Runs one core for each random seed, with only a few members answering its PINGs. Returns how many
+ * of the cores refute an accusation within a second. */
 static uint32_t objections_of_hardly_heard(size_t accusers)
 {
     uint32_t count = 0;
@@ -156,8 +156,8 @@ static uint32_t objections_of_hardly_heard(size_t accusers)
     return count;
 }
 
-/* The members that receive the core's packets always answer, so most cores find one of them in
- * time. */
+/* Only a few members receive the core's packets, but those always answer. So with most random
+ * seeds, the core finds one of them in time to refute the accusation. */
 Test(refute, a_node_that_some_members_hear_objects_in_time)
 {
     uint32_t before = objections_of_hardly_heard(1), after = objections_of_hardly_heard(QUORUM_MAX);
@@ -217,8 +217,8 @@ static void answer_with_gaps(struct cast *cast, size_t lossy)
     }
 }
 
-/* Makes SEEDS cores that half of the members answer. Returns how many of them refute their own
- * death. */
+/* Runs one core for each random seed, with only half of the members answering its PINGs. Returns
+ * how many of the cores refute their own death. */
 static uint32_t objections_of_half_heard(size_t lossy)
 {
     uint32_t count = 0;

@@ -363,7 +363,7 @@ Test(log, reset_never_overrides_something_newer)
     fixture_set(f, &all, 9, "q", 9);
     fixture_deliver(f, &all);
     struct fixture_batch page = all;
-    page.applied = 10; /* the page covers versions below 10, so not this delete */
+    page.applied = 10; /* the page ends at version 9, before the delete of p */
     fixture_tell_delete(f, &a, 10, "p", 4);
     fixture_tell_set(f, &a, 11, "q", 11);
     page.applied = 11;

@@ -336,8 +336,8 @@ Test(orphans, unnoticed_restart_counts_from_now)
     cr_assert(cast_sees(f, "p"));
 }
 
-/* A home node has restarted in a new epoch. The log of its previous epoch stays without a home,
- * even if the node's state changes later. */
+/* A home node has restarted in a new epoch. The log of its previous epoch must stay orphaned, even
+ * when the node is later suspected and becomes ALIVE again. */
 Test(orphans, ended_life_never_vouches_again)
 {
     struct fixture_home before = a;

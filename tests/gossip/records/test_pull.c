@@ -317,7 +317,8 @@ Test(pull, log_that_waits_for_its_turn_and_is_repaired_meanwhile_waits_no_more)
     spread(1, 0, 3, 1000);
     cr_assert_eq(log->state, LOG_DIVERGED);
     cr_assert_not_null(log->pull);
-    log->repair.count = 10; /* after ten attempts, no other pull may replace the repair */
+    /* More attempts than YIELDING_MAX (repair.c), so no other pull may interrupt this repair. */
+    log->repair.count = 10;
     stage_announce(stage, 5, 0, 1001);
     cast_run(stage, GAP_ANNOUNCED_MS + 1);
     cr_assert(log->pull != NULL && !log->wanted.is_waiting);
@@ -555,7 +556,8 @@ Test(serve, bulk_pullers_beyond_the_limit_are_sent_away_until_one_is_done)
     say_pull(2, 6, 190, 1200, false);
     cr_assert(cast_heard(stage, 2, WIRE_RANGE, 0, &message));
     cr_assert_gt(message.range.batch.statements.count, 0, "a gap is always served");
-    say_pull(1, 100, 150, 17000, false); /* pulls the last range, so the next bulk pull may begin */
+    /* Actor 1 finishes one of its bulk pulls, which frees a slot for actor 2's. */
+    say_pull(1, 100, 150, 17000, false);
     cast_forget(stage);
     say_pull(2, 7, 0, 17000, false);
     cr_assert(cast_heard(stage, 2, WIRE_RANGE, 0, &message));

@@ -161,8 +161,8 @@ Test(piggyback, a_suspect_is_told_again_with_each_probe)
     cr_assert(is_told_of_an_accusation(cast, 0));
 }
 
-/* A silent member may still be in an old epoch. It can learn of the later one only from our
- * probes. */
+/* A member that we consider dead may be running in an older epoch than the one we know for it. Only
+ * our probes can tell it so, so they must carry its later ALIVE. */
 Test(piggyback, the_dead_are_told_of_their_own_later_life)
 {
     struct cast *cast = cast_new(NULL, 4, 4);

@@ -131,7 +131,8 @@ Test(statement, peer_id_is_found_behind_numbers_of_any_width)
 
         memcpy(at, headers[h], 2 * h + 1);
         at += 2 * h + 1;
-        /* Make all four numbers 5, because the first one is the kind, and 5 means a deletion. */
+        /* Write the statement's first four numbers in the width under test. All are 5, because the
+         * first is the statement's kind, and 5 means a deletion. */
         for (int k = 0; k < 4; k++, at += number_bytes[n])
             memcpy(at, numbers[n], number_bytes[n]);
         memcpy(at, texts[t], t < 3 ? t + 1 : 5);

@@ -359,8 +359,8 @@ Test(wire, packet_cut_anywhere_is_refused_whole)
     for (size_t len = 0; len < writer.len; len++) {
         uint8_t *plain = guard_copy(buffer, len);
         bool whole = wire_read_header(&reader, span_of(plain, len), &read);
-        /* A cut between two messages leaves a valid packet. Only the encryption's MAC detects
-         * it. */
+        /* A packet that is truncated between two messages still parses. Only the encryption's MAC
+         * detects such a cut. */
         if (whole)
             cr_assert_geq(walk(span_of(plain, len)), 0, "%zu", len);
         guard_free(plain, len);
