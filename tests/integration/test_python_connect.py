@@ -283,8 +283,8 @@ async def _served(play):
 
 @contextlib.contextmanager
 def node_that(does):
-    """Yields the URL of a fake node that accepts any peer. When the peer offers to work, it awaits
-    does(socket)."""
+    """Yields the URL of a fake node that accepts any peer. When the peer offers to work, the node
+    awaits does(socket)."""
 
     async def play(socket):
         answers = {"register": "registered", "heartbeat": "renewed", "goodbye": "ended"}
@@ -305,7 +305,8 @@ def node_that(does):
 
 
 def test_a_program_that_does_not_keep_up_answers_pings(made, monkeypatch):
-    """Otherwise the node would take the program for dead."""
+    """The client must answer pings even while its event queue is full, or the node would consider
+    the program dead."""
     monkeypatch.setattr("aurora_p2p.events.WAITING_MAX_BYTES", 10_000)
     goes_on, is_answered = threading.Event(), threading.Event()
 

@@ -31,14 +31,14 @@ class Example(Program):
 
 @pytest.fixture
 def nodes(cluster):
-    """Two nodes. Tests kill the first."""
+    """Starts two nodes, so that an example can fail over when a test kills the first."""
     cluster.options += ["--orphan-grace", "30"]
     return cluster.start(2)
 
 
 @pytest.fixture
 def example(nodes):
-    """Starts examples that know both nodes."""
+    """Yields a function that starts an example program with the URLs of both nodes."""
     started = []
 
     def start(program, *arguments, name=None):

@@ -121,7 +121,7 @@ def test_wrong_endpoints_are_errors_at_once(watching, server):
 
 
 def reader():
-    """Makes a parser without a connection."""
+    """Returns an event stream parser that has no connection."""
     return Stream(types.SimpleNamespace(link=types.SimpleNamespace(close=None)), "http://n0")
 
 

@@ -110,7 +110,8 @@ async def test_a_node_with_ipv4_and_one_with_ipv6(lan: Any, cluster: Cluster) ->
 
 @pytest.mark.parametrize("which", ["hub", "a"])
 async def test_a_node_of_the_last_release(lan: Any, cluster: Cluster, which: str) -> None:
-    """An old spoke is reached like a new one. An old hub does not relay, but keeps the spokes from
+    """Two nodes (spokes) reach each other only through a third (the hub). A spoke of the last
+    release works like a new one. A hub of that release does not relay, but keeps the spokes from
     being declared dead."""
     lan.isolate([1], [2])
     binds = [[f"10.213.77.{i}:4747"] for i in (1, 2, 3)]
@@ -133,7 +134,7 @@ async def test_nodes_that_reach_each_other_need_no_relay(lan: Any, cluster: Clus
 
 @contextlib.contextmanager
 def homes(lan: Any, is_symmetric: bool) -> Iterator[None]:
-    """Puts two hosts behind a router each. Both have the same address there."""
+    """Puts each of two hosts behind its own NAT router. Both get the same private address."""
     ip("-n", lan.hosts[0], "addr", "add", f"{HUB}/24", "dev", "eth0")
     with contextlib.ExitStack() as stack:
         for host, outer in zip(lan.hosts[1:], ROUTERS):
@@ -143,7 +144,7 @@ def homes(lan: Any, is_symmetric: bool) -> Iterator[None]:
 
 
 def address_of_other(node: Node) -> str:
-    """Returns the IP address to which one of the last two nodes sends packets for the other."""
+    """Returns the IP address to which node "a" sends its packets for "b", or vice versa."""
     other = {"a": "b", "b": "a"}[node.name]
     members = node.get("/v1/members").json()["members"]
     return next(m["gossip"] for m in members if m["name"] == other).rpartition(":")[0]

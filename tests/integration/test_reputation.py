@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Reputation: each node tells how a peer did its last jobs, as its home has seen them end."""
+"""Reputation: every node reports how a peer's latest jobs ended, as seen by the peer's home."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ SOON_S = 15
 
 @pytest.fixture
 def made() -> Iterator[Any]:
-    """Makes clients with peers."""
+    """Yields a function that creates a client and registers its peer."""
     with clients_with(port=0, address="127.0.0.1") as make:
         yield make
 

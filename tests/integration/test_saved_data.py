@@ -57,7 +57,7 @@ def said(release: pathlib.Path) -> Said:
 
 @pytest.fixture
 def node(cluster: Cluster, release: pathlib.Path) -> Node:
-    """A node with a copy of the release's data, which the test starts."""
+    """Returns a node that is not started yet, with a copy of the release's data directory."""
     made = Node("saved", cluster.folder, ["--join-wait", "0.1"])
     cluster.nodes.append(made)
     made.data.mkdir()

@@ -21,7 +21,7 @@ HEARD_WITHIN_S = 10  # long enough for a busy machine
 
 
 class Guest:
-    """A WebSocket connection that speaks one of these protocols."""
+    """A WebSocket client of a signalling protocol: PeerJS, y-webrtc or WebTorrent."""
 
     def __init__(self, socket: Any) -> None:
         self.socket = socket

@@ -62,7 +62,8 @@ def test_a_day_s_figures_go_to_files(plan: pathlib.Path, tmp_path: pathlib.Path)
 
 
 def check_plan(text: str, tmp_path: pathlib.Path) -> None:
-    """Checks that the plan is valid, and runs a quiet day of it. `make figures` runs it in full."""
+    """Checks that the plan is valid, and simulates its day without events or registrations. `make
+    figures` runs it in full."""
     file = tmp_path / "a.plan"
     file.write_text(f"{text.rstrip()}\n23:59 burn\n")
     line = file.read_text().count("\n")

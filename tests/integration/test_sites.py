@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Web pages of other sites may only read by default, if the node listens on loopback only."""
+"""By default, a node that listens only on loopback lets pages of other sites read, not write."""
 
 from __future__ import annotations
 
@@ -67,7 +67,7 @@ def test_pages_of_other_sites_only_read(cluster: Cluster) -> None:
 
 
 def test_pages_from_files_may_be_let_in(cluster: Cluster) -> None:
-    """`make run` uses this option for clients/examples/hello.html."""
+    """`make run` uses `--cors-origin null`, so that clients/examples/hello.html works as a file."""
     node = cluster.add("n0", ["--cors-origin", "null"])
     for origin, status in (("null", 200), ("http://localhost:5173", 200), (EVIL, 403)):
         assert register(node, "p", {"Origin": origin}) == status, origin

@@ -22,7 +22,7 @@ pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="only root may chroot"
 
 
 class Root:
-    """A root directory with only the programs. `begin` are the first words of a command there."""
+    """A root directory with only the programs. `begin` is the prefix for commands run in it."""
 
     def __init__(self, folder, static, emulator):
         self.folder = folder
@@ -32,7 +32,7 @@ class Root:
             shutil.copy(emulator, folder / "emulator")
             self.begin += ["/emulator"]
         (folder / "etc").mkdir(exist_ok=True)
-        # A symbolic link keeps the full paths of its files valid after chroot, too.
+        # Link the folder's own absolute path to "/", so that paths into it still work after chroot.
         inside = folder / str(folder)[1:]
         inside.parent.mkdir(parents=True)
         inside.symlink_to("/")

@@ -32,7 +32,7 @@ RULES = "http: {routers: {all: {rule: PathPrefix(`/`), service: web@http}}}"
 
 
 class Proxies(Town):
-    """A node, two peers, and all proxies."""
+    """Runs a node, two peers, and each reverse proxy under test."""
 
     def __init__(self, folder: pathlib.Path, programs: Dict[str, pathlib.Path]) -> None:
         super().__init__(folder)

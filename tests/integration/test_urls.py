@@ -35,7 +35,7 @@ def server() -> Iterator[Models]:
 
 @pytest.fixture(scope="module")
 def far(server: Models, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Node]:
-    """A node from which the server's worker is reached through another one."""
+    """Starts two nodes and a worker for `server`. Yields the node that does not have the worker."""
     with contextlib.closing(Cluster(tmp_path_factory.mktemp("urls"))) as cluster:
         nodes = cluster.start(2)
         with serving(nodes[1], "pc", server.url, "--archetype", "gpu"):
@@ -60,7 +60,7 @@ def test_the_server_gets_each_request_as_it_was_sent(far: Node, method: str) -> 
 
 
 def raw(node: Node, method: str, path: str, body: bytes) -> Dict[str, Any]:
-    """Sends a path that `requests` would change."""
+    """Sends a request over a plain socket, because `requests` would normalise the path."""
     host, port = node.http.split(":")
     with socket.create_connection((host, int(port)), 5) as connection:
         head = f"{method} {path} HTTP/1.0\r\nContent-Length: {len(body)}\r\n\r\n"
@@ -151,7 +151,8 @@ def test_the_server_sees_its_client_leave(far: Node, server: Models) -> None:
 
 
 def test_pages_of_other_sites_use_no_workers(far: Node) -> None:
-    """Pages of other sites may read the node's answers. But a worker's server may be private."""
+    """Pages of other sites may read the node's own answers, but must not reach a worker's HTTP
+    server, which may be private."""
     link = {"Sec-Fetch-Site": "cross-site", "Sec-Fetch-Dest": "document", "Sec-Fetch-User": "?1"}
     tried: List[Tuple[Dict[str, str], int]] = [
         ({"Origin": EVIL}, 403),
@@ -245,7 +246,8 @@ def test_a_request_goes_on_when_its_machine_is_gone(cluster: Cluster) -> None:
 
 
 def test_a_worker_ends_after_the_last_answer(cluster: Cluster) -> None:
-    """Even after the answers that the node fetches from the server itself."""
+    """An interrupted worker waits for all open requests, including those that the node has sent
+    directly to the worker's HTTP server."""
     node = cluster.start(1)[0]
     with model_server() as server, Running(
         [node], "serve", "--id", "pc", "--http", server.url
@@ -327,7 +329,8 @@ def test_a_path_does_not_leave_the_part_of_the_server_that_is_served(
 
 
 async def test_no_job_changes_where_a_request_ends(far: Node, server: Models) -> None:
-    """Clients of /v1/connect choose any headers for a job, which the node checks less strictly."""
+    """Clients of /v1/connect can give a job any headers. These must not change the host or the
+    framing of the request that the worker's HTTP server gets."""
     client = await connect(far)
     headers = {"Content-Length": "1", "Transfer-Encoding": "chunked", "Host": "x", "X-A": "1"}
     kind = "text/plain\r\nX-B: 2"
@@ -359,7 +362,7 @@ async def test_a_worker_attaches_the_bytes_of_its_answer(far: Node) -> None:
 
 
 async def test_websockets_pass_in_both_directions(far: Node) -> None:
-    """Pings and the reason of a close, too: the node passes on bytes, and reads none of them."""
+    """Pings and close reasons also arrive, since the node forwards the bytes without parsing."""
     closed: asyncio.Queue[Tuple[str, int]] = asyncio.Queue()
 
     async def echo(client: Any, path: str) -> None:
@@ -412,7 +415,8 @@ def test_the_key_of_a_program_is_its_access_token(cluster: Cluster, server: Mode
 
 
 def test_an_agents_card_leads_to_the_node(far: Node, server: Models) -> None:
-    """Even a card read at /at/... has the URL of one agent, since a task stays with its agent."""
+    """Even an agent card fetched through /at/ARCHETYPE must name one agent's URL (/to/PEER),
+    because later requests about a task must reach the same agent."""
     card = {
         "supportedInterfaces": [{"url": f"{server.url}/a2a?x"}, {"url": "https://example.com/a2a"}],
         "url": "http://localhost:1234",

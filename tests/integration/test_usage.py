@@ -50,7 +50,7 @@ def test_administrators_see_who_uses_a_node(cluster: Any, made: Any, tmp_path: A
         return node.get("/v1/usage", headers={"X-Api-Key": token}).json()
 
     def has_all() -> Any:
-        """Only one request in 16 is counted, so this asks until it has been itself."""
+        """The node samples only one request in 16, so poll until one of these polls is counted."""
         return [one for one in usage()["clients"] if one["token"] == "ops"]
 
     ((client,), _) = harness.wait_until(has_all, SOON_S, "an administrator's requests")
@@ -68,7 +68,7 @@ def test_waiting_jobs_are_listed_without_what_they_say(cluster: Any, made: Any) 
     path = "/v1/jobs?limit=1"
 
     def ask(way: str) -> threading.Thread:
-        """Gives a job that waits until there is a peer for it."""
+        """Submits a job from a new thread. The job waits until a peer can take it."""
         url = node.url(f"{way}wait=1&from=mia")
         more = {"data": "a secret", "timeout": 60}
         thread = threading.Thread(target=requests.post, args=(url,), kwargs=more, daemon=True)
@@ -102,7 +102,8 @@ def test_waiting_jobs_are_listed_without_what_they_say(cluster: Any, made: Any) 
 
 
 def test_without_a_key_file_the_nodes_own_machine_sees_who_uses_it(cluster: Any) -> None:
-    """Even a node that others can reach, and lets all pages write, tells only its own machine."""
+    """Without a key file, a node shows its usage only to clients on its own machine, even if it
+    listens on all addresses and allows all origins."""
     node = cluster.add("n0", ["--http", "0.0.0.0:0", "--cors-origin", "*"])
     assert node.get("/v1/usage").json()["since"] > "2026", "also before the first request counts"
     for path in ("/v1/usage", "/v1/jobs"):

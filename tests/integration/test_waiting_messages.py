@@ -132,8 +132,8 @@ def test_clients_confirm_their_messages(nodes, make):
 
 
 class Repeating:
-    """A server like a node that takes over from one that has crashed: it sends messages that the
-    other one has delivered before."""
+    """A fake node that acts as the successor of a crashed one: it sends messages again that the
+    crashed node had already delivered."""
 
     def __init__(self):
         self.loop = asyncio.new_event_loop()

@@ -114,7 +114,8 @@ def test_with_three_nodes(cluster, name):
 
 
 def test_over_the_websocket_of_nodejs(cluster):
-    """Versions without a WebSocket use the one in the package, which other tests cover."""
+    """Tests the client with Node.js's built-in WebSocket. Other tests cover the package's own
+    implementation, which versions of Node.js without one use."""
     option = websocket_option()
     if option is None:
         pytest.skip("this Node.js has no WebSocket")

@@ -429,8 +429,8 @@ Test(jobs, a_worker_that_never_ends_its_only_job_is_known_to_fail)
 }
 
 /* If a worker has several requesters, repeated failures of one requester's jobs count only once,
- * because those jobs may be at fault. But if timed-out jobs take all its slots, the worker
- * hangs. */
+ * because those jobs may be at fault. But if timed-out jobs take all its slots, the worker must be
+ * recognised as hung, and paused. */
 Test(jobs, a_worker_with_several_requesters_is_known_to_hang_too)
 {
     const struct reputation known = {.jobs = 10, .answered = 10, .share = 100, .askers = 0x3};

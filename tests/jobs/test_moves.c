@@ -212,7 +212,7 @@ Test(moves, on_any_day_of_upgrades_no_job_is_lost)
         market_close();
         market_open(4);
         market_speak = true;
-        market_late_ms = seed; /* slows node 1, so that later messages may overtake its own */
+        market_late_ms = seed; /* delays node 1's messages, so that others may overtake them */
         prng_seed(&prng, (const uint8_t[32]){seed});
         for (size_t worker = 0; worker < 6; worker++)
             market_hire(worker, prng_below(&prng, 4), "a", 1 + prng_below(&prng, 3),

@@ -19,7 +19,7 @@
 
 struct http_stage {
     size_t observed;     /* number of GOSSIP_OBSERVE commands */
-    bool keeps_observed; /* carries GOSSIP_OBSERVE out, instead of only counting it */
+    bool keeps_observed; /* apply GOSSIP_OBSERVE commands instead of only counting them */
     struct bridge *bridge;
     struct http_team *team;
     struct loop *loop;

@@ -103,8 +103,8 @@ frob
 
 
 def answer_of(got: Any) -> Offer:
-    """Returns the status, the headers, and the types in a JSON body, or the type of another
-    body."""
+    """Returns a response's status and headers, and the field types of its body if that is JSON, or
+    else its Content-Type."""
     kind = got.headers.get("Content-Type", "none").partition(";")[0]
     headers = {name: "there" for name in OTHERS if name in got.headers}
     for name in LISTS:
@@ -237,7 +237,7 @@ def metrics(node: Node) -> Dict[str, str]:
 
 
 def watch_command(environment: Dict[str, str]) -> Offer:
-    """Interrupts `aurora watch`, which would run forever."""
+    """Runs `aurora watch` until it prints a line. Returns its exit status and the line's fields."""
     words = ["--json", "watch", "--archetype", "x", "--meta", "k=v", "--exclude", "b"]
     with subprocess.Popen([str(AURORA), *words], env=environment, stdout=subprocess.PIPE) as run:
         assert run.stdout is not None

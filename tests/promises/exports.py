@@ -22,7 +22,8 @@ MEMBER = re.compile(r"^  (?:readonly |static )*(\[?[\w.]+\]?)\??[:(]", re.M)
 
 
 def python(source: pathlib.Path) -> Offer:
-    """Uses a separate process, because this one may have imported another version."""
+    """Returns the Python package's public names. Collects them in a separate process, because this
+    one may have imported another version."""
     done = subprocess.run(
         [sys.executable, str(HERE / "python_names.py")],
         env={**os.environ, "PYTHONPATH": str(source)},
@@ -45,7 +46,8 @@ def types(text: str) -> Offer:
 
 
 def web() -> Offer:
-    """Members that aurora.d.ts does not declare are private."""
+    """Returns the web client's exports. Omits members that aurora.d.ts does not declare, since
+    those are private."""
     done = subprocess.run(
         ["node", str(HERE / "web_names.mjs"), str(WEB)],
         stdout=subprocess.PIPE,

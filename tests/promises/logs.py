@@ -87,8 +87,8 @@ def endings(folder: pathlib.Path, first: Node, second: Node) -> Dict[str, str]:
 
 
 def strangers(folder: pathlib.Path, first: Node) -> str:
-    """Starts a node of another cluster, and one with a name that is taken. Two signals stop each at
-    once."""
+    """Starts a node of another cluster, and one with a name that is taken. Then sends each two
+    signals, since the second one stops a node immediately."""
     seed = ["--seed", first.gossip, *ANYWHERE]
     nodes = {
         "other": spawn(folder, "other", ["--cluster", "other", *seed]),

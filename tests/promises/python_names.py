@@ -16,8 +16,8 @@ BY_PLACE = (inspect.Parameter.POSITIONAL_ONLY, inspect.Parameter.POSITIONAL_OR_K
 
 
 def parameters(function: Any) -> Dict[str, str]:
-    """Returns the position and default of each parameter. `needs` lists those without a default.
-    New parameters need one, or existing calls would fail."""
+    """Returns the position and default of each parameter. `needs` lists the required ones: adding a
+    required parameter would break existing calls."""
     found = {}
     needs = []
     for place, each in enumerate(inspect.signature(function).parameters.values()):
@@ -44,8 +44,8 @@ def member(owner: type, name: str) -> Any:
 
 
 def members(owner: type) -> Dict[str, Any]:
-    """Returns the members of the class and of our classes that it inherits from, with attributes
-    that methods set."""
+    """Returns the public members of a class, including those inherited from the client's own
+    classes, and attributes that methods assign to `self`."""
     names = set()
     for each in owner.__mro__:
         if each.__module__.startswith(MODULES):

@@ -19,7 +19,7 @@ TYPES = {bool: "boolean", int: "integer", float: "number", str: "string", type(N
 
 
 def parts(**said: Any) -> Offer:
-    """Returns the parts that are not empty."""
+    """Returns the keyword arguments as a dictionary, without those that are empty."""
     return {name: part for name, part in said.items() if part}
 
 
@@ -61,8 +61,8 @@ def is_kept(promised: str, offered: str) -> bool:
 
 
 def is_named_now(name: str, offered: Any) -> bool:
-    """Returns whether a function that accepted any arguments now names them. It used to pass them
-    to another function, whose parameters are promised separately."""
+    """Returns whether a promised *args or **kwargs may have been replaced by named parameters. That
+    breaks nothing: they were passed to a function whose parameters are promised separately."""
     return name.startswith("*") and isinstance(offered, dict) and "needs" in offered
 
 

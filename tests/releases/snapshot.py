@@ -27,7 +27,7 @@ def check_of(entry: bytes, before: bytes) -> bytes:
 
 
 def read(file: bytes) -> List[Entry]:
-    """All entries; ValueError: the file is damaged."""
+    """Returns all entries of a snapshot. Raises ValueError if the file is damaged."""
     entries, check, at = [], bytes(CHECK_BYTES), len(MAGIC)
     if not file.startswith(MAGIC):
         raise ValueError("this is no snapshot")

@@ -40,8 +40,8 @@ static struct detection detect(struct cluster_options options, size_t worlds)
     return seen;
 }
 
-/* Each node is probed once in every probe period. With targets chosen at random, one detection in
- * ten would take three seconds. */
+/* Probes are scheduled so that each node gets one in every probe period. If their targets were
+ * chosen at random, one detection in ten would take three seconds and fail this test. */
 Test(refusals, a_killed_process_is_known_to_30_nodes_after_1_5_s)
 {
     struct detection answered = detect((struct cluster_options){0}, WORLDS);

@@ -98,7 +98,9 @@ Test(regressions, of_two_nodes_each_repairs_from_the_other)
             cluster_isolate(c, 1);
             cluster_run_for(c, 30000);
             cluster_heal(c);
-            for (int k = 0; k < 400; k++) { /* keep changing the log, so that repairs may fail */
+            /* Keep changing the log, so that an attempt to repair the copy may fail and be
+             * repeated. */
+            for (int k = 0; k < 400; k++) {
                 cluster_ask_register(c, 0, k % 2 == 0 ? "even" : "odd", 10 + (uint32_t)k);
                 cluster_run_for(c, 37);
             }

@@ -7,8 +7,8 @@
 #include <string.h>
 #include <unistd.h>
 
-/* The first attempt fails, and clears lend_to. Another request may already be under way, and must
- * cope with that. */
+/* The first attempt to pass a connection to the node fails, and clears `lend_to`. A second attempt,
+ * for a request that was already under way, must not crash on the NULL. */
 Test(lending, a_node_on_another_machine_gets_no_connections)
 {
     struct upstream upstream = {.base = (char[]){"http://127.0.0.1:80"},

@@ -32,7 +32,7 @@ def epoch(name: str, number: int) -> Dict[str, Any]:
 
 
 def snapshot(statements: Dict[str, bytes]) -> List[Dict[str, Any]]:
-    """Makes a snapshot with every kind of entry, including the ends of a lease and of a member."""
+    """Makes a snapshot with every kind of entry, including the removal of a lease and a member."""
     alive = statements["alive"]
     # The member's tag: the first 8 bytes of its public key, which follows the signature (64 bytes)
     # and three MessagePack headers (4 bytes).

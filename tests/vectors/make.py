@@ -41,7 +41,7 @@ def optional(f):
 
 
 def optional_text(limit, beyond=0):
-    """Returns the largest valid value, or one that is `beyond` the limit."""
+    """Returns the largest valid value of an optional field, or one that exceeds it by `beyond`."""
     return str(limit[-1] + beyond) if isinstance(limit, range) else "x" * (limit + beyond)
 
 
@@ -542,8 +542,8 @@ ROOT_COUNTS = (0, 1, 32, 33, 200, 2100, 9000)
 
 
 def root_of(records, bits=0):
-    """Returns the hash over records, [(key, signature)...] in order, whose keys share their first
-    bits."""
+    """Returns the root of the hash tree over `records`, a sorted list of (key, signature) whose
+    keys all start with the same `bits` bits."""
     if len(records) <= 32 or bits == 32:
         return hash_of("aurora-root-leaf", b"".join(signature + b"\1" for _, signature in records))
     children = b""

@@ -263,7 +263,7 @@ test('a loop that is too slow gets the whole picture instead of what it missed',
   const many = 12000;
   const ups = Array.from({ length: many }, (_, i) => event(
     'up', { peer: record(i % 2 ? 'odd' : 'even', { version: i }) }, `x-${i}`));
-  /* On a busy machine, the client ends the stream early, and resumes it. */
+  /* This server must support resuming: on a busy machine, the client reconnects mid-stream. */
   const server = await streamsOf((send, _, count) => {
     const { lastId } = server.asked[count];
     send(lastId === null ? snapshot(['a'], 'x--1') : event('resumed', { node: 'n' }));

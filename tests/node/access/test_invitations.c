@@ -37,7 +37,7 @@ static enum invitation_result accepted(uint64_t now_s)
     return invitations_accept(invitations, question, names, 2, now_s, answer, &len);
 }
 
-/* Checks what the answer to the last question says. */
+/* Decrypts the answer to the last request to redeem an invitation, and checks its text. */
 static void is_told(const char *expected)
 {
     uint8_t text[32];
@@ -63,7 +63,7 @@ Test(invitations, nodes_that_join_at_once_get_different_names)
         const char *told;
     } nodes[] = {{NOW_S, "keys\neu-2"},
                  {NOW_S + INVITATION_JOINING_S - 1, "keys\neu-4"},
-                 {NOW_S + INVITATION_JOINING_S, "keys\neu-2"}}; /* "eu-2" is free again */
+                 {NOW_S + INVITATION_JOINING_S, "keys\neu-2"}}; /* reservation has expired */
 
     for (size_t i = 0; i < 3; i++) {
         cr_assert_eq(accepted(nodes[i].at_s), INVITATION_ACCEPTED);

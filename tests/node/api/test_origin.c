@@ -129,8 +129,9 @@ Test(origin, at_a_node_for_one_machine_only_its_own_pages_may_write)
     cr_assert_not(may_write("127.0.0.1:4780", "http://", "*"));
 }
 
-/* A page cannot send these headers, because the browser's preflight request for them is refused. So
- * a client that sends them is a program, and allowed. */
+/* A web page cannot send the headers of agent protocols, such as A2A-Extensions, because the
+ * browser's preflight for them is refused. So a client that sends them is a program, and
+ * allowed. */
 Test(origin, programs_that_name_a_site_are_known_by_the_headers_of_agents)
 {
     struct http_request request = {.method = METHOD_POST};

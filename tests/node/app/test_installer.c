@@ -34,8 +34,8 @@ Test(installer, other_programs_have_none)
         "",
         "ELF",
         "# 00000011\n",    /* a script without programs */
-        "ELF# 00000099\n", /* longer than the file */
-        "ELF# 00000010\n", /* too short: the length includes this last line */
+        "ELF# 00000099\n", /* a script length that exceeds the file */
+        "ELF# 00000010\n", /* a script length less than this 11-byte line, which it must include */
         "ELF# 0000001x\n",
         "ELF# 00000011 ",
     };

@@ -66,7 +66,7 @@ Test(catalogue, finds_peers_by_name_skill_description_and_examples)
     cr_assert_str_eq(names_for("Can you review my code?"), "Kai t:1 ");
     cr_assert_str_eq(names_for("kai"), "Kai ");
     cr_assert_str_eq(names_for("a beach with a high wave"), "surf t:1 ");
-    cr_assert_str_eq(names_for("swimming"), "surf t:1 "); /* t:1 is about beach hotels */
+    cr_assert_str_eq(names_for("swimming"), "surf t:1 "); /* peer "t:1" is about beach hotels */
     cr_assert_str_eq(names_for("cook"), "");
     cr_assert_str_eq(names_for("what can you do"), "");
 }

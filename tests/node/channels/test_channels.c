@@ -119,8 +119,8 @@ static void core_take(struct node *node)
     }
 }
 
-/* Delivers the notes in `carried` to nodes[1]. Those that are not for the channels go to on_note,
- * as in work.c. */
+/* Delivers the notes in `carried` to nodes[1]. As in work.c, ordinary notes go to on_note, but the
+ * channels' own control notes do not. */
 static void core_deliver(void)
 {
     for (size_t i = 0; i < carried_count; i++) {
@@ -167,7 +167,8 @@ static bool tell_surely(const char *text)
     while ((result = tell(text)) == CHANNELS_BUSY)
         turn();
     if (result == CHANNELS_NONE) {
-        core_take(&nodes[0]); /* first the notes that the channel has sent through the core */
+        /* Keep the order: notes that the channel has handed to the core go before this one. */
+        core_take(&nodes[0]);
         cr_assert_lt(carried_count, CARRIED);
         carried[carried_count++] = letter_of_text(span_of_text(text));
     }
@@ -188,7 +189,7 @@ static bool second_hears(const char *notes)
     return false;
 }
 
-/* Sends notes until one of them takes the channel. */
+/* Sends notes until the TCP channel is open and has carried one of them. */
 static void open_channel(void)
 {
     for (int i = 0; i < TURNS_MAX && tell("first") != CHANNELS_SENT; i++) {
@@ -249,8 +250,8 @@ static void cut(void)
     }
 }
 
-/* Sends notes, and lets time pass, connections break and the core lose a queue at random. Returns
- * how many notes took a channel. */
+/* Sends notes. At random, advances the clock, breaks connections, and reports that the core has
+ * lost notes. Returns how many notes went over a TCP channel. */
 static unsigned send_notes_in_trouble(struct prng *prng, struct buffer *expected)
 {
     const struct gossip_event lost = {.kind = GOSSIP_EVENT_NOTE, .note.node = STAGE_OTHER};
@@ -300,7 +301,8 @@ Test(channels, nothing_is_lost_or_doubled_when_connections_break)
     buffer_free(&expected);
 }
 
-/* The other node does not notice the restart, because no event has said that the first one died. */
+/* nodes[0] restarts, and its first new channel breaks. nodes[1] does not know of the restart,
+ * because no event has reported a death. */
 Test(channels, nothing_is_lost_if_the_first_one_after_a_restart_breaks)
 {
     open_channel();
@@ -312,7 +314,9 @@ Test(channels, nothing_is_lost_if_the_first_one_after_a_restart_breaks)
     node_begin(&nodes[0]);
     for (int i = 0; i < TURNS_MAX && tell("b") != CHANNELS_SENT; i++)
         turn();
-    stage_wait(nodes[1].stage, CHANNEL_OPENING_MS); /* the marks take too long */
+    /* Let the channel time out at the receiver, which still waits for the sender's marks: the notes
+     * through the gossip core that tell it to start reading (channels.h). */
+    stage_wait(nodes[1].stage, CHANNEL_OPENING_MS);
     for (int i = 0; i < TURNS_MAX && carried_count == GOSSIP_NOTE_QUEUES; i++)
         turn();
     core_deliver();

@@ -135,7 +135,8 @@ static struct http_conn *busy_worker_sent_on(struct http_conn *requester)
     return worker;
 }
 
-/* The connection may stay open for a long time, until other jobs are done. */
+/* A stopping node keeps a busy worker's connection open until its jobs are done, which may take
+ * long. A job that this worker submits meanwhile must not have to wait for that. */
 Test(hand_over, a_requester_that_can_move_is_told_at_once_to_ask_the_next_node)
 {
     struct http_conn *worker = busy_worker_sent_on(conn_client());

@@ -588,7 +588,7 @@ static void bob_ends_job(struct http_conn *bob, struct http_conn *requester, con
     (void)hears_now(requester);
 }
 
-/* Has bob do this many jobs in no time. */
+/* Has bob finish `count` jobs without advancing the clock. */
 static void jobs_of_bob(struct http_conn *bob, struct http_conn *requester, unsigned count,
                         const char *error)
 {
@@ -634,7 +634,7 @@ Test(work, telling_how_a_worker_does_costs_little_beside_its_jobs)
                   "%zu times", stage->observed);
 }
 
-/* Connects bob in a cluster so large that his jobs never pay for writing his reputation. */
+/* Connects bob in a cluster so large that gossiping his reputation exceeds its traffic budget. */
 static struct http_conn *bob_among_many(void)
 {
     stage->api.view.status.members_alive = 1000;
@@ -720,7 +720,7 @@ Test(work, a_worker_that_becomes_unhealthy_shows_its_failures)
     cr_assert_eq(reputation_of_bob().answered, 95);
 }
 
-/* Connects bob as a worker. `claim` says how he protects his id. */
+/* Connects bob as a worker. `claim` goes into his registration: a token, or "protect":false. */
 static struct http_conn *bob_with(const char *claim)
 {
     struct http_conn *bob = conn_client();
@@ -739,7 +739,7 @@ static struct http_conn *bob_with(const char *claim)
 #define OPEN  "\"protect\":false"
 #define TOKEN "\"lease_token\":\"0123456789abcdef0123456789abcdef\""
 
-/* Two programs may work as the same peer, and each connection has its own history. */
+/* Two workers of one peer have separate job histories, but must not keep rewriting its record. */
 Test(work, two_connections_of_a_peer_do_not_overwrite_each_other_for_ever)
 {
     struct http_conn *workers[3] = {bob_with(TOKEN), bob_with(TOKEN)}, *requester = conn_client();
@@ -861,8 +861,8 @@ Test(work, min_reputation_follows_the_score_of_a_connected_worker)
     cr_assert_eq(good_jobs_of_bob(bob, ann, requester), 0U);
 }
 
-/* The core ignores an update of a record that has changed since. So health and reputation must not
- * be written at the same time, and the health must be written until the record has it. */
+/* The gossip core ignores an update based on an outdated record. So health and reputation must not
+ * be written at the same time, and the health must be written again until the record shows it. */
 Test(work, a_failing_worker_is_reported_until_its_record_says_so)
 {
     struct http_conn *bob = conn_worker("bob", 1), *requester = conn_client();

@@ -371,10 +371,9 @@ Test(mcp, only_the_bad_bytes_of_a_text_are_replaced)
         "{\"type\":\"result\",\"job\":1,\"encoding\":\"base64\",\"data\":\"Y2Fm6SBhdSBsYWl0\"}");
     cr_assert_str_eq(text_in(ask), "From bob:\n> caf\xef\xbf\xbd au lait");
     ask = kai_asks();
-    worker_says(
-        worker,
-        "{\"type\":\"result\",\"job\":2,\"encoding\":\"base64\",\"data\":\"/9j/4AAQ\"}"); /* a JPEG
-                                                                                           */
+    /* the start of a JPEG file */
+    worker_says(worker,
+                "{\"type\":\"result\",\"job\":2,\"encoding\":\"base64\",\"data\":\"/9j/4AAQ\"}");
     cr_assert(says(text_in(ask), "(bytes that are no text)"));
     (void)kai_asks();
     calls_time_out();

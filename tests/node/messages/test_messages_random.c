@@ -31,7 +31,7 @@ static struct http_conn *kai;
 static bool is_connected, is_reading, confirms;
 static unsigned count, moves;
 static struct {
-    unsigned node, heard, moves; /* `moves`: how often the receiver had moved to another node */
+    unsigned node, heard, moves; /* `moves`: how often the receiver had moved before the send */
     bool was_taken;              /* the node has promised to deliver this message */
     bool may_repeat;             /* may arrive twice: the reply was lost, and the receiver moved */
 } numbers[NUMBERS];
@@ -188,7 +188,7 @@ static void hear(unsigned seed)
 static void leave(unsigned seed)
 {
     if (confirms && roll(2) == 0)
-        free(frames_heard(kai)); /* kai dies with these messages in its socket */
+        free(frames_heard(kai)); /* the receiver dies before reading these messages */
     else
         hear(seed);
     if (kai != NULL)

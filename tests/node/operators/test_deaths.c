@@ -23,7 +23,8 @@ static void other_dies(void)
     stage_event(stage, other(MEMBER_DEAD));
 }
 
-/* Plays the events with which the gossip core reports a dead member of a cluster that it joins. */
+/* Delivers the events that the gossip core sends when it joins a cluster and learns of a member
+ * that died `age_ms` ago. */
 static void hear_of_death(uint64_t age_ms)
 {
     struct gossip_event dead = other(MEMBER_DEAD);
@@ -33,7 +34,7 @@ static void hear_of_death(uint64_t age_ms)
     stage_event(stage, dead);
 }
 
-/* Returns how often the events say this of the other node, whether by its name or its id. */
+/* Returns how many events named `name` GET /v1/events lists for the other node. */
 static size_t events_count(const char *name)
 {
     json_t *events = json_object_get(ask_json("GET", "/v1/events", NULL), "nodes"), *event;

@@ -59,7 +59,8 @@ Test(departures, a_departure_survives_a_crash)
     cr_assert(lamp_is_explained("\"swept\""));
 }
 
-/* Clients do not register again if the last event has the reason "left". */
+/* Clients do not register again if their peer's last event has the reason "left". So after a
+ * restart, the node's own start must be the last event. */
 Test(departures, a_departure_from_before_the_restart_is_not_the_last_event)
 {
     comes_and_goes("lamp", "light", PEER_DOWN_DEREGISTERED);
@@ -100,7 +101,8 @@ Test(departures, a_long_file_is_shortened_and_damaged_lines_are_skipped)
     static char text[1024 + 8 * DEPARTURES_LINES_MAX];
 
     comes_and_goes("lamp", "light", PEER_DOWN_EXPIRED);
-    restarts_cleanly(1, 1); /* this thread does not write, so the test may change the file */
+    /* Restart as HTTP thread 1, which never writes the file, so that the test may change it. */
+    restarts_cleanly(1, 1);
     size_t len = folder_read("departures", text, sizeof text);
     for (unsigned i = 0; i < DEPARTURES_LINES_MAX; i++)
         len += (size_t)snprintf(text + len, sizeof text - len, i % 2 ? "\n1 2 1" : "\n1 2 99 ");

@@ -11,7 +11,7 @@ TestSuite(history, .init = restarts_begin, .fini = restarts_end);
 #define DAY  "/v1/history"
 #define WEEK "/v1/history?seconds=3600"
 
-/* Returns `came` of each sample as a digit, oldest first. */
+/* Returns one digit for each history sample, oldest first: how many peers arrived (`came`). */
 static const char *came_in(const char *target)
 {
     static char digits[32];
@@ -71,7 +71,8 @@ Test(history, a_crash_loses_at_most_a_minute)
     comes("a");
     restarts_run(HISTORY_SAVE_S);
     comes("b");
-    restarts_after_crash("past", "\n1 1"); /* the start of a line with an hour's sample */
+    /* Crash as soon as an hourly sample is saved. Its line in the file "past" starts with "1 1". */
+    restarts_after_crash("past", "\n1 1");
     cr_assert_str_eq(came_in(DAY), "1");
     cr_assert_str_eq(came_in(WEEK), "1");
 }

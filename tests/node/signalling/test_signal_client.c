@@ -338,7 +338,7 @@ Test(signal_client, an_old_connection_brings_no_client_back_that_has_gone_elsewh
     signal_identity_derive(&identity, "peerjs", span_of_text(""), span_of_text("alice"));
     stage_peer(stage, STAGE_OTHER, identity.peer_id, "peerjs", "{}");
     frames_now(alice);
-    stage_reply(stage, RESULT_OK, NULL); /* the heartbeat succeeds, so the client has moved */
+    stage_reply(stage, RESULT_OK, NULL); /* the client's new home node accepts the heartbeat */
     cr_assert_str_eq(frames_told(alice), "");
     stage_peer_gone(stage, identity.peer_id, PEER_DOWN_DEREGISTERED);
     for (int i = 0; i < 3; i++)

@@ -200,7 +200,7 @@ Test(upstream, a_server_that_has_closed_its_connection_gets_the_request_from_the
     cr_assert(says(frames_now(pc), "\"lend\":true"), "and the node asks for another connection");
 }
 
-/* Unlike a GET, it may have had an effect that must not happen twice. */
+/* Unlike a GET, a POST may have had an effect that must not happen twice. */
 Test(upstream, a_post_that_the_server_has_received_is_not_repeated)
 {
     struct http_conn *pc = worker();
@@ -223,13 +223,15 @@ Test(upstream, a_post_that_the_server_has_not_received_goes_through_the_worker)
 
     close(server);
     (void)conn_told("POST /to/pc/buy HTTP/1.1\r\nHost: n1\r\nContent-Length: 2\r\n\r\n{}");
-    (void)work_turn(&stage->api); /* before the node notices that the connection has ended */
+    /* Make the node send the request before it notices that the server has closed the
+     * connection. */
+    (void)work_turn(&stage->api);
     cr_assert_str_eq(frames_now(pc), "");
     turn();
     cr_assert(says(frames_now(pc), "/buy"));
 }
 
-/* The request may have had an effect, or may be what ends the server. */
+/* Repeating the request is unsafe: it may have had an effect, or may have crashed the server. */
 Test(upstream, a_request_during_which_its_server_dies_is_not_repeated)
 {
     struct http_conn *pc = worker();
@@ -273,8 +275,8 @@ Test(upstream, a_stopping_node_answers_what_the_server_has_begun)
     close(server);
 }
 
-/* The node has sent the request to the server itself, so the worker has no unfinished job. Its
- * result must not count as the end of one. */
+/* The node has sent the request to the server itself, so the worker has no unfinished job. A stray
+ * result from the worker must not count as the end of a job. */
 Test(upstream, a_stopping_node_does_not_wait_for_a_worker_that_answers_too_often)
 {
     struct http_conn *pc = worker();

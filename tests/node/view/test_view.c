@@ -128,7 +128,8 @@ Test(view, a_moment_ends_with_the_next_change_of_its_archetype)
     static const char *const all[] = {"a", "b", "c", "d", "none"};
     struct view *view = &stage->api.view;
 
-    /* With a random key, two of these archetypes may be in the same part (VIEW_PARTS). */
+    /* Use a fixed hash key. With a random one, two of these archetypes might share a hash bucket
+     * (VIEW_PARTS), and a change to one would invalidate the other's cached answers. */
     memset(view->hash_key, 1, sizeof view->hash_key);
     stage_peer(stage, STAGE_OTHER, "first", "a b", "");
     for (size_t i = 0; i < sizeof all / sizeof all[0]; i++) {

@@ -206,7 +206,7 @@ Test(checks, i11_more_bytes_than_its_cap)
     struct cluster *c = healthy();
 
     cluster_world(c)->config.egress_bytes_per_s = 1; /* sets the checker's limit to 1 byte/s */
-    cluster_restart(c, 3, DISK_LATEST);              /* makes the others exceed 1 byte/s */
+    cluster_restart(c, 3, DISK_LATEST);              /* causes traffic above that limit */
     cluster_run_for(c, 5000);
     cr_assert_gt(cluster_world(c)->broken[I11], 0);
     must_break(c, I11, cluster_world(c)->broken[I11], 0);
