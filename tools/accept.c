@@ -52,8 +52,8 @@ static json_t *question_send(const struct client *client, const struct exchange 
     return NULL;
 }
 
-/* Parses a decrypted answer: the cluster's settings, and on the second line the new node's name,
- * which becomes the member "name" if it is not `wish`. */
+/* Parses a decrypted answer. Its first line has the cluster's settings, and its second the new
+ * node's name. If that differs from the requested name `wish`, adds it to the result as "name". */
 static json_t *welcome_parse(char *plain, const char *wish)
 {
     char *settings = strsep(&plain, "\n");

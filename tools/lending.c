@@ -46,7 +46,7 @@ bool lending_is_wanted(const struct upstream *upstream, const json_t *job)
  * so no further connections are passed. */
 void lending_pass(struct upstream *upstream, int fd)
 {
-    if (upstream->lend_to == NULL) /* an earlier request has shown that the node is elsewhere */
+    if (upstream->lend_to == NULL) /* an earlier attempt found the node on another machine */
         return;
     struct sockaddr_un to = {.sun_family = AF_UNIX};
     auto_free char *text = NULL;

@@ -38,7 +38,9 @@ struct passing {
     FILE *out; /* collects a response that is not an event stream */
     char *answer;
     size_t answer_len;
-    bool is_heard, is_silent; /* `is_silent`: the client does not get the response */
+    /* `is_heard`: the node has begun to respond. `is_silent`: the response is not passed on to the
+     * client. */
+    bool is_heard, is_silent;
 };
 
 struct session {

@@ -143,7 +143,8 @@ static char *settings_of(const struct new_node *node, const json_t *welcome)
     if (!node->is_service) /* the service gets these options on its command line */
         fprintf(out, "data = \"%s\"\nkey-file = \"%s\"\n", node->folder, node->key_file);
     addresses_choose(address, out);
-    if (battery_is_there(BATTERY_FOLDER)) /* other nodes should rather meet at one that stays on */
+    /* A laptop may sleep or move, so other nodes should use it as a relay only as a last resort. */
+    if (battery_is_there(BATTERY_FOLDER))
         fputs("relay = \"last\"\n", out);
     fputs(settings, out);
     fclose(out);

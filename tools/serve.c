@@ -36,8 +36,8 @@ struct serving {
     TAILQ_HEAD(, work) works; /* oldest first */
     bool takes_progress;      /* the node accepts progress reports */
     bool is_moving; /* our jobs are moving to another node; hold back results until it has them */
-    bool is_leaving, has_left; /* we take no more jobs; the node has confirmed that */
-    char *new_id; /* our peer_id at this node, until the node gives us jobs and we have said so */
+    bool is_leaving, has_left; /* we have stopped taking jobs; the node has confirmed the stop */
+    char *new_id; /* our peer_id, kept only until "ID serves at URL" is printed, or NULL */
 };
 
 static struct serving *serving_of(struct session *session)
@@ -61,7 +61,8 @@ static void say_work(struct serving *serving, json_t *tickets)
         json_pack("{s:s, s:I, s:I, s:o}", "type", "work", "jobs",
                   (json_int_t)(serving->is_leaving ? 0 : serving->slots), "busy",
                   busy < serving->slots ? busy : (json_int_t)serving->slots, "tickets", tickets));
-    /* Without another node to take the jobs to, stay: a node that stops then waits for them. */
+    /* With only one node, our jobs cannot move. Omit `tickets`, so that a stopping node waits for
+     * the jobs to finish instead of sending us elsewhere. */
     if (serving->session.request->client.nodes.count < 2)
         json_object_del(said, "tickets");
     auto_free char *text = memory_own(json_dumps(said, JSON_COMPACT));
@@ -358,7 +359,8 @@ static void serving_on_ready(struct session *session, const char *text, const js
     }
 }
 
-/* The node now gives us jobs. Before that, it would have told requesters that nobody is there. */
+/* Handles the node's `working` message. Only now tells the user that we serve: a request sent any
+ * earlier would have found no worker. */
 static void hear_working(struct serving *serving, const json_t *said)
 {
     if (serving->new_id != NULL)

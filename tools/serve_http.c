@@ -42,7 +42,7 @@ struct proxy {
     CURL *probe; /* attempt to connect to a server that was down, or NULL */
     bool is_down;
     bool is_leaving, has_left; /* we take no more requests; the node has confirmed that */
-    char *new_id; /* our peer_id at this node, until it passes requests on and we have said so */
+    char *new_id; /* our peer_id, kept only until "ID serves ..." is printed, or NULL */
 };
 
 static struct proxy *proxy_of(struct session *session)
@@ -294,8 +294,8 @@ static void proxy_refuse_message(struct proxy *proxy, const json_t *said)
     session_send(&proxy->session, text);
 }
 
-/* The node now passes requests on to us. Before that, it would have answered that nobody is
- * there. */
+/* Handles the node's `working` message. Only now tells the user that we serve: a request sent any
+ * earlier would have found no worker. */
 static void proxy_hear_working(struct proxy *proxy, const json_t *said)
 {
     if (proxy->new_id != NULL)

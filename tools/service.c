@@ -13,7 +13,7 @@
 
 #include "tools/output.h"
 
-#define HTTP_MAX 16 /* a node takes no more: HTTP_LISTENERS_MAX in node/http/limits.h */
+#define HTTP_MAX 16 /* most `http` addresses per node: HTTP_LISTENERS_MAX in node/http/limits.h */
 
 /* Returns which of the options in `names` this configuration line sets, or NULL. */
 static const char *name_among(const char *line, const char *const *names)
@@ -58,8 +58,8 @@ bool service_lacks(const char *const *names)
 bool service_add(const char *settings)
 {
     FILE *file = fopen(SERVICE_CONFIG, "ae");
-    /* The user's last line may have no newline. Sync the file, because an invitation works only
-     * once. */
+    /* Start with a newline, in case the file does not end with one. Sync the file: the settings may
+     * come from an invitation, which cannot be used again if they are lost. */
     bool is_written = file != NULL && fprintf(file, "\n%s", settings) >= 0 && fflush(file) == 0 &&
                       fsync(fileno(file)) == 0;
     if (file != NULL)
@@ -106,8 +106,8 @@ bool service_open(const char *address, const char *closed)
                    address);
         return false;
     }
-    /* A new `bind` could contradict what the user has configured. One more `http` address
-     * cannot. */
+    /* Add a `bind` only if the user has set neither option, since it could contradict them. An
+     * extra `http` address is always safe, so for that, check the empty list `set + 2`. */
     static const char *const set[] = {"bind", "http", NULL};
     if (!service_lacks(needs_bind ? set : set + 2))
         return false;

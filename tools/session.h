@@ -40,7 +40,8 @@ struct session_functions {
     bool (*has_queued)(struct session *, const char *id);
 };
 
-/* How many message ids to remember, to detect repeated messages. As many can wait for a peer. */
+/* How many message ids to remember, to detect repeated messages. Equals the number of messages that
+ * a node stores for one peer. */
 #define SESSION_HEARD_MAX       1000
 #define SESSION_MESSAGE_ID_SIZE 23
 

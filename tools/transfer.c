@@ -502,8 +502,8 @@ static void send_last_part(struct transfer *transfer)
     (void)say_with_data(transfer->upstream, message, len > 0 ? bytes : NULL, len);
 }
 
-/* Returns true for Server-Sent Events. After those, llama.cpp closes the connection without having
- * announced it, so the node must not get it. */
+/* Returns true if the response was an event stream. llama.cpp closes the connection after one
+ * without warning, so such a connection must not be passed to the node for reuse. */
 static bool was_event_stream(const struct transfer *transfer)
 {
     static const char wanted[] = "text/event-stream";
