@@ -346,8 +346,10 @@ static void socket_receive(struct http_socket *socket)
 {
     ssize_t len = socket_receive_some(socket);
 
-    if (len < 0 && error_is_busy(errno))
+    if (len < 0 && error_is_busy(errno)) {
+        socket_advance(socket); /* the connection may also have been queued to send an answer */
         return;
+    }
     if (len < 0 || (len == 0 && socket->is_lingering)) {
         http_socket_close(socket);
         return;

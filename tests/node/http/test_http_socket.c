@@ -177,6 +177,23 @@ Test(http_socket, an_answer_needs_nothing_but_its_application)
     close(pair[1]);
 }
 
+/* A socket can be reported as readable after its input has been read, or hold only half a TLS
+ * record. The same turn may be the only one in which a waiting answer can be sent. */
+Test(http_socket, an_answer_is_sent_although_there_was_nothing_to_read)
+{
+    static const char request[] = "GET / HTTP/1.1\r\nHost: x\r\n\r\n";
+    char heard[256] = "";
+    int pair[2];
+
+    cr_assert_eq(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, pair), 0);
+    struct http_socket *socket = open_socket(pair[0], 1);
+    http_conn_feed(&socket->conn, request, sizeof request - 1);
+    socket->is_readable = true;
+    http_server_flush(&server);
+    cr_assert_gt(recv(pair[1], heard, sizeof heard - 1, 0), 0);
+    close(pair[1]);
+}
+
 /* If a stream uses up its whole time slice on sending the response headers, it must be queued
  * again, because nothing else would wake it. */
 Test(http_socket, a_stream_whose_step_is_over_is_lined_up_for_the_next)
