@@ -17,7 +17,7 @@ LINK     := -Wl,-z,relro,-z,now -Wl,--as-needed
 # Set by the targets asan, ubsan, sanitize and fuzz, which use separate build directories.
 ifdef SANITIZE
 HARDEN   :=
-OPTIMISE := -O1 -g -fno-omit-frame-pointer -fsanitize=$(SANITIZE) -fno-sanitize-recover=all
+OPTIMISE := -O1 -g1 -fno-omit-frame-pointer -fsanitize=$(SANITIZE) -fno-sanitize-recover=all
 endif
 # The portable core may use only POSIX. All other code may also use Linux and GNU extensions.
 DEFINES = $(if $(filter crypto/% gossip/% jobs/% sim/%,$<),-D_POSIX_C_SOURCE=200809L,-D_GNU_SOURCE)
@@ -132,12 +132,14 @@ FORCE:
 # but libFuzzer provides their main function.
 tests_of = $(patsubst %.c,$(BUILD)/%, \
     $(wildcard tests/$(1)/$(2)_*.c tests/$(1)/*/$(2)_*.c))
+# LLVM's linker takes a third of the time, which adds up to minutes for some 300 programs.
+QUICK_LINK = $(if $(shell command -v ld.lld),-fuse-ld=lld)
 besides  = $(filter-out tests/$(1)/$(2)_%,$(wildcard tests/$(1)/*.c tests/support/*.c $(LENT_$(1))))
 define test_rules
 $(call tests_of,$(1),$(2)): %: %.o \
     $(call objects,$(call besides,$(1),$(2))) $(call archives,$(USES_$(1)))
 	$$(call say,LINK)
-	$$(Q)$$(CC) -o $$@ $$(OPTIMISE) $$^ $$(LINK) $$(LDFLAGS) $$(LIBS) $(3)
+	$$(Q)$$(CC) -o $$@ $$(OPTIMISE) $$^ $$(LINK) $$(QUICK_LINK) $$(LDFLAGS) $$(LIBS) $(3)
 endef
 add_tests = $(if $(call tests_of,$(1),$(2)),$(eval $(call test_rules,$(1),$(2),$(3))))
 $(foreach a,$(AREAS) scenario,$(call add_tests,$(a),test,-lcriterion -lldns))
@@ -148,6 +150,13 @@ FUZZERS  := $(call tests_of,fuzz,fuzz)
 # Optimising the tests themselves takes longer than it saves: four times as long with sanitizers.
 $(UNIT:=.o) $(SCENARIO:=.o): private OPTIMISE += -O0
 $(UNIT:=.o) $(SCENARIO:=.o): private HARDEN :=
+# Fuzzers need to know the coverage of the product only. Recording it makes test helpers slow.
+ifneq ($(findstring fuzzer,$(SANITIZE)),)
+$(BUILD)/tests/%.o: private OPTIMISE += -fno-sanitize=fuzzer-no-link
+$(FUZZERS:=.o): private OPTIMISE += -fsanitize=fuzzer-no-link
+endif
+# Checking Criterion's macros for undefined behaviour would make compiling take half as long again.
+$(UNIT:=.o) $(SCENARIO:=.o): private OPTIMISE += -fno-sanitize=undefined
 PYTEST   := $(if $(wildcard tests/integration/test_*.py),--pytest tests/integration)
 RUN      := AURORA_BUILD=$(abspath $(BUILD)) tests/run
 

@@ -47,7 +47,8 @@ static struct market_worker {
 
 static struct market_job jobs[MARKET_JOBS];
 static size_t node_count, job_count;
-static struct way *ways; /* messages in flight between nodes, sorted by arrival time */
+static bool has_any_client_moved; /* if not, no job needs to be looked at in each millisecond */
+static struct way *ways;          /* messages in flight between nodes, sorted by arrival time */
 static struct run *runs;
 uint64_t market_now_ms, market_some_take_ms, market_late_ms;
 bool market_speak;
@@ -65,6 +66,7 @@ void market_open(size_t count)
     memset(workers, 0, sizeof workers);
     memset(jobs, 0, sizeof jobs);
     job_count = 0;
+    has_any_client_moved = false;
     node_count = count;
     market_now_ms = 1000;
     market_some_take_ms = market_late_ms = 0;
@@ -100,7 +102,7 @@ struct jobs *market_node(size_t node)
 
 static struct market_job *job_numbered(size_t node, uint64_t number)
 {
-    for (size_t i = 0; i < job_count; i++)
+    for (size_t i = job_count; i-- > 0;)
         if (jobs[i].node == node && jobs[i].number == number)
             return &jobs[i];
     cr_assert_fail("a job that nobody asked for");
@@ -391,7 +393,7 @@ static void client_arrive(struct market_job *job)
 
 static void move_clients(void)
 {
-    for (size_t i = 0; i < job_count; i++) {
+    for (size_t i = 0; has_any_client_moved && i < job_count; i++) {
         struct market_job *job = &jobs[i];
         if (!job->is_moving || job->ends > 0 || job->was_forgotten)
             continue;
@@ -555,7 +557,7 @@ void market_expire_all(size_t node)
 
 void market_move_client(struct market_job *job, size_t node, uint64_t ms)
 {
-    job->is_moving = true;
+    job->is_moving = has_any_client_moved = true;
     job->next = node;
     job->moves_ms = market_now_ms;
     job->arrives_ms = market_now_ms + ms;
