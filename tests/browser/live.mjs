@@ -10,6 +10,8 @@ const WITHOUT_A_NODE = 'file:///';
 
 /* Indices into SPEEDS in sim/web/page.js. */
 const FIVE_TIMES = '6', TWENTY_TIMES = '8';
+/* The page simulates 50 nodes, which takes long on a busy machine. */
+const SIMULATED_WITHIN_MS = 90000;
 
 async function hurry(page, speed) {
   await page.getByLabel('Slow down').uncheck();
@@ -17,7 +19,7 @@ async function hurry(page, speed) {
 }
 
 async function tells(page, text) {
-  await page.locator('#story').getByText(text).waitFor();
+  await page.locator('#story').getByText(text).waitFor({ timeout: SIMULATED_WITHIN_MS });
 }
 
 /** Returns the page's sentences about what has happened in the simulation, oldest first. */

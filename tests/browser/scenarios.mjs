@@ -8,7 +8,7 @@ import { proxyOf, until } from '../web/servers.mjs';
 
 /* Timeout for sending 16 MiB. The browsers encrypt every packet, which takes time on a busy
  * machine. */
-const TENSOR_WITHIN_MS = 60000;
+const TENSOR_WITHIN_MS = 150000;
 
 /* --- Two pages on two nodes ------------------------------------------------------------------ */
 

@@ -7,6 +7,7 @@ import collections
 import inspect
 import os
 import socket
+import subprocess
 
 import pytest
 
@@ -14,6 +15,17 @@ import harness
 import python_stage
 from certificates import Authority
 from drivers import Driver
+
+
+def pytest_configure(config):
+    """Gives each worker of pytest-xdist its own session. Linux divides the CPU between sessions
+    ("autogroup" in sched(7)), and each Chromium has one: in a common session, all workers together
+    would get only as much as one browser."""
+    if hasattr(config, "workerinput"):
+        os.setsid()
+        # tests/run cannot kill the new session. This shell does, when the worker's pipe closes.
+        config.reaper = subprocess.Popen(["sh", "-c", "read -r _; kill -KILL 0"],
+                                         stdin=subprocess.PIPE)
 
 
 @pytest.hookimpl(hookwrapper=True)
@@ -163,6 +175,8 @@ ONLY_IN_CI = (
 # The slowest test files, and the number of groups into which their tests are split. Groups run in
 # parallel. Every other file is a single group, whose tests run one after another.
 DIVIDED = {"test_browser": 3, "test_web_module": 4, "test_keys": 3}
+# Slow test files that cannot be split, since their tests share what takes the time.
+LONG = ("test_apps", "test_debian", "test_installed", "test_upgrade")
 
 
 def pytest_ignore_collect(collection_path):
@@ -175,7 +189,7 @@ def pytest_ignore_collect(collection_path):
 def pytest_collection_modifyitems(items):
     """Divides the tests into groups for tests/run, with the longest ones first: the last group to
     end runs alone."""
-    items.sort(key=lambda item: item.path.stem not in DIVIDED)
+    items.sort(key=lambda item: item.path.stem not in (*LONG, *DIVIDED))
     turns = collections.Counter()
     for item in items:
         file = item.path.stem

@@ -69,7 +69,7 @@ def ended(*words, **options):
 def run(*words, status=0, **options):
     """Runs a program that must exit with `status`. Returns its output, or if `status` is not 0, its
     errors."""
-    done = ended(*words, **{"timeout": 300, **options})
+    done = ended(*words, **{"timeout": 900, **options})
     assert done.returncode == status, f"{words}\n{done.stdout[-9000:]}{done.stderr[-9000:]}"
     return done.stdout if status == 0 else done.stderr
 

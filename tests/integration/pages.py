@@ -9,6 +9,14 @@ import subprocess
 import threading
 
 
+def headless_chromium():
+    """Returns the program for Playwright to drive. The headless shell is Chromium without its user
+    interface, and needs less than half of the CPU time."""
+    program = shutil.which("chromium-headless-shell") or shutil.which("chromium")
+    assert program, "chromium is missing: make packages"
+    return program
+
+
 @contextlib.contextmanager
 def served(folder, port=0):
     """Serves a folder with a plain web server. Yields its URL."""

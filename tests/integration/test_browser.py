@@ -5,7 +5,6 @@ The scenarios are in tests/browser/. This file starts and kills the nodes.
 """
 
 import pathlib
-import shutil
 import time
 
 import pytest
@@ -17,7 +16,7 @@ from coturn import coturn  # noqa: F401 (a fixture)
 
 SOURCES = pathlib.Path(__file__).resolve().parent.parent / "browser"
 START_TIMEOUT_S = 60
-SCENARIO_TIMEOUT_S = 180
+SCENARIO_TIMEOUT_S = 300
 # Node options that detect dead nodes quickly, but tolerate a slow machine.
 QUICK = ["--probe-interval", "0.3", "--suspicion-min", "1"]
 
@@ -30,8 +29,7 @@ class Browser(npm.Program):
     """The process of driver.mjs, which runs one Chromium for all scenarios."""
 
     def __init__(self):
-        chromium = shutil.which("chromium")
-        assert chromium, "chromium is missing: make packages"
+        chromium = pages.headless_chromium()
         packages = npm.installed(SOURCES)
         super().__init__("node", str(SOURCES / "driver.mjs"), str(packages), chromium)
         assert self.hear(START_TIMEOUT_S), "the browser does not start"

@@ -42,7 +42,7 @@ def test_a_silent_node_costs_one_timeout(node: Node, server: Serve, make: Make) 
         asked.append(read_request(sock))
         silent(sock, server)
 
-    client = make([server(hears).url, server(BUSY).url, node], timeout=1)
+    client = make([server(hears).url, server(BUSY).url, node], timeout=3)
     for _ in range(5):
         client.discover()
     wait_until(lambda: asked, SOON_S, "it is asked")

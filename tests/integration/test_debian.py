@@ -2,6 +2,7 @@
 """Installs, upgrades, removes and purges the Debian packages in a minimal system, and checks the
 restrictions of the systemd service."""
 
+import os
 import pathlib
 import re
 import shutil
@@ -20,7 +21,8 @@ UNIT = "aurora.service"
 @pytest.fixture(scope="module")
 def packages():
     """Builds the packages. Returns {name: file}."""
-    run("make", "-C", ROOT, f"BUILD={BUILD}", "deb")
+    quickly = {"DPKG_DEB_COMPRESSOR_LEVEL": "1", "DEB_BUILD_OPTIONS": "noautodbgsym"}
+    run("make", "-C", ROOT, f"BUILD={BUILD}", "deb", env={**os.environ, **quickly})
     files = {file.name.split("_")[0]: file for file in (BUILD / "deb").glob("*.deb")}
     return {name: files[name] for name in ("aurora", "aurora-node")}
 

@@ -18,6 +18,7 @@ import pytest
 
 import harness
 import npm
+import pages
 from dialogue import LINE_TIMEOUT_S, Program
 from own_network import own_loopback
 from python_stage import CLIENT
@@ -165,7 +166,7 @@ def run_js(programs: Programs, text: str) -> None:
 
 def open_file(programs: Programs, page: pathlib.Path, windows: int) -> None:
     """Opens an HTML file as a click in the file manager does."""
-    show = [BROWSER / "windows.mjs", npm.installed(BROWSER), shutil.which("chromium")]
+    show = [BROWSER / "windows.mjs", npm.installed(BROWSER), pages.headless_chromium()]
     programs.start("node", *map(str, show), page.as_uri(), str(windows))
 
 

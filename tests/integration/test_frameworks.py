@@ -171,7 +171,7 @@ def page_shown(place: Place) -> Iterator[Program]:
     folder, packages = place.folder / "page", npm.folder_of(SOURCES)
     harness.run("node", "bundle.mjs", folder, cwd=packages)
     place.write("page/index.html", "<body><script type='module' src='main.js'></script>")
-    show = ["node", ROOT / "tests/browser/windows.mjs", packages, shutil.which("chromium")]
+    show = ["node", ROOT / "tests/browser/windows.mjs", packages, pages.headless_chromium()]
     with pages.served(folder) as url:
         yield place.start(*show, url, 1, cwd=folder)
 

@@ -5,7 +5,6 @@ from __future__ import annotations
 
 import asyncio
 import pathlib
-import shutil
 from typing import Any, Dict, Optional
 
 import pytest
@@ -13,6 +12,7 @@ import requests
 import websockets
 
 import npm
+import pages
 from dialogue import Program
 from harness import Cluster, Node, aurora, secret_file
 from model_server import page_server, serving
@@ -122,7 +122,7 @@ def test_a_browser_says_which_option_a_page_needs(cluster: Cluster, tmp_path: An
         await register('application/json');
         </script>"""
     )
-    show = [BROWSER / "windows.mjs", npm.installed(BROWSER), shutil.which("chromium")]
+    show = [BROWSER / "windows.mjs", npm.installed(BROWSER), pages.headless_chromium()]
     with Program("node", *map(str, show), page.as_uri(), "1") as window:
         window.says("pages from files may only read here.*--cors-origin")
         window.says("blocked by CORS policy.*see--cors-origin")
@@ -135,7 +135,7 @@ def test_the_page_of_a_workers_server_runs_no_script_at_the_node(cluster: Cluste
         document.cookie = 'a=b';
         fetch('/register', { method: 'POST', body: '{"peer_id":"by-the-page","port":1}' });
         </script>"""
-    show = [BROWSER / "windows.mjs", npm.installed(BROWSER), shutil.which("chromium")]
+    show = [BROWSER / "windows.mjs", npm.installed(BROWSER), pages.headless_chromium()]
     with page_server(page) as url, serving(node, "guest", url):
         with Program("node", *map(str, show), node.url("/to/guest/"), "1") as window:
             window.says("Blocked script execution")

@@ -279,5 +279,5 @@ test('a loop that is too slow gets the whole picture instead of what it missed',
     assert(events.length < many);
     assert.equal(snapshot.reason, 'too-slow');
     assert.equal(snapshot.peers.length, 3);
-  });
+  }, { timeoutMs: 30000 });
 });
