@@ -257,7 +257,8 @@ static void read_optional(struct body *body, struct peer_description *peer)
     }
 }
 
-bool statement_read_record(struct span bytes, struct record *record)
+/* Decodes a record, without checking the texts that describe its peer. */
+static bool decode_record(struct span bytes, struct record *record)
 {
     *record = (struct record){0};
     struct body body = body_open(bytes, STATEMENT_RECORD, 15);
@@ -276,12 +277,17 @@ bool statement_read_record(struct span bytes, struct record *record)
     read_peer_signature(&body, &record->peer);
     read_optional(&body, &record->peer);
     read_tail(&body, &record->tail, &record->tail_count);
-    return body_close(&body) && statement_peer_check(&record->peer) == NULL;
+    return body_close(&body);
+}
+
+bool statement_read_record(struct span bytes, struct record *record)
+{
+    return decode_record(bytes, record) && statement_peer_check(&record->peer) == NULL;
 }
 
 void statement_record_of(const struct blob *blob, struct record *out)
 {
-    bool is_read = statement_read_record(blob_span(blob), out);
+    bool is_read = decode_record(blob_span(blob), out);
     assert(is_read);
     (void)is_read;
 }

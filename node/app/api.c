@@ -240,6 +240,8 @@ static bool has_lost_node(const struct api *api, const struct gossip_event *even
 void api_on_event(struct api *api, const struct gossip_event *event)
 {
     struct gossip_event down;
+    struct record decoded;
+    const struct record *record = NULL;
     size_t at = 0;
 
     while (event->kind == GOSSIP_EVENT_STATUS &&
@@ -247,10 +249,15 @@ void api_on_event(struct api *api, const struct gossip_event *event)
         api_on_event(api, &down);
     struct watch_before before = watch_capture(api->watch, &api->view, event);
 
+    if (event->kind >= GOSSIP_EVENT_PEER_UP && event->kind <= GOSSIP_EVENT_PEER_DOWN &&
+        event->peer.record != NULL) {
+        statement_record_of(event->peer.record, &decoded);
+        record = &decoded;
+    }
     why_record(api, trouble_now(api), event);
     history_note(api, event);
     workers_on_adoption(api, event);
-    timeline_count(api, event);
+    timeline_count(api, event, record);
     bool is_lost = has_lost_node(api, event);
     view_apply(&api->view, event);
     deaths_note(api, event);
@@ -260,9 +267,9 @@ void api_on_event(struct api *api, const struct gossip_event *event)
      * api_on_time does not run then. */
     if (event->kind == GOSSIP_EVENT_STATUS)
         delayed_removals_send(api), messages_on_time(api);
-    if (event->kind >= GOSSIP_EVENT_PEER_UP && event->kind <= GOSSIP_EVENT_PEER_DOWN) {
+    if (record != NULL) {
         connect_on_update(api, event);
-        messages_on_update(api, event);
+        messages_on_update(api, event, record);
         catalogue_on_update(api, event);
     }
     if (event->kind == GOSSIP_EVENT_NOTE) {
@@ -281,7 +288,8 @@ void api_on_event(struct api *api, const struct gossip_event *event)
     }
     if (event->kind == GOSSIP_EVENT_STATUS)
         workers_check_health(api), api_v1_status_note(api);
-    checks_on_event(api, event);
+    if (record != NULL)
+        checks_on_update(api, event, record);
     signal_clients_on_event(api, event);
     if (event->kind != GOSSIP_EVENT_REPLY || messages_on_reply(api, &event->reply))
         return;

@@ -323,27 +323,26 @@ bool message_is_repeated(struct api *api, const struct message_head *head,
 
 /* --- Events --- */
 
-void messages_on_update(struct api *api, const struct gossip_event *event)
+void messages_on_update(struct api *api, const struct gossip_event *event,
+                        const struct record *record)
 {
-    struct span peer_id = statement_peer_id_of(blob_span(event->peer.record));
+    struct span peer_id = record->peer.peer_id;
     struct messages *messages = api->messages;
     bool is_down = event->kind == GOSSIP_EVENT_PEER_DOWN;
-    struct record record;
 
     if (!messages->has_begun)
         return;
-    statement_record_of(event->peer.record, &record);
     /* Remember a peer's name when it appears, not only when it leaves, because it may leave while
      * this node is down, and messages to unknown names are refused. Skip this in a large registry,
      * where the names would only evict each other. */
     bool is_new =
         event->kind == GOSSIP_EVENT_PEER_UP && view_peer_count(&api->view) <= LIVE_NAMES_MAX;
-    if ((is_down || is_new) && !is_unlisted(record.peer.archetypes, record.peer.archetype_count))
+    if ((is_down || is_new) && !is_unlisted(record->peer.archetypes, record->peer.archetype_count))
         receiver_gone(&messages->store, peer_id, wall_ms(api));
     struct receiver *receiver = receiver_find(&messages->store, peer_id);
     if (receiver == NULL)
         return;
-    mailbox_on_update(api, receiver, is_down ? NULL : &record);
+    mailbox_on_update(api, receiver, is_down ? NULL : record);
     if (is_down)
         return;
     receiver->retry_ms = 0;

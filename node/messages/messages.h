@@ -111,7 +111,7 @@ bool message_is_repeated(struct api *, const struct message_head *, const struct
 /* Handles GOSSIP_EVENT_LETTER for receivers without a connection to this node. */
 void messages_on_letter(struct api *, const struct gossip_event *);
 /* Handles events about peers that have appeared, changed or disappeared. */
-void messages_on_update(struct api *, const struct gossip_event *);
+void messages_on_update(struct api *, const struct gossip_event *, const struct record *);
 /* Handles GOSSIP_EVENT_NOTE, with which another node reports that a message from this node was read
  * there, or asks whether one of its own was read here. */
 void messages_on_note(struct api *, const struct gossip_event *);

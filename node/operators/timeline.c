@@ -141,12 +141,9 @@ static void group_add(struct api *api, const struct gossip_event *event, const s
 }
 
 /* Returns true for internal peers, with which nodes distribute cluster-wide commands. */
-static bool is_internal(const struct gossip_event *event)
+static bool is_internal(const struct record *record)
 {
-    struct record record;
-
-    statement_record_of(event->peer.record, &record);
-    return is_unlisted(record.peer.archetypes, record.peer.archetype_count);
+    return is_unlisted(record->peer.archetypes, record->peer.archetype_count);
 }
 
 /* Counts a peer that another node has taken over, or that has registered there. */
@@ -162,13 +159,13 @@ static void count_move(struct api *api, const struct gossip_event *event)
 
 /* Ignores events until the first sync is done: peers that arrive during the sync are not new to the
  * cluster. */
-void timeline_count(struct api *api, const struct gossip_event *event)
+void timeline_count(struct api *api, const struct gossip_event *event, const struct record *record)
 {
     bool is_peer = event->kind == GOSSIP_EVENT_PEER_UP || event->kind == GOSSIP_EVENT_PEER_UPDATE ||
                    event->kind == GOSSIP_EVENT_PEER_DOWN;
 
     if (api->http.thread != HTTP_FIRST_THREAD || !api->view.status.synced ||
-        (is_peer && (event->peer.record == NULL || is_internal(event))))
+        (is_peer && (record == NULL || is_internal(record))))
         return;
     switch (event->kind) {
     case GOSSIP_EVENT_PEER_UP:

@@ -15,8 +15,9 @@ struct api;
 void timeline_init(struct api *);
 /* Saves the unfinished groups of events, and frees the timeline. */
 void timeline_free(struct api *);
-/* Counts an event about a peer. Call this before applying the event to the view. */
-void timeline_count(struct api *, const struct gossip_event *);
+/* Counts an event about a peer. Call this before applying the event to the view. `record` is the
+ * event's decoded record, or NULL if it has none. */
+void timeline_count(struct api *, const struct gossip_event *, const struct record *record);
 /* Saves the events about nodes that /v1/why has recorded. Call this after applying the event to the
  * view, which then knows the node's name. */
 void timeline_keep(struct api *, const struct gossip_event *);

@@ -304,14 +304,11 @@ static void check_free(struct api *api, struct check *check)
 /* Returns true if this node is the peer's home node and the peer's record asks for health
  * checks. */
 static bool event_has_check(const struct api *api, const struct gossip_event *event,
-                            struct health *health)
+                            const struct record *record, struct health *health)
 {
-    struct record record;
-
     return event->kind != GOSSIP_EVENT_PEER_DOWN && event->peer.home == api->view.own_tag &&
-           event->peer.expires_in_ms > 0 &&
-           statement_read_record(blob_span(event->peer.record), &record) &&
-           health_read(&record, health) && health->at.family != ADDR_NONE;
+           event->peer.expires_in_ms > 0 && health_read(record, health) &&
+           health->at.family != ADDR_NONE;
 }
 
 static bool is_same_check(const struct health *a, const struct health *b)
@@ -348,20 +345,18 @@ static void check_take(struct api *api, struct check *check, struct blob *record
     checks_go_on_soon(api);
 }
 
-void checks_on_event(struct api *api, const struct gossip_event *event)
+void checks_on_update(struct api *api, const struct gossip_event *event,
+                      const struct record *record)
 {
     struct health wanted;
 
-    if (event->kind == GOSSIP_EVENT_PEER_DOWN && event->peer.record != NULL)
+    if (event->kind == GOSSIP_EVENT_PEER_DOWN)
         ended_peers_add(&api->checks->ended, event->peer.record);
-    if (api->checks->loop == NULL || event->kind < GOSSIP_EVENT_PEER_UP ||
-        event->kind > GOSSIP_EVENT_PEER_DOWN || event->peer.record == NULL)
+    if (api->checks->loop == NULL)
         return;
     struct check *check =
-        api->checks->by_id.count == 0
-            ? NULL
-            : check_find(api, statement_peer_id_of(blob_span(event->peer.record)));
-    if (event_has_check(api, event, &wanted))
+        api->checks->by_id.count == 0 ? NULL : check_find(api, record->peer.peer_id);
+    if (event_has_check(api, event, record, &wanted))
         check_take(api, check, event->peer.record, &wanted);
     else if (check != NULL)
         check_free(api, check);

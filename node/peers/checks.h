@@ -34,8 +34,8 @@ void checks_init(struct api *);
 /* Starts health checks on this thread. Call it on only one thread per node. */
 void checks_begin(struct api *, struct loop *);
 void checks_free(struct api *);
-/* Updates the health checks. Call this after the event has been applied to the view. */
-void checks_on_event(struct api *, const struct gossip_event *);
+/* Updates the health checks after a peer has appeared, changed or disappeared in the view. */
+void checks_on_update(struct api *, const struct gossip_event *, const struct record *);
 
 /* Writes the peer's new health into its record, which all nodes receive. To avoid flapping, keeps
  * the previous state for at least HEALTH_KEEP_MS. Returns false if the caller must try again
