@@ -58,7 +58,7 @@ struct link {
     uint64_t refused_ms;      /* time of the first "port unreachable" since heard_ms (refusal.h) */
     uint64_t hop_heard_ms;    /* time at which the member last acknowledged a broadcast packet */
     uint64_t hop_answered_ms; /* when we sent the latest broadcast packet that was acknowledged */
-    /* While the member acknowledges no broadcast packets, earliest time for the next resend. */
+    /* Earliest time to resend while the member is not acknowledging broadcast packets. */
     uint64_t hop_resend_ms;
     uint32_t hop_resends; /* broadcast packets resent since the last acknowledgement */
     /* Number of broadcast packets that the member has not acknowledged. Excludes packets that were

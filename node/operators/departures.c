@@ -194,7 +194,7 @@ static bool take_base64(struct span *rest, uint8_t *room, size_t capacity, struc
                          &bytes->len);
 }
 
-/* Skips a line that a crash has truncated, or whose reason only later releases know. */
+/* Skips a line that was truncated by a crash, or has a reason from a later release. */
 static void departure_read(struct departures *departures, struct span line)
 {
     uint8_t home_room[NODE_NAME_MAX_BYTES], record_room[STATEMENT_MAX_BYTES];

@@ -6,7 +6,7 @@
 #include "node/base/background.h"
 #include "node/signalling/signal_client.h"
 
-/* Work on one message of a client, such as encrypting it. Embed this in a struct that holds the
+/* A task for one client message, such as encrypting it. Embed this in a struct that holds the
  * message. */
 struct signal_task {
     struct background_task task;  /* must be first. The owner sets only its `run`. */

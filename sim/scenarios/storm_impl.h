@@ -95,7 +95,7 @@ struct fault_kind {
     enum fault_when {
         FAULT_PER_MINUTE = 1, /* the setting is the number of faults per minute */
         FAULT_AT_RESTART,     /* the setting is a probability that applies to each restart */
-        FAULT_ALWAYS,         /* lasts until all faults end; the setting is its strength */
+        FAULT_ALWAYS, /* the fault is permanent, and the setting is its size, as for drift */
     } when;
     /* Begins the fault. Returns false if there is no suitable node or client now. */
     bool (*begin)(struct storm *, struct fault *, struct random *);

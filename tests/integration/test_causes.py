@@ -58,7 +58,7 @@ def has_trouble(node: Any, name: str | None) -> bool:
 
 
 def says(node: Any, *words: str) -> str:
-    """Returns all that the command prints, including warnings."""
+    """Returns everything the command prints, including warnings."""
     command = [str(AURORA), *words, "--node", node.url("")]
     done = subprocess.run(command, capture_output=True, text=True, timeout=30, check=True)
     return done.stdout + done.stderr

@@ -103,8 +103,8 @@ def test_what_one_node_refuses_no_other_is_asked(node: Node, server: Serve, make
 @pytest.mark.parametrize("answer", ["404 Not Found", "502 Bad Gateway", "200 OK",
                                     "101 Switching Protocols"])  # fmt: skip
 def test_where_websockets_are_blocked(node: Node, server: Serve, make: Make, answer: str) -> None:
-    """If a proxy or an older node offers no WebSocket, heartbeats are plain requests, and what
-    needs a WebSocket is an error."""
+    """If a proxy or an older node offers no WebSocket, heartbeats are plain requests, and
+    anything that needs a WebSocket raises an error."""
     relay, asked = relay_to(node.http), []
 
     def proxy(sock: socket, server: Server) -> None:
@@ -184,7 +184,7 @@ def test_a_stream_of_nonsense_is_left(server: Serve, make: Make, text: str) -> N
 @pytest.mark.parametrize("behave", [silent, answers('{"peers":[]}'), BUSY],
                          ids=["silent", "no stream", "busy"])  # fmt: skip
 def test_a_node_without_a_stream_is_left(server: Serve, make: Make, behave: Behaviour) -> None:
-    """If a node offers no event stream, a watch goes on at the next one."""
+    """If a node offers no event stream, the watch moves on to the next node."""
     good = server(scripted_stream(snapshot([record("a")])))
     client = make([server(behave).url, good.url], timeout=1)
     client.watch()

@@ -137,7 +137,7 @@ Test(roster, suspicion_is_not_told)
     cr_assert_eq(accusation_accusers(b->core, cast_member(b, 0)), 0);
 }
 
-/* Lets actor 0 send a member list with a single entry: a member's ALIVE, and a statement that this
+/* Has actor 0 send a member list with a single entry: a member's ALIVE, and a statement that this
  * member died or left. */
 static void say_entry(struct cast *cast, enum member_class class, uint64_t age_ms,
                       struct blob *statements[2])

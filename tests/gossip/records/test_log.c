@@ -169,8 +169,8 @@ Test(log, range_is_believed_only_as_far_as_something_signed_reaches)
     cr_assert_eq(log_a()->seen, 5U);
 }
 
-/* Another process with a copy of our disk also signs with our key. So the core accepts no
- * operations of its own log from others. */
+/* Another process with a copy of our disk also signs with our key. So the core rejects
+ * operations on its own log that come from other nodes. */
 Test(log, own_log_takes_no_batches)
 {
     struct fixture_home self = {
@@ -363,7 +363,6 @@ Test(log, reset_never_overrides_something_newer)
     fixture_set(f, &all, 9, "q", 9);
     fixture_deliver(f, &all);
     struct fixture_batch page = all;
-    page.applied = 10; /* the page ends at version 9, before the delete of p */
     fixture_tell_delete(f, &a, 10, "p", 4);
     fixture_tell_set(f, &a, 11, "q", 11);
     page.applied = 11;
