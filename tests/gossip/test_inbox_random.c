@@ -16,6 +16,7 @@
 #include "gossip/records/log.h"
 #include "gossip/records/logs.h"
 #include "tests/gossip/lone.h"
+#include "tests/scenario/scene.h"
 
 #define WORLDS 40
 #define STEPS  1000
@@ -592,6 +593,6 @@ Test(inbox_random, nothing_that_a_member_says_ends_a_node)
     signal(SIGABRT, on_abort);
     if (given != NULL)
         play((unsigned)strtoul(given, NULL, 10));
-    for (unsigned world = 0; given == NULL && world < WORLDS; world++)
+    for (unsigned world = 0; given == NULL && world < (scene_is_thorough() ? WORLDS : 5); world++)
         play(world);
 }

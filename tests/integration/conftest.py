@@ -167,10 +167,17 @@ ONLY_IN_CI = (
     "test_mcp_clients",
     "test_packages",
     "test_packaging",
+    "test_python_rtc",
     "test_upgrade",
     "test_upstreams",
     "test_web_types",
 )
+# Slow tests with Chromium or Prometheus. Of these files, `make test` runs only the tests whose
+# names contain one of these words.
+SAMPLED = {
+    "test_browser": ("needs_no_browser", "come_and_go", "looked_up", "work_view", "one_name"),
+    "test_monitoring": ("paragraph", "metrics", "targets", "no_node", "last_day"),
+}
 
 # The slowest test files, and the number of groups into which their tests are split. Groups run in
 # parallel. Every other file is a single group, whose tests run one after another.
@@ -185,10 +192,16 @@ def pytest_ignore_collect(collection_path):
     return None
 
 
+def is_sampled(item):
+    return any(word in item.name for word in SAMPLED.get(item.path.stem, [""]))
+
+
 @pytest.hookimpl(tryfirst=True)  # before xdist reads the marks that this adds
-def pytest_collection_modifyitems(items):
+def pytest_collection_modifyitems(config, items):
     """Divides the tests into groups for tests/run, with the longest ones first: the last group to
     end runs alone."""
+    if "AURORA_TEST_ALL" not in os.environ and hasattr(config, "workerinput"):
+        items[:] = filter(is_sampled, items)
     items.sort(key=lambda item: item.path.stem not in (*LONG, *DIVIDED))
     turns = collections.Counter()
     for item in items:

@@ -114,6 +114,7 @@ class Node:
         self.program = NODE
         self.process = None
         self.session = requests.Session()
+        self.session.trust_env = False  # searching for proxy settings is slower than a request
 
     def start(self, seeds=(), wait=True):
         self.seeds = list(seeds)

@@ -5,13 +5,16 @@
 
 #include <stdlib.h>
 
-#define SEEDS_USUAL 2
-
 static struct cluster *current;
+
+bool scene_is_thorough(void)
+{
+    return getenv("AURORA_TEST_ALL") != NULL;
+}
 
 uint64_t scene_seeds(uint64_t all)
 {
-    return getenv("AURORA_TEST_ALL") != NULL || all < SEEDS_USUAL ? all : SEEDS_USUAL;
+    return scene_is_thorough() ? all : 1;
 }
 
 void scene_end(void)
