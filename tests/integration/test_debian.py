@@ -212,3 +212,7 @@ def test_without_packages_a_script_makes_the_same_service(packages, system):
     assert system.path("/etc/aurora/keys").stat().st_mode & 0o777 == 0o600
     assert system.path(f"/etc/systemd/system/multi-user.target.wants/{UNIT}").is_symlink()
     run("systemd-analyze", f"--root={system.folder}", "--man=no", "verify", UNIT)
+    # systemd-analyze checks only the first command of each kind.
+    unit = system.path(f"/etc/systemd/system/{UNIT}").read_text()
+    for program in re.findall(r"^Exec\w+=[-+]*(\S+)", unit, re.M):
+        system.run("test", "-x", program)

@@ -169,7 +169,7 @@ def test_a_reload_brings_changed_keys_to_the_node(cluster: Any, tmp_path: pathli
     (start,) = lines_of("ExecStart")
     options = host.command(start)[1:]
     node = cluster.add("n0", [word for word in options if word not in ("--data", str(host.data))])
-    host.words["$MAINPID"] = str(node.process.pid)
+    host.words["${MAINPID}"] = str(node.process.pid)
     put_keys(host, new, old)
     host.do("ExecReload")
     wait_until(lambda: "keys=2" in node.log(), 10, "the node has both keys")
