@@ -280,8 +280,9 @@ static void proxy_take_error(struct proxy *proxy, const json_t *said)
                     client_status((long)json_integer_value(json_object_get(said, "status"))));
 }
 
-/* Tells the sender of a message that this peer only takes HTTP requests. Ignores replies, because
- * two peers could otherwise answer each other forever. */
+/* Tells the sender of a message that this peer only takes HTTP requests. Only messages that cannot
+ * wait at a node come here. Ignores replies, because two peers could otherwise answer each other
+ * forever. */
 static void proxy_refuse_message(struct proxy *proxy, const json_t *said)
 {
     static const struct output nothing = {.bytes = ""};

@@ -84,8 +84,9 @@ void session_pass(struct session *session, enum exit_status status)
 static void say_register(struct session *session)
 {
     /* `ends_with_connection` makes the node remove the peer if this program is killed. */
-    json_auto_t *head = json_pack("{s:s, s:b, s:b}", "type", "register", "ends_with_connection", 1,
-                                  "confirms", session->takes_messages);
+    json_auto_t *head =
+        json_pack("{s:s, s:b, s:b, s:b}", "type", "register", "ends_with_connection", 1, "confirms",
+                  session->takes_messages, "listens", session->takes_messages);
     if (session->token != NULL)
         json_object_set_new(head, "lease_token", json_string(session->token));
     auto_free char *text = NULL, *begin = json_dumps(head, JSON_COMPACT);

@@ -51,7 +51,7 @@ struct session {
     const struct request *request;
     const struct session_functions *functions;
     char *registration;   /* owned; the body of POST /v1/peers, or NULL to register no peer */
-    bool takes_messages;  /* the command uses messages from other peers, so it confirms them */
+    bool takes_messages;  /* the command uses and confirms messages; otherwise they wait */
     struct rounds rounds; /* chooses the node; the caller may set `is_hasty` to give up early */
 
     const char *url;

@@ -18,18 +18,20 @@ export class DiscoveryClient extends Working {
   #calls = new Map();
   /** @type {Set<string>} ids of the last messages */
   #heardIds = new Set();
+  /** Messages with an id that no listener has got yet. They are not confirmed, so the node keeps
+   * them, too, and limits their number.
+   * @type {Map<string, {socket: import('./socket.js').Socket, said: any}>} */
+  #unread = new Map();
   #turns = new Turns(); /* to handle each peer's WebRTC messages in order */
   /* After a network change, look for new paths to all connected peers. */
   #forget = whenOnline(() => this.#calls.forEach((call) => call.restart()));
 
   constructor(options) {
     super(options);
-    this.nodes.on('message', (message) => {
-      const { from, data } = message;
-      if (this.#isRepeated(message.message)) return;
-      if (typeof data?.rtc?.session !== 'string') this.emit('message', message);
-      else this.#turns.take(from, () => this.#heard(from, data.rtc))
-        .catch((error) => this.#calls.get(from)?.end(error));
+    this.nodes.on('message', ({ socket, said }) => {
+      if (said.message === undefined) this.#deliver(said);
+      else this.#unread.set(said.message, { socket, said });
+      this.#deliverUnread();
     });
   }
 
@@ -41,10 +43,36 @@ export class DiscoveryClient extends Working {
     return client;
   }
 
+  on(name, listener, isOnce = false) {
+    if (name === 'message' || name === '*') {
+      this.listens = true;
+      this.restate();
+      Promise.resolve().then(() => this.#deliverUnread());
+    }
+    return super.on(name, listener, isOnce);
+  }
+
+  #deliver(message) {
+    const { from, data } = message;
+    if (typeof data?.rtc?.session !== 'string') this.emit('message', message);
+    else this.#turns.take(from, () => this.#heard(from, data.rtc))
+      .catch((error) => this.#calls.get(from)?.end(error));
+  }
+
+  /* Confirms and passes on the messages that have an id, as long as there is a listener. */
+  #deliverUnread() {
+    for (const [id, { socket, said }] of this.#unread) {
+      if (!this.hears('message', '*')) return;
+      this.#unread.delete(id);
+      socket.say('confirm', { message: id });
+      if (!this.#isRepeated(id)) this.#deliver(said);
+    }
+  }
+
   /* Returns true if this message has arrived before: if a node crashes, the next one may send it
-   * again. Otherwise, remembers its id. Messages without an id are never sent again. */
+   * again. Otherwise, remembers its id. */
   #isRepeated(id) {
-    if (id === undefined || this.#heardIds.has(id)) return id !== undefined;
+    if (this.#heardIds.has(id)) return true;
     this.#heardIds.add(id);
     if (this.#heardIds.size > HEARD_MAX) this.#heardIds.delete([...this.#heardIds][0]);
     return false;

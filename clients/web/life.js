@@ -51,6 +51,11 @@ export class Life extends Peer {
   #trouble = null; /* why the last registration or heartbeat failed, or null if it succeeded */
   /** @type {Promise<void> | null} resolves when close() has removed the peer */
   #leaving = null;
+  /** True if the program has, or has had, a listener for messages. @internal */
+  listens = false;
+  #saidRole = ''; /* #role in the last registration */
+  /** @type {Promise<void> | null} the registration that restate() has under way */
+  #restating = null;
 
   constructor(options) {
     super(options);
@@ -149,17 +154,23 @@ export class Life extends Peer {
 
   #say(socket, body, token) {
     this.#isSaid = true;
-    const { leaves, isProtected: protect } = this;
+    const { leaves, listens, isProtected: protect } = this;
     if (!socket)
       return this.#ask({ method: 'POST', path: protect ? '/v1/peers' : '/register', body },
                        protect ? token : null);
     const words = { type: 'register', ends_with_connection: leaves, ends_with_page: leaves,
-                    confirms: true, protect, ...(token ? { lease_token: token } : {}) };
+                    confirms: true, listens, protect, ...(token ? { lease_token: token } : {}) };
     return socket.ask('register', `${JSON.stringify(words).slice(0, -1)},${body.slice(1)}`);
   }
 
-  async #make(socket, isPlaced = false) {
+  /* The part of a registration that follows from what the program does. */
+  get #role() {
+    return `${this.listens}`;
+  }
+
+  async #registerAt(socket) {
     const { signal } = this.#asking;
+    const role = this.#role;
     const mayGoOn = () => {
       if (signal.aborted || this.state === 'ending') throw aborted();
     };
@@ -168,6 +179,23 @@ export class Life extends Peer {
       return this.#say(socket, body, token);
     });
     mayGoOn();
+    this.#saidRole = role;
+    return answer;
+  }
+
+  /** Registers the peer again if its role has changed, without an event. If that fails, the next
+   * renewal of the lease tries again. @internal */
+  async restate() {
+    while (this.#restating) await this.#restating;
+    if (!this.socket || this.#saidRole === this.#role) return;
+    this.#restating = this.#registerAt(this.socket).catch(() => {})
+      .then(() => { this.#restating = null; });
+    await this.#restating;
+  }
+
+  async #make(socket, isPlaced = false) {
+    const answer = await this.#registerAt(socket);
+    if (this.state === 'ending') throw aborted();
     this.#isPlaced ||= isPlaced;
     if (isPlaced && socket) this.nodes.emit('placed', { socket });
     this.#leased('registered', answer);
@@ -180,6 +208,7 @@ export class Life extends Peer {
     this.#trouble = null;
     this.#become('registered', `by ${endpoint}`);
     this.emit(event, { peerId, endpoint, ttlExpires: answer.ttl_expires, answer });
+    this.restate();
   }
 
   #renewed(answer) {

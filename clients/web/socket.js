@@ -86,10 +86,10 @@ function checked(text, type) {
 
 /**
  * A WebSocket to a node. It calls `tell` with these events: `renewed` (the peer's lease was
- * renewed), `lost` ({socket, error}: this node no longer holds the peer), `message` ({from, data}),
- * `group` ({type: 'message' or 'missed', group, ...}), `work` ({socket, said: {type: 'job', 'read',
- * 'stop', 'return', 'move', 'moved' or 'working', ...}}), and `closed` ({socket, error}; no error
- * if the client closed it).
+ * renewed), `lost` ({socket, error}: this node no longer holds the peer), `message` ({socket, said:
+ * {from, data}}), `group` ({type: 'message' or 'missed', group, ...}), `work` ({socket, said:
+ * {type: 'job', 'read', 'stop', 'return', 'move', 'moved' or 'working', ...}}), and `closed`
+ * ({socket, error}; no error if the client closed it).
  */
 export class Socket {
   /** What the socket is currently used for: `peer`, `groups`, `watch`, or single jobs, each at most
@@ -268,15 +268,8 @@ export class Socket {
       this.#tell('work', { socket: this, said: { type, ...said } });
     else if (type === 'moved') this.#moved(said);
     else if (said.group !== undefined) this.#tell('group', { type, ...said });
-    else if (type === 'message') this.#received(said);
+    else if (type === 'message') this.#tell('message', { socket: this, said });
     else this.#watched?.push({ type, id: said.id, data: said });
-  }
-
-  /* Passes on a message from another peer, and confirms it if it has an id. The node keeps such a
-   * message until then, since a sleeping tab may never read it. */
-  #received(said) {
-    if (said.message !== undefined) this.say('confirm', { message: said.message });
-    this.#tell('message', said);
   }
 
   /* Called when the node is stopping, so that this job must continue at another one. The socket may

@@ -157,7 +157,7 @@ static struct span say_event(struct connect *connect)
 
 static bool has_mailbox(const struct connect *connect)
 {
-    return connect->terms.confirms &&
+    return connect != NULL && connect->terms.confirms &&
            mailbox_connection(connect->conn.api, connect->heartbeat.peer_id) ==
                &connect->conn.websocket.stream;
 }
@@ -197,9 +197,10 @@ void connect_take_peer(struct connect *connect, const struct pending *registrati
     connect->lost = RESULT_OK;
     connect->registration = ++api->connects->registrations;
     connect->worker.has_registered = true;
-    /* The latest connection gets the peer's messages, including those that an earlier connection
-     * has not confirmed. So detach the mailbox from the earlier one. */
-    if (mailbox_connection(api, connect->heartbeat.peer_id) != NULL && !has_mailbox(connect))
+    /* The latest connection that listens gets the peer's messages, including those that an earlier
+     * connection has not confirmed. So detach the mailbox from any other one. */
+    if (mailbox_connection(api, connect->heartbeat.peer_id) != NULL &&
+        !has_mailbox(connect_find_listener(api, connect->heartbeat.peer_id)))
         mailbox_detach(api, connect->heartbeat.peer_id);
     connect_work_again(connect);
 }
@@ -250,7 +251,14 @@ bool connect_on_letter(struct api *api, const struct gossip_event *event)
 
     if (connect == NULL)
         return false;
-    if (connect->must_go || !message_head_read(letter_text(letter), &head, &data))
+    if (!message_head_read(letter_text(letter), &head, &data))
+        return true;
+    /* A message with an id can wait, so it goes only to a client that listens. Other messages go to
+     * any client, since they also carry the offers of WebRTC calls. */
+    if (head.id.len > 0 && connect->terms.is_deaf &&
+        (connect = connect_find_listener(api, letter_to(letter))) == NULL)
+        return false;
+    if (connect->must_go)
         return true;
     if (connect->terms.confirms && head.id.len > 0) {
         mailbox_attach(api, letter_to(letter), &connect->conn.websocket.stream);

@@ -73,6 +73,7 @@ struct connect_terms {
     uint32_t ttl_s;
     bool ends_with_page, ends_with_connection;
     bool confirms; /* the client confirms messages with an id; they are stored until then */
+    bool is_deaf;  /* the client does not listen: messages with an id must wait for one that does */
 };
 
 /* Returns how often the lease is renewed. A peer that ends with its connection is renewed more
@@ -160,6 +161,8 @@ void connect_list(struct connect *, struct span peer_id);
 void connect_unlist(struct connect *);
 /* Returns this thread's latest connection for the peer, or NULL if there is none. */
 struct connect *connect_find(const struct api *, struct span peer_id);
+/* Like connect_find, but skips connections whose clients do not listen for messages. */
+struct connect *connect_find_listener(const struct api *, struct span peer_id);
 /* Returns true if the peer that the command `end` would remove is still registered over a
  * connection, or is being registered with the same token. Ignores the connection `but`, which may
  * be NULL. */

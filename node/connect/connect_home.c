@@ -49,15 +49,26 @@ void connect_unlist(struct connect *connect)
     connect->peer_id_bytes = connect->heartbeat.peer_id.len = 0;
 }
 
-struct connect *connect_find(const struct api *api, struct span peer_id)
+static struct connect *find_latest(const struct api *api, struct span peer_id, bool must_listen)
 {
     struct connect *connect, *latest = NULL;
 
     TABLE_FOREACH(connect, &api->connects->by_peer_id, view_hash(&api->view, peer_id))
         if (span_equal(connect->heartbeat.peer_id, peer_id) &&
+            !(must_listen && connect->terms.is_deaf) &&
             (latest == NULL || connect->registration > latest->registration))
             latest = connect;
     return latest;
+}
+
+struct connect *connect_find(const struct api *api, struct span peer_id)
+{
+    return find_latest(api, peer_id, false);
+}
+
+struct connect *connect_find_listener(const struct api *api, struct span peer_id)
+{
+    return find_latest(api, peer_id, true);
 }
 
 const struct pending *connect_registration(const struct connect *connect)

@@ -67,19 +67,21 @@ static void ask_register(struct connect *connect, struct http_exchange *exchange
     struct api *api = connect->conn.api;
     struct registration_body body;
     char room[TOKEN_MAX_BYTES + 2]; /* the token in quotes */
-    struct span shown, protect, with_page, with_connection, confirms;
+    struct span shown, protect, with_page, with_connection, confirms, listens;
 
     if (!api_is_ready(api, exchange) ||
         !connect_text(connect, exchange, message, "lease_token", &shown, room, sizeof room) ||
         !connect_value(connect, exchange, message, "protect", &protect) ||
         !connect_value(connect, exchange, message, "ends_with_page", &with_page) ||
         !connect_value(connect, exchange, message, "ends_with_connection", &with_connection) ||
-        !connect_value(connect, exchange, message, "confirms", &confirms))
+        !connect_value(connect, exchange, message, "confirms", &confirms) ||
+        !connect_value(connect, exchange, message, "listens", &listens))
         return;
     connect->asked_terms = (struct connect_terms){
         .ends_with_page = is_true(with_page),
         .ends_with_connection = is_true(with_connection),
         .confirms = is_true(confirms),
+        .is_deaf = span_equal(listens, span_of_text("false")),
     };
     if (registration_body_read(&body, message->text, api->options.ttl_s,
                                connect->has_from ? &connect->from : NULL))

@@ -345,6 +345,12 @@ async def test_no_job_changes_where_a_request_ends(far: Node, server: Models) ->
     assert "x-b" not in said and "transfer-encoding" not in said
 
 
+def test_a_message_to_a_server_is_not_delivered(far: Node, server: Models) -> None:
+    """`aurora serve --http` reads no messages, so they wait for a program that does."""
+    answer = requests.post(far.url("/v1/peers/pc/messages"), data=b"Hello", timeout=30)
+    assert (answer.status_code, answer.json()["state"]) == (202, "waiting")
+
+
 async def test_a_worker_attaches_the_bytes_of_its_answer(far: Node) -> None:
     """The bytes may have any value, and be so many that another thread reads the message."""
     client = await connect(far)

@@ -128,6 +128,46 @@ def test_clients_confirm_their_messages(nodes, make):
     wait_until(lambda: state(nodes[1], message) == "read", 10, "the sender hears it")
 
 
+# --- Receivers that do not listen ---
+
+
+def test_a_message_waits_until_a_client_has_a_handler(nodes, make):
+    kai = make(nodes[:1], archetypes=["agent"])
+    kai.work()
+    kai.start_heartbeat()
+    kai.wait_registered()
+    wait_until(lambda: kai.peer_id in nodes[1].peers(), 10, "the peer is known")
+    sent = write(nodes[1], kai.peer_id, "Hello").json()
+    assert sent["state"] == "waiting"
+    kai.listen("message")
+    kai.hears(("message", "pi", "Hello"))
+    wait_until(lambda: state(nodes[1], sent["message"]) == "read", 10, "the sender hears it")
+
+
+def test_a_message_between_two_handlers_is_kept(nodes, make):
+    kai = make(nodes[:1], archetypes=["agent"])
+    kai.listen_once("message")
+    kai.start_heartbeat()
+    kai.wait_registered()
+    write(nodes[0], kai.peer_id, "one")
+    second = write(nodes[0], kai.peer_id, "two").json()["message"]
+    kai.hears(("message", "pi", "one"))
+    kai.heartbeat()  # its answer comes behind the second message
+    assert state(nodes[0], second) == "delivered"
+    kai.listen("message")
+    kai.hears(("message", "pi", "one"), ("message", "pi", "two"))
+    wait_until(lambda: state(nodes[0], second) == "read", 10, "the sender hears it")
+
+
+async def test_messages_pass_a_later_connection_that_does_not_listen(node):
+    listener, deaf = await connect(node), await connect(node)
+    for client, listens in ((listener, True), (deaf, False)):
+        await client.say("register", peer_id="kai", port=0, protect=False, listens=listens)
+        await client.until("registered")
+    assert write(node, "kai", "Hello").json()["state"] == "delivered"
+    assert (await listener.until("message"))["data"] == "Hello"
+
+
 # --- Receivers that get a message twice ---
 
 

@@ -17,7 +17,7 @@ from . import arguments
 from .arguments import IdentityLike, Texts
 from .asking import Asker
 from .errors import AuroraArgumentError, AuroraError, AuroraRefused, AuroraStopped, log
-from .events import Callbacks, Events, Line, Mailbox, weakly
+from .events import Callbacks, Events, Line, Mailbox, Unread, weakly
 from .identity import PORTS, TTLS_S, check
 from .life import Life, State
 from .links import Handler, Listener, now_text, open_link
@@ -141,6 +141,7 @@ class AuroraP2PClient(Asker):
         self._is_listening_later = False
         self._listener: Listener | None = None
         self._mailbox = Mailbox(weakly(self._deliver))
+        self._unread = Unread()
         self._states = Line()
         worker = Worker(
             self._registration, weakly(self._work), self._loop, self._nodes.knows_others
@@ -150,6 +151,7 @@ class AuroraP2PClient(Asker):
             self._nodes, self._registration, worker, told, self._mailbox.take,
             self._mailbox.has_room,
         )
+        self._life.listens = bool(self._callbacks.listed["on_message"])
         self._watches = weakref.WeakSet()
         self._tellers = weakref.WeakSet()
         self._interactions = collections.deque(maxlen=1000)
@@ -304,7 +306,10 @@ class AuroraP2PClient(Asker):
         signal = data.get("rtc") if isinstance(data, dict) and group is None else None
         if group is not None and group not in self._callbacks.of_groups:
             return  # the program has just left the group
-        if message.get("type") == "missed":
+        if "confirm" in message:
+            self._unread.messages[message["message"]] = message
+            self._deliver_unread()
+        elif message.get("type") == "missed":
             self._callbacks.fire("on_missed", group, message.get("count"))
         elif group is not None:
             self._callbacks.call(group, self._callbacks.of_groups[group], (sender, data))
@@ -312,6 +317,15 @@ class AuroraP2PClient(Asker):
             (self._signalled or self._decline)(str(sender), signal)
         else:
             self._callbacks.fire("on_message", str(sender), data)
+
+    def _deliver_unread(self) -> None:
+        """Confirms and passes on the messages that have an id, as long as the program has a
+        callback for them. Runs in the mailbox's thread."""
+        while self._unread.messages and self._callbacks.listed["on_message"]:
+            message, is_new = self._unread.take()
+            self._loop.soon(message.pop("confirm"))
+            if is_new:
+                self._deliver(message)
 
     def _decline(self, sender: str, signal: dict[str, Any]) -> None:
         """Refuses a WebRTC connection, since only AsyncAuroraP2PClient can accept them."""
@@ -400,6 +414,10 @@ class AuroraP2PClient(Asker):
     # --- Events: callbacks and iterators ---
 
     def _hears(self, event: str) -> None:
+        if event == "on_message":
+            self._life.listens = True
+            if self._unread.messages:
+                self._loop.soon(functools.partial(self._mailbox.put, weakly(self._deliver_unread)))
         if event in ("on_message", "on_connection"):
             self._listen()
 

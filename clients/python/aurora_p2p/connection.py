@@ -8,6 +8,7 @@ This module knows nothing about peers, or about what happens to them when the co
 from __future__ import annotations
 
 import asyncio
+import functools
 import itertools
 import re
 import urllib.parse
@@ -268,10 +269,11 @@ class Connection:
             if waiting is not None:
                 waiting.set_exception(Unheard(f"{self.url}: the node stops"))
         else:
-            # Confirm a peer's message if it has an id (the field `message`). Until then, the node
-            # keeps it, and may send it again.
+            # If a peer's message has an id (the field `message`), the node keeps it, and may send
+            # it again, until message["confirm"]() is called.
             if kind == "message" and "message" in message:
-                self.say(said("confirm", {"message": message["message"]}))
+                confirmation = said("confirm", {"message": message["message"]})
+                message["confirm"] = functools.partial(self.say, confirmation)
             await self._heard(message)
 
     async def _hear_part(self, name: str, message: Message) -> None:

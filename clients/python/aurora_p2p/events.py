@@ -4,6 +4,7 @@
 from __future__ import annotations
 
 import asyncio
+import collections
 import contextlib
 import functools
 import queue
@@ -35,6 +36,7 @@ WAITING_MAX = 1000  # group messages are dropped while more than this many messa
 BEHIND_S = 1.0  # how long a group message waits for space in the queue before it is dropped
 # Interval of throttled reads. Before each one, the client sends a pong, which renews the lease.
 PACE_S = 0.25
+HEARD_MAX = 1000  # message ids to remember; a node stores at most this many messages for a peer
 LOOK_S = 0.01  # how often to check whether the queue has space again
 
 Callback = Callable[..., Any]
@@ -129,6 +131,24 @@ class Mailbox(Line):
         self.put(self._deliver, message, size=message.get("size", 0) + CALL_BYTES)
 
 
+class Unread:
+    """Messages with an id that no callback has got yet. They are not confirmed, so the node keeps
+    them, too, and limits their number. Only the mailbox's thread uses this object."""
+
+    def __init__(self) -> None:
+        self.messages: dict[str, dict[str, Any]] = {}  # by id, oldest first
+        self._heard_ids: collections.deque[str] = collections.deque(maxlen=HEARD_MAX)
+
+    def take(self) -> tuple[dict[str, Any], bool]:
+        """Removes the oldest message. Returns it, and False if it has come before: if a node
+        crashes, the next one may send it again."""
+        message_id = next(iter(self.messages))
+        is_new = message_id not in self._heard_ids
+        if is_new:
+            self._heard_ids.append(message_id)
+        return self.messages.pop(message_id), is_new
+
+
 class Callbacks:
     """The callbacks of one client. No lock is needed, because changing and copying lists is atomic
     in Python."""
@@ -185,7 +205,8 @@ class Hearer:
         - `on_peer_up(peer)`, `on_peer_update(peer)`, `on_peer_down(peer, reason)`: start_watch()
         - `on_state(state, reason)`: this peer's `state` has changed
         - `on_message(sender, data)`: a message that the peer with the id `sender` has sent with
-          send(). Needs heartbeats, and starts them
+          send(). Needs heartbeats, and starts them. Messages that can wait, such as those of
+          `aurora send`, wait until there is a callback
         - `on_missed(group, count)`: the number of lost messages to a joined group, because this
           client was too slow or the network was cut; or `None` if that is unknown, because the
           client has changed nodes

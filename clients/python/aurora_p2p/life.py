@@ -16,7 +16,6 @@ reason, the node removes the peer, unless it has been registered over another co
 from __future__ import annotations
 
 import asyncio
-import collections
 import contextlib
 import logging
 import re
@@ -39,7 +38,6 @@ STARTING_S = 1.0
 PATIENCE_S = 0.5
 LEAVING_S = 2.0
 AGAIN_S = 0.25
-HEARD_MAX = 1000  # message ids to remember; a node stores at most this many messages for a peer
 OLD_NODE = re.compile(r"(0|1\.[01])\.")
 
 
@@ -62,9 +60,8 @@ class Life:
     groups: set[str] = field(default_factory=set)  # joined groups; these need no registered peer
     _is_used: bool = False  # keep a connection open even without a registered peer, for groups
     _is_saying: bool = False
-    _heard_ids: collections.deque[str] = field(
-        default_factory=lambda: collections.deque(maxlen=HEARD_MAX)
-    )
+    listens: bool = False  # the program has, or has had, a callback for messages
+    _said_listens: bool = False  # `listens` in the last registration
     _address: str = ""  # address in the last registration
     _over: Connection | None = None  # connection over which the peer is registered, or None
     _trouble: Any = None  # last problem that was logged, to avoid repeating it
@@ -89,9 +86,15 @@ class Life:
         self.is_made, self.has_left, self._over = True, False, connection
         if connection is None and self.is_kept:
             self.keeper.look()  # registered over plain HTTP: try to switch to a WebSocket
+        elif self._is_stale(connection):
+            self.keeper.look()
         self.worker.follow(connection if self.is_kept else None)
         over = f"over a connection to {connection.url}" if connection else f"until {expires}"
         self._become("registered", over)
+
+    def _is_stale(self, connection: Connection | None) -> bool:
+        """True if the program has a new role since the last registration over a connection."""
+        return connection is not None and self._said_listens != self.listens
 
     def _has_peer(self) -> bool:
         """True if heartbeats should keep the peer registered."""
@@ -139,6 +142,7 @@ class Life:
     async def _say_once(self, connection: Connection | None, is_kept: bool) -> Message:
         words = await self._registration.words(KEPT_TTL_S if is_kept else None)
         self._address = words["address"]
+        listens = self.listens
 
         def say(token: str | None) -> Awaitable[Message]:
             if connection is None:
@@ -146,9 +150,11 @@ class Life:
                 return self._nodes.ask("POST", route, words, token=token)
             claim: Message = {"protect": False} if token is None else {"lease_token": token}
             said = {**words, **claim, "ends_with_connection": is_kept, "confirms": True}
-            return self._answer(connection, "register", said)
+            return self._answer(connection, "register", {**said, "listens": listens})
 
-        return await self._with_token(say)
+        answer = await self._with_token(say)
+        self._said_listens = listens
+        return answer
 
     async def _with_token(self, ask: Callable[[str | None], Awaitable[Message]]) -> Message:
         """Sends a request with the lease's token, and returns the answer. Clients up to 1.2.0 used
@@ -402,7 +408,8 @@ class Life:
             # node renews the lease while the connection works.
             return
         has_moved = self.is_made and self._address != await self._registration.found_address()
-        if self._is_ours() and (not self.is_made or has_moved or self._over is not connection):
+        is_stale = has_moved or self._is_stale(connection)
+        if self._is_ours() and (not self.is_made or is_stale or self._over is not connection):
             await self._make()
         else:
             await self.renew()
@@ -418,23 +425,16 @@ class Life:
             log.warning("%s: %s; trying on", what, error)
         self._trouble = trouble
 
-    def _is_repeated(self, message_id: str | None) -> bool:
-        """Returns True if this message has come before: if a node crashes, the next one may send
-        it again. Otherwise remembers its id."""
-        if message_id is None or message_id in self._heard_ids:
-            return message_id is not None
-        self._heard_ids.append(message_id)
-        return False
-
     async def hear(self, message: Message) -> None:
         """Handles unsolicited messages from the node. If one reports a lost lease, triggers a
         heartbeat, which registers the peer again."""
         if message.get("type") == "message" and "error" in message:  # its data could not be parsed
             if "group" in message:
                 await self._heard({"type": "missed", "group": message["group"], "count": 1})
+            elif "confirm" in message:
+                message["confirm"]()
         elif message.get("type") in ("message", "missed"):
-            if not self._is_repeated(message.get("message")):
-                await self._heard(message)
+            await self._heard(message)
         elif message.get("type") in ("job", "read", "stop", "move", "moved", "working"):
             self.worker.hear(message)
         elif message.get("of") in ("renewal", "heartbeat") and self._over is not None:
