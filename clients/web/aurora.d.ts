@@ -479,7 +479,7 @@ export class DiscoveryClient extends Emitter<ClientEvents> {
    * throws, the requester gets `failed`; throw a TypeError or RangeError if the job is invalid. The
    * body of a `Response` is passed on byte for byte, and its status, type and headers are passed on
    * to requesters that use plain HTTP. Pass null to stop accepting jobs. Like send(), this starts
-   * the heartbeats.
+   * the heartbeats. While the peer works, its listed metadata has `jobs`.
    */
   answer(answer: ((data: any, job: Job) => unknown) | null,
          options?: { jobs?: number }): Promise<void>;

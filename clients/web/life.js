@@ -165,7 +165,7 @@ export class Life extends Peer {
 
   /* The part of a registration that follows from what the program does. */
   get #role() {
-    return `${this.listens}`;
+    return `${this.listens} ${this.jobsAtOnce}`;
   }
 
   async #registerAt(socket) {
@@ -367,10 +367,10 @@ export class Life extends Peer {
 
   stopHeartbeat() {
     if (!this.isHeartbeating) return;
-    const ttl = this.ttlSeconds;
+    const { jobsAtOnce, ttlSeconds: ttl } = this;
     const socket = this.#unkept();
     if (this.state === 'starting') this.#become('ended', 'by the program');
-    const said = this.isRegistered && this.ttlSeconds !== ttl
+    const said = this.isRegistered && (this.ttlSeconds !== ttl || jobsAtOnce > 0)
       ? this.describe((body, token) => this.#say(null, body, token)) : Promise.resolve();
     this.#asked = said.catch(() => {}).then(() => socket?.close());
   }

@@ -82,6 +82,12 @@ export class Peer extends Finder {
     return false;
   }
 
+  /** How many jobs the peer does at once. Always 0 here; the subclass Working overrides it.
+   * @internal */
+  get jobsAtOnce() {
+    return 0;
+  }
+
   get isSelfCertified() {
     return this.identity !== null;
   }
@@ -155,6 +161,21 @@ export class Peer extends Finder {
     return words;
   }
 
+  /* Adds `jobs` to the metadata of a worker, so that lists show it as one. Leaves the description
+   * unchanged if its metadata has that key, or no room. */
+  #withJobs(words) {
+    const given = this.jobsAtOnce > 0 ? JSON.parse(words.metadata) : null;
+    if (!given || 'jobs' in given) return words;
+    const marked = { ...words, metadata: JSON.stringify({ ...given, jobs: this.jobsAtOnce }) };
+    try {
+      if (this.isSelfCertified) encode({ ...marked, peerVersion: BigInt(Date.now()) });
+      else check({ ...marked, address: marked.address ?? NO_ADDRESS });
+      return marked;
+    } catch {
+      return words;
+    }
+  }
+
   /** Applies changes to the description, calls say() to send them to a node, and reverts them if
    * the node refuses. */
   async changed(changes, say) {
@@ -190,7 +211,8 @@ export class Peer extends Finder {
   async describe(say) {
     const { deadlineMs, identity, peerId } = this;
     const until = Date.now() + deadlineMs;
-    const words = this.described();
+    const plain = this.described();
+    let words = this.#withJobs(plain);
     const token = await this.token();
     for (;;) {
       try {
@@ -198,6 +220,10 @@ export class Peer extends Finder {
         if (typeof answer.ttl_expires === 'string') return answer;
         throw new AuroraError('nonsense', 'an answer to a registration without ttl_expires');
       } catch (error) {
+        if (error.status === 413 && words !== plain) {
+          words = plain; /* the record has no room for `jobs` */
+          continue;
+        }
         if (error.code !== 'conflict' || !identity || Date.now() > until) throw error;
       }
       const known = BigInt((await this.peer(peerId))?.peer_version ?? 0);

@@ -35,6 +35,7 @@ export class Working extends Asking {
   /** @type {((data: any, job: object) => any) | null} the program's function that runs jobs */
   #answer = null;
   #slots = 0;
+  #listedJobs = 0; /* set before #answer, so that the first registration already has it */
   /** @type {Job[]} running jobs, which may include some from an earlier node */
   #running = [];
   /** @type {Job[]} jobs waiting for a free slot */
@@ -59,18 +60,26 @@ export class Working extends Asking {
     return this.#answer !== null && !this.#isFinishing;
   }
 
+  get jobsAtOnce() {
+    return this.isHeartbeating ? this.#listedJobs : 0;
+  }
+
   /* Starts accepting jobs, or stops if `answer` is null. The setting stays in effect when the
    * client switches to another node. */
   async answer(answer, { jobs = 1 } = {}) {
     if (answer !== null && typeof answer !== 'function') throw invalid('answer', 'a function');
-    const socket = await this.reach();
-    this.#answer = answer;
-    this.#slots = jobs;
+    this.#listedJobs = answer ? jobs : 0;
     try {
-      await this.#begin(socket);
-    } catch (error) {
-      this.#answer = null;
-      throw error;
+      const socket = await this.reach();
+      this.#answer = answer;
+      this.#slots = jobs;
+      await this.#begin(socket).catch((error) => {
+        this.#answer = null;
+        throw error;
+      });
+    } finally {
+      this.#listedJobs = this.#answer ? this.#slots : 0;
+      await this.restate();
     }
   }
 

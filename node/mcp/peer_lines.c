@@ -51,8 +51,8 @@ static void put_member(struct buffer *text, const struct json_object *metadata, 
     quote_phrase(text, decoded);
 }
 
-/* Returns true if the metadata says how many jobs the peer does at once, as `aurora serve` does.
- * Other peers may take jobs, too, but only their own node knows that. */
+/* Returns true if the metadata says how many jobs the peer does at once, as `aurora serve` and
+ * our clients do. Other peers may take jobs, too, but only their own node knows that. */
 static bool takes_jobs(const struct json_object *metadata)
 {
     uint64_t count;

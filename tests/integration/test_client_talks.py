@@ -167,6 +167,38 @@ def test_a_job_gets_an_answer_from_a_peer_of_its_kind(nodes: Nodes, make: Make) 
     assert data == [2]
 
 
+def test_lists_say_who_takes_jobs(nodes: Nodes, make: Make) -> None:
+    """A worker has `jobs` in its listed metadata, at every node, for as long as it works."""
+    worker = kept(make, nodes[:1], metadata={"a": 1})
+
+    def is_listed_with(metadata: object) -> bool:
+        return all((record(one, worker.peer_id) or {}).get("metadata") == metadata for one in nodes)
+
+    worker.work()
+    wait_until(lambda: is_listed_with({"a": 1, "jobs": 1}), SOON_S, "it takes jobs")
+    assert worker.metadata() == {"a": 1}
+    for own in ({"jobs": "mine"}, {"full": "x" * 500}):
+        worker.register(metadata=own)
+        wait_until(lambda: is_listed_with(own), SOON_S, "its metadata is unchanged")  # noqa: B023
+    worker.register(metadata={"a": 2})
+    wait_until(lambda: is_listed_with({"a": 2, "jobs": 1}), SOON_S, "it still takes jobs")
+    worker.stop()
+    wait_until(lambda: is_listed_with({"a": 2}), SOON_S, "it takes no more jobs")
+
+
+def test_a_worker_whose_record_is_full_works(nodes: Nodes, make: Make) -> None:
+    """If the metadata has room for `jobs`, but the whole record has not, `jobs` is left out."""
+    worker = kept(make, nodes[:1], archetypes=[f"{n}" * 64 for n in range(7)])
+    with pytest.raises(Refusal) as full:
+        for size in range(100, 480, 5):
+            worker.register(metadata={"a": "x" * size})
+    assert full.value.status == 413
+    worker.stop_heartbeat()
+    worker.work()
+    worker.start_heartbeat()
+    assert make(nodes[:1]).ask("call", "ask", "0" * 64, 1, options={"wait": True}) == [None, 1]
+
+
 def test_a_job_goes_to_whom_it_is_for(nodes: Nodes, make: Make) -> None:
     """A job can be addressed by metadata, by a `key` that always picks the same peer, to one peer,
     or to all peers."""

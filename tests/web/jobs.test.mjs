@@ -2,7 +2,7 @@
 /* jobs.test.mjs - tests jobs between clients that are connected to different nodes */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { create, errorOf, nobody, nodes, proxyOf, someId, until } from './support.mjs';
+import { Identity, create, errorOf, nobody, nodes, proxyOf, someId, until } from './support.mjs';
 
 const TIMEOUT_MS = 60000;
 
@@ -136,6 +136,17 @@ testOf('a worker does as many jobs at once as it takes', async (keep) => {
   assert.deepEqual(await Promise.all(answers), ['done', 'done']);
   await worker.answer(null);
   assert.equal((await errorOf(client.ask(kind, null, { timeout: 200 }))).code, 'nobody');
+});
+
+testOf('a worker is listed with its jobs until it takes no more', async (keep) => {
+  const metadata = { a: 1 };
+  const identity = await Identity.create();
+  const { worker } = await working(keep, () => 1, { jobs: 3, metadata, identity: identity });
+  const listed = async () => (await worker.peer(worker.peerId)).metadata;
+  assert.deepEqual(await listed(), { a: 1, jobs: 3 });
+  await worker.answer(null);
+  assert.deepEqual(await listed(), { a: 1 });
+  assert.deepEqual(metadata, { a: 1 });
 });
 
 testOf('many are asked at once, and each has its own answer', async (keep) => {

@@ -339,7 +339,7 @@ class Asker(Finder):
 
         Starts heartbeats as soon as the peer is registered. Lasts until stop() or close().
         These, deregister() and stop_heartbeat() take no more jobs, and wait up to 30 s for the
-        running ones.
+        running ones. While the peer works, its listed metadata has `jobs`.
 
         A node gives up a worker whose client is silent. A single call that holds Python's global
         lock, such as sum() or a regular expression search, may therefore take 10 s, or 20 s with

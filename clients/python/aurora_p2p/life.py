@@ -61,7 +61,7 @@ class Life:
     _is_used: bool = False  # keep a connection open even without a registered peer, for groups
     _is_saying: bool = False
     listens: bool = False  # the program has, or has had, a callback for messages
-    _said_listens: bool = False  # `listens` in the last registration
+    _said_role: tuple[bool, int] = (False, 0)  # _role() in the last registration
     _address: str = ""  # address in the last registration
     _over: Connection | None = None  # connection over which the peer is registered, or None
     _trouble: Any = None  # last problem that was logged, to avoid repeating it
@@ -92,9 +92,13 @@ class Life:
         over = f"over a connection to {connection.url}" if connection else f"until {expires}"
         self._become("registered", over)
 
+    def _role(self, takes_jobs: bool) -> tuple[bool, int]:
+        """Returns whether the program listens for messages, and how many jobs it does at once."""
+        return self.listens, self.worker.slots if takes_jobs else 0
+
     def _is_stale(self, connection: Connection | None) -> bool:
         """True if the program has a new role since the last registration over a connection."""
-        return connection is not None and self._said_listens != self.listens
+        return connection is not None and self._said_role != self._role(self.is_kept)
 
     def _has_peer(self) -> bool:
         """True if heartbeats should keep the peer registered."""
@@ -140,9 +144,9 @@ class Life:
             return None
 
     async def _say_once(self, connection: Connection | None, is_kept: bool) -> Message:
-        words = await self._registration.words(KEPT_TTL_S if is_kept else None)
+        listens, jobs = self._role(is_kept and connection is not None)
+        words = await self._registration.words(KEPT_TTL_S if is_kept else None, jobs)
         self._address = words["address"]
-        listens = self.listens
 
         def say(token: str | None) -> Awaitable[Message]:
             if connection is None:
@@ -152,8 +156,14 @@ class Life:
             said = {**words, **claim, "ends_with_connection": is_kept, "confirms": True}
             return self._answer(connection, "register", {**said, "listens": listens})
 
-        answer = await self._with_token(say)
-        self._said_listens = listens
+        try:
+            answer = await self._with_token(say)
+        except AuroraRefused as error:
+            if error.status != 413 or jobs == 0:
+                raise
+            words = await self._registration.words(KEPT_TTL_S)  # the record has no room for `jobs`
+            answer = await self._with_token(say)
+        self._said_role = listens, jobs
         return answer
 
     async def _with_token(self, ask: Callable[[str | None], Awaitable[Message]]) -> Message:

@@ -4,6 +4,7 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import dataclasses
 import functools
 import hashlib
@@ -11,7 +12,7 @@ import time
 from typing import Any, Sequence
 
 from . import arguments
-from .errors import log
+from .errors import AuroraArgumentError, log
 from .identity import Identity, check_peer, json_text, signed
 from .loop import aside
 
@@ -92,15 +93,22 @@ class Registration:
             self.token, self._token_of = token, peer_id
         return self.token
 
-    async def words(self, ttl_s: int | None = None) -> dict[str, Any]:
-        """Returns the registration for a node. Without a ttl, the node uses its default. Raises
-        AuroraArgumentError if nodes would refuse it."""
+    async def words(self, ttl_s: int | None = None, jobs: int = 0) -> dict[str, Any]:
+        """Returns the registration for a node. Without a ttl, the node uses its default. `jobs` is
+        added to the metadata, so that lists show a worker, unless the metadata has that key or no
+        room. Raises AuroraArgumentError if nodes would refuse the registration."""
+        if jobs > 0 and "jobs" not in self.metadata:
+            with contextlib.suppress(AuroraArgumentError):
+                return await self._words(ttl_s, {**self.metadata, "jobs": jobs})
+        return await self._words(ttl_s, self.metadata)
+
+    async def _words(self, ttl_s: int | None, metadata: dict[str, Any]) -> dict[str, Any]:
         words: dict[str, Any] = {
             "peer_id": self.peer_id,
             "address": await self.found_address(),
             "port": self.port,
             "archetypes": self.archetypes,
-            "metadata": self.metadata,
+            "metadata": metadata,
         }
         ttl_s = self.ttl or ttl_s
         if self.identity is not None:
@@ -109,8 +117,8 @@ class Registration:
         if ttl_s is not None:
             words["ttl_seconds"] = ttl_s
         if self.identity is None:
-            metadata = json_text("metadata", self.metadata)
-            check_peer({"ttl_seconds": DEFAULT_TTL_S, **words, "metadata": metadata})
+            text = json_text("metadata", metadata)
+            check_peer({"ttl_seconds": DEFAULT_TTL_S, **words, "metadata": text})
             return words
         # Use the clock, because versions must keep increasing across restarts.
         self._version = max(self._version + 1, time.time_ns() // 1_000_000)

@@ -299,7 +299,7 @@ class Worker(Changing):
         self._work = work
         self._loop = loop
         self._knows_others = knows_others
-        self._slots = self._told_slots = 0
+        self.slots = self._told_slots = 0
         self._is_finishing = False
         # Free job slots. Kept when the client switches nodes, since jobs from the old node may
         # still be running.
@@ -309,22 +309,22 @@ class Worker(Changing):
 
     def take(self, slots: int) -> None:
         """Accepts up to `slots` parallel jobs, as soon as the peer has a connection."""
-        self._slots = slots
+        self.slots = slots
 
     def follow(self, connection: Connection | None) -> None:
         """Starts accepting jobs over the connection on which the peer is registered."""
-        if self._slots == 0 or connection is None or connection.fault is not None:
+        if self.slots == 0 or connection is None or connection.fault is not None:
             return
         tickets = [] if connection is self._at else self._tickets()
         if self._is_finishing and not tickets:
             return
-        if self._free is None or self._slots != self._told_slots:
-            self._free = asyncio.Semaphore(self._slots)
+        if self._free is None or self.slots != self._told_slots:
+            self._free = asyncio.Semaphore(self.slots)
         elif connection is self._at:
             return
-        self._at, self._told_slots = connection, self._slots
+        self._at, self._told_slots = connection, self.slots
         connection.task.add_done_callback(lambda _: self._stop(connection))
-        slots = 0 if self._is_finishing else self._slots
+        slots = 0 if self._is_finishing else self.slots
         self._say_slots(connection, slots, tickets).add_done_callback(_look)
 
     def _say_slots(
@@ -375,7 +375,7 @@ class Worker(Changing):
 
     def forget(self) -> None:
         """Stops accepting jobs until take() is called. Running jobs are reported as lost."""
-        self._slots = self._told_slots = 0
+        self.slots = self._told_slots = 0
         self._at = None
         self._stop(None)
 
