@@ -369,7 +369,7 @@ const struct command command_send = {
         "Python.\n"
         "`aurora serve` starts its command, whose output comes back as a message. If the peer is "
         "away,\n"
-        "the message waits at the node for up to 7 days; `aurora read` reads it, too.\n"
+        "or does not listen, the message waits for up to 7 days; `aurora read` reads it, too.\n"
         "\n" PIPED_HELP "\n"
         "  --file FILE      send what is in the file as one message, after TEXT; -: all that is "
         "on\n"
