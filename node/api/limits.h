@@ -71,6 +71,8 @@
 #define PAST_SAMPLES_MAX      288  /* a day, with a sample every five minutes */
 #define PAST_HOURS_MAX        168  /* hourly samples to keep: a week */
 #define PAST_EVENTS_MAX       512  /* events about nodes, and as many about peers */
+#define PAST_NEWEST_EVENTS    128  /* the newest events, which are never thinned out */
+#define PAST_SPARED_HOURS     48   /* younger events are dropped only from the busiest hour */
 #define PAST_DEATHS_MAX       512  /* nodes whose time of death is remembered */
 #define PAST_OBJECT_MAX_BYTES 4096 /* maximum size of a sample or event as JSON */
 #define PAST_REPLACE_LINES    4096 /* lines appended to the journal before it is rewritten */

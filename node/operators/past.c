@@ -15,6 +15,7 @@
 #include "node/disk/journal.h"
 #include "node/disk/limits.h"
 #include "node/disk/store.h"
+#include "node/operators/thinning.h"
 
 #define FILE_NAME "past"
 
@@ -27,6 +28,7 @@ static const size_t limits[PAST_KINDS] = {
 struct past_line {
     uint64_t key;
     bool is_draft;
+    struct thinning_mark mark; /* only for events */
     size_t object_at, len;
     char text[]; /* line of the journal: the kind as a digit, the key, the JSON object, and "\n" */
 };
@@ -78,6 +80,23 @@ static void past_forget(struct past *past, enum past_kind kind, size_t at)
     memmove(lines + at, lines + at + 1, (--past->counts[kind] - at) * sizeof *lines);
 }
 
+static bool is_event(enum past_kind kind)
+{
+    return kind == PAST_NODES || kind == PAST_PEERS;
+}
+
+/* Returns the index of the line to drop when this kind has reached its limit. */
+static size_t index_to_drop(const struct past *past, enum past_kind kind)
+{
+    struct thinning_mark marks[PAST_EVENTS_MAX];
+
+    if (!is_event(kind))
+        return 0;
+    for (size_t i = 0; i < PAST_EVENTS_MAX; i++)
+        marks[i] = past->lines[kind][i]->mark;
+    return thinning_choose(marks);
+}
+
 static struct past_line *remember(struct past *past, enum past_kind kind, uint64_t key,
                                   struct span object)
 {
@@ -92,10 +111,12 @@ static struct past_line *remember(struct past *past, enum past_kind kind, uint64
     memcpy(line->text, front, object_at);
     memcpy(line->text + object_at, object.data, object.len);
     line->text[line->len - 1] = '\n';
+    if (is_event(kind))
+        line->mark = thinning_mark_of(object);
     if (same < past->counts[kind])
         past_forget(past, kind, same);
     else if (past->counts[kind] == limits[kind])
-        past_forget(past, kind, 0);
+        past_forget(past, kind, index_to_drop(past, kind));
     past->lines[kind][past->counts[kind]++] = line;
     return line;
 }

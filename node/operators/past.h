@@ -29,7 +29,8 @@ void past_init(struct api *);
 void past_begin(struct api *, struct loop *);
 void past_free(struct api *);
 /* Adds a JSON object to the history, and removes the one with the same key, unless the key is 0. If
- * there are too many of its kind, drops the oldest. */
+ * there are too many of its kind, drops the oldest, or for events the one that thinning.h
+ * chooses. */
 void past_keep(struct api *, enum past_kind, uint64_t key, struct span object);
 /* Like past_keep, for an object that is still changing. past_put leaves it out until the node has
  * restarted, because the caller has a more recent version. */

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* verdict.test.mjs - tests what the console says about a cluster, and that the most serious problem
- * comes first. console.mjs plays each problem on real nodes, except releases that do not understand
- * each other: no two such releases exist. */
+ * comes first. console.mjs plays each problem on real nodes. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { toldLately } from '../../clients/web/console/happened.js';
@@ -115,6 +114,14 @@ test('routine_events_do_not_push_out_the_death_of_a_node', () => {
   });
   assert.deepEqual([said.length, said[0].time, plain(said.at(-1).title)],
                    [11, routine.at(-1), 'blue is dead']);
+});
+
+test('a_grave_event_that_repeats_does_not_push_out_the_death_of_a_node', () => {
+  const cuts = Array.from({ length: 30 }, (_, at) => (
+    { time: `2026-12-22T04:${10 + at}:00.000000`, event: 'cut_off', node: 'red' }));
+  const said = toldLately({ events: [{ time: TIME, event: 'member.dead', node: 'blue' }, ...cuts],
+                            groups: [] });
+  assert.equal(plain(said.at(-1).title), 'blue is dead');
 });
 
 test('a_node_that_catches_up_says_how_far_it_is', () => {

@@ -85,6 +85,8 @@ export function toldLately({ events, groups }) {
   const all = [...events, ...groups];
   const grave = all.filter(({ event, reason }) => (
     EVENTS[event]?.[1] === 'bad' || reason === 'home-dead'));
-  const chosen = new Set([...newest(all, NEWEST_MAX), ...newest(grave, GRAVE_MAX)]);
+  /* A grave event that keeps repeating takes only one place, with its latest time. */
+  const latest = new Map(newest(grave).reverse().map((one) => [`${one.event} ${one.node}`, one]));
+  const chosen = new Set([...newest(all, NEWEST_MAX), ...newest([...latest.values()], GRAVE_MAX)]);
   return newest([...chosen]).map((one) => (one.until ? toldGroup(one) : told(one)));
 }

@@ -57,6 +57,63 @@ Test(timeline, a_busy_time_does_not_push_out_the_death_of_a_node)
     cr_assert_eq(count_of(answer, "\"event\":\"peer.up\""), PAST_EVENTS_MAX);
 }
 
+#define HOUR_MS 3600000
+
+/* Makes the other node unreachable and alive again, until these events alone fill the history. */
+static void other_flaps(void)
+{
+    for (unsigned i = 0; i < PAST_EVENTS_MAX + 10; i++)
+        stage_event(stage, (struct gossip_event){
+                               .kind = GOSSIP_EVENT_MEMBER,
+                               .member = {.tag = STAGE_OTHER,
+                                          .state = i % 2 ? MEMBER_ALIVE : MEMBER_UNREACHABLE,
+                                          .epoch = STAGE_EPOCH + 1}});
+}
+
+static size_t events_count(const char *words)
+{
+    return count_of(answer_to("GET", "/v1/events", NULL), words);
+}
+
+Test(timeline, a_flapping_node_pushes_out_no_death_of_yesterday_or_of_the_same_hour)
+{
+    other_dies();
+    stage_wait(stage, 24 * HOUR_MS);
+    other_flaps();
+    cr_assert_eq(events_count("member.dead"), 1);
+    stage_event(
+        stage, (struct gossip_event){
+                   .kind = GOSSIP_EVENT_MEMBER,
+                   .member = {.tag = STAGE_OTHER, .state = MEMBER_DEAD, .epoch = STAGE_EPOCH + 1}});
+    other_flaps();
+    cr_assert_eq(events_count("member.dead"), 2);
+    restarts_cleanly(1000, HTTP_FIRST_THREAD);
+    other_flaps();
+    cr_assert_eq(events_count("member.dead"), 2);
+    cr_assert_eq(events_count("\"event\""), PAST_EVENTS_MAX);
+}
+
+Test(timeline, a_death_makes_room_after_two_days)
+{
+    other_dies();
+    stage_wait(stage, (PAST_SPARED_HOURS + 1) * HOUR_MS);
+    other_flaps();
+    cr_assert_eq(events_count("member.dead"), 0);
+}
+
+Test(timeline, busy_peers_do_not_push_out_those_that_went_with_their_node)
+{
+    stage_peer(stage, STAGE_OTHER, "a", "", "{}");
+    stage_peer_gone(stage, "a", PEER_DOWN_ORPHAN_GRACE);
+    for (unsigned i = 0; i < PAST_EVENTS_MAX; i++) {
+        stage_peer(stage, STAGE_OTHER, "b", "", "{}");
+        stage_peer_gone(stage, "b", PEER_DOWN_EXPIRED);
+        stage_wait(stage, QUIET_MS);
+        stage_status(stage, true, true);
+    }
+    cr_assert_eq(events_count("home-dead"), 1);
+}
+
 Test(timeline, internal_peers_are_no_news)
 {
     stage_peer(stage, STAGE_OTHER, "order-1", "aurora-order", "{}");
