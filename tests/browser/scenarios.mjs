@@ -257,6 +257,29 @@ async function movementOf({ page }) {
     .transitionDuration.split(',')[0]);
 }
 
+/* Checks that the countdown of a registered tab is not animated, and that drawing an unchanged
+ * picture touches none of its circles. Either would keep the browser painting. */
+async function repaintsOnlyWhatChanges(demo) {
+  await demo.registerAs('idler');
+  await demo.sees('idler');
+  const found = await demo.page.evaluate(() => {
+    let rewritten = 0;
+    const count = ({ target, attributeName, oldValue }) => {
+      rewritten += Number(target.getAttribute(attributeName) === oldValue);
+    };
+    new MutationObserver((changes) => changes.forEach(count)).observe(
+      document.getElementById('picture'),
+      { subtree: true, attributeFilter: ['r'], attributeOldValue: true });
+    const ring = getComputedStyle(document.getElementById('beat-left')).transitionDuration;
+    const chip = document.querySelector('#legend button');
+    return new Promise((resolve) => {
+      new MutationObserver(() => resolve({ rewritten, ring })).observe(chip, { attributes: true });
+      chip.click();
+    });
+  });
+  assert.deepEqual(found, { rewritten: 0, ring: '0s' });
+}
+
 export async function who_wants_no_movement_gets_none(visit) {
   const calm = await visit.demo('n0');
   const lively = await visit.demo('n1', { moves: true });
@@ -264,6 +287,7 @@ export async function who_wants_no_movement_gets_none(visit) {
   await lively.drawsBeside('mover', 'n0');
   assert.equal(await movementOf(calm), '0s');
   assert.equal(await movementOf(lively), '0.9s');
+  await repaintsOnlyWhatChanges(lively);
 }
 
 /* --- What the view says of its nodes --------------------------------------------------------- */

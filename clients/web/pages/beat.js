@@ -40,13 +40,17 @@ export class Beat {
   show() {
     const { client } = this.#you;
     const isOn = client?.isHeartbeating ?? false;
+    const leftMs = isOn ? client.nextHeartbeatMs : NEVER_MS;
+    const text = this.#text(client, isOn, leftMs);
+    /* The ring moves only with the text, once a second. Moving it smoothly would take a third of a
+     * core on a computer without a graphics card. */
+    if (text === byId('beat-text').textContent) return;
     byId('beat-toggle').disabled = byId('beat-now').disabled = !client;
     byId('beat-toggle').setAttribute('aria-pressed', String(isOn));
     say(byId('beat-toggle'), isOn ? 'Stop' : 'Start');
-    const leftMs = isOn ? client.nextHeartbeatMs : NEVER_MS;
     const share = isOn ? Math.min(100, (100 * leftMs) / client.heartbeatMs) : 0;
     byId('beat-left').style.strokeDasharray = `${share} 100`;
-    say(byId('beat-text'), this.#text(client, isOn, leftMs));
+    say(byId('beat-text'), text);
   }
 
   #text(client, isOn, leftMs) {

@@ -38,6 +38,12 @@ export function say(element, text) {
   if (element.textContent !== text) element.textContent = text;
 }
 
+/** Sets an attribute, unless it is unchanged. In SVG, even setting the same value makes the browser
+ * lay out and paint the element again. */
+export function set(element, name, value) {
+  if (element.getAttribute(name) !== String(value)) element.setAttribute(name, value);
+}
+
 /** Creates a one-line text that is truncated if necessary. Its tooltip shows the whole text. */
 export function clipped(text, ...classes) {
   return make('span', { class: ['clip', ...classes].join(' '), title: text }, text);

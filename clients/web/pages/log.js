@@ -5,7 +5,6 @@ import { clock, count } from './words.js';
 
 const LINES_MAX = 200;
 const BURST_LINES = 12; /* maximum number of lines per second; further events are only counted */
-const FLUSH_MS = 1000; /* minimum time between updates, each of which repaints the page */
 const BOTTOM_PX = 30;
 
 export class Log {
@@ -15,15 +14,16 @@ export class Log {
   #hidden = 0;
   /** @type {HTMLElement[]} lines that are not in the page yet */
   #waiting = [];
-  #flushedAt = -Infinity;
+  #onAdd;
   /* True if the user can see the list. Only then is its scroll position read, since that makes the
    * browser lay out the page. */
   #isInView = false;
   #isAtEnd = true;
 
-  /** @param {HTMLElement} list */
-  constructor(list) {
+  /** @param {HTMLElement} list @param {() => void} [onAdd] must lead to a call of flush() */
+  constructor(list, onAdd = () => this.flush()) {
     this.#list = list;
+    this.#onAdd = onAdd;
     new IntersectionObserver((entries) => {
       this.#isInView = entries.at(-1).isIntersecting;
       this.#followEnd();
@@ -35,13 +35,13 @@ export class Log {
     if (this.#isTooMuch()) return;
     this.#waiting.push(make('div', { class: kind && `is-${kind}` },
                             make('time', {}, clock()), make('span', {}, text)));
-    const waitMs = this.#flushedAt + FLUSH_MS - Date.now();
-    if (waitMs <= 0) this.#flush();
-    else if (this.#waiting.length === 1) setTimeout(() => this.#flush(), waitMs);
+    if (this.#waiting.length > LINES_MAX) this.#waiting.shift();
+    this.#onAdd();
   }
 
-  #flush() {
-    this.#flushedAt = Date.now();
+  /** Shows the new lines. The page calls this when it draws anyway, which saves a repaint. */
+  flush() {
+    if (this.#waiting.length === 0) return;
     if (this.#isInView) {
       const { scrollHeight, scrollTop, clientHeight } = this.#list;
       this.#isAtEnd = scrollHeight - scrollTop - clientHeight < BOTTOM_PX;

@@ -3,7 +3,7 @@
  *
  * Each node and peer keeps its SVG element, which is moved with `transform`. The style sheet
  * animates the movement, unless the user prefers reduced motion. */
-import { draw, say, shorten } from './dom.js';
+import { draw, say, set, shorten } from './dom.js';
 import { layout } from './picture_layout.js';
 import { hueOf } from './words.js';
 
@@ -85,7 +85,7 @@ export class Picture {
   #place() {
     const { width, height } = this.svg.getBoundingClientRect();
     if (width === 0) return;
-    this.svg.setAttribute('viewBox', `0 0 ${width} ${height}`);
+    set(this.svg, 'viewBox', `0 0 ${width} ${height}`);
     const nodes = shownNodes(this.shown);
     this.svg.classList.toggle('is-still', this.#isStill);
     const places = layout(width, height, nodes);
@@ -118,15 +118,15 @@ export class Picture {
     const at = places.nodes.get(node.key);
     const element = this.#element(`n:${node.key}`, this.nodes, createNode, kept);
     const isOurs = node.key === this.shown.talksTo;
-    element.setAttribute('class', `node is-${node.state}${isOurs ? ' is-ours' : ''}`);
+    set(element, 'class', `node is-${node.state}${isOurs ? ' is-ours' : ''}`);
     element.style.transform = `translate(${at.x}px, ${at.y}px)`;
     const [title, orbit, halo, disc, number, name, note] = element.children;
     say(title, `${node.key}: ${node.state}, home of ${this.#heldBy(node)}`);
-    orbit.setAttribute('r', at.room * 0.82);
-    halo.setAttribute('r', at.radius + 5);
-    disc.setAttribute('r', at.radius);
-    name.setAttribute('y', at.radius + 17);
-    note.setAttribute('y', at.radius + 32);
+    set(orbit, 'r', at.room * 0.82);
+    set(halo, 'r', at.radius + 5);
+    set(disc, 'r', at.radius);
+    set(name, 'y', at.radius + 17);
+    set(note, 'y', at.radius + 32);
     say(number, at.radius >= 13 ? String(this.#heldBy(node)) : '');
     say(name, places.hasNames ? shorten(node.key, at.room > 60 ? 16 : 9) : '');
     say(note, places.hasNames ? noteOf(node, at, isOurs) : '');
@@ -142,14 +142,14 @@ export class Picture {
     const marks = [isMe && 'is-me', at.dot < SMALL_DOT_PX && 'is-small',
                    peer.status === 'orphaned' && 'is-orphaned',
                    this.shown.isDimmed?.(peer) && 'is-dimmed'];
-    element.setAttribute('class', ['peer', ...marks.filter(Boolean)].join(' '));
+    set(element, 'class', ['peer', ...marks.filter(Boolean)].join(' '));
     element.style.transform = `translate(${at.x}px, ${at.y}px)`;
     element.style.setProperty('--hue', hueOf(peer.archetypes[0]));
     const [title, ripple, ring, dot, label] = element.children;
     say(title, `${key}\n${peer.archetypes.join(', ') || 'no archetype'}\nhome: ${peer.home}`);
-    ripple.setAttribute('r', at.dot);
-    ring.setAttribute('r', at.dot + 4);
-    dot.setAttribute('r', at.dot);
+    set(ripple, 'r', at.dot);
+    set(ring, 'r', at.dot + 4);
+    set(dot, 'r', at.dot);
     this.#label(label, at, isMe ? 'you' : places.hasLabels ? shorten(key, 13) : '');
     if (element.dataset.home && element.dataset.home !== peer.home) ripples(ripple);
     element.dataset.home = peer.home;
@@ -158,9 +158,9 @@ export class Picture {
 
   #label(label, at, text) {
     const aside = { start: at.dot + 7, end: -at.dot - 7, middle: 0 }[at.anchor];
-    label.setAttribute('text-anchor', at.anchor);
-    label.setAttribute('x', aside);
-    label.setAttribute('y', at.anchor === 'middle' ? -at.dot - 7 : 4);
+    set(label, 'text-anchor', at.anchor);
+    set(label, 'x', aside);
+    set(label, 'y', at.anchor === 'middle' ? -at.dot - 7 : 4);
     say(label, text);
   }
 
@@ -177,11 +177,11 @@ export class Picture {
     const key = `l:${JSON.stringify([from.key, to.key])}`;
     const line = this.#element(key, this.lines, () => draw('line'), kept);
     const isWeak = from.state !== 'alive' || to.state !== 'alive';
-    line.setAttribute('class', isWeak ? 'is-weak' : '');
+    set(line, 'class', isWeak ? 'is-weak' : '');
     const a = places.nodes.get(from.key);
     const b = places.nodes.get(to.key);
     for (const [name, value] of Object.entries({ x1: a.x, y1: a.y, x2: b.x, y2: b.y }))
-      line.setAttribute(name, value);
+      set(line, name, value);
   }
 
   /* Draws the direct connection to another peer, as a curve, which crosses fewer peers than a
@@ -208,7 +208,7 @@ export class Picture {
 
   #describe(nodes) {
     const homes = nodes.map((node) => `${node.key} (${node.state}): ${this.#heldBy(node)}`);
-    this.svg.setAttribute('aria-label', `Nodes, and how many peers each has: ${homes.join('; ')}`);
+    set(this.svg, 'aria-label', `Nodes, and how many peers each has: ${homes.join('; ')}`);
   }
 }
 

@@ -40,6 +40,7 @@ export class Session extends Emitter {
   #learns = true;
   #timer = null;
   #askedAt = 0;
+  #dueAt = 0; /* when the timer starts the next poll */
   #failures = 0;
   #hasPicture = false;
   #turn = 0; /* number of the current connection, used to ignore responses to earlier ones */
@@ -82,6 +83,7 @@ export class Session extends Emitter {
 
   close() {
     clearTimeout(this.#timer);
+    this.#dueAt = 0;
     this.client?.close();
   }
 
@@ -167,12 +169,16 @@ export class Session extends Emitter {
   /* Polls after a short delay, since more changes may follow. But even if they never stop, polls at
    * least every ASK_MS. */
   askSoon() {
-    const restMs = this.#askedAt + ASK_MS - performance.now();
-    this.#askIn(Math.max(0, Math.min(SOON_MS, restMs)));
+    const now = performance.now();
+    const dueInMs = this.#dueAt - now;
+    /* Setting a timer for each of many changes is costly, so keep one that is nearly right. */
+    if (dueInMs > SOON_MS / 2 && dueInMs <= SOON_MS) return;
+    this.#askIn(Math.max(0, Math.min(SOON_MS, this.#askedAt + ASK_MS - now)));
   }
 
   #askIn(ms) {
     clearTimeout(this.#timer);
+    this.#dueAt = performance.now() + ms;
     this.#timer = setTimeout(() => this.ask(), ms);
   }
 

@@ -15,7 +15,7 @@ import { count, listOf, reasonOf, wentBecause } from './words.js';
 import { You } from './you.js';
 
 const session = new Session();
-const log = new Log(byId('log'));
+const log = new Log(byId('log'), () => redraw.soon());
 const picture = new Picture(byId('picture'));
 const redraw = new Redraw(draw);
 const legend = new Legend(byId('legend'), () => redraw.now());
@@ -54,6 +54,7 @@ function draw() {
     talksWith: talk.isConnected ? talk.peerId : null,
     isDimmed: legend.isFiltering ? (peer) => !legend.matches(peer) : undefined,
   });
+  log.flush();
   const counts = tally(peers);
   legend.show(session.isCrowded ? counts.map(([archetype]) => [archetype, '']) : counts);
   find.offer(counts.map(([archetype]) => archetype));
