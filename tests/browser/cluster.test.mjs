@@ -25,12 +25,13 @@ function consoleWith(t, network) {
     timers.add(timer);
     return timer;
   });
-  t.mock.method(globalThis, 'fetch', async ({ pathname }) => {
-    if (pathname === '/v1/status') polls.push(now);
+  t.mock.method(globalThis, 'fetch', async ({ host, pathname }) => {
+    if (host === 'red' && pathname === '/v1/status') polls.push(now);
     await after(network.headersMs);
     return { ok: true, headers: new Map([['Content-Type', 'application/json']]),
              json: () => after(network.bodyMs)
-               .then(() => ({ homes: [], members: [], nodes: [], peers: [] })) };
+               .then(() => ({ homes: [], members: [], nodes: [], peers: [],
+                              ...network.says?.(host, now) })) };
   });
   const cluster = new Cluster(() => cluster.failure && warnings.push(now));
   cluster.look();
@@ -62,6 +63,18 @@ test('a_hung_node_is_reported_after_2_s_but_a_long_answer_is_not', async (t) => 
   network.headersMs = 400;
   await runUntil(18000);
   assert.equal(cluster.failure, null);
+});
+
+test('views_that_differ_are_reported_2_s_after_the_10_s_that_rule_out_a_delay', async (t) => {
+  const says = (host, now) => ({
+    converged: true, view: now < 3000 ? 'same' : host,
+    members: [{ id: 'blue', state: 'alive', http: 'http://blue' }],
+  });
+  const { cluster, runUntil } = consoleWith(t, { headersMs: 100, bodyMs: 100, says });
+  await runUntil(13000);
+  assert.deepEqual(cluster.differing, []);
+  await runUntil(15000);
+  assert.equal(cluster.differing[0]?.id, 'blue');
 });
 
 /** Returns the lasting differences that the console finds when it compares two nodes every 10 s.

@@ -9,6 +9,7 @@ import { heard, mayAsk } from '../pages/members.js';
 const ASK_MS = 1000;
 const OVERDUE_MS = 2000; /* the page warns if the answer to a poll has not begun after this long */
 const SLOWLY_MS = 10000; /* how often to request data that changes slowly, or is large */
+const COMPARE_MS = 1500; /* a small cluster's nodes are compared at every second poll */
 const AGAIN_MAX_MS = 10000; /* maximum retry delay */
 const WITHIN_MS = 8000;
 const OTHERS_MAX = 8; /* maximum number of other nodes to poll */
@@ -149,16 +150,18 @@ export class Cluster {
       this.history = await ask(`v1/history?seconds=${this.seconds}`);
     });
     this.#refresh('events', `${states} ${trouble?.name} ${orphans}`, () => this.#askEvents());
+    /* Asking often is too costly in a large cluster, and useless if no other node answers. */
+    const isCheap = this.members.length <= OTHERS_MAX + 1 && this.others.size > 0;
     this.#refresh('others', this.#differences.areSuspected ? Date.now() : states,
-                  () => this.#askOthers());
+                  () => this.#askOthers(), isCheap ? COMPARE_MS : SLOWLY_MS);
     this.#refresh('usage', refusedSince, async () => { this.usage = await askMore('v1/usage'); });
   }
 
-  /* Calls `load` every SLOWLY_MS, and at once if `cause` has changed. Waits for the previous load
+  /* Calls `load` every `everyMs`, and at once if `cause` has changed. Waits for the previous load
    * of this kind, so that requests do not pile up on a slow network. */
-  async #refresh(kind, cause, load) {
+  async #refresh(kind, cause, load, everyMs = SLOWLY_MS) {
     const last = this.#loads.get(kind);
-    if (last && (last.isBusy || (last.cause === cause && Date.now() - last.at < SLOWLY_MS))) return;
+    if (last && (last.isBusy || (last.cause === cause && Date.now() - last.at < everyMs))) return;
     const next = { at: Date.now(), cause, isBusy: true };
     this.#loads.set(kind, next);
     /* Ignore errors: if the node does not answer, the regular poll in look() reports that. */
