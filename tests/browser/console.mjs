@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { fits, tabTo } from './scenarios.mjs';
 
-/* The page compares nodes every 10 s, and reports a difference after another 10 s. */
+/* The page compares nodes every 2 s, and reports a difference that has lasted 10 s. */
 const DIFFERS_WITHIN_MS = 70000;
 
 /** Waits until the page's headline says this. */
@@ -158,6 +158,10 @@ export async function the_console_names_each_trouble_at_its_next_poll(visit) {
   await says(page, /^n2 has not answered since \d\d:\d\d\.$/);
   await visit.thaw('n2');
   await page.locator('.verdict').getByText(refusal).waitFor();
+
+  await visit.addLaterRelease();
+  await saysNext((status) => status.too_old,
+                 /do not understand each other since \d\d:\d\d\.\s?They run [\d.]+ and 9\.0\.0\./);
 }
 
 /* --- Looking things up ----------------------------------------------------------------------- */

@@ -206,6 +206,11 @@ export class Visit {
     await this.#ask('thaw', node);
   }
 
+  /** Makes a member of a release that the nodes cannot understand join the cluster. */
+  async addLaterRelease() {
+    await this.#ask('add_later_release');
+  }
+
   /** Frees space on a node's full disk. */
   async mend(node) {
     await this.#ask('mend', node);

@@ -5,11 +5,13 @@ The scenarios are in tests/browser/. This file starts and kills the nodes.
 """
 
 import pathlib
+import socket
 import time
 
 import pytest
 
 import harness
+import later_member
 import npm
 import pages
 from coturn import coturn  # noqa: F401 (a fixture)
@@ -34,9 +36,9 @@ class Browser(npm.Program):
         super().__init__("node", str(SOURCES / "driver.mjs"), str(packages), chromium)
         assert self.hear(START_TIMEOUT_S), "the browser does not start"
 
-    def run(self, scenario, cluster, mend=None):
-        """Runs a scenario in the browser. `mend` is called when the scenario asks the test to end
-        the fault that it has set up."""
+    def run(self, scenario, cluster, **actions):
+        """Runs a scenario in the browser. `actions` are functions that the scenario can ask for by
+        name, besides kill, freeze and thaw."""
         nodes = {node.name: node.url("") for node in cluster.running()}
         until = time.monotonic() + SCENARIO_TIMEOUT_S
         self.say(scenario=scenario, nodes=nodes)
@@ -45,8 +47,8 @@ class Browser(npm.Program):
             assert heard, "the browser is silent"
             if "ask" not in heard:
                 break
-            if heard["ask"] == "mend":
-                mend()
+            if heard["ask"] in actions:
+                actions[heard["ask"]]()
             else:
                 node = next(node for node in cluster.nodes if node.name == heard["node"])
                 {"kill": node.kill, "freeze": node.freeze, "thaw": node.thaw}[heard["ask"]]()
@@ -136,8 +138,13 @@ def test_with_troubles_that_pass(browser, cluster):
     cluster.start(2)
     cluster.nodes[0].freeze()
     cluster.nodes[1].freeze()
-    cluster.add("n2", ["--join-wait", "600", "--client-registrations", "1"])
-    browser.run("the_console_names_each_trouble_at_its_next_poll", cluster)
+    last = cluster.add("n2", ["--join-wait", "600", "--client-registrations", "1"])
+    with socket.socket(type=socket.SOCK_DGRAM) as udp:
+        browser.run(
+            "the_console_names_each_trouble_at_its_next_poll",
+            cluster,
+            add_later_release=lambda: later_member.join(last, udp),
+        )
 
 
 def test_with_one_name(browser, cluster, tmp_path):
@@ -157,7 +164,7 @@ def test_with_a_full_disk(browser, cluster):
     in_the_way = first.data / "snapshot.tmp"
     in_the_way.mkdir()
     first.start(seeds=cluster.nodes[1:])
-    browser.run("the_console_names_a_full_disk_until_there_is_room", cluster, in_the_way.rmdir)
+    browser.run("the_console_names_a_full_disk_until_there_is_room", cluster, mend=in_the_way.rmdir)
 
 
 def test_with_a_relay(browser, cluster, coturn, tmp_path):  # noqa: F811
