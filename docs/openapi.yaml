@@ -1443,7 +1443,7 @@ components:
           description: >-
             suspect: it does not answer, and has a few seconds to object; unreachable: only this node and too few others
             get no answer; dead: enough nodes say so; left: it was stopped
-        since: {type: string, description: Since when this node has seen that state}
+        since: {type: string, description: "Since when this node has seen that state. Except for dead and left, it begins anew when this node restarts"}
         gossip: {type: string, nullable: true, description: Where this node reaches it}
         gossip_all: {type: array, items: {type: string}, description: The addresses that it advertises}
         http: {type: string}

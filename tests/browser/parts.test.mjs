@@ -2,6 +2,7 @@
 /* parts.test.mjs - tests the parts of the pages that need no browser: layout and wording */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { stateBegan } from '../../clients/web/console/lives.js';
 import { staysOf } from '../../clients/web/console/stays.js';
 import { tally } from '../../clients/web/pages/legend.js';
 import { layout } from '../../clients/web/pages/picture_layout.js';
@@ -116,4 +117,14 @@ test('a_peer_was_at_one_node_after_the_other_or_away', () => {
   assert.deepEqual(stays.map(({ from, to, home }) => [hours(from), hours(to), home]),
                    [[58, 4, null], [4, 2, 'red'], [2, 1, 'blue'], [1, 0, null]]);
   assert.deepEqual(stays.map(({ reason }) => reason), ['left', undefined, undefined, 'expired']);
+});
+
+test('a_living_node_is_alive_since_its_return_also_after_the_reporting_node_restarted', () => {
+  const at = (hour) => `2026-11-22T0${hour}:00:00.000000`;
+  const ms = (hour) => Date.parse(`${at(hour)}Z`);
+  const blue = { name: 'blue', state: 'alive', epoch: ms(1) / 1000, since: at(5) };
+  const events = [[2, 'dead'], [3, 'alive'], [5, 'alive']]
+    .map(([hour, state]) => ({ node: 'blue', event: `member.${state}`, time: at(hour) }));
+  assert.equal(stateBegan(blue, events), ms(3));
+  assert.equal(stateBegan({ ...blue, name: 'green' }, events), ms(1));
 });

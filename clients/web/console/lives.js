@@ -17,3 +17,18 @@ export function livesOf(member, events, now = Date.now()) {
     changes.push({ from: timeOf(member.since), state: member.state });
   return changes.map(({ from, state }, at) => ({ from, state, to: changes[at + 1]?.from ?? now }));
 }
+
+/** Returns since when a node has been in its state. For a living node that is its start, or its
+ * return if it was gone since. `member.since` is only a fallback, because it begins anew when the
+ * node that reports it restarts.
+ * @param {{name: string, state: string, epoch: number, since: string}} member
+ * @param {any[]} events in any order */
+export function stateBegan({ name, state, epoch, since }, events) {
+  if (state !== 'alive') return timeOf(since);
+  const timesOf = (pattern, after) => events
+    .filter(({ node, event }) => node === name && pattern.test(event))
+    .map(({ time }) => timeOf(time)).filter((ms) => ms > after);
+  const gone = timesOf(/^member\.(dead|unreachable)$/, epoch * 1000);
+  if (gone.length === 0) return epoch * 1000;
+  return Math.min(timeOf(since), ...timesOf(/^member\.alive$/, Math.max(...gone)));
+}

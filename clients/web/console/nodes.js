@@ -4,10 +4,11 @@ import { ask } from './cluster.js';
 import { make } from '../pages/dom.js';
 import { storageOf } from '../pages/members.js';
 import { told } from './happened.js';
+import { stateBegan } from './lives.js';
 import { card, eventList, facts, headline, muted, table } from './parts.js';
 import { listed, nameOf, nodeName, phrase, shown } from './phrase.js';
 import { peersOf } from './verdict.js';
-import { count, duration, moment, sentence, timeOf } from '../pages/words.js';
+import { count, duration, moment, sentence } from '../pages/words.js';
 
 const STATE_KINDS = {
   alive: 'good', suspect: 'warn', unreachable: 'warn', dead: 'bad', left: 'gone',
@@ -62,19 +63,10 @@ export const nodesView = {
 
 /* --- One node -------------------------------------------------------------------------------- */
 
-/* Returns since when the node has been in its state. If it has been alive ever since it started,
- * that is its start time, even if this node first saw it later. */
-function stateBegan({ state, epoch, since }, events) {
-  const began = epoch * 1000;
-  const wasGone = events.some(({ event, time }) => (
-    /^member\.(dead|unreachable)$/.test(event) && timeOf(time) > began));
-  return state === 'alive' && !wasGone ? began : timeOf(since);
-}
-
 function nodeSaid(cluster, member, events) {
   const { name, state, cause } = member;
   const kind = STATE_KINDS[state];
-  const when = stateBegan(member, events);
+  const when = stateBegan(member, [...cluster.events, ...events]);
   const accusers = [...new Set(events.filter(({ event, time }) => event === 'member.accused'
     && Date.parse(`${time}Z`) > Date.now() - 3600000).map(({ by }) => by))];
   const silence = accusers.length === 0 ? []
