@@ -29,7 +29,7 @@ new Ask(session, log);
 /* With more changes per second than this, animations are turned off, because they would make the
  * browser repaint all the time, and the view is drawn only every BUSY_MS. */
 const CALM_CHANGES = 10;
-const BUSY_MS = 2000;
+const BUSY_MS = 3000;
 const CALM_MS = 60;
 const drawn = { at: 0, changes: 0, isBusy: false };
 
