@@ -236,9 +236,11 @@ def test_close_ends_the_peer_for_this_holder_and_deregister_for_all(
 def test_two_programs_with_one_peer_do_not_fight(nodes: Nodes, make: Make) -> None:
     """If two programs share a peer, both renew it, and the later one gets its messages."""
     peer = {"peer_id": new("p"), "heartbeat_interval": 1}
-    early, late = [kept(make, nodes[:1], **peer, metadata={"n": n}) for n in range(2)]
-    early.listen("message")
-    late.listen("message")
+    early, late = [make(nodes[:1], **peer, archetypes=["kept"], metadata={"n": n}) for n in (0, 1)]
+    for client in (early, late):
+        client.listen("message")  # first, since a client registers again when it begins to listen
+        client.start_heartbeat()
+        client.wait_registered()
     first = record(nodes[0], early.peer_id)
     for _ in range(3):
         seen = record(nodes[0], early.peer_id)["last_seen"]
