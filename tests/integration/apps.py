@@ -4,12 +4,12 @@
 from __future__ import annotations
 
 import pathlib
+import shutil
 import subprocess
 from typing import Any, List
 
 import guests
 import npm
-import pages
 
 SOURCES = pathlib.Path(__file__).resolve().parent.parent / "apps"
 BUNDLE_TIMEOUT_S = 60
@@ -37,7 +37,10 @@ class Browser(npm.Program):
     """One Chromium that runs all applications."""
 
     def __init__(self) -> None:
-        chromium = pages.headless_chromium()
+        # Use the full browser, because apps that call each other by WebRTC fail in the headless
+        # shell.
+        chromium = shutil.which("chromium")
+        assert chromium, "chromium is missing: make packages"
         super().__init__("node", "driver.mjs", chromium, cwd=npm.folder_of(SOURCES))
         assert self.hear(START_TIMEOUT_S), "the browser does not start"
 
