@@ -132,9 +132,9 @@ FORCE:
 # but libFuzzer provides their main function.
 tests_of = $(patsubst %.c,$(BUILD)/%, \
     $(wildcard tests/$(1)/$(2)_*.c tests/$(1)/*/$(2)_*.c))
+besides  = $(filter-out tests/$(1)/$(2)_%,$(wildcard tests/$(1)/*.c tests/support/*.c $(LENT_$(1))))
 # LLVM's linker takes a third of the time, which adds up to minutes for some 300 programs.
 QUICK_LINK = $(if $(shell command -v ld.lld),-fuse-ld=lld)
-besides  = $(filter-out tests/$(1)/$(2)_%,$(wildcard tests/$(1)/*.c tests/support/*.c $(LENT_$(1))))
 define test_rules
 $(call tests_of,$(1),$(2)): %: %.o \
     $(call objects,$(call besides,$(1),$(2))) $(call archives,$(USES_$(1)))

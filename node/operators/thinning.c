@@ -2,7 +2,6 @@
 /* thinning.c - chooses which event a full history drops */
 #include "node/operators/thinning.h"
 
-#include <stdio.h>
 #include <string.h>
 #include <time.h>
 
@@ -21,11 +20,8 @@ static uint32_t hour_of(struct span time)
     if (time.len < sizeof text)
         return 0;
     memcpy(text, time.data, sizeof text - 1);
-    if (sscanf(text, "\"%4d-%2d-%2dT%2d", &date.tm_year, &date.tm_mon, &date.tm_mday,
-               &date.tm_hour) != 4)
+    if (strptime(text, "\"%Y-%m-%dT%H", &date) == NULL)
         return 0;
-    date.tm_year -= 1900;
-    date.tm_mon -= 1;
     return (uint32_t)(timegm(&date) / 3600);
 }
 

@@ -200,6 +200,7 @@ def is_sampled(item):
 def pytest_collection_modifyitems(config, items):
     """Divides the tests into groups for tests/run, with the longest ones first: the last group to
     end runs alone."""
+    # Leave out tests only in the parallel run of `make test`, so that each can be run by hand.
     if "AURORA_TEST_ALL" not in os.environ and hasattr(config, "workerinput"):
         items[:] = filter(is_sampled, items)
     items.sort(key=lambda item: item.path.stem not in (*LONG, *DIVIDED))
