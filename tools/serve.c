@@ -514,6 +514,10 @@ static enum exit_status serve_run(const struct request *request)
         return EXIT_USAGE;
     if (!child_is_found(request->words[0]))
         return request_refuse(request, "%s is no program that can be run", request->words[0]);
+    /* Pages of other sites could use the workers of release 1.2.0, and must still be able to. Those
+     * always had --archetype, and never --about. */
+    serving.session.is_agent =
+        request_option(request, "archetype") == NULL || request_option(request, "about") != NULL;
     session_name(name);
     id = id != NULL ? id : name;
     serving.session.registration = request_registration(request, id, SESSION_TTL_S, serving.slots);
@@ -555,6 +559,9 @@ const struct command command_serve = {
         "The answer to a message is a message {\"re\": its id, \"text\": the output}. Such answers "
         "start\n"
         "no command, so two agents cannot go on for ever.\n"
+        "\n"
+        "No web page of another site can start an agent. The peer is one if it has --about, or no\n"
+        "--archetype. Otherwise every page that may use the node can run the command.\n"
         "\n"
         "Ctrl-C or SIGTERM: it takes no more jobs, and ends when those that run are done. The\n"
         "second one ends it at once. If nobody waits for an answer any more, its command gets\n"

@@ -433,7 +433,8 @@ enum exit_status serve_http(const struct request *request)
                                                        .stop = proxy_on_stop};
     char name[SESSION_NAME_SIZE];
     const char *id = request_option(request, "id"), *url = request_option(request, "http");
-    struct proxy proxy = {.session = {.request = request, .functions = &functions}};
+    struct proxy proxy = {
+        .session = {.request = request, .functions = &functions, .is_agent = true}};
     if (request->word_count > 0)
         return request_refuse(request, "--http: then there is no command to run");
     if ((proxy.server.base = upstream_base(url)) == NULL)

@@ -87,6 +87,8 @@ static void say_register(struct session *session)
     json_auto_t *head =
         json_pack("{s:s, s:b, s:b, s:b}", "type", "register", "ends_with_connection", 1, "confirms",
                   session->takes_messages, "listens", session->takes_messages);
+    if (session->is_agent)
+        json_object_set_new(head, "agent", json_true());
     if (session->token != NULL)
         json_object_set_new(head, "lease_token", json_string(session->token));
     auto_free char *text = NULL, *begin = json_dumps(head, JSON_COMPACT);

@@ -46,12 +46,13 @@ struct session_functions {
 #define SESSION_MESSAGE_ID_SIZE 23
 
 /* A command's connection to the cluster. Each command embeds this in its own struct, and sets the
- * fields up to `takes_messages`. */
+ * fields up to `is_agent`. */
 struct session {
     const struct request *request;
     const struct session_functions *functions;
     char *registration;   /* owned; the body of POST /v1/peers, or NULL to register no peer */
     bool takes_messages;  /* the command uses and confirms messages; otherwise they wait */
+    bool is_agent;        /* web pages of other sites may send the peer no jobs or messages */
     struct rounds rounds; /* chooses the node; the caller may set `is_hasty` to give up early */
 
     const char *url;

@@ -9,6 +9,7 @@
 
 #include "gossip/base/mem.h"
 #include "node/api/api_answer.h"
+#include "node/api/origin.h"
 #include "node/api/token.h"
 
 #define PARAMETER "access_token="
@@ -177,8 +178,11 @@ bool caller_identify(struct api *api, struct http_request *request, struct http_
         *caller = caller_for(api, token);
     caller->address = address;
     caller->holder = http_client_number(&request->from);
-    if (caller->claims == NULL)
+    if (caller->claims == NULL) {
+        caller->is_stranger =
+            origin_is_stranger(request, api->options.cors_origin, &api->options.names);
         return true;
+    }
     caller->token = limiter_token(api->options.pace, span_of_text(caller->claims->id));
     caller->holder = claims_number(caller->claims);
     return pace_allows(api, exchange, RATE_REQUESTS,
@@ -260,6 +264,14 @@ bool caller_may(struct api *api, struct http_exchange *exchange, const struct ca
         return true;
     caller_refuse(api, exchange, caller, right);
     return false;
+}
+
+bool caller_may_reach_agents(struct api *api, struct http_exchange *exchange,
+                             const struct caller *caller)
+{
+    if (caller->is_stranger)
+        api_error(api, exchange, 403, STRANGER_REFUSAL);
+    return !caller->is_stranger;
 }
 
 bool caller_may_connect(struct api *api, struct http_exchange *exchange,

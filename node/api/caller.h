@@ -30,7 +30,15 @@ struct caller {
     /* Claims of the access token, valid until the next request. NULL if there is no valid token. */
     const struct claims *claims;
     const char *fault; /* why the access token is invalid, or NULL if it is valid or missing */
+    /* The client is a web page without an access token, from a site that --cors-origin does not
+     * name. Anybody can write such a page, so it must not be able to make an agent act. */
+    bool is_stranger;
 };
+
+/* Error message for a stranger that tries to reach an agent. */
+#define STRANGER_REFUSAL                                                                     \
+    "Origin: pages of other sites may not use agents or their servers; name this site with " \
+    "--cors-origin"
 
 /* --- Cache of verified tokens: verifying one takes 40 us --- */
 
@@ -67,6 +75,8 @@ bool caller_rate_ok(struct api *, struct http_exchange *, const struct caller *,
 enum right { RIGHT_READ = 1, RIGHT_REGISTER, RIGHT_SEND, RIGHT_ADMIN };
 
 bool caller_may(struct api *, struct http_exchange *, const struct caller *, enum right);
+/* Returns true unless the caller is a stranger (see caller.is_stranger). */
+bool caller_may_reach_agents(struct api *, struct http_exchange *, const struct caller *);
 /* Returns true if the caller may open a long-lived connection. Requests sent over it are checked
  * separately. */
 bool caller_may_connect(struct api *, struct http_exchange *, const struct caller *);

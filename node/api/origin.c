@@ -148,6 +148,14 @@ const char *origin_refusal(const struct http_request *request, const char *allow
     return "Origin: pages of other sites may only read here; see --cors-origin";
 }
 
+bool origin_is_stranger(const struct http_request *request, const char *allowed,
+                        const struct origin_names *names)
+{
+    bool names_a_site = strcmp(allowed, "*") != 0 && strcmp(allowed, "null") != 0;
+
+    return origin_refusal(request, names_a_site ? allowed : "no site", names) != NULL;
+}
+
 bool origin_is_this_machine(const struct http_request *request, const struct origin_names *names)
 {
     const struct addr *client = http_request_client(request);
@@ -155,7 +163,7 @@ bool origin_is_this_machine(const struct http_request *request, const struct ori
 
     return client != NULL && net_is_loopback(client) &&
            (host_is_loopback(host) || text_is_same(host, span_of_text("localhost"))) &&
-           origin_refusal(request, "no site", names) == NULL;
+           !origin_is_stranger(request, "*", names);
 }
 
 bool origin_is_link(const struct http_request *request)

@@ -35,6 +35,11 @@ struct origin_names {
 const char *origin_refusal(const struct http_request *, const char *allowed,
                            const struct origin_names *);
 
+/* Returns true if the request comes from a page of a site that `allowed` does not name. "*" names
+ * no site, and neither does "null", because any page can pose as one from a file. */
+bool origin_is_stranger(const struct http_request *, const char *allowed,
+                        const struct origin_names *);
+
 /* Returns true if the request comes from this machine: from a program, or from a page that may
  * change data, whatever --cors-origin says. Returns false if headers show that a proxy has
  * forwarded the request, or if the page's site has pointed its own DNS name at this machine. */

@@ -340,6 +340,16 @@ static bool caller_is_fine(struct api *api, const struct route *route, const str
     return right == 0 || caller_may(api, call->exchange, &call->caller, right);
 }
 
+/* Returns true if the caller may use a worker's URL. Any page may read what the node itself returns
+ * for GET. But a worker's answer may be private, and even a GET may have side effects there, so
+ * strangers may only link to it. Following a link is the user's own act. */
+static bool caller_may_pass_on(struct api *api, struct api_call *call)
+{
+    if (call->caller.is_stranger && origin_is_link(call->request))
+        call->caller.is_stranger = false;
+    return caller_may_reach_agents(api, call->exchange, &call->caller);
+}
+
 static void route_call(struct api *api, const struct route *route, struct http_request *request,
                        struct http_exchange *exchange, struct span id)
 {
@@ -357,6 +367,7 @@ static void route_call(struct api *api, const struct route *route, struct http_r
     if ((route->is & IS_SIGNALLING) && !api->options.has_signalling)
         api_error(api, exchange, 404, "this node runs with --signalling off");
     else if (caller_identify(api, request, exchange, &api->open_query, &call.caller) &&
+             (!(route->is & PASSES_ON) || caller_may_pass_on(api, &call)) &&
              caller_is_fine(api, route, &call) && query_is_fine(api, route, &call) &&
              body_is_fine(api, route, request, exchange)) {
         usage_count(api, &call);
@@ -386,19 +397,6 @@ static bool is_preflight(const struct http_request *request, const struct route 
                                                  request->headers[HEADER_PREFLIGHT_METHOD].len > 0);
 }
 
-/* Forwards the request to a worker, unless it comes from a page on another site. Any page may read
- * what the node itself returns for GET. But a worker's answer may be private, and even a GET may
- * have side effects there, so other sites may only link to it. */
-static void route_pass_on(struct api *api, const struct route *route, struct http_request *request,
-                          struct http_exchange *exchange, struct span id, const char *refusal)
-{
-    if (refusal == NULL || origin_is_link(request))
-        route_call(api, route, request, exchange, id);
-    else
-        api_error(api, exchange, 403,
-                  "Origin: pages of other sites may use no workers; see --cors-origin");
-}
-
 static void route_request(struct api *api, struct http_request *request,
                           struct http_exchange *exchange)
 {
@@ -423,7 +421,7 @@ static void route_request(struct api *api, struct http_request *request,
     else if (route == NULL)
         api_error(api, exchange, 404, "no such path; see GET /v1 for those there are");
     else if (route->is & PASSES_ON)
-        route_pass_on(api, route, request, exchange, id, refusal);
+        route_call(api, route, request, exchange, id);
     else if (route_method(route) != method)
         answer_wrong_method(api, exchange, others);
     else if (method != CAN_GET && refusal != NULL)

@@ -233,9 +233,10 @@ static struct span say_mail(struct connect *connect)
     if (message == NULL)
         return nothing;
     message->is_taken = true;
-    put_for_client(api, letter_from(message->letter),
-                   &(struct message_head){span_of_text(message->id), message->written_ms, 0},
-                   letter_text(message->letter));
+    put_for_client(
+        api, letter_from(message->letter),
+        &(struct message_head){.id = span_of_text(message->id), .written_ms = message->written_ms},
+        letter_text(message->letter));
     return buffer_span(&api->scratch);
 }
 
@@ -251,7 +252,8 @@ bool connect_on_letter(struct api *api, const struct gossip_event *event)
 
     if (connect == NULL)
         return false;
-    if (!message_head_read(letter_text(letter), &head, &data))
+    if (!message_head_read(letter_text(letter), &head, &data) ||
+        (head.is_from_stranger && connect->terms.is_agent))
         return true;
     /* A message with an id can wait, so it goes only to a client that listens. Other messages go to
      * any client, since they also carry the offers of WebRTC calls. */

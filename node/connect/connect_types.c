@@ -67,7 +67,7 @@ static void ask_register(struct connect *connect, struct http_exchange *exchange
     struct api *api = connect->conn.api;
     struct registration_body body;
     char room[TOKEN_MAX_BYTES + 2]; /* the token in quotes */
-    struct span shown, protect, with_page, with_connection, confirms, listens;
+    struct span shown, protect, with_page, with_connection, confirms, listens, agent;
 
     if (!api_is_ready(api, exchange) ||
         !connect_text(connect, exchange, message, "lease_token", &shown, room, sizeof room) ||
@@ -75,13 +75,15 @@ static void ask_register(struct connect *connect, struct http_exchange *exchange
         !connect_value(connect, exchange, message, "ends_with_page", &with_page) ||
         !connect_value(connect, exchange, message, "ends_with_connection", &with_connection) ||
         !connect_value(connect, exchange, message, "confirms", &confirms) ||
-        !connect_value(connect, exchange, message, "listens", &listens))
+        !connect_value(connect, exchange, message, "listens", &listens) ||
+        !connect_value(connect, exchange, message, "agent", &agent))
         return;
     connect->asked_terms = (struct connect_terms){
         .ends_with_page = is_true(with_page),
         .ends_with_connection = is_true(with_connection),
         .confirms = is_true(confirms),
         .is_deaf = span_equal(listens, span_of_text("false")),
+        .is_agent = is_true(agent),
     };
     if (registration_body_read(&body, message->text, api->options.ttl_s,
                                connect->has_from ? &connect->from : NULL))
@@ -293,14 +295,12 @@ static void ask_send(struct connect *connect, struct http_exchange *exchange,
                   "register a peer first, or name one in `from`: it is the one that sends");
     else if (connect->conn.request_count > CONNECT_SENT_MAX)
         api_error(api, exchange, 429, "too many messages wait for their receipts");
-    else if (is_true(wait)) {
+    else {
         connect_unblock(connect);
-        message_send(api, exchange, &caller, from, to, data);
-    } else {
-        struct gossip_command command = {.kind = GOSSIP_SEND, .letter = {from, to, data, false}};
-
-        connect_unblock(connect);
-        api_command(api, exchange, ROUTE_V1_SEND, &command);
+        if (is_true(wait))
+            message_send(api, exchange, &caller, from, to, data);
+        else
+            message_send_now(api, exchange, &caller, from, to, data);
     }
 }
 

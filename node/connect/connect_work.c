@@ -280,14 +280,13 @@ static struct connect *connect_of_worker(struct connected_worker *worker)
 static void say_result(struct connect *connect, uint64_t run, enum job_part part,
                        struct job_content *content, size_t bytes);
 
-/* Rejects a job that comes in pieces, because this worker does not support them and would mistake
- * the first piece for the whole job. */
-static void refuse_long_job(struct connect *connect, uint64_t run)
+/* Answers a job with an error in the worker's place. The worker never sees the job. */
+static bool refuse_job(struct connect *connect, uint64_t run, unsigned status, const char *why)
 {
-    struct job_content content = {.error = span_of_text("this peer takes at most 1 MiB"),
-                                  .status = 413};
+    struct job_content content = {.error = span_of_text(why), .status = status};
 
     say_result(connect, run, PART_REFUSED, &content, 0);
+    return true;
 }
 
 /* Tells a worker that takes no more jobs how many requests to its HTTP server are still under way,
@@ -341,16 +340,19 @@ static bool worker_gets_job(struct connect *connect, const struct job_action *ac
     struct job_content content;
     struct json_writer json;
 
+    if (connect->terms.is_agent && job_content_read(letter_text(act->text), &content) &&
+        content.is_from_stranger)
+        return refuse_job(connect, act->run, 403, STRANGER_REFUSAL);
     if (upstream_begin(&connect->upstream, act))
         return true;
     /* Send a malformed job from another node as an empty one: the worker then reports what is
      * missing. */
     if (!job_writing_read(api, &content, act->text))
         content = (struct job_content){0};
+    /* A worker that does not support pieces would mistake the first one for the whole job. */
     if (content.length != 0 && !connect->takes_pieces) {
         job_content_free(&content);
-        refuse_long_job(connect, act->run);
-        return true;
+        return refuse_job(connect, act->run, 413, "this peer takes at most 1 MiB");
     }
     api_json_begin(api, &json);
     writer_put_string(&json, "type", "job");

@@ -43,6 +43,7 @@ struct job_content {
     /* A large job is sent in pieces. If `body` is only the first piece, `length` is the size of the
      * whole job. To request the next piece, the worker sends its offset in `wants`. */
     uint32_t length, wants;
+    bool is_from_stranger; /* see caller.is_stranger */
 
     /* The body as members of a JSON object, if job_writing.c has already encoded it for
      * job_json_put. Otherwise, data is NULL. */

@@ -234,11 +234,13 @@ static void job_request_end_with_token(struct hold *hold)
 }
 
 /* Encodes the job. Copies the body only once, because it may be large. */
-static struct letter *text_of(struct api *api, const struct job_content *content)
+static struct letter *text_of(struct api *api, const struct job_content *content,
+                              const struct caller *caller)
 {
     struct job_content head = *content;
 
     head.body = span_of("", 0);
+    head.is_from_stranger = caller->is_stranger;
     buffer_clear(&api->scratch);
     job_content_write(&api->scratch, &head);
     return letter_of_parts(buffer_span(&api->scratch), content->body);
@@ -302,7 +304,7 @@ void job_request_begin(struct api *api, struct http_exchange *exchange, const st
         .reply = reply,
         .is_for_all = terms->is_for_all,
         .ask = {.client = caller->holder,
-                .text = text_of(api, terms->content),
+                .text = text_of(api, terms->content, caller),
                 .expires_ms = api->http.now_ms + terms->patience_ms,
                 .is_open = terms->is_open,
                 .waits = terms->waits && !terms->is_for_all,

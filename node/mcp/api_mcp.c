@@ -5,7 +5,6 @@
 
 #include "gossip/base/mem.h"
 #include "gossip/base/text.h"
-#include "node/api/origin.h"
 #include "node/base/json_scan.h"
 #include "node/http/http_list.h"
 #include "node/http/http_query.h"
@@ -261,19 +260,6 @@ static void answer_ping(struct api *api, const struct api_call *call,
 
 /* --- The route --- */
 
-/* Rejects requests from web pages of other sites, even if --cors-origin allows all pages to write,
- * because an agent acts with its user's rights. */
-static bool page_may_ask(struct api *api, const struct api_call *call)
-{
-    const char *allowed = api->options.cors_origin;
-    const char *refusal = origin_refusal(
-        call->request, strcmp(allowed, "*") == 0 ? "no site" : allowed, &api->options.names);
-
-    if (refusal != NULL)
-        api_error(api, call->exchange, 403, refusal);
-    return refusal == NULL;
-}
-
 static void answer_method(struct api *api, const struct api_call *call,
                           const struct rpc_message *message, struct agent *agent)
 {
@@ -343,8 +329,8 @@ static void answer_rpc(struct api *api, const struct api_call *call,
 
 void api_mcp(struct api *api, const struct api_call *call)
 {
-    if (!page_may_ask(api, call) || !api_is_ready(api, call->exchange) ||
-        !api_may_stream(api, call->exchange))
+    if (!caller_may_reach_agents(api, call->exchange, &call->caller) ||
+        !api_is_ready(api, call->exchange) || !api_may_stream(api, call->exchange))
         return;
     if (call->id.len > 0 && !peer_id_is_fine(call->id)) {
         api_error(api, call->exchange, 400, "the path must end with a name of up to 128 bytes");

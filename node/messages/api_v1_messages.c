@@ -7,7 +7,6 @@
 #include "gossip/base/mem.h"
 #include "node/api/api_command.h"
 #include "node/api/json_body.h"
-#include "node/api/origin.h"
 #include "node/base/input.h"
 #include "node/base/time_text.h"
 #include "node/http/http_query.h"
@@ -179,18 +178,6 @@ static bool read_reading_terms(struct api *api, const struct api_call *call, uin
     return false;
 }
 
-/* Rejects requests from web pages of other sites (see --cors-origin). This is necessary even though
- * the method is GET, because reading messages also removes them. */
-static bool page_may_read(struct api *api, const struct api_call *call)
-{
-    const char *refusal =
-        origin_refusal(call->request, api->options.cors_origin, &api->options.names);
-
-    if (refusal != NULL)
-        api_error(api, call->exchange, 403, refusal);
-    return refusal == NULL;
-}
-
 /* Registers the peer on this node, so that its messages arrive here. If the peer is already
  * registered, keeps its description. Otherwise registers it as an agent, because that is what an
  * agent's access token allows. Returns false, after answering with an error, if the client may not
@@ -232,9 +219,9 @@ void api_v1_read_messages(struct api *api, const struct api_call *call)
         api_error(api, call->exchange, 400, "the path must contain a peer's id");
         return;
     }
-    if (!page_may_read(api, call) || !api_is_ready(api, call->exchange) ||
-        !api_may_stream(api, call->exchange) || !read_reading_terms(api, call, &wait_s, &had) ||
-        !open_mailbox(api, call))
+    if (!caller_may_reach_agents(api, call->exchange, &call->caller) ||
+        !api_is_ready(api, call->exchange) || !api_may_stream(api, call->exchange) ||
+        !read_reading_terms(api, call, &wait_s, &had) || !open_mailbox(api, call))
         return;
     mailbox_note_had(api, call->id, had);
     struct mailbox_request *request = mem_alloc(sizeof *request);

@@ -426,7 +426,8 @@ static struct message *message_arrive(struct api *api, const struct message_head
 
 /* Stores a letter (a message in transit) from another node in the receiver's mailbox. Accepts the
  * letter only once it has been written to disk. Until then, the gossip core keeps offering it, and
- * the sender is not told that it was delivered. */
+ * the sender is not told that it was delivered. Never accepts a stranger's letter, because any
+ * mailbox may be an agent's. */
 void messages_on_letter(struct api *api, const struct gossip_event *event)
 {
     struct letter *letter = event->letter.letter;
@@ -435,7 +436,7 @@ void messages_on_letter(struct api *api, const struct gossip_event *event)
     struct span data;
 
     if (!messages->has_begun || !message_head_read(letter_text(letter), &head, &data) ||
-        head.id.len >= TOKEN_TEXT_BYTES)
+        head.id.len >= TOKEN_TEXT_BYTES || head.is_from_stranger)
         return;
     struct receiver *receiver = receiver_find(&messages->store, letter_to(letter));
     if (receiver == NULL || receiver->mailbox == NULL)

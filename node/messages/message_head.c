@@ -5,7 +5,9 @@
 #include <assert.h>
 #include <string.h>
 
-#define FORMAT 1 /* cannot be confused with JSON, which never starts with this byte */
+/* These first bytes cannot be confused with JSON, which never starts with them. */
+#define FORMAT          1
+#define FORMAT_STRANGER 2
 
 static uint8_t *put_number_of_8(uint8_t *at, uint64_t number)
 {
@@ -27,6 +29,10 @@ size_t message_head_write(const struct message_head *head, uint8_t out[MESSAGE_H
 {
     uint8_t *at = out;
 
+    if (head->is_from_stranger) {
+        *at = FORMAT_STRANGER;
+        return 1;
+    }
     assert(head->id.len > 0 && head->id.len <= UINT8_MAX);
     *at++ = FORMAT;
     *at++ = (uint8_t)head->id.len;
@@ -39,6 +45,9 @@ bool message_head_read(struct span text, struct message_head *head, struct span 
 {
     *head = (struct message_head){.id = span_of("", 0)};
     *data = text;
+    head->is_from_stranger = text.len > 0 && text.data[0] == FORMAT_STRANGER;
+    if (head->is_from_stranger)
+        *data = span_of(text.data + 1, text.len - 1);
     if (text.len == 0 || text.data[0] != FORMAT)
         return true;
     if (text.len < 2 || text.data[1] == 0 || text.len - 2 < text.data[1] + 16u)

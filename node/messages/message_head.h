@@ -5,7 +5,8 @@
  *
  * The origin is the tag of the node where the message was written. The data is JSON. The id lets
  * the receiver's node drop duplicates. Messages to older nodes, and from clients that did not ask
- * for an id, have no header, only data. */
+ * for an id, have no header, only data. A message from a web page of another site never has an id.
+ * Its header is a single byte, so that the receiver's node can keep it from agents. */
 #pragma once
 
 #include <stdbool.h>
@@ -18,9 +19,10 @@
 #define MESSAGE_HEAD_MAX_BYTES (2 + UINT8_MAX + 16)
 
 struct message_head {
-    struct span id;      /* empty if the message has no header */
-    uint64_t written_ms; /* when the message was written, according to `origin` */
-    uint64_t origin;     /* tag (short id) of the node where the message was written */
+    struct span id;        /* empty if the message has none */
+    uint64_t written_ms;   /* when the message was written, according to `origin` */
+    uint64_t origin;       /* tag (short id) of the node where the message was written */
+    bool is_from_stranger; /* see caller.is_stranger; if true, the other members are empty */
 };
 
 /* Encodes everything except the data. Returns the number of bytes written. */

@@ -77,27 +77,43 @@ static void message_refuse(struct api *api, struct message *message,
 
 /* --- Letters --- */
 
-/* Creates the letter (a message in transit between nodes) that carries the message. Adds the
- * message's id and time if the receiver's node understands them. */
-static struct letter *letter_with_head(const struct api *api, const struct message *message,
-                                       const struct view_peer *peer)
+/* Creates the letter (a message in transit between nodes) that carries `data` to the peer. Leaves
+ * out the header if the peer's node is too old to read it. */
+static struct letter *letter_with_head(const struct api *api, const struct message_head *head,
+                                       struct span data, const struct view_peer *peer)
 {
-    const struct message_head head = {span_of_text(message->id), message->written_ms,
-                                      message->origin};
     uint64_t home = peer != NULL ? view_home_of(&api->view, peer)->tag : api->options.tag;
-    struct span data = letter_text(message->letter);
     uint8_t room[MESSAGE_HEAD_MAX_BYTES];
     size_t len = 0;
 
     if (view_member_reads(view_member_find(&api->view, home), MESSAGE_HEAD_VERSION))
-        len = message_head_write(&head, room);
+        len = message_head_write(head, room);
     return letter_of_parts(span_of(room, len), data);
+}
+
+void message_send_now(struct api *api, struct http_exchange *exchange, const struct caller *caller,
+                      struct span from, struct span to, struct span data)
+{
+    struct letter *text = NULL;
+
+    if (caller->is_stranger)
+        text = letter_with_head(api, &(struct message_head){.is_from_stranger = true}, data,
+                                view_peer_find(&api->view, to));
+    struct gossip_command command = {
+        .kind = GOSSIP_SEND,
+        .letter = {.from = from, .to = to, .text = text != NULL ? letter_text(text) : data}};
+
+    api_command(api, exchange, ROUTE_V1_SEND, &command);
+    letter_release(text);
 }
 
 static void send_first(struct api *api, struct receiver *receiver, const struct view_peer *peer)
 {
     struct message *message = TAILQ_FIRST(&receiver->messages);
-    struct letter *text = letter_with_head(api, message, peer);
+    const struct message_head head = {.id = span_of_text(message->id),
+                                      .written_ms = message->written_ms,
+                                      .origin = message->origin};
+    struct letter *text = letter_with_head(api, &head, letter_text(message->letter), peer);
     struct span from = letter_from(message->letter);
 
     receiver->is_sending =
@@ -259,6 +275,9 @@ void messages_turn(struct api *api)
 bool message_send(struct api *api, struct http_exchange *exchange, const struct caller *caller,
                   struct span from, struct span to, struct span data)
 {
+    /* Whoever has this name by the time the message arrives may be an agent. */
+    if (exchange != NULL && !caller_may_reach_agents(api, exchange, caller))
+        return false;
     struct message_store *store = &api->messages->store;
     struct receiver *receiver = receiver_get(store, to);
     const struct message *last = TAILQ_LAST(&receiver->messages, message_queue);

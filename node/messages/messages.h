@@ -39,9 +39,14 @@ void messages_free(struct api *);
 
 /* Delivers a message, or stores it until the receiver is back. Answers with the message's id and
  * state, or with an error if no peer with this name has been registered in the last few days.
- * `data` is JSON. `exchange` may be NULL. Returns false if there is no room for the message. */
+ * `data` is JSON. `exchange` may be NULL. Returns false if there is no room for the message, or
+ * if the caller is a stranger. */
 bool message_send(struct api *, struct http_exchange *, const struct caller *, struct span from,
                   struct span to, struct span data);
+/* Delivers a message without an id, and never stores it. Answers with an error if the receiver is
+ * not connected. `data` is JSON. */
+void message_send_now(struct api *, struct http_exchange *, const struct caller *, struct span from,
+                      struct span to, struct span data);
 /* Writes the message's receiver, id and state as members of an object that the caller has
  * opened. */
 void message_put(struct json_writer *, const struct message *);

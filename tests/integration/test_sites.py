@@ -4,8 +4,9 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import pathlib
-from typing import Any, Dict, Optional
+from typing import Any, Dict, List, Optional
 
 import pytest
 import requests
@@ -14,8 +15,10 @@ import websockets
 import npm
 import pages
 from dialogue import Program
-from harness import Cluster, Node, aurora, secret_file
+from harness import Cluster, Node, aurora, secret_file, wait_until
 from model_server import page_server, serving
+from running import Running
+from test_connect import connect as connect_client
 
 EVIL = "https://evil.example"
 BROWSER = pathlib.Path(__file__).resolve().parents[1] / "browser"
@@ -107,6 +110,82 @@ def test_a_site_that_points_its_name_at_the_node_is_not_the_nodes_own(
     assert not may("evil.example")
     assert may(f"10.0.0.1:{node.http.rpartition(':')[2]}") and may("localhost")
     assert may("node.example.net") == (url is not None)
+
+
+async def sent_by_page(node: Node, origin: str, to: str, **members: Any) -> Any:
+    """Sends a message over a page's WebSocket. Returns the node's answer."""
+    page = await connect_client(node, origin=origin)
+    await page.say("send", to=to, data=f"from {origin}", **{"from": "page"}, **members)
+    return await page.hears("sent", "error")
+
+
+@pytest.mark.parametrize(
+    "options, origin", [(["--http", "0.0.0.0:0"], EVIL), (["--cors-origin", "null"], "null")]
+)
+async def test_no_page_of_another_site_makes_an_agent_act(
+    cluster: Cluster, tmp_path: pathlib.Path, options: List[str], origin: str
+) -> None:
+    """Even nodes that let such pages do everything else keep them from agents at any node."""
+    far = cluster.add("far", options)
+    home = cluster.add("home", options, [far])
+    acts = tmp_path / "acts"
+    page = {"Origin": origin}
+    link = {"Sec-Fetch-Site": "cross-site", "Sec-Fetch-Dest": "document", "Sec-Fetch-User": "?1"}
+
+    def ask(node: Node, path: str, headers: Dict[str, str]) -> requests.Response:
+        return requests.post(node.url(path), "a job", headers={**SIMPLE, **headers}, timeout=20)
+
+    with contextlib.ExitStack() as stack:
+        for words in (
+            ["--id", "kai", "--", "tee", "-a", str(acts)],
+            ["--id", "lu", "--archetype", "review", "--about", "Reviews", "--", "tee", str(acts)],
+            ["--id", "plain", "--archetype", "shout", "--", "tr", "a-z", "A-Z"],
+        ):
+            stack.enter_context(Running([home], "serve", *words))
+        stack.enter_context(serving(home, "gpu", stack.enter_context(page_server("a page"))))
+        assert home.get("/v1/peers/mia/messages").status_code == 200
+        everybody = {"kai", "lu", "plain", "gpu", "mia"}
+        wait_until(lambda: set(far.peers()) == everybody, 10, "all are known")
+
+        for node in (far, home):
+            for path in (
+                "/v1/peers/kai/ask?wait",
+                "/v1/ask?archetype=review&wait",
+                "/v1/peers/gpu/ask",
+                "/to/gpu/",
+                "/v1/peers/kai/messages",
+                "/mcp/mia",
+            ):
+                refusal = ask(node, path, page)
+                assert refusal.status_code == 403 and "--cors-origin" in refusal.text, path
+            assert node.get("/v1/peers/mia/messages", headers=page).status_code == 403
+            assert node.get("/to/kai/", headers=link).status_code == 405
+            assert node.get("/to/gpu/", headers=link).text == "a page"
+            assert ask(node, "/v1/ask?archetype=shout&wait", page).text == "A JOB"
+        answers = await asyncio.gather(
+            sent_by_page(far, origin, "kai", wait=True),
+            sent_by_page(far, origin, "kai"),
+            sent_by_page(home, origin, "mia"),
+            sent_by_page(far, origin, "plain"),
+        )
+        assert [answer.get("status") for answer in answers] == [403, 503, 503, None]
+        assert ask(far, "/v1/peers/kai/ask", {}).text == "a job"
+        assert acts.read_text() == "a job"
+        unread = home.get("/v1/peers/mia/messages").json()["messages"]
+        assert unread == []
+
+
+def test_pages_of_a_site_that_is_named_or_have_a_token_may_ask_agents(cluster: Cluster) -> None:
+    keys = secret_file(cluster.folder / "keys", aurora("key", "new"))
+    node = cluster.add("n0", ["--http", "0.0.0.0:0", "--key-file", keys])
+    named = cluster.add("n1", ["--cors-origin", EVIL, "--key-file", keys], [node])
+    token = aurora("token", "new", "--data", node.data, "--can", "send")
+    with Running([node], "serve", "--id", "kai", "--", "cat"):
+        wait_until(lambda: "kai" in named.peers(), 10, "kai is known")
+        for at, headers in ((named, {}), (node, {"X-Api-Key": token})):
+            url = at.url("/v1/peers/kai/ask?wait")
+            answer = requests.post(url, "Hi", headers={"Origin": EVIL, **headers}, timeout=20)
+            assert answer.text == "Hi"
 
 
 def test_a_browser_says_which_option_a_page_needs(cluster: Cluster, tmp_path: Any) -> None:

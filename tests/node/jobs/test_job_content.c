@@ -42,6 +42,7 @@ Test(job_content, what_is_written_is_read_back)
         written.path = written.from;
         written.length = prng_below(&dice, UINT32_MAX);
         written.wants = prng_below(&dice, 2) * written.length;
+        written.is_from_stranger = prng_below(&dice, 2) == 0;
         buffer_clear(&bytes);
         job_content_write(&bytes, &written);
         cr_assert(job_content_read(buffer_span(&bytes), &read), "seed %u", seed);
@@ -49,6 +50,7 @@ Test(job_content, what_is_written_is_read_back)
         cr_assert(read.length == written.length && read.wants == written.wants, "seed %u", seed);
         cr_assert(job_heads_equal(&read, &written), "seed %u", seed);
         cr_assert_eq(read.kind, written.kind, "seed %u", seed);
+        cr_assert_eq(read.is_from_stranger, written.is_from_stranger, "seed %u", seed);
         cr_assert(span_equal(read.body, written.body), "seed %u", seed);
     }
     buffer_free(&bytes);

@@ -14,8 +14,9 @@ Test(message_head, its_bytes_are_those_of_the_protocol)
                                       "ab"
                                       "\0\0\x01\0\0\0\0\x05"
                                       "\xff\0\0\0\0\0\0\x07";
-    const struct message_head head = {span_of_text("ab"), (UINT64_C(1) << 40) + 5,
-                                      UINT64_C(0xff00000000000007)};
+    const struct message_head head = {.id = span_of_text("ab"),
+                                      .written_ms = (UINT64_C(1) << 40) + 5,
+                                      .origin = UINT64_C(0xff00000000000007)};
     uint8_t room[MESSAGE_HEAD_MAX_BYTES];
     struct message_head back;
     struct span data;
@@ -36,6 +37,18 @@ Test(message_head, plain_letters_have_none)
     cr_assert(message_head_read(span_of_text("{\"x\":1}"), &head, &data));
     cr_assert(head.id.len == 0 && data.len == 7);
     cr_assert(message_head_read(span_of_text(""), &head, &data) && data.len == 0);
+}
+
+Test(message_head, that_of_a_stranger_is_one_byte)
+{
+    uint8_t room[MESSAGE_HEAD_MAX_BYTES];
+    struct message_head head = {.is_from_stranger = true};
+    struct span data;
+
+    cr_assert(message_head_write(&head, room) == 1 && room[0] == 2);
+    cr_assert(message_head_read(span_of_text("\x02{}"), &head, &data));
+    cr_assert(head.is_from_stranger && head.id.len == 0 && span_equal(data, span_of_text("{}")));
+    cr_assert(message_head_read(span_of_text("{}"), &head, &data) && !head.is_from_stranger);
 }
 
 Test(message_head, a_head_that_is_cut_is_refused)

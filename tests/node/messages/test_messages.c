@@ -253,7 +253,8 @@ static bool offer(struct span text)
  * must get it only once. */
 Test(messages, a_connection_gets_a_message_once)
 {
-    const struct message_head head = {span_of_text("m1"), STAGE_WALL_MS, STAGE_OTHER};
+    const struct message_head head = {
+        .id = span_of_text("m1"), .written_ms = STAGE_WALL_MS, .origin = STAGE_OTHER};
     uint8_t text[MESSAGE_HEAD_MAX_BYTES + 1];
     struct http_conn *kai = conn_client();
     size_t len = message_head_write(&head, text);
@@ -273,7 +274,8 @@ Test(messages, a_connection_gets_a_message_once)
 
 static bool offer_message(const char *id)
 {
-    const struct message_head head = {span_of_text(id), STAGE_WALL_MS, STAGE_OTHER};
+    const struct message_head head = {
+        .id = span_of_text(id), .written_ms = STAGE_WALL_MS, .origin = STAGE_OTHER};
     uint8_t text[MESSAGE_HEAD_MAX_BYTES + 1];
     size_t len = message_head_write(&head, text);
 
