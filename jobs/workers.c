@@ -266,18 +266,20 @@ static bool kind_gives_chance(const struct kind *kind)
     return kind->choices % WORKER_CHANCE_EVERY == 0;
 }
 
-/* Returns the worker with this index in a random sample. As in "the power of two choices",
- * comparing a worker with a small sample is enough. */
-static const struct kind_worker *kind_sample(const struct kind *kind, size_t number)
-{
-    uint64_t from = kind->choices * UINT64_C(0x9e3779b97f4a7c15) >> 32;
-
-    return &kind->workers[(from + number) % kind->worker_count];
-}
-
 static size_t kind_sample_size(const struct kind *kind)
 {
     return kind->worker_count < WORKER_LOOKS ? kind->worker_count : WORKER_LOOKS;
+}
+
+/* Returns the worker with this index in a random sample. As in "the power of two choices",
+ * comparing a worker with a small sample is enough. The sample is spread over the whole list,
+ * because workers take turns, so that neighbours are busy at the same time. */
+static const struct kind_worker *kind_sample(const struct kind *kind, size_t number)
+{
+    uint64_t from = kind->choices * UINT64_C(0x9e3779b97f4a7c15) >> 32;
+    size_t step = number * kind->worker_count / kind_sample_size(kind);
+
+    return &kind->workers[(from + step) % kind->worker_count];
 }
 
 struct worker *kind_free_worker(const struct jobs *jobs, struct kind *kind)

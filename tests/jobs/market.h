@@ -5,7 +5,7 @@
 #include "jobs/jobs.h"
 
 #define MARKET_NODES   4
-#define MARKET_WORKERS 16
+#define MARKET_WORKERS 64
 #define MARKET_JOBS    4096
 /* Latency between two nodes. */
 #define MARKET_WAY_MS 1

@@ -9,6 +9,7 @@
 #include <criterion/criterion.h>
 
 #define PATIENCE_MS 30000
+#define DAY_WORKERS 16 /* number of workers in the random tests */
 #define NEVER       UINT64_MAX
 
 static void begin(void)
@@ -329,6 +330,24 @@ Test(jobs, a_worker_that_fails_again_and_again_gets_few)
     cr_assert_not(jobs_worker_paused(market_node(1), 0), "it has shown that it works");
 }
 
+Test(jobs, a_slow_worker_gets_few_jobs_while_most_others_are_busy)
+{
+    struct market_job *asked[2000];
+    size_t slow = 0;
+
+    for (size_t i = 0; i < MARKET_WORKERS; i++)
+        market_hire(i, 1, "resize", 1, i == 0 ? 150 : 50);
+    for (size_t i = 0; i < sizeof asked / sizeof asked[0]; i++) {
+        asked[i] = market_ask(1, "resize", PATIENCE_MS, false, false);
+        market_run(1); /* this rate keeps 50 of the 64 workers busy */
+    }
+    market_run(1000);
+    for (size_t i = 0; i < sizeof asked / sizeof asked[0]; i++)
+        slow += asked[i]->ended_ms - asked[i]->asked_ms >= 150;
+    cr_assert_geq(slow, (size_t)HISTORY_PATTERN);
+    cr_assert_leq(slow, (size_t)HISTORY_PATTERN + 2, "%zu jobs went to the slow worker", slow);
+}
+
 /* Submits 200 jobs at this interval. Returns how many of them were refused. */
 static uint64_t refused_of_200(uint64_t every_ms)
 {
@@ -542,10 +561,10 @@ static void hire_one(size_t worker, size_t nodes)
     jobs_worker_ahead(market_node(node), worker, prng_below(&prng, 8));
 }
 
-static void day_step(size_t nodes, bool is_hired[MARKET_WORKERS], struct market_job *asked[],
+static void day_step(size_t nodes, bool is_hired[DAY_WORKERS], struct market_job *asked[],
                      size_t *count)
 {
-    size_t worker = prng_below(&prng, MARKET_WORKERS);
+    size_t worker = prng_below(&prng, DAY_WORKERS);
     uint32_t what = prng_below(&prng, 100);
 
     if (what < 3 && is_hired[worker]) {
@@ -594,7 +613,7 @@ static void expect_one_end_each(struct market_job *const asked[], size_t count, 
 Test(jobs, on_any_day_each_job_has_one_end_and_is_begun_once)
 {
     for (uint8_t seed = 1; seed <= 20; seed++) {
-        bool is_hired[MARKET_WORKERS] = {false};
+        bool is_hired[DAY_WORKERS] = {false};
         static struct market_job *asked[MARKET_JOBS];
         size_t count = 0;
 

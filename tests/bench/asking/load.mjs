@@ -28,7 +28,7 @@ const sleep = (ms) => new Promise((done) => { setTimeout(done, ms); });
 /** State of a random number generator with a fixed seed, so that both systems get the same jobs. */
 let seed = 7;
 function random() {
-  seed = (seed * 1103515245 + 12345) % 2147483648;
+  seed = (Math.imul(seed, 1103515245) + 12345) & 0x7fffffff;
   return (seed + 1) / 2147483649;
 }
 
