@@ -54,14 +54,17 @@ struct job_ticket note_ticket(const struct note *note)
 
 struct letter *note_write(const struct note *note)
 {
-    struct letter *letter =
-        letter_new(span_of("", 0), span_of("", 0), HEAD_BYTES + note->query.len + note->text.len);
     uint8_t head[HEAD_BYTES] = {(uint8_t)note->kind, note->flag};
 
     assert(note->query.len <= UINT16_MAX);
     number_put(head + 2, note->job, 8);
     number_put(head + 10, note->number, 4);
     number_put(head + 14, note->query.len, 2);
+    if (note->query.len ==
+        0) /* as for parts of answers, which are long: letter_new would zero them */
+        return letter_of_parts(span_of(head, sizeof head), note->text);
+    struct letter *letter =
+        letter_new(span_of("", 0), span_of("", 0), HEAD_BYTES + note->query.len + note->text.len);
     letter_write(letter, 0, span_of(head, sizeof head));
     letter_write(letter, HEAD_BYTES, note->query);
     letter_write(letter, HEAD_BYTES + note->query.len, note->text);

@@ -183,9 +183,10 @@ static void history_share(struct job_history *history, int64_t now_ms)
         for (unsigned i = 0; i < HISTORY_ASKERS; i++)
             for (; counts[i] > HISTORY_SHARE; counts[i]--, is_full = true)
                 forget_of(history, i);
-    if (is_full)
+    if (is_full) {
         forget_silent(history, now_ms);
-    (void)count_askers(history, now_ms, counts);
+        (void)count_askers(history, now_ms, counts);
+    }
     history->sum.askers = 0;
     for (unsigned i = 0; i < HISTORY_ASKERS; i++)
         if (counts[i] > 0)

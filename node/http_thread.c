@@ -115,6 +115,7 @@ static bool serve(struct http_thread *http)
     /* Run again soon if a client has read all parts of a job's answer that were sent so far. The
      * worker is paused until then, and should be resumed without delay. */
     is_more |= job_requests_are_read(&http->api);
+    is_more |= upstreams_are_due(&http->api);
     wait_ms = work_ms < wait_ms ? work_ms : wait_ms;
     wait_ms = groups_ms < wait_ms ? groups_ms : wait_ms;
     if (!api_send_commands(&http->api) && wait_ms > COMMANDS_LOOK_MS)

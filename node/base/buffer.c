@@ -5,6 +5,7 @@
 #include <assert.h>
 
 #include "gossip/base/mem.h"
+#include "node/base/ascii.h"
 
 #define BUFFER_FIRST_BYTES 256
 
@@ -54,4 +55,12 @@ char *buffer_extend(struct buffer *buffer, size_t len)
     char *room = buffer->data + buffer->len;
     buffer->len += len;
     return room;
+}
+
+void buffer_add_lower(struct buffer *buffer, struct span text)
+{
+    char *room = text.len > 0 ? buffer_extend(buffer, text.len) : NULL;
+
+    for (size_t i = 0; room != NULL && i < text.len; i++)
+        room[i] = (char)ascii_lower(text.data[i]);
 }

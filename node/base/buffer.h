@@ -30,6 +30,9 @@ void buffer_clear(struct buffer *);
  * NULL if they do not fit. */
 char *buffer_extend(struct buffer *, size_t len);
 
+/* Appends the text with its ASCII letters in lower case. */
+void buffer_add_lower(struct buffer *, struct span text);
+
 /* Inline, because most writes are short and have a length known at compile time. */
 static inline void buffer_add(struct buffer *buffer, const void *data, size_t len)
 {

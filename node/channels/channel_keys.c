@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "crypto/key.h"
+#include "node/channels/limits.h"
 #include "node/http/tls.h"
 
 /* The ID of the cipher suite TLS_AES_128_GCM_SHA256 (RFC 8446, appendix B.4). OpenSSL needs a suite
@@ -136,8 +137,10 @@ SSL_CTX *channel_keys_context(struct channel_keys *keys, bool is_receiver)
     SSL_CTX_set_app_data(context, keys);
     SSL_CTX_set_min_proto_version(context, TLS1_3_VERSION);
     SSL_CTX_set_ciphersuites(context, "TLS_AES_128_GCM_SHA256");
-    SSL_CTX_set_mode(context, SSL_MODE_RELEASE_BUFFERS | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
+    SSL_CTX_set_mode(context, SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
     SSL_CTX_set_read_ahead(context, 1);
+    if (is_receiver) /* by default, OpenSSL reads one record of 16 KiB per system call */
+        SSL_CTX_set_default_read_buffer_len(context, CHANNEL_READ_BYTES / 2);
     SSL_CTX_set_num_tickets(context, 0);
     /* The receiver has no certificate, and the sender accepts none, so that every handshake without
      * a key fails. */

@@ -2,7 +2,6 @@
 /* http_response.c - parses HTTP responses with the http-parser library */
 #include "node/http/http_response.h"
 
-#include <ctype.h>
 #include <http_parser.h>
 
 #include "node/http/http_stats.h"
@@ -51,10 +50,7 @@ static int on_response_field(http_parser *parser, const char *data, size_t len)
     if (response->has_head) /* ignore trailers, which follow the body */
         return 0;
     response_end_value(response);
-    for (size_t i = 0; i < len; i++) {
-        char small = (char)tolower((unsigned char)data[i]);
-        buffer_add(&response->headers, &small, 1);
-    }
+    buffer_add_lower(&response->headers, span_of(data, len));
     return 0;
 }
 

@@ -261,6 +261,14 @@ static ssize_t tls_failed(int error)
     return -1;
 }
 
+/* Empties the thread's queue of errors, which SSL_get_error would take for those of the next call.
+ * Looks first, because ERR_clear_error is slow even if the queue is empty. */
+static void forget_errors(void)
+{
+    if (ERR_peek_error() != 0)
+        ERR_clear_error();
+}
+
 ssize_t tls_receive(struct tls *tls, void *out, size_t size, struct buffer *room)
 {
     size_t got = 0, some;
@@ -268,7 +276,7 @@ ssize_t tls_receive(struct tls *tls, void *out, size_t size, struct buffer *room
 
     tls->room = room;
     buffer_clear(room);
-    ERR_clear_error();
+    forget_errors();
     do {
         result = SSL_read_ex(tls->ssl, (char *)out + got, size - got, &some);
         got += result == 1 ? some : 0;
@@ -288,10 +296,10 @@ ssize_t tls_receive(struct tls *tls, void *out, size_t size, struct buffer *room
     return why == SSL_ERROR_ZERO_RETURN ? 0 : tls_failed(EPROTO);
 }
 
-/* Joins small pieces into one TLS record, because each record has overhead. Returns the record's
- * length, or 0 if no data is left. */
-static size_t fill_record(const struct iovec *pieces, int count, size_t skip,
-                          uint8_t out[TLS_RECORD_BYTES])
+/* Returns the text of the next TLS record, which is empty if no data is left. Joins small pieces in
+ * `room`, because each record has overhead. */
+static struct span next_record(const struct iovec *pieces, int count, size_t skip,
+                               uint8_t room[TLS_RECORD_BYTES])
 {
     size_t len = 0;
 
@@ -300,18 +308,24 @@ static size_t fill_record(const struct iovec *pieces, int count, size_t skip,
         size_t part = pieces[i].iov_len - skipped;
 
         skip -= skipped;
+        if (part == 0)
+            continue;
         if (part > TLS_RECORD_BYTES - len)
             part = TLS_RECORD_BYTES - len;
-        memcpy(out + len, (const char *)pieces[i].iov_base + skipped, part);
+        const char *data = (const char *)pieces[i].iov_base + skipped;
+        if (len == 0 && (part == TLS_RECORD_BYTES || i == count - 1))
+            return span_of(data, part);
+        memcpy(room + len, data, part);
         len += part;
     }
-    return len;
+    return span_of(room, len);
 }
 
 ssize_t tls_send(struct tls *tls, const struct iovec *pieces, int count, struct buffer *room)
 {
-    uint8_t record[TLS_RECORD_BYTES];
-    size_t sealed = 0, len, written;
+    uint8_t joined[TLS_RECORD_BYTES];
+    size_t sealed = 0, written;
+    struct span record;
 
     tls->room = room;
     buffer_clear(room);
@@ -321,9 +335,10 @@ ssize_t tls_send(struct tls *tls, const struct iovec *pieces, int count, struct 
         if (tls->rest.len > 0)
             return tls_failed(EAGAIN);
     }
-    ERR_clear_error();
-    while (sealed < TLS_BATCH_BYTES && (len = fill_record(pieces, count, sealed, record)) > 0) {
-        int result = SSL_write_ex(tls->ssl, record, len, &written);
+    forget_errors();
+    while (sealed < TLS_BATCH_BYTES &&
+           (record = next_record(pieces, count, sealed, joined)).len > 0) {
+        int result = SSL_write_ex(tls->ssl, record.data, record.len, &written);
 
         if (result != 1) {
             int why = SSL_get_error(tls->ssl, result);
@@ -332,8 +347,8 @@ ssize_t tls_send(struct tls *tls, const struct iovec *pieces, int count, struct 
                 return tls_failed(EPROTO);
             break;
         }
-        assert(written == len);
-        sealed += len;
+        assert(written == record.len);
+        sealed += written;
     }
     if (!tls_pass_on(tls))
         return tls_failed(EPIPE);

@@ -195,7 +195,8 @@ static bool job_search_step(struct api *api, struct job_search *search, uint64_t
     if (!query_read(query, letter_text(search->query), QUERY_ASK))
         return true;
     bool has_key = query->key.len > 0;
-    hash_of("job-key", query->key.data, query->key.len, &key);
+    if (has_key)
+        hash_of("job-key", query->key.data, query->key.len, &key);
     selection_begin(&selection, &api->view, &query->peers,
                     search->last == NULL ? span_of("", 0)
                                          : statement_peer_id_of(blob_span(search->last)));

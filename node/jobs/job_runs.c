@@ -25,11 +25,13 @@ void job_runs_begin(struct job_runs *runs, uint64_t worker, uint64_t run, struct
 
 void job_runs_end(struct job_runs *runs, uint64_t run, const char *state)
 {
-    for (size_t i = 0; i < JOB_RUNS_KEPT; i++) {
-        struct job_run *one = &runs->all[i];
+    for (uint64_t i = 1; i <= JOB_RUNS_KEPT && i <= runs->count; i++) {
+        struct job_run *one = &runs->all[(runs->count - i) % JOB_RUNS_KEPT];
 
-        if (one->run == run && one->state == running)
+        if (one->run == run && one->state == running) {
             one->state = state;
+            return;
+        }
     }
 }
 

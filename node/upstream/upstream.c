@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* upstream.c - forwards requests to the HTTP server behind a worker, over connections from the
- * worker
- *
- * The connections have an epoll descriptor of their own, inside the loop's. A worker can keep a
- * copy of a connection's descriptor, so closing ours would not remove it from the loop. */
+ * worker */
 #include "node/upstream/upstream.h"
 
 #include <errno.h>
@@ -11,7 +8,6 @@
 #include <netinet/tcp.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/epoll.h>
 #include <sys/socket.h>
 #include <sys/un.h>
 #include <unistd.h>
@@ -28,7 +24,7 @@
 
 /* Maximum size of a single read, whose data becomes one part of an answer. This leaves room for the
  * headers within HTTP_BODY_MAX_BYTES, above which a message counts as large. */
-#define READ_BYTES (48u << 10)
+#define READ_BYTES (60u << 10)
 /* Maximum size of a part of an answer after the first one. */
 #define PART_MAX_BYTES (READ_BYTES + 1024)
 /* If a request fails within this time, the server had probably closed the connection before it got
@@ -38,11 +34,14 @@
 #define READY_MAX 16
 
 struct upstream_conn {
-    LIST_ENTRY(upstream_conn) next; /* entry in upstream.conns, or in upstreams.closed */
+    LIST_ENTRY(upstream_conn) next; /* entry in upstream.conns */
     struct upstream *upstream;
-    int fd;          /* -1 once it is closed */
-    unsigned events; /* the epoll events that are watched, such as EPOLLIN */
-    uint64_t run;    /* job_action.run of the current job, or 0 if the connection is idle */
+    int fd;
+    struct loop_fd watcher;
+    /* Entry in upstreams.due, while `ready` (LOOP_READ, LOOP_WRITE or both) is not 0. */
+    TAILQ_ENTRY(upstream_conn) due;
+    unsigned ready;
+    uint64_t run; /* job_action.run of the current job, or 0 if the connection is idle */
     struct letter *job;
     struct job_content content; /* `job` in parsed form */
     struct buffer head;         /* the request, except for its body */
@@ -55,38 +54,33 @@ struct upstream_conn {
 };
 
 struct upstreams {
-    struct loop_fd watcher;
-    bool has_begun, is_ready;
-    int events; /* epoll descriptor */
-    int gate;   /* Unix socket over which workers pass connections to us, or -1 */
+    struct loop *loop; /* NULL before upstreams_begin */
+    int gate;          /* Unix socket over which workers pass connections to us, or -1 */
+    struct loop_fd gate_watcher;
     char gate_name[8];
     struct table by_secret;
     size_t conn_count;
-    /* Closed connections, freed in the next turn, since epoll may still report events for them. */
-    LIST_HEAD(, upstream_conn) closed;
-    char *room; /* read buffer of READ_BYTES, allocated in gate_open */
+    TAILQ_HEAD(, upstream_conn) due; /* connections that are ready, in the order of serving */
+    char *room;                      /* read buffer of READ_BYTES, allocated in gate_open */
 };
 
 /* --- Connections --- */
 
 static void upstream_conn_watch(struct upstream_conn *conn)
 {
-    struct upstreams *all = conn->upstream->api->upstreams;
     bool is_paused = conn->run != 0 && conn->unread + PART_MAX_BYTES > JOB_UNREAD_MAX_BYTES;
     bool has_output = conn->run != 0 && conn->sent < conn->head.len + conn->content.body.len;
-    unsigned events = (is_paused ? 0 : (unsigned)EPOLLIN) | (has_output ? (unsigned)EPOLLOUT : 0);
-    struct epoll_event event = {.events = events, .data.ptr = conn};
 
-    if (events == conn->events)
-        return;
-    /* Remove a paused connection (events == 0) from epoll. Otherwise, if the server hangs up, epoll
-     * would keep reporting that, even with no events requested. */
-    (void)epoll_ctl(all->events,
-                    events == 0         ? EPOLL_CTL_DEL
-                    : conn->events == 0 ? EPOLL_CTL_ADD
-                                        : EPOLL_CTL_MOD,
-                    conn->fd, &event);
-    conn->events = events;
+    loop_fd_watch(&conn->watcher, (is_paused ? 0u : LOOP_READ) | (has_output ? LOOP_WRITE : 0u));
+}
+
+static void on_upstream_ready(void *context, unsigned ready)
+{
+    struct upstream_conn *conn = context;
+
+    if (conn->ready == 0)
+        TAILQ_INSERT_TAIL(&conn->upstream->api->upstreams->due, conn, due);
+    conn->ready = ready;
 }
 
 static void upstream_conn_close(struct upstream_conn *conn)
@@ -94,10 +88,12 @@ static void upstream_conn_close(struct upstream_conn *conn)
     struct upstream *upstream = conn->upstream;
     struct upstreams *all = upstream->api->upstreams;
 
-    if (conn->events != 0)
-        (void)epoll_ctl(all->events, EPOLL_CTL_DEL, conn->fd, NULL);
+    if (conn->ready != 0)
+        TAILQ_REMOVE(&all->due, conn, due);
+    /* If the worker has kept a copy of the descriptor, the kernel goes on reporting its events.
+     * libev notices that at the first one, and recovers. */
+    loop_fd_stop(&conn->watcher);
     close(conn->fd);
-    conn->fd = -1;
     letter_release(conn->job);
     buffer_free(&conn->head);
     http_response_free(&conn->response);
@@ -105,7 +101,7 @@ static void upstream_conn_close(struct upstream_conn *conn)
     upstream->conn_count--;
     all->conn_count--;
     LIST_REMOVE(conn, next);
-    LIST_INSERT_HEAD(&all->closed, conn, next);
+    mem_free(conn);
 }
 
 /* Closes all connections that are not in use. */
@@ -372,6 +368,7 @@ static bool upstream_add(struct upstream *upstream, struct span host, int fd)
     upstream->host_len = host.len;
     struct upstream_conn *conn = mem_alloc(sizeof *conn);
     *conn = (struct upstream_conn){.upstream = upstream, .fd = fd};
+    loop_fd_init(&conn->watcher, all->loop, fd, on_upstream_ready, conn);
     buffer_init(&conn->head, 4 * HTTP_HEAD_MAX_BYTES);
     LIST_INSERT_HEAD(&upstream->conns, conn, next);
     upstream->conn_count++;
@@ -400,8 +397,9 @@ static bool take_message(const struct upstreams *all, const char *text, size_t l
 
 /* Takes a connection from a worker. Any program on this machine can write to the socket, so the
  * message must contain the worker's secret. */
-static void take_conn(const struct upstreams *all)
+static void take_conn(void *context, unsigned ready)
 {
+    const struct upstreams *all = context;
     char text[NUMBER_HEX_SIZE + UPSTREAM_HOST_MAX_BYTES];
     union {
         struct cmsghdr head;
@@ -418,6 +416,7 @@ static void take_conn(const struct upstreams *all)
     ssize_t len = recvmsg(all->gate, &message, MSG_DONTWAIT | MSG_CMSG_CLOEXEC);
     const struct cmsghdr *passed = len >= 0 ? CMSG_FIRSTHDR(&message) : NULL;
 
+    (void)ready;
     if (passed == NULL || passed->cmsg_level != SOL_SOCKET || passed->cmsg_type != SCM_RIGHTS)
         return;
     memcpy(&fd, CMSG_DATA(passed), sizeof fd);
@@ -430,20 +429,20 @@ static bool gate_open(struct upstreams *all)
 {
     struct sockaddr_un name = {.sun_family = AF_UNIX};
     socklen_t len = sizeof name;
-    struct epoll_event event = {.events = EPOLLIN};
     int fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
 
     if (fd < 0)
         return false;
     if (bind(fd, (struct sockaddr *)&name, sizeof name.sun_family) != 0 ||
-        getsockname(fd, (struct sockaddr *)&name, &len) != 0 ||
-        epoll_ctl(all->events, EPOLL_CTL_ADD, fd, &event) != 0) {
+        getsockname(fd, (struct sockaddr *)&name, &len) != 0) {
         close(fd);
         return false;
     }
     size_t name_len = len - offsetof(struct sockaddr_un, sun_path) - 1;
     snprintf(all->gate_name, sizeof all->gate_name, "%.*s", (int)name_len, name.sun_path + 1);
     all->gate = fd;
+    loop_fd_init(&all->gate_watcher, all->loop, fd, take_conn, all);
+    loop_fd_watch(&all->gate_watcher, LOOP_READ);
     all->room = mem_alloc(READ_BYTES);
     return true;
 }
@@ -452,7 +451,7 @@ const char *upstream_open(struct upstream *upstream)
 {
     struct upstreams *all = upstream->api->upstreams;
 
-    if (!all->has_begun || (all->gate < 0 && !gate_open(all)))
+    if (all->loop == NULL || (all->gate < 0 && !gate_open(all)))
         return NULL;
     if (upstream->secret == 0) {
         while (upstream->secret == 0)
@@ -473,85 +472,63 @@ void upstream_close(struct upstream *upstream)
 
 /* --- All servers --- */
 
-static void free_closed(struct upstreams *all)
-{
-    while (!LIST_EMPTY(&all->closed)) {
-        struct upstream_conn *conn = LIST_FIRST(&all->closed);
-        LIST_REMOVE(conn, next);
-        mem_free(conn);
-    }
-}
-
-static void upstream_conn_go_on(struct upstream_conn *conn, unsigned events)
+static void upstream_conn_go_on(struct upstream_conn *conn, unsigned ready)
 {
     if (conn->run == 0) { /* the server has closed an idle connection */
         upstream_conn_close(conn);
         return;
     }
-    if (events & EPOLLOUT)
+    if (ready & LOOP_WRITE)
         upstream_conn_send(conn);
-    if (events & ~(unsigned)EPOLLOUT)
+    else
+        upstream_conn_watch(conn);
+    if (ready & LOOP_READ)
         upstream_conn_read(conn);
-}
-
-static void on_ready(void *context, unsigned ready)
-{
-    struct upstreams *all = context;
-
-    (void)ready;
-    all->is_ready = true;
 }
 
 void upstreams_turn(struct api *api)
 {
     struct upstreams *all = api->upstreams;
-    struct epoll_event events[READY_MAX];
+    struct upstream_conn *conn;
 
-    free_closed(all);
     /* Backpressure: stop reading from the HTTP servers while other nodes cannot accept more of
      * their answers. */
-    if (all->has_begun)
-        loop_fd_watch(&all->watcher, api->work->is_stuck ? 0 : LOOP_READ);
-    if (!all->is_ready || api->work->is_stuck)
+    if (api->work->is_stuck) {
+        TAILQ_FOREACH(conn, &all->due, due)
+        loop_fd_stop(&conn->watcher);
         return;
-    all->is_ready = false;
-    int count = epoll_wait(all->events, events, READY_MAX, 0);
-    for (int i = 0; i < count; i++) {
-        struct upstream_conn *conn = events[i].data.ptr;
-        if (conn == NULL)
-            take_conn(all);
-        else if (conn->fd >= 0)
-            upstream_conn_go_on(conn, events[i].events);
     }
+    for (int i = 0; i < READY_MAX && (conn = TAILQ_FIRST(&all->due)) != NULL; i++) {
+        unsigned ready = conn->ready;
+
+        TAILQ_REMOVE(&all->due, conn, due);
+        conn->ready = 0;
+        upstream_conn_go_on(conn, ready);
+    }
+}
+
+bool upstreams_are_due(const struct api *api)
+{
+    return !api->work->is_stuck && !TAILQ_EMPTY(&api->upstreams->due);
 }
 
 void upstreams_init(struct api *api)
 {
     api->upstreams = mem_alloc(sizeof *api->upstreams);
-    api->upstreams->events = api->upstreams->gate = -1;
+    api->upstreams->gate = -1;
+    TAILQ_INIT(&api->upstreams->due);
 }
 
 void upstreams_begin(struct api *api, struct loop *loop)
 {
-    struct upstreams *all = api->upstreams;
-
-    all->events = epoll_create1(EPOLL_CLOEXEC);
-    if (all->events < 0)
-        return;
-    loop_fd_init(&all->watcher, loop, all->events, on_ready, all);
-    loop_fd_watch(&all->watcher, LOOP_READ);
-    all->has_begun = true;
+    api->upstreams->loop = loop;
 }
 
 void upstreams_free(struct api *api)
 {
     struct upstreams *all = api->upstreams;
 
-    free_closed(all);
-    if (all->has_begun) {
-        loop_fd_stop(&all->watcher);
-        close(all->events);
-    }
+    loop_fd_stop(&all->gate_watcher);
     if (all->gate >= 0)
         close(all->gate);
     mem_free(all->room);

@@ -52,9 +52,10 @@ void upstreams_init(struct api *);
 void upstreams_free(struct api *);
 /* Enables upstream_open on this thread. */
 void upstreams_begin(struct api *, struct loop *);
-/* Handles data from servers, and new connections. Call this in each loop iteration, before
- * work_turn. */
+/* Handles data from servers. Call this in each loop iteration, before work_turn. */
 void upstreams_turn(struct api *);
+/* Returns true if upstreams_turn has more to do, so that the loop must not wait. */
+bool upstreams_are_due(const struct api *);
 
 /* Allows the worker to pass its server connections to the node. Returns the name of the abstract
  * Unix socket to send them to, or NULL if this is not possible. The worker attaches each connection

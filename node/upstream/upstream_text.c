@@ -68,7 +68,7 @@ bool upstream_request_write(struct buffer *out, const struct job_content *job, s
     char length[24];
 
     if (!is_one_word(job->method) || !is_one_word(job->path) || job->path.data[0] != '/' ||
-        job->length != 0 || job_header_of(headers, "upgrade").len > 0 || is_card(job->path))
+        job->length != 0 || is_card(job->path))
         return false;
     buffer_add_span(out, job->method);
     buffer_add_text(out, " ");
@@ -77,9 +77,12 @@ bool upstream_request_write(struct buffer *out, const struct job_content *job, s
     put_request_header(out, span_of_text("Host"), host);
     if (job->type.len > 0 && text_plain_end(job->type, 0) == job->type.len)
         put_request_header(out, span_of_text("Content-Type"), job->type);
-    while (job_header_next(&headers, &name, &value))
+    while (job_header_next(&headers, &name, &value)) {
+        if (is_named(name, "upgrade") && value.len > 0)
+            return false;
         if (!header_is_framing((const char *)name.data, name.len))
             put_request_header(out, name, value);
+    }
     if (job->body.len > 0 || is_named(job->method, "POST") || is_named(job->method, "PUT") ||
         is_named(job->method, "PATCH")) {
         snprintf(length, sizeof length, "%zu", job->body.len);

@@ -2,7 +2,6 @@
 /* url_headers.c - filters the headers between a client and the HTTP server behind a worker */
 #include "node/urls/url_headers.h"
 
-#include <ctype.h>
 #include <string.h>
 #include <strings.h>
 
@@ -132,10 +131,7 @@ static void write_header(struct buffer *lines, struct url_headers *list, size_t 
 {
     const struct span name = list->all[at].name;
 
-    for (size_t i = 0; i < name.len; i++) {
-        char small = (char)tolower(name.data[i]);
-        buffer_add(lines, &small, 1);
-    }
+    buffer_add_lower(lines, name);
     buffer_add_text(lines, ":");
     buffer_add_span(lines, list->all[at].value);
     for (size_t i = at + 1; i < list->count; i++) {

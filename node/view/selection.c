@@ -64,8 +64,8 @@ static bool peer_has_meta(const struct peer_query *query, const struct view_peer
 
     if (query->meta_count == 0)
         return true;
-    return statement_read_record(blob_span(peer->record), &record) &&
-           selection_metadata_has(record.peer.metadata, query->meta, query->meta_count);
+    statement_record_of(peer->record, &record);
+    return selection_metadata_has(record.peer.metadata, query->meta, query->meta_count);
 }
 
 /* Returns true if the peer's health and reputation match the query. */
@@ -76,8 +76,7 @@ static bool peer_has_health(const struct peer_query *query, const struct view_pe
 
     if (query->health == 0 && query->min_score == 0)
         return true;
-    if (!statement_read_record(blob_span(peer->record), &record))
-        return false;
+    statement_record_of(peer->record, &record);
     (void)health_read(&record, &health);
     return (query->health == 0 || (query->health >> health_state_of(health.sight) & 1) != 0) &&
            reputation_score(&health.reputation) >= query->min_score;

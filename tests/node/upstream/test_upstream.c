@@ -294,6 +294,32 @@ Test(upstream, a_stopping_node_does_not_wait_for_a_worker_that_answers_too_often
 
 /* Any program on this machine can send the node a descriptor. Without the worker's key, it must not
  * be able to answer for the worker. Even a worker may only pass TCP connections. */
+static void count_turn(void *count)
+{
+    ++*(unsigned *)count;
+}
+
+Test(upstream, a_worker_that_keeps_a_closed_connection_does_not_keep_the_node_busy)
+{
+    struct loop_idle counter = {0};
+    unsigned turns = 0;
+    char text[100];
+    int client, server = server_new(&client), copy = dup(client);
+
+    (void)worker();
+    snprintf(text, sizeof text, "%s web:80", key);
+    pass(client, text);
+    turn();
+    close(server);
+    turn();
+    loop_idle_init(&counter, stage->loop, count_turn, &turns);
+    loop_timer_start(&timer, 20);
+    loop_run(stage->loop);
+    loop_idle_stop(&counter);
+    cr_assert_lt(turns, 10u);
+    close(copy);
+}
+
 Test(upstream, a_node_takes_only_a_workers_connections)
 {
     struct http_conn *pc = worker();
