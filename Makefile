@@ -213,7 +213,7 @@ screenshots: packages # of a running cluster: `make run`, or NODES="URL..."
 # Benchmark programs. BENCH_LOADS are load generators, which do not use our libraries. BENCH_CORES
 # are linked with the node's libraries.
 BENCH_LOADS := $(patsubst %,$(BUILD)/tests/bench/%, \
-    asker groups handshakes messages relay watchers)
+    asker groups handshakes messages watchers)
 BENCH_CORES := $(patsubst %,$(BUILD)/tests/bench/%, bare_server homes large_texts write_costs)
 $(BENCH_LOADS): %: %.o $(BUILD)/tests/bench/net.o
 $(BENCH_CORES): %: %.o $(call archives,$(USES_node))

@@ -9,12 +9,12 @@ import pathlib
 import re
 import selectors
 import socket
-import subprocess
 import time
 
+from certificates import Authority
 from harness import wait_until
 from llama_cpp import llama, llama_program
-from measure import Missing, column, helper, in_turns, median
+from measure import Missing, column, in_turns, median
 from model_server import serving
 from nodes import cluster_in
 from rivals import Nginx, memory_folder
@@ -30,7 +30,10 @@ READ_BYTES = 1 << 18
 LENGTH = re.compile(rb"\r\ncontent-length: *(\d+)\r\n", re.IGNORECASE)
 
 UPSTREAM = "upstream files {{ server {server}; {options} }} server {{"
-PASS_ON = "proxy_pass http://files; proxy_http_version 1.1;"
+PASS_ON = "proxy_pass {scheme}://files; proxy_http_version 1.1;"
+# The cipher that nodes use between each other.
+ENCRYPTED = (" ssl; ssl_certificate {}; ssl_certificate_key {};"
+             " ssl_ciphers ECDHE-ECDSA-AES128-GCM-SHA256;")  # fmt: skip
 # Makes nginx keep its connections to the file server open.
 FOR_FILES = ("keepalive 16;", 'proxy_set_header Connection "";')
 # Buffering would delay streams. Connections are not kept, because the model server closes them.
@@ -46,22 +49,29 @@ class Files(Nginx):
 
 
 class Proxy(Files):
-    """nginx as a proxy. `options` are its settings for the server and for requests."""
+    """nginx as a proxy. `options` are its settings for the server and for requests. `scheme` is
+    how it speaks to the server. With a `certificate` (chain and key), its clients use TLS."""
 
-    def __init__(self, folder, server, options):
-        self.server = server
-        self.options = options
+    def __init__(self, folder, server, options, scheme="http", certificate=None):
+        self.server, self.options = server, options
+        self.scheme, self.certificate = scheme, certificate
         super().__init__(folder, "/nowhere")
 
     def command(self):
         command = super().command()
         path = pathlib.Path(command[-1])
         upstream = UPSTREAM.format(server=self.server, options=self.options[0])
-        text = path.read_text().replace("server {", upstream)
-        path.write_text(
-            text.replace("root /nowhere;", f"location / {{ {PASS_ON} {self.options[1]} }}")
-        )
+        location = f"location / {{ {PASS_ON.format(scheme=self.scheme)} {self.options[1]} }}"
+        text = path.read_text().replace("server {", upstream).replace("root /nowhere;", location)
+        if self.certificate is not None:
+            port = f":{self.port}"
+            text = text.replace(f"{port};", port + ENCRYPTED.format(*self.certificate))
+        path.write_text(text)
         return command
+
+    def answers(self):
+        socket.create_connection(("127.0.0.1", self.port), 1).close()
+        return True
 
 
 class Line:
@@ -182,21 +192,20 @@ def ways_to(folder, address, options=FOR_FILES):
 @contextlib.contextmanager
 def ways_to_server(folder):
     """Starts a server with a small and a large file. Yields the routes of ways_to(), plus one
-    through relay.c, which shows the minimum cost of two hops."""
+    through two proxies with TLS between them, as between two nodes."""
     with contextlib.ExitStack() as stack:
         root = memory_folder(stack)
         (root / "small").write_bytes(b"x" * SMALL_BYTES)
         (root / "large").write_bytes(b"x" * LARGE_BYTES)
         server = stack.enter_context(contextlib.closing(Files(folder, root)))
         address = f"127.0.0.1:{server.port}"
-        relay = stack.enter_context(
-            subprocess.Popen(
-                [helper("relay"), address], stdin=subprocess.PIPE, stdout=subprocess.PIPE
-            )
-        )
-        port = int(relay.stdout.readline())
+        certificate = Authority(folder / "proxies").sign("near")
+        near = Proxy(folder, address, FOR_FILES, certificate=certificate)
+        stack.callback(near.close)
+        far = Proxy(folder, f"127.0.0.1:{near.port}", FOR_FILES, scheme="https")
+        stack.callback(far.close)
         ways = stack.enter_context(ways_to(folder, address))
-        yield {**ways, "relays": (f"127.0.0.1:{port}", "")}
+        yield {**ways, "proxies": (f"127.0.0.1:{far.port}", "")}
 
 
 def words_of_model(folder, seconds):
@@ -231,16 +240,12 @@ def words_of_model(folder, seconds):
 def passing_on(folder, seconds):
     seconds = seconds or SECONDS
 
-    def measured(name, address, prefix):
+    def measured(address, prefix):
         first = first_byte_us(address, f"{prefix}/small", seconds)
-        if name == "relays":  # relays forward only what fits into a datagram
-            return {"first": first}
         return {"first": first, "rate": megabytes_per_s(address, f"{prefix}/large", seconds)}
 
     with ways_to_server(folder) as ways:
-        seen = in_turns(
-            {name: lambda name=name, way=way: measured(name, *way) for name, way in ways.items()}
-        )
+        seen = in_turns({name: lambda way=way: measured(*way) for name, way in ways.items()})
     rows = []
     for what, key, demands in (
         (f"{SMALL_BYTES} bytes, us to the first byte", "first", ("ratio <= 1", "ratio <= 1.5")),
@@ -255,7 +260,6 @@ def passing_on(folder, seconds):
             rows.append(
                 row(f"{what}, {way}", column(seen, name, key), nginx, "nginx as a proxy", demand)
             )
-    least = column(seen, "relays", "first")
-    rows.insert(3, row("the same way with relays that do nothing else, us", least,
-                       column(seen, "nginx", "first"), "nginx as a proxy"))  # fmt: skip
+        rows.append(row("  the same, beside two proxies", column(seen, "two", key),
+                        column(seen, "proxies", key), "two nginx with TLS between"))  # fmt: skip
     return rows
