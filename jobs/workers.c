@@ -52,14 +52,13 @@ static bool worker_suits(const struct jobs *jobs, const struct worker *worker,
 
 /* --- Queries --- */
 
+/* Returns the query's hash for the table. Its key need not be secret, because the table holds at
+ * most JOB_KINDS_MAX queries. */
 static uint64_t query_short(struct span query)
 {
-    struct hash hash;
-    uint64_t value;
+    static const uint8_t key[HASH_SHORT_KEY_BYTES];
 
-    hash_of("job-query", query.data, query.len, &hash);
-    memcpy(&value, hash.bytes, sizeof value);
-    return value;
+    return hash_short(query.data, query.len, key);
 }
 
 static void kind_free(struct jobs *jobs, struct kind *kind)

@@ -16,8 +16,11 @@
 void *mem_alloc(size_t bytes)
 {
     assert(bytes > 0);
-    if (bytes <= AT_HAND_BYTES)
-        return memset(mem_resize(NULL, bytes), 0, bytes);
+    if (bytes <= AT_HAND_BYTES) {
+        /* Without `volatile`, the compiler would turn these two calls into one of calloc. */
+        void *volatile small = mem_resize(NULL, bytes);
+        return memset(small, 0, bytes);
+    }
     void *fresh = calloc(1, bytes);
     if (fresh == NULL)
         abort();

@@ -104,6 +104,8 @@ static bool path_is(struct span path, const struct route *route, struct span *id
 {
     const char *pattern = route->path;
 
+    if (path.len > 1 && path.data[1] != (uint8_t)pattern[1]) /* rules out most routes quickly */
+        return false;
     /* Fast path, since most routes have no "{...}". Skip it for a route that has one, because `id`
      * must be set even if the path contains that placeholder literally. */
     if (path.len == route->len && memcmp(path.data, pattern, path.len) == 0 &&
