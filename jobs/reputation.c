@@ -245,7 +245,8 @@ void history_add(struct job_history *history, int64_t now_ms, uint32_t asker,
     if (outcome == OUTCOME_ANSWERED)
         sum->answered++;
     history_share(history, now_ms);
-    sum->share = share_of(history);
+    bool has_one_asker = (sum->askers & (sum->askers - 1)) == 0; /* usual, and quick to compute */
+    sum->share = has_one_asker ? (uint8_t)(100 * sum->answered / sum->jobs) : share_of(history);
     sum->usual = usual_of(history);
     sum->last = outcome;
     sum->last_ms = now_ms;

@@ -225,8 +225,7 @@ static void job_search_free(struct job_search *search)
 
 static void answer_job(struct api *api, uint64_t job, const struct job_nodes *places)
 {
-    struct job_peer_query *names =
-        places->count == 0 ? NULL : mem_alloc(places->count * sizeof *names);
+    struct job_peer_query names[JOB_PLACES_MAX];
     struct job_place found[JOB_PLACES_MAX];
 
     for (size_t i = 0; i < places->count; i++) {
@@ -238,7 +237,6 @@ static void answer_job(struct api *api, uint64_t job, const struct job_nodes *pl
         found[i].query = span_of(names[i].text, names[i].len);
     }
     jobs_found(api->work->jobs, api->http.now_ms, job, found, places->count, places->is_moving);
-    mem_free(names);
 }
 
 /* Passes on the results and frees the search. The callback may free the struct that contains

@@ -196,9 +196,10 @@ static void upstream_conn_answer(struct upstream_conn *conn, enum job_part part)
     struct http_response *response = &conn->response;
     struct upstream *upstream = conn->upstream;
     struct job_content answer = {.kind = BODY_BYTES, .body = response->body};
+    char room[4 * HTTP_HEAD_MAX_BYTES];
     struct buffer headers;
 
-    buffer_init(&headers, 4 * HTTP_HEAD_MAX_BYTES);
+    buffer_init_in(&headers, room, sizeof room);
     if (!conn->has_spoken) {
         answer.status = response->status;
         upstream_headers_write(&headers, &answer, buffer_span(&response->headers), &conn->content,
@@ -206,7 +207,6 @@ static void upstream_conn_answer(struct upstream_conn *conn, enum job_part part)
     }
     conn->has_spoken = true;
     upstream_conn_say(conn, part, &answer);
-    buffer_free(&headers);
 }
 
 /* Returns true for Server-Sent Events. After those, llama.cpp closes the connection without having

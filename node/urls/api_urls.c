@@ -96,6 +96,7 @@ static void url_pass_on(struct api *api, const struct api_call *call, struct spa
                         bool repeats)
 {
     const struct http_request *request = call->request;
+    char headers_room[2 * HTTP_HEAD_MAX_BYTES], target_room[HTTP_HEAD_MAX_BYTES + 2];
     struct buffer headers, target;
     struct job_content content = {.method = span_of_text(request->method_name),
                                   .type = request->headers[HEADER_CONTENT_TYPE],
@@ -119,8 +120,8 @@ static void url_pass_on(struct api *api, const struct api_call *call, struct spa
         content.body.len = JOB_PIECE_BYTES;
         content.kind = BODY_BYTES;
     }
-    buffer_init(&headers, 2 * HTTP_HEAD_MAX_BYTES);
-    buffer_init(&target, HTTP_HEAD_MAX_BYTES + 2);
+    buffer_init_in(&headers, headers_room, sizeof headers_room);
+    buffer_init_in(&target, target_room, sizeof target_room);
     content.path = url_target(&target, call);
     if (url_request_headers(&headers, request, api->options.http_url, prefix_of(call))) {
         content.headers = buffer_span(&headers);
@@ -131,8 +132,6 @@ static void url_pass_on(struct api *api, const struct api_call *call, struct spa
     } else {
         api_error(api, call->exchange, 431, "the request has more than 100 headers");
     }
-    buffer_free(&headers);
-    buffer_free(&target);
 }
 
 /* Returns true if the request can be sent to a worker now. Otherwise the request has been answered
@@ -154,7 +153,7 @@ static bool url_is_ready(struct api *api, const struct api_call *call)
  * models look like a single server. */
 void api_at(struct api *api, const struct api_call *call)
 {
-    char room[MODEL_ROOM_BYTES];
+    char room[MODEL_ROOM_BYTES], query_room[JOB_QUERY_MAX_BYTES];
     struct api_call chosen = *call;
     struct buffer query;
 
@@ -162,7 +161,7 @@ void api_at(struct api *api, const struct api_call *call)
         return;
     const struct model_choice choice = model_choose(api, call->id, call->request->body, room);
     chosen.id = choice.kind;
-    buffer_init(&query, JOB_QUERY_MAX_BYTES);
+    buffer_init_in(&query, query_room, sizeof query_room);
     buffer_add_text(&query, "archetype=");
     percent_encode(&query, choice.kind);
     if (choice.model.len > 0) {
@@ -176,7 +175,6 @@ void api_at(struct api *api, const struct api_call *call)
     /* Running a model has no side effects, so even a POST can be repeated. */
     url_pass_on(api, &chosen, buffer_span(&query),
                 choice.model.len > 0 || is_idempotent(call->request));
-    buffer_free(&query);
 }
 
 /* If the peer has no HTTP server, accepts only POST. Browsers preload and repeat GET requests, and
@@ -184,6 +182,7 @@ void api_at(struct api *api, const struct api_call *call)
 void api_to(struct api *api, const struct api_call *call)
 {
     const struct view_peer *peer = view_peer_find(&api->view, call->id);
+    char query_room[JOB_QUERY_MAX_BYTES];
     struct buffer query;
 
     if (!url_is_ready(api, call))
@@ -196,9 +195,8 @@ void api_to(struct api *api, const struct api_call *call)
                         "this peer does jobs, and has no server", call->id);
         return;
     }
-    buffer_init(&query, JOB_QUERY_MAX_BYTES);
+    buffer_init_in(&query, query_room, sizeof query_room);
     buffer_add_text(&query, "=");
     buffer_add_span(&query, call->id);
     url_pass_on(api, call, buffer_span(&query), is_idempotent(call->request));
-    buffer_free(&query);
 }
