@@ -70,7 +70,6 @@ static bool index_complete(struct api *api)
     static const struct peer_query all;
     struct selection selection;
     struct view_peer *peer;
-    size_t looks = 0;
 
     if (catalogue->is_whole)
         return true;
@@ -79,7 +78,8 @@ static bool index_complete(struct api *api)
     pass_begin(&selection, api, &all, catalogue->behind);
     while ((peer = selection_next(&selection)) != NULL) {
         peer_index_put(catalogue->index, peer->record);
-        if (step_is_over(api, &looks)) {
+        /* The time is checked after every peer, because one with unknown words takes 0.15 ms. */
+        if (http_step_is_over(&api->http)) {
             pass_leave(&catalogue->behind, peer->record);
             return false;
         }

@@ -2,8 +2,8 @@
 /* catalogue.h - searches the registered peers, as defined by Agentic Resource Discovery (ARD)
  *
  * The routes in api_catalogue.c start a search. It runs in steps, so that a search of many peers
- * does not block the thread. The first search also builds an index, which takes seconds for a
- * million peers. From then on, the index is updated whenever a peer changes. All searches run on
+ * does not block the thread. The first search also builds an index, which takes seconds for
+ * 100,000 peers. From then on, the index is updated whenever a peer changes. All searches run on
  * the first HTTP thread, so that a single index is enough. */
 #pragma once
 

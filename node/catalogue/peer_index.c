@@ -9,24 +9,31 @@
 #include "crypto/hash.h"
 #include "crypto/key.h"
 #include "gossip/base/mem.h"
+#include "node/base/ascii.h"
 #include "node/catalogue/profile.h"
 
 /* Parameters of the BM25 ranking: a higher K1 rewards repeated words, and a higher B penalises long
  * profiles. `make bench-search` shows the effect. */
-#define BM25_K1 2.0f
-#define BM25_B  0.75f
+#define BM25_K1 1.2f
+#define BM25_B  0.5f
 
 /* A profile with the same meaning as the search text scores like one with this many rare words in
- * common. Similarities below MEANING_MIN do not count, because any two texts are a little alike. */
-#define MEANING_WEIGHT 8
-#define MEANING_MIN    0.15f
+ * common. A profile without a common word needs the similarity MEANING_MIN to be found, because any
+ * two texts are a little alike. */
+#define MEANING_WEIGHT 10
+#define MEANING_MIN    0.2f
+#define MEANING_GOOD   0.5f /* the similarity of a good match */
 
 #define NAME_WEIGHT 2 /* a word in a name or an archetype counts as two occurrences */
+
+/* Maximum number of unknown words to guess at in one profile or search text. Without a limit,
+ * profiles in other languages would take many times as long to index. */
+#define GUESSED_MAX 4
 
 /* --- The words of one peer --- */
 
 struct word_list {
-    size_t count, length;
+    size_t count, length, tries_left;
     uint32_t words[PEER_WORDS_MAX];
     struct meaning_sum meaning;
 };
@@ -49,13 +56,14 @@ static void word_list_add_word(struct word_list *list, uint32_t word, uint32_t w
 
 static void word_list_add(struct word_list *list, struct span text, uint32_t weight)
 {
-    struct words words = {.text = text};
+    struct words words = {.text = text, .tries_left = list->tries_left};
     uint32_t word;
 
     while ((word = word_next(&words)) != 0) {
         word_list_add_word(list, word, weight);
         meaning_add(&list->meaning, words.spelling, (int32_t)weight);
     }
+    list->tries_left = words.tries_left;
 }
 
 static void word_list_fill(struct word_list *list, const struct profile *profile)
@@ -63,9 +71,10 @@ static void word_list_fill(struct word_list *list, const struct profile *profile
     const struct peer_description *peer = &profile->record.peer;
 
     list->count = list->length = 0;
+    list->tries_left = GUESSED_MAX;
     list->meaning = (struct meaning_sum){0};
     word_list_add(list, peer->peer_id, NAME_WEIGHT);
-    if (!span_equal(profile->name, peer->peer_id))
+    if (!ascii_equal_nocase(profile->name, peer->peer_id))
         word_list_add(list, profile->name, NAME_WEIGHT);
     for (size_t i = 0; i < peer->archetype_count; i++)
         word_list_add(list, peer->archetypes[i], NAME_WEIGHT);
@@ -209,7 +218,7 @@ static float word_weight(float peers, float having)
 
 void question_read(struct question *question, const struct peer_index *index, struct span text)
 {
-    struct words words = {.text = text};
+    struct words words = {.text = text, .tries_left = GUESSED_MAX};
     struct meaning_sum meaning = {0};
     size_t peers = index->by_id.count;
 
@@ -223,28 +232,28 @@ void question_read(struct question *question, const struct peer_index *index, st
 
         if (word == 0)
             break;
-        meaning_add(&meaning, words.spelling, 1);
+        float having = (float)index->counts[word >> (WORD_BITS - 16)];
+        /* A word that many peers have counts less for the meaning, too. The factor 16 makes the
+         * weight precise enough as an integer. */
+        meaning_add(&meaning, words.spelling,
+                    1 + (int32_t)(16 * word_weight((float)peers, having > 1 ? having : 1)));
         if (question_has(question, word))
             continue;
         question->count++;
         question->mask |= (uint64_t)1 << (word & 63);
         question->words[at] = word;
-        question->weights[at] =
-            word_weight((float)peers, (float)index->counts[word >> (WORD_BITS - 16)]);
-        question->best += word_points(question, at, 1, question->length_mean);
+        question->weights[at] = word_weight((float)peers, having);
+        question->words_best += word_points(question, at, 1, question->length_mean);
     }
     question->meaning = meaning_of(&meaning);
     question->meaning_weight = MEANING_WEIGHT * word_weight((float)peers, 1);
-    /* A good match has half the maximum similarity. The maximum is the similarity of the question
-     * to itself: 1, or 0 if none of its words has a known meaning. */
-    question->best +=
-        question->meaning_weight * meaning_similarity(&question->meaning, &question->meaning) / 2;
+    question->best = question->words_best + question->meaning_weight * MEANING_GOOD;
 }
 
 float question_score(const struct question *question, const struct indexed_peer *peer)
 {
-    float alike = meaning_similarity(&question->meaning, &peer->meaning) - MEANING_MIN;
-    float points = alike > 0 ? question->meaning_weight * alike : 0;
+    float alike = meaning_similarity(&question->meaning, &peer->meaning);
+    float points = 0;
 
     for (size_t i = 0; i < peer->word_count; i++) {
         uint32_t word = peer->words[i] >> 8;
@@ -255,5 +264,10 @@ float question_score(const struct question *question, const struct indexed_peer 
             if (question->words[at] == word)
                 points += word_points(question, at, (float)(peer->words[i] & 0xff), peer->length);
     }
-    return points;
+    if (points == 0)
+        return alike < MEANING_MIN ? 0 : question->meaning_weight * alike;
+    /* Common words guarantee a share of the similarity. Otherwise a peer that has all the words
+     * would rank low if its other words, such as its name, mean something else. */
+    float least = MEANING_GOOD * points / question->words_best;
+    return points + question->meaning_weight * (alike > least ? alike : least);
 }

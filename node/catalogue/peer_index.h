@@ -5,7 +5,7 @@
  * profile. Meanings are compared with meaning.h.
  *
  * The index stores a list of words for each peer, not a list of peers for each word, so that a
- * changed peer needs only one update. A search therefore has to check all peers, which takes 0.1 s
+ * changed peer needs only one update. A search therefore has to check all peers, which takes 0.2 s
  * for a million of them. It can be interrupted at any point. */
 #pragma once
 
@@ -57,6 +57,7 @@ struct question {
     uint32_t words[QUESTION_WORDS_MAX];
     float weights[QUESTION_WORDS_MAX];
     float length_mean;
+    float words_best; /* the part of `best` that is for common words */
     struct meaning meaning;
     float meaning_weight;
     /* Score of a good match: an average-length profile that contains each word once, and has a

@@ -8,14 +8,13 @@
 #include <string.h>
 
 #include "node/base/ascii.h"
+#include "node/catalogue/meaning.h"
 
-#define WORD_MAX_BYTES 24 /* further letters are ignored */
-#define STEM_MAX_BYTES 6  /* "financ" stands for finance, financial and financing */
-
-struct word {
-    char text[WORD_MAX_BYTES + 1];
-    size_t len;
-};
+#define STEM_MAX_BYTES 6 /* "financ" stands for finance, financial and financing */
+/* Minimum lengths of an unknown word to guess at, and of a known word inside it. Shorter ones
+ * resemble too many words by chance. */
+#define GUESSED_MIN_BYTES 6
+#define PART_MIN_BYTES    4
 
 /* Stop words: frequent words that do not help a search. Sorted for bsearch(). */
 static const char *const empty_words[] = {
@@ -48,13 +47,19 @@ static bool is_letter(uint8_t byte)
     return (lower >= 'a' && lower <= 'z') || (byte >= '0' && byte <= '9') || byte >= 0x80;
 }
 
-/* Returns true if a new word begins at `at` inside a name such as "WebSearch" or "PDFReader". */
+static bool is_lower_at(struct span text, size_t at)
+{
+    return at < text.len && text.data[at] >= 'a' && text.data[at] <= 'z';
+}
+
+/* Returns true if a new word begins at `at` inside a name such as "WebSearch" or "PDFReader". The
+ * plural "PDFs" is one word. */
 static bool begins_inside(struct span text, size_t at)
 {
     if (!is_upper(text.data[at]))
         return false;
     return !is_upper(text.data[at - 1]) ||
-           (at + 1 < text.len && text.data[at + 1] >= 'a' && text.data[at + 1] <= 'z');
+           (is_lower_at(text, at + 1) && (text.data[at + 1] != 's' || is_lower_at(text, at + 2)));
 }
 
 /* Reads the next word and converts it to lower case. Returns false at the end. */
@@ -141,14 +146,95 @@ static uint32_t stem_hash(const struct word *word)
     return hash == 0 ? 1 : hash;
 }
 
+/* --- Guesses at unknown words --- */
+
+static bool word_is_known(const struct word *word)
+{
+    return meaning_is_known(word_hash(word, WORD_MAX_BYTES));
+}
+
+/* Replaces `cut` letters of the word, from position `at`, by the text `put`. If that makes a known
+ * word, adds it to the guesses and returns true. */
+static bool guess(struct words *words, const struct word *word, size_t at, size_t cut,
+                  const char *put)
+{
+    struct word *other = &words->guesses[words->guess_count];
+    size_t put_len = strlen(put);
+
+    other->len = word->len - cut + put_len;
+    assert(other->len <= WORD_MAX_BYTES);
+    memcpy(other->text, word->text, at);
+    memcpy(other->text + at, put, put_len);
+    memcpy(other->text + at + put_len, word->text + at + cut, word->len - at - cut + 1);
+    if (!word_is_known(other))
+        return false;
+    words->guess_count++;
+    return true;
+}
+
+/* Guesses that two letters are swapped, that one is missing, or that one is too many. */
+static bool guess_typo(struct words *words, const struct word *word)
+{
+    for (size_t at = 0; at + 1 < word->len; at++)
+        if (guess(words, word, at, 2, (char[]){word->text[at + 1], word->text[at], '\0'}))
+            return true;
+    for (size_t at = 0; at <= word->len; at++)
+        for (char letter[] = "a"; letter[0] <= 'z'; letter[0]++)
+            if (guess(words, word, at, 0, letter))
+                return true;
+    for (size_t at = 0; at < word->len; at++)
+        if (guess(words, word, at, 1, ""))
+            return true;
+    return false;
+}
+
+/* Guesses that the word consists of exactly two known words. */
+static bool guess_halves(struct words *words, const struct word *word)
+{
+    for (size_t at = word->len - PART_MIN_BYTES; at >= PART_MIN_BYTES; at--) {
+        if (guess(words, word, at, word->len - at, "") && guess(words, word, 0, at, ""))
+            return true;
+        words->guess_count = 0;
+    }
+    return false;
+}
+
+/* Guesses the longest known word at the start of the word, and the longest at the end of the rest.
+ * Either may be missing. */
+static void guess_parts(struct words *words, const struct word *word)
+{
+    size_t at = word->len - 1;
+
+    while (at >= PART_MIN_BYTES && !guess(words, word, at, word->len - at, ""))
+        at--;
+    if (at < PART_MIN_BYTES)
+        at = 1;
+    while (at + PART_MIN_BYTES <= word->len && !guess(words, word, 0, at, ""))
+        at++;
+}
+
+/* Returns true for an unknown word that may be English. Words with digits are usually IDs. */
+static bool is_worth_guessing(const struct word *word)
+{
+    return word->len >= GUESSED_MIN_BYTES && word->len < WORD_MAX_BYTES &&
+           strspn(word->text, "abcdefghijklmnopqrstuvwxyz") == word->len && !word_is_known(word);
+}
+
 uint32_t word_next(struct words *words)
 {
     struct word word;
 
     do {
-        if (!word_read(words, &word))
+        if (words->guess_count > 0)
+            word = words->guesses[--words->guess_count];
+        else if (!word_read(words, &word))
             return 0;
     } while (is_empty_word(&word));
+    if (words->tries_left > 0 && is_worth_guessing(&word)) {
+        words->tries_left--;
+        if (!guess_typo(words, &word) && !guess_halves(words, &word))
+            guess_parts(words, &word);
+    }
     words->spelling = word_hash(&word, WORD_MAX_BYTES);
     word_strip_plural(&word);
     word_strip_verb(&word);

@@ -79,6 +79,33 @@ Test(catalogue, finds_peers_that_mean_the_same_in_other_words)
     cr_assert_str_eq(names_for("Unterkunft"), "");
 }
 
+Test(catalogue, finds_peers_despite_typos_and_joined_words)
+{
+    some_peers();
+    stage_peer(stage, STAGE_OTHER, "bikerental", "shop", "{}");
+    cr_assert_str_eq(names_for("bicycle"), "bikerental ");
+    cr_assert_str_eq(names_for("hotells"), names_for("hotels"));
+}
+
+Test(catalogue, a_word_that_most_peers_have_hardly_counts_for_the_meaning)
+{
+    stage_peer(stage, STAGE_OTHER, "a", "", "{\"about\":\"Hotel\"}");
+    stage_peer(stage, STAGE_OTHER, "b", "", "{\"about\":\"Hotel invoices\"}");
+    stage_peer(stage, STAGE_OTHER, "c", "", "{\"about\":\"Hotel jobs\"}");
+    stage_peer(stage, STAGE_OTHER, "d", "", "{\"about\":\"Hotel recipes, menus and wine\"}");
+    cr_assert_eq(names_for("hotel cook")[0], 'd');
+}
+
+Test(catalogue, the_whole_similarity_counts_once_a_peer_is_found)
+{
+    stage_peer(stage, STAGE_OTHER, "a", "", "{\"about\":\"Hotel\"}");
+    stage_peer(stage, STAGE_OTHER, "b", "", "{\"about\":\"Compiler\"}");
+    json_t *results = search("{\"query\":{\"text\":\"motel\"}}");
+
+    cr_assert_eq(json_array_size(results), 1);
+    cr_assert(json_has(json_array_get(results, 0), "{\"score\":100}"));
+}
+
 Test(catalogue, follows_what_happens_after_the_first_search)
 {
     some_peers();
@@ -171,6 +198,7 @@ Test(catalogue, many_steps_find_what_one_does)
     stage->api.http.until_us = 0; /* make searches take many steps */
     struct http_conn *conn = asked("review"), *leaves = asked("cook");
     size_t steps = 0;
+    cr_assert_eq(stage->api.catalogue->index->by_id.count, 2, "each search has indexed one peer");
     for (; stage_step(stage); steps++)
         if (steps == 3)
             stage_disconnect(leaves);

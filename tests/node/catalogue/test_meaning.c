@@ -41,6 +41,24 @@ Test(meaning, texts_without_a_common_word_can_be_alike)
                              pairs[j][1]);
 }
 
+Test(meaning, names_of_places_have_a_meaning)
+{
+    cr_expect_gt(alike("Tokyo", "Japan"), alike("Tokyo", "Portugal") + 0.1f);
+}
+
+Test(meaning, a_noun_counts_more_than_a_verb)
+{
+    cr_expect_gt(alike("explain the invoice", "invoice"),
+                 alike("explain the invoice", "explain") + 0.3f);
+}
+
+/* The first and the last entry of meanings.bin are where a look-up could leave the table. */
+Test(meaning, hashes_at_both_ends_are_unknown)
+{
+    cr_expect_not(meaning_is_known(0));
+    cr_expect_not(meaning_is_known(UINT32_MAX));
+}
+
 Test(meaning, the_same_text_is_most_alike)
 {
     cr_expect_float_eq(alike("Weather forecast", "FORECAST, weather!"), 1, 0.03);

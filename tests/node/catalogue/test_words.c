@@ -56,6 +56,53 @@ Test(words, words_of_any_question_are_left_out)
     cr_assert_eq(words_of(span_of("", 0), words, 4), 0);
 }
 
+Test(words, the_plural_of_an_abbreviation_is_one_word)
+{
+    cr_assert(are_alike("PDFs and GPUs", "pdfs gpus"));
+    cr_assert(are_alike("AIAssistant", "ai assistant"));
+}
+
+/* Returns true if the text, with guesses for `tries` unknown words, has the words of `expected`. */
+static bool is_read_as(const char *text, size_t tries, const char *expected)
+{
+    struct words ours = {.text = span_of_text(text), .tries_left = tries};
+    struct words theirs = {.text = span_of_text(expected)};
+    uint32_t word;
+
+    do {
+        word = word_next(&ours);
+        if (word != word_next(&theirs) || ours.spelling != theirs.spelling)
+            return false;
+    } while (word != 0);
+    return true;
+}
+
+Test(words, a_typo_is_followed_by_the_word_that_was_meant)
+{
+    cr_expect(is_read_as("transalte", 1, "transalte translate"));
+    cr_expect(is_read_as("umbrela", 1, "umbrela umbrella"));
+    cr_expect(is_read_as("forecastt", 1, "forecastt forecast"));
+}
+
+Test(words, an_unknown_compound_is_followed_by_its_parts)
+{
+    cr_expect(is_read_as("bikerental hotel", 1, "bikerental rental bike hotel"));
+    cr_expect(is_read_as("invoicexq", 1, "invoicexq invoice"));
+    cr_expect(is_read_as("xqinvoice", 1, "xqinvoice invoice"));
+    cr_expect(is_read_as("notebook invoice7f3a", 1, "notebook invoice7f3a"));
+}
+
+Test(words, guesses_are_limited)
+{
+    cr_expect(is_read_as("weather umbrela transalte", 1, "weather umbrela umbrella transalte"));
+    for (size_t len = 1; len <= WORD_MAX_BYTES + 1; len++) {
+        char text[WORD_MAX_BYTES + 2] = "";
+
+        memset(text, 'q', len);
+        cr_expect(is_read_as(text, 1, text), "%s", text);
+    }
+}
+
 /* Cuts random texts between two words. Both parts together must have the same words as the whole
  * text. SEED=N runs only this seed. */
 Test(words, a_text_has_the_words_of_its_parts)
