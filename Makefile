@@ -80,8 +80,8 @@ $(BUILD)/%.o: %.c $(BUILD)/flags | packages
 	$(call say,CC)
 	$(Q)mkdir -p $(@D) && $(COMPILE) $(EXACT) $(DEFINES) -MMD -MP -c -o $@ $<
 
-# meaning.c embeds this file, which contains word vectors for the search. meanings.py generates it.
-$(BUILD)/node/catalogue/meaning.o: node/catalogue/meanings.bin
+# meaning.c embeds the word vectors for the search, which meanings.py generates, and their licences.
+$(BUILD)/node/catalogue/meaning.o: node/catalogue/meanings.bin debian/copyright
 
 # The commit shown by --version, with "-dirty" if tracked files have been modified. Empty outside a
 # git checkout; --git-dir keeps git from searching parent directories for one. --no-optional-locks

@@ -21,10 +21,11 @@ struct word_vector {
     uint8_t steps[STEP_BYTES]; /* 2 bits per dimension, meaning -3, -1, 1 or 3 */
 };
 
-/* Embeds meanings.bin with the assembler, because C11 has no #embed. */
+/* Embeds meanings.bin with the assembler, because C11 has no #embed. The notices of its sources
+ * follow it, because WordNet's licence wants them in every copy, and nodes are copied alone. */
 __asm__(".pushsection .rodata\n"
         "meanings:\n.incbin \"node/catalogue/meanings.bin\"\n"
-        "meanings_end:\n.byte 0\n.popsection");
+        "meanings_end:\n.incbin \"debian/copyright\"\n.byte 0\n.popsection");
 extern const uint8_t meanings[] __attribute__((visibility("hidden")));
 extern const uint8_t meanings_end[] __attribute__((visibility("hidden")));
 
