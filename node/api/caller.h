@@ -38,7 +38,7 @@ struct caller {
 /* Error message for a stranger that tries to reach an agent. */
 #define STRANGER_REFUSAL                                                                     \
     "Origin: pages of other sites may not use agents or their servers; name this site with " \
-    "--cors-origin"
+    "--cors-origin, or with --http-url if it is the node's own"
 
 /* --- Cache of verified tokens: verifying one takes 40 us --- */
 
