@@ -275,7 +275,7 @@ void messages_turn(struct api *api)
 bool message_send(struct api *api, struct http_exchange *exchange, const struct caller *caller,
                   struct span from, struct span to, struct span data)
 {
-    /* Whoever has this name by the time the message arrives may be an agent. */
+    /* The name may belong to an agent by the time the message arrives. */
     if (exchange != NULL && !caller_may_reach_agents(api, exchange, caller))
         return false;
     struct message_store *store = &api->messages->store;
