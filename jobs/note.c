@@ -60,8 +60,8 @@ struct letter *note_write(const struct note *note)
     number_put(head + 2, note->job, 8);
     number_put(head + 10, note->number, 4);
     number_put(head + 14, note->query.len, 2);
-    if (note->query.len ==
-        0) /* as for parts of answers, which are long: letter_new would zero them */
+    /* Parts of answers have no query, and may be long. Avoid letter_new, which would zero them. */
+    if (note->query.len == 0)
         return letter_of_parts(span_of(head, sizeof head), note->text);
     struct letter *letter =
         letter_new(span_of("", 0), span_of("", 0), HEAD_BYTES + note->query.len + note->text.len);
