@@ -163,6 +163,15 @@ bool caller_rate_ok(struct api *api, struct http_exchange *exchange, const struc
     return pace_allows(api, exchange, kind, caller_wait_s(api, caller, kind));
 }
 
+static bool is_strangers_request(const struct api *api, const struct http_request *request,
+                                 bool has_token)
+{
+    const struct api_options *options = &api->options;
+
+    return has_token ? origin_refusal(request, options->cors_origin, &options->names) != NULL
+                     : origin_is_stranger(request, options->cors_origin, &options->names);
+}
+
 /* Identifies a request's client by its address and access token. Checks the address's rate limit
  * first, because verifying an invalid token is slow: it may be compared with every key. */
 bool caller_identify(struct api *api, struct http_request *request, struct http_exchange *exchange,
@@ -178,11 +187,9 @@ bool caller_identify(struct api *api, struct http_request *request, struct http_
         *caller = caller_for(api, token);
     caller->address = address;
     caller->holder = http_client_number(&request->from);
-    if (caller->claims == NULL) {
-        caller->is_stranger =
-            origin_is_stranger(request, api->options.cors_origin, &api->options.names);
+    caller->is_stranger = is_strangers_request(api, request, caller->claims != NULL);
+    if (caller->claims == NULL)
         return true;
-    }
     caller->token = limiter_token(api->options.pace, span_of_text(caller->claims->id));
     caller->holder = claims_number(caller->claims);
     return pace_allows(api, exchange, RATE_REQUESTS,

@@ -30,8 +30,9 @@ struct caller {
     /* Claims of the access token, valid until the next request. NULL if there is no valid token. */
     const struct claims *claims;
     const char *fault; /* why the access token is invalid, or NULL if it is valid or missing */
-    /* The client is a web page without an access token, from a site that --cors-origin does not
-     * name. Anybody can write such a page, so it must not be able to make an agent act. */
+    /* The client is a web page from a site that --cors-origin does not name. Anybody can write such
+     * a page, so it must not be able to make an agent act. A page with an access token is no
+     * stranger, provided that --cors-origin lets it change data. */
     bool is_stranger;
 };
 

@@ -186,6 +186,9 @@ def test_pages_of_a_site_that_is_named_or_have_a_token_may_ask_agents(cluster: C
             url = at.url("/v1/peers/kai/ask?wait")
             answer = requests.post(url, "Hi", headers={"Origin": EVIL, **headers}, timeout=20)
             assert answer.text == "Hi"
+        elsewhere = {"Origin": "https://elsewhere.example", "X-Api-Key": token}
+        for path in ("/to/kai/", "/v1/peers/mia/messages"):
+            assert named.get(path, headers=elsewhere).status_code == 403, path
 
 
 def test_a_browser_says_which_option_a_page_needs(cluster: Cluster, tmp_path: Any) -> None:
