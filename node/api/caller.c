@@ -163,6 +163,8 @@ bool caller_rate_ok(struct api *api, struct http_exchange *exchange, const struc
     return pace_allows(api, exchange, kind, caller_wait_s(api, caller, kind));
 }
 
+/* Returns the value for caller.is_stranger. A token makes up for a site that --cors-origin allows
+ * only by "*" or "null", but not for one that it keeps out. */
 static bool is_strangers_request(const struct api *api, const struct http_request *request,
                                  bool has_token)
 {

@@ -10,8 +10,8 @@
  * clamped to 127. */
 #define MEANING_LENGTH 450
 
-#define HASH_BYTES 4
-#define STEP_BYTES (MEANING_DIMENSIONS / 4)
+#define SPELLING_BYTES 4 /* size of the hash of a word (struct words.spelling) */
+#define STEP_BYTES     (MEANING_DIMENSIONS / 4)
 
 /* meanings.bin has the sorted, big-endian hashes of all entries, and then a word_vector for each.
  * The hashes are apart so that they fit the CPU's cache. A frequent word has two entries, whose sum
@@ -31,12 +31,12 @@ extern const uint8_t meanings_end[] __attribute__((visibility("hidden")));
 
 static int64_t entry_count(void)
 {
-    return (meanings_end - meanings) / (int64_t)(HASH_BYTES + sizeof(struct word_vector));
+    return (meanings_end - meanings) / (int64_t)(SPELLING_BYTES + sizeof(struct word_vector));
 }
 
 static int64_t hash_at(int64_t at)
 {
-    const uint8_t *hash = meanings + at * HASH_BYTES;
+    const uint8_t *hash = meanings + at * SPELLING_BYTES;
 
     return (uint32_t)hash[0] << 24 | (uint32_t)hash[1] << 16 | (uint32_t)hash[2] << 8 | hash[3];
 }
@@ -77,7 +77,7 @@ static void vector_add(struct meaning_sum *sum, struct word_vector vector, int32
 void meaning_add(struct meaning_sum *sum, uint32_t spelling, int32_t weight)
 {
     int64_t count = entry_count();
-    const struct word_vector *vectors = (const void *)(meanings + count * HASH_BYTES);
+    const struct word_vector *vectors = (const void *)(meanings + count * SPELLING_BYTES);
 
     for (int64_t at = entry_find(spelling); at < count && hash_at(at) == spelling; at++)
         vector_add(sum, vectors[at], weight);

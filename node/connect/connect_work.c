@@ -281,12 +281,11 @@ static void say_result(struct connect *connect, uint64_t run, enum job_part part
                        struct job_content *content, size_t bytes);
 
 /* Answers a job with an error in the worker's place. The worker never sees the job. */
-static bool refuse_job(struct connect *connect, uint64_t run, unsigned status, const char *why)
+static void refuse_job(struct connect *connect, uint64_t run, unsigned status, const char *why)
 {
     struct job_content content = {.error = span_of_text(why), .status = status};
 
     say_result(connect, run, PART_REFUSED, &content, 0);
-    return true;
 }
 
 /* Tells a worker that takes no more jobs how many requests to its HTTP server are still under way,
@@ -341,8 +340,10 @@ static bool worker_gets_job(struct connect *connect, const struct job_action *ac
     struct json_writer json;
 
     if (connect->terms.is_agent && job_content_read(letter_text(act->text), &content) &&
-        content.is_from_stranger)
-        return refuse_job(connect, act->run, 403, STRANGER_REFUSAL);
+        content.is_from_stranger) {
+        refuse_job(connect, act->run, 403, STRANGER_REFUSAL);
+        return true;
+    }
     if (upstream_begin(&connect->upstream, act))
         return true;
     /* Send a malformed job from another node as an empty one: the worker then reports what is
@@ -352,7 +353,8 @@ static bool worker_gets_job(struct connect *connect, const struct job_action *ac
     /* A worker that does not support pieces would mistake the first one for the whole job. */
     if (content.length != 0 && !connect->takes_pieces) {
         job_content_free(&content);
-        return refuse_job(connect, act->run, 413, "this peer takes at most 1 MiB");
+        refuse_job(connect, act->run, 413, "this peer takes at most 1 MiB");
+        return true;
     }
     api_json_begin(api, &json);
     writer_put_string(&json, "type", "job");

@@ -481,7 +481,7 @@ static void upstream_conn_go_on(struct upstream_conn *conn, unsigned ready)
     if (ready & LOOP_WRITE)
         upstream_conn_send(conn);
     else
-        upstream_conn_watch(conn);
+        upstream_conn_watch(conn); /* upstreams_turn may have stopped the watcher */
     if (ready & LOOP_READ)
         upstream_conn_read(conn);
 }
