@@ -2,7 +2,7 @@
 openapi: 3.0.3
 info:
   title: Aurora
-  version: 1.3.0
+  version: 1.4.0
   description: >
     A distributed registry of peers. Every node answers the same API from its own memory. docs/HTTP.md explains it. The
     routes tagged "seed" are frozen. A base path may stand in front of every path: /dev, /staging and /prod by default,

@@ -27,6 +27,7 @@ RELEASES = [
     Release("0.1.0", "5a7336c7d71e39ed923d7184f95c4154acd2a431"),
     Release("1.1.0", "ff5b2804a96c0eb64192f35afa3a448a6370f1b9"),
     Release("1.2.0", "5bdb24ed8da9c4853cda3c6592555cf2ad6fb3d3"),
+    Release("1.3.0", "1f08ed76d61a94f418e48bbfee4187bf6fb2dce4"),
 ]
 TODAY = Release("today", "")
 

@@ -204,7 +204,7 @@ def test_a_requester_sees_what_the_command_does_while_it_works(cluster, tmp_path
 
 def test_a_node_that_knows_no_progress_gets_none(cluster):
     [node] = cluster.start(1)
-    node.replace(program(RELEASES[-1]))
+    node.replace(program(RELEASES[2]))
     with kai(node, "echo reads >&2; cat"):
         requester = Running([node], "--json", "ask", "--to", "kai", "hello")
         requester.wait_line('"data":"hello"')

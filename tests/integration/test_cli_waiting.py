@@ -57,7 +57,7 @@ def test_an_agent_answers_whoever_is_away_by_then(cluster):
     assert agent.stop() == 0
 
 
-@pytest.mark.parametrize("release", RELEASES[1:])
+@pytest.mark.parametrize("release", RELEASES[1:3])
 def test_older_nodes_deliver_as_before(cluster, release):
     [node] = cluster.start(1)
     node.replace(program(release))

@@ -100,7 +100,7 @@ def test_a_client_asks_elsewhere_while_its_node_waits_for_another_job(
     """A job from a node of release 1.2.0 cannot move. So the worker's connection to a stopping node
     stays open until the job is done. The worker's own requests go to another node meanwhile."""
     stopping, other, old = cluster.start(3)
-    old.replace(program(RELEASES[-1]))
+    old.replace(program(RELEASES[2]))
     cluster.wait_all_alive()
     client = kept(make, [stopping, other], archetypes=["review"])
     translator = kept(make, [other], archetypes=["translate"])
@@ -124,7 +124,7 @@ def test_a_client_asks_elsewhere_while_its_node_waits_for_another_job(
 
 def test_a_worker_that_meets_an_older_node_gives_up_its_job(cluster, pipe: Path) -> None:
     asked, first, old = cluster.start(3)
-    old.replace(program(RELEASES[-1]))
+    old.replace(program(RELEASES[2]))
     cluster.wait_all_alive()
     with serving([first, old], "cat", str(pipe)) as server:
         with concurrent.futures.ThreadPoolExecutor() as pool:
@@ -139,7 +139,7 @@ def test_clients_that_meet_an_older_node_give_up_the_job(
     cluster: Cluster, make: Make, pipe: Path
 ) -> None:
     first, old = cluster.start(2)
-    old.replace(program(RELEASES[-1]))
+    old.replace(program(RELEASES[2]))
     cluster.wait_all_alive()
     worker, requester = kept(make, [first, old], archetypes=["review"]), make([first, old])
     worker.work()

@@ -36,13 +36,13 @@ def start(
     old: str = "",
 ) -> list[Node]:
     """Starts a hub and two other nodes, which listen at these addresses. The node named `old` is of
-    the last release."""
+    release 1.2.0."""
     for i, name in enumerate(("hub", "a", "b")):
         options = ["--http", f"10.213.77.{i + 1}:4780"]
         for address in binds[i]:
             options += ["--bind", address]
         prefix = ["ip", "netns", "exec", lan.hosts[i]]
-        cluster.program = program(RELEASES[-1] if name == old else TODAY)
+        cluster.program = program(RELEASES[2] if name == old else TODAY)
         cluster.add(name, options, [seeds[i - 1]] if i else [], wait=False, prefix=prefix)
     for node in cluster.nodes:
         node.wait_ready()

@@ -134,7 +134,7 @@ def test_a_filter_leaves_out_who_fails_but_not_who_is_new(cluster: Any, made: An
 
 def test_nodes_of_the_release_before_work_along(cluster: Any, made: Any) -> None:
     new = cluster.add("new")
-    cluster.program = program(RELEASES[-1])
+    cluster.program = program(RELEASES[2])
     old = cluster.add("old")
     cluster.wait_all_alive()
     for home, name in ((new, "bob"), (old, "eve")):

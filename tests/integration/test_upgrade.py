@@ -106,7 +106,7 @@ def test_older_nodes_believe_why_a_killed_one_is_accused(cluster: Cluster) -> No
 def test_a_full_disk_is_told_to_all_and_older_nodes_skip_that(cluster: Cluster) -> None:
     """A directory blocks the file that the node wants to write, which has the effect of a full
     disk."""
-    for release in (*RELEASES[-2:], TODAY):
+    for release in (*RELEASES[1:3], TODAY):
         cluster.program = program(release)
         cluster.add(f"at-{release.version}")
     full = cluster.add("full").wait_converged()
@@ -130,12 +130,13 @@ def test_a_full_disk_is_told_to_all_and_older_nodes_skip_that(cluster: Cluster) 
         assert not REFUSALS.findall(node.get("/metrics").text)
 
 
+@pytest.mark.parametrize("old", RELEASES[2:], ids=lambda release: release.version)
 async def test_peers_at_nodes_of_the_last_release_get_large_messages_and_jobs(
-    cluster: Cluster,
+    cluster: Cluster, old: Release
 ) -> None:
-    """Tests both directions: nodes of the last release and of today are senders and receivers."""
+    """Tests both directions: nodes of an older release and of today are senders and receivers."""
     nodes = cluster.start(2)
-    nodes[1].replace(program(RELEASES[-1]))
+    nodes[1].replace(program(old))
     cluster.wait_all_alive()
     clients = [await connect(node, max_size=None) for node in nodes]
     for client in clients:
