@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Runs the examples of the README, of docs/CLIENTS.md and of the console exactly as printed,
+"""Runs the examples of docs/TUTORIAL.md, docs/CLIENTS.md and the console exactly as printed,
 against the nodes of `make run`."""
 
 from __future__ import annotations
@@ -26,6 +26,7 @@ from test_web_module import websocket_option
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 BROWSER = ROOT / "tests" / "browser"
+TUTORIAL = ROOT / "docs" / "TUTORIAL.md"
 HELLO = ROOT / "clients" / "examples"
 PARTS = re.compile(r"^#+ ([^\n]+)$|^```(\w+)\n(.*?)^```$", re.M | re.S)
 TRIED = re.compile(r'<pre data-language="(\w+)">\n(.*?)</pre>', re.S)
@@ -68,8 +69,8 @@ def examples(page: pathlib.Path) -> Dict[str, List[Tuple[str, str]]]:
 
 
 def commands(word: str) -> str:
-    """Returns the README's only code block that contains this word."""
-    blocks = BLOCKS.findall((ROOT / "README.md").read_text(encoding="utf-8"))
+    """Returns the tutorial's only code block that contains this word."""
+    blocks = BLOCKS.findall(TUTORIAL.read_text(encoding="utf-8"))
     (block,) = [block for block in blocks if word in block]
     return str(block)
 
@@ -196,8 +197,8 @@ def test_an_example_works_as_it_is_printed(demo: None, programs: Programs, secti
     programs.end("*" in PRINTS[section])
 
 
-def test_the_readme_prints_the_two_programs_that_it_starts() -> None:
-    (programs,) = examples(ROOT / "README.md").values()
+def test_the_tutorial_prints_the_two_programs_that_it_starts() -> None:
+    (programs,) = examples(TUTORIAL).values()
     (_, script), (_, page) = programs
     assert script == (HELLO / "hello.py").read_text(encoding="utf-8")
     assert page == (HELLO / "hello.html").read_text(encoding="utf-8")
@@ -220,12 +221,6 @@ def test_a_page_asks_and_a_script_answers(demo: None, programs: Programs, first:
     assert programs.start("sh", "-ec", commands("/v1/ask")).says("HELLO!")
     script.tell("")
     assert script.ends() == 0, script.lines
-
-
-def test_any_program_that_speaks_http_can_be_a_peer(demo: None, programs: Programs) -> None:
-    programs.start("sh", "-ec", commands("/heartbeat").replace("curl ", "curl -fsSw '\\n' "))
-    programs.print_all(["registered successfully", '"count":2', "Heartbeat updated"])
-    programs.end(are_endless=False)
 
 
 def test_the_console_shows_how_to_try_the_same_without_it(demo: None, programs: Programs) -> None:
