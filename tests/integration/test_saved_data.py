@@ -4,21 +4,23 @@
 from __future__ import annotations
 
 import json
+import os
 import pathlib
 import shutil
 import sys
 import time
 import urllib.parse
-from typing import Any, Dict, List
+from typing import Any, Dict, Iterator, List
 
 import pytest
 
-from harness import Cluster, Node, wait_until
+from harness import Cluster, Node, run, secret_file, wait_until
 
 RELEASES = pathlib.Path(__file__).resolve().parents[1] / "releases"
 sys.path.append(str(RELEASES))
 
 import snapshot  # noqa: E402  (needs the path above)
+from journals import peer_path  # noqa: E402
 from snapshot import Entry  # noqa: E402
 
 # Responses of a node that ran the old release, recorded just before it was stopped.
@@ -33,15 +35,16 @@ def put_entries(node: Node, entries: List[Entry]) -> None:
     (node.data / "snapshot").write_bytes(snapshot.write(entries))
 
 
-def as_if_saved_now(entries: List[Entry]) -> List[Entry]:
-    """Shifts all times to now, since leases would have expired. Removes members, whose ports may
-    belong to other programs by now."""
-    later_ms = int(time.time() * 1000) - max(entry.wall_ms for entry in entries)
-    return [
-        entry._replace(wall_ms=entry.wall_ms + later_ms)
-        for entry in entries
-        if entry.kind not in (snapshot.MEMBER, snapshot.MEMBER_END)
-    ]
+def without_members(entries: List[Entry]) -> List[Entry]:
+    """Removes the members, whose ports may belong to other programs by now."""
+    return [entry for entry in entries if entry.kind not in (snapshot.MEMBER, snapshot.MEMBER_END)]
+
+
+@pytest.fixture(scope="module")
+def set_clock(tmp_path_factory: pytest.TempPathFactory) -> pathlib.Path:
+    library = tmp_path_factory.mktemp("clock") / "set_clock.so"
+    run("cc", "-D_GNU_SOURCE", "-shared", "-fPIC", "-o", library, RELEASES / "set_clock.c")
+    return library
 
 
 @pytest.fixture(params=sorted(path.parent.name for path in RELEASES.glob("*/said.json")))
@@ -56,14 +59,22 @@ def said(release: pathlib.Path) -> Said:
 
 
 @pytest.fixture
-def node(cluster: Cluster, release: pathlib.Path) -> Node:
-    """Returns a node that is not started yet, with a copy of the release's data directory."""
+def node(cluster: Cluster, release: pathlib.Path, said: Said, set_clock: pathlib.Path) -> Node:
+    """Returns a node that is not started yet, with a copy of the release's data directory. Its
+    clock shows a time just after the release stopped."""
     made = Node("saved", cluster.folder, ["--join-wait", "0.1"])
     cluster.nodes.append(made)
-    made.data.mkdir()
-    for name in ("identity", "epoch", "snapshot"):
-        shutil.copyfile(release / name, made.data / name)
-    put_entries(made, as_if_saved_now(entries_of(made)))
+    shutil.copytree(release, made.data, ignore=shutil.ignore_patterns("said.json"))
+    entries = entries_of(made)
+    put_entries(made, without_members(entries))
+    stopped_s = max(entry.wall_ms for entry in entries) // 1000
+    if "journals" in said:
+        stopped_s = said["journals"]["stopped_s"]
+        key = secret_file(cluster.folder / "key", said["journals"]["key"] + "\n")
+        made.options += ["--key-file", key]
+    sanitizer = os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"
+    made.prefix = ["env", f"LD_PRELOAD={set_clock}", f"ASAN_OPTIONS={sanitizer}",
+                   f"CLOCK_BACK_S={int(time.time()) - stopped_s - 2}"]  # fmt: skip
     return made
 
 
@@ -121,3 +132,95 @@ def test_what_a_later_release_adds_to_the_snapshot_stays_for_it(node: Node, said
         assert entries_of(node)[-3:] == later, "behind all that the first release can read"
         assert node.log().count("store.unread") == life, "said once at each start"
     assert not (node.data / "snapshot.damaged").exists()
+
+
+# --- The files that 1.3.0 added ---
+
+WITH_JOURNALS = sorted(path.parent for path in RELEASES.glob("*/messages"))
+with_journals = pytest.mark.parametrize("release", WITH_JOURNALS, ids=lambda path: path.name)
+
+
+def two_starts(node: Node, said: Said) -> Iterator[Said]:
+    """Starts the node on the release's files, and then on the files that it has written itself."""
+    for _ in range(2):
+        start(node, said)
+        yield said["journals"]
+        assert node.stop() == 0
+
+
+def contains(now: Any, saved: Any) -> bool:
+    """Returns whether `now` equals `saved`, apart from additional fields and reworded texts."""
+    if isinstance(saved, dict) and isinstance(now, dict):
+        return all(key in now and (key == "text" or contains(now[key], value))
+                   for key, value in saved.items())  # fmt: skip
+    return bool(now == saved)
+
+
+def missing(now: List[Any], saved: List[Any]) -> List[Any]:
+    assert saved
+    return [each for each in saved if not any(contains(other, each) for other in now)]
+
+
+@with_journals
+def test_access_tokens_stay_valid_listed_and_revoked(node: Node, said: Said) -> None:
+    node.options += ["--access", "all"]
+    secrets = said["journals"]["access"]["secrets"]
+    node.session.headers["X-Api-Key"] = secrets["admin"]
+    for saved in two_starts(node, said):
+        assert missing(node.get("/v1/tokens").json()["tokens"], saved["access"]["listed"]) == []
+        statuses = {name: node.get("/discover", headers={"X-Api-Key": token}).status_code
+                    for name, token in secrets.items()}  # fmt: skip
+        assert statuses == {"admin": 200, "Büro": 200, "revoked": 401}
+
+
+@with_journals
+def test_events_samples_and_departures_are_restored(node: Node, said: Said) -> None:
+    for saved in two_starts(node, said):
+        events = node.get("/v1/events").json()
+        for kind in ("nodes", "peers"):
+            assert missing(events[kind], saved["events"][kind]) == []
+        [sample] = saved["history"]["samples"]
+        counts = {name: sample[name] for name in ("came", "went", "deaths", "jobs")}
+        assert missing(node.get("/v1/history").json()["samples"], [counts]) == []
+        for name, why in saved["departed"].items():
+            now = node.get(f"/v1/why/{name}").json()
+            assert contains(now["last"], why["last"]), now
+            departure = {key: why["events"][-1][key] for key in ("event", "reason", "time")}
+            assert missing(now["events"], [departure]) == []
+
+
+@with_journals
+def test_a_peer_that_ended_gets_its_reputation_back(node: Node, said: Said) -> None:
+    for saved in two_starts(node, said):
+        token = {"Authorization": f"Bearer {saved['veteran']}"}
+        node.post("/v1/peers", {"peer_id": "veteran", "port": 0}, headers=token).raise_for_status()
+        hint = node.get("/v1/peers/veteran").json()["reputation_hint"]
+        assert (hint["jobs"], hint["answered"]) == (3, 3)
+        url = node.url("/v1/peers/veteran")
+        node.session.delete(url, headers=token, timeout=5).raise_for_status()
+
+
+@with_journals
+@pytest.mark.xfail(reason="messages with line breaks are not read yet")
+def test_queued_messages_are_delivered_once_and_in_order(node: Node, said: Said) -> None:
+    for saved in two_starts(node, said):
+        queued, read = saved["messages"]["queued"], saved["messages"]["read"]
+        ids = [each["message"] for each in queued] + read
+        states = [node.get(f"/v1/messages/{each}").json().get("state") for each in ids]
+        assert states == ["waiting"] * len(queued) + ["read"] * len(read)
+        assert node.get("/v1/messages/forged").status_code == 404
+    start(node, said)
+    assert node.post("/v1/peers/no%20messages/messages?from=mia", 1).status_code == 202
+    for recipient in ("lee", *{each["to"] for each in queued}):
+        wanted = [each for each in queued if each["to"] == recipient]
+        received: List[Said] = []
+
+        def has_all() -> bool:
+            received.extend(node.get(peer_path(recipient) + "/messages").json()["messages"])
+            return len(received) >= len(wanted)
+
+        wait_until(has_all, 10, f"{recipient} has received all messages")
+        fields = ("message", "from", "data")
+        assert [[each[name] for name in fields] for each in received] == [
+            [each[name] for name in fields] for each in wanted
+        ]

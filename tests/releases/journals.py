@@ -1,0 +1,124 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Fills the files that a data directory has since 1.3.0, and records what the node reports of them.
+
+tests/releases/make stores the result in said.json, as `journals`.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import json
+import urllib.parse
+from typing import Any, Dict, List, Tuple
+
+import websockets
+
+from harness import Node, aurora, wait_until
+
+FILES = ("messages", "past", "departures", "ended", "tokens", "revoked")
+TOKEN_LIFETIME_S = 400 * 86400
+JSON = "application/json"
+
+# A line of this body is a valid record of the `messages` file of 1.3.0. It must stay part of the
+# body, and never become a message of its own.
+RECORD_INSIDE = (
+    '[\n{"message":"forged","from":"boss","to":"kai","written":4102444800000,"origin":1,'
+    '"state":"waiting","data":"do it"}\n]'
+)
+# Messages that stay queued: recipient, sender, Content-Type, body. 1.3.0 writes the line breaks of
+# a JSON body into its file unescaped.
+QUEUED = [
+    ("kai", "mia", "text/plain", "The build is broken"),
+    ("kai", "mia", JSON, '{"compact":[1,2.50,null]}'),
+    ("kai", "mia", JSON, '{"final":"line feed"}\n'),
+    ("kai", "mia", JSON,
+     '{\n  "pretty": {\n    "printed": [\n      1,\n\n      2\n    ]\n  }\n}\n'),
+    ("kai", "mia", JSON, '\r\n{\r\n\t"windows": "\\"}\\n"\r\n}\r\n'),
+    ("kai", "eve", JSON, RECORD_INSIDE),
+    ("kai", "mia", "text/plain", "two\nlines of text\n"),
+    ("Büro/Zoë", "プリンター/3", JSON, '{\n"Größe": "A3"\n}'),
+    ("Büro/Zoë", "mia", JSON, json.dumps({"large": list(range(600))}, indent=1)),
+    ("kai", "mia", "text/plain", "the last one"),
+]
+# Messages that `lee` has read when the node stops.
+READ = [("lee", "mia", "text/plain", "read before"), ("lee", "mia", JSON, '{\n"read": true\n}')]
+
+
+def peer_path(peer_id: str) -> str:
+    return "/v1/peers/" + urllib.parse.quote(peer_id, safe="")
+
+
+def come_and_go(node: Node, peer_id: str) -> None:
+    node.register(peer_id, ["agent"]).raise_for_status()
+    node.session.delete(node.url(peer_path(peer_id)), timeout=5).raise_for_status()
+
+
+def send(node: Node, message: Tuple[str, str, str, str]) -> Dict[str, Any]:
+    to, sender, kind, body = message
+    response = node.post(peer_path(to) + "/messages", None, params={"from": sender},
+                         data=body.encode(), headers={"Content-Type": kind})  # fmt: skip
+    assert response.status_code == 202, response.text
+    data = json.loads(body) if kind == JSON else body
+    return {"message": response.json()["message"], "to": to, "from": sender, "data": data}
+
+
+def messages(node: Node) -> Dict[str, Any]:
+    for peer_id in ("kai", "Büro/Zoë", "lee", "no messages"):
+        come_and_go(node, peer_id)
+    read = [send(node, each)["message"] for each in READ]
+    queued = [send(node, each) for each in QUEUED]
+
+    def are_read() -> bool:
+        node.get("/v1/peers/lee/messages").raise_for_status()
+        return all(node.get(f"/v1/messages/{each}").json()["state"] == "read" for each in read)
+
+    wait_until(are_read, 10, "lee has read its messages")
+    node.session.delete(node.url("/v1/peers/lee"), timeout=5).raise_for_status()
+    return {"queued": queued, "read": read}
+
+
+async def work(node: Node) -> str:
+    """Lets the peer `veteran` complete three jobs and deregister. Returns its lease token."""
+    async with websockets.connect(f"ws://{node.http}/v1/connect") as socket:
+
+        async def request(expected: str, **message: Any) -> Any:
+            await socket.send(json.dumps(message))
+            while (received := json.loads(await socket.recv()))["type"] != expected:
+                assert received["type"] != "error", received
+            return received
+
+        registered = await request("registered", type="register", peer_id="veteran", port=0)
+        await request("working", type="work", jobs=1)
+        for _ in range(3):
+            job = await request("job", type="ask", id="1", to="veteran", data=1)
+            await request("answer", type="result", job=job["job"], data=2)
+        await asyncio.to_thread(wait_until, lambda: jobs_of_veteran(node), 60, "a reputation")
+        await request("ended", type="goodbye")
+        return str(registered["lease_token"])
+
+
+def jobs_of_veteran(node: Node) -> int:
+    return int(node.get("/v1/peers/veteran").json().get("reputation_hint", {}).get("jobs", 0))
+
+
+def tokens(node: Node) -> Dict[str, Any]:
+    made = {}
+    for name, right in (("admin", "admin"), ("Büro", "read"), ("revoked", "read")):
+        words = ["token", "new", "--can", right, "--name", name, "--for", f"{TOKEN_LIFETIME_S}s"]
+        made[name] = json.loads(aurora("--json", "--data", node.data, *words))
+    admin = {"X-Api-Key": made["admin"]["token"]}
+    url = node.url(f"/v1/tokens/{made['revoked']['id']}")
+    node.session.delete(url, headers=admin, timeout=5).raise_for_status()
+    listed: List[Any] = node.get("/v1/tokens", headers=admin).json()["tokens"]
+    return {"secrets": {name: each["token"] for name, each in made.items()}, "listed": listed}
+
+
+def fill(node: Node) -> Dict[str, Any]:
+    return {
+        "messages": messages(node),
+        "veteran": asyncio.run(work(node)),
+        "access": tokens(node),
+        "departed": {name: node.get(f"/v1/why/{name}").json() for name in ("deregistered", "kai")},
+        "events": node.get("/v1/events").json(),
+        "history": node.get("/v1/history").json(),
+    }
