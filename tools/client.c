@@ -129,6 +129,7 @@ void client_ask(const struct client *client, const char *url, const char *method
                 const char *body, struct client_said *said)
 {
     size_t text_len;
+    long sent_bytes = 0;
     CURL *curl = client_handle(url, path);
     struct curl_slist *headers = headers_for(client, body != NULL);
     FILE *received = memory_own(open_memstream(&said->text, &text_len));
@@ -143,6 +144,8 @@ void client_ask(const struct client *client, const char *url, const char *method
         curl_easy_setopt(curl, CURLOPT_POSTFIELDS, body);
     said->code = curl_easy_perform(curl);
     curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &said->http);
+    curl_easy_getinfo(curl, CURLINFO_REQUEST_SIZE, &sent_bytes);
+    said->was_sent = sent_bytes > 0;
     curl_slist_free_all(headers);
     curl_easy_cleanup(curl);
     fclose(received);
@@ -194,17 +197,33 @@ static void client_explain(const char *url, long http, const json_t *answer)
                    "AURORA_TOKEN");
 }
 
-static enum exit_status call_one(const struct client *client, const char *url, const char *method,
-                                 const char *path, const char *body, char **text, json_t **answer)
+/* Returns true if a failed request may have had its effect. With 503, a node has done nothing. 502
+ * and 504 can come from a proxy that has lost the node's response. */
+static bool is_uncertain(const struct client_said *said)
 {
+    if (said->code != CURLE_OK)
+        return said->was_sent;
+    return said->http >= 500 && said->http != 503;
+}
+
+struct call {
+    const char *method, *path, *body;
+    bool returns_400;
+    size_t node; /* index of the node that is tried */
+};
+
+static enum exit_status call_one(const struct client *client, const struct call *call, char **text,
+                                 json_t **answer)
+{
+    const char *url = client->nodes.urls[call->node];
     struct client_said said;
-    ask_as_admin(client, url, method, path, body, &said);
+    ask_as_admin(client, url, call->method, call->path, call->body, &said);
     bool is_answer = said.code == CURLE_OK;
     enum exit_status status = is_answer ? client_status(said.http) : EXIT_NO_NODE;
     *text = said.text;
     *answer = is_answer ? json_text_read(said.text, JSON_DECODE_ANY) : NULL;
-    if (status == EXIT_DONE && *answer != NULL)
-        return EXIT_DONE;
+    if (*answer != NULL && (status == EXIT_DONE || (call->returns_400 && said.http == 400)))
+        return status;
     if (!is_answer)
         output_say("no node answers at %s: %s%s", url, client_fault(url, said.code, said.fault),
                    advice(said.code));
@@ -214,16 +233,20 @@ static enum exit_status call_one(const struct client *client, const char *url, c
     free(*text);
     *answer = NULL;
     *text = NULL;
+    if (client->is_once && is_uncertain(&said)) {
+        output_say("the request may have been carried out, so it is not repeated");
+        return EXIT_LOST;
+    }
     return status == EXIT_DONE ? EXIT_NO_NODE : status;
 }
 
-enum exit_status client_call(const struct client *client, const char *method, const char *path,
-                             const char *body, char **text, json_t **answer)
+static enum exit_status call_each(const struct client *client, struct call *call, char **text,
+                                  json_t **answer)
 {
     const struct nodes *nodes = &client->nodes;
     enum exit_status status = EXIT_NO_NODE;
-    for (size_t i = nodes->last; i < nodes->count; i++) {
-        status = call_one(client, nodes->urls[i], method, path, body, text, answer);
+    for (call->node = nodes->last; call->node < nodes->count; call->node++) {
+        status = call_one(client, call, text, answer);
         if (status != EXIT_NO_NODE && status != EXIT_NOT_READY)
             return status;
     }
@@ -231,6 +254,23 @@ enum exit_status client_call(const struct client *client, const char *method, co
         output_say("try again in a moment");
     else
         nodes_advise(nodes);
+    return status;
+}
+
+enum exit_status client_call(const struct client *client, const char *method, const char *path,
+                             const char *body, char **text, json_t **answer)
+{
+    struct call call = {.method = method, .path = path, .body = body};
+    return call_each(client, &call, text, answer);
+}
+
+enum exit_status client_call_next(struct client *client, const char *method, const char *path,
+                                  const char *body, char **text, json_t **answer)
+{
+    struct call call = {.method = method, .path = path, .body = body, .returns_400 = true};
+    enum exit_status status = call_each(client, &call, text, answer);
+    if (call.node < client->nodes.count)
+        client->nodes.last = call.node;
     return status;
 }
 

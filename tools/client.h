@@ -34,6 +34,8 @@ struct client {
     struct nodes nodes;
     const char *token; /* lease token, or NULL */
     long timeout_ms;
+    /* Never repeat a request that a node may have carried out; fail with EXIT_LOST instead. */
+    bool is_once;
 };
 
 /* Sends a request to each node in turn until one can answer. `body` may be NULL. Returns the
@@ -41,11 +43,17 @@ struct client {
  * error with a hint, and sets both to NULL. */
 enum exit_status client_call(const struct client *, const char *method, const char *path,
                              const char *body, char **text, json_t **answer);
+/* Like client_call, for a series of requests: the next call starts at the node that has responded.
+ * A response with status 400 is returned with EXIT_REFUSED instead of being printed, so that the
+ * caller can fall back to what older nodes understand. */
+enum exit_status client_call_next(struct client *, const char *method, const char *path,
+                                  const char *body, char **text, json_t **answer);
 /* A node's response, or the error that occurred. */
 struct client_said {
     CURLcode code;
     long http;
-    char *text; /* never NULL; the caller frees it */
+    bool was_sent; /* the request may have reached the node */
+    char *text;    /* never NULL; the caller frees it */
     char fault[CURL_ERROR_SIZE];
 };
 /* Sends one request to one node. */

@@ -55,7 +55,9 @@ static void listen_on_hear(struct session *session, const char *text, const json
         output_line(text);
     else
         message_show(text, said);
-    fflush(stdout);
+    /* Ending the session leaves this message and all later ones unacknowledged. */
+    if (fflush(stdout) != 0 || ferror(stdout))
+        session_end(session, EXIT_REFUSED);
 }
 
 static enum exit_status listen_run(const struct request *request)
@@ -74,6 +76,7 @@ static enum exit_status listen_run(const struct request *request)
     if (session.registration == NULL)
         return EXIT_USAGE;
     session_take_token(&session, request->word_count > 0 ? request->words[0] : NULL);
+    session_recall(&session, request->word_count > 0 ? request->words[0] : NULL);
     return session_run(&session);
 }
 
@@ -87,7 +90,8 @@ const struct command command_listen = {
         "peer\n"
         "again at once. For others it is gone within 15 s, or as --ttl says. Each message is a "
         "line\n"
-        "with its time, its sender and its text.\n"
+        "with its time, its sender and its text. A message is acknowledged once it has been\n"
+        "written out. After a write error, the command exits with 3, and the rest stay queued.\n"
         "Others write to the peer with `aurora send`, in a browser or in Python.\n"
         "\n"
         "  --group NAME     also print what is published in this group; may be "

@@ -11,7 +11,9 @@ static enum exit_status text_publish(const struct request *request, const char *
                                      const char *text, json_int_t *members)
 {
     json_auto_t *answer = NULL;
-    enum exit_status status = request_ask(request, "POST", path, text, &answer);
+    struct request once = *request;
+    once.client.is_once = true; /* group messages have no id by which members could drop a copy */
+    enum exit_status status = request_ask(&once, "POST", path, text, &answer);
     *members = json_integer_value(json_object_get(answer, "members"));
     return status;
 }
@@ -47,6 +49,7 @@ const struct command command_publish = {
             "sent as\n"
             "JSON, anything else as a string. A group is there while somebody is in it: with\n"
             "`aurora listen --group`, in a browser or in Python.\n"
+            "If a node fails before it responds, the message is not sent again: exit status 6.\n"
             "\n"
             "example: aurora publish room-7 'Hello, all!'\n"
             "example: tail -f app.log | aurora publish logs",

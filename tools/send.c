@@ -6,6 +6,9 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "crypto/hash.h"
+#include "crypto/hex.h"
+#include "crypto/key.h"
 #include "tools/json_text.h"
 #include "tools/memory.h"
 #include "tools/own_name.h"
@@ -20,12 +23,16 @@
 #define VALUE_MAX_BYTES   (1u << 20)
 #define TOO_LONG_BYTES    (VALUE_MAX_BYTES + 1)
 #define SENDER_TTL_S      30
+/* Nodes allow 128 bytes. The rest is for the number of a line. */
+#define SEND_KEY_MAX_BYTES 100
+#define RANDOM_KEY_BYTES   12
 
 struct sending {
     struct session session; /* must be first: sending_of() casts the pointer */
     const char *to;
-    char *name;    /* the user's name, or NULL */
-    char *members; /* JSON members that identify an unregistered sender, or "" */
+    char key[SEND_KEY_MAX_BYTES + 1]; /* idempotency key: --key, or random */
+    char *name;                       /* the user's name, or NULL */
+    char *members;                    /* JSON members that identify an unregistered sender, or "" */
 
     char *value; /* the only message, as JSON, or NULL to send each line of standard input */
     char lines[4 * WEBSOCKET_TEXT_MAX_BYTES]; /* unsent input */
@@ -150,6 +157,9 @@ static void send_value(struct sending *sending, const char *value)
     snprintf(number, sizeof number, "%zu", ++sending->count);
     json_auto_t *head = json_pack("{s:s, s:s, s:s, s:b}", "type", "send", "to", sending->to, "id",
                                   number, "wait", 1);
+    json_object_set_new(head, "key",
+                        sending->value != NULL ? json_string(sending->key)
+                                               : json_sprintf("%s/%s", sending->key, number));
     auto_free char *begin = memory_own(json_dumps(head, JSON_COMPACT));
     int len = asprintf(&text, "{%s%.*s,\"data\":%s}", sending->members, (int)strlen(begin) - 2,
                        begin + 1, value);
@@ -213,13 +223,24 @@ static void go_on(struct sending *sending)
 
 /* --- Choosing the sender --- */
 
-/* Returns the registration of a temporary peer, which lasts as long as this command. */
-static char *registration_of(const char *name)
+/* Returns the registration of a temporary peer, which lasts as long as this command. A message's id
+ * depends on its sender, so a peer without a name gets its name from the key. So does its lease
+ * token, so that a second attempt can take over the name from one that has failed. */
+static char *registration_of(struct sending *sending, const char *name)
 {
-    char random[SESSION_NAME_SIZE];
-    session_name(random);
-    json_auto_t *body = json_pack("{s:s, s:i, s:i}", "peer_id", name != NULL ? name : random,
-                                  "port", 0, "ttl_seconds", SENDER_TTL_S);
+    char own[SESSION_NAME_SIZE], digits[HEX_SIZE(HASH_BYTES)];
+    struct hash_state state;
+    struct hash hash;
+    hash_begin(&state, "sender");
+    hash_update(&state, sending->to, strlen(sending->to) + 1);
+    hash_update(&state, sending->key, strlen(sending->key));
+    hash_end(&state, &hash);
+    hex_encode(hash.bytes, HASH_BYTES, digits, sizeof digits);
+    snprintf(own, sizeof own, "cli-%.8s", digits);
+    if (name == NULL)
+        sending->session.token = memory_own(strdup(digits + HASH_BYTES));
+    json_auto_t *body = json_pack("{s:s, s:i, s:i}", "peer_id", name != NULL ? name : own, "port",
+                                  0, "ttl_seconds", SENDER_TTL_S);
     return memory_own(json_dumps(body, JSON_COMPACT));
 }
 
@@ -250,7 +271,7 @@ static bool choose_sender(struct sending *sending)
         return true;
     }
     bool is_given = request_option(session->request, "from") != NULL;
-    session_register(session, registration_of(is_given ? sending->name : NULL));
+    session_register(session, registration_of(sending, is_given ? sending->name : NULL));
     return false;
 }
 
@@ -309,6 +330,27 @@ static bool take_message(const struct request *request, struct sending *sending)
     return sending->value != NULL;
 }
 
+/* Sets the idempotency key. Prints an error and returns false if --key is invalid. */
+static bool take_key(const struct request *request, struct sending *sending)
+{
+    const char *given = request_option(request, "key");
+    uint8_t random[RANDOM_KEY_BYTES];
+    if (!key_library_init())
+        abort();
+    if (given == NULL) {
+        key_random(random, sizeof random);
+        hex_encode(random, sizeof random, sending->key, sizeof sending->key);
+        return true;
+    }
+    if (given[0] == '\0' || strlen(given) > SEND_KEY_MAX_BYTES) {
+        request_refuse(request, "--key: expected 1 to %d bytes, such as order-17",
+                       SEND_KEY_MAX_BYTES);
+        return false;
+    }
+    snprintf(sending->key, sizeof sending->key, "%s", given);
+    return request_is_text(request, "--key", given);
+}
+
 static void sending_conclude(const struct sending *sending)
 {
     bool has_lines = sending->value == NULL;
@@ -316,6 +358,9 @@ static void sending_conclude(const struct sending *sending)
         output_tell("%s has got %zu of %zu messages", sending->to, sending->sent, sending->count);
     if (!sending->session.request->wants_json && has_lines && sending->away > 0)
         output_tell("%s is away: %zu wait for 7 days", sending->to, sending->away);
+    if (sending->status == EXIT_LOST)
+        output_say("to retry without duplicates (nodes of 1.4.0 or later), add --key %s",
+                   sending->key);
     if (has_lines && sending->count > 1 && isatty(STDERR_FILENO) && !isatty(STDIN_FILENO))
         output_say("each line was a message; --file - sends all of them as one");
 }
@@ -334,11 +379,11 @@ static enum exit_status send_run(const struct request *request)
     enum exit_status status = EXIT_USAGE;
     if (strlen(sending->to) > PEER_ID_MAX_BYTES)
         request_refuse(request, "PEER: an id has at most %d bytes", PEER_ID_MAX_BYTES);
-    else if (request_is_text(request, "PEER", sending->to) && take_message(request, sending) &&
-             own_name_find(request, &sending->name)) {
+    else if (request_is_text(request, "PEER", sending->to) && take_key(request, sending) &&
+             take_message(request, sending) && own_name_find(request, &sending->name)) {
         sending->members = memory_own(strdup(""));
         if (sending->name == NULL)
-            sending->session.registration = registration_of(NULL);
+            sending->session.registration = registration_of(sending, NULL);
         status = session_run(&sending->session);
         if (status == EXIT_DONE && sending->value != NULL && sending->count == 0)
             status = EXIT_NOT_READY; /* the user pressed Ctrl-C before the message was sent */
@@ -374,6 +419,11 @@ const struct command command_send = {
         "  --file FILE      send what is in the file as one message, after TEXT; -: all that is "
         "on\n"
         "                   standard input\n"
+        "  --key KEY        idempotency key, up to 100 bytes (default: random). If you send the "
+        "same\n"
+        "                   peer this key again, it gets only the first message. Lines of "
+        "standard\n"
+        "                   input get the keys KEY/1, KEY/2 and so on\n"
         "  --text           send a text, with its quotes, even if it is JSON\n" OWN_NAME_HELP
         "  --json           print the receipt of each message as one line of JSON\n"
         "\n"
@@ -389,7 +439,7 @@ const struct command command_send = {
         "example: aurora send alice '{\"temperature\": 21.5}' --from thermometer-1\n"
         "example: cat report.txt | aurora send alice 'The report:'\n"
         "example: tail -f app.log | aurora send alice",
-    .options = "file from ",
+    .options = "file from key ",
     .flags = "text ",
     .words_min = 1,
     .words_max = ARGUMENTS_MAX,

@@ -108,15 +108,16 @@ static void job_answer(struct serving *serving, struct work *work)
         work_forget(serving, work);
 }
 
-/* Replies to a message with its command's output or error, if there is any. While disconnected,
- * keeps the reply for the next node. */
+/* Replies to a message with its command's output or error, if there is any, and acknowledges it.
+ * While disconnected, keeps the reply for the next node. */
 static void message_answer(struct serving *serving, struct work *work)
 {
-    if (!serving->session.is_ready)
-        return;
-    if (work->from != NULL && (work->output.len > 0 || work->error != NULL))
+    bool is_ready = serving->session.is_ready;
+    if (is_ready && work->from != NULL && (work->output.len > 0 || work->error != NULL))
         say(serving, result_reply(work->from, work->message, &work->output, work->error));
-    work_forget(serving, work);
+    session_confirm(&serving->session, work->message);
+    if (is_ready)
+        work_forget(serving, work);
 }
 
 static void say_progress(struct serving *serving, struct work *work, bool has_ended)
@@ -136,8 +137,6 @@ static void job_fail(struct serving *serving, struct work *work, int status, con
     say(serving, result_failure(work->job, status, why));
     work_forget(serving, work);
 }
-
-static void start_next(struct serving *serving);
 
 /* Handles the end of a command. */
 static void work_end(struct serving *serving, struct work *work)
@@ -159,7 +158,6 @@ static void work_end(struct serving *serving, struct work *work)
     } else {
         job_fail(serving, work, status, error);
     }
-    start_next(serving);
 }
 
 /* --- Running commands --- */
@@ -169,8 +167,6 @@ static void work_start(struct serving *serving, struct work *work)
     static const struct itimerspec often = {{0, NEWS_MS * 1000000L}, {0, NEWS_MS * 1000000L}};
     struct epoll_event ended = {.events = EPOLLIN, .data.ptr = work};
     const char *name = request_option(serving->session.request, "id");
-    /* Confirm first: after a crash, a command that may have had an effect must not run again. */
-    session_confirm(&serving->session, work->message);
     if (work_run(work, serving->words, name)) {
         timerfd_settime(serving->timer, 0, &often, NULL);
         if (epoll_ctl(serving->events, EPOLL_CTL_ADD, work->child.process, &ended) != 0)
@@ -447,27 +443,34 @@ static void read_ended(struct session *session)
     struct epoll_event ended;
     if (epoll_wait(serving_of(session)->events, &ended, 1, 0) != 1)
         return;
-    if (ended.data.ptr == NULL)
+    if (ended.data.ptr == NULL) {
         say_all_progress(serving_of(session));
-    else
-        work_end(serving_of(session), ended.data.ptr);
+        return;
+    }
+    work_end(serving_of(session), ended.data.ptr);
+    start_next(serving_of(session));
 }
 
-/* Tells the senders of unfinished messages that the command was stopped. Leaves out those that the
- * node keeps for the next start. */
-static void refuse_messages(struct serving *serving)
+/* Call this before exiting at once. Tells the senders of unfinished messages that the command was
+ * stopped, except for messages that the node keeps for the next start. Commands that have ended
+ * unnoticed, while there was no connection, must not run again then. */
+static void abandon_messages(struct serving *serving)
 {
-    const struct work *work;
-    TAILQ_FOREACH(work, &serving->works, next)
-    if (work->is_message && !work_is_kept(work))
-        refuse_message(serving, work->from, work->message, "it was stopped");
+    struct work *next;
+    for (struct work *work = TAILQ_FIRST(&serving->works); work != NULL; work = next) {
+        next = TAILQ_NEXT(work, next);
+        if (work->is_message && work_has_ended(work))
+            work_end(serving, work);
+        else if (work->is_message && !work_is_kept(work))
+            refuse_message(serving, work->from, work->message, "it was stopped");
+    }
 }
 
 static bool serving_on_stop(struct session *session)
 {
     struct serving *serving = serving_of(session);
     if (serving->is_leaving || !session->is_ready) {
-        refuse_messages(serving);
+        abandon_messages(serving);
         return true;
     }
     stop_defer();
@@ -524,6 +527,7 @@ static enum exit_status serve_run(const struct request *request)
     if (serving.session.registration == NULL)
         return EXIT_USAGE;
     session_take_token(&serving.session, id);
+    session_recall(&serving.session, request_option(request, "id"));
     watch_commands(&serving);
     enum exit_status status = session_run(&serving.session);
     for (struct work *work; (work = TAILQ_FIRST(&serving.works)) != NULL; work_free(work)) {
@@ -558,7 +562,10 @@ const struct command command_serve = {
         "\n"
         "The answer to a message is a message {\"re\": its id, \"text\": the output}. Such answers "
         "start\n"
-        "no command, so two agents cannot go on for ever.\n"
+        "no command, so two agents cannot go on for ever. A message is acknowledged when its "
+        "command\n"
+        "has ended, even with an error. If this program is killed or stopped before that, the\n"
+        "command runs again at the next start, with the same AURORA_MESSAGE.\n"
         "\n"
         "No web page of another site can start an agent. The peer is one if it has --about, or no\n"
         "--archetype. Otherwise every page that may use the node can run the command.\n"

@@ -40,6 +40,12 @@ void session_take_token(struct session *session, const char *peer_id)
         session->token = lease_key_token(peer_id, true);
 }
 
+void session_recall(struct session *session, const char *peer_id)
+{
+    if (peer_id != NULL)
+        handled_open(&session->handled, peer_id);
+}
+
 /* --- Sending --- */
 
 void session_send(struct session *session, const char *text)
@@ -56,7 +62,11 @@ void session_send_bytes(struct session *session, const char *text, const char *b
 
 void session_confirm(struct session *session, const char *id)
 {
-    if (id == NULL || session->websocket == NULL || !session->takes_messages)
+    if (id == NULL || !session->takes_messages)
+        return;
+    if (!handled_has(&session->handled, id))
+        handled_add(&session->handled, id);
+    if (session->websocket == NULL)
         return;
     json_auto_t *said = json_pack("{s:s, s:s}", "type", "confirm", "message", id);
     auto_free char *text = memory_own(json_dumps(said, JSON_COMPACT));
@@ -165,25 +175,21 @@ static void on_refused(struct session *session, const json_t *answer)
     session->is_ending = session->status != EXIT_NOT_READY;
 }
 
-/* Returns true if this message has arrived before. Otherwise, remembers its id. */
-static bool is_repeated(struct session *session, const char *id)
+static bool is_queued(struct session *session, const char *id)
 {
-    for (size_t i = 0; i < SESSION_HEARD_MAX; i++)
-        if (strcmp(session->heard[i], id) == 0)
-            return true;
-    snprintf(session->heard[session->heard_count++ % SESSION_HEARD_MAX], SESSION_MESSAGE_ID_SIZE,
-             "%s", id);
-    return false;
+    return session->functions->has_queued != NULL && session->functions->has_queued(session, id);
 }
 
-/* Passes on a message from another peer that has an id, unless it has come before. */
+/* Passes on a message from another peer that has an id, unless it is a duplicate. Once the session
+ * is ending, leaves messages queued for the next run. */
 static void on_message(struct session *session, const char *text, const json_t *said)
 {
-    const struct session_functions *functions = session->functions;
     const char *id = json_text_of(said, "message");
-    if (!is_repeated(session, id))
-        functions->hear(session, text, said);
-    if (functions->has_queued == NULL || !functions->has_queued(session, id))
+    if (session->is_ending || is_queued(session, id))
+        return;
+    if (!handled_has(&session->handled, id))
+        session->functions->hear(session, text, said);
+    if (!session->is_ending && !is_queued(session, id))
         session_confirm(session, id);
 }
 
@@ -348,5 +354,6 @@ enum exit_status session_run(struct session *session)
         session->status = EXIT_REFUSED;
     free(session->registration);
     free(session->token);
+    handled_close(&session->handled);
     return session->status;
 }

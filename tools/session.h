@@ -13,6 +13,7 @@
 #include <stdbool.h>
 
 #include "tools/command.h"
+#include "tools/handled.h"
 #include "tools/rounds.h"
 
 struct session;
@@ -35,15 +36,10 @@ struct session_functions {
     /* Called on Ctrl-C and SIGTERM. Returns true to stop now, or false to continue until
      * session_end() or the next signal. */
     bool (*stop)(struct session *);
-    /* Returns true if the message with this id waits in the command's queue. The node then keeps
-     * it until the command calls session_confirm. Other messages are confirmed after `hear`. */
+    /* Returns true if the command is still handling the message with this id, and will call
+     * session_confirm. Other messages are confirmed after `hear`, unless that ends the session. */
     bool (*has_queued)(struct session *, const char *id);
 };
-
-/* How many message ids to remember, to detect repeated messages. Equals the number of messages that
- * a node stores for one peer. */
-#define SESSION_HEARD_MAX       1000
-#define SESSION_MESSAGE_ID_SIZE 23
 
 /* A command's connection to the cluster. Each command embeds this in its own struct, and sets the
  * fields up to `is_agent`. */
@@ -66,10 +62,7 @@ struct session {
     bool is_ending, is_over;
     bool has_new_token;      /* reconnect to the same node with the new access token */
     enum exit_status status; /* result of session_run */
-    /* Ids of the last messages from other peers. If a node crashes, the next one may send them
-     * again. */
-    char heard[SESSION_HEARD_MAX][SESSION_MESSAGE_ID_SIZE];
-    size_t heard_count;
+    struct handled handled;  /* to drop messages that are delivered again */
 };
 
 /* TTL of a command's peer, long enough to survive an outage of 10 s. The node renews the lease
@@ -79,6 +72,9 @@ struct session {
 /* Sets the lease token: from --token, or derived from the user's secret. `peer_id` is NULL for a
  * peer with a random name, which needs no token. */
 void session_take_token(struct session *, const char *peer_id);
+/* Makes the session drop messages that earlier runs have handled. `peer_id` is NULL for a peer with
+ * a random name, which has no earlier runs. */
+void session_recall(struct session *, const char *peer_id);
 /* Runs until the session ends, and frees `registration`. */
 enum exit_status session_run(struct session *);
 /* Registers a peer during a session, or updates its record. Takes ownership of `registration`. Do
@@ -88,8 +84,8 @@ void session_register(struct session *, char *registration);
 void session_send(struct session *, const char *text);
 /* Sends a message with attached bytes, which nodes older than 1.3.0 refuse. */
 void session_send_bytes(struct session *, const char *text, const char *bytes, size_t len);
-/* Tells the node that it need not keep this message any longer. Does nothing if `id` is NULL, or if
- * there is no connection: the message then comes again, and is confirmed as a repetition. */
+/* Records a message as handled, and acknowledges it. Does nothing if `id` is NULL. Without a
+ * connection, the message is delivered again later, and then acknowledged as a duplicate. */
 void session_confirm(struct session *, const char *id);
 /* Ends the session and removes the peer. */
 void session_end(struct session *, enum exit_status);

@@ -53,11 +53,11 @@ char *user_file_text(const char *path)
     return is_read && text[0] != '\0' ? memory_own(strdup(text)) : NULL;
 }
 
-static void make_folders(char *path)
+void user_file_make_folders(char *path)
 {
     for (char *slash = strchr(path + 1, '/'); slash != NULL; slash = strchr(slash + 1, '/')) {
         *slash = '\0';
-        mkdir(path, 0700); /* no need to check: if this fails, mkostemp reports the error */
+        mkdir(path, 0700); /* no need to check: if this fails, creating the file fails, too */
         *slash = '/';
     }
 }
@@ -81,7 +81,7 @@ bool user_file_write(const char *path, const char *text, bool keeps)
     auto_free char *draft = NULL;
     if (asprintf(&draft, "%s.XXXXXX", path) < 0)
         abort();
-    make_folders(draft);
+    user_file_make_folders(draft);
     int file = mkostemp(draft, O_CLOEXEC); /* creates it with mode 0600 */
     if (file < 0)
         return false;

@@ -16,6 +16,8 @@ char *user_file_path(const char *variable, const char *standard, const char *nam
 bool user_file_read(int file, char text[USER_FILE_MAX_BYTES]);
 /* Returns the content of a file, or NULL if there is none. The caller frees it. */
 char *user_file_text(const char *path);
+/* Creates the missing directories above a file. Changes `path` only temporarily. */
+void user_file_make_folders(char *path);
 /* Writes a file atomically, and creates missing directories. Only the user gets access. If the file
  * exists, replaces it, or leaves it unchanged if `keeps` is true. Returns false and sets errno on
  * failure. */

@@ -2,6 +2,7 @@
 /* work.c - a job or message for `aurora serve`, and the command that handles it */
 #include "tools/work.h"
 
+#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -29,6 +30,12 @@ void work_free(struct work *work)
     free(work->error);
     free(work->ticket);
     free(work);
+}
+
+bool work_has_ended(const struct work *work)
+{
+    struct pollfd ended = {.fd = work->child.process, .events = POLLIN};
+    return work_is_running(work) && poll(&ended, 1, 0) == 1;
 }
 
 /* Returns "name=value" for the command's environment. The caller frees it. */

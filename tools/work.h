@@ -32,10 +32,12 @@ void work_free(struct work *);
 /* Starts the command, with the peer's name, unless it is NULL, in the environment variable
  * AURORA_ID. Returns false and sets errno on failure. */
 bool work_run(struct work *, const char *const *words, const char *name);
-/* Returns true for a message whose command has not started, and which the node still keeps. */
+/* Returns true if the command has exited, and child_end has not been called yet. */
+bool work_has_ended(const struct work *);
+/* Returns true for a message whose command has not ended, and which the node still keeps. */
 static inline bool work_is_kept(const struct work *work)
 {
-    return work->message != NULL && work->input != NULL;
+    return work->message != NULL && work->output.bytes == NULL;
 }
 static inline bool work_is_running(const struct work *work)
 {

@@ -128,21 +128,21 @@ def wait_state(node, receipt, state):
 
 
 @pytest.mark.parametrize("comes_back_at", [0, 1, 2])
-def test_messages_that_a_killed_program_has_not_begun_come_again(cluster, tmp_path, comes_back_at):
+def test_messages_that_a_killed_program_has_not_finished_come_again(cluster, tmp_path, comes_back_at):
     nodes = cluster.start(3)
     done = tmp_path / "done"
-    with kai(nodes[1], "exec sleep 60") as server:
+    with kai(nodes[1], f"echo > {tmp_path}/begun; exec sleep 60") as server:
         wait_until(lambda: "kai" in nodes[0].peers(), 10, "kai is known")
         begun, *queued = [write(nodes[0], word) for word in ("one", "two", "three")]
-        wait_state(nodes[0], begun, "read")
+        wait_until((tmp_path / "begun").exists, 15, "the first command runs")
         wait_state(nodes[0], queued[-1], "delivered")
         server.process.send_signal(signal.SIGSTOP)  # as on a laptop whose lid is closed
         last = write(nodes[0], "four")
     with kai(nodes[comes_back_at], f"echo $(cat) >> {done}"):
-        for receipt in (*queued, last):
+        for receipt in (begun, *queued, last):
             wait_state(nodes[0], receipt, "read")
         wait_until(lambda: done.exists() and "four" in done.read_text(), 15, "the last one has run")
-    assert done.read_text().split() == ["two", "three", "four"]
+    assert done.read_text().split() == ["one", "two", "three", "four"]
 
 
 def test_a_node_remembers_a_peer_that_left_while_it_was_off(cluster):

@@ -77,4 +77,4 @@ def test_who_reads_needs_a_name(cluster):
     [node] = cluster.start(1)
     assert "say whose messages" in read(node, status=1)
     assert read(node, AURORA_ID="kai") == ""
-    assert "--wait" in read(node, "kai", "--wait", "61", status=1)
+    assert "--wait" in read(node, "kai", "--wait", "1", status=1)
