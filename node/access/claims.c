@@ -156,11 +156,18 @@ static bool word_is(const char *word, size_t len, const char *right)
     return len == strlen(right) && memcmp(word, right, len) == 0;
 }
 
-static const char register_of[] = "register:";
+static const char register_of[] = "register:", send_of[] = "send:";
 
+static bool word_has_pattern(const char *word, size_t len, const char *prefix)
+{
+    return len > strlen(prefix) && memcmp(word, prefix, strlen(prefix)) == 0;
+}
+
+/* Leaves out `send:PATTERN`. This decides the order of rights in the token list, whose entries must
+ * be the same text on nodes of all versions. */
 static bool word_is_pattern(const char *word, size_t len)
 {
-    return len > sizeof register_of - 1 && memcmp(word, register_of, sizeof register_of - 1) == 0;
+    return word_has_pattern(word, len, register_of);
 }
 
 const char *claims_wrong_right(const char *scope, size_t *len)
@@ -170,7 +177,7 @@ const char *claims_wrong_right(const char *scope, size_t *len)
     for (*len = 0; *(word = word_next(word, len)) != '\0';)
         if (!word_is(word, *len, "read") && !word_is(word, *len, "register") &&
             !word_is(word, *len, "send") && !word_is(word, *len, "admin") &&
-            !word_is_pattern(word, *len))
+            !word_is_pattern(word, *len) && !word_has_pattern(word, *len, send_of))
             return word;
     return NULL;
 }
@@ -244,28 +251,103 @@ static bool archetype_is_for_browsers(struct span archetype)
            span_equal(archetype, span_of_text("stun"));
 }
 
-static bool pattern_takes(struct span pattern, struct span archetype, struct span peer_id)
-{
-    const uint8_t *slash = pattern.len > 0 ? memchr(pattern.data, '/', pattern.len) : NULL;
-    size_t len = slash != NULL ? (size_t)(slash - pattern.data) : pattern.len;
-    struct span first = span_of(pattern.data, len);
+/* The two halves of ARCHETYPE/ID. */
+struct peer_pattern {
+    struct span archetype, id;
+};
 
-    return (archetype.data == NULL ||
-            (archetype_is_for_browsers(archetype) ? span_equal(first, archetype)
-                                                  : pattern_fits(first, archetype))) &&
-           (slash == NULL || pattern_fits(span_of(slash + 1, pattern.len - len - 1), peer_id));
+/* Finds the next right that begins with `prefix`, starting at *at. Returns false if there is none.
+ */
+static bool pattern_next(const char **at, const char *prefix, struct peer_pattern *pattern)
+{
+    for (size_t len = 0; *(*at = word_next(*at, &len)) != '\0';) {
+        if (!word_has_pattern(*at, len, prefix))
+            continue;
+        const char *first = *at + strlen(prefix), *end = *at + len;
+        const char *slash = memchr(first, '/', (size_t)(end - first));
+        pattern->archetype = span_of(first, (size_t)((slash != NULL ? slash : end) - first));
+        pattern->id =
+            slash != NULL ? span_of(slash + 1, (size_t)(end - slash - 1)) : span_of("*", 1);
+        *at = end;
+        return true;
+    }
+    return false;
+}
+
+static bool pattern_is_any(struct span pattern)
+{
+    return span_equal(pattern, span_of("*", 1));
+}
+
+static bool pattern_is_exactly(struct span pattern, struct span text)
+{
+    return span_equal(pattern, text) && memchr(pattern.data, '*', pattern.len) == NULL;
+}
+
+static bool scope_has(const char *scope, const char *right)
+{
+    for (size_t len = 0; *(scope = word_next(scope, &len)) != '\0';)
+        if (word_is(scope, len, right))
+            return true;
+    return false;
 }
 
 bool claims_can_register(const struct claims *claims, struct span archetype, struct span peer_id)
 {
-    const size_t prefix = sizeof register_of - 1;
-    const char *word = claims->scope;
+    bool is_for_browsers = archetype_is_for_browsers(archetype);
+    struct peer_pattern pattern;
 
-    for (size_t len = 0; *(word = word_next(word, &len)) != '\0';)
-        if (word_is(word, len, "admin") ||
-            (word_is(word, len, "register") && !archetype_is_for_browsers(archetype)) ||
-            (word_is_pattern(word, len) &&
-             pattern_takes(span_of(word + prefix, len - prefix), archetype, peer_id)))
+    for (const char *at = claims->scope; pattern_next(&at, register_of, &pattern);)
+        if (pattern_fits(pattern.id, peer_id) &&
+            (archetype.data == NULL ||
+             (is_for_browsers ? span_equal(pattern.archetype, archetype)
+                              : pattern_fits(pattern.archetype, archetype))))
             return true;
-    return false;
+    return scope_has(claims->scope, "admin") ||
+           (scope_has(claims->scope, "register") && !is_for_browsers);
+}
+
+bool claims_name_peer(const struct claims *claims, struct span peer_id)
+{
+    struct peer_pattern pattern;
+
+    for (const char *at = claims->scope; pattern_next(&at, register_of, &pattern);)
+        if (pattern_is_exactly(pattern.id, peer_id))
+            return true;
+    return scope_has(claims->scope, "admin");
+}
+
+bool claims_can_send_some(const struct claims *claims)
+{
+    const char *at = claims->scope;
+    struct peer_pattern pattern;
+
+    return claims_can(claims, "send") || pattern_next(&at, send_of, &pattern);
+}
+
+bool claims_can_send(const struct claims *claims, const struct span *archetypes, size_t count,
+                     struct span peer_id)
+{
+    struct peer_pattern pattern;
+
+    for (const char *at = claims->scope; pattern_next(&at, send_of, &pattern);) {
+        bool fits = pattern_is_any(pattern.archetype);
+
+        for (size_t i = 0; i < count && !fits; i++)
+            fits = pattern_fits(pattern.archetype, archetypes[i]);
+        if (fits &&
+            (peer_id.data == NULL ? pattern_is_any(pattern.id) : pattern_fits(pattern.id, peer_id)))
+            return true;
+    }
+    return claims_can(claims, "send");
+}
+
+bool claims_can_send_to_absent(const struct claims *claims, struct span peer_id)
+{
+    struct peer_pattern pattern;
+
+    for (const char *at = claims->scope; pattern_next(&at, send_of, &pattern);)
+        if (pattern_is_exactly(pattern.id, peer_id))
+            return true;
+    return claims_can_send(claims, NULL, 0, peer_id);
 }

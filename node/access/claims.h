@@ -13,12 +13,16 @@
  *  register                  register, renew and remove peers
  *  register:PATTERN          only peers whose archetypes all match; "*" matches any characters
  *  register:PATTERN/PATTERN  and whose id matches the second pattern
- *  send                      send messages to peers
+ *  send                      send messages and jobs to peers, and publish to groups
+ *  send:PATTERN              only to peers with an archetype that matches, and to no group
+ *  send:PATTERN/PATTERN      and whose id matches the second pattern
  *  admin                     all of the above, and everything reserved for administrators
  *
  * /v1/ice returns the registered STUN and TURN servers to all browsers. Registering one therefore
  * requires a right that names its archetype, such as `register:turn`. `register` and `register:*`
  * are not enough.
+ *
+ * Nodes ignore rights that they do not know, so a node of 1.3.0 lets `send:PATTERN` send nothing.
  *
  * A token's ID begins with its expiry time, so that nodes know how long to remember the ID if the
  * token is revoked. */
@@ -88,3 +92,16 @@ bool claims_can(const struct claims *, const char *right);
 /* Returns true if the token may register this peer with this archetype. If the archetype's data is
  * NULL, only checks the peer's ID. */
 bool claims_can_register(const struct claims *, struct span archetype, struct span peer_id);
+/* Returns true if the token is an administrator's, or has a right to register that names exactly
+ * this peer ID. */
+bool claims_name_peer(const struct claims *, struct span peer_id);
+
+/* Returns true if the token may send to at least some peers. */
+bool claims_can_send_some(const struct claims *);
+/* Returns true if the token may send to a peer that has these archetypes, among others. If the ID's
+ * data is NULL, this must hold whatever the peer's ID is. */
+bool claims_can_send(const struct claims *, const struct span *archetypes, size_t count,
+                     struct span peer_id);
+/* Returns true if the token may send to a peer that is not registered, and whose archetypes are
+ * therefore unknown: a right must name exactly this ID, or match it and allow all archetypes. */
+bool claims_can_send_to_absent(const struct claims *, struct span peer_id);

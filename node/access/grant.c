@@ -35,7 +35,7 @@ static bool scope_add(struct claims *claims, struct span value, char error[ERROR
     if (claims_wrong_right(right, &len) != NULL) {
         snprintf(error, ERROR_MAX_BYTES,
                  "can: \"%.100s\" is no right; there are read, register, register:ARCHETYPE, "
-                 "register:ARCHETYPE/ID, send and admin",
+                 "register:ARCHETYPE/ID, send, send:ARCHETYPE, send:ARCHETYPE/ID and admin",
                  right);
         return false;
     }

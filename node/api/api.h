@@ -13,6 +13,7 @@
 #include "node/api/api_stats.h"
 #include "node/api/caller.h"
 #include "node/api/checked_text.h"
+#include "node/api/hold.h"
 #include "node/api/limits.h"
 #include "node/api/origin.h"
 #include "node/api/query.h"

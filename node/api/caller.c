@@ -15,10 +15,8 @@
 #define PARAMETER "access_token="
 
 static const char *const names[] = {
-    [RIGHT_READ] = "read",
-    [RIGHT_REGISTER] = "register",
-    [RIGHT_SEND] = "send",
-    [RIGHT_ADMIN] = "admin",
+    [RIGHT_READ] = "read",   [RIGHT_REGISTER] = "register", [RIGHT_SEND] = "send",
+    [RIGHT_ADMIN] = "admin", [RIGHT_SEND_SOME] = "send",
 };
 
 /* --- Finding the token --- */
@@ -119,6 +117,13 @@ static struct caller caller_for(struct api *api, struct span token)
     **kept = claims;
     *kept_hash = hash;
     return (struct caller){.claims = *kept};
+}
+
+const char *caller_token_id(const struct api *api, const struct caller *caller)
+{
+    return caller->claims != NULL && access_mode(api->options.access) != ACCESS_OPEN
+               ? caller->claims->id
+               : "";
 }
 
 /* --- Rate limits --- */
@@ -252,6 +257,10 @@ static void caller_refuse(struct api *api, struct http_exchange *exchange,
         snprintf(text, sizeof text,
                  "access token: nodes without --key-file take none; an administrator uses `aurora` "
                  "with --data on this machine");
+    else if (caller->claims != NULL && right == RIGHT_SEND && claims_can_send_some(caller->claims))
+        snprintf(text, sizeof text,
+                 "access token: this needs the right `send` without a pattern; its rights are: %s",
+                 caller->claims->scope);
     else if (caller->claims != NULL)
         snprintf(text, sizeof text, "access token: it may not %s; its rights are: %s",
                  right == RIGHT_ADMIN ? "administer" : names[right], caller->claims->scope);
@@ -269,7 +278,9 @@ bool caller_may(struct api *api, struct http_exchange *exchange, const struct ca
                 enum right right)
 {
     if (right_is_free(api, right) ||
-        (caller->claims != NULL && claims_can(caller->claims, names[right])))
+        (caller->claims != NULL &&
+         (right == RIGHT_SEND_SOME ? claims_can_send_some(caller->claims)
+                                   : claims_can(caller->claims, names[right]))))
         return true;
     caller_refuse(api, exchange, caller, right);
     return false;
@@ -351,6 +362,8 @@ bool caller_may_register(struct api *api, struct http_exchange *exchange,
              caller_may_have(api, exchange, caller, peer)));
 }
 
+/* --- Acting as a peer --- */
+
 static bool token_fits_lease(const struct api *api, struct span peer_id, struct span token)
 {
     const struct view_peer *peer = view_peer_find(&api->view, peer_id);
@@ -364,20 +377,13 @@ static bool token_fits_lease(const struct api *api, struct span peer_id, struct 
     return memcmp(hash, record.token_hash, sizeof hash) == 0;
 }
 
-bool caller_may_be(struct api *api, struct http_exchange *exchange, const struct caller *caller,
-                   struct span peer_id, struct span lease_token)
+static bool caller_may_use_name(struct api *api, struct http_exchange *exchange,
+                                const struct caller *caller, struct span peer_id)
 {
     char text[256 + CLAIMS_SCOPE_MAX_BYTES];
 
-    if (right_is_free(api, RIGHT_REGISTER)) {
-        if (token_fits_lease(api, peer_id, lease_token))
-            return true;
-        api_error_about(api, exchange, (struct api_answer){.status = 403},
-                        "from: this peer belongs to another client; show its lease token, or take "
-                        "another name",
-                        peer_id);
-        return false;
-    }
+    if (right_is_free(api, RIGHT_REGISTER))
+        return true;
     if (!caller_may(api, exchange, caller, RIGHT_REGISTER))
         return false;
     if (claims_can_register(caller->claims, span_of(NULL, 0), peer_id))
@@ -389,49 +395,84 @@ bool caller_may_be(struct api *api, struct http_exchange *exchange, const struct
     return false;
 }
 
-/* --- Long-lived connections --- */
-
-void hold_begin(struct api *api, struct hold *hold, const struct caller *caller,
-                void (*end)(struct hold *))
+bool caller_may_read_as(struct api *api, struct http_exchange *exchange,
+                        const struct caller *caller, struct span peer_id, struct span lease_token)
 {
-    hold->caller = *caller;
-    hold->caller.claims = NULL;
-    if (caller->claims == NULL || access_mode(api->options.access) == ACCESS_OPEN)
-        return;
-    hold->claims = mem_alloc(sizeof *hold->claims);
-    *hold->claims = *caller->claims;
-    hold->end = end;
-    LIST_INSERT_HEAD(&api->holds, hold, next);
+    if (!caller_may_use_name(api, exchange, caller, peer_id))
+        return false;
+    if (token_fits_lease(api, peer_id, lease_token))
+        return true;
+    api_error_about(api, exchange, (struct api_answer){.status = 403},
+                    "from: this peer belongs to another client; show its lease token, or take "
+                    "another name",
+                    peer_id);
+    return false;
 }
 
-void hold_end(struct hold *hold)
+bool caller_may_be(struct api *api, struct http_exchange *exchange, const struct caller *caller,
+                   struct span peer_id, struct span lease_token)
 {
-    if (hold->end == NULL)
-        return;
-    LIST_REMOVE(hold, next);
-    mem_free(hold->claims);
-    *hold = (struct hold){0};
+    if (caller_token_id(api, caller)[0] != '\0' && claims_name_peer(caller->claims, peer_id))
+        return caller_may_use_name(api, exchange, caller, peer_id);
+    return caller_may_read_as(api, exchange, caller, peer_id, lease_token);
 }
 
-struct caller hold_caller(const struct hold *hold)
-{
-    struct caller caller = hold->caller;
+/* --- Recipients --- */
 
-    caller.claims = hold->claims;
-    return caller;
+static bool caller_sends_anywhere(const struct api *api, const struct caller *caller)
+{
+    return right_is_free(api, RIGHT_SEND) ||
+           (caller->claims != NULL && claims_can(caller->claims, "send"));
 }
 
-void holds_look(struct api *api)
+static bool caller_refuse_recipient(struct api *api, struct http_exchange *exchange,
+                                    const struct caller *caller, const char *whom,
+                                    struct span peer_id)
 {
-    uint64_t moment = access_version(api->options.access);
-    bool has_changed = moment != api->holds_moment;
-    struct hold *next;
+    char text[256 + CLAIMS_SCOPE_MAX_BYTES];
 
-    api->holds_moment = moment;
-    for (struct hold *hold = LIST_FIRST(&api->holds); hold != NULL; hold = next) {
-        next = LIST_NEXT(hold, next);
-        if (hold->claims->ends_s <= api_now_s(api) ||
-            (has_changed && access_is_void(api->options.access, hold->claims)))
-            hold->end(hold);
-    }
+    snprintf(text, sizeof text, "access token: it may not send to %s; its rights are: %s", whom,
+             caller->claims->scope);
+    caller_refuse_with(api, exchange, caller, RIGHT_SEND, text, peer_id);
+    return false;
+}
+
+bool caller_may_send_to(struct api *api, struct http_exchange *exchange,
+                        const struct caller *caller, struct span peer_id)
+{
+    struct record record;
+
+    if (caller_sends_anywhere(api, caller))
+        return true;
+    if (!caller_may(api, exchange, caller, RIGHT_SEND_SOME))
+        return false;
+    const struct view_peer *peer = view_peer_find(&api->view, peer_id);
+    if (peer == NULL || !statement_read_record(blob_span(peer->record), &record))
+        return claims_can_send_to_absent(caller->claims, peer_id) ||
+               caller_refuse_recipient(api, exchange, caller,
+                                       "a peer that is not registered, unless a right names its "
+                                       "id, as in send:ARCHETYPE/ID",
+                                       peer_id);
+    return claims_can_send(caller->claims, record.peer.archetypes, record.peer.archetype_count,
+                           peer_id) ||
+           caller_refuse_recipient(api, exchange, caller, "this peer", peer_id);
+}
+
+bool caller_may_ask(struct api *api, struct http_exchange *exchange, const struct caller *caller,
+                    struct span query)
+{
+    if (caller_sends_anywhere(api, caller))
+        return true;
+    if (query.len > 0 && query.data[0] == '=')
+        return caller_may_send_to(api, exchange, caller, span_of(query.data + 1, query.len - 1));
+    if (!caller_may(api, exchange, caller, RIGHT_SEND_SOME))
+        return false;
+    /* Not api->query, because the caller's spans may still point into that. */
+    struct query *parsed = mem_alloc(sizeof *parsed);
+    bool may = query_read(parsed, query, QUERY_ASK) &&
+               claims_can_send(caller->claims, parsed->peers.archetypes,
+                               parsed->peers.archetype_count, span_of(NULL, 0));
+    mem_free(parsed);
+    return may || caller_refuse_recipient(api, exchange, caller, "all peers that this selects",
+                                          span_of("", 0));
 }

@@ -11,7 +11,6 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
-#include <sys/queue.h>
 
 #include "crypto/hash.h"
 #include "gossip/core/request.h"
@@ -64,6 +63,9 @@ struct span caller_bearer(const struct http_request *);
 bool caller_identify(struct api *, struct http_request *, struct http_exchange *,
                      struct buffer *room, struct caller *);
 
+/* Returns the ID of the caller's token, or "" if it has none or the node runs without --access. */
+const char *caller_token_id(const struct api *, const struct caller *);
+
 /* Counts an action of this kind. Returns 0 if the rate limit allows it now, or the number of
  * seconds until it does. */
 unsigned caller_wait_s(struct api *, const struct caller *, enum rate_kind);
@@ -73,7 +75,14 @@ bool caller_rate_ok(struct api *, struct http_exchange *, const struct caller *,
 
 /* --- Rights: if the caller lacks one, these answer with 401 or 403 and return false --- */
 
-enum right { RIGHT_READ = 1, RIGHT_REGISTER, RIGHT_SEND, RIGHT_ADMIN };
+enum right {
+    RIGHT_READ = 1,
+    RIGHT_REGISTER,
+    RIGHT_SEND, /* to all peers and groups */
+    RIGHT_ADMIN,
+    /* To at least some peers. Check the recipient with caller_may_send_to or caller_may_ask. */
+    RIGHT_SEND_SOME
+};
 
 bool caller_may(struct api *, struct http_exchange *, const struct caller *, enum right);
 /* Returns true unless the caller is a stranger (see caller.is_stranger). */
@@ -88,28 +97,22 @@ bool caller_may_register(struct api *, struct http_exchange *, const struct call
 /* Returns true if the caller may renew or end this peer's registration. */
 bool caller_may_renew(struct api *, struct http_exchange *, const struct caller *,
                       struct span peer_id);
-/* Returns true if the caller may act as this peer without having registered it, for example to send
- * messages on its behalf. With --access, this needs the right to register the peer. Otherwise it
- * needs the peer's lease token, if the lease has one. */
+
+/* Both functions return true if the caller may act as this peer without having registered it. They
+ * share one check: the caller needs the right to register the peer, and the peer's lease token if
+ * it has one.
+ *
+ * caller_may_be is for naming the peer as the sender of a message or job. There, an administrator
+ * and a token that names exactly this peer (`register:agent/kai`) need no lease token.
+ * caller_may_read_as is for everything that can take the peer's messages. */
 bool caller_may_be(struct api *, struct http_exchange *, const struct caller *, struct span peer_id,
                    struct span lease_token);
+bool caller_may_read_as(struct api *, struct http_exchange *, const struct caller *,
+                        struct span peer_id, struct span lease_token);
 
-/* --- Long-lived connections --- */
-
-/* The access token that was used to open a connection; embedded in the connection's struct. When
- * the token expires or is revoked, the connection is closed. */
-struct hold {
-    LIST_ENTRY(hold) next;
-    void (*end)(struct hold *); /* closes the connection; NULL if it was opened without a token */
-    struct claims *claims;      /* owned; NULL if there is no valid token */
-    struct caller caller;       /* caller that opened the connection; hold_caller adds `claims` */
-};
-LIST_HEAD(holds, hold);
-
-/* Calls `end` when the caller's token expires or is revoked. `end` must close the connection, and
- * may call hold_end. */
-void hold_begin(struct api *, struct hold *, const struct caller *, void (*end)(struct hold *));
-void hold_end(struct hold *);
-struct caller hold_caller(const struct hold *);
-/* Closes connections whose token has expired or been revoked. Call this regularly. */
-void holds_look(struct api *);
+/* Returns true if the caller may send messages and jobs to this peer (`send:PATTERN`). */
+bool caller_may_send_to(struct api *, struct http_exchange *, const struct caller *,
+                        struct span peer_id);
+/* Returns true if the caller may give jobs to every peer that this query can select. The query is
+ * that of struct job_request_terms. */
+bool caller_may_ask(struct api *, struct http_exchange *, const struct caller *, struct span query);

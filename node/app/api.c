@@ -71,6 +71,7 @@ static void on_http_request(void *application, struct http_request *request,
 {
     struct api *api = application;
 
+    holds_catch_up(api);
     api_catch_up(api);
     read_balancer(request);
     /* Close the connection, so that the client sends its next request to another node. */
@@ -244,6 +245,7 @@ void api_on_event(struct api *api, const struct gossip_event *event)
     const struct record *record = NULL;
     size_t at = 0;
 
+    holds_catch_up(api); /* before this event can deliver anything to a revoked token */
     while (event->kind == GOSSIP_EVENT_STATUS &&
            api_remembered_next(api, event->status, &at, &down))
         api_on_event(api, &down);

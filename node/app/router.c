@@ -11,6 +11,7 @@
 #include "node/app/app.h"
 #include "node/app/pages.h"
 #include "node/app/routes.h"
+#include "node/http/http_budget.h"
 #include "node/http/http_list.h"
 #include "node/http/http_query.h"
 #include "node/mcp/rpc.h"
@@ -352,6 +353,35 @@ static bool caller_may_pass_on(struct api *api, struct api_call *call)
     return caller_may_reach_agents(api, call->exchange, &call->caller);
 }
 
+/* Refuses a JSON-RPC call if the client's budget has no room for it. Jobs and messages have their
+ * own checks, and other routes keep nothing of a body while they wait. */
+static bool budget_is_fine(struct api *api, const struct route *route, const struct api_call *call)
+{
+    size_t bytes = call->request->body.len;
+
+    /* The server has already reserved room for a body above HTTP_BODY_MAX_BYTES. */
+    if (!(route->is & WANTS_RPC) || bytes <= OUTBOX_FREE_BYTES || bytes > HTTP_BODY_MAX_BYTES ||
+        http_budget_has(&api->http, http_exchange_client(call->exchange), bytes))
+        return true;
+    api_error(api, call->exchange, 503, HTTP_MESSAGES_BUSY);
+    return false;
+}
+
+/* Ties a request that outlives its route's function to its access token, and counts its size
+ * towards the client's budget, so that no route can forget either. Leaves out commands to the
+ * gossip thread: these have their own limit, end within seconds, and cannot be taken back. */
+static void route_keep(struct api *api, const struct api_call *call)
+{
+    enum pending_for what = pending_of(call->exchange)->what;
+
+    if (what == PENDING_NOTHING || what == PENDING_REPLY)
+        return;
+    hold_exchange(api, call->exchange, &call->caller);
+    if (api->http.thread == HTTP_FIRST_THREAD)
+        http_exchange_hold_at_least(call->exchange,
+                                    call->request->query.len + call->request->body.len);
+}
+
 static void route_call(struct api *api, const struct route *route, struct http_request *request,
                        struct http_exchange *exchange, struct span id)
 {
@@ -371,9 +401,10 @@ static void route_call(struct api *api, const struct route *route, struct http_r
     else if (caller_identify(api, request, exchange, &api->open_query, &call.caller) &&
              (!(route->is & PASSES_ON) || caller_may_pass_on(api, &call)) &&
              caller_is_fine(api, route, &call) && query_is_fine(api, route, &call) &&
-             body_is_fine(api, route, request, exchange)) {
+             body_is_fine(api, route, request, exchange) && budget_is_fine(api, route, &call)) {
         usage_count(api, &call);
         route->answer(api, &call);
+        route_keep(api, &call);
     }
 }
 

@@ -48,7 +48,8 @@ enum {
     NEEDS_READ = NEEDS * RIGHT_READ,
     NEEDS_REGISTER = NEEDS * RIGHT_REGISTER,
     NEEDS_SEND = NEEDS * RIGHT_SEND,
-    NEEDS_ADMIN = NEEDS * RIGHT_ADMIN
+    NEEDS_ADMIN = NEEDS * RIGHT_ADMIN,
+    NEEDS_SEND_SOME = NEEDS * RIGHT_SEND_SOME
 };
 
 /* X(flags, path, function): the routes, in the order GET /v1 lists them. "{...}" matches one
@@ -66,11 +67,11 @@ enum {
     X(CAN_GET | NEEDS_READ, "/v1/peers/{id}", api_v1_peer)                                      \
     X(CAN_DELETE | NEEDS_REGISTER, "/v1/peers/{id}", api_v1_delete)                             \
     X(CAN_POST | NEEDS_REGISTER, "/v1/peers/{id}/heartbeat", api_v1_heartbeat)                  \
-    X(CAN_POST | TAKES_JOBS | NEEDS_SEND, "/v1/ask", api_v1_ask)                                \
-    X(CAN_POST | TAKES_JOBS | NEEDS_SEND, "/v1/peers/{id}/ask", api_v1_ask_peer)                \
+    X(CAN_POST | TAKES_JOBS | NEEDS_SEND_SOME, "/v1/ask", api_v1_ask)                           \
+    X(CAN_POST | TAKES_JOBS | NEEDS_SEND_SOME, "/v1/peers/{id}/ask", api_v1_ask_peer)           \
     X(CAN_POST | TAKES_LETTERS | NEEDS_SEND, "/v1/peers/{id}/messages", api_v1_write_message)   \
     X(CAN_GET | READS_QUERY | NEEDS_REGISTER, "/v1/peers/{id}/messages", api_v1_read_messages)  \
-    X(CAN_GET | NEEDS_SEND, "/v1/messages/{id}", api_v1_message)                                \
+    X(CAN_GET | NEEDS_SEND_SOME, "/v1/messages/{id}", api_v1_message)                           \
     X(CAN_GET | NEEDS_READ, "/v1/archetypes", api_v1_archetypes)                                \
     X(CAN_GET | READS_QUERY | NEEDS_READ, "/v1/watch", api_v1_watch)                            \
     X(CAN_GET | NEEDS_READ, "/v1/ice", api_v1_ice)                                              \
@@ -105,8 +106,8 @@ enum {
     X(CAN_GET | OPEN_ON_HOST | NEEDS_ADMIN, "/v1/usage", api_v1_usage)                          \
     X(CAN_GET | READS_QUERY | OPEN_ON_HOST | NEEDS_ADMIN, "/v1/jobs", api_v1_jobs)              \
     X(CAN_GET | NEEDS_READ, "/v1/why/{peer or node}", api_v1_why)                               \
-    X(CAN_GET | TAKES_REQUESTS | NEEDS_SEND, "/at/{archetype}/{path}", api_at)                  \
-    X(CAN_GET | TAKES_REQUESTS | NEEDS_SEND, "/to/{id}/{path}", api_to)                         \
+    X(CAN_GET | TAKES_REQUESTS | NEEDS_SEND_SOME, "/at/{archetype}/{path}", api_at)             \
+    X(CAN_GET | TAKES_REQUESTS | NEEDS_SEND_SOME, "/to/{id}/{path}", api_to)                    \
     X(CAN_GET | IS_UNLISTED, "/v1", api_routes)                                                 \
     X(CAN_GET | IS_UNLISTED, "/", api_routes)
 

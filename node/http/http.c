@@ -72,6 +72,8 @@ void http_exchange_free(struct http *http, struct http_exchange *exchange)
 {
     if (exchange->state == EXCHANGE_OPEN || exchange->state == EXCHANGE_IN_PARTS)
         http->functions->forget(http->application, exchange);
+    if (exchange->attachment_free != NULL)
+        exchange->attachment_free(exchange);
     shared_text_release(exchange->body);
     http_budget_release(http, exchange->conn->client, exchange->held_bytes);
     http_parts_free(exchange->parts);
@@ -84,6 +86,14 @@ void http_exchange_free(struct http *http, struct http_exchange *exchange)
     exchange->next = http->spare;
     http->spare = exchange;
     http->spare_count++;
+}
+
+void http_exchange_hold_at_least(struct http_exchange *exchange, size_t bytes)
+{
+    if (bytes <= exchange->held_bytes)
+        return;
+    http_budget_hold(exchange->conn->http, exchange->conn->client, bytes - exchange->held_bytes);
+    exchange->held_bytes = bytes;
 }
 
 /* Adds response headers that no longer fit in the fixed buffer `head`. This can happen with a job's

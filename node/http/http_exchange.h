@@ -45,6 +45,10 @@ struct http_exchange {
      * complete, instead of sending it. */
     void (*answered)(struct http_exchange *);
     void *owner;
+    /* Data of the application that must not outlive the exchange, and the function that frees it.
+     */
+    void *attachment;
+    void (*attachment_free)(struct http_exchange *);
     /* Set if the request causes work elsewhere, such as a worker's job. The request is then
      * cancelled if the client closes its side before the answer begins. Other requests are still
      * answered. */
@@ -112,6 +116,10 @@ struct http_client *http_exchange_client(const struct http_exchange *);
 /* Counts these bytes towards the client's message budget (http_budget.h) until the response has
  * been sent. Returns false, and counts nothing, if that would exceed the budget. */
 bool http_exchange_hold(struct http_exchange *, size_t bytes);
+
+/* Like http_exchange_hold, but without checking the budget, for bytes that are already in memory.
+ * Raises the count to `bytes` if it is lower. Call this only on the first thread. */
+void http_exchange_hold_at_least(struct http_exchange *, size_t bytes);
 
 /* Keeps the request's body until the exchange is freed or http_exchange_drop_body is called.
  * Returns false if that would exceed the client's budget. */

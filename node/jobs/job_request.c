@@ -21,9 +21,6 @@ struct job_request {
     bool is_for_all;
     struct api *api;
     struct http_exchange *exchange;
-    /* Ends the request when its access token expires. Unused for a WebSocket, because the whole
-     * connection closes when its token expires. */
-    struct hold hold;
     const struct job_reply_functions *reply;
     struct letter *said; /* last part of the answer, or NULL if it has not arrived yet */
     /* the part of a large job that has not been sent to the worker yet; owned by the exchange */
@@ -79,7 +76,6 @@ static void job_request_free(struct api *api, struct job_request *request)
     if (request->has_unread)
         LIST_REMOVE(request, beside);
     job_search_cancel(api, &request->search);
-    hold_end(&request->hold);
     letter_release(request->said);
     letter_release(request->ask.text);
     mem_free(request->left.list);
@@ -218,21 +214,6 @@ void job_requests_find_nodes(struct api *api, const struct job_action *act)
                        letter_text(act->text), act->is_again);
 }
 
-/* Called when the client's access token becomes invalid: cancels the request. */
-static void job_request_end_with_token(struct hold *hold)
-{
-    struct job_request *request =
-        (struct job_request *)(void *)((char *)hold - offsetof(struct job_request, hold));
-    const struct caller nobody = {.fault = "it is not good any more"};
-
-    pending_of(request->exchange)->what = PENDING_NOTHING;
-    if (request->exchange->state == EXCHANGE_IN_PARTS)
-        http_answer_finish(request->exchange, false);
-    else
-        (void)caller_may(request->api, request->exchange, &nobody, RIGHT_SEND);
-    job_request_drop(request->api, request);
-}
-
 /* Encodes the job. Copies the body only once, because it may be large. */
 static struct letter *text_of(struct api *api, const struct job_content *content,
                               const struct caller *caller)
@@ -291,10 +272,23 @@ void job_request_found(struct api *api, struct job_search_slot *slot,
     }
 }
 
+/* Also checks the peers of continued jobs, because the client can name any peer there. */
+static bool job_request_is_allowed(struct api *api, struct http_exchange *exchange,
+                                   const struct caller *caller,
+                                   const struct job_request_terms *terms)
+{
+    for (size_t i = 0; terms->is_for_all && i < terms->left.count; i++)
+        if (!caller_may_send_to(api, exchange, caller, span_of_text(terms->left.list[i].peer_id)))
+            return false;
+    return caller_may_ask(api, exchange, caller, terms->query);
+}
+
 void job_request_begin(struct api *api, struct http_exchange *exchange, const struct caller *caller,
                        const struct job_request_terms *terms,
                        const struct job_reply_functions *reply)
 {
+    if (!job_request_is_allowed(api, exchange, caller, terms))
+        return;
     struct job_request *request = mem_alloc(sizeof *request);
 
     work_begin(api);
@@ -321,8 +315,7 @@ void job_request_begin(struct api *api, struct http_exchange *exchange, const st
     pending_of(exchange)->what = PENDING_JOB;
     pending_of(exchange)->job_request = request;
     exchange->ends_with_client = true;
-    if (!exchange->is_asked_by_stream)
-        hold_begin(api, &request->hold, caller, job_request_end_with_token);
+    hold_exchange(api, exchange, caller); /* the router does not see the jobs of MCP agents */
     if (!http_exchange_hold(exchange, request->ask.text->text_len))
         job_request_refuse(api, request);
     else if (terms->is_for_all && terms->left.count == 0)

@@ -14,7 +14,7 @@
 #include <stdint.h>
 #include <sys/uio.h>
 
-#include "node/api/caller.h"
+#include "node/api/hold.h"
 #include "node/http/http_exchange.h"
 #include "node/lists/watch.h"
 

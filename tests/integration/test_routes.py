@@ -29,7 +29,7 @@ def plain(path):
 def routes():
     """Returns the right that each route needs: {"GET /v1/peers/{}": "read", ...}."""
     text = (ROOT / "node" / "app" / "routes.h").read_text(encoding="utf-8")
-    right = re.compile(r"NEEDS_(\w+)")
+    right = re.compile(r"NEEDS_([A-Z]+)")
     return {
         f"{method} {plain(path)}": right.search(flags)[1].lower() if right.search(flags) else None
         for method, flags, path in LINE.findall(text)
