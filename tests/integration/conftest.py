@@ -186,9 +186,22 @@ DIVIDED = {"test_browser": 3, "test_web_module": 4, "test_keys": 3}
 LONG = ("test_apps", "test_debian", "test_installed", "test_upgrade")
 
 
-def pytest_ignore_collect(collection_path):
-    if collection_path.stem in ONLY_IN_CI and "AURORA_TEST_ALL" not in os.environ:
-        return True
+LEFT_TO_CI = "runs in .ci/run, or with AURORA_TEST_ALL=1"
+
+
+class LeftOut(pytest.Module):
+    """A file that is reported as skipped. It is not imported, since it may need software that only
+    .ci/run installs."""
+
+    def collect(self):
+        # pytest-xdist merges reports that have the same text, so each names its file.
+        pytest.skip(f"{self.path.name}: {LEFT_TO_CI}", allow_module_level=True)
+
+
+def pytest_pycollect_makemodule(module_path, parent):
+    if (module_path.stem in ONLY_IN_CI and "AURORA_TEST_ALL" not in os.environ
+            and not parent.session.isinitpath(module_path)):  # fmt: skip
+        return LeftOut.from_parent(parent, path=module_path)
     return None
 
 
@@ -202,7 +215,9 @@ def pytest_collection_modifyitems(config, items):
     end runs alone."""
     # Leave out tests only in the parallel run of `make test`, so that each can be run by hand.
     if "AURORA_TEST_ALL" not in os.environ and hasattr(config, "workerinput"):
-        items[:] = filter(is_sampled, items)
+        for item in items:
+            if not is_sampled(item):
+                item.add_marker(pytest.mark.skip(reason=LEFT_TO_CI))
     items.sort(key=lambda item: item.path.stem not in (*LONG, *DIVIDED))
     turns = collections.Counter()
     for item in items:
