@@ -25,7 +25,7 @@ struct word_vector {
  * follow it, because WordNet's licence wants them in every copy, and nodes are copied alone. */
 __asm__(".pushsection .rodata\n"
         "meanings:\n.incbin \"node/catalogue/meanings.bin\"\n"
-        "meanings_end:\n.incbin \"debian/copyright\"\n.byte 0\n.popsection");
+        "meanings_end:\n.incbin \"NOTICE\"\n.byte 0\n.popsection");
 extern const uint8_t meanings[] __attribute__((visibility("hidden")));
 extern const uint8_t meanings_end[] __attribute__((visibility("hidden")));
 
