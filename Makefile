@@ -1,17 +1,36 @@
 # SPDX-License-Identifier: Apache-2.0
 # Aurora. `make help` lists the targets; V=1 shows the commands that run.
 
-MAKEFLAGS += --no-print-directory $(if $(filter 0,$(MAKELEVEL)),-j$(shell nproc))
+# Use all processors, unless the caller chooses. Before version 4.4, make hides -j from $(MAKEFLAGS),
+# but lets -j on the command line win; the shell still sees the environment's.
+JOBS_GIVEN := $(filter -j% --jobs%,$(MAKEFLAGS) $(shell echo "$$MAKEFLAGS $$GNUMAKEFLAGS"))
+MAKEFLAGS += --no-print-directory $(if $(JOBS_GIVEN:%=x)$(MAKELEVEL:0=),,-j$(shell nproc))
 BUILD   ?= build
 PREFIX  ?= /usr/local
 SECONDS ?= 60
 SEED    ?= 1
+
+# The caller's settings. Each build records them, and `make install` uses those that it is not given
+# itself. Otherwise `sudo make install` would compile everything again, with the defaults.
+SETTINGS := CC CFLAGS CPPFLAGS LDFLAGS LDLIBS WERROR HTTP_PARSER PKG_CONFIG PKG_CONFIG_PATH
+ifeq ($(MAKECMDGOALS),install)
+$(foreach s,$(SETTINGS),$(if $(filter default undefined,$(origin $(s))),\
+    $(if $(wildcard $(BUILD)/settings/$(s)),$(eval $(s) := $$(file <$(BUILD)/settings/$(s))))))
+endif
 ifeq ($(origin CC),default)
 CC := gcc
 endif
+# Quotes a text for the shell.
+quoted = '$(subst ','\'',$(1))'
+# Before version 4.4, $(shell) does not see variables that were set on make's command line.
+WITH_SETTINGS = $(foreach s,$(SETTINGS),$(if $($(s)),$(s)=$(call quoted,$($(s)))))
+include libraries.mk
 
-WARNINGS := -Wall -Wextra -Wconversion -Wshadow -Wstrict-prototypes -Wmissing-prototypes -Werror
-HARDEN   := -D_FORTIFY_SOURCE=2 -fstack-protector-strong
+WARNINGS := -Wall -Wextra -Wconversion -Wshadow -Wstrict-prototypes -Wmissing-prototypes \
+    $(if $(filter-out 0,$(WERROR)),-Werror)
+# _FORTIFY_SOURCE needs optimisation, and must not be defined twice.
+OWN_FORTIFY := $(findstring _FORTIFY_SOURCE,$(CPPFLAGS) $(CFLAGS))$(filter -O0,$(CFLAGS))
+HARDEN   := $(if $(OWN_FORTIFY),,-U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=2) -fstack-protector-strong
 OPTIMISE := -O2 -g
 LINK     := -Wl,-z,relro,-z,now -Wl,--as-needed
 # Set by the targets asan, ubsan, sanitize and fuzz, which use separate build directories.
@@ -26,8 +45,10 @@ DEFINES = $(if $(filter crypto/% gossip/% jobs/% sim/%,$<),-D_POSIX_C_SOURCE=200
 EXACT   = $(if $(filter gossip/% sim/%,$<),-ffp-contract=off)
 # -ffile-prefix-map removes the path of the source directory from the programs, so that builds are
 # reproducible.
-COMPILE = $(CC) -std=c11 -I. -ffile-prefix-map=$(CURDIR)=. $(OPTIMISE) $(HARDEN) $(WARNINGS) \
-    $(CFLAGS)
+COMPILE = $(CC) -std=c11 -I. -ffile-prefix-map=$(call quoted,$(CURDIR))=. $(OPTIMISE) $(HARDEN) \
+    $(WARNINGS) $(LIBRARY_CFLAGS) $(CPPFLAGS) $(CFLAGS)
+# Linking gets CFLAGS too, because options such as -flto and --coverage concern both steps.
+LINKING = $(CC) $(OPTIMISE) $(CFLAGS) $(LINK) $(LDFLAGS)
 Q   := $(if $(V),,@)
 say = $(if $(V),,@printf '  %-6s %s\n' $(1) $(patsubst $(BUILD)/%,%,$@))
 
@@ -51,23 +72,24 @@ LENT_fuzz   := tests/node/http_stage.c tests/node/frames.c # helpers from anothe
 LENT_node   := tests/gossip/samples.c
 LENT_gossip := tests/scenario/scene.c
 LENT_sim    := tests/scenario/scene.c
-# All external libraries. The linker drops those that a program does not use.
-LIBS := -lev -lhttp_parser -ljansson -lcurl -lidn2 -lmsgpackc -lsodium -lssl -lcrypto \
-    -lm -lpthread
 
 PROGRAM_node  := aurora-node
 PROGRAM_tools := aurora
 PROGRAM_sim   := aurora-sim
 PROGRAMS := $(foreach a,node tools sim,$(if $(wildcard $(a)/main.c),$(BUILD)/$(PROGRAM_$(a))))
+SCRIPTS  := $(patsubst tools/%,$(BUILD)/%,$(wildcard tools/aurora-*))
 
-all: $(PROGRAMS) $(call archives,$(AREAS))
+all: $(PROGRAMS) $(SCRIPTS) $(call archives,$(AREAS))
+
+$(SCRIPTS): $(BUILD)/%: tools/% | packages
+	$(Q)install -D $< $@
 
 define area_rules
 $(BUILD)/libaurora-$(1).a: $(call objects,$(call sources,$(1)))
 ifdef PROGRAM_$(1)
 $(BUILD)/$(PROGRAM_$(1)): $(BUILD)/$(1)/main.o $(BUILD)/version.o $(call archives,$(USES_$(1)))
 	$$(call say,LINK)
-	$$(Q)$$(CC) -o $$@ $$(OPTIMISE) $$^ $$(LINK) $$(LDFLAGS) $$(LIBS)
+	$$(Q)$$(LINKING) -o $$@ $$^ $$(LIBRARIES)
 endif
 endef
 $(foreach a,$(AREAS),$(eval $(call area_rules,$(a))))
@@ -81,7 +103,7 @@ $(BUILD)/%.o: %.c $(BUILD)/flags | packages
 	$(Q)mkdir -p $(@D) && $(COMPILE) $(EXACT) $(DEFINES) -MMD -MP -c -o $@ $<
 
 # meaning.c embeds the word vectors for the search, which meanings.py generates, and their licences.
-$(BUILD)/node/catalogue/meaning.o: node/catalogue/meanings.bin debian/copyright
+$(BUILD)/node/catalogue/meaning.o: node/catalogue/meanings.bin NOTICE
 
 # The commit shown by --version, with "-dirty" if tracked files have been modified. Empty outside a
 # git checkout; --git-dir keeps git from searching parent directories for one. --no-optional-locks
@@ -89,7 +111,7 @@ $(BUILD)/node/catalogue/meaning.o: node/catalogue/meanings.bin debian/copyright
 GIT := git --git-dir=.git --no-optional-locks
 $(BUILD)/version.o: private DEFINES += -DAURORA_COMMIT='"$(shell cat $(BUILD)/commit)"'
 $(BUILD)/version.o: $(BUILD)/commit
-$(BUILD)/commit: FORCE
+$(BUILD)/commit: FORCE | packages
 	@mkdir -p $(@D); id=$$($(GIT) rev-parse --short=7 HEAD 2>/dev/null) && \
 	    { $(GIT) diff --quiet HEAD || id=$$id-dirty; }; \
 	    echo "$$id" | cmp -s - $@ || echo "$$id" > $@
@@ -98,16 +120,17 @@ $(BUILD)/commit: FORCE
 # so it changes whenever one of them does, which triggers a rebuild.
 SERVED := $(wildcard $(foreach f,*.js *.d.ts *.wasm pages/*,clients/web/$(f)))
 EMBED  := $(foreach f,$(SERVED),/$(f)=$(f)) \
-    /sim=$(abspath $(BUILD)/sim.html) /=$(abspath $(BUILD)/console.html)
+    /sim=$(BUILD)/sim.html /=$(BUILD)/console.html
 $(BUILD)/libaurora-node.a: $(BUILD)/node/pages_data.o
 $(BUILD)/node/pages_data.o: $(BUILD)/node/pages_data.c $(BUILD)/flags | packages
 	$(call say,CC)
 	$(Q)$(COMPILE) $(DEFINES) -c -o $@ $<
-$(BUILD)/console.html: $(wildcard clients/web/console/* clients/web/pages/*) node/app/join.sh
+$(BUILD)/console.html: $(wildcard clients/web/console/* clients/web/pages/*) node/app/join.sh \
+    | packages
 	$(call say,PAGE)
 	$(Q)mkdir -p $(@D) && node/app/join.sh clients/web/console/console.html > $@.new && mv $@.new $@
 $(BUILD)/node/pages_data.c: $(SERVED) $(BUILD)/sim.html $(BUILD)/console.html FORCE
-	@mkdir -p $(@D); node/app/embed.sh $(abspath $(@D))/packed $(EMBED) > $@.new && \
+	@mkdir -p $(@D); node/app/embed.sh $(@D)/packed $(EMBED) > $@.new && \
 	    { cmp -s $@.new $@ && rm $@.new || mv $@.new $@; }
 
 # The npm package with the web client. Its files are only copied, not compiled. aurora.wasm is from
@@ -116,15 +139,18 @@ PACKAGE   := $(patsubst clients/%,$(BUILD)/%,\
     $(filter-out %/console %/pages,$(wildcard clients/web/*)))
 all: web
 web: $(PACKAGE)
-$(PACKAGE): $(BUILD)/web/%: clients/web/%
+$(PACKAGE): $(BUILD)/web/%: clients/web/% | packages
 	$(Q)mkdir -p $(@D) && cp $< $@
 
 include sim/web/page.mk # has the goal `simulator`, for the page /sim
 
 # Rebuild everything if the compiler or its flags change.
-FLAGS := $(COMPILE) $(LINK) $(LDFLAGS)
-$(BUILD)/flags: FORCE
-	@mkdir -p $(@D); echo '$(FLAGS)' | cmp -s - $@ || echo '$(FLAGS)' > $@
+# man/ is created here, so that it does not belong to root after `sudo make install`.
+FLAGS = $(call quoted,$(COMPILE) $(LINKING) $(LIBRARIES))
+$(BUILD)/flags: FORCE | packages
+	@mkdir -p $(@D)/settings $(@D)/man; printf '%s\n' $(FLAGS) | cmp -s - $@ || { \
+	    $(foreach s,$(SETTINGS),printf %s $(call quoted,$($(s))) > $(@D)/settings/$(s);) \
+	    printf '%s\n' $(FLAGS) > $@; }
 FORCE:
 
 # Each tests/<area>/test_x.c or tests/<area>/<module>/test_x.c is built as a program, together with
@@ -134,19 +160,22 @@ tests_of = $(patsubst %.c,$(BUILD)/%, \
     $(wildcard tests/$(1)/$(2)_*.c tests/$(1)/*/$(2)_*.c))
 besides  = $(filter-out tests/$(1)/$(2)_%,$(wildcard tests/$(1)/*.c tests/support/*.c $(LENT_$(1))))
 # LLVM's linker takes a third of the time, which adds up to minutes for some 300 programs.
-QUICK_LINK = $(if $(shell command -v ld.lld),-fuse-ld=lld)
+# It cannot read the objects that gcc writes with -flto.
+QUICK_LINK = $(if $(filter -flto% -fuse-ld=%,$(CFLAGS) $(LDFLAGS)),,\
+    $(if $(shell command -v ld.lld),-fuse-ld=lld))
 define test_rules
 $(call tests_of,$(1),$(2)): %: %.o \
     $(call objects,$(call besides,$(1),$(2))) $(call archives,$(USES_$(1)))
 	$$(call say,LINK)
-	$$(Q)$$(CC) -o $$@ $$(OPTIMISE) $$^ $$(LINK) $$(QUICK_LINK) $$(LDFLAGS) $$(LIBS) $(3)
+	$$(Q)$$(LINKING) $$(QUICK_LINK) -o $$@ $$^ $$(LIBRARIES) $(3)
 endef
 add_tests = $(if $(call tests_of,$(1),$(2)),$(eval $(call test_rules,$(1),$(2),$(3))))
-$(foreach a,$(AREAS) scenario,$(call add_tests,$(a),test,-lcriterion -lldns))
-$(call add_tests,fuzz,fuzz,-fsanitize=fuzzer -lldns)
+$(foreach a,$(AREAS) scenario,$(call add_tests,$(a),test,$$(CRITERION) $$(LDNS)))
+$(call add_tests,fuzz,fuzz,-fsanitize=fuzzer $$(LDNS))
 UNIT     := $(foreach a,$(AREAS),$(call tests_of,$(a),test))
 SCENARIO := $(call tests_of,scenario,test)
 FUZZERS  := $(call tests_of,fuzz,fuzz)
+$(BUILD)/tests/%.o: private DEFINES += $(TEST_CFLAGS)
 # Optimising the tests themselves takes longer than it saves: four times as long with sanitizers.
 $(UNIT:=.o) $(SCENARIO:=.o): private OPTIMISE += -O0
 $(UNIT:=.o) $(SCENARIO:=.o): private HARDEN :=
@@ -158,7 +187,7 @@ endif
 # Checking Criterion's macros for undefined behaviour would make compiling take half as long again.
 $(UNIT:=.o) $(SCENARIO:=.o): private OPTIMISE += -fno-sanitize=undefined
 PYTEST   := $(if $(wildcard tests/integration/test_*.py),--pytest tests/integration)
-RUN      := AURORA_BUILD=$(abspath $(BUILD)) tests/run
+RUN      := AURORA_BUILD=$(call quoted,$(abspath $(BUILD))) tests/run
 
 test: all $(UNIT) $(SCENARIO)
 	$(Q)$(RUN) $(PYTEST) $(SCENARIO) $(UNIT)
@@ -168,6 +197,9 @@ scenario: $(SCENARIO)
 	$(Q)$(RUN) $(SCENARIO)
 integration: all
 	$(Q)$(RUN) $(PYTEST)
+test-agents: all # runs real AI agents' programs, so it is not part of `test`
+	$(Q)AURORA_BUILD=$(call quoted,$(abspath $(BUILD))) \
+	    /usr/bin/python3 -B -m pytest -p no:cacheprovider tests/agents
 build-tests: $(UNIT) $(SCENARIO)
 
 asan:     SET = address
@@ -190,14 +222,16 @@ cover: packages
 	    awk -F"'" '/^File/ {f=$$2} /^Lines/ && f {printf "%-28s %s\n", f, $$0; f = ""}'
 tidy: packages all
 	$(Q)tests/tidy $(BUILD)
+lint: packages
+	$(Q)CPPFLAGS=$(call quoted,$(LIBRARY_CFLAGS) $(TEST_CFLAGS) $(CPPFLAGS)) tests/lint/run $(BUILD)
 format: packages
 	$(Q)clang-format -i $$(git ls-files '*.c' '*.h')
 
 run: all
 	$(Q)exec env BUILD=$(BUILD) ONCE=$(ONCE) setpriv --pdeathsig TERM tools/demo.sh
 sim-mutants: all $(call tests_of,sim,test)
-	$(Q)COMPILE='$(COMPILE) -ffp-contract=off -D_POSIX_C_SOURCE=200809L' \
-	    LINKING='$(CC) $(OPTIMISE) $(LINK) $(LDFLAGS)' LIBRARIES='$(LIBS)' \
+	$(Q)COMPILE=$(call quoted,$(COMPILE) -ffp-contract=off -D_POSIX_C_SOURCE=200809L) \
+	    LINKING=$(call quoted,$(LINKING)) LIBRARIES=$(call quoted,$(LIBRARIES)) \
 	    tests/mutants/run $(BUILD) $(ONLY)
 sim: all
 	$(Q)tests/sim/run $(BUILD)/aurora-sim
@@ -208,8 +242,9 @@ sim-determinism: packages
 screenshots: packages # of a running cluster: `make run`, or NODES="URL..."
 	$(Q)mkdir -p $(BUILD)/browser docs/images && cp tests/browser/package*.json $(BUILD)/browser
 	$(Q)cd $(BUILD)/browser && npm ci --ignore-scripts --no-audit --no-fund
-	$(Q)node tests/browser/screenshots.mjs $(abspath $(BUILD))/browser $$(command -v chromium) \
-	    docs/images $(or $(NODES),$(foreach port,4780 4781 4782,http://127.0.0.1:$(port)))
+	$(Q)node tests/browser/screenshots.mjs $(call quoted,$(abspath $(BUILD)/browser)) \
+	    $$(command -v chromium) docs/images \
+	    $(or $(NODES),$(foreach port,4780 4781 4782,http://127.0.0.1:$(port)))
 # Benchmark programs. BENCH_LOADS are load generators, which do not use our libraries. BENCH_CORES
 # are linked with the node's libraries.
 BENCH_LOADS := $(patsubst %,$(BUILD)/tests/bench/%, \
@@ -218,14 +253,14 @@ BENCH_CORES := $(patsubst %,$(BUILD)/tests/bench/%, bare_server homes large_text
 $(BENCH_LOADS): %: %.o $(BUILD)/tests/bench/net.o
 $(BENCH_CORES): %: %.o $(call archives,$(USES_node))
 $(BUILD)/tests/bench/large_texts: $(BUILD)/tests/bench/busy_stage.o $(call objects,$(LENT_fuzz))
-$(BUILD)/tests/bench/messages $(BUILD)/tests/bench/bare_server: LIBS += -lwslay
+$(BUILD)/tests/bench/messages $(BUILD)/tests/bench/bare_server: private MORE = $(WSLAY)
 $(BENCH_LOADS) $(BENCH_CORES):
 	$(call say,LINK)
-	$(Q)$(CC) -o $@ $(OPTIMISE) $^ $(LINK) $(LDFLAGS) $(LIBS)
+	$(Q)$(LINKING) -o $@ $^ $(LIBRARIES) $(MORE)
 test integration: $(BUILD)/tests/bench/asker $(if $(AURORA_TEST_ALL),static) # they have tests, too
 bench-programs: all $(BENCH_LOADS) $(BENCH_CORES)
 bench-packages: packages # the programs to compare with; without them, the table has fewer rows
-	-@.ci/packages $@
+	-@$(WITH_SETTINGS) .ci/packages $@
 bench: bench-programs bench-packages
 	$(Q)BUILD=$(BUILD) tests/bench/run
 bench-%: bench-programs bench-packages
@@ -234,20 +269,8 @@ figures: all # updates docs/PERFORMANCE.md with measurements and simulations; ON
 	$(Q)BUILD=$(BUILD) tests/bench/figures $(ONLY)
 
 include packaging/static.mk # has the goals `static` and `static-arm64`
+include packaging/install.mk # has the goals `install`, `uninstall` and `man`
 
-install: all
-	install -d $(DESTDIR)$(PREFIX)/bin
-	install $(PROGRAMS) $(DESTDIR)$(PREFIX)/bin
-	install -d $(DESTDIR)$(PREFIX)/share/aurora/plans
-	install -m 644 packaging/plans/*.plan $(DESTDIR)$(PREFIX)/share/aurora/plans
-
-man: $(BUILD)/man/aurora.1 $(BUILD)/man/aurora-node.1 $(BUILD)/man/aurora-sim.1
-$(BUILD)/man/aurora.1: ABOUT := find, register and watch peers, and look after nodes
-$(BUILD)/man/aurora-node.1: ABOUT := a node of Aurora, a distributed registry of peers
-$(BUILD)/man/aurora-sim.1: ABOUT := how a network of Aurora's nodes will behave, and why
-$(BUILD)/man/%.1: $(BUILD)/% packaging/manual | packages
-	$(call say,MAN)
-	$(Q)mkdir -p $(@D) && packaging/manual $< "$(ABOUT)" > $@
 # Builds Debian packages in $(BUILD)/deb from the compiled programs. dpkg-buildpackage creates the
 # same packages, but compiles everything again.
 deb: packages
@@ -258,7 +281,7 @@ deb: packages
 	@ls $(BUILD)/deb/*.deb
 
 packages:
-	@.ci/packages $(or $(MAKECMDGOALS),all) $(if $(findstring clang,$(CC)),clang)
+	@$(WITH_SETTINGS) .ci/packages $(MAKECMDGOALS)
 clean:
 	rm -rf build build-*
 help:
@@ -266,6 +289,7 @@ help:
 	@echo 'web            the package for browsers and Node.js, in $(BUILD)/web/'
 	@echo 'simulator      the WebAssembly of the page /sim anew, after a change of what nodes do'
 	@echo 'test           everything; or: unit scenario integration'
+	@echo 'test-agents    tests with the programs of real AI agents'
 	@echo 'tidy format    rules that a machine checks       clang         with the other compiler'
 	@echo 'sanitize       unit tests; or: asan ubsan        fuzz          each fuzzer, SECONDS=60'
 	@echo 'sim-mutants    faults that the simulator must notice'
@@ -279,11 +303,18 @@ help:
 	@echo 'deb            Debian packages, in $(BUILD)/deb/'
 	@echo 'static         the programs for any Linux, and their installer, in $(BUILD)/static/'
 	@echo 'static-arm64   the same for 64-bit ARM, in $(BUILD)-arm64/static/'
-	@echo 'cover install clean packages                     V=1 CC=clang BUILD=dir DESTDIR= PREFIX='
+	@echo 'install        programs, manual pages and systemd units; uninstall removes them'
+	@echo 'lint           clang-tidy, ESLint and type checks'
+	@echo 'cover clean packages'
+	@echo
+	@echo 'Variables: CC CFLAGS CPPFLAGS LDFLAGS LDLIBS PKG_CONFIG DESTDIR PREFIX BUILD=dir V=1'
+	@echo '  INSTALL_PACKAGES=ask|yes|no     whether to install missing Debian packages'
+	@echo '  HTTP_PARSER=llhttp|http_parser  the default is llhttp if the system has it'
+	@echo '  WERROR=1                        treat warnings as errors'
 
 .PHONY: all FORCE test unit scenario integration build-tests asan ubsan sanitize clang fuzz \
-    fuzz-build web cover tidy format run sim sim-determinism sim-grid sim-mutants \
+    test-agents fuzz-build web cover tidy lint format run sim sim-determinism sim-grid sim-mutants \
     screenshots \
-    bench figures bench-programs bench-packages install man deb static packages clean help
+    bench figures bench-programs bench-packages deb static packages clean help
 .SECONDARY:
 -include $(shell find $(BUILD) -name '*.d' -type f 2>/dev/null)

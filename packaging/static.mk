@@ -13,7 +13,7 @@ $(STATIC)/aurora-sim: $(BUILD)/sim/main.o $(call archives,$(USES_sim))
 $(LINKED): $(BUILD)/version.o $(BUILD)/packaging/static.o $(BUILD)/curl/libcurl.a
 	$(call say,LINK)
 	$(Q)mkdir -p $(@D)
-	$(Q)said=$$($(CC) -static-pie -s -o $@ $^ $(LINK) $(LDFLAGS) -L$(BUILD)/curl $(LIBS) \
+	$(Q)said=$$($(CC) -static-pie -s -o $@ $^ $(LINK) $(LDFLAGS) -L$(BUILD)/curl $(LIBRARIES) \
 	    -lunistring 2>&1) || { echo "$$said"; exit 1; }
 
 $(BUILD)/curl/libcurl.a: packaging/curl | packages
@@ -23,9 +23,9 @@ $(BUILD)/curl/libcurl.a: packaging/curl | packages
 # Generates the script that installs Aurora on other machines. It is appended to the node's program,
 # so that they can download it from a node (node/app/installer.h).
 $(STATIC)/install: packaging/bundle packaging/install packaging/node.conf \
-    $(wildcard debian/aurora-node.aurora*) $(BUILD)/linked/aurora-node $(STATIC)/aurora
+    $(wildcard packaging/systemd/aurora*) $(BUILD)/linked/aurora-node $(STATIC)/aurora
 	$(Q)packaging/bundle $(firstword $(subst -, ,$(shell $(CC) -dumpmachine))) \
-	    $(abspath $(BUILD)/linked/aurora-node $(STATIC)/aurora) > $@ && chmod 755 $@
+	    $(BUILD)/linked/aurora-node $(STATIC)/aurora > $@ && chmod 755 $@
 $(STATIC)/aurora-node: $(BUILD)/linked/aurora-node $(STATIC)/aurora $(STATIC)/install
 	$(Q)cat $^ > $@ && chmod 755 $@
 

@@ -4,7 +4,7 @@
 # The page /sim: a single file that works without a node.
 all: $(BUILD)/sim.html
 $(BUILD)/sim.html: $(filter-out %.c %.h %.mk,$(wildcard sim/web/*)) $(wildcard clients/web/pages/*) \
-    node/app/join.sh version.h
+    node/app/join.sh version.h | packages
 	$(call say,PAGE)
 	$(Q)mkdir -p $(@D) && sim/web/join.sh > $@.new && mv $@.new $@
 

@@ -1,0 +1,55 @@
+# SPDX-License-Identifier: Apache-2.0
+# install.mk - the part of the Makefile that installs and uninstalls Aurora
+
+BINDIR      ?= $(PREFIX)/bin
+DATADIR     ?= $(PREFIX)/share
+MANDIR      ?= $(DATADIR)/man
+DOCDIR      ?= $(DATADIR)/doc/aurora
+UNITDIR     ?= $(PREFIX)/lib/systemd/system
+SYSUSERSDIR ?= $(PREFIX)/lib/sysusers.d
+
+MANUALS := $(PROGRAMS:$(BUILD)/%=$(BUILD)/man/%.1)
+man: $(MANUALS)
+$(BUILD)/man/aurora.1: ABOUT := command-line client for Aurora service discovery
+$(BUILD)/man/aurora-node.1: ABOUT := node of an Aurora service discovery cluster
+$(BUILD)/man/aurora-sim.1: ABOUT := deterministic simulator for Aurora clusters
+$(BUILD)/man/%.1: $(BUILD)/% packaging/manual
+	$(call say,MAN)
+	$(Q)mkdir -p $(@D) && packaging/manual $< "$(ABOUT)" > $@.new && mv -f $@.new $@
+
+# Calls $(1) with a mode, a folder and files, for everything that is installed. `install` and
+# `uninstall` share this list, so they cannot disagree. A file is SOURCE or SOURCE:NEW_NAME.
+COMPLETIONS := packaging/completions
+define each_installed
+$(call $(1),755,$(BINDIR),$(PROGRAMS) $(SCRIPTS))
+$(call $(1),644,$(MANDIR)/man1,$(MANUALS))
+$(call $(1),644,$(UNITDIR),$(wildcard packaging/systemd/aurora*))
+$(call $(1),644,$(SYSUSERSDIR),packaging/systemd/sysusers.conf:aurora.conf)
+$(call $(1),644,$(DATADIR)/aurora/plans,$(wildcard packaging/plans/*.plan))
+$(call $(1),644,$(DATADIR)/aurora,packaging/node.conf $(wildcard monitoring/aurora-*))
+$(call $(1),644,$(DOCDIR),LICENSE NOTICE docs/OPERATIONS.md docs/REFERENCE.md docs/TURN.md)
+$(call $(1),644,$(DATADIR)/bash-completion/completions,\
+    $(addprefix $(COMPLETIONS)/aurora:,$(notdir $(PROGRAMS))))
+$(call $(1),644,$(DATADIR)/fish/vendor_completions.d,\
+    $(addprefix $(COMPLETIONS)/aurora.fish:,$(notdir $(PROGRAMS:=.fish))))
+$(call $(1),644,$(DATADIR)/zsh/site-functions,$(COMPLETIONS)/_aurora)
+endef
+staged       = $(call quoted,$(DESTDIR)$(1))
+target_of    = $(call staged,$(1)/$(notdir $(lastword $(subst :, ,$(2)))))
+copy_files   = $(Q)$(foreach f,$(3),\
+    install -D -m $(1) $(firstword $(subst :, ,$(f))) $(call target_of,$(2),$(f)) &&) true
+remove_files = $(Q)rm -f $(foreach f,$(3),$(call target_of,$(2),$(f)))
+
+install: all man
+	$(call each_installed,copy_files)
+	$(Q)packaging/relocate $(call staged,$(UNITDIR)/aurora.service) \
+	    $(call quoted,$(BINDIR)) $(call quoted,$(DOCDIR))
+	@echo Installed in $(call staged,$(PREFIX)). To run a node as a service, see docs/INSTALL.md.
+
+# Leaves configuration, keys and data alone, and folders that other programs may use.
+uninstall:
+	$(call each_installed,remove_files)
+	$(Q)rmdir $(call staged,$(DATADIR)/aurora/plans) $(call staged,$(DATADIR)/aurora) \
+	    $(call staged,$(DOCDIR)) 2>/dev/null || true
+
+.PHONY: man install uninstall
