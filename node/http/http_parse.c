@@ -1,22 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
-/* http_parse.c - parses requests with the http-parser library
+/* http_parse.c - parses requests
  *
- * The library keeps its state between pieces of input. Its callbacks collect the parts that we
- * need, and stop the parser where it is more lenient than we want to be. For responses, see
+ * http_syntax.c keeps its state between pieces of input. The handlers here collect the parts that
+ * we need, and stop the parser where it is more lenient than we want to be. For responses, see
  * http_response.c. */
 #include "node/http/http_parse.h"
 
 #include <assert.h>
-#include <ctype.h>
-#include <http_parser.h>
 #include <string.h>
 #include <strings.h>
 
 #include "node/http/forwarded.h"
 #include "node/http/http_list.h"
-
-static_assert(sizeof(http_parser) <= HTTP_PARSER_BYTES, "room for the parser");
-static_assert(alignof(http_parser) <= 8, "alignment of the parser");
 
 /* Headers that contain a list may be spread over several lines, which are joined (RFC 9110, section
  * 5.3). Requests that repeat any other header are rejected, since a proxy might use a different
@@ -61,14 +56,9 @@ static const struct known_header {
     ONCE(HEADER_WEBSOCKET_VERSION, "Sec-WebSocket-Version"),
 };
 
-/* Returns the library's parser. Always use this function, since C's aliasing rules forbid reading
- * the opaque bytes through another type. */
-static http_parser *parser_of(struct http_parse *parse)
-{
-    return (http_parser *)(void *)parse->opaque;
-}
-
 #define HEAD_TOO_LARGE "the request's head is over 16 KiB"
+#define BAD_VERSION    "only HTTP/1.1 and HTTP/1.0 are spoken here"
+#define BAD_LENGTH     "Content-Length: malformed, repeated, or beside chunks"
 
 static int parse_refuse(struct http_parse *parse, unsigned status, const char *text)
 {
@@ -79,7 +69,7 @@ static int parse_refuse(struct http_parse *parse, unsigned status, const char *t
 
 /* --- Collecting the headers --- */
 
-static int parse_collect(struct http_parse *parse, struct http_piece *piece, const char *data,
+static int parse_collect(struct http_parse *parse, struct http_piece *piece, const void *data,
                          size_t len)
 {
     struct buffer *head = &parse->message.head;
@@ -93,9 +83,8 @@ static int parse_collect(struct http_parse *parse, struct http_piece *piece, con
     return head->len > HTTP_HEAD_MAX_BYTES ? parse_refuse(parse, 431, HEAD_TOO_LARGE) : 0;
 }
 
-static int on_begin(http_parser *parser)
+static void begin_message(struct http_parse *parse)
 {
-    struct http_parse *parse = parser->data;
     struct http_message *message = &parse->message;
 
     buffer_clear(&message->head);
@@ -108,14 +97,14 @@ static int on_begin(http_parser *parser)
     parse->is_in_value = false;
     parse->field_len = 0;
     parse->rest = REST_UNDECIDED;
-    return 0;
+    parse->has_head = false;
 }
 
-static int on_target(http_parser *parser, const char *data, size_t len)
+static int on_target(void *owner, struct span text)
 {
-    struct http_parse *parse = parser->data;
+    struct http_parse *parse = owner;
 
-    return parse_collect(parse, &parse->message.target, data, len);
+    return parse_collect(parse, &parse->message.target, text.data, text.len);
 }
 
 /* Strips whitespace after a value (RFC 9112, section 5.1). The library has already skipped the
@@ -133,22 +122,17 @@ static void end_value(struct http_parse *parse)
     parse->is_in_value = false;
 }
 
-static int on_field(http_parser *parser, const char *data, size_t len)
+static int on_field(void *owner, struct span text)
 {
-    struct http_parse *parse = parser->data;
+    struct http_parse *parse = owner;
 
     if (parse->is_in_value) {
         end_value(parse);
         parse->field_len = 0;
     }
-    /* The library accepts a space before the colon. A proxy in front of us may read "Content-Length
-     * : 5" differently, and then disagree with us about where the request ends (request
-     * smuggling). */
-    if (memchr(data, ' ', len) != NULL)
-        return parse_refuse(parse, 400, "a header's name contains a space");
     size_t room = sizeof parse->field - parse->field_len;
-    memcpy(parse->field + parse->field_len, data, len < room ? len : room);
-    parse->field_len += len < room ? len : room;
+    memcpy(parse->field + parse->field_len, text.data, text.len < room ? text.len : room);
+    parse->field_len += text.len < room ? text.len : room;
     return 0;
 }
 
@@ -235,21 +219,17 @@ static int begin_value(struct http_parse *parse)
     return parse_collect(parse, piece, ", ", 2);
 }
 
-/* Ignores headers that follow a chunked body (trailers), because proxies do not check them (RFC
- * 9110, section 6.5.1). */
-static int on_value(http_parser *parser, const char *data, size_t len)
+static int on_value(void *owner, struct span text)
 {
-    struct http_parse *parse = parser->data;
+    struct http_parse *parse = owner;
 
-    if (parse->has_head)
-        return 0;
     if (!parse->is_in_value && begin_value(parse) != 0)
         return -1;
     if (parse->header == HEADER_OTHER)
         return 0;
     if (parse->message.header_end <= parse->header)
         parse->message.header_end = parse->header + 1;
-    return parse_collect(parse, &parse->message.headers[parse->header], data, len);
+    return parse_collect(parse, &parse->message.headers[parse->header], text.data, text.len);
 }
 
 /* --- The end of the headers --- */
@@ -271,12 +251,14 @@ static bool is_chunked(struct span codings)
 
 static int check_head(struct http_parse *parse)
 {
-    const http_parser *parser = parser_of(parse);
+    const struct http_head *head = &parse->syntax.head;
     const struct http_piece *headers = parse->message.headers;
 
-    if (parser->http_major != 1)
-        return parse_refuse(parse, 505, "only HTTP/1.1 and HTTP/1.0 are spoken here");
-    if (parser->http_minor >= 1 && !headers[HEADER_HOST].is_set)
+    if (headers[HEADER_TRANSFER_ENCODING].is_set && head->has_length)
+        return parse_refuse(parse, 400, BAD_LENGTH);
+    if (head->major != 1)
+        return parse_refuse(parse, 505, BAD_VERSION);
+    if (head->minor >= 1 && !headers[HEADER_HOST].is_set)
         return parse_refuse(parse, 400, "Host: missing");
     if (headers[HEADER_TRANSFER_ENCODING].is_set &&
         !is_chunked(parsed_header(parse, HEADER_TRANSFER_ENCODING)))
@@ -292,34 +274,31 @@ static int check_head(struct http_parse *parse)
  * understood the chunks (section 6.1). */
 static bool ends_connection(struct http_parse *parse)
 {
-    const http_parser *parser = parser_of(parse);
+    const struct http_head *head = &parse->syntax.head;
     struct span options = parsed_header(parse, HEADER_CONNECTION);
 
-    if (parser->method == HTTP_CONNECT || http_list_has(options, "close"))
+    if (strcmp(head->method, "CONNECT") == 0 || http_list_has(options, "close"))
         return true;
-    return parser->http_minor == 0 &&
-           ((parser->flags & F_CHUNKED) || !http_list_has(options, "keep-alive"));
+    return head->minor == 0 && (head->is_chunked || !http_list_has(options, "keep-alive"));
 }
 
-static enum http_request_method parser_method(const http_parser *parser)
+static enum http_request_method method_of(const char *name)
 {
-    switch (parser->method) {
-    case HTTP_GET: return METHOD_GET;
-    case HTTP_HEAD: return METHOD_HEAD;
-    case HTTP_POST: return METHOD_POST;
-    case HTTP_DELETE: return METHOD_DELETE;
-    case HTTP_OPTIONS: return METHOD_OPTIONS;
-    default: return METHOD_OTHER;
-    }
+    return strcmp(name, "GET") == 0       ? METHOD_GET
+           : strcmp(name, "POST") == 0    ? METHOD_POST
+           : strcmp(name, "HEAD") == 0    ? METHOD_HEAD
+           : strcmp(name, "DELETE") == 0  ? METHOD_DELETE
+           : strcmp(name, "OPTIONS") == 0 ? METHOD_OPTIONS
+                                          : METHOD_OTHER;
 }
 
 /* Fills in message->request. */
 static void end_message(struct http_parse *parse)
 {
-    const http_parser *parser = parser_of(parse);
+    const char *method = parse->syntax.head.method;
 
-    http_message_end(&parse->message, parser_method(parser));
-    parse->message.request.method_name = http_method_str((enum http_method)parser->method);
+    http_message_end(&parse->message, method_of(method));
+    parse->message.request.method_name = method;
 }
 
 static int refuse_body(struct http_parse *parse)
@@ -348,93 +327,69 @@ static int allow_body(struct http_parse *parse, uint64_t len)
     return len > message->body.max ? refuse_body(parse) : 0;
 }
 
-static int on_head(http_parser *parser)
+static int on_head(void *owner)
 {
-    struct http_parse *parse = parser->data;
+    struct http_parse *parse = owner;
+    struct http_head *head = &parse->syntax.head;
     struct http_piece *headers = parse->message.headers;
 
     end_value(parse);
     if (check_head(parse) != 0)
         return -1;
-    if (headers[HEADER_TRANSFER_ENCODING].is_set)
-        parser->flags |= F_CHUNKED; /* the library does not set this if the value contains a tab */
-    /* The application decides about protocol upgrades, so keep the library from switching on its
-     * own. Ignore an Upgrade header that Connection does not list, because it was meant for a proxy
-     * (RFC 9110, section 7.8). */
+    head->is_chunked = headers[HEADER_TRANSFER_ENCODING].is_set;
+    /* Ignore an Upgrade header that Connection does not list, because it was meant for a proxy (RFC
+     * 9110, section 7.8). */
     if (!http_list_has(parsed_header(parse, HEADER_CONNECTION), "upgrade"))
         headers[HEADER_UPGRADE].is_set = false;
-    parser->upgrade = 0;
-    bool is_chunked = (parser->flags & F_CHUNKED) != 0;
-    bool has_body =
-        is_chunked || (parser->content_length > 0 && parser->content_length != UINT64_MAX);
-    if (has_body && allow_body(parse, is_chunked ? 0 : parser->content_length) != 0)
+    bool has_body = head->is_chunked || head->length > 0;
+    if (has_body && allow_body(parse, head->length) != 0)
         return -1;
-    parse->wants_continue = has_body && parser->http_minor >= 1 && headers[HEADER_EXPECT].len > 0;
+    parse->wants_continue = has_body && head->minor >= 1 && headers[HEADER_EXPECT].len > 0;
     parse->message.is_last = ends_connection(parse);
     parse->has_head = true;
     return 0;
 }
 
-static int on_body(http_parser *parser, const char *data, size_t len)
+static int on_body(void *owner, struct span text)
 {
-    struct http_parse *parse = parser->data;
-
+    struct http_parse *parse = owner;
     struct buffer *body = &parse->message.body;
 
-    if (len > body->max - body->len && parse->body_max != NULL) {
-        size_t max = parse->body_max(parse, body->len + len);
+    if (text.len > body->max - body->len && parse->body_max != NULL) {
+        size_t max = parse->body_max(parse, body->len + text.len);
         if (max == 0)
             return parse_refuse(parse, 503, HTTP_MESSAGES_BUSY);
         body->max = max;
     }
-    buffer_add(body, data, len);
+    buffer_add_span(body, text);
     return body->is_full ? refuse_body(parse) : 0;
-}
-
-/* Stops the parser after each request, so that we answer it before parsing the next one. */
-static int on_complete(http_parser *parser)
-{
-    struct http_parse *parse = parser->data;
-
-    end_message(parse);
-    parse->message.is_http10 = parser->http_minor == 0;
-    http_parser_pause(parser, 1);
-    return 0;
 }
 
 /* --- Refusals --- */
 
-/* Chooses the HTTP status and error message for a syntax error. `has_method` is true if the request
- * starts with at least one letter. */
-static enum http_parsed parse_refuse_error(struct http_parse *parse, bool has_method)
+/* Chooses the HTTP status and error message for a syntax error. */
+static void parse_refuse_error(struct http_parse *parse)
 {
-    enum http_errno error = HTTP_PARSER_ERRNO(parser_of(parse));
+    static const struct {
+        unsigned status;
+        const char *text;
+    } refusals[] = {
+        [SYNTAX_TOO_LARGE] = {431, HEAD_TOO_LARGE},
+        [SYNTAX_NOT_HTTP] = {400, "this is no HTTP request"},
+        [SYNTAX_METHOD] = {501,
+                           "the method is unknown; methods are words in capitals, such as GET"},
+        [SYNTAX_TARGET] = {400, "invalid URL: it must start with / and have no control characters"},
+        [SYNTAX_VERSION] = {505, BAD_VERSION},
+        [SYNTAX_LINE_END] = {400, "a line ends with CR alone; use CR LF"},
+        [SYNTAX_NAME_SPACE] = {400, "a header's name contains a space"},
+        [SYNTAX_HEADER] = {400, "invalid character in header"},
+        [SYNTAX_LENGTH] = {400, BAD_LENGTH},
+        [SYNTAX_CHUNK] = {400, "the body's chunks are malformed"},
+    };
+    enum http_syntax_error error = parse->syntax.error;
 
-    parse->is_reading = false;
-    if (parse->refusal != 0)
-        return PARSED_WRONG;
-    switch (error) {
-    case HPE_INVALID_METHOD:
-        parse_refuse(parse, has_method ? 501 : 400,
-                     has_method
-                         ? "the method is unknown; methods are words in capitals, such as GET"
-                         : "this is no HTTP request");
-        break;
-    case HPE_HEADER_OVERFLOW: parse_refuse(parse, 431, HEAD_TOO_LARGE); break;
-    case HPE_INVALID_VERSION:
-        parse_refuse(parse, 505, "only HTTP/1.1 and HTTP/1.0 are spoken here");
-        break;
-    case HPE_INVALID_TRANSFER_ENCODING:
-        parse_refuse(parse, 501, "Transfer-Encoding: only chunked is understood");
-        break;
-    case HPE_INVALID_CONTENT_LENGTH:
-    case HPE_UNEXPECTED_CONTENT_LENGTH:
-        parse_refuse(parse, 400, "Content-Length: malformed, repeated, or beside chunks");
-        break;
-    case HPE_INVALID_CHUNK_SIZE: parse_refuse(parse, 400, "the body's chunks are malformed"); break;
-    default: parse_refuse(parse, 400, http_errno_description(error)); break;
-    }
-    return PARSED_WRONG;
+    if (error != SYNTAX_REJECTED)
+        parse_refuse(parse, refusals[error].status, refusals[error].text);
 }
 
 /* --- Repeated requests --- */
@@ -453,7 +408,7 @@ static bool parse_is_repeated(const struct http_parse *parse, const char *data, 
  * need not be parsed again. */
 static void parse_remember(struct http_parse *parse, const char *data, size_t len)
 {
-    bool has_body = (parser_of(parse)->flags & (F_CHUNKED | F_CONTENTLENGTH)) != 0;
+    bool has_body = parse->syntax.head.is_chunked || parse->syntax.head.has_length;
 
     buffer_clear(&parse->repeat);
     if (!has_body)
@@ -472,14 +427,12 @@ static size_t skip_blank(const struct http_parse *parse, const char *data, size_
     return at;
 }
 
-static const http_parser_settings settings = {
-    .on_message_begin = on_begin,
-    .on_url = on_target,
-    .on_header_field = on_field,
-    .on_header_value = on_value,
-    .on_headers_complete = on_head,
-    .on_body = on_body,
-    .on_message_complete = on_complete,
+static const struct http_syntax_handlers handlers = {
+    .target = on_target,
+    .name = on_field,
+    .value = on_value,
+    .head = on_head,
+    .body = on_body,
 };
 
 /* Parses the next part of a request. The caller has already skipped blank lines before the
@@ -487,21 +440,23 @@ static const http_parser_settings settings = {
 static enum http_parsed parse_some(struct http_parse *parse, const char *data, size_t len,
                                    size_t *taken)
 {
-    http_parser *parser = parser_of(parse);
+    struct http_syntax *syntax = &parse->syntax;
     bool is_first = !parse->is_reading;
 
-    if (is_first)
-        parse->has_head = false;
-    parse->is_reading = true;
-    *taken = http_parser_execute(parser, &settings, data, len);
-    if (HTTP_PARSER_ERRNO(parser) == HPE_OK)
+    if (is_first) {
+        begin_message(parse);
+        http_syntax_begin(syntax, SYNTAX_REQUEST, &handlers, parse);
+    }
+    *taken = http_syntax_feed(syntax, data, len);
+    parse->is_reading = syntax->error == SYNTAX_OK && !syntax->is_complete;
+    if (parse->is_reading)
         return PARSED_SOME;
-    if (HTTP_PARSER_ERRNO(parser) != HPE_PAUSED)
-        return parse_refuse_error(parse, *taken < len &&
-                                             (isalpha((unsigned char)data[*taken]) ||
-                                              (data[*taken] == ' ' && (*taken > 0 || !is_first))));
-    http_parser_pause(parser, 0);
-    parse->is_reading = false;
+    if (syntax->error != SYNTAX_OK) {
+        parse_refuse_error(parse);
+        return PARSED_WRONG;
+    }
+    end_message(parse);
+    parse->message.is_http10 = syntax->head.minor == 0;
     parse_remember(parse, data, is_first ? *taken : 0);
     return PARSED_REQUEST;
 }
@@ -541,18 +496,10 @@ void http_parse_rest(struct http_parse *parse, bool is_last)
     parse->is_reading = false;
 }
 
-void http_parse_library_init(void)
-{
-    /* This sets a global variable of the library, so call it only once. */
-    http_parser_set_max_header_size(HTTP_HEAD_MAX_BYTES);
-}
-
 void http_parse_init(struct http_parse *parse)
 {
     http_message_init(&parse->message);
     buffer_init(&parse->repeat, HTTP_REPEAT_MAX_BYTES);
-    http_parser_init(parser_of(parse), HTTP_REQUEST);
-    parser_of(parse)->data = parse;
 }
 
 void http_parse_free(struct http_parse *parse)

@@ -2,16 +2,14 @@
 /* http_parse.h - parses HTTP requests that arrive in arbitrary pieces */
 #pragma once
 
-#include <stdalign.h>
 #include <stdbool.h>
 #include <stddef.h>
 
 #include "node/http/http_request.h"
-
-#define HTTP_PARSER_BYTES 32 /* at least sizeof(http_parser); checked in http_parse.c */
+#include "node/http/http_syntax.h"
 
 struct http_parse {
-    alignas(8) unsigned char opaque[HTTP_PARSER_BYTES];
+    struct http_syntax syntax;
     struct http_message message; /* the request being parsed, or the last complete one */
     bool is_reading;             /* part of a request has arrived, but not all of it */
     bool has_head;               /* all request headers have arrived */
@@ -35,9 +33,6 @@ struct http_parse {
     size_t field_len;
     char field[HTTP_FIELD_MAX_BYTES];
 };
-
-/* Call this once, before any thread parses. */
-void http_parse_library_init(void);
 
 /* Initialises the parser. The struct must not be moved afterwards. */
 void http_parse_init(struct http_parse *);

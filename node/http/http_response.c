@@ -1,21 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
-/* http_response.c - parses HTTP responses with the http-parser library */
+/* http_response.c - parses HTTP responses */
 #include "node/http/http_response.h"
 
-#include <http_parser.h>
+#include <string.h>
 
+#include "node/http/http_list.h"
 #include "node/http/http_stats.h"
 #include "node/http/limits.h"
 
-static http_parser *response_parser(struct http_response *response)
-{
-    return (http_parser *)(void *)response->opaque;
-}
-
 /* Returns true for an interim response, such as "103 Early Hints", which another one follows. */
-static bool response_is_interim(const http_parser *parser)
+static bool response_is_interim(const struct http_response *response)
 {
-    return parser->status_code < 200;
+    return response->syntax.head.status < 200;
 }
 
 /* --- Headers --- */
@@ -34,99 +30,129 @@ static void response_end_value(struct http_response *response)
     response->is_in_value = false;
 }
 
-static int on_response_begin(http_parser *parser)
+static int on_response_field(void *owner, struct span text)
 {
-    struct http_response *response = parser->data;
+    struct http_response *response = owner;
 
-    buffer_clear(&response->headers);
-    response->is_in_value = false;
-    return 0;
-}
-
-static int on_response_field(http_parser *parser, const char *data, size_t len)
-{
-    struct http_response *response = parser->data;
-
-    if (response->has_head) /* ignore trailers, which follow the body */
-        return 0;
     response_end_value(response);
-    buffer_add_lower(&response->headers, span_of(data, len));
+    buffer_add_lower(&response->headers, text);
     return 0;
 }
 
-static int on_response_value(http_parser *parser, const char *data, size_t len)
+static int on_response_value(void *owner, struct span text)
 {
-    struct http_response *response = parser->data;
+    struct http_response *response = owner;
 
-    if (response->has_head)
-        return 0;
     if (!response->is_in_value)
         buffer_add_text(&response->headers, ":");
     response->is_in_value = true;
-    buffer_add(&response->headers, data, len);
+    buffer_add_span(&response->headers, text);
     return 0;
 }
 
-/* Called when the headers are complete. Returns 1 for a response to HEAD, which tells http-parser
- * to expect no body even though the headers describe one. */
-static int on_response_head(http_parser *parser)
+/* Finds the next header line that starts with `prefix`, and removes it and all before it from
+ * `lines`. Returns false if there is none. */
+static bool response_header_next(struct span *lines, const char *prefix, struct span *value)
 {
-    struct http_response *response = parser->data;
+    size_t skip = strlen(prefix);
+    const uint8_t *end;
 
-    if (parser->status_code == 101) /* we have not asked for another protocol */
+    while (lines->len > 0 && (end = memchr(lines->data, '\n', lines->len)) != NULL) {
+        struct span line = span_of(lines->data, (size_t)(end - lines->data));
+
+        *lines = span_of(end + 1, lines->len - line.len - 1);
+        if (line.len >= skip && memcmp(line.data, prefix, skip) == 0) {
+            *value = span_of(line.data + skip, line.len - skip);
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool response_has_option(const struct http_response *response, const char *option)
+{
+    struct span lines = buffer_span(&response->headers), options;
+
+    while (response_header_next(&lines, "connection:", &options))
+        if (http_list_has(options, option))
+            return true;
+    return false;
+}
+
+/* The body is chunked if that is its last coding. Returns false if there is also a Content-Length,
+ * which makes the end of the body ambiguous (RFC 9112, section 6.3). */
+static bool response_read_codings(struct http_response *response)
+{
+    struct http_head *head = &response->syntax.head;
+    struct span lines = buffer_span(&response->headers), codings, coding;
+
+    while (response_header_next(&lines, "transfer-encoding:", &codings)) {
+        if (head->has_length)
+            return false;
+        while (http_list_next(&codings, &coding))
+            head->is_chunked = http_list_has(coding, "chunked");
+    }
+    return true;
+}
+
+static int on_response_head(void *owner)
+{
+    struct http_response *response = owner;
+    const struct http_head *head = &response->syntax.head;
+
+    if (head->status == 101) /* we have not asked for another protocol */
         return -1;
-    if (response_is_interim(parser))
+    if (response_is_interim(response))
         return 0;
     response_end_value(response);
+    if (!response_read_codings(response))
+        return -1;
     /* A status above 599 is invalid, and must be treated as a server error (RFC 9110, section
      * 15). */
-    response->status = parser->status_code < HTTP_STATUS_END ? parser->status_code : 502;
+    response->status = head->status < HTTP_STATUS_END ? head->status : 502;
     response->has_head = true;
-    response->has_length = (parser->flags & F_CONTENTLENGTH) != 0;
-    return response->is_for_head ? 1 : 0;
+    response->has_length = head->has_length;
+    response->is_persistent =
+        !response_has_option(response, "close") &&
+        ((head->major > 0 && head->minor > 0) || response_has_option(response, "keep-alive"));
+    return 0;
 }
 
 /* --- Body --- */
 
-static int on_response_body(http_parser *parser, const char *data, size_t len)
+static int on_response_body(void *owner, struct span text)
 {
-    struct http_response *response = parser->data;
+    struct http_response *response = owner;
 
     /* Do not copy the first piece of the body: usually it is the only one in this input. */
     if (response->body.len == 0) {
-        response->body = span_of(data, len);
+        response->body = text;
         return 0;
     }
     if (response->joined.len == 0)
         buffer_add_span(&response->joined, response->body);
-    buffer_add(&response->joined, data, len);
+    buffer_add_span(&response->joined, text);
     response->body = buffer_span(&response->joined);
     return 0;
 }
 
-/* Stops the parser, to notice if the server sends anything after the response. */
-static int on_response_complete(http_parser *parser)
-{
-    struct http_response *response = parser->data;
-
-    if (response_is_interim(parser))
-        return 0;
-    response->is_whole = true;
-    response->keeps = http_should_keep_alive(parser) != 0;
-    http_parser_pause(parser, 1);
-    return 0;
-}
-
-static const http_parser_settings settings = {
-    .on_message_begin = on_response_begin,
-    .on_header_field = on_response_field,
-    .on_header_value = on_response_value,
-    .on_headers_complete = on_response_head,
-    .on_body = on_response_body,
-    .on_message_complete = on_response_complete,
-};
-
 /* --- Whole responses --- */
+
+static void response_begin_message(struct http_response *response)
+{
+    static const struct http_syntax_handlers handlers = {
+        .name = on_response_field,
+        .value = on_response_value,
+        .head = on_response_head,
+        .body = on_response_body,
+    };
+
+    buffer_clear(&response->headers);
+    response->is_in_value = false;
+    http_syntax_begin(&response->syntax,
+                      response->is_for_head ? SYNTAX_RESPONSE_TO_HEAD : SYNTAX_RESPONSE, &handlers,
+                      response);
+}
 
 void http_response_begin(struct http_response *response, bool is_for_head)
 {
@@ -138,8 +164,7 @@ void http_response_begin(struct http_response *response, bool is_for_head)
     }
     *response =
         (struct http_response){.is_for_head = is_for_head, .headers = headers, .joined = joined};
-    http_parser_init(response_parser(response), HTTP_RESPONSE);
-    response_parser(response)->data = response;
+    response_begin_message(response);
 }
 
 void http_response_free(struct http_response *response)
@@ -150,21 +175,25 @@ void http_response_free(struct http_response *response)
 
 bool http_response_feed(struct http_response *response, const char *data, size_t len)
 {
-    http_parser *parser = response_parser(response);
+    struct http_syntax *syntax = &response->syntax;
 
     buffer_clear(&response->joined);
     response->body = span_of(NULL, 0);
-    size_t taken = http_parser_execute(parser, &settings, data, len);
-    if (response->is_whole && taken < len)
-        response->keeps = false;
-    return response->is_whole || HTTP_PARSER_ERRNO(parser) == HPE_OK;
+    size_t taken = http_syntax_feed(syntax, data, len);
+    while (syntax->is_complete && response_is_interim(response)) {
+        response_begin_message(response);
+        taken += http_syntax_feed(syntax, data + taken, len - taken);
+    }
+    response->is_whole = syntax->is_complete;
+    response->keeps = syntax->is_complete && response->is_persistent && taken == len;
+    return syntax->error == SYNTAX_OK;
 }
 
 bool http_response_end(struct http_response *response)
 {
     response->body = span_of(NULL, 0);
-    if (!response->is_whole)
-        (void)http_parser_execute(response_parser(response), &settings, NULL, 0);
+    http_syntax_end(&response->syntax);
+    response->is_whole = response->syntax.is_complete;
     response->keeps = false;
     return response->is_whole;
 }

@@ -2,15 +2,14 @@
 /* http_response.h - parses HTTP responses from other servers, which arrive in arbitrary pieces */
 #pragma once
 
-#include <stdalign.h>
 #include <stdbool.h>
 #include <stddef.h>
 
 #include "node/base/buffer.h"
-#include "node/http/http_parse.h"
+#include "node/http/http_syntax.h"
 
 struct http_response {
-    alignas(8) unsigned char opaque[HTTP_PARSER_BYTES];
+    struct http_syntax syntax;
     bool is_for_head; /* the response to a HEAD request, which has no body */
     /* Status and headers, which are complete once has_head is true. The headers are lines such as
      * "name:value\n", with names in lower case. Any beyond 32 KiB are dropped. */
@@ -23,7 +22,8 @@ struct http_response {
     struct span body;
     struct buffer joined; /* memory for `body` if it came in several chunks */
     bool is_whole;
-    bool keeps; /* the connection can be used for another request */
+    bool keeps;         /* the connection can be used for another request */
+    bool is_persistent; /* the headers allow that */
     bool is_in_value;
 };
 

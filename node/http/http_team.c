@@ -59,7 +59,6 @@ struct http_team *http_team_new(size_t threads, uint32_t connections_max,
     struct http_team *team = mem_alloc(sizeof *team + threads * sizeof team->seats[0]);
 
     assert(threads >= 1);
-    http_parse_library_init();
     team->capacity = http_capacity_here(threads);
     team->connections_max = connections_max;
     if (http_team_is_short(team))

@@ -14,7 +14,6 @@ static struct http_parse parse;
 
 static void begin(void)
 {
-    http_parse_library_init();
     http_parse_init(&parse);
 }
 
