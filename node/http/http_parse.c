@@ -42,6 +42,7 @@ static const struct known_header {
     LIST(HEADER_TRANSFER_ENCODING, "Transfer-Encoding"),
     LIST(HEADER_IF_NONE_MATCH, "If-None-Match"),
     ONCE(HEADER_LAST_EVENT_ID, "Last-Event-ID"),
+    ONCE(HEADER_IDEMPOTENCY_KEY, "Idempotency-Key"),
     ONCE(HEADER_ORIGIN, "Origin"),
     ONCE(HEADER_FETCH_SITE, "Sec-Fetch-Site"),
     LIST(HEADER_FORWARDED_FOR, "X-Forwarded-For"),
