@@ -432,13 +432,14 @@ paths:
       x-right: send
       parameters:
         - {name: from, in: query, description: "Who writes; default: anonymous", schema: {type: string, maxLength: 128}}
+        - {name: Idempotency-Key, in: header, description: "A repeated request with the same sender, recipient and key returns the first one's id and state, and queues nothing", schema: {type: string, minLength: 1, maxLength: 128}}
       requestBody:
         required: true
         content:
           application/json: {schema: {}}
           text/plain: {schema: {type: string}}
       responses:
-        "200": {description: The peer has it, content: {application/json: {schema: {$ref: "#/components/schemas/Receipt"}}}}
+        "200": {description: The message is in the recipient's mailbox, content: {application/json: {schema: {$ref: "#/components/schemas/Receipt"}}}}
         "202": {description: The peer is away; the message waits for up to 7 days, content: {application/json: {schema: {$ref: "#/components/schemas/Receipt"}}}}
         "400": {$ref: "#/components/responses/Malformed"}
         "404": {$ref: "#/components/responses/UnknownPeer"}
@@ -447,21 +448,25 @@ paths:
         "503": {$ref: "#/components/responses/NotNow"}
     get:
       tags: [v1]
-      summary: Reads the messages of a peer without a connection, each once
-      description: The peer is listed for 5 minutes after this request.
+      summary: Reads the messages of a peer without a connection
+      description: Without `peek`, the returned messages are acknowledged once the response has reached the client. HEAD acknowledges nothing. The peer is listed for 5 minutes after this request.
       x-right: register
       parameters:
         - {name: wait, in: query, description: Seconds to wait for the next message, schema: {type: integer, minimum: 0, maximum: 60, default: 0}}
-        - &had {name: had, in: query, description: "Ids of messages that you have, with commas: they do not come again, even if the node that gave them to you has crashed", schema: {type: string}}
+        - &had {name: had, in: query, description: "Comma-separated ids of messages to acknowledge first", schema: {type: string}}
+        - {name: peek, in: query, description: Returns unacknowledged messages without acknowledging them, schema: {type: boolean, default: false}}
+        - {name: limit, in: query, description: The most messages to return, schema: {type: integer, minimum: 1}}
+        - {name: recent, in: query, description: "Returns the messages that were last acknowledged at this node instead, without waiting", schema: {type: boolean, default: false}}
       responses:
         "200":
-          description: All that it has not read yet
+          description: The oldest unacknowledged messages, up to about 1.3 MiB
           content:
             application/json:
               schema:
                 type: object
                 required: [messages]
                 properties:
+                  more: {type: boolean, description: Present and true if further messages are queued}
                   messages:
                     type: array
                     items:
@@ -472,6 +477,23 @@ paths:
                         from: {type: string}
                         sent: {type: string, description: When it was written, in UTC}
                         data: {}
+        "400": {$ref: "#/components/responses/Malformed"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "503": {$ref: "#/components/responses/NotNow"}
+  /v1/peers/{id}/messages/ack:
+    parameters:
+      - {name: id, in: path, required: true, description: The recipient, schema: {type: string, maxLength: 128}}
+    post:
+      tags: [v1]
+      summary: Acknowledges messages, so that they are not delivered again
+      description: Unknown ids and repeated acknowledgements are no error.
+      x-right: register
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: {type: object, required: [messages], properties: {messages: {type: array, items: {type: string}}}}}
+      responses:
+        "204": {description: The messages are acknowledged}
         "400": {$ref: "#/components/responses/Malformed"}
         "403": {$ref: "#/components/responses/Forbidden"}
         "503": {$ref: "#/components/responses/NotNow"}

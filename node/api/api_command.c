@@ -210,6 +210,12 @@ static const struct refusal refusals[RESULTS] = {
     [RESULT_OLD_MEMBER] = {503, 60, "a node of the cluster is too old to know this field"},
 };
 
+const char *api_refusal_of(enum gossip_result result, unsigned *status)
+{
+    *status = refusals[result].status;
+    return refusals[result].text;
+}
+
 static struct span peer_id_of(struct http_exchange *exchange)
 {
     const struct pending *pending = pending_of(exchange);

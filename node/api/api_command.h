@@ -25,6 +25,8 @@ void api_token_give(struct http_exchange *, struct span shown, struct gossip_reg
 /* Answers the request with the core's reply. The exchange must already be removed from
  * api->waiting. */
 void api_reply(struct api *, struct http_exchange *, const struct gossip_reply *);
+/* Returns the text of the error that api_reply reports for this result, and sets its status. */
+const char *api_refusal_of(enum gossip_result, unsigned *status);
 /* Sends as many queued commands as the gossip thread can process soon. Returns false if some are
  * left. */
 bool api_send_commands(struct api *);

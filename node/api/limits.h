@@ -204,6 +204,14 @@ static_assert(HTTP_JOB_MAX_BYTES + 1024 <= STREAM_TEXT_MAX_BYTES, "a job does, t
 #define MESSAGE_MORE_BYTES          256   /* memory used by each message in addition to its text */
 #define MESSAGE_SHARES              1024  /* hash table size for counting each client's bytes */
 #define RECEIPTS_MAX                32768 /* messages whose outcome we remember, 200 bytes each */
+#define MESSAGE_KEY_MAX_BYTES       128   /* idempotency key; a UUID or a hash fits easily */
+/* How long messages can be fetched again after they were read, and how much memory they may use. An
+ * agent that has lost a response notices within its current task. */
+#define RECENT_KEPT_MS   3600000
+#define RECENT_MAX_BYTES (8u << 20)
+/* How long other readers of a mailbox wait to learn whether a response with its messages has
+ * arrived. After that, they get the same messages. */
+#define MAILBOX_RESPONSE_MS 2000
 /* Maximum number of offline peers to remember. Messages for unknown peers are not stored. */
 #define RECEIVERS_MAX     10000
 #define RECEIVERS_SAVE_MS 60000 /* how often to save the list of offline peers */

@@ -29,7 +29,7 @@ struct job_request;
 struct large_answer;
 struct mailbox_request;
 struct mcp_call;
-struct message;
+struct message_sender;
 struct gossip_command;
 struct presync_request;
 struct search;
@@ -80,7 +80,7 @@ struct pending {
         struct presync_request *presync;
         struct search *search;                     /* for PENDING_SEARCH */
         struct job_request *job_request;           /* for PENDING_JOB */
-        struct message *message;                   /* for PENDING_MESSAGE */
+        struct message_sender *message_sender;     /* for PENDING_MESSAGE */
         struct mailbox_request *mailbox;           /* for PENDING_MAILBOX */
         struct mcp_call *mcp_call;                 /* for PENDING_MCP */
         struct catalogue_search *catalogue_search; /* for PENDING_CATALOGUE */

@@ -55,60 +55,61 @@ enum {
 /* X(flags, path, function): the routes, in the order GET /v1 lists them. "{...}" matches one
  * segment of the path. With PASSES_ON, "/{path}" matches the entire rest of the path, which may be
  * empty. */
-#define API_ROUTES(X)                                                                           \
-    X(CAN_POST | NEEDS_REGISTER, "/register", api_legacy_register)                              \
-    X(CAN_POST | NEEDS_REGISTER, "/heartbeat", api_legacy_heartbeat)                            \
-    X(CAN_GET | READS_QUERY | NEEDS_READ, "/discover", api_legacy_discover)                     \
-    X(CAN_GET, "/health", api_legacy_health)                                                    \
-    X(CAN_GET, "/ready", api_ready)                                                             \
-    X(CAN_GET | READS_QUERY | NEEDS_READ, "/metrics", api_metrics)                              \
-    X(CAN_GET | READS_QUERY | NEEDS_READ, "/v1/peers", api_v1_peers)                            \
-    X(CAN_POST | NEEDS_REGISTER, "/v1/peers", api_v1_register)                                  \
-    X(CAN_GET | NEEDS_READ, "/v1/peers/{id}", api_v1_peer)                                      \
-    X(CAN_DELETE | NEEDS_REGISTER, "/v1/peers/{id}", api_v1_delete)                             \
-    X(CAN_POST | NEEDS_REGISTER, "/v1/peers/{id}/heartbeat", api_v1_heartbeat)                  \
-    X(CAN_POST | TAKES_JOBS | NEEDS_SEND_SOME, "/v1/ask", api_v1_ask)                           \
-    X(CAN_POST | TAKES_JOBS | NEEDS_SEND_SOME, "/v1/peers/{id}/ask", api_v1_ask_peer)           \
-    X(CAN_POST | TAKES_LETTERS | NEEDS_SEND, "/v1/peers/{id}/messages", api_v1_write_message)   \
-    X(CAN_GET | READS_QUERY | NEEDS_REGISTER, "/v1/peers/{id}/messages", api_v1_read_messages)  \
-    X(CAN_GET | NEEDS_SEND_SOME, "/v1/messages/{id}", api_v1_message)                           \
-    X(CAN_GET | NEEDS_READ, "/v1/archetypes", api_v1_archetypes)                                \
-    X(CAN_GET | READS_QUERY | NEEDS_READ, "/v1/watch", api_v1_watch)                            \
-    X(CAN_GET | NEEDS_READ, "/v1/ice", api_v1_ice)                                              \
-    X(CAN_GET | READS_QUERY | NEEDS_READ, "/v1/prometheus", api_targets)                        \
-    X(CAN_GET | NEEDS_READ, "/v1/traefik/{archetypes}", api_traefik)                            \
-    X(CAN_GET, "/v1/connect", api_v1_connect)                                                   \
-    X(CAN_GET | NEEDS_READ, "/v1/groups/{name}", api_v1_listen)                                 \
-    X(CAN_POST | TAKES_MESSAGES | WANTS_JSON | NEEDS_SEND, "/v1/groups/{name}", api_v1_publish) \
-    X(CAN_POST | TAKES_MESSAGES | WANTS_RPC | NEEDS_READ, "/mcp", api_mcp)                      \
-    X(CAN_POST | TAKES_MESSAGES | WANTS_RPC | NEEDS_READ, "/mcp/{name}", api_mcp)               \
-    X(CAN_GET | NEEDS_READ, "/v1/peers/{id}/card", api_v1_card)                                 \
-    X(CAN_GET | NEEDS_READ, "/.well-known/ard.json", api_ard_catalogue)                         \
-    X(CAN_GET | NEEDS_READ, "/.well-known/ai-catalog.json", api_ard_catalogue)                  \
-    X(CAN_POST | NEEDS_READ, "/search", api_ard_search)                                         \
-    X(CAN_GET | IS_SIGNALLING, "/peerjs", api_peerjs)                                           \
-    X(CAN_GET | IS_SIGNALLING, "/peerjs/id", api_peerjs_id)                                     \
-    X(CAN_GET | IS_SIGNALLING | NEEDS_READ, "/peerjs/peers", api_peerjs_peers)                  \
-    X(CAN_GET | IS_SIGNALLING, "/y-webrtc", api_y_webrtc)                                       \
-    X(CAN_GET | IS_SIGNALLING, "/tracker", api_tracker)                                         \
-    X(CAN_GET | NEEDS_READ, "/v1/members", api_v1_members)                                      \
-    X(CAN_DELETE | NEEDS_ADMIN, "/v1/members/{name}", api_v1_forget)                            \
-    X(CAN_GET | NEEDS_ADMIN, "/v1/tokens", api_v1_tokens)                                       \
-    X(CAN_POST | NEEDS_ADMIN, "/v1/tokens", api_v1_grant)                                       \
-    X(CAN_DELETE | NEEDS_ADMIN, "/v1/tokens/{id}", api_v1_revoke)                               \
-    X(CAN_GET | NEEDS_READ, "/v1/keys", api_v1_keys)                                            \
-    X(CAN_POST, "/v1/accept", api_v1_accept)                                                    \
-    X(CAN_GET, "/install", api_install)                                                         \
-    X(CAN_GET, "/install/programs", api_install_programs)                                       \
-    X(CAN_GET | NEEDS_READ, "/v1/status", api_v1_status)                                        \
-    X(CAN_GET | READS_QUERY | NEEDS_READ, "/v1/history", api_v1_history)                        \
-    X(CAN_GET | NEEDS_READ, "/v1/events", api_v1_events)                                        \
-    X(CAN_GET | OPEN_ON_HOST | NEEDS_ADMIN, "/v1/usage", api_v1_usage)                          \
-    X(CAN_GET | READS_QUERY | OPEN_ON_HOST | NEEDS_ADMIN, "/v1/jobs", api_v1_jobs)              \
-    X(CAN_GET | NEEDS_READ, "/v1/why/{peer or node}", api_v1_why)                               \
-    X(CAN_GET | TAKES_REQUESTS | NEEDS_SEND_SOME, "/at/{archetype}/{path}", api_at)             \
-    X(CAN_GET | TAKES_REQUESTS | NEEDS_SEND_SOME, "/to/{id}/{path}", api_to)                    \
-    X(CAN_GET | IS_UNLISTED, "/v1", api_routes)                                                 \
+#define API_ROUTES(X)                                                                              \
+    X(CAN_POST | NEEDS_REGISTER, "/register", api_legacy_register)                                 \
+    X(CAN_POST | NEEDS_REGISTER, "/heartbeat", api_legacy_heartbeat)                               \
+    X(CAN_GET | READS_QUERY | NEEDS_READ, "/discover", api_legacy_discover)                        \
+    X(CAN_GET, "/health", api_legacy_health)                                                       \
+    X(CAN_GET, "/ready", api_ready)                                                                \
+    X(CAN_GET | READS_QUERY | NEEDS_READ, "/metrics", api_metrics)                                 \
+    X(CAN_GET | READS_QUERY | NEEDS_READ, "/v1/peers", api_v1_peers)                               \
+    X(CAN_POST | NEEDS_REGISTER, "/v1/peers", api_v1_register)                                     \
+    X(CAN_GET | NEEDS_READ, "/v1/peers/{id}", api_v1_peer)                                         \
+    X(CAN_DELETE | NEEDS_REGISTER, "/v1/peers/{id}", api_v1_delete)                                \
+    X(CAN_POST | NEEDS_REGISTER, "/v1/peers/{id}/heartbeat", api_v1_heartbeat)                     \
+    X(CAN_POST | TAKES_JOBS | NEEDS_SEND_SOME, "/v1/ask", api_v1_ask)                              \
+    X(CAN_POST | TAKES_JOBS | NEEDS_SEND_SOME, "/v1/peers/{id}/ask", api_v1_ask_peer)              \
+    X(CAN_POST | TAKES_LETTERS | NEEDS_SEND_SOME, "/v1/peers/{id}/messages", api_v1_write_message) \
+    X(CAN_GET | READS_QUERY | NEEDS_REGISTER, "/v1/peers/{id}/messages", api_v1_read_messages)     \
+    X(CAN_POST | NEEDS_REGISTER, "/v1/peers/{id}/messages/ack", api_v1_acknowledge)                \
+    X(CAN_GET | NEEDS_SEND_SOME, "/v1/messages/{id}", api_v1_message)                              \
+    X(CAN_GET | NEEDS_READ, "/v1/archetypes", api_v1_archetypes)                                   \
+    X(CAN_GET | READS_QUERY | NEEDS_READ, "/v1/watch", api_v1_watch)                               \
+    X(CAN_GET | NEEDS_READ, "/v1/ice", api_v1_ice)                                                 \
+    X(CAN_GET | READS_QUERY | NEEDS_READ, "/v1/prometheus", api_targets)                           \
+    X(CAN_GET | NEEDS_READ, "/v1/traefik/{archetypes}", api_traefik)                               \
+    X(CAN_GET, "/v1/connect", api_v1_connect)                                                      \
+    X(CAN_GET | NEEDS_READ, "/v1/groups/{name}", api_v1_listen)                                    \
+    X(CAN_POST | TAKES_MESSAGES | WANTS_JSON | NEEDS_SEND, "/v1/groups/{name}", api_v1_publish)    \
+    X(CAN_POST | TAKES_MESSAGES | WANTS_RPC | NEEDS_READ, "/mcp", api_mcp)                         \
+    X(CAN_POST | TAKES_MESSAGES | WANTS_RPC | NEEDS_READ, "/mcp/{name}", api_mcp)                  \
+    X(CAN_GET | NEEDS_READ, "/v1/peers/{id}/card", api_v1_card)                                    \
+    X(CAN_GET | NEEDS_READ, "/.well-known/ard.json", api_ard_catalogue)                            \
+    X(CAN_GET | NEEDS_READ, "/.well-known/ai-catalog.json", api_ard_catalogue)                     \
+    X(CAN_POST | NEEDS_READ, "/search", api_ard_search)                                            \
+    X(CAN_GET | IS_SIGNALLING, "/peerjs", api_peerjs)                                              \
+    X(CAN_GET | IS_SIGNALLING, "/peerjs/id", api_peerjs_id)                                        \
+    X(CAN_GET | IS_SIGNALLING | NEEDS_READ, "/peerjs/peers", api_peerjs_peers)                     \
+    X(CAN_GET | IS_SIGNALLING, "/y-webrtc", api_y_webrtc)                                          \
+    X(CAN_GET | IS_SIGNALLING, "/tracker", api_tracker)                                            \
+    X(CAN_GET | NEEDS_READ, "/v1/members", api_v1_members)                                         \
+    X(CAN_DELETE | NEEDS_ADMIN, "/v1/members/{name}", api_v1_forget)                               \
+    X(CAN_GET | NEEDS_ADMIN, "/v1/tokens", api_v1_tokens)                                          \
+    X(CAN_POST | NEEDS_ADMIN, "/v1/tokens", api_v1_grant)                                          \
+    X(CAN_DELETE | NEEDS_ADMIN, "/v1/tokens/{id}", api_v1_revoke)                                  \
+    X(CAN_GET | NEEDS_READ, "/v1/keys", api_v1_keys)                                               \
+    X(CAN_POST, "/v1/accept", api_v1_accept)                                                       \
+    X(CAN_GET, "/install", api_install)                                                            \
+    X(CAN_GET, "/install/programs", api_install_programs)                                          \
+    X(CAN_GET | NEEDS_READ, "/v1/status", api_v1_status)                                           \
+    X(CAN_GET | READS_QUERY | NEEDS_READ, "/v1/history", api_v1_history)                           \
+    X(CAN_GET | NEEDS_READ, "/v1/events", api_v1_events)                                           \
+    X(CAN_GET | OPEN_ON_HOST | NEEDS_ADMIN, "/v1/usage", api_v1_usage)                             \
+    X(CAN_GET | READS_QUERY | OPEN_ON_HOST | NEEDS_ADMIN, "/v1/jobs", api_v1_jobs)                 \
+    X(CAN_GET | NEEDS_READ, "/v1/why/{peer or node}", api_v1_why)                                  \
+    X(CAN_GET | TAKES_REQUESTS | NEEDS_SEND_SOME, "/at/{archetype}/{path}", api_at)                \
+    X(CAN_GET | TAKES_REQUESTS | NEEDS_SEND_SOME, "/to/{id}/{path}", api_to)                       \
+    X(CAN_GET | IS_UNLISTED, "/v1", api_routes)                                                    \
     X(CAN_GET | IS_UNLISTED, "/", api_routes)
 
 /* Returns true if the request may have a body of up to HTTP_MESSAGE_MAX_BYTES (TAKES_MESSAGES). */

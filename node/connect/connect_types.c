@@ -275,14 +275,16 @@ static void ask_send(struct connect *connect, struct http_exchange *exchange,
 {
     struct api *api = connect->conn.api;
     char to_room[PEER_ID_MAX_BYTES + 2], from_room[PEER_ID_MAX_BYTES + 2];
+    char key_room[MESSAGE_KEY_MAX_BYTES * 6 + 2]; /* each byte may be escaped */
     struct caller caller = hold_caller(&connect->conn.hold);
-    struct span from, to, data, wait;
+    struct span from, to, data, wait, key;
 
     if (!connect_take_id(connect, exchange, message) ||
-        !caller_may(api, exchange, &caller, RIGHT_SEND) ||
+        !caller_may(api, exchange, &caller, RIGHT_SEND_SOME) ||
         !caller_rate_ok(api, exchange, &caller, RATE_MESSAGES) ||
         !connect_text(connect, exchange, message, "to", &to, to_room, sizeof to_room) ||
         !connect_value(connect, exchange, message, "wait", &wait) ||
+        !connect_text(connect, exchange, message, "key", &key, key_room, sizeof key_room) ||
         !connect_value(connect, exchange, message, "data", &data) ||
         !connect_read_from(connect, exchange, &caller, message, &from, from_room))
         return;
@@ -293,12 +295,14 @@ static void ask_send(struct connect *connect, struct http_exchange *exchange,
     else if (from.len == 0)
         api_error(api, exchange, 409,
                   "register a peer first, or name one in `from`: it is the one that sends");
+    else if (key.data != NULL && (key.len == 0 || key.len > MESSAGE_KEY_MAX_BYTES))
+        api_error(api, exchange, 400, "key: must have 1 to 128 bytes");
     else if (connect->conn.request_count > CONNECT_SENT_MAX)
         api_error(api, exchange, 429, "too many messages wait for their receipts");
     else {
         connect_unblock(connect);
         if (is_true(wait))
-            message_send(api, exchange, &caller, from, to, data);
+            message_send(api, exchange, &caller, &(struct message_request){from, to, data, key});
         else
             message_send_now(api, exchange, &caller, from, to, data);
     }

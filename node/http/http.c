@@ -72,6 +72,8 @@ void http_exchange_free(struct http *http, struct http_exchange *exchange)
 {
     if (exchange->state == EXCHANGE_OPEN || exchange->state == EXCHANGE_IN_PARTS)
         http->functions->forget(http->application, exchange);
+    if (exchange->receipt != NULL)
+        exchange->receipt->done(exchange->receipt, false);
     if (exchange->attachment_free != NULL)
         exchange->attachment_free(exchange);
     shared_text_release(exchange->body);

@@ -94,6 +94,7 @@ void http_conn_free(struct http_conn *conn)
         conn->first = exchange->next;
         http_exchange_free(conn->http, exchange);
     }
+    http_receipts_end(conn, false);
     stream_free(conn);
     request_reading_leave(conn);
     http_parse_free(&conn->parse);

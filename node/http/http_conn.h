@@ -16,6 +16,7 @@
 #include "node/http/http.h"
 #include "node/http/http_budget.h"
 #include "node/http/http_parse.h"
+#include "node/http/http_receipt.h"
 
 struct request_reading;
 
@@ -33,6 +34,8 @@ struct http_conn {
 
     struct http_exchange *first, *last;
     size_t exchange_count, unsent_bytes;
+    bool has_socket;
+    struct http_receipt *receipts;  /* of responses that are written, but may not have arrived */
     struct http_exchange *deferred; /* a response that takes several steps; NULL if there is none */
     /* True if no more requests are read from this connection: the last one has arrived, or a syntax
      * error makes it impossible to find the next one. */

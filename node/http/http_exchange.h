@@ -25,6 +25,7 @@
 struct http_client;
 struct http_conn;
 struct http_parts;
+struct http_receipt;
 
 enum exchange_state {
     EXCHANGE_OPEN = 0, /* waiting for the application's answer */
@@ -53,6 +54,7 @@ struct http_exchange {
      * cancelled if the client closes its side before the answer begins. Other requests are still
      * answered. */
     bool ends_with_client;
+    struct http_receipt *receipt; /* learns whether the response has arrived, or NULL */
     /* The client has requested a protocol upgrade that the application may accept. */
     bool may_switch;
     /* Called when kept_body has received more bytes from the client (http_answer_switch). */

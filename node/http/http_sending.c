@@ -133,6 +133,10 @@ static void exchange_finish(struct http_conn *conn, struct http_exchange *exchan
     }
     if (!conn->parse.is_reading && conn->reading == NULL && conn->first == NULL)
         conn_rest(conn);
+    if (exchange->receipt != NULL && (exchange->parts == NULL || exchange->parts->is_whole)) {
+        http_receipt_await(conn, exchange->receipt);
+        exchange->receipt = NULL;
+    }
     http_exchange_free(conn->http, exchange);
 }
 

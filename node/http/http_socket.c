@@ -120,6 +120,12 @@ static bool error_is_busy(int error)
     return error == EAGAIN || error == EWOULDBLOCK || error == EINTR;
 }
 
+static void socket_check_receipts(struct http_socket *socket)
+{
+    if (socket->conn.receipts != NULL && (socket->tls == NULL || !tls_has_output(socket->tls)))
+        http_receipts_check(&socket->conn, socket->number);
+}
+
 /* --- Closing --- */
 
 /* Frees the connection, but does not close its descriptor or stop counting it, because another
@@ -146,6 +152,7 @@ static void socket_forget(struct http_socket *socket)
 
 void http_socket_close(struct http_socket *socket)
 {
+    socket_check_receipts(socket);
     if (http_conn_is_cut_off(&socket->conn))
         setsockopt(socket->number, SOL_SOCKET, SO_LINGER, &(struct linger){.l_onoff = 1},
                    sizeof(struct linger)); /* zero timeout, so close() resets the connection */
@@ -176,7 +183,9 @@ static void socket_finish(struct http_socket *socket)
     http_conn_end(&socket->conn);
     if (socket->tls != NULL)
         tls_end(socket->tls, &server->sealed);
-    if (!socket->conn.was_refused || server->lingering_count >= server->lingering_max ||
+    bool has_receipts = socket->conn.receipts != NULL;
+    if ((!socket->conn.was_refused && !has_receipts) ||
+        server->lingering_count >= server->lingering_max ||
         shutdown(socket->number, SHUT_WR) != 0) {
         /* Too many connections are lingering already, so close this one now. Read its input first,
          * which makes it less likely that close() resets the connection. */
@@ -186,7 +195,8 @@ static void socket_finish(struct http_socket *socket)
         return;
     }
     socket->is_lingering = true;
-    socket->linger_until_ms = server->http->now_ms + HTTP_LINGER_MS;
+    socket->linger_until_ms =
+        server->http->now_ms + (has_receipts ? HTTP_WRITE_MS : HTTP_LINGER_MS);
     server->lingering_count++;
     http_team_linger(server->http->team);
     loop_fd_watch(&socket->fd, LOOP_READ);
@@ -258,6 +268,7 @@ static enum next socket_move_bytes(struct http_socket *socket)
     http_conn_dequeue(&socket->conn, TURN_SHORT);
     if (!socket_send_step(socket))
         return SOCKET_IS_BROKEN;
+    socket_check_receipts(socket);
     if (socket->tls != NULL && tls_has_output(socket->tls))
         return SOCKET_STAYS;
     if (http_conn_is_moving(&socket->conn))
@@ -350,6 +361,12 @@ static void socket_receive(struct http_socket *socket)
         socket_advance(socket); /* the connection may also have been queued to send an answer */
         return;
     }
+    socket_check_receipts(socket); /* before the next request, which may depend on them */
+    if (len == 0 && socket->is_lingering && socket->conn.receipts != NULL) {
+        /* The client may have closed only its sending side. http_socket_on_time finds out. */
+        loop_fd_watch(&socket->fd, 0);
+        return;
+    }
     if (len < 0 || (len == 0 && socket->is_lingering)) {
         http_socket_close(socket);
         return;
@@ -405,6 +422,7 @@ struct http_socket *http_socket_open(struct http_server *server, int number,
     socket->address = address;
     buffer_init(&socket->stalled, HTTP_READ_BYTES);
     http_conn_init(&socket->conn, server->http, from);
+    socket->conn.has_socket = true;
     LIST_INSERT_HEAD(&server->sockets, socket, all);
     server->count++;
     if (!loop_timer_is_running(&server->tick))
@@ -434,6 +452,7 @@ void http_socket_on_time(struct http_socket *socket)
 {
     struct http *http = socket->server->http;
 
+    socket_check_receipts(socket);
     if (socket->is_lingering) {
         if (http->now_ms >= socket->linger_until_ms)
             http_socket_close(socket);

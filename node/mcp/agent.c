@@ -380,8 +380,11 @@ static bool send_answer(struct api *api, struct agent *agent, struct agent_job *
     for (;;) {
         if (job->message.len == 0 && !job->is_writing)
             late_answer_begin(api, job);
-        if (job->is_writing || !message_send(api, NULL, &(struct caller){0}, agent_job_from(job),
-                                             agent_name(agent), buffer_span(&job->message)))
+        if (job->is_writing ||
+            !message_submit(api, NULL, &(struct caller){0},
+                            &(struct message_request){.from = agent_job_from(job),
+                                                      .to = agent_name(agent),
+                                                      .data = buffer_span(&job->message)}))
             return false;
         if (job->is_last)
             return true;

@@ -185,8 +185,10 @@ static void send_message(struct mcp_call *call, const struct api_call *request,
     buffer_add_span(&call->whom, whom);
     buffer_add(&call->whom, "", 1);
     call->sending = http_inner_ask(&call->agent->conn, on_sent, call);
-    message_send(call->api, call->sending, &request->caller, agent_name(call->agent), whom,
-                 rpc_argument(arguments, "text"));
+    message_send(call->api, call->sending, &request->caller,
+                 &(struct message_request){agent_name(call->agent), whom,
+                                           rpc_argument(arguments, "text"),
+                                           request->request->headers[HEADER_IDEMPOTENCY_KEY]});
 }
 
 static void explain_refusal(struct mcp_call *call)

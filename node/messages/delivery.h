@@ -10,6 +10,8 @@
 #define REPLY_TO_LETTER       (UINT64_C(1) << (BRIDGE_REQUEST_BITS - 1))
 #define REPLY_TO_REGISTRATION (UINT64_C(1) << (BRIDGE_REQUEST_BITS - 2))
 
+#define MESSAGE_KEY_REFUSAL "Idempotency-Key: must have 1 to 128 bytes"
+
 #define NOBODY "anonymous" /* sender's name for anonymous messages */
 
 /* Sends the receiver its first message, or saves all of its messages if it is offline. */

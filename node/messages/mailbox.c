@@ -17,6 +17,15 @@
 #define NOTE_IS_READ  252
 #define NOTE_WAS_READ 251
 
+/* A response whose messages count as read once it has reached the client. */
+struct response {
+    struct http_receipt receipt; /* must be first, because on_receipt casts it to this struct */
+    struct api *api;
+    uint64_t until_ms; /* when other readers stop waiting for it */
+    struct span peer_id, ids;
+    uint8_t room[];
+};
+
 struct mailbox {
     TAILQ_HEAD(, mailbox_reader) readers;
     struct http_stream *connection; /* set by mailbox_attach, or NULL if the peer only polls */
@@ -24,6 +33,7 @@ struct mailbox {
     struct peer_description peer;
     uint8_t *room;
     bool is_listed;
+    const struct response *response; /* holds back other readers until it has arrived, or NULL */
     uint64_t seq; /* sequence number of the record that this registration has created */
     /* Monotonic times of the first and the last read request, and of the last registration. */
     uint64_t opened_ms, asked_ms, registered_ms;
@@ -37,7 +47,8 @@ static void wake_readers(struct api *api, struct mailbox *mailbox, enum gossip_r
 
     if (mailbox->connection != NULL)
         http_stream_wake(mailbox->connection);
-    while ((reader = TAILQ_FIRST(&mailbox->readers)) != NULL) {
+    while ((reader = TAILQ_FIRST(&mailbox->readers)) != NULL &&
+           (mailbox->response == NULL || result != RESULT_OK || api->http.is_stopping)) {
         mailbox_leave(reader);
         reader->wake(api, reader, result);
     }
@@ -77,7 +88,7 @@ void mailbox_wait(struct api *api, struct span peer_id, struct mailbox_reader *r
 
     reader->mailbox = NULL;
     reader->until_ms = until_ms > first_ms ? until_ms : first_ms;
-    if (mailbox->is_listed &&
+    if (mailbox->is_listed && mailbox->response == NULL &&
         (mailbox_next(api, peer_id, NULL) != NULL || api->http.now_ms >= reader->until_ms)) {
         reader->wake(api, reader, RESULT_OK);
         return;
@@ -106,15 +117,42 @@ void message_ask_whether_read(struct api *api, uint64_t node, const struct messa
 static void message_mark_read(struct api *api, struct message *message)
 {
     send_note(api, message->origin, NOTE_IS_READ, message);
+    recent_add(api, message);
     message_end(&api->messages->store, message, MESSAGE_READ, api->http.wall_us / 1000);
 }
 
-void mailbox_read(struct api *api, struct span peer_id, size_t count)
+static void on_receipt(struct http_receipt *receipt, bool is_received)
 {
-    struct message *message;
+    struct response *response = (struct response *)(void *)receipt;
+    struct api *api = response->api;
+    const struct receiver *receiver = receiver_find(&api->messages->store, response->peer_id);
 
-    while (count-- > 0 && (message = mailbox_next(api, peer_id, NULL)) != NULL)
-        message_mark_read(api, message);
+    if (receiver != NULL && receiver->mailbox != NULL && receiver->mailbox->response == response)
+        receiver->mailbox->response = NULL;
+    if (is_received)
+        mailbox_note_had(api, response->peer_id, response->ids);
+    mem_free(response);
+}
+
+void mailbox_read_with(struct api *api, struct http_exchange *exchange, struct span peer_id,
+                       struct span ids)
+{
+    const struct receiver *receiver = receiver_find(&api->messages->store, peer_id);
+
+    if (ids.len == 0)
+        return;
+    struct response *response = mem_alloc(sizeof *response + peer_id.len + ids.len);
+    uint8_t *room = response->room;
+    response->receipt.done = on_receipt;
+    response->api = api;
+    response->until_ms = api->http.now_ms + MAILBOX_RESPONSE_MS;
+    response->peer_id = peer_id;
+    response->ids = ids;
+    span_take(&response->peer_id, &room);
+    span_take(&response->ids, &room);
+    exchange->receipt = &response->receipt;
+    if (receiver != NULL && receiver->mailbox != NULL)
+        receiver->mailbox->response = response;
 }
 
 void mailbox_read_letter(struct api *api, struct span peer_id, const struct letter *letter,
@@ -317,10 +355,14 @@ void mailbox_on_time(struct api *api, struct receiver *receiver)
     struct mailbox_reader *reader, *next;
     uint64_t now_ms = api->http.now_ms;
 
+    if (mailbox->response != NULL && now_ms >= mailbox->response->until_ms)
+        mailbox->response = NULL;
+    if (mailbox->is_listed && mailbox_next(api, receiver_name(receiver), NULL) != NULL)
+        wake_readers(api, mailbox, RESULT_OK);
     for (reader = TAILQ_FIRST(&mailbox->readers); reader != NULL; reader = next) {
         next = TAILQ_NEXT(reader, next);
         mailbox->asked_ms = now_ms; /* an open request shows that the peer is still there */
-        if (now_ms < reader->until_ms)
+        if (now_ms < reader->until_ms || mailbox->response != NULL)
             continue;
         mailbox_leave(reader);
         reader->wake(api, reader, RESULT_OK);

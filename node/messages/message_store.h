@@ -20,10 +20,10 @@
 #include "node/api/limits.h"
 #include "node/api/token.h"
 
-struct http_exchange;
 struct journal;
 struct loop;
 struct mailbox;
+struct message_sender;
 struct view;
 
 enum message_state {
@@ -58,8 +58,7 @@ struct message {
     bool is_here;
     /* the message as another node sent it; that node keeps a copy until this one has saved it */
     struct letter *offered;
-    /* sender's request if it has not been answered yet, otherwise NULL */
-    struct http_exchange *exchange;
+    LIST_HEAD(, message_sender) senders; /* requests that wait for the message's state */
 };
 TAILQ_HEAD(message_queue, message);
 

@@ -5,6 +5,8 @@
 #include <assert.h>
 #include <string.h>
 
+#include "crypto/base64.h"
+#include "crypto/hash.h"
 #include "gossip/base/mem.h"
 #include "node/api/api_command.h"
 #include "node/base/unlisted.h"
@@ -17,43 +19,31 @@ static uint64_t wall_ms(const struct api *api)
     return api->http.wall_us / 1000;
 }
 
-/* --- Answers to senders --- */
+/* --- Results for senders --- */
 
-void message_put(struct json_writer *json, const struct message *message)
+void message_sender_leave(struct message_sender *sender)
 {
-    writer_put_text(json, "to", letter_to(message->letter));
-    writer_put_string(json, "message", message->id);
-    writer_put_string(json, "state", message_state_name(message->state));
+    if (sender->is_waiting)
+        LIST_REMOVE(sender, next);
+    sender->is_waiting = false;
 }
 
-static struct http_exchange *take_exchange(struct message *message)
+static void senders_tell(struct api *api, struct message *message,
+                         const struct message_result *result)
 {
-    struct http_exchange *exchange = message->exchange;
+    struct message_sender *sender;
 
-    message->exchange = NULL;
-    if (exchange != NULL)
-        pending_of(exchange)->what = PENDING_NOTHING;
-    return exchange;
+    while ((sender = LIST_FIRST(&message->senders)) != NULL) {
+        message_sender_leave(sender);
+        sender->done(api, sender, result);
+    }
 }
 
 void message_tell_sender(struct api *api, struct message *message)
 {
-    struct http_exchange *exchange = take_exchange(message);
-    struct json_writer json;
-
-    if (exchange == NULL)
-        return;
-    api_json_begin(api, &json);
-    message_put(&json, message);
-    api_json_end(&json);
-    api_answer_scratch(
-        api, exchange,
-        (struct api_answer){.status = message->state == MESSAGE_WAITING ? 202 : 200});
-}
-
-void message_sender_gone(struct http_exchange *exchange)
-{
-    pending_of(exchange)->message->exchange = NULL;
+    senders_tell(api, message,
+                 &(struct message_result){.status = message->state == MESSAGE_WAITING ? 202 : 200,
+                                          .message = message});
 }
 
 /* Answers the sender with an error, and removes the message, because it can be neither delivered
@@ -61,17 +51,10 @@ void message_sender_gone(struct http_exchange *exchange)
 static void message_refuse(struct api *api, struct message *message,
                            const struct gossip_reply *reply)
 {
-    struct http_exchange *exchange = take_exchange(message);
-    struct span to = letter_to(message->letter);
+    struct message_result result = {.refusal = reply};
 
-    if (exchange != NULL) {
-        struct pending *pending = pending_of(exchange);
-
-        pending->route = ROUTE_V1_SEND;
-        pending->peer_id_bytes = to.len;
-        memcpy(pending->peer_id, to.data, to.len);
-        api_reply(api, exchange, reply);
-    }
+    result.error = api_refusal_of(reply->result, &result.status);
+    senders_tell(api, message, &result);
     message_drop(&api->messages->store, message);
 }
 
@@ -96,6 +79,8 @@ void message_send_now(struct api *api, struct http_exchange *exchange, const str
 {
     struct letter *text = NULL;
 
+    if (!caller_may_send_to(api, exchange, caller, to))
+        return;
     if (caller->is_stranger)
         text = letter_with_head(api, &(struct message_head){.is_from_stranger = true}, data,
                                 view_peer_find(&api->view, to));
@@ -260,52 +245,95 @@ void messages_turn(struct api *api)
     }
     for (message = TAILQ_FIRST(&store->unsaved); message != NULL && message_store_is_failing(store);
          message = next) {
-        struct http_exchange *exchange = take_exchange(message);
-
         next = TAILQ_NEXT(message, beside);
-        if (exchange == NULL)
+        if (LIST_EMPTY(&message->senders))
             continue;
-        api_error(api, exchange, 503, "this node's disk takes no more messages; try another node");
+        senders_tell(api, message,
+                     &(struct message_result){
+                         .status = 503,
+                         .error = "this node's disk takes no more messages; try another node"});
         message_drop(store, message);
     }
 }
 
 /* --- New messages --- */
 
-bool message_send(struct api *api, struct http_exchange *exchange, const struct caller *caller,
-                  struct span from, struct span to, struct span data)
+/* Derives a message's id from its idempotency key, so that all nodes choose the same one. */
+static struct span id_of_key(const struct message_request *request, char id[TOKEN_TEXT_BYTES])
 {
-    /* The name may belong to an agent by the time the message arrives. */
-    if (exchange != NULL && !caller_may_reach_agents(api, exchange, caller))
-        return false;
+    const uint8_t lengths[] = {(uint8_t)request->from.len, (uint8_t)request->to.len};
+    struct hash_state state;
+    struct hash hash;
+
+    if (request->key.len == 0)
+        return span_of("", 0);
+    hash_begin(&state, "message-id");
+    hash_update(&state, lengths, sizeof lengths);
+    hash_update(&state, request->from.data, request->from.len);
+    hash_update(&state, request->to.data, request->to.len);
+    hash_update(&state, request->key.data, request->key.len);
+    hash_end(&state, &hash);
+    char room[BASE64_SIZE(16)];
+    return span_of(memcpy(id, room, base64_encode(BASE64_URL, hash.bytes, 16, room, sizeof room)),
+                   TOKEN_TEXT_BYTES - 1);
+}
+
+static void sender_wait(struct message_sender *sender, struct message *message)
+{
+    if (sender == NULL)
+        return;
+    LIST_INSERT_HEAD(&message->senders, sender, next);
+    sender->is_waiting = true;
+}
+
+static bool sender_refuse(struct api *api, struct message_sender *sender, unsigned status,
+                          const char *error)
+{
+    if (sender != NULL)
+        sender->done(api, sender, &(struct message_result){.status = status, .error = error});
+    return false;
+}
+
+bool message_submit(struct api *api, struct message_sender *sender, const struct caller *caller,
+                    const struct message_request *request)
+{
     struct message_store *store = &api->messages->store;
+    struct span from = request->from, to = request->to, data = request->data;
+    char room[TOKEN_TEXT_BYTES];
+
+    if (request->key.len > MESSAGE_KEY_MAX_BYTES)
+        return sender_refuse(api, sender, 400, MESSAGE_KEY_REFUSAL);
+    if (to.len > PEER_ID_MAX_BYTES)
+        return sender_refuse(api, sender, 400, "to: must be a peer's id, up to 128 bytes");
+    /* JSON encoding can make the text longer, and other nodes reject messages above this limit. */
+    if (data.len > HTTP_MESSAGE_MAX_BYTES)
+        return sender_refuse(api, sender, 413, HTTP_MESSAGE_TOO_LARGE);
+    struct span id = id_of_key(request, room);
+    struct message *message = id.len > 0 ? message_find(store, id) : NULL;
+    if (message != NULL && message->state == MESSAGE_EXPIRED) {
+        message_drop(store, message);
+    } else if (message != NULL) {
+        sender_wait(sender, message);
+        if (message->state != MESSAGE_NEW)
+            message_tell_sender(api, message);
+        return true;
+    }
     struct receiver *receiver = receiver_get(store, to);
     const struct message *last = TAILQ_LAST(&receiver->messages, message_queue);
     uint64_t now_ms = wall_ms(api);
 
-    /* JSON encoding can make the text longer, and other nodes reject messages above this limit. */
-    if (exchange != NULL && data.len > HTTP_MESSAGE_MAX_BYTES) {
-        api_error(api, exchange, 413, HTTP_MESSAGE_TOO_LARGE);
-        return false;
-    }
-    if (!message_has_room(store, receiver, caller->holder, from.len + to.len + data.len)) {
-        if (exchange != NULL)
-            api_error(api, exchange, 429,
-                      "too many messages wait for this peer, or too many of yours");
-        return false;
-    }
+    if (!message_has_room(store, receiver, caller->holder, from.len + to.len + data.len))
+        return sender_refuse(api, sender, 429,
+                             "too many messages wait for this peer, or too many of yours");
     struct letter *letter = letter_with_text(from, to, data);
     /* Even if the clock was set back, this message must not be sorted before earlier ones. */
-    struct message *message = message_add(
-        store, span_of("", 0), letter,
-        last != NULL && last->written_ms > now_ms ? last->written_ms : now_ms, api->options.tag);
+    message = message_add(store, id, letter,
+                          last != NULL && last->written_ms > now_ms ? last->written_ms : now_ms,
+                          api->options.tag);
     message_charge(store, message, caller->holder);
-    message->exchange = exchange;
-    if (exchange != NULL) {
+    sender_wait(sender, message);
+    if (sender != NULL)
         message_note_sender(api, letter);
-        pending_of(exchange)->what = PENDING_MESSAGE;
-        pending_of(exchange)->message = message;
-    }
     const struct message *first = TAILQ_FIRST(&receiver->messages);
     if (first->state != MESSAGE_NEW || first->is_unsaved)
         /* other messages are waiting, so queue this one behind them */
@@ -401,6 +429,8 @@ void messages_on_time(struct api *api)
         return;
     messages->saved_ms = api->http.now_ms;
     renew_names(api);
+    if (api->http.now_ms > RECENT_KEPT_MS)
+        recent_expire(&messages->recent, api->http.now_ms - RECENT_KEPT_MS);
     message_store_sweep(&messages->store, wall_ms(api), api->http.now_ms);
 }
 
@@ -409,6 +439,7 @@ void messages_on_time(struct api *api)
 void messages_init(struct api *api)
 {
     api->messages = mem_alloc(sizeof *api->messages);
+    TAILQ_INIT(&api->messages->recent.messages);
 }
 
 void messages_begin(struct api *api, struct loop *loop)
@@ -443,5 +474,6 @@ void messages_free(struct api *api)
         message_store_sweep(&messages->store, wall_ms(api), api->http.now_ms);
         message_store_close(&messages->store);
     }
+    recent_expire(&messages->recent, UINT64_MAX);
     mem_free(messages);
 }

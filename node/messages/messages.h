@@ -14,6 +14,7 @@
 #include "node/api/api_answer.h"
 #include "node/messages/message_head.h"
 #include "node/messages/message_store.h"
+#include "node/messages/recent.h"
 
 struct gossip_reply;
 struct http_stream;
@@ -22,6 +23,7 @@ struct loop;
 /* The messages on this node. Only used on the first HTTP thread. */
 struct messages {
     struct message_store store;
+    struct recent recent;
     bool has_begun;    /* messages_begin was called, which only happens on the first HTTP thread */
     uint64_t saved_ms; /* when the names of departed peers were last saved */
 };
@@ -37,19 +39,45 @@ void messages_free(struct api *);
 
 /* --- Writing --- */
 
-/* Delivers a message, or stores it until the receiver is back. Answers with the message's id and
- * state, or with an error if no peer with this name has been registered in the last few days.
- * `data` is JSON. `exchange` may be NULL. Returns false if there is no room for the message, or
- * if the caller is a stranger. */
-bool message_send(struct api *, struct http_exchange *, const struct caller *, struct span from,
-                  struct span to, struct span data);
+struct message_request {
+    struct span from, to;
+    struct span data; /* JSON */
+    /* Idempotency key, or empty. A request with the same sender, receiver and key as an earlier one
+     * gets that one's id and state, and queues nothing. */
+    struct span key;
+};
+
+struct message_result {
+    unsigned status;               /* HTTP status: 202 if the message waits, 200, or an error */
+    const struct message *message; /* has the id and the state; NULL after an error */
+    const char *error;
+    const struct gossip_reply *refusal; /* set if the error comes from the gossip core */
+};
+
+/* Waits until a message has been delivered, stored or refused. */
+struct message_sender {
+    LIST_ENTRY(message_sender) next;
+    bool is_waiting;
+    /* Called once, possibly before message_submit returns. The result is only valid during the
+     * call, which may free the sender, but must not submit or acknowledge messages. */
+    void (*done)(struct api *, struct message_sender *, const struct message_result *);
+};
+
+/* Delivers a message, or stores it until the receiver is back. Refuses it with 404 if no peer with
+ * this name has been registered in the last few days. Checks no permissions. The sender may be
+ * NULL. Returns false if the message was refused at once. */
+bool message_submit(struct api *, struct message_sender *, const struct caller *,
+                    const struct message_request *);
+/* Stops waiting for the result, if it has not come yet. The message will still be delivered. */
+void message_sender_leave(struct message_sender *);
+/* Like message_submit, but checks that the caller may write to the receiver, and answers the
+ * request with the result. */
+void message_send(struct api *, struct http_exchange *, const struct caller *,
+                  const struct message_request *);
 /* Delivers a message without an id, and never stores it. Answers with an error if the receiver is
  * not connected. `data` is JSON. */
 void message_send_now(struct api *, struct http_exchange *, const struct caller *, struct span from,
                       struct span to, struct span data);
-/* Writes the message's receiver, id and state as members of an object that the caller has
- * opened. */
-void message_put(struct json_writer *, const struct message *);
 /* Call this if the client disconnects while its exchange is waiting for the outcome of a message
  * (PENDING_MESSAGE). The message will still be delivered. */
 void message_sender_gone(struct http_exchange *);
@@ -87,16 +115,16 @@ struct message *mailbox_next(const struct api *, struct span peer_id, const stru
 /* Call this if the client disconnects while its exchange is waiting for messages to a peer
  * (PENDING_MAILBOX). */
 void mailbox_request_gone(struct http_exchange *);
-/* Marks the peer's `count` oldest messages as read: frees their data, and notifies the nodes where
- * they were written. Call this only if the answer that contains them is certain to be sent. */
-void mailbox_read(struct api *, struct span peer_id, size_t count);
+/* Acknowledges messages, like mailbox_note_had, once the exchange's response has reached the client
+ * (http_receipt.h). If it does not, they stay in the mailbox. Call this before answering. */
+void mailbox_read_with(struct api *, struct http_exchange *, struct span peer_id, struct span ids);
 /* Call this when the response with a message (`letter`) was sent, or could not be sent. `is_read`
  * tells whether the client has received it. If not, other requests may read the message. */
 void mailbox_read_letter(struct api *, struct span peer_id, const struct letter *, bool is_read);
 
-/* Marks messages as read that the peer's client says it already has. If they came from a node that
- * has crashed since, the client would otherwise get them again. `ids` is a comma-separated list, or
- * empty. */
+/* Acknowledges messages to the peer: marks them as read, and notifies the nodes where they were
+ * written. A message that is not here yet is acknowledged when it arrives. `ids` is a
+ * comma-separated list, or empty. */
 void mailbox_note_had(struct api *, struct span peer_id, struct span ids);
 
 /* Keeps the peer's messages in a mailbox, and wakes the connection when there are new ones. The

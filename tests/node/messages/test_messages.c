@@ -298,7 +298,7 @@ Test(messages, what_a_client_has_does_not_come_again)
     cr_assert(!offer_message("m3") && offer_message("m3"));
     stage_wait(stage, MAILBOX_FIRST_MS);
     cr_assert(answers("GET", "/v1/peers/kai/messages?had=m3", NULL, 200, "{\"messages\":[]}"));
-    cr_assert(answers("GET", "/v1/peers/kai/messages?x=1", NULL, 400, "there is wait, and had"));
+    cr_assert(answers("GET", "/v1/peers/kai/messages?x=1", NULL, 400, "use wait, had, peek"));
 }
 
 /* After a restart, the node still lists the receiver as its own peer, so it may send the message to
