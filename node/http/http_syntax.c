@@ -51,7 +51,7 @@ enum place {
 #define LENGTH_MAX (UINT64_MAX - 16) /* of a body or chunk; http_parser cannot read much more */
 
 /* Always use this function, since C's aliasing rules forbid reading the bytes as another type. */
-static library_parser *parser_of(struct http_syntax *syntax)
+static library_parser *syntax_parser_of(struct http_syntax *syntax)
 {
     return (library_parser *)(void *)syntax->library;
 }
@@ -74,28 +74,28 @@ static int syntax_report(struct http_syntax *syntax, int (*handler)(void *, stru
     return handler(syntax->owner, piece) == 0 ? 0 : syntax_fail(syntax, SYNTAX_REJECTED);
 }
 
-static int on_target(library_parser *parser, const char *data, size_t len)
+static int syntax_on_target(library_parser *parser, const char *data, size_t len)
 {
     struct http_syntax *syntax = parser->data;
 
     return syntax_report(syntax, syntax->handlers->target, data, len);
 }
 
-static int on_name(library_parser *parser, const char *data, size_t len)
+static int syntax_on_name(library_parser *parser, const char *data, size_t len)
 {
     struct http_syntax *syntax = parser->data;
 
     return syntax->has_head ? 0 : syntax_report(syntax, syntax->handlers->name, data, len);
 }
 
-static int on_value(library_parser *parser, const char *data, size_t len)
+static int syntax_on_value(library_parser *parser, const char *data, size_t len)
 {
     struct http_syntax *syntax = parser->data;
 
     return syntax->has_head ? 0 : syntax_report(syntax, syntax->handlers->value, data, len);
 }
 
-static int on_body(library_parser *parser, const char *data, size_t len)
+static int syntax_on_body(library_parser *parser, const char *data, size_t len)
 {
     struct http_syntax *syntax = parser->data;
 
@@ -111,7 +111,7 @@ static bool syntax_lacks_body(const struct http_syntax *syntax)
            (syntax->kind == SYNTAX_RESPONSE && (status < 200 || status == 204 || status == 304));
 }
 
-static int on_head(library_parser *parser)
+static int syntax_on_head(library_parser *parser)
 {
     struct http_syntax *syntax = parser->data;
     struct http_head *head = &syntax->head;
@@ -137,7 +137,7 @@ static int on_head(library_parser *parser)
     return syntax_lacks_body(syntax) ? NO_BODY : 0;
 }
 
-static int on_chunk(library_parser *parser)
+static int syntax_on_chunk(library_parser *parser)
 {
     struct http_syntax *syntax = parser->data;
 
@@ -147,7 +147,7 @@ static int on_chunk(library_parser *parser)
     return syntax->data_left > LENGTH_MAX ? syntax_fail(syntax, SYNTAX_CHUNK) : 0;
 }
 
-static int on_complete(library_parser *parser)
+static int syntax_on_complete(library_parser *parser)
 {
     struct http_syntax *syntax = parser->data;
 
@@ -157,7 +157,7 @@ static int on_complete(library_parser *parser)
 
 #ifdef AURORA_LLHTTP
 /* Rejects the methods that only llhttp knows: those of RTSP, the preface of HTTP/2, and QUERY. */
-static int on_method(library_parser *parser)
+static int syntax_on_method(library_parser *parser)
 {
     return parser->method > HTTP_SOURCE ? syntax_fail(parser->data, SYNTAX_METHOD) : 0;
 }
@@ -165,15 +165,15 @@ static int on_method(library_parser *parser)
 
 static const library_settings settings = {
 #ifdef AURORA_LLHTTP
-    .on_method_complete = on_method,
+    .on_method_complete = syntax_on_method,
 #endif
-    .on_url = on_target,
-    .on_header_field = on_name,
-    .on_header_value = on_value,
-    .on_headers_complete = on_head,
-    .on_chunk_header = on_chunk,
-    .on_body = on_body,
-    .on_message_complete = on_complete,
+    .on_url = syntax_on_target,
+    .on_header_field = syntax_on_name,
+    .on_header_value = syntax_on_value,
+    .on_headers_complete = syntax_on_head,
+    .on_chunk_header = syntax_on_chunk,
+    .on_body = syntax_on_body,
+    .on_message_complete = syntax_on_complete,
 };
 
 /* --- Calling the library --- */
@@ -204,7 +204,7 @@ static int library_execute(library_parser *parser, const char *data, size_t len)
 }
 #endif
 
-static enum http_syntax_error error_of(int code, enum place place)
+static enum http_syntax_error syntax_error_of(int code, enum place place)
 {
     if (place >= IN_CHUNK_SIZE)
         return SYNTAX_CHUNK;
@@ -219,43 +219,44 @@ static enum http_syntax_error error_of(int code, enum place place)
 }
 
 /* Passes bytes to the library. Returns their number. */
-static size_t pass(struct http_syntax *syntax, const char *data, size_t len)
+static size_t syntax_pass(struct http_syntax *syntax, const char *data, size_t len)
 {
     if (len > 0 && syntax->error == SYNTAX_OK) {
-        int code = library_execute(parser_of(syntax), data, len);
+        int code = library_execute(syntax_parser_of(syntax), data, len);
 
         if (code != HPE_OK)
-            syntax_fail(syntax, error_of(code, syntax->place));
+            syntax_fail(syntax, syntax_error_of(code, syntax->place));
     }
     return len;
 }
 
 /* Passes one byte in place of another, which is still the one that the handlers receive. */
-static size_t pass_instead(struct http_syntax *syntax, const char *substitute, const char *byte)
+static size_t syntax_pass_instead(struct http_syntax *syntax, const char *substitute,
+                                  const char *byte)
 {
     syntax->replaced = byte;
-    pass(syntax, substitute, 1);
+    syntax_pass(syntax, substitute, 1);
     syntax->replaced = NULL;
     return 1;
 }
 
 /* --- Lines ---
  *
- * Each read_ function gets at least one byte, which is neither CR nor LF. It returns the number of
- * bytes consumed, which may be 0 if it has changed the place. */
+ * Each syntax_read_ function gets at least one byte, which is neither CR nor LF. It returns the
+ * number of bytes consumed, which may be 0 if it has changed the place. */
 
-static size_t reject(struct http_syntax *syntax, enum http_syntax_error error)
+static size_t syntax_reject(struct http_syntax *syntax, enum http_syntax_error error)
 {
     syntax_fail(syntax, error);
     return 0;
 }
 
-static bool is_blank(char byte)
+static bool syntax_is_blank(char byte)
 {
     return byte == ' ' || byte == '\t';
 }
 
-static bool is_control(char byte)
+static bool syntax_is_control(char byte)
 {
     return (unsigned char)byte < ' ' || byte == '\x7f';
 }
@@ -270,7 +271,7 @@ static size_t count_visible(const char *data, size_t len, char stop)
     return at;
 }
 
-static size_t read_method(struct http_syntax *syntax, const char *data, size_t len)
+static size_t syntax_read_method(struct http_syntax *syntax, const char *data, size_t len)
 {
     size_t at = 0;
 
@@ -281,10 +282,10 @@ static size_t read_method(struct http_syntax *syntax, const char *data, size_t l
         syntax->is_after_gap = true;
         at++;
     }
-    return at > 0 ? pass(syntax, data, at) : reject(syntax, SYNTAX_NOT_HTTP);
+    return at > 0 ? syntax_pass(syntax, data, at) : syntax_reject(syntax, SYNTAX_NOT_HTTP);
 }
 
-static size_t read_target(struct http_syntax *syntax, const char *data, size_t len)
+static size_t syntax_read_target(struct http_syntax *syntax, const char *data, size_t len)
 {
     size_t at = count_visible(data, len, ' ');
 
@@ -296,11 +297,11 @@ static size_t read_target(struct http_syntax *syntax, const char *data, size_t l
         at++;
     }
     if (at > 0)
-        return pass(syntax, data, at);
+        return syntax_pass(syntax, data, at);
     /* curl, for one, does not percent-encode a query. "|" is valid in a path, but not in a host. */
-    if (!is_control(data[0]) || data[0] == '\t' || data[0] == '\f')
-        return pass_instead(syntax, "|", data);
-    return reject(syntax, SYNTAX_TARGET);
+    if (!syntax_is_control(data[0]) || data[0] == '\t' || data[0] == '\f')
+        return syntax_pass_instead(syntax, "|", data);
+    return syntax_reject(syntax, SYNTAX_TARGET);
 }
 
 /* Returns how the protocol version must begin, since http_parser checks only the "H", and llhttp
@@ -310,7 +311,7 @@ static const char *version_pattern(const struct http_syntax *syntax)
     return syntax->kind == SYNTAX_REQUEST ? "HTTP/" : "HTTP/0.0 100";
 }
 
-static size_t read_version(struct http_syntax *syntax, const char *data, size_t len)
+static size_t syntax_read_version(struct http_syntax *syntax, const char *data, size_t len)
 {
     const char *pattern = version_pattern(syntax);
     size_t at = 0;
@@ -321,108 +322,108 @@ static size_t read_version(struct http_syntax *syntax, const char *data, size_t 
         char wanted = pattern[syntax->matched];
 
         if (data[at] < wanted || data[at] > (isdigit((unsigned char)wanted) ? '9' : wanted))
-            return at > 0 ? pass(syntax, data, at) : reject(syntax, SYNTAX_NOT_HTTP);
+            return at > 0 ? syntax_pass(syntax, data, at) : syntax_reject(syntax, SYNTAX_NOT_HTTP);
         syntax->is_after_gap = wanted == ' ';
     }
     while (at < len && data[at] != '\r' && data[at] != '\n')
         at++;
-    return pass(syntax, data, at);
+    return syntax_pass(syntax, data, at);
 }
 
-static size_t read_line_start(struct http_syntax *syntax, const char *data)
+static size_t syntax_read_line_start(struct http_syntax *syntax, const char *data)
 {
-    if (syntax->place == AFTER_VALUE && is_blank(data[0])) {
+    if (syntax->place == AFTER_VALUE && syntax_is_blank(data[0])) {
         syntax->place = IN_VALUE; /* joins a folded line (RFC 9112, section 5.2) */
         return 0;
     }
     if (syntax->place == AFTER_VALUE)
-        pass(syntax, "\r\n", 2);
+        syntax_pass(syntax, "\r\n", 2);
     syntax->place = IN_NAME;
     syntax->is_after_gap = false;
     /* Changing the first letter hides Transfer-Encoding and all trailers from the library. */
     if (data[0] == 'T' || data[0] == 't' || (syntax->has_head && isalpha((unsigned char)data[0])))
-        return pass_instead(syntax, "x", data);
+        return syntax_pass_instead(syntax, "x", data);
     return 0;
 }
 
 /* Rejects a space in the name of a request header. A proxy in front of us may read "Content-Length
  * : 5" differently, and then disagree with us about where the request ends. In a response, spaces
  * before the colon are removed instead (RFC 9112, section 5.1). */
-static size_t read_name(struct http_syntax *syntax, const char *data, size_t len)
+static size_t syntax_read_name(struct http_syntax *syntax, const char *data, size_t len)
 {
     size_t at = count_visible(data, len, ':');
 
     if (data[0] == ' ') {
         syntax->is_after_gap = true;
-        return syntax->kind == SYNTAX_REQUEST ? reject(syntax, SYNTAX_NAME_SPACE) : 1;
+        return syntax->kind == SYNTAX_REQUEST ? syntax_reject(syntax, SYNTAX_NAME_SPACE) : 1;
     }
     if (syntax->is_after_gap && at > 0)
-        pass_instead(syntax, "_", " ");
+        syntax_pass_instead(syntax, "_", " ");
     syntax->is_after_gap = false;
     if (at < len && data[at] == ':') {
         syntax->place = IN_VALUE;
         at++;
     }
-    return at > 0 ? pass(syntax, data, at) : reject(syntax, SYNTAX_HEADER);
+    return at > 0 ? syntax_pass(syntax, data, at) : syntax_reject(syntax, SYNTAX_HEADER);
 }
 
-static size_t read_value(struct http_syntax *syntax, const char *data, size_t len)
+static size_t syntax_read_value(struct http_syntax *syntax, const char *data, size_t len)
 {
     size_t at = 0;
 
     /* Only the newest versions of llhttp accept a tab after the value of Content-Length. */
     if (data[0] == '\t')
-        return pass_instead(syntax, " ", data);
-    while (at < len && !is_control(data[at]))
+        return syntax_pass_instead(syntax, " ", data);
+    while (at < len && !syntax_is_control(data[at]))
         at++;
-    return at > 0 ? pass(syntax, data, at) : reject(syntax, SYNTAX_HEADER);
+    return at > 0 ? syntax_pass(syntax, data, at) : syntax_reject(syntax, SYNTAX_HEADER);
 }
 
 /* Reads the lines around a chunk. Extensions are skipped (RFC 9112, section 7.1.1). */
-static size_t read_chunk_line(struct http_syntax *syntax, const char *data)
+static size_t syntax_read_chunk_line(struct http_syntax *syntax, const char *data)
 {
-    if (syntax->place == AFTER_CHUNK || (is_control(data[0]) && data[0] != '\t'))
-        return reject(syntax, SYNTAX_CHUNK);
+    if (syntax->place == AFTER_CHUNK || (syntax_is_control(data[0]) && data[0] != '\t'))
+        return syntax_reject(syntax, SYNTAX_CHUNK);
     if (syntax->place == IN_CHUNK_EXTENSION)
         return 1;
     if (syntax->place == IN_CHUNK_SIZE && isxdigit((unsigned char)data[0]))
-        return pass(syntax, data, 1);
+        return syntax_pass(syntax, data, 1);
     syntax->place = data[0] == ';' ? IN_CHUNK_EXTENSION : AFTER_CHUNK_SIZE;
-    return data[0] == ';' || is_blank(data[0]) ? 1 : reject(syntax, SYNTAX_CHUNK);
+    return data[0] == ';' || syntax_is_blank(data[0]) ? 1 : syntax_reject(syntax, SYNTAX_CHUNK);
 }
 
-static size_t read_text(struct http_syntax *syntax, const char *data, size_t len)
+static size_t syntax_read_text(struct http_syntax *syntax, const char *data, size_t len)
 {
     switch (syntax->place) {
     case AT_START:
         syntax->place = syntax->kind == SYNTAX_REQUEST ? IN_METHOD : IN_VERSION;
-        return isalpha((unsigned char)data[0]) ? 0 : reject(syntax, SYNTAX_NOT_HTTP);
-    case IN_METHOD: return read_method(syntax, data, len);
-    case IN_TARGET: return read_target(syntax, data, len);
-    case IN_VERSION: return read_version(syntax, data, len);
+        return isalpha((unsigned char)data[0]) ? 0 : syntax_reject(syntax, SYNTAX_NOT_HTTP);
+    case IN_METHOD: return syntax_read_method(syntax, data, len);
+    case IN_TARGET: return syntax_read_target(syntax, data, len);
+    case IN_VERSION: return syntax_read_version(syntax, data, len);
     case AT_LINE:
-    case AFTER_VALUE: return read_line_start(syntax, data);
-    case IN_NAME: return read_name(syntax, data, len);
-    case IN_VALUE: return read_value(syntax, data, len);
-    default: return read_chunk_line(syntax, data);
+    case AFTER_VALUE: return syntax_read_line_start(syntax, data);
+    case IN_NAME: return syntax_read_name(syntax, data, len);
+    case IN_VALUE: return syntax_read_value(syntax, data, len);
+    default: return syntax_read_chunk_line(syntax, data);
     }
 }
 
-static void end_line(struct http_syntax *syntax)
+static void syntax_end_line(struct http_syntax *syntax)
 {
     enum place place = syntax->place;
 
     if (place == IN_VALUE) {
         syntax->place = AFTER_VALUE;
     } else if (place == AFTER_VALUE) {
-        pass(syntax, "\r\n\r\n", 4);
+        syntax_pass(syntax, "\r\n\r\n", 4);
     } else if (place == IN_NAME) {
         syntax_fail(syntax, SYNTAX_HEADER);
     } else if (place == IN_METHOD ||
                (place == IN_VERSION && version_pattern(syntax)[syntax->matched] != '\0')) {
         syntax_fail(syntax, SYNTAX_NOT_HTTP);
     } else {
-        pass(syntax, "\r\n", 2);
+        syntax_pass(syntax, "\r\n", 2);
         if (place < AT_LINE)
             syntax->place = AT_LINE;
         else if (place == AFTER_CHUNK)
@@ -432,7 +433,7 @@ static void end_line(struct http_syntax *syntax)
 
 /* Accepts a bare LF in the head (RFC 9112, section 2.2), but not in a chunked body, where proxies
  * disagree about its meaning. A bare CR is always an error. */
-static size_t read_line_end(struct http_syntax *syntax, const char *data, size_t len)
+static size_t syntax_read_line_end(struct http_syntax *syntax, const char *data, size_t len)
 {
     size_t cr_len = !syntax->is_after_cr && data[0] == '\r' ? 1 : 0;
     bool has_cr = syntax->is_after_cr || cr_len > 0;
@@ -443,31 +444,32 @@ static size_t read_line_end(struct http_syntax *syntax, const char *data, size_t
         return 1;
     }
     if (data[cr_len] != '\n' || (syntax->has_head && !has_cr))
-        return reject(syntax, syntax->has_head ? SYNTAX_CHUNK : SYNTAX_LINE_END);
-    syntax->line_bytes += (uint32_t)cr_len + 1; /* before end_line, which may reset the count */
-    end_line(syntax);
+        return syntax_reject(syntax, syntax->has_head ? SYNTAX_CHUNK : SYNTAX_LINE_END);
+    syntax->line_bytes += (uint32_t)cr_len + 1; /* first, since the next call may reset it */
+    syntax_end_line(syntax);
     return cr_len + 1;
 }
 
 /* --- Input --- */
 
-static size_t read_lines(struct http_syntax *syntax, const char *data, size_t len)
+static size_t syntax_read_lines(struct http_syntax *syntax, const char *data, size_t len)
 {
     size_t room = HTTP_HEAD_MAX_BYTES - syntax->line_bytes;
 
     if (room == 0)
-        return reject(syntax, SYNTAX_TOO_LARGE);
+        return syntax_reject(syntax, SYNTAX_TOO_LARGE);
     len = len < room ? len : room;
     if (syntax->is_after_cr || data[0] == '\r' || data[0] == '\n')
-        return read_line_end(syntax, data, len);
-    size_t taken = read_text(syntax, data, len);
+        return syntax_read_line_end(syntax, data, len);
+    size_t taken = syntax_read_text(syntax, data, len);
     syntax->line_bytes += (uint32_t)taken;
     return taken;
 }
 
-static size_t read_data(struct http_syntax *syntax, const char *data, size_t len)
+static size_t syntax_read_data(struct http_syntax *syntax, const char *data, size_t len)
 {
-    size_t taken = pass(syntax, data, len < syntax->data_left ? len : (size_t)syntax->data_left);
+    size_t taken =
+        syntax_pass(syntax, data, len < syntax->data_left ? len : (size_t)syntax->data_left);
 
     syntax->data_left -= taken;
     if (syntax->data_left == 0)
@@ -482,8 +484,8 @@ void http_syntax_begin(struct http_syntax *syntax, enum http_syntax_kind kind,
     syntax->kind = (uint8_t)kind;
     syntax->handlers = handlers;
     syntax->owner = owner;
-    library_init(parser_of(syntax), kind == SYNTAX_REQUEST);
-    parser_of(syntax)->data = syntax;
+    library_init(syntax_parser_of(syntax), kind == SYNTAX_REQUEST);
+    syntax_parser_of(syntax)->data = syntax;
 }
 
 size_t http_syntax_feed(struct http_syntax *syntax, const char *data, size_t len)
@@ -491,13 +493,13 @@ size_t http_syntax_feed(struct http_syntax *syntax, const char *data, size_t len
     size_t at = 0;
 
     while (at < len && syntax->error == SYNTAX_OK && !syntax->is_complete)
-        at += syntax->place == IN_DATA ? read_data(syntax, data + at, len - at)
-                                       : read_lines(syntax, data + at, len - at);
+        at += syntax->place == IN_DATA ? syntax_read_data(syntax, data + at, len - at)
+                                       : syntax_read_lines(syntax, data + at, len - at);
     return at;
 }
 
 void http_syntax_end(struct http_syntax *syntax)
 {
     if (syntax->error == SYNTAX_OK && !syntax->is_complete)
-        (void)library_execute(parser_of(syntax), NULL, 0);
+        (void)library_execute(syntax_parser_of(syntax), NULL, 0);
 }
