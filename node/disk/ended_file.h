@@ -2,16 +2,15 @@
 /* ended_file.h - saves the last records of peers that have ended in DATA/ended, so that their
  * reputation survives a restart
  *
- * Each line is a signed record in hexadecimal, oldest first. The file is a journal (journal.h). */
+ * The file is a journal (journal.h). Each payload is a signed record in hexadecimal, oldest first.
+ */
 #pragma once
 
 #include "gossip/wire/blob.h"
-#include "node/base/buffer.h"
+#include "node/disk/journal.h"
 
 #define ENDED_FILE_NAME "ended"
 
-/* Appends the record's line to `lines`. */
-void ended_file_put(struct buffer *lines, const struct blob *record);
-/* Calls `take` for each record in the file, which it must retain to keep it. Skips lines that are
- * damaged, or that only a later release can read. */
-void ended_file_read(int dir, void (*take)(void *context, struct blob *record), void *context);
+void ended_file_add(struct journal *, const struct blob *record);
+/* Returns the signed record in a payload, or NULL if this release cannot read it. */
+struct blob *ended_file_record(struct span payload);

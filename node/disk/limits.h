@@ -11,10 +11,16 @@
  * full node. */
 #define UNREAD_BYTES_MAX (64u << 20)
 
-/* Maximum size of journal lines that are waiting for a slow disk. It is enough for all undelivered
- * messages that a node may hold. */
-#define JOURNAL_UNWRITTEN_MAX_BYTES (256u << 20)
-#define JOURNAL_CLOSE_MS            1000 /* time for writing the last lines when the node stops */
+/* Maximum size of journal records that are waiting for a slow disk. The first is enough for all
+ * undelivered messages that a node may hold, the second for the whole of any other journal. */
+#define JOURNAL_UNWRITTEN_MAX_BYTES   (256u << 20)
+#define JOURNAL_UNWRITTEN_SMALL_BYTES (16u << 20)
+#define JOURNAL_CLOSE_MS              1000 /* time for the last records when the node stops */
+#define JOURNAL_RETRY_MS              250  /* shortest pause after a failed write */
 
-/* Maximum size of DATA/ended. It is enough for twice ENDED_PEERS_MAX records of maximum size. */
-#define ENDED_FILE_MAX_BYTES (8u << 20)
+/* Maximum number of syncs for making room in a journal on a full disk: a few seconds' worth. */
+#define JOURNAL_SQUEEZE_STEPS_MAX 512
+
+/* Number of receipts that DATA/messages keeps when the disk is full (about 200 KB). Small messages
+ * are no larger than their receipts, so keeping all receipts would free no room. */
+#define FULL_DISK_RECEIPTS_MAX 1024

@@ -4,192 +4,218 @@
 
 #include <string.h>
 
-#include "gossip/base/mem.h"
-#include "node/base/buffer.h"
 #include "node/base/input.h"
-#include "node/base/json_object.h"
 #include "node/base/json_writer.h"
 #include "node/disk/journal.h"
+#include "node/disk/journal_squeeze.h"
 #include "node/disk/limits.h"
+#include "node/messages/message_record.h"
 
-#define FILE_NAME "messages"
+/* message->line of a message that should be in the file, but that the journal has not taken. */
+#define NOT_TAKEN UINT64_MAX
+/* Room for decoding a name in which each byte is escaped. */
+#define TEXT_ROOM_BYTES (PEER_ID_MAX_BYTES * 6 + 2)
 
-/* --- Lines of the journal --- */
+/* --- Writing records --- */
 
-static void put_message(struct buffer *lines, const struct message *message)
+static void record_begin(struct json_writer *json, struct buffer *record)
 {
+    buffer_clear(record);
+    writer_begin(json, record);
+    writer_object_open(json);
+}
+
+/* Writes a queued message with its data, or the receipt of a finished one, to `record`. */
+static struct span record_of_message(struct buffer *record, const struct message *message)
+{
+    bool is_queued = message->to != NULL;
     struct json_writer json;
 
-    writer_begin(&json, lines);
-    writer_object_open(&json);
+    record_begin(&json, record);
     writer_put_string(&json, "message", message->id);
     writer_put_text(&json, "from", letter_from(message->letter));
     writer_put_text(&json, "to", letter_to(message->letter));
     writer_put_number(&json, "written", message->written_ms);
     writer_put_number(&json, "origin", message->origin);
     writer_put_string(&json, "state",
-                      message_state_name(message->to != NULL ? MESSAGE_WAITING : message->state));
-    if (message->to != NULL)
-        writer_put_raw(&json, "data", letter_text(message->letter));
+                      message_state_name(is_queued ? MESSAGE_WAITING : message->state));
+    if (is_queued)
+        message_record_put_data(&json, letter_text(message->letter));
     else
         writer_put_number(&json, "ended", message->ended_ms);
     writer_object_close(&json);
-    buffer_add_text(lines, "\n");
+    return buffer_span(record);
 }
 
-static void put_end(struct buffer *lines, const struct message *message)
+/* The key is not "message", because 1.3.0 would take a record without data for the message's end.
+ */
+static struct span record_of_update(struct buffer *record, const struct message *message)
 {
     struct json_writer json;
 
-    writer_begin(&json, lines);
-    writer_object_open(&json);
-    writer_put_string(&json, "message", message->id);
-    writer_put_string(&json, "state", message_state_name(message->state));
-    writer_put_number(&json, "ended", message->ended_ms);
+    record_begin(&json, record);
+    writer_put_string(&json, "update", message->id);
+    writer_put_number(&json, "written", message->written_ms);
     writer_object_close(&json);
-    buffer_add_text(lines, "\n");
+    return buffer_span(record);
 }
 
-static void put_receiver(struct buffer *lines, struct receiver *receiver)
+static struct span record_of_name(struct buffer *record, const struct receiver *receiver)
 {
     struct json_writer json;
 
-    writer_begin(&json, lines);
-    writer_object_open(&json);
+    record_begin(&json, record);
     writer_put_text(&json, "name", receiver_name(receiver));
     writer_put_number(&json, "gone", receiver->gone_ms);
     writer_object_close(&json);
-    buffer_add_text(lines, "\n");
-    receiver->is_changed = false;
+    return buffer_span(record);
 }
 
-/* Writes the journal lines for everything that has to survive a restart. */
-static void put_all(const struct message_store *store, struct buffer *lines)
+/* Counts a record that the journal was given, and has the file shortened when that is worth it. */
+static void record_added(struct message_store *store, struct buffer *record)
 {
-    struct receiver *receiver;
-    const struct message *message;
-
-    TAILQ_FOREACH(message, &store->ended, next)
-    put_message(lines, message);
-    TAILQ_FOREACH(receiver, &store->receivers, next)
-    {
-        if (receiver->gone_ms != 0)
-            put_receiver(lines, receiver);
-        TAILQ_FOREACH(message, &receiver->messages, next)
-        if (message->line != 0)
-            put_message(lines, message);
-    }
-}
-
-/* Rewrites the whole journal. Only used at start-up and after the disk has failed, because this is
- * slow if there are many messages. */
-static void write_all(struct message_store *store)
-{
-    struct message *message;
-    struct buffer lines;
-
-    buffer_init(&lines, SIZE_MAX);
-    put_all(store, &lines);
-    uint64_t number = journal_replace(store->journal, buffer_span(&lines));
-    TAILQ_FOREACH(message, &store->unsaved, beside)
-    message->line = number;
-    store->journal_bytes = 0;
-    store->lacks_lines = false;
-    buffer_free(&lines);
-}
-
-static void shorten(const void *view, struct span lines, struct buffer *out);
-
-/* Appends lines to the journal. Returns the number of the last line, or UINT64_MAX if they could
- * not be written. In that case, write_all() writes them as soon as the disk works again. */
-static uint64_t add_lines(struct message_store *store, struct buffer *lines)
-{
-    uint64_t number = 0;
-
-    if (store->journal != NULL && lines->len > 0) {
-        if (!journal_is_failing(store->journal))
-            number = journal_add(store->journal, buffer_span(lines));
-        store->lacks_lines |= number == 0;
-    }
-    store->journal_bytes += lines->len;
-    buffer_free(lines);
-    if (store->journal != NULL &&
-        store->journal_bytes > MESSAGES_COMPACT_BYTES + 2 * store->bytes) {
-        journal_shorten(store->journal, shorten, store->view);
+    store->journal_bytes += JOURNAL_HEADER_BYTES + record->len;
+    buffer_free(record);
+    if (store->journal_bytes > MESSAGES_COMPACT_BYTES + 2 * store->bytes) {
+        journal_shorten(store->journal);
         store->journal_bytes = 0;
     }
-    return number > 0 ? number : UINT64_MAX;
+}
+
+/* Returns false if the journal takes no messages at the moment. */
+static bool message_offer(struct message_store *store, struct message *message)
+{
+    struct buffer record;
+
+    buffer_init(&record, SIZE_MAX);
+    uint64_t number = journal_offer(store->journal, record_of_message(&record, message));
+    if (number == 0) {
+        buffer_free(&record);
+        return false;
+    }
+    message->line = number;
+    record_added(store, &record);
+    return true;
 }
 
 void message_file_add(struct message_store *store, struct message *message)
 {
-    struct buffer line;
+    const struct message *before = TAILQ_PREV(message, message_queue, beside);
 
     if (store->journal == NULL)
         return;
-    message->line = UINT64_MAX; /* not in the journal yet, so write_all must include it */
-    buffer_init(&line, SIZE_MAX);
-    put_message(&line, message);
-    uint64_t number = add_lines(store, &line);
-    if (message->line == UINT64_MAX)
-        message->line = number;
+    message->line = NOT_TAKEN;
+    if (before == NULL || before->line != NOT_TAKEN)
+        (void)message_offer(store, message);
+}
+
+void message_file_update(struct message_store *store, const struct message *message)
+{
+    struct buffer record;
+
+    if (store->journal == NULL || message->line == 0 || message->line == NOT_TAKEN)
+        return;
+    buffer_init(&record, SIZE_MAX);
+    (void)journal_add(store->journal, record_of_update(&record, message));
+    record_added(store, &record);
 }
 
 void message_file_end(struct message_store *store, const struct message *message)
 {
-    struct buffer line;
+    bool is_refused = message->line == NOT_TAKEN && message->state == MESSAGE_EXPIRED;
+    struct buffer record;
 
-    if (message->line == 0)
+    if (store->journal == NULL || message->line == 0 || is_refused)
         return;
-    buffer_init(&line, SIZE_MAX);
-    put_end(&line, message);
-    add_lines(store, &line);
+    buffer_init(&record, SIZE_MAX);
+    (void)journal_add(store->journal, record_of_message(&record, message));
+    record_added(store, &record);
 }
 
-uint64_t message_file_written(struct message_store *store)
+void message_file_name(struct message_store *store, struct receiver *receiver)
 {
-    if (store->lacks_lines && !journal_is_failing(store->journal))
-        write_all(store);
-    return store->journal == NULL ? UINT64_MAX : journal_written(store->journal);
-}
+    struct buffer record;
 
-bool message_store_is_failing(const struct message_store *store)
-{
-    return store->journal != NULL && journal_is_failing(store->journal);
+    if (store->journal == NULL)
+        return;
+    buffer_init(&record, SIZE_MAX);
+    receiver->is_changed = journal_add(store->journal, record_of_name(&record, receiver)) == 0;
+    record_added(store, &record);
 }
 
 void message_file_tidy(struct message_store *store)
 {
     struct receiver *receiver;
-    struct buffer lines;
 
-    buffer_init(&lines, SIZE_MAX);
     TAILQ_FOREACH(receiver, &store->receivers, next)
     if (receiver->is_changed)
-        put_receiver(&lines, receiver);
-    add_lines(store, &lines);
-    if (store->lacks_lines || message_store_is_failing(store))
-        write_all(store); /* the disk may have room now that old messages have been removed */
+        message_file_name(store, receiver);
 }
 
-/* --- Reading the journal --- */
-
-static bool line_number(const struct json_object *line, const char *name, uint64_t *number)
+uint64_t message_file_written(struct message_store *store)
 {
-    return input_number(json_object_member(line, name), UINT64_MAX, number);
+    struct message *message;
+
+    if (store->journal == NULL)
+        return UINT64_MAX;
+    struct journal_progress progress = journal_progress(store->journal);
+    for (message = TAILQ_FIRST(&store->unsaved); progress.has_dropped && message != NULL;
+         message = TAILQ_NEXT(message, beside))
+        if (message->line > progress.written)
+            message->line = NOT_TAKEN;
+    if (progress.is_failing)
+        return progress.written;
+    if (progress.has_dropped)
+        journal_resume(store->journal);
+    message = TAILQ_LAST(&store->unsaved, message_queue);
+    if (message == NULL || message->line != NOT_TAKEN)
+        return progress.written;
+    /* Messages that nobody has refused get another chance, in their order. */
+    TAILQ_FOREACH(message, &store->unsaved, beside)
+    if (message->line == NOT_TAKEN && !message_offer(store, message))
+        break;
+    return progress.written;
 }
 
-static struct span line_text(const struct json_object *line, const char *name, uint8_t *room,
-                             size_t size)
+/* Asking the journal would be a race: it could still write a message that is then refused. */
+bool message_store_is_failing(const struct message_store *store)
 {
-    struct span value = json_object_member(line, name), text;
+    const struct message *first = TAILQ_FIRST(&store->unsaved);
 
-    return value.len <= size && json_scan_text(value, room, &text) ? text : span_of("", 0);
+    if (store->journal == NULL)
+        return false;
+    return first != NULL ? first->line == NOT_TAKEN : journal_progress(store->journal).is_failing;
 }
 
-static enum message_state read_state(const struct json_object *line)
+/* --- Reading records; reading one twice is harmless (journal_squeeze.h) --- */
+
+static bool head_number(const struct message_record *record, const char *name, uint64_t *number)
 {
-    struct span value = json_object_member(line, "state");
+    return input_number(json_object_member(&record->head, name), UINT64_MAX, number);
+}
+
+/* Returns an empty span unless the member is a text of at most `max` bytes. */
+static struct span head_text(const struct message_record *record, const char *name,
+                             uint8_t room[TEXT_ROOM_BYTES], size_t max)
+{
+    struct span value = json_object_member(&record->head, name), text;
+
+    return value.len <= TEXT_ROOM_BYTES && json_scan_text(value, room, &text) && text.len <= max
+               ? text
+               : span_of("", 0);
+}
+
+static struct span head_id(const struct message_record *record, const char *name,
+                           uint8_t room[TEXT_ROOM_BYTES])
+{
+    struct span id = head_text(record, name, room, TOKEN_TEXT_BYTES - 1);
+
+    return memchr(id.data, '\0', id.len) == NULL ? id : span_of("", 0);
+}
+
+static enum message_state read_state(const struct message_record *record)
+{
+    struct span value = json_object_member(&record->head, "state");
 
     for (int i = MESSAGE_WAITING; i < MESSAGE_STATES; i++)
         if (json_scan_equals(value, span_of_text(message_state_name((enum message_state)i))))
@@ -197,86 +223,172 @@ static enum message_state read_state(const struct json_object *line)
     return MESSAGE_NEW;
 }
 
-static void read_message(struct message_store *store, const struct json_object *line,
+/* Returns NULL if a member is missing. */
+static struct message *read_new_message(struct message_store *store,
+                                        const struct message_record *record, struct span id)
+{
+    uint8_t from_room[TEXT_ROOM_BYTES], to_room[TEXT_ROOM_BYTES];
+    struct span from = head_text(record, "from", from_room, PEER_ID_MAX_BYTES);
+    struct span to = head_text(record, "to", to_room, PEER_ID_MAX_BYTES);
+    uint64_t written_ms, origin;
+
+    if (to.len == 0 || !head_number(record, "written", &written_ms) ||
+        !head_number(record, "origin", &origin))
+        return NULL;
+    return message_add(store, id, letter_with_text(from, to, record->data), written_ms, origin);
+}
+
+static bool read_message(struct message_store *store, const struct message_record *record,
                          struct span id)
 {
-    uint8_t from_room[PEER_ID_MAX_BYTES * 6 + 2], to_room[PEER_ID_MAX_BYTES * 6 + 2];
     struct message *message = message_find(store, id);
-    struct span data = json_object_member(line, "data");
-    enum message_state state = read_state(line);
-    uint64_t written_ms = 0, origin = 0, ended_ms = 0;
+    enum message_state state = read_state(record);
+    uint64_t ended_ms = 0;
 
-    (void)line_number(line, "ended", &ended_ms);
-    if (message != NULL && message->to == NULL && data.len > 0) {
+    if (message != NULL && message->to == NULL && record->has_data) {
         message_drop(store, message); /* the message came back unread, so it is waiting again */
         message = NULL;
     }
-    if (message == NULL) {
-        struct span from = line_text(line, "from", from_room, sizeof from_room);
-        struct span to = line_text(line, "to", to_room, sizeof to_room);
-
-        if (to.len == 0 || to.len > PEER_ID_MAX_BYTES || from.len > PEER_ID_MAX_BYTES ||
-            !line_number(line, "written", &written_ms) || !line_number(line, "origin", &origin))
-            return;
-        message = message_add(store, id, letter_with_text(from, to, data), written_ms, origin);
-    }
+    if (message == NULL && (message = read_new_message(store, record, id)) == NULL)
+        return false;
     message->state = state;
-    if (data.len == 0 && message->to != NULL)
+    (void)head_number(record, "ended", &ended_ms);
+    if (!record->has_data)
         message_end(store, message, state, ended_ms);
     message->line = 1;
     message->is_saved = true;
+    return true;
 }
 
-static void read_line(struct message_store *store, struct span text)
+static bool read_update(struct message_store *store, const struct message_record *record,
+                        struct span id)
 {
-    uint8_t room[PEER_ID_MAX_BYTES * 6 + 2];
-    struct json_object line;
+    struct message *message = message_find(store, id);
+
+    if (message != NULL && message->to != NULL)
+        (void)head_number(record, "written", &message->written_ms);
+    return true;
+}
+
+static bool apply_record(struct message_store *store, const struct message_record *record)
+{
+    uint8_t room[TEXT_ROOM_BYTES];
+    struct span text;
     uint64_t gone_ms;
 
-    if (!json_object_read(&line, text))
-        return; /* skip a line that a crash has truncated, or that a later version has written */
-    struct span id = line_text(&line, "message", room, TOKEN_TEXT_BYTES + 1);
-    struct span name = line_text(&line, "name", room, sizeof room);
-    if (id.len > 0)
-        read_message(store, &line, id);
-    else if (name.len > 0 && name.len <= PEER_ID_MAX_BYTES && line_number(&line, "gone", &gone_ms))
-        receiver_gone(store, name, gone_ms);
+    if ((text = head_id(record, "message", room)).len > 0)
+        return read_message(store, record, text);
+    if ((text = head_id(record, "update", room)).len > 0)
+        return read_update(store, record, text);
+    text = head_text(record, "name", room, PEER_ID_MAX_BYTES);
+    if (text.len == 0 || !head_number(record, "gone", &gone_ms))
+        return false;
+    receiver_gone(store, text, gone_ms);
+    receiver_find(store, text)->is_changed = false;
+    return true;
 }
 
-static void read_lines(struct message_store *store, struct span rest)
+static bool store_take(void *store, const struct journal_record *saved)
 {
-    while (rest.len > 0) {
-        const uint8_t *end = memchr(rest.data, '\n', rest.len);
-        size_t len = end == NULL ? rest.len : (size_t)(end - rest.data);
+    struct message_record record;
+    bool is_read = message_record_read(&record, saved) && apply_record(store, &record);
 
-        read_line(store, span_of(rest.data, len));
-        rest = span_of(rest.data + len + (end != NULL), rest.len - len - (end != NULL));
+    message_record_free(&record);
+    return is_read;
+}
+
+/* --- Removing outdated records; on the journal's thread, with a temporary store --- */
+
+static void shorten(const void *view, struct span file, struct buffer *out);
+static void sift(const void *view, struct span file, struct buffer *parts);
+
+static const struct journal_type file_type = {.name = "messages",
+                                              .lines = JOURNAL_LINES_JSON,
+                                              .unwritten_max_bytes = JOURNAL_UNWRITTEN_MAX_BYTES,
+                                              .shorten = shorten,
+                                              .sift = sift};
+
+static void shorten(const void *view, struct span file, struct buffer *out)
+{
+    struct message_store store;
+    const struct receiver *receiver;
+    const struct message *message;
+    struct buffer record;
+
+    message_store_open(&store, view, -1, NULL);
+    (void)journal_parse(&file_type, file, store_take, &store);
+    buffer_init(&record, SIZE_MAX);
+    TAILQ_FOREACH(message, &store.ended, next)
+    journal_record_put(out, record_of_message(&record, message));
+    TAILQ_FOREACH(receiver, &store.receivers, next)
+    {
+        if (receiver->gone_ms != 0)
+            journal_record_put(out, record_of_name(&record, receiver));
+        TAILQ_FOREACH(message, &receiver->messages, next)
+        journal_record_put(out, record_of_message(&record, message));
     }
+    buffer_free(&record);
+    message_store_close(&store);
+}
+
+/* Returns true if the record is part of what `store` holds after reading the whole file. */
+static bool is_needed(const struct message_store *store, const struct message_record *record)
+{
+    uint8_t room[TEXT_ROOM_BYTES];
+    const struct message *message = message_find(store, head_id(record, "message", room));
+    uint64_t number;
+
+    /* The end of a message that 1.3.0 wrote lacks "written", and is useless without the message. */
+    if (message != NULL)
+        return message->to != NULL ||
+               (!record->has_data && head_number(record, "written", &number));
+    message = message_find(store, head_id(record, "update", room));
+    if (message != NULL)
+        return message->to != NULL;
+    const struct receiver *receiver =
+        receiver_find(store, head_text(record, "name", room, PEER_ID_MAX_BYTES));
+    return receiver != NULL && head_number(record, "gone", &number) && number == receiver->gone_ms;
+}
+
+struct sieve {
+    struct message_store store;
+    struct buffer *parts;
+};
+
+static bool sieve_take(void *context, const struct journal_record *saved)
+{
+    struct sieve *sieve = context;
+    struct journal_part part = {saved->at, saved->end};
+    struct message_record record;
+
+    if (message_record_read(&record, saved) && is_needed(&sieve->store, &record))
+        buffer_add(sieve->parts, &part, sizeof part);
+    message_record_free(&record);
+    return true;
+}
+
+static void sift(const void *view, struct span file, struct buffer *parts)
+{
+    struct sieve sieve = {.parts = parts};
+
+    message_store_open(&sieve.store, view, -1, NULL);
+    (void)journal_parse(&file_type, file, store_take, &sieve.store);
+    while (sieve.store.ended_count > FULL_DISK_RECEIPTS_MAX)
+        message_drop(&sieve.store, TAILQ_FIRST(&sieve.store.ended));
+    (void)journal_parse(&file_type, file, sieve_take, &sieve);
+    message_store_close(&sieve.store);
 }
 
 /* --- Opening and closing --- */
 
-/* Shortens the journal: loads its lines into a temporary store, and writes that store's content. */
-static void shorten(const void *view, struct span lines, struct buffer *out)
-{
-    struct message_store store;
-
-    message_store_open(&store, view, -1, NULL);
-    read_lines(&store, lines);
-    put_all(&store, out);
-    message_store_close(&store);
-}
-
 void message_file_open(struct message_store *store, int dir, struct loop *loop)
 {
-    struct journal *journal = journal_open(dir, FILE_NAME, loop);
-    struct span lines = journal_read(journal);
+    /* store->journal is still NULL here, because reading the file must not write to it. */
+    struct journal_report report = journal_load(&file_type, dir, store_take, store);
 
-    read_lines(store, lines);
-    store->journal = journal; /* set only now, because reading the journal must not write to it */
-    if (lines.len > 0)
-        write_all(store); /* also removes a line that a crash has truncated */
-    mem_free((void *)(uintptr_t)lines.data);
+    store->journal = journal_open(&file_type, dir, &report, store->view, loop);
+    if (report.count > store->by_id.count + store->receiver_count)
+        journal_shorten(store->journal);
 }
 
 void message_file_close(struct message_store *store)

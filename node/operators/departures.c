@@ -10,13 +10,11 @@
 #include "gossip/base/mem.h"
 #include "node/api/limits.h"
 #include "node/base/digits.h"
-#include "node/base/file.h"
 #include "node/base/unlisted.h"
 #include "node/disk/journal.h"
 #include "node/disk/limits.h"
 
-#define FILE_NAME "departures"
-#define HOUR_MS   3600000
+#define HOUR_MS 3600000
 /* Maximum size of a line: three numbers, and the home node's name and the record in base64. */
 #define LINE_MAX_BYTES (64 + BASE64_SIZE(NODE_NAME_MAX_BYTES) + BASE64_SIZE(STATEMENT_MAX_BYTES))
 
@@ -31,7 +29,7 @@ struct departures {
     struct table by_id;
     struct departure_list lists[2]; /* indexed by is_rare */
     struct journal *journal;        /* NULL if departures are not saved */
-    size_t line_count;              /* lines in the journal */
+    size_t line_count;              /* records in the journal */
 };
 
 static struct departures *new_with_key(const uint8_t hash_key[HASH_SHORT_KEY_BYTES])
@@ -158,7 +156,7 @@ void departures_add(struct departures *departures, const struct view *view,
     departure_insert(departures, departure);
 }
 
-/* --- Lines of the journal: "IS_RARE WALL_MS REASON HOME RECORD", the last two in base64 --- */
+/* --- Payloads in the journal: "IS_RARE WALL_MS REASON HOME RECORD", the last two in base64 --- */
 
 static struct span line_of(const struct departure *departure, char line[LINE_MAX_BYTES])
 {
@@ -170,7 +168,6 @@ static struct span line_of(const struct departure *departure, char line[LINE_MAX
     line[len++] = ' ';
     len += base64_encode(BASE64_STANDARD, departure->record->bytes, departure->record->len,
                          line + len, LINE_MAX_BYTES - len);
-    line[len++] = '\n';
     return span_of(line, len);
 }
 
@@ -194,9 +191,11 @@ static bool take_base64(struct span *rest, uint8_t *room, size_t capacity, struc
                          &bytes->len);
 }
 
-/* Skips a line that was truncated by a crash, or has a reason from a later release. */
-static void departure_read(struct departures *departures, struct span line)
+/* Returns false if the payload makes no sense, or has a reason from a later release. */
+static bool departure_read(void *context, const struct journal_record *saved)
 {
+    struct departures *departures = context;
+    struct span line = saved->payload;
     uint8_t home_room[NODE_NAME_MAX_BYTES], record_room[STATEMENT_MAX_BYTES];
     uint64_t rare, wall_ms, reason;
     struct span home, bytes;
@@ -208,7 +207,7 @@ static void departure_read(struct departures *departures, struct span line)
         reason < PEER_DOWN_EXPIRED || !take_base64(&line, home_room, sizeof home_room, &home) ||
         !take_base64(&line, record_room, sizeof record_room, &bytes) ||
         !statement_read_record(bytes, &record))
-        return;
+        return false;
     struct departure *departure =
         departure_new(departures, &record, (enum peer_down_reason)reason, home);
 
@@ -217,74 +216,67 @@ static void departure_read(struct departures *departures, struct span line)
     departure->is_rare = rare == 1;
     departure->is_restored = true;
     departure_insert(departures, departure);
-}
-
-static void lines_read(struct departures *departures, struct span lines)
-{
-    for (; lines.len > 0; departures->line_count++)
-        departure_read(departures, take_until(&lines, '\n'));
+    return true;
 }
 
 /* --- The journal --- */
 
-/* Keeps only the lines that a restart would keep. Runs on the journal's thread. */
-static void departures_shorten(const void *hash_key, struct span lines, struct buffer *out)
+static void departures_shorten(const void *hash_key, struct span file, struct buffer *out);
+
+static const struct journal_type file_type = {.name = "departures",
+                                              .lines = JOURNAL_LINES_ANYWHERE,
+                                              .unwritten_max_bytes = JOURNAL_UNWRITTEN_SMALL_BYTES,
+                                              .shorten = departures_shorten};
+
+/* Keeps only the records that a restart would keep. Runs on the journal's thread. */
+static void departures_shorten(const void *hash_key, struct span file, struct buffer *out)
 {
     struct departures *kept = new_with_key(hash_key);
     const struct departure *departure;
     char line[LINE_MAX_BYTES];
 
-    lines_read(kept, lines);
+    (void)journal_parse(&file_type, file, departure_read, kept);
     for (size_t i = 0; i < 2; i++)
         TAILQ_FOREACH(departure, &kept->lists[i].all, in_list)
-    buffer_add_span(out, line_of(departure, line));
+    journal_record_put(out, line_of(departure, line));
     departures_free(kept);
 }
 
 void departures_open(struct departures *departures, int dir, struct loop *loop)
 {
-    struct span lines = file_take(dir, FILE_NAME, SIZE_MAX);
+    struct journal_report report = journal_load(&file_type, dir, departure_read, departures);
 
-    lines_read(departures, lines);
+    departures->line_count = report.count;
     if (loop != NULL)
-        departures->journal = journal_open(dir, FILE_NAME, loop);
-    /* End a line that a crash has truncated, or the next line would be lost with it. */
-    if (loop != NULL && lines.len > 0 && lines.data[lines.len - 1] != '\n')
-        journal_add(departures->journal, span_of_text("\n"));
-    mem_free((void *)(uintptr_t)lines.data);
+        departures->journal = journal_open(&file_type, dir, &report, departures->hash_key, loop);
 }
 
 /* Passes up to `count_max` unsaved departures to the journal, the rare ones first. */
 static void departures_save(struct departures *departures, size_t count_max)
 {
     char line[LINE_MAX_BYTES];
-    struct buffer lines;
     size_t count = 0;
 
-    buffer_init(&lines, JOURNAL_UNWRITTEN_MAX_BYTES);
     for (size_t i = 2; i-- > 0;) {
         struct departure_list *list = &departures->lists[i];
 
         for (; list->unsaved != NULL && count < count_max; count++) {
-            buffer_add_span(&lines, line_of(list->unsaved, line));
+            (void)journal_add(departures->journal, line_of(list->unsaved, line));
             list->unsaved = TAILQ_NEXT(list->unsaved, in_list);
         }
     }
-    if (count > 0)
-        journal_add(departures->journal, buffer_span(&lines));
     departures->line_count += count;
-    buffer_free(&lines);
 }
 
 void departures_on_time(struct departures *departures)
 {
     /* Write nothing while the disk is failing. Unsaved departures wait in memory, in lists of
      * limited length. */
-    if (departures->journal == NULL || journal_is_failing(departures->journal))
+    if (departures->journal == NULL || journal_progress(departures->journal).is_failing)
         return;
     departures_save(departures, DEPARTURES_SAVED_PER_S);
     if (departures->line_count > DEPARTURES_LINES_MAX) {
-        journal_shorten(departures->journal, departures_shorten, departures->hash_key);
+        journal_shorten(departures->journal);
         departures->line_count = departures->by_id.count;
     }
 }

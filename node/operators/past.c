@@ -10,14 +10,11 @@
 #include "gossip/base/mem.h"
 #include "node/api/api.h"
 #include "node/base/digits.h"
-#include "node/base/file.h"
 #include "node/base/json_scan.h"
 #include "node/disk/journal.h"
 #include "node/disk/limits.h"
 #include "node/disk/store.h"
 #include "node/operators/thinning.h"
-
-#define FILE_NAME "past"
 
 static const size_t limits[PAST_KINDS] = {
     [PAST_SAMPLES] = PAST_SAMPLES_MAX, [PAST_HOURS] = PAST_HOURS_MAX,
@@ -30,37 +27,49 @@ struct past_line {
     bool is_draft;
     struct thinning_mark mark; /* only for events */
     size_t object_at, len;
-    char text[]; /* line of the journal: the kind as a digit, the key, the JSON object, and "\n" */
+    char text[]; /* payload in the journal: the kind as a digit, the key, and the JSON object */
 };
 
 struct past {
     struct past_line **lines[PAST_KINDS]; /* oldest first */
     size_t counts[PAST_KINDS];
     struct journal *journal; /* NULL without a data directory, and on all threads but the first */
-    size_t added;            /* lines added to the journal since it was last replaced */
+    size_t added;            /* records in the journal beyond those that are still needed */
 };
+
+static struct past *past_new(void)
+{
+    struct past *past = mem_alloc(sizeof *past);
+
+    for (size_t kind = 0; kind < PAST_KINDS; kind++)
+        past->lines[kind] = mem_alloc(limits[kind] * sizeof *past->lines[kind]);
+    return past;
+}
+
+static void past_delete(struct past *past)
+{
+    journal_close(past->journal, JOURNAL_CLOSE_MS);
+    for (size_t kind = 0; kind < PAST_KINDS; kind++) {
+        for (size_t i = 0; i < past->counts[kind]; i++)
+            mem_free(past->lines[kind][i]);
+        mem_free(past->lines[kind]);
+    }
+    mem_free(past);
+}
 
 void past_init(struct api *api)
 {
-    api->past = mem_alloc(sizeof *api->past);
-    for (size_t kind = 0; kind < PAST_KINDS; kind++)
-        api->past->lines[kind] = mem_alloc(limits[kind] * sizeof *api->past->lines[kind]);
+    api->past = past_new();
 }
 
 void past_free(struct api *api)
 {
-    journal_close(api->past->journal, JOURNAL_CLOSE_MS);
-    for (size_t kind = 0; kind < PAST_KINDS; kind++) {
-        for (size_t i = 0; i < api->past->counts[kind]; i++)
-            mem_free(api->past->lines[kind][i]);
-        mem_free(api->past->lines[kind]);
-    }
-    mem_free(api->past);
+    past_delete(api->past);
 }
 
 static struct span object_of(const struct past_line *line)
 {
-    return span_of(line->text + line->object_at, line->len - line->object_at - 1);
+    return span_of(line->text + line->object_at, line->len - line->object_at);
 }
 
 /* Returns the index of the line with this key, or the number of lines if there is none. */
@@ -102,15 +111,14 @@ static struct past_line *remember(struct past *past, enum past_kind kind, uint64
 {
     char front[32];
     size_t object_at = (size_t)snprintf(front, sizeof front, "%d %" PRIu64 " ", (int)kind, key);
-    struct past_line *line = mem_alloc(sizeof *line + object_at + object.len + 1);
+    struct past_line *line = mem_alloc(sizeof *line + object_at + object.len);
     size_t same = index_of(past, kind, key);
 
     line->key = key;
     line->object_at = object_at;
-    line->len = object_at + object.len + 1;
+    line->len = object_at + object.len;
     memcpy(line->text, front, object_at);
     memcpy(line->text + object_at, object.data, object.len);
-    line->text[line->len - 1] = '\n';
     if (is_event(kind))
         line->mark = thinning_mark_of(object);
     if (same < past->counts[kind])
@@ -123,35 +131,47 @@ static struct past_line *remember(struct past *past, enum past_kind kind, uint64
 
 /* --- The journal --- */
 
-/* Writes the file anew, with only the lines that are still in memory. */
-static void replace_file(struct past *past)
+/* Returns false if the payload makes no sense, or is of a kind that only later releases know. */
+static bool past_take(void *past, const struct journal_record *saved)
 {
-    struct buffer all;
-
-    buffer_init(&all, JOURNAL_UNWRITTEN_MAX_BYTES);
-    for (size_t kind = 0; kind < PAST_KINDS; kind++)
-        for (size_t i = 0; i < past->counts[kind]; i++)
-            buffer_add(&all, past->lines[kind][i]->text, past->lines[kind][i]->len);
-    journal_replace(past->journal, buffer_span(&all));
-    buffer_free(&all);
-    past->added = 0;
-}
-
-/* Skips lines that a crash has truncated, and kinds that only later releases know. */
-static void past_read_line(struct past *past, struct span line)
-{
+    struct span line = saved->payload;
     const uint8_t *brace = memchr(line.data, '{', line.len);
     size_t kind = (size_t)(line.data[0] - '0');
     uint64_t key;
 
     if (kind >= PAST_KINDS || brace == NULL || brace - line.data < 4 || line.data[1] != ' ')
-        return;
+        return false;
     size_t object_at = (size_t)(brace - line.data);
     struct span object = span_of(brace, line.len - object_at);
 
-    if (digits_read(span_of(line.data + 2, object_at - 3), UINT64_MAX, &key) &&
-        json_scan_is_valid(object, NULL))
-        remember(past, (enum past_kind)kind, key, object);
+    if (!digits_read(span_of(line.data + 2, object_at - 3), UINT64_MAX, &key) ||
+        !json_scan_is_valid(object, NULL))
+        return false;
+    remember(past, (enum past_kind)kind, key, object);
+    return true;
+}
+
+static bool past_take_death(void *past, const struct journal_record *saved)
+{
+    return saved->payload.data[0] != '0' + PAST_DEATHS || past_take(past, saved);
+}
+
+static void past_shorten(const void *context, struct span file, struct buffer *out);
+
+static const struct journal_type file_type = {
+    .name = "past", .unwritten_max_bytes = JOURNAL_UNWRITTEN_SMALL_BYTES, .shorten = past_shorten};
+
+/* Keeps only the records that a restart would keep. Runs on the journal's thread. */
+static void past_shorten(const void *context, struct span file, struct buffer *out)
+{
+    struct past *kept = past_new();
+
+    (void)context;
+    (void)journal_parse(&file_type, file, past_take, kept);
+    for (size_t kind = 0; kind < PAST_KINDS; kind++)
+        for (size_t i = 0; i < kept->counts[kind]; i++)
+            journal_record_put(out, span_of(kept->lines[kind][i]->text, kept->lines[kind][i]->len));
+    past_delete(kept);
 }
 
 void past_begin(struct api *api, struct loop *loop)
@@ -162,21 +182,15 @@ void past_begin(struct api *api, struct loop *loop)
         return;
     int dir = store_directory(api->options.store);
     bool is_first = api->http.thread == HTTP_FIRST_THREAD;
-    struct span all = file_take(dir, FILE_NAME, SIZE_MAX), rest = all;
-    const uint8_t *end;
+    struct journal_report report =
+        journal_load(&file_type, dir, is_first ? past_take : past_take_death, past);
 
-    while (rest.len > 0 && (end = memchr(rest.data, '\n', rest.len)) != NULL) {
-        size_t len = (size_t)(end - rest.data);
-
-        if (len > 0 && (is_first || rest.data[0] == '0' + PAST_DEATHS))
-            past_read_line(past, span_of(rest.data, len));
-        rest = span_of(end + 1, rest.len - len - 1);
-    }
-    if (is_first)
-        past->journal = journal_open(dir, FILE_NAME, loop);
-    if (is_first && all.len > 0)
-        replace_file(past);
-    mem_free((void *)(uintptr_t)all.data);
+    if (!is_first)
+        return;
+    past->journal = journal_open(&file_type, dir, &report, NULL, loop);
+    past->added = report.count;
+    for (size_t kind = 0; kind < PAST_KINDS; kind++)
+        past->added -= past->counts[kind] < past->added ? past->counts[kind] : past->added;
 }
 
 /* --- Objects --- */
@@ -191,8 +205,10 @@ static void past_add(struct past *past, enum past_kind kind, uint64_t key, struc
     if (past->journal == NULL)
         return;
     journal_add(past->journal, span_of(line->text, line->len));
-    if (++past->added > PAST_REPLACE_LINES)
-        replace_file(past);
+    if (++past->added > PAST_REPLACE_LINES) {
+        journal_shorten(past->journal);
+        past->added = 0;
+    }
 }
 
 void past_keep(struct api *api, enum past_kind kind, uint64_t key, struct span object)

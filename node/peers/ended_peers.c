@@ -3,39 +3,67 @@
  * in case they return */
 #include "node/peers/ended_peers.h"
 
-#include <assert.h>
-
 #include "crypto/key.h"
 #include "node/disk/ended_file.h"
-#include "node/disk/journal.h"
 #include "node/disk/limits.h"
 #include "node/disk/store.h"
 #include "node/view/health.h"
 
-/* The file is rewritten without the forgotten peers when it has this many lines. */
-#define LINES_MAX (2 * ENDED_PEERS_MAX)
-static_assert(LINES_MAX * (2 * STATEMENT_MAX_BYTES + 1) <= ENDED_FILE_MAX_BYTES, "all lines fit");
+/* The file is rewritten without the forgotten peers when it has this many records. */
+#define SAVED_MAX (2 * ENDED_PEERS_MAX)
 
 static size_t kept_count(const struct ended_peers *ended)
 {
     return ended->count < ENDED_PEERS_MAX ? ended->count : ENDED_PEERS_MAX;
 }
 
-/* Appends the newest peer to the file, or replaces the file with all peers. */
-static void ended_peers_write(struct ended_peers *ended, bool replaces)
-{
-    size_t count = replaces ? kept_count(ended) : 1;
-    struct buffer lines;
+static void ended_peers_shorten(const void *context, struct span file, struct buffer *out);
 
-    buffer_init(&lines, ENDED_FILE_MAX_BYTES);
-    for (size_t i = ended->count - count; i < ended->count; i++)
-        ended_file_put(&lines, ended->records[i % ENDED_PEERS_MAX]);
-    if (replaces)
-        (void)journal_replace(ended->journal, buffer_span(&lines));
+static const struct journal_type file_type = {.name = ENDED_FILE_NAME,
+                                              .unwritten_max_bytes = JOURNAL_UNWRITTEN_SMALL_BYTES,
+                                              .shorten = ended_peers_shorten};
+
+struct tail {
+    size_t skip_count;  /* readable records that come before the tail */
+    struct buffer *out; /* NULL while the records are being counted */
+};
+
+static bool tail_take(void *context, const struct journal_record *saved)
+{
+    struct tail *tail = context;
+    struct blob *record = ended_file_record(saved->payload);
+
+    if (record == NULL)
+        return false;
+    blob_release(record);
+    if (tail->out == NULL)
+        tail->skip_count++;
+    else if (tail->skip_count > 0)
+        tail->skip_count--;
     else
-        (void)journal_add(ended->journal, buffer_span(&lines));
-    ended->line_count = replaces ? count : ended->line_count + 1;
-    buffer_free(&lines);
+        journal_record_put(tail->out, saved->payload);
+    return true;
+}
+
+/* Keeps the last ENDED_PEERS_MAX records. */
+static void ended_peers_shorten(const void *context, struct span file, struct buffer *out)
+{
+    struct tail tail = {0};
+
+    (void)context;
+    (void)journal_parse(&file_type, file, tail_take, &tail);
+    tail.skip_count -= tail.skip_count < ENDED_PEERS_MAX ? tail.skip_count : ENDED_PEERS_MAX;
+    tail.out = out;
+    (void)journal_parse(&file_type, file, tail_take, &tail);
+}
+
+static void ended_peers_write(struct ended_peers *ended, const struct blob *record)
+{
+    ended_file_add(ended->journal, record);
+    if (++ended->file.count < SAVED_MAX)
+        return;
+    journal_shorten(ended->journal);
+    ended->file.count = ENDED_PEERS_MAX;
 }
 
 void ended_peers_add(struct ended_peers *ended, struct blob *statement)
@@ -50,14 +78,19 @@ void ended_peers_add(struct ended_peers *ended, struct blob *statement)
     blob_release(*place);
     *place = statement;
     ended->count++;
-    /* The first write replaces the file, because a crash may have left half a line at its end. */
     if (ended->journal != NULL)
-        ended_peers_write(ended, ended->line_count == 0 || ended->line_count == LINES_MAX);
+        ended_peers_write(ended, statement);
 }
 
-static void take_saved(void *ended, struct blob *statement)
+static bool take_saved(void *ended, const struct journal_record *saved)
 {
+    struct blob *statement = ended_file_record(saved->payload);
+
+    if (statement == NULL)
+        return false;
     ended_peers_add(ended, statement);
+    blob_release(statement);
+    return true;
 }
 
 void ended_peers_load(struct ended_peers *ended, const struct store *store)
@@ -66,7 +99,8 @@ void ended_peers_load(struct ended_peers *ended, const struct store *store)
 
     if (store == NULL)
         return;
-    ended_file_read(store_directory(store), take_saved, ended);
+    ended->file = journal_load(&file_type, store_directory(store), take_saved, ended);
+    ended->loaded_count = ended->count;
     for (size_t i = 0; (expired = store_expired_at(store, i)) != NULL; i++)
         ended_peers_add(ended, expired);
 }
@@ -75,11 +109,12 @@ void ended_peers_save(struct ended_peers *ended, const struct store *store, stru
 {
     if (store == NULL)
         return;
-    ended->journal = journal_open(store_directory(store), ENDED_FILE_NAME, loop);
-    /* Write the file now, because the store's next snapshot drops the expired leases from which
-     * some of these peers were loaded. */
-    if (ended->count > 0)
-        ended_peers_write(ended, true);
+    ended->journal = journal_open(&file_type, store_directory(store), &ended->file, NULL, loop);
+    /* Save the peers that were loaded from expired leases, which the store's next snapshot drops.
+     */
+    for (size_t i = ended->count - kept_count(ended); i < ended->count; i++)
+        if (i >= ended->loaded_count)
+            ended_peers_write(ended, ended->records[i % ENDED_PEERS_MAX]);
 }
 
 /* Returns true if the new registration comes from the owner of the old record. For a signed peer,

@@ -8,8 +8,8 @@
 #include "gossip/gossip.h"
 #include "jobs/reputation.h"
 #include "node/api/limits.h"
+#include "node/disk/journal.h"
 
-struct journal;
 struct loop;
 struct store;
 
@@ -18,7 +18,8 @@ struct ended_peers {
     struct blob *records[ENDED_PEERS_MAX];
     size_t count;            /* number of peers that were ever added */
     struct journal *journal; /* DATA/ended; NULL without --data, or if another thread writes it */
-    size_t line_count;       /* number of lines in DATA/ended */
+    struct journal_report file; /* its count includes the records added since it was loaded */
+    size_t loaded_count;        /* how many of the peers came from DATA/ended */
 };
 
 /* Remembers the peers that had ended before the node restarted, and those whose leases expired

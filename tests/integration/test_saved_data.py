@@ -201,7 +201,6 @@ def test_a_peer_that_ended_gets_its_reputation_back(node: Node, said: Said) -> N
 
 
 @with_journals
-@pytest.mark.xfail(reason="messages with line breaks are not read yet")
 def test_queued_messages_are_delivered_once_and_in_order(node: Node, said: Said) -> None:
     for saved in two_starts(node, said):
         queued, read = saved["messages"]["queued"], saved["messages"]["read"]

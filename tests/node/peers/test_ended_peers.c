@@ -4,6 +4,7 @@
 
 #include <criterion/criterion.h>
 
+#include "crypto/hex.h"
 #include "node/base/file.h"
 #include "node/base/log.h"
 #include "node/base/loop.h"
@@ -138,13 +139,15 @@ Test(ended_peers, a_lease_that_expired_while_the_node_was_down_counts_as_ended)
 Test(ended_peers, damaged_and_unknown_lines_are_skipped)
 {
     struct blob *record = record_of("bob", 12);
+    char text[HEX_SIZE(STATEMENT_MAX_BYTES)];
     struct buffer lines;
 
     journal_finish();
     buffer_init(&lines, 10000);
     buffer_add_text(&lines, "\n00\n{\"from\":\"a later release\"}\n");
-    ended_file_put(&lines, record);
-    ended_file_put(&lines, record);
+    hex_encode(record->bytes, record->len, text, sizeof text);
+    journal_record_put(&lines, span_of_text(text));
+    journal_record_put(&lines, span_of_text(text));
     cr_assert(
         file_replace(store_directory(store), ENDED_FILE_NAME, lines.data, lines.len - 9, 0600));
     buffer_free(&lines);
