@@ -3,7 +3,7 @@
 FROM debian:bookworm-slim AS build
 RUN apt-get update && apt-get install -y --no-install-recommends make ca-certificates
 COPY . /source
-RUN cd /source && make deb
+RUN cd /source && make deb INSTALL_PACKAGES=yes
 
 FROM debian:bookworm-slim
 COPY --from=build /source/build/deb/aurora_*.deb /source/build/deb/aurora-node_*.deb /tmp/

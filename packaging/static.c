@@ -4,6 +4,12 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+/* The licences of the linked libraries require their notices in every copy. `strings` shows them,
+ * and packaging/install saves them as a file. static.mk defines the path. */
+#ifdef AURORA_NOTICE
+__asm__(".pushsection .rodata\n.byte 10\n.incbin \"" AURORA_NOTICE "\"\n.byte 0\n.popsection");
+#endif
+
 /* By default, glibc loads the modules listed in /etc/nsswitch.conf, such as libnss_resolve.so.
  * Modules for a different version of glibc would crash the program, so use only `files` and `dns`,
  * which are built in. */
