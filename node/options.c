@@ -467,7 +467,7 @@ static bool option_refuse(const struct option *option, struct node_config *confi
 {
     struct node_config *alone = mem_alloc(sizeof *alone);
 
-    snprintf(config->refused, sizeof config->refused, "%s", value);
+    snprintf(config->refused, sizeof config->refused, "%.*s", CONFIG_HOST_MAX_BYTES, value);
     config->is_one_too_many = !is_first && set_one(option, alone, value, true);
     mem_free(alone);
     return false;

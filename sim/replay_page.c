@@ -48,7 +48,7 @@ int replay_page_main(const struct cli *cli)
         return cli_error("the address has no seed: it ends like #seed=7&do=1500k7"), EXIT_USAGE;
     if (cli->nodes > 0)
         return cli_error("--nodes: a page has %d", PAGE_NODES), EXIT_USAGE;
-    if (cli->minutes * 60000 > PAGE_MS_MAX)
+    if (cli->minutes * 60000 > (double)PAGE_MS_MAX)
         return cli_error("--minutes: a page's run lasts a day at most"), EXIT_USAGE;
     if (!check_acts(link, &until_ms) || !outputs_open(&outputs, cli))
         return EXIT_USAGE;

@@ -132,7 +132,7 @@ static bool survey_begin(struct survey *survey, const struct cli *cli)
                                 .settings = cli->settings,
                                 .seed = cli->seed,
                                 .duration_s = cli->duration_s};
-    if (setting(&survey->base.settings, SET_REPETITIONS) < REPETITIONS_USUAL)
+    if (setting(&survey->base.settings, SET_REPETITIONS) < (double)REPETITIONS_USUAL)
         survey->base.settings.value[SET_REPETITIONS] = REPETITIONS_USUAL;
     if (!read_ranges(survey, cli))
         return false;

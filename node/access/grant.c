@@ -41,7 +41,9 @@ static bool scope_add(struct claims *claims, struct span value, char error[ERROR
     }
     if (used + 1 + text.len > CLAIMS_SCOPE_MAX_BYTES)
         return grant_refuse(error, "can: these are too many rights for one token");
-    snprintf(claims->scope + used, sizeof claims->scope - used, "%s%s", used > 0 ? " " : "", right);
+    if (used > 0)
+        claims->scope[used++] = ' ';
+    memcpy(claims->scope + used, right, text.len + 1);
     return true;
 }
 

@@ -136,7 +136,7 @@ static bool take_period(struct plan_reader *reader, const char *field, uint32_t 
     if (!words_take_number(&reader->words, time_units, &seconds))
         return plan_refuse(reader, field, "%s is no length of time; write it as 30s, 10m or 2h",
                            shown_word(reader));
-    if (seconds < 1 || seconds > PLAN_DAY_S)
+    if (seconds < 1 || seconds > (double)PLAN_DAY_S)
         return plan_refuse(reader, field, "it lasts %g s; it can last from 1s to 24h", seconds);
     *out = (uint32_t)seconds;
     return true;
@@ -183,7 +183,7 @@ static bool read_site(struct plan_reader *reader)
                            SITES_MAX);
     const char *given = shown_word(reader);
     if (!words_take_number(&reader->words, nodes_units, &nodes) || nodes != floor(nodes) ||
-        nodes < 1 || nodes > PLAN_NODES_MAX)
+        nodes < 1 || nodes > (double)PLAN_NODES_MAX)
         return plan_refuse(reader, "nodes",
                            "a site has from 1 to %d nodes, and not %s; a line that is right: %s",
                            PLAN_NODES_MAX, given, SITE_FORM);
@@ -327,7 +327,7 @@ static bool read_rate(struct plan_reader *reader)
         count /= 60;
     else
         words_take(&reader->words, "minute");
-    if (count > PLAN_RATE_MAX)
+    if (count > (double)PLAN_RATE_MAX)
         return plan_refuse(reader, "registrations", "%g a minute are more than %d", count,
                            PLAN_RATE_MAX);
     plan->registrations_per_min = count;

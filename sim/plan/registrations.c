@@ -45,7 +45,7 @@ static void registration_ask(struct registrations *registrations, struct cluster
 void registrations_begin(struct registrations *registrations, struct cluster *cluster,
                          double per_min, uint64_t seed)
 {
-    size_t count = (size_t)(per_min * REGISTRATION_TTL_S / 60);
+    size_t count = (size_t)(per_min * (double)REGISTRATION_TTL_S / 60);
 
     *registrations = (struct registrations){.random = random_stream(seed, 'g')};
     for (size_t i = 0; i < count; i++) {

@@ -84,7 +84,7 @@ static void finish_linear(struct axis *axis)
         axis->least = axis->least > 0 ? 0 : axis->least - around;
         axis->most += around / 4;
     }
-    double step = round_step((axis->most - axis->least) / STEPS_WANTED);
+    double step = round_step((axis->most - axis->least) / (double)STEPS_WANTED);
     axis->least = floor(axis->least / step + 1e-9) * step;
     axis->most = ceil(axis->most / step - 1e-9) * step;
     size_t steps = (size_t)lround((axis->most - axis->least) / step);

@@ -18,10 +18,11 @@ struct canvas {
 
 static void canvas_put(struct canvas *canvas, double x, double y, char mark)
 {
-    double column = axis_place(&canvas->x, x) * WIDTH, row = axis_place(&canvas->y, y) * HEIGHT;
+    double column = axis_place(&canvas->x, x) * (double)WIDTH,
+           row = axis_place(&canvas->y, y) * (double)HEIGHT;
 
-    if (!isfinite(column) || !isfinite(row) || column < 0 || row < 0 || column > WIDTH ||
-        row > HEIGHT)
+    if (!isfinite(column) || !isfinite(row) || column < 0 || row < 0 || column > (double)WIDTH ||
+        row > (double)HEIGHT)
         return;
     char *cell = &canvas->cell[HEIGHT - lround(row)][lround(column)];
     *cell = *cell == ' ' || *cell == '.' || *cell == mark ? mark : '*';
@@ -34,10 +35,10 @@ static void canvas_draw(struct canvas *canvas, const struct series *series, char
         const double *from = &series->xy[2 * (i - 1)], *to = &series->xy[2 * i];
 
         for (int step = 1; step < WIDTH; step++) {
-            double part = (double)step / WIDTH;
+            double part = (double)step / (double)WIDTH;
             double x = from[0] + (to[0] - from[0]) * part, y = from[1] + (to[1] - from[1]) * part;
-            long row = HEIGHT - lround(axis_place(&canvas->y, y) * HEIGHT);
-            long column = lround(axis_place(&canvas->x, x) * WIDTH);
+            long row = HEIGHT - lround(axis_place(&canvas->y, y) * (double)HEIGHT);
+            long column = lround(axis_place(&canvas->x, x) * (double)WIDTH);
 
             if (isfinite(y) && row >= 0 && row <= HEIGHT && column >= 0 && column <= WIDTH &&
                 canvas->cell[row][column] == ' ')
@@ -53,7 +54,7 @@ static const char *row_label(const struct axis *axis, int row)
 {
     for (size_t i = 0; i < axis->ticks; i++)
         if (axis->tick[i].is_labelled &&
-            HEIGHT - lround(axis_place(axis, axis->tick[i].at) * HEIGHT) == row)
+            HEIGHT - lround(axis_place(axis, axis->tick[i].at) * (double)HEIGHT) == row)
             return axis->tick[i].label;
     return "";
 }
@@ -65,7 +66,7 @@ static void write_columns(FILE *file, const struct axis *axis)
 
     memset(line, ' ', sizeof(line));
     for (size_t i = 0; i < axis->ticks; i++) {
-        size_t at = (size_t)lround(axis_place(axis, axis->tick[i].at) * WIDTH);
+        size_t at = (size_t)lround(axis_place(axis, axis->tick[i].at) * (double)WIDTH);
         size_t len = strlen(axis->tick[i].label);
 
         if (!axis->tick[i].is_labelled || (used > 0 && at <= used))

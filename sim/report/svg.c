@@ -69,7 +69,7 @@ static void write_label(FILE *file, double x, double y, const char *how, const c
 
 static double place_x(const struct drawing *drawing, double value)
 {
-    return LEFT + axis_place(&drawing->x, value) * INNER;
+    return (double)LEFT + axis_place(&drawing->x, value) * (double)INNER;
 }
 
 static double place_y(const struct drawing *drawing, double value)
@@ -111,7 +111,7 @@ static void draw_axes(const struct drawing *drawing)
     }
     write_line(file, LEFT, bottom, right, bottom, "#444444");
     write_line(file, LEFT, drawing->top, LEFT, bottom, "#444444");
-    write_label(file, (LEFT + right) / 2, bottom + 42, "text-anchor=\"middle\"",
+    write_label(file, ((double)LEFT + right) / 2, bottom + 42, "text-anchor=\"middle\"",
                 drawing->plot->x_label);
     char how[120];
     double middle = drawing->top + drawing->height / 2;
@@ -212,11 +212,11 @@ static void spread_labels(struct label *labels, size_t count, double bottom)
 {
     for (size_t i = 0; i < count; i++) {
         labels[i].y = labels[i].end_y;
-        if (i > 0 && labels[i].y < labels[i - 1].y + LABEL_STEP)
-            labels[i].y = labels[i - 1].y + LABEL_STEP;
+        if (i > 0 && labels[i].y < labels[i - 1].y + (double)LABEL_STEP)
+            labels[i].y = labels[i - 1].y + (double)LABEL_STEP;
     }
     for (size_t i = count; i-- > 0;) {
-        double most = i + 1 < count ? labels[i + 1].y - LABEL_STEP : bottom;
+        double most = i + 1 < count ? labels[i + 1].y - (double)LABEL_STEP : bottom;
 
         if (labels[i].y > most)
             labels[i].y = most;
@@ -258,9 +258,9 @@ static void draw_labels(const struct drawing *drawing)
 
 static double height_of(const struct plot *plot)
 {
-    double names = (double)plot->series_count * LABEL_STEP;
+    double names = (double)plot->series_count * (double)LABEL_STEP;
 
-    return names > HEIGHT ? names : HEIGHT;
+    return names > (double)HEIGHT ? names : (double)HEIGHT;
 }
 
 static double draw_plot(FILE *file, const struct plot *plot, double top)
@@ -270,7 +270,7 @@ static double draw_plot(FILE *file, const struct plot *plot, double top)
         .plot = plot,
         .x = axis_begin(plot->is_log_x),
         .y = axis_begin(plot->is_log_y),
-        .top = top + TOP,
+        .top = top + (double)TOP,
         .height = height_of(plot),
     };
 
@@ -286,7 +286,7 @@ static double draw_plot(FILE *file, const struct plot *plot, double top)
     for (size_t i = 0; i < plot->series_count; i++)
         draw_series(&drawing, i);
     draw_labels(&drawing);
-    return top + TOP + drawing.height + BOTTOM;
+    return top + (double)TOP + drawing.height + (double)BOTTOM;
 }
 
 /* Returns the length of the command's next line. Lines break before an option, and have at most
@@ -313,7 +313,7 @@ static size_t count_lines(const char *text)
 /* Writes the command that recreates the plots, wrapped between options. */
 static void write_command(FILE *file, const char *text, double y)
 {
-    for (; *text != '\0'; text += line_of(text), y += COMMAND_STEP) {
+    for (; *text != '\0'; text += line_of(text), y += (double)COMMAND_STEP) {
         char line[COMMAND_MAX + 1];
 
         snprintf(line, sizeof(line), "%.*s", (int)line_of(text), text);
@@ -329,7 +329,7 @@ static double picture_width(const struct report *report)
         for (size_t j = 0; j < report->plots[i]->series_count; j++) {
             size_t letters = strlen(report->plots[i]->series[j].name);
 
-            right = fmax(right, NAME_LEFT + (double)letters * CHARACTER);
+            right = fmax(right, (double)NAME_LEFT + (double)letters * (double)CHARACTER);
         }
     return LEFT + INNER + right;
 }
@@ -352,13 +352,14 @@ static void write_head(FILE *file, const struct result *result, double height)
 void report_write_svg(FILE *file, const struct result *result)
 {
     const struct report *report = result->report;
-    double foot = (double)count_lines(result->command) * COMMAND_STEP, height = HEAD + 5 + foot;
+    double foot = (double)count_lines(result->command) * (double)COMMAND_STEP,
+           height = HEAD + 5 + foot;
     double top = HEAD;
 
     for (size_t i = 0; i < report->plot_count; i++)
-        height += TOP + height_of(report->plots[i]) + BOTTOM;
+        height += (double)TOP + height_of(report->plots[i]) + (double)BOTTOM;
     if (report->plot_count == 0)
-        height += BOTTOM;
+        height += (double)BOTTOM;
     write_head(file, result, height);
     for (size_t i = 0; i < report->plot_count; i++)
         top = draw_plot(file, report->plots[i], top);

@@ -237,7 +237,7 @@ static void colluders_row(const struct run *run, const struct outcome *outcomes,
                           double *unstalled)
 {
     double sum[COLLUDERS_VALUES];
-    double tries = VICTIMS * (double)run_repetitions(run);
+    double tries = (double)VICTIMS * (double)run_repetitions(run);
     char series[64];
 
     grid_sums(run, outcomes, detectors_at(run, detector), colluders, sum);
@@ -249,8 +249,8 @@ static void colluders_row(const struct run *run, const struct outcome *outcomes,
         sheet_number(sheet, 100 * sum[stall] / tries);
         plot_point(plot, series, stalls_ms[stall] / 1000.0, 100 * sum[stall] / tries);
     }
-    sheet_number(sheet, 100 * sum[COLLUDERS_PATIENT] * VICTIMS / tries);
-    sheet_number(sheet, 100 * sum[COLLUDERS_STRESSED] * VICTIMS / tries);
+    sheet_number(sheet, 100 * sum[COLLUDERS_PATIENT] * (double)VICTIMS / tries);
+    sheet_number(sheet, 100 * sum[COLLUDERS_STRESSED] * (double)VICTIMS / tries);
     *unstalled += sum[COLLUDERS_REMOVED] + sum[COLLUDERS_PATIENT] + sum[COLLUDERS_STRESSED];
 }
 

@@ -21,7 +21,7 @@ enum {
 
 static double draw_exponential(struct random *random)
 {
-    return -log(1 - random_unit(random)) * SERVICE_MS;
+    return -log(1 - random_unit(random)) * (double)SERVICE_MS;
 }
 
 /* Randomly picks a job's duration. One job in 20 takes 17 times as long as the others. */
@@ -113,7 +113,7 @@ static void measure_waits(const struct story *story, double *value)
         value[ANSWERED] += answer.is_done && answer.result == RESULT_OK;
         if (answer.taken_us == 0)
             continue;
-        waits[count] = (double)(answer.taken_us - story->asked_us[i]) / 1000 / SERVICE_MS;
+        waits[count] = (double)(answer.taken_us - story->asked_us[i]) / 1000 / (double)SERVICE_MS;
         sum += waits[count++];
     }
     value[ASKED] = (double)story->asked;
@@ -139,7 +139,7 @@ static void ask_under_trouble(struct cell *cell, struct cluster *c)
         make_trouble(&story, ms);
         for (; story.next_ms < (double)ms && ms < ASK_MS;
              story.next_ms +=
-             draw_exponential(&story.random) / WORKERS / worlds[cell->place.kind].load)
+             draw_exponential(&story.random) / (double)WORKERS / worlds[cell->place.kind].load)
             ask_one(&story);
         workshop_run_ms(story.shop);
     }

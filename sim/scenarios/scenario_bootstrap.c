@@ -33,7 +33,7 @@ static void watch_boot(struct cell *cell, struct cluster *c, double *seen_s)
     double *value = cell->out->value;
     uint64_t since_us = cluster_now_us(c);
     size_t nodes = cluster_nodes(c), complete = 0, looks = 0;
-    size_t most = (size_t)(run_duration_s(cell->run) * 1000 / LOOK_MS);
+    size_t most = (size_t)(run_duration_s(cell->run) * 1000 / (double)LOOK_MS);
 
     for (size_t i = 0; i < nodes; i++)
         seen_s[i] = INFINITY;
@@ -73,7 +73,7 @@ static void bootstrap_tell(const struct run *run, const struct outcome *outcomes
 
     (void)run;
     for (size_t look = 0; (double)look < outcomes[0].value[LOOKS]; look++)
-        plot_point(plot, "aurora", (double)(look + 1) * LOOK_MS / 1000,
+        plot_point(plot, "aurora", (double)(look + 1) * (double)LOOK_MS / 1000,
                    outcomes[0].value[VIEWS + look]);
 }
 

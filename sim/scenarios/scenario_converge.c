@@ -56,7 +56,7 @@ static void register_all(struct cell *cell, struct cluster *c, struct samples *s
 {
     const struct settings *settings = &cell->run->settings;
     struct random random = random_stream(cluster_seed(c), 'v');
-    double churn = setting(settings, SET_CHURN_PER_MIN) * EVERY_MS / 60000;
+    double churn = setting(settings, SET_CHURN_PER_MIN) * (double)EVERY_MS / 60000;
     char id[ID_BYTES];
 
     for (size_t i = 0; i < setting_count(settings, SET_PEERS); i++) {
@@ -84,9 +84,10 @@ static void converge_measure(struct cell *cell, struct cluster *c, struct sample
     struct gossip_stats idle = cluster_stats(c);
     register_all(cell, c, samples);
     struct gossip_stats busy = cluster_stats(c);
-    value[IDLE_BYTES] = ((double)idle.bytes_out - (double)begin.bytes_out) * 1000 / IDLE_MS / nodes;
-    value[BUSY_BYTES] =
-        ((double)busy.bytes_out - (double)idle.bytes_out) * 1000 / EVERY_MS / (double)peers / nodes;
+    value[IDLE_BYTES] =
+        ((double)idle.bytes_out - (double)begin.bytes_out) * 1000 / (double)IDLE_MS / nodes;
+    value[BUSY_BYTES] = ((double)busy.bytes_out - (double)idle.bytes_out) * 1000 /
+                        (double)EVERY_MS / (double)peers / nodes;
     uint64_t equal_ms = cluster_wait_everywhere(c, views_equal(), EQUAL_MS);
     if (equal_ms == CLUSTER_NEVER)
         cell_late(cell, cell_settle_rule(c), "views differ after %d s", EQUAL_MS / 1000);

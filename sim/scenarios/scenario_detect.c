@@ -22,9 +22,9 @@ static void add_death(struct cluster *c, size_t victim, uint64_t at_us, double *
     double *took_ms = memory_new(cluster_nodes(c), sizeof(*took_ms));
     size_t count = cluster_detection_ms(c, victim, MEMBER_DEAD, at_us, took_ms, cluster_nodes(c));
 
-    value[FIRST_S] += percentile(took_ms, count, 0) / 1000 / CRASHES;
-    value[MEDIAN_S] += percentile(took_ms, count, 50) / 1000 / CRASHES;
-    value[LAST_S] += percentile(took_ms, count, 100) / 1000 / CRASHES;
+    value[FIRST_S] += percentile(took_ms, count, 0) / 1000 / (double)CRASHES;
+    value[MEDIAN_S] += percentile(took_ms, count, 50) / 1000 / (double)CRASHES;
+    value[LAST_S] += percentile(took_ms, count, 100) / 1000 / (double)CRASHES;
     free(took_ms);
 }
 

@@ -122,8 +122,9 @@ static double bound_ms(const struct settings *settings, const struct variant *va
     double grace_ms = fmin(ttl_ms, setting(settings, SET_ORPHAN_GRACE_S) * 1000);
 
     if (variant->for_good)
-        return grace_ms + DETECTION_MS + SPREADING_MS;
-    return fmax(ttl_ms * 4 / 3 + RETURN_MS, grace_ms + DETECTION_MS) + SPREADING_MS;
+        return grace_ms + (double)DETECTION_MS + (double)SPREADING_MS;
+    return fmax(ttl_ms * 4 / 3 + (double)RETURN_MS, grace_ms + (double)DETECTION_MS) +
+           (double)SPREADING_MS;
 }
 
 static double wait_until_gone(struct cell *cell, struct cluster *c, size_t half, double bound)

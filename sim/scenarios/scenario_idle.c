@@ -22,7 +22,7 @@ enum { VALUES = SAMPLE + SAMPLES };
 static void idle_watch(struct cell *cell, struct cluster *cluster, double quiet_s)
 {
     struct gossip_stats first = cluster_stats(cluster), before = first, after = first;
-    double sample_s = quiet_s / SAMPLES, nodes = (double)cluster_nodes(cluster);
+    double sample_s = quiet_s / (double)SAMPLES, nodes = (double)cluster_nodes(cluster);
     double *value = cell->out->value;
 
     for (size_t i = 0; i < SAMPLES; i++, before = after) {
@@ -54,7 +54,7 @@ static void idle_tell(const struct run *run, const struct outcome *outcomes, str
     static const char *const detectors[] = {"aurora", "lifeguard", "plain SWIM"};
     struct plot *plot = report_plot(report, "What a quiet cluster sends", "time at rest (s)",
                                     "bytes per node and second (B/s)");
-    double sample_s = run_duration_s(run) / SAMPLES;
+    double sample_s = run_duration_s(run) / (double)SAMPLES;
 
     for (size_t i = 0; i < SAMPLES; i++)
         plot_point(plot, detectors[setting_count(&run->settings, SET_DETECTOR)],

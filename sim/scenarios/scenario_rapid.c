@@ -38,7 +38,7 @@ static bool rapid_fits(const struct run *run, char *error, size_t error_bytes)
 {
     size_t bad = setting_count(&run->settings, SET_BAD);
 
-    if (run_duration_s(run) < 1 || run_duration_s(run) > SECONDS_MAX) {
+    if (run_duration_s(run) < 1 || run_duration_s(run) > (double)SECONDS_MAX) {
         snprintf(error, error_bytes, "--duration is '%g'; it must be from 1 to %d s",
                  run_duration_s(run), SECONDS_MAX);
         return false;

@@ -103,7 +103,7 @@ static void regions_live(struct cell *cell, struct cluster *c)
     cell_populate(cell, c, TTL_DEFAULT_S, HEARTBEAT_MS);
     double before = bytes_of(c);
     cluster_run_for(c, QUIET_MS);
-    value[BYTES_PER_NODE_S] = (bytes_of(c) - before) / (QUIET_MS / 1000.0);
+    value[BYTES_PER_NODE_S] = (bytes_of(c) - before) / ((double)QUIET_MS / 1000.0);
     change(c, value);
     value[FALSE_DEATHS] = (double)cluster_false_deaths(c);
     region_cut(cell, c, value);

@@ -80,7 +80,7 @@ static void measure_answers(const struct story *story, double *value)
 
 static double draw_ms(struct random *random)
 {
-    return (0.5 + random_unit(random)) * SERVICE_MS;
+    return (0.5 + random_unit(random)) * (double)SERVICE_MS;
 }
 
 static void work(struct cell *cell, struct cluster *c)

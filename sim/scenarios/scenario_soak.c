@@ -22,14 +22,14 @@ enum { THIRD_LEAST = 7 };
 
 static size_t days_of(const struct run *run)
 {
-    return (size_t)(run_duration_s(run) / DAY_S);
+    return (size_t)(run_duration_s(run) / (double)DAY_S);
 }
 
 static bool soak_fits(const struct run *run, char *error, size_t error_bytes)
 {
-    double days = run_duration_s(run) / DAY_S;
+    double days = run_duration_s(run) / (double)DAY_S;
 
-    if (days >= 1 && days <= DAYS_MAX && days == floor(days))
+    if (days >= 1 && days <= (double)DAYS_MAX && days == floor(days))
         return true;
     snprintf(error, error_bytes, "--duration is '%g'; it must be 1 to %d whole days of %d s",
              run_duration_s(run), DAYS_MAX, DAY_S);
@@ -196,7 +196,7 @@ const struct scenario scenario_soak = {
     .what = "restarts, short cuts and peers under new names, for days: nothing grows",
     .anchor = "I12 and I16 of the list of invariants: no growth",
     .nodes = 5,
-    .duration_s = 30.0 * DAY_S,
+    .duration_s = 30.0 * (double)DAY_S,
     .takes = TAKES({SET_PEERS, 20}, {SET_TTL_S, 300}),
     .fits = soak_fits,
     .values = VALUES,

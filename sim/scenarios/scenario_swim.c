@@ -132,7 +132,7 @@ static bool crash_once(struct cell *cell, struct cluster *cluster, size_t victim
 
     cluster_crash(cluster, victim);
     while (seen_us == CLUSTER_NEVER &&
-           (double)(cluster_now_us(cluster) - crashed_us) < PERIODS_MAX * period_us) {
+           (double)(cluster_now_us(cluster) - crashed_us) < (double)PERIODS_MAX * period_us) {
         cluster_run_for(cluster, LOOK_EVERY_MS);
         seen_us = suspected_us(cluster, victim);
     }
@@ -198,7 +198,8 @@ static void predict(size_t m, double *periods, double *whole)
 
         *whole += pow(longer, (double)m);
         for (size_t i = 0; i < STEPS; i++)
-            *periods += pow(longer - exactly * ((double)i + 0.5) / STEPS, (double)m) / STEPS;
+            *periods += pow(longer - exactly * ((double)i + 0.5) / (double)STEPS, (double)m) /
+                        (double)STEPS;
         longer = longer > exactly ? longer - exactly : 0;
     }
 }

@@ -37,9 +37,11 @@ static double deviations(const double *value, double chance)
 
 static double probes_wanted(double chance)
 {
-    double probes = FAILURES_WANTED / chance;
+    double probes = (double)FAILURES_WANTED / chance;
 
-    return probes < PROBES_LEAST ? PROBES_LEAST : probes > PROBES_MOST ? PROBES_MOST : probes;
+    return probes < (double)PROBES_LEAST  ? (double)PROBES_LEAST
+           : probes > (double)PROBES_MOST ? (double)PROBES_MOST
+                                          : probes;
 }
 
 static void count(const struct cluster *cluster, double *value)

@@ -85,7 +85,7 @@ static void storm_start_node(struct storm *storm, size_t node)
 /* Starts the nodes at random times, while faults are already active. */
 static void start_in_the_storm(struct storm *storm)
 {
-    double spread_s = START_SPREAD_MOST_S * random_unit(&storm->random);
+    double spread_s = (double)START_SPREAD_MOST_S * random_unit(&storm->random);
 
     spread_s *= random_unit(&storm->random);
     storm->starts = memory_new(cluster_nodes(storm->cluster), sizeof(*storm->starts));
