@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 # Aurora. `make help` lists the targets; V=1 shows the commands that run.
 
-# Use all processors, unless the caller chooses. Before version 4.4, make hides -j from $(MAKEFLAGS),
-# but lets -j on the command line win; the shell still sees the environment's.
+# Use all processors, unless the caller chooses. Before version 4.4, $(MAKEFLAGS) does not show -j,
+# but -j on the command line wins anyway, and the shell still sees the environment's.
 JOBS_GIVEN := $(filter -j% --jobs%,$(MAKEFLAGS) $(shell echo "$$MAKEFLAGS $$GNUMAKEFLAGS"))
 MAKEFLAGS += --no-print-directory $(if $(JOBS_GIVEN:%=x)$(MAKELEVEL:0=),,-j$(shell nproc))
 BUILD   ?= build

@@ -157,6 +157,7 @@ def make(driver):
 # changes elsewhere rarely break them. `make test` leaves them out; .ci/run sets AURORA_TEST_ALL.
 ONLY_IN_CI = (
     "test_apps",
+    "test_building",
     "test_bundlers",
     "test_debian",
     "test_frameworks",

@@ -62,8 +62,8 @@ def test_warnings_are_errors_only_on_request(tree):
 
 
 @pytest.mark.parametrize("words, variables, jobs", [
-    (["-j1"], {}, 1), (["-j7"], {}, 7), ([], {"MAKEFLAGS": "-j1"}, 1), ([], {"MAKEFLAGS": "-j5"}, 5),
-    ([], {}, len(os.sched_getaffinity(0))),
+    (["-j1"], {}, 1), (["-j7"], {}, 7), ([], {"MAKEFLAGS": "-j1"}, 1),
+    ([], {"MAKEFLAGS": "-j5"}, 5), ([], {}, len(os.sched_getaffinity(0))),
 ])
 def test_the_callers_number_of_jobs_wins(words, variables, jobs):
     shown = make(ROOT, "--eval", 'show:;@echo "$$MAKEFLAGS"', "show", *words, **variables)

@@ -41,6 +41,9 @@ def test_the_npm_package(node, tmp_path, source):
         what = tmp_path / json.loads(packed)[0]["filename"]
     (tmp_path / "package.json").write_text('{"type": "module"}')
     run("npm", "install", "--no-audit", "--no-fund", "--ignore-scripts", what, cwd=tmp_path)
+    installed = tmp_path / "node_modules" / "aurora-p2p"
+    assert "Apache License" in (installed / "LICENSE").read_text()
+    assert "msgpack-c" in (installed / "NOTICE").read_text()
     (tmp_path / "main.js").write_text(REGISTERS)
     assert json.loads(run("node", "main.js", node.url(""), cwd=tmp_path)) == ["node"]
 
@@ -51,6 +54,8 @@ def test_the_python_package(node, tmp_path):
     run(SYSTEM_PYTHON, "-m", "pip", "--disable-pip-version-check", "--quiet", "install",
         "--no-deps", "--no-build-isolation", "--no-index", "--target", tmp_path / "packages",
         f"{URL}#subdirectory=clients/python", cwd=tmp_path)
+    (metadata,) = (tmp_path / "packages").glob("*.dist-info")
+    assert {"LICENSE", "NOTICE"} <= {file.name for file in metadata.rglob("*")}
     environment = {**os.environ, "PYTHONPATH": str(tmp_path / "packages")}
     said = run(SYSTEM_PYTHON, "-c", WORKS, node.url(""), cwd=tmp_path, env=environment)
     assert said.strip() == "['python']"

@@ -61,6 +61,8 @@ def test_three_lines_make_a_cluster_of_three_hosts(hosts: List[Host], tmp_path: 
         for program in ("aurora", "aurora-node"):
             given = (host.folder / "usr/local/bin" / program).read_bytes()
             assert given == (STATIC / program).read_bytes(), "it can invite others, too"
+        notice = host.folder / "usr/local/share/doc/aurora/NOTICE"
+        assert notice.read_bytes() == (STATIC / "NOTICE").read_bytes()
         unit = (host.folder / "etc/systemd/system/aurora.service").read_text()
         assert "ExecStart=/usr/local/bin/aurora-node " in unit
 

@@ -40,7 +40,8 @@ def program(folder: pathlib.Path, name: str, text: str) -> None:
 
 
 def environment(machine: pathlib.Path, **more: str) -> dict[str, str]:
-    return {"PATH": f"{machine}:{os.environ['PATH']}", "OS_RELEASE": f"{machine}/os-release", **more}
+    path = f"{machine}:{os.environ['PATH']}"
+    return {"PATH": path, "OS_RELEASE": f"{machine}/os-release", **more}
 
 
 def install(machine: pathlib.Path, **more: str) -> subprocess.CompletedProcess[str]:
