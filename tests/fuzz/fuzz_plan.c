@@ -41,7 +41,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (plan_read(&plan, (const char *)input, size, error)) {
         require(plan.site_count >= 1 && plan.site_count <= SITES_MAX);
         require(plan_nodes(&plan) >= 2 && plan_nodes(&plan) <= PLAN_NODES_MAX);
-        require(plan.registrations_per_min >= 0 && plan.registrations_per_min <= PLAN_RATE_MAX);
+        require(plan.registrations_per_min >= 0 &&
+                plan.registrations_per_min <= (double)PLAN_RATE_MAX);
         for (size_t i = 0; i < plan.site_count; i++)
             require(plan.sites[i].nodes > 0 && plan.sites[i].name[0] != '\0');
         for (size_t i = 0; i < plan.event_count; i++)
