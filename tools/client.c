@@ -222,6 +222,8 @@ static enum exit_status call_one(const struct client *client, const struct call 
     enum exit_status status = is_answer ? client_status(said.http) : EXIT_NO_NODE;
     *text = said.text;
     *answer = is_answer ? json_text_read(said.text, JSON_DECODE_ANY) : NULL;
+    if (is_answer && said.http == 204 && *answer == NULL)
+        *answer = json_null();
     if (*answer != NULL && (status == EXIT_DONE || (call->returns_400 && said.http == 400)))
         return status;
     if (!is_answer)
