@@ -288,8 +288,12 @@ export interface ClientEvents {
   /** The identity could not be opened, so the client registers an ordinary peer, which signs
    * nothing. */
   vouched: { error: AuroraError };
-  /** Another peer has sent a message. */
-  message: { from: string; data: any };
+  /**
+   * Another peer has sent a message. A queued message has its id in `message`, and is acknowledged
+   * when all listeners have returned, and their promises have resolved. If one fails, the message
+   * is delivered again at the next start.
+   */
+  message: { from: string; data: any; message?: string; sent?: string };
   /**
    * Messages to a joined group were lost, because this client read too slowly or the network
    * failed. `count` is null if their number is unknown, because the client has switched nodes.
@@ -433,8 +437,20 @@ export class DiscoveryClient extends Emitter<ClientEvents> {
    */
   send(peerId: string, data: unknown): Promise<void>;
   /**
+   * Sends a queued message: the node keeps it until the recipient has acknowledged it, for up to 7
+   * days, so the recipient may be offline. Resolves with its id, which nodes older than 1.3.0 lack.
+   * `key` is an idempotency key of 1 to 128 bytes, random by default, and implies `wait`. If you
+   * send the same peer a key again, it gets only the first message.
+   */
+  send(peerId: string, data: unknown, options: { wait: true; key?: string } | { key: string }):
+    Promise<{ message: string | null; state: string }>;
+  send(peerId: string, data: unknown, options: { wait?: boolean; key?: string }):
+    Promise<{ message: string | null; state: string } | void>;
+  /**
    * Iterates over messages as they arrive, until close(): `for await (const { from, data } of
-   * client.messages())`.
+   * client.messages())`. A queued message is acknowledged when this loop, or after `break` a new
+   * one, requests the next. To stop after a message, call close() in the loop's body. The messages
+   * that the loop has not reached stay queued.
    */
   messages(): AsyncGenerator<ClientEvents['message'], void, void>;
   /** Iterates over changes of `state` as they happen, until close(). */

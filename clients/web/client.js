@@ -3,35 +3,43 @@
  * peers */
 import { AuroraError, invalid } from './error.js';
 import { Turns } from './events.js';
+import { Inbox } from './inbox.js';
+import { checkNames } from './query.js';
 import { Call, serversOf } from './rtc.js';
 import { whenOnline, within } from './timers.js';
 import { Working } from './working.js';
 
 const TIMEOUT_MS = 30000;
-/* How many message ids to remember, to detect repeated messages. A node stores at most this many
- * messages for a peer. */
-const HEARD_MAX = 1000;
+/* How long close() lets async listeners finish, so that their messages are acknowledged. */
+const ACKNOWLEDGE_MS = 500;
+const KEY_MAX_BYTES = 128;
+
+/** Returns a random idempotency key. It must be unique, but not secret. WebCrypto would have to be
+ * awaited in Node.js 18, and later messages could then overtake this one. */
+const randomKey = () => [0, 1, 2].map(() => Math.random().toString(36).slice(2)).join('');
 
 /** See aurora.d.ts for the options, events and methods. */
 export class DiscoveryClient extends Working {
   /** @type {Map<string, Call>} WebRTC connections by peer id */
   #calls = new Map();
-  /** @type {Set<string>} ids of the last messages */
-  #heardIds = new Set();
-  /** Messages with an id that no listener has got yet. They are not confirmed, so the node keeps
-   * them, too, and limits their number.
-   * @type {Map<string, {socket: import('./socket.js').Socket, said: any}>} */
-  #unread = new Map();
+  #inbox;
   #turns = new Turns(); /* to handle each peer's WebRTC messages in order */
   /* After a network change, look for new paths to all connected peers. */
   #forget = whenOnline(() => this.#calls.forEach((call) => call.restart()));
 
   constructor(options) {
     super(options);
+    this.#inbox = new Inbox(this, async (handled) => {
+      /* A peer with a random id is never restarted, and needs to store nothing. */
+      if (options.peerId !== undefined || this.identity)
+        await handled.open(this.peerId, options.tokenStorage);
+    });
     this.nodes.on('message', ({ socket, said }) => {
-      if (said.message === undefined) this.#deliver(said);
-      else this.#unread.set(said.message, { socket, said });
-      this.#deliverUnread();
+      const isSignal = typeof said.data?.rtc?.session === 'string';
+      if (said.message !== undefined && isSignal) socket.say('confirm', { message: said.message });
+      if (isSignal) this.#signalled(said);
+      else if (said.message === undefined) this.emit('message', said);
+      else this.#inbox.add(socket, said);
     });
   }
 
@@ -47,49 +55,40 @@ export class DiscoveryClient extends Working {
     if (name === 'message' || name === '*') {
       this.listens = true;
       this.restate();
-      Promise.resolve().then(() => this.#deliverUnread());
+      Promise.resolve().then(() => this.#inbox.deliver());
     }
     return super.on(name, listener, isOnce);
   }
 
-  #deliver(message) {
-    const { from, data } = message;
-    if (typeof data?.rtc?.session !== 'string') this.emit('message', message);
-    else this.#turns.take(from, () => this.#heard(from, data.rtc))
+  #signalled({ from, data }) {
+    this.#turns.take(from, () => this.#heard(from, data.rtc))
       .catch((error) => this.#calls.get(from)?.end(error));
   }
 
-  /* Confirms and passes on the messages that have an id, as long as there is a listener. */
-  #deliverUnread() {
-    for (const [id, { socket, said }] of this.#unread) {
-      if (!this.hears('message', '*')) return;
-      this.#unread.delete(id);
-      socket.say('confirm', { message: id });
-      if (!this.#isRepeated(id)) this.#deliver(said);
-    }
-  }
-
-  /* Returns true if this message has arrived before: if a node crashes, the next one may send it
-   * again. Otherwise, remembers its id. */
-  #isRepeated(id) {
-    if (this.#heardIds.has(id)) return true;
-    this.#heardIds.add(id);
-    if (this.#heardIds.size > HEARD_MAX) this.#heardIds.delete([...this.#heardIds][0]);
-    return false;
-  }
-
-  end(stays) {
+  async end(stays) {
     this.#forget();
     for (const call of [...this.#calls.values()]) call.end();
-    return super.end(stays);
+    this.#inbox.close();
+    if (this.#inbox.busy.size > 0) await within(ACKNOWLEDGE_MS, Promise.all(this.#inbox.busy));
+    await super.end(stays);
+    this.#inbox.endLoops();
   }
 
   messages() {
-    return this.eventsOf('message');
+    return this.#inbox.loop();
   }
 
-  async send(peerId, data) {
-    await this.nodes.insist(() => this.reach(), (socket) => socket.send(peerId, data));
+  async send(peerId, data, options = {}) {
+    checkNames(options, ['wait', 'key']);
+    const { wait = false, key } = options;
+    const bytes = typeof key === 'string' ? new TextEncoder().encode(key).length : 0;
+    if (key !== undefined && (bytes < 1 || bytes > KEY_MAX_BYTES))
+      throw invalid('key', `a text of 1 to ${KEY_MAX_BYTES} bytes`);
+    const isQueued = wait || key !== undefined;
+    const terms = isQueued ? { wait: true, key: key ?? randomKey() } : {};
+    const { message = null, state = 'delivered' } =
+      await this.nodes.insist(() => this.reach(), (socket) => socket.send(peerId, data, terms));
+    return isQueued ? { message, state } : undefined;
   }
 
   /** Sends a message without waiting for the result. Drops it if no WebSocket is open, and ignores

@@ -143,19 +143,26 @@ export class Emitter {
     else this.#turns.take(subject, call, BUSY_MS);
   }
 
+  /** Yields the listeners of these events, and removes those that are called only once.
+   * @param {string[]} names @internal */
+  *takeListeners(names) {
+    for (const key of names)
+      for (const [listener, isOnce] of [...this.#listeners.get(key) ?? []]) {
+        if (isOnce) this.off(key, listener);
+        yield listener;
+      }
+  }
+
   /* Calls the listeners. Returns a promise that resolves when all async ones have finished, or null
    * if there are none. */
   #call(names, name, event) {
     const busy = [];
-    for (const key of names)
-      for (const [listener, isOnce] of [...this.#listeners.get(key) ?? []]) {
-        if (isOnce) this.off(key, listener);
-        try {
-          const result = listener(event, name);
-          if (typeof result?.then === 'function') busy.push(result.then(null, reported));
-        } catch (error) {
-          reported(error);
-        }
+    for (const listener of this.takeListeners(names))
+      try {
+        const result = listener(event, name);
+        if (typeof result?.then === 'function') busy.push(result.then(null, reported));
+      } catch (error) {
+        reported(error);
       }
     return busy.length > 0 ? Promise.all(busy) : null;
   }

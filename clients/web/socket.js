@@ -218,10 +218,11 @@ export class Socket {
     this.#web.send(text);
   }
 
-  /** Sends a message to another peer. Resolves when the node has delivered it. */
-  async send(to, data) {
+  /** Sends a message to another peer. Resolves with the node's receipt.
+   * @param {{wait?: boolean, key?: string}} [terms] */
+  async send(to, data, terms = {}) {
     try {
-      await this.ask('send', { to, data });
+      return await this.ask('send', { to, ...terms, data });
     } catch (error) { /* replace the node's URL in the message with the receiver's id */
       if (error.code === 'invalid') throw error;
       const reason = error.message.replace(`${this.endpoint}: `, '');

@@ -128,7 +128,7 @@ def wait_state(node, receipt, state):
 
 
 @pytest.mark.parametrize("comes_back_at", [0, 1, 2])
-def test_messages_that_a_killed_program_has_not_finished_come_again(cluster, tmp_path, comes_back_at):
+def test_unfinished_messages_of_a_killed_program_come_again(cluster, tmp_path, comes_back_at):
     nodes = cluster.start(3)
     done = tmp_path / "done"
     with kai(nodes[1], f"echo > {tmp_path}/begun; exec sleep 60") as server:

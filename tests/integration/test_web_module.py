@@ -171,3 +171,7 @@ def test_the_package_is_packed_installed_and_imported(npm, tmp_path):
         "console.log(new DiscoveryClient({ endpoints: 'http://h' }).peerId);\n"
     )
     assert run("node", "main.js", cwd=app).startswith("peer-")
+
+
+def test_a_page_remembers_its_handled_messages():
+    node_tests("handled")

@@ -11,6 +11,7 @@ import contextlib
 import functools
 import inspect
 import socket
+import sys
 import weakref
 from dataclasses import dataclass
 from typing import Any, AsyncGenerator, AsyncIterator, Awaitable, Callable, Coroutine, Hashable
@@ -18,7 +19,8 @@ from typing import MutableMapping, TYPE_CHECKING, TypeVar, cast
 
 from .client import AuroraP2PClient
 from .errors import AuroraError, AuroraLinkError, AuroraStopped, log
-from .events import Hearer, Told, weakly
+from .events import Hearer, Told, ending, is_due, weakly
+from .inbox import Inbox, current_id
 from .life import State
 from .loop import aside, awaited, closed_on_error, like, part_of
 from .peer import PeerInfo
@@ -69,6 +71,11 @@ class AsyncAuroraP2PClient(Hearer):
     peer_id: str = part_of("sync", "peer_id", "This peer's id.")
     port: int = part_of("sync", "port", "Where this peer takes connections.")
     state: State = part_of("sync", "state", "See AuroraP2PClient.state.")
+
+    @property
+    def message_id(self) -> str | None:
+        """See AuroraP2PClient.message_id."""
+        return current_id.get()
 
     async def _run(self, work: Callable[[], Awaitable[T]]) -> T:
         self._loop = asyncio.get_running_loop()
@@ -182,7 +189,7 @@ class AsyncAuroraP2PClient(Hearer):
 
     def messages(self) -> AsyncEvents[tuple[str, Any]]:
         """`async for sender, data in client.messages()`: see AuroraP2PClient.messages()."""
-        return AsyncEvents(self, "on_message")
+        return AsyncEvents(self, "on_message", self.sync._inbox)
 
     def states(self) -> AsyncEvents[tuple[State, str]]:
         """`async for state, reason in client.states()`."""
@@ -206,6 +213,8 @@ class AsyncAuroraP2PClient(Hearer):
 
     async def _end(self, leaves: bool) -> None:
         fault: BaseException | None = None
+        if sys.exc_info()[0] is None:  # see AuroraP2PClient._finish
+            self.sync._inbox.move_on(asyncio.current_task())
         try:
             # Wait for running jobs, since they may still use this client.
             with contextlib.suppress(AuroraStopped):
@@ -218,10 +227,10 @@ class AsyncAuroraP2PClient(Hearer):
             self._calls = None
         self._is_ending = True
         end = functools.partial(self.sync._end, leaves)
-        ending = asyncio.wrap_future(aside(end, "aurora-end"))
-        while not ending.done():
+        ended = asyncio.wrap_future(aside(end, "aurora-end"))
+        while not ended.done():
             try:
-                await asyncio.wait({ending})
+                await asyncio.wait({ended})
             except asyncio.CancelledError as error:
                 fault = error
         self._is_ending = False
@@ -257,9 +266,11 @@ async def _called(
     if before is not None:
         await asyncio.wait({before}, timeout=BUSY_S)
     try:
-        result = callback(*arguments)
-        if inspect.isawaitable(result):
-            await result
+        if is_due(callback, arguments):
+            with ending(arguments):
+                result = callback(*arguments)
+                if inspect.isawaitable(result):
+                    await result
     except Exception:
         log.exception("a callback raised")
 
@@ -267,15 +278,17 @@ async def _called(
 class AsyncEvents(Told[T], AsyncIterator[T]):
     """An iterator for `async for`, in the event loop in which it was created."""
 
-    def __init__(self, client: Hearer, event: str) -> None:
-        super().__init__(client, event, asyncio.Queue())
+    def __init__(self, client: Hearer, event: str, inbox: Inbox | None = None) -> None:
+        super().__init__(client, event, asyncio.Queue(), inbox)
 
     async def __anext__(self) -> T:
-        told: T | None = await self._arrived.get()
-        if told is None:
-            self._end()  # wake any other tasks that iterate over the events
-            raise StopAsyncIteration
-        return told
+        self._move_on(asyncio.current_task())
+        while (told := await self._arrived.get()) is not None:
+            accepted: T | None = self._accept(told, asyncio.current_task())
+            if accepted is not None:
+                return accepted
+        self._end()  # wake any other tasks that iterate over the events
+        raise StopAsyncIteration
 
 
 @dataclass(eq=False, repr=False)

@@ -35,6 +35,15 @@ def seconds(name: str, value: Any) -> float:
     return value
 
 
+def key_of(value: Any) -> str:
+    """Returns a message's idempotency key, by default a random one."""
+    if value is None:
+        return uuid.uuid4().hex
+    if not isinstance(value, str) or not 1 <= len(value.encode(errors="replace")) <= 128:
+        raise AuroraArgumentError(f"key: must be a text of 1 to 128 bytes, not {value!r}")
+    return value
+
+
 def api_key_of(value: str | None) -> str | None:
     """Returns the access token, by default from AURORA_API_KEY. Strips whitespace, which is easily
     copied with a token."""

@@ -9,6 +9,8 @@ import contextlib
 import functools
 import os
 import socket
+import sys
+import threading
 import urllib.parse
 import weakref
 from typing import Any, Callable, Mapping, Optional, Sequence, TypeVar
@@ -17,8 +19,10 @@ from . import arguments
 from .arguments import IdentityLike, Texts
 from .asking import Asker
 from .errors import AuroraArgumentError, AuroraError, AuroraRefused, AuroraStopped, log
-from .events import Callbacks, Events, Line, Mailbox, Unread, weakly
+from .events import Callbacks, Events, Line, Mailbox, weakly
+from .handled import Handled
 from .identity import PORTS, TTLS_S, check
+from .inbox import Entry, Inbox, Outcome, current_id
 from .life import Life, State
 from .links import Handler, Listener, now_text, open_link
 from .loop import Loop, blocking, join, part_of, within
@@ -35,6 +39,7 @@ TIMEOUT_S = 5.0
 # Must exceed 10 s: a node may wait 5 s for a disconnected receiver to reconnect, and another 5 s
 # for an answer from the receiver's node.
 SEND_TIMEOUT_S = 15.0
+ACKNOWLEDGE_S = 0.5  # how long close() lets a callback finish before the connection ends
 READ_BYTES = 4096
 DEFAULT_PORT = 9000
 
@@ -123,6 +128,7 @@ class AuroraP2PClient(Asker):
         seconds, api_key = arguments.seconds("timeout", timeout), arguments.api_key_of(api_key)
         self._nodes = Nodes(urls, verify, seconds, api_key)
         self._deregister_on_stop = deregister_on_stop
+        self._is_named = bool(peer_id or key)
         self._callbacks = Callbacks()
         self._signalled: Callable[[str, dict[str, Any]], Any] | None = None
         self._loop = Loop()
@@ -141,7 +147,7 @@ class AuroraP2PClient(Asker):
         self._is_listening_later = False
         self._listener: Listener | None = None
         self._mailbox = Mailbox(weakly(self._deliver))
-        self._unread = Unread()
+        self._inbox = Inbox(Handled(weakly(self._lasting_id)), self._loop.soon, weakly(self._wake))
         self._states = Line()
         worker = Worker(
             self._registration, weakly(self._work), self._loop, self._nodes.knows_others
@@ -161,6 +167,10 @@ class AuroraP2PClient(Asker):
         # No cleanup is needed at exit: the node removes the peer when the program's connection
         # closes.
         self._abandoned.atexit = False
+
+    def _lasting_id(self) -> str | None:
+        """Returns the peer's id, unless it is random."""
+        return self.peer_id if self._is_named else None
 
     def begin_anew(self) -> None:
         """Starts afresh in a forked child, which has none of the client's threads."""
@@ -281,18 +291,39 @@ class AuroraP2PClient(Asker):
     # --- Messages to individual peers ---
 
     @blocking
-    async def send(self, peer_id: str, data: Any, timeout: float = SEND_TIMEOUT_S) -> None:
-        """Sends any JSON value of up to 1 MiB to another peer, at any node. Returns when the
+    async def send(
+        self, peer_id: str, data: Any, timeout: float = SEND_TIMEOUT_S, *, wait: bool = False,
+        key: str | None = None,
+    ) -> dict[str, Any] | None:
+        """Sends any JSON value of up to 1 MiB to another peer, at any node. Returns None when the
         message has been written to that peer's connection. Starts the heartbeats if necessary.
+
+        wait: the node keeps the message until the recipient has acknowledged it, for up to 7 days,
+            so the recipient may be offline. Returns {"message": its id, "state": ...}.
+        key: an idempotency key of 1 to 128 bytes, which implies `wait`. If you send the same peer
+            this key again, it gets only the first message. Default: random.
 
         Raises AuroraRefused with the node's reason and `status`: 404 if the peer does not exist;
         503 if it has not received the message, so that it is safe to send it again; 504 if the
         outcome is unknown. Raises AuroraUnavailable if there is no connection or no receipt within
-        `timeout` seconds. Without a receipt, the message may still have arrived.
+        `timeout` seconds. Without a receipt, the message may still have arrived, so repeat it only
+        with the same `key`.
         """
         if not self.is_registered:
             raise AuroraError("send: register() first: the receiver is told who sends")
-        await self._ask(timeout, "send", {"to": peer_id, "data": data})
+        if not wait and key is None:
+            await self._ask(timeout, "send", {"to": peer_id, "data": data})
+            return None
+        queued = {"to": peer_id, "wait": True, "key": arguments.key_of(key), "data": data}
+        receipt = await self._ask(timeout, "send", queued)
+        # Nodes older than 1.3.0 have no queue, and their receipts have no id or state.
+        return {"message": receipt.get("message"), "state": receipt.get("state", "delivered")}
+
+    @property
+    def message_id(self) -> str | None:
+        """The id of the queued message that this callback or loop is handling, which is the same
+        if it is delivered again. None for a message that was sent without `wait`."""
+        return current_id.get()
 
     async def _ask(
         self, timeout: float, kind: str, members: Message, is_safe: bool = False
@@ -303,29 +334,45 @@ class AuroraP2PClient(Asker):
     def _deliver(self, message: Message) -> None:
         """Passes a message to the program's callback. Runs in the mailbox's thread."""
         sender, data, group = message.get("from"), message.get("data"), message.get("group")
-        signal = data.get("rtc") if isinstance(data, dict) and group is None else None
+        signal = _signal_of(data)
         if group is not None and group not in self._callbacks.of_groups:
             return  # the program has just left the group
         if "confirm" in message:
-            self._unread.messages[message["message"]] = message
+            self._inbox.add(message)
             self._deliver_unread()
         elif message.get("type") == "missed":
             self._callbacks.fire("on_missed", group, message.get("count"))
         elif group is not None:
             self._callbacks.call(group, self._callbacks.of_groups[group], (sender, data))
-        elif isinstance(signal, dict):
+        elif signal is not None:
             (self._signalled or self._decline)(str(sender), signal)
         else:
             self._callbacks.fire("on_message", str(sender), data)
 
     def _deliver_unread(self) -> None:
-        """Confirms and passes on the messages that have an id, as long as the program has a
-        callback for them. Runs in the mailbox's thread."""
-        while self._unread.messages and self._callbacks.listed["on_message"]:
-            message, is_new = self._unread.take()
-            self._loop.soon(message.pop("confirm"))
-            if is_new:
-                self._deliver(message)
+        """Passes on the queued messages, as long as the program has a callback for them. Runs in
+        the mailbox's thread."""
+        while self._callbacks.listed["on_message"] and (entry := self._inbox.take()) is not None:
+            try:
+                self._deliver_entry(entry)
+            except SystemExit:  # must not hold up the other messages
+                log.exception("a callback raised")
+
+    def _deliver_entry(self, entry: Entry) -> None:
+        is_signal = _signal_of(entry.message.get("data")) is not None
+        outcome: Outcome = "handled" if is_signal else "skipped"
+        try:
+            if is_signal:
+                self._deliver(entry.message)
+            else:
+                self._callbacks.fire("on_message", turn=lambda: self._inbox.turn(entry))
+        finally:
+            self._inbox.settle(entry, outcome)
+
+    def _wake(self) -> None:
+        """Has the mailbox's thread deliver the unread messages."""
+        if self._inbox and self._callbacks.listed["on_message"] and not self._loop.is_closed:
+            self._loop.soon(functools.partial(self._mailbox.put, weakly(self._deliver_unread)))
 
     def _decline(self, sender: str, signal: dict[str, Any]) -> None:
         """Refuses a WebRTC connection, since only AsyncAuroraP2PClient can accept them."""
@@ -416,8 +463,7 @@ class AuroraP2PClient(Asker):
     def _hears(self, event: str) -> None:
         if event == "on_message":
             self._life.listens = True
-            if self._unread.messages:
-                self._loop.soon(functools.partial(self._mailbox.put, weakly(self._deliver_unread)))
+            self._wake()
         if event in ("on_message", "on_connection"):
             self._listen()
 
@@ -430,8 +476,12 @@ class AuroraP2PClient(Asker):
 
     def messages(self) -> Events[tuple[str, Any]]:
         """Iterates over messages as they arrive: `for sender, data in client.messages()`. The loop
-        ends when the iterator or the client is closed."""
-        return Events(self, "on_message")
+        ends when the iterator or the client is closed.
+
+        A queued message is acknowledged when the loop requests the next one. After `break`, it is
+        acknowledged by the next loop, or by close() unless an exception is being handled. The
+        messages that the loop has not reached stay queued."""
+        return Events(self, "on_message", self._inbox)
 
     def states(self) -> Events[tuple[State, str]]:
         """Iterates over this peer's changes of state: `for state, reason in client.states()`."""
@@ -458,6 +508,9 @@ class AuroraP2PClient(Asker):
         self._finish(leaves=True)
 
     def _finish(self, leaves: bool) -> None:
+        # An iterator cannot tell `break` from an exception in the loop's body, but here we can.
+        if sys.exc_info()[0] is None:
+            self._inbox.move_on(threading.current_thread())
         try:
             with contextlib.suppress(AuroraStopped):
                 self._loop.run(self._life.worker.finish, is_new=False)
@@ -471,6 +524,9 @@ class AuroraP2PClient(Asker):
                 watch.close()
             # Drop unread messages, whose callbacks would delay closing.
             threads = [*self._tellers, self._mailbox.close()]
+            self._inbox.clear()
+            if self._inbox:
+                join(threads[-1], timeout=ACKNOWLEDGE_S)
             listener, self._listener = self._listener, None
             self._callbacks.of_groups.clear()
             self._loop.soon(self._life.worker.forget)
@@ -485,6 +541,7 @@ class AuroraP2PClient(Asker):
             self._loop.is_closed = False
         for loop in list(self._callbacks.loops):
             loop.close()
+        self._inbox.clear()
 
     def __enter__(self: Me) -> Me:
         if self._life.has_left:
@@ -494,6 +551,12 @@ class AuroraP2PClient(Asker):
     def __exit__(self, *_exception: object) -> None:
         """Calls close()."""
         self.close()
+
+
+def _signal_of(data: Any) -> dict[str, Any] | None:
+    """Returns the WebRTC signal in a message's data, or None if it is for the program."""
+    signal = data.get("rtc") if isinstance(data, dict) else None
+    return signal if isinstance(signal, dict) else None
 
 
 def _abandon(loop: Loop, life: Life, watches: weakref.WeakSet[Watch], *lines: Line) -> None:

@@ -4,7 +4,6 @@
 from __future__ import annotations
 
 import asyncio
-import collections
 import contextlib
 import functools
 import queue
@@ -13,6 +12,7 @@ import weakref
 from typing import Any, Callable, Generic, Iterator, TypeVar, overload
 
 from .errors import AuroraArgumentError, log
+from .inbox import Inbox, Outcome, Turn, current_id
 from .loop import now_s
 
 T = TypeVar("T")
@@ -36,7 +36,6 @@ WAITING_MAX = 1000  # group messages are dropped while more than this many messa
 BEHIND_S = 1.0  # how long a group message waits for space in the queue before it is dropped
 # Interval of throttled reads. Before each one, the client sends a pong, which renews the lease.
 PACE_S = 0.25
-HEARD_MAX = 1000  # message ids to remember; a node stores at most this many messages for a peer
 LOOK_S = 0.01  # how often to check whether the queue has space again
 
 Callback = Callable[..., Any]
@@ -131,24 +130,6 @@ class Mailbox(Line):
         self.put(self._deliver, message, size=message.get("size", 0) + CALL_BYTES)
 
 
-class Unread:
-    """Messages with an id that no callback has got yet. They are not confirmed, so the node keeps
-    them, too, and limits their number. Only the mailbox's thread uses this object."""
-
-    def __init__(self) -> None:
-        self.messages: dict[str, dict[str, Any]] = {}  # by id, oldest first
-        self._heard_ids: collections.deque[str] = collections.deque(maxlen=HEARD_MAX)
-
-    def take(self) -> tuple[dict[str, Any], bool]:
-        """Removes the oldest message. Returns it, and False if it has come before: if a node
-        crashes, the next one may send it again."""
-        message_id = next(iter(self.messages))
-        is_new = message_id not in self._heard_ids
-        if is_new:
-            self._heard_ids.append(message_id)
-        return self.messages.pop(message_id), is_new
-
-
 class Callbacks:
     """The callbacks of one client. No lock is needed, because changing and copying lists is atomic
     in Python."""
@@ -173,16 +154,16 @@ class Callbacks:
         listed = self.listed[self.name_of(event)]
         listed[:] = [one for one in listed if callback is not None and one[0] != callback]
 
-    def fire(self, event: str, *arguments: Any) -> None:
+    def fire(self, event: str, *arguments: Any, turn: Callable[[], Turn] | None = None) -> None:
         """Calls the callbacks in the order in which they were added. If one raises, the others are
-        still called."""
+        still called. For a queued message, turn() returns the arguments for each callback."""
         for one in list(self.listed[event]):
             if one[1]:
                 try:
                     self.listed[event].remove(one)
                 except ValueError:
                     continue  # another thread has already called this one-time callback
-            self.call(event, one[0], arguments)
+            self.call(event, one[0], arguments if turn is None else turn())
 
 
 class Hearer:
@@ -206,7 +187,8 @@ class Hearer:
         - `on_state(state, reason)`: this peer's `state` has changed
         - `on_message(sender, data)`: a message that the peer with the id `sender` has sent with
           send(). Needs heartbeats, and starts them. Messages that can wait, such as those of
-          `aurora send`, wait until there is a callback
+          `aurora send`, wait until there is a callback, and are acknowledged when it has returned.
+          If it raises, the message is delivered again at the next start
         - `on_missed(group, count)`: the number of lost messages to a joined group, because this
           client was too slow or the network was cut; or `None` if that is unknown, because the
           client has changed nodes
@@ -244,50 +226,122 @@ class Hearer:
         raise NotImplementedError
 
 
+class Collector:
+    """The callback behind a loop: puts the arguments of each event into the loop's queue. It must
+    not refer to the loop, which the client's list of callbacks would then keep alive."""
+
+    def __init__(self, arrived: Any) -> None:
+        self.arrived = arrived
+        self._is_closed = False
+        self._unseen: dict[int, Turn] = {}  # queued messages that the loop has not reached
+
+    def __call__(self, *told: Any) -> None:
+        self.arrived.put_nowait(told)
+
+    def put(self, turn: Turn) -> None:
+        self._unseen[id(turn)] = turn
+        self.arrived.put_nowait(turn)
+        if self._is_closed:
+            self.close()
+
+    def claim(self, turn: Turn) -> bool:
+        """Returns True only once for each turn, even if close() runs in another thread."""
+        return self._unseen.pop(id(turn), None) is not None
+
+    def close(self) -> None:
+        """Gives back the queued messages that the loop has not reached."""
+        self._is_closed = True
+        for turn in list(self._unseen.values()):
+            if self.claim(turn):
+                turn.end("skipped")
+
+
+def is_due(callback: Callback, arguments: tuple[Any, ...]) -> bool:
+    """Returns True if the caller must run the callback, within ending(). Returns False for a queued
+    message that is a duplicate, or that this has passed to a loop."""
+    if not isinstance(arguments, Turn):
+        return True
+    if isinstance(callback, Collector):
+        callback.put(arguments)
+        return False
+    return arguments.begin()
+
+
+@contextlib.contextmanager
+def ending(arguments: tuple[Any, ...]) -> Iterator[None]:
+    """If the arguments are a queued message, reports whether the block has handled it."""
+    outcome: Outcome = "failed"
+    try:
+        yield
+        outcome = "handled"
+    finally:
+        if isinstance(arguments, Turn):
+            current_id.set(None)
+            arguments.end(outcome)
+
+
 def _call(event: str, callback: Callback, arguments: tuple[Any, ...]) -> None:
     try:
-        callback(*arguments)
+        if is_due(callback, arguments):
+            with ending(arguments):
+                callback(*arguments)
     except Exception:
         log.exception("a callback for %s raised", event)
 
 
 class Told(Generic[T]):
     """Collects the arguments of each occurrence of an event as a tuple, until this object or the
-    client is closed. None marks the end."""
+    client is closed. None marks the end. Loops over messages have an `inbox`."""
 
-    def __init__(self, client: Hearer, event: str, arrived: Any) -> None:
-        def hear(*told: Any) -> None:
-            # Do not use `self` here: the client's list of callbacks would keep this object alive.
-            arrived.put_nowait(told)
-
+    def __init__(self, client: Hearer, event: str, arrived: Any, inbox: Inbox | None) -> None:
         callbacks = client._callbacks
-        self._arrived = arrived
+        self._arrived, self._inbox = arrived, inbox
+        self._collector = Collector(arrived)
         self._end = functools.partial(callbacks.call, event, arrived.put_nowait, (None,))
-        self._hear_no_more = functools.partial(callbacks.remove, event, hear)
+        self._hear_no_more = functools.partial(callbacks.remove, event, self._collector)
         callbacks.loops.add(self)
-        client.on(event, hear)
+        client.on(event, self._collector)
+
+    def _move_on(self, asker: object) -> None:
+        """Call this when a thread or task requests the next event."""
+        if self._inbox is not None:
+            current_id.set(None)
+            self._inbox.move_on(asker, self)
+
+    def _accept(self, told: Any, asker: object) -> Any:
+        """Returns what the loop's body gets for an item of the queue, or None to skip it."""
+        if not isinstance(told, Turn):
+            return told
+        if not (self._collector.claim(told) and told.begin()):
+            return None
+        told.inbox.lend(told, asker, self)
+        return tuple(told)
 
     def close(self) -> None:
         """Ends loops over this object. May be called from any thread."""
         self._hear_no_more()
+        self._collector.close()
         self._end()
 
     def __del__(self) -> None:
         self._hear_no_more()
+        self._collector.close()
 
 
 class Events(Told[T], Iterator[T]):
     """An iterator over the arguments of an event."""
 
-    def __init__(self, client: Hearer, event: str) -> None:
-        super().__init__(client, event, queue.SimpleQueue())
+    def __init__(self, client: Hearer, event: str, inbox: Inbox | None = None) -> None:
+        super().__init__(client, event, queue.SimpleQueue(), inbox)
 
     def __next__(self) -> T:
-        told: T | None = self._arrived.get()
-        if told is None:
-            self._end()  # wake any other threads that iterate over the events
-            raise StopIteration
-        return told
+        self._move_on(threading.current_thread())
+        while (told := self._arrived.get()) is not None:
+            accepted: T | None = self._accept(told, threading.current_thread())
+            if accepted is not None:
+                return accepted
+        self._end()  # wake any other threads that iterate over the events
+        raise StopIteration
 
 
 def weakly(method: Callable[..., T]) -> Callable[..., T | None]:

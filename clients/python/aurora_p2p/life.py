@@ -439,10 +439,9 @@ class Life:
         """Handles unsolicited messages from the node. If one reports a lost lease, triggers a
         heartbeat, which registers the peer again."""
         if message.get("type") == "message" and "error" in message:  # its data could not be parsed
+            # A queued message stays unacknowledged, so that `aurora read` can still print it.
             if "group" in message:
                 await self._heard({"type": "missed", "group": message["group"], "count": 1})
-            elif "confirm" in message:
-                message["confirm"]()
         elif message.get("type") in ("message", "missed"):
             await self._heard(message)
         elif message.get("type") in ("job", "read", "stop", "move", "moved", "working"):

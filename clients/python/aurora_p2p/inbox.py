@@ -1,0 +1,149 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Acknowledges a queued message once all callbacks and loops have handled it.
+
+Until then the node keeps the message, and limits how many there are. clients/web/inbox.js follows
+the same rules.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextvars
+import threading
+import weakref
+from dataclasses import dataclass, field
+from typing import Any, Callable, Literal, Optional, Tuple
+
+from .handled import Handled
+
+# `skipped`: a loop has ended before it got to the message.
+Outcome = Literal["handled", "failed", "skipped"]
+
+# The id of the message that this thread or task is handling.
+current_id: contextvars.ContextVar[Optional[str]] = contextvars.ContextVar("id", default=None)
+
+
+@dataclass(eq=False)
+class Entry:
+    """A message that has not been acknowledged."""
+
+    id: str
+    message: dict[str, Any]
+    confirm: Callable[[], Any]
+    is_out: bool = False  # callbacks or loops have received it
+    turn_count: int = 0  # how many of them have not finished
+    outcomes: set[Outcome] = field(default_factory=set)
+
+
+class Turn(Tuple[str, Any]):
+    """The sender and data of a queued message, for one callback or loop, which must call end()."""
+
+    inbox: Inbox
+    entry: Entry
+
+    def begin(self) -> bool:
+        """Returns False, and ends the turn, if another program has handled the message
+        meanwhile."""
+        if self.entry.id in self.inbox.handled:
+            self.end("handled")
+            return False
+        current_id.set(self.entry.id)
+        return True
+
+    def end(self, outcome: Outcome) -> None:
+        self.inbox.settle(self.entry, outcome)
+
+
+def _has_moved_on(owner: object, asker: object) -> bool:
+    """Returns True if the thread or task that took a message is done with it. asyncio.wait_for()
+    takes each message in a task of its own, which ends at once."""
+    if owner is asker or not isinstance(owner, asyncio.Task):
+        return owner is asker
+    return owner.done() and not owner.cancelled() and owner.exception() is None
+
+
+class Inbox:
+    """The unacknowledged messages of a client. May be used from any thread. soon(function) calls a
+    function in the client's event loop, and wake() has the client deliver what is unread."""
+
+    def __init__(
+        self, handled: Handled, soon: Callable[[Callable[[], Any]], Any], wake: Callable[[], Any]
+    ) -> None:
+        self.handled = handled
+        self._soon, self._wake = soon, wake
+        # Must be reentrant, because the garbage collector may end a loop at any time.
+        self._lock = threading.RLock()
+        self._entries: dict[str, Entry] = {}  # oldest first
+        # For each message that a loop's body has: the thread or task, and the loop's iterator.
+        self._in_hand: dict[int, tuple[Turn, object, weakref.ref[Any]]] = {}
+
+    def __bool__(self) -> bool:
+        return bool(self._entries)
+
+    def add(self, message: dict[str, Any]) -> None:
+        """Takes a message from the node. A duplicate only replaces the way to acknowledge it, since
+        the connection that brought the first copy is gone."""
+        message_id, confirm = str(message["message"]), message.pop("confirm")
+        with self._lock:
+            if message_id in self._entries:
+                self._entries[message_id].confirm = confirm
+                return
+            if message_id not in self.handled:
+                self._entries[message_id] = Entry(message_id, message, confirm)
+                return
+        self._soon(confirm)
+
+    def take(self) -> Entry | None:
+        """Returns the oldest unread message, or None. The caller must settle() it."""
+        with self._lock:
+            entry = next((one for one in list(self._entries.values()) if not one.is_out), None)
+            if entry is not None:
+                entry.is_out, entry.turn_count, entry.outcomes = True, 1, set()
+            return entry
+
+    def turn(self, entry: Entry) -> Turn:
+        """Returns the message for one more callback or loop."""
+        turn = Turn((str(entry.message.get("from")), entry.message.get("data")))
+        turn.inbox, turn.entry = self, entry
+        with self._lock:
+            entry.turn_count += 1
+        return turn
+
+    def settle(self, entry: Entry, outcome: Outcome) -> None:
+        """Ends a turn. After the last one, acknowledges the message, or keeps it for the next loop
+        if none has seen it. One that has failed stays at the node for the client's next start."""
+        with self._lock:
+            entry.outcomes.add(outcome)
+            entry.turn_count -= 1
+            if entry.turn_count > 0 or "failed" in entry.outcomes:
+                return
+            entry.is_out = "handled" in entry.outcomes
+            if entry.is_out:
+                self.handled.add(entry.id)
+                self._entries.pop(entry.id, None)
+        if entry.is_out:
+            self._soon(entry.confirm)
+        else:
+            self._wake()
+
+    def lend(self, turn: Turn, owner: object, loop: object) -> None:
+        """Notes that a loop's body is handling a message, in the thread or task `owner`."""
+        self._in_hand[id(turn)] = turn, owner, weakref.ref(loop)
+
+    def move_on(self, asker: object, loop: object = None) -> None:
+        """Call this when a thread or task requests the next message from `loop`. It has then
+        handled the last one of this loop, and of any loop that it has left."""
+        for key, (turn, owner, source) in list(self._in_hand.items()):
+            if source() in (loop, None) and _has_moved_on(owner, asker):
+                if self._in_hand.pop(key, None) is not None:
+                    turn.end("handled")
+
+    def clear(self) -> None:
+        """Forgets all messages that nobody is handling. The node delivers them again."""
+        with self._lock:
+            for key, (turn, _, source) in list(self._in_hand.items()):
+                if source() is None and self._in_hand.pop(key, None) is not None:
+                    turn.end("failed")
+            for entry in list(self._entries.values()):
+                if entry.turn_count == 0:
+                    self._entries.pop(entry.id, None)

@@ -1,0 +1,161 @@
+// SPDX-License-Identifier: Apache-2.0
+/* inbox.js - acknowledges a queued message once all listeners and loops have handled it
+ *
+ * Until then the node keeps the message, and limits how many there are. The Python client's
+ * inbox.py follows the same rules. */
+import { Queue, reported } from './events.js';
+import { Handled } from './handled.js';
+
+/**
+ * @typedef {import('./aurora.js').ClientEvents['message']} Message
+ * @typedef {'handled' | 'failed' | 'skipped'} Outcome skipped: a loop has ended before it got there
+ * @typedef {object} Entry a message that has not been acknowledged
+ * @property {string} id
+ * @property {Message} said
+ * @property {import('./socket.js').Socket} socket
+ * @property {boolean} isOut listeners or loops have received it
+ * @property {number} turnCount how many of them have not finished
+ * @property {Set<Outcome>} outcomes
+ */
+
+/** The unacknowledged messages of a client. */
+export class Inbox {
+  #client;
+  #open;
+  #handled = new Handled();
+  #isOpening = false;
+  #isOpen = false;
+  #isClosed = false;
+  /** @type {Map<string, Entry>} oldest first */
+  #entries = new Map();
+  /** @type {Map<Function, Queue>} the queues of the loops, by their listeners */
+  #loops = new Map();
+  /** @type {Entry[]} the last messages of loops that the program has left */
+  #left = [];
+  /** @type {Set<Promise<void>>} async listeners that are running */
+  busy = new Set();
+
+  /**
+   * @param {import('./events.js').Emitter} client
+   * @param {(handled: Handled) => Promise<void>} open is called before the first message
+   */
+  constructor(client, open) {
+    this.#client = client;
+    this.#open = open;
+  }
+
+  /** Takes a message from the node. A duplicate only replaces the way to acknowledge it, since the
+   * socket that brought the first copy is gone.
+   * @param {import('./socket.js').Socket} socket @param {Message} said */
+  add(socket, said) {
+    const id = String(said.message);
+    const fresh = { id, said, isOut: false, turnCount: 0, outcomes: new Set() };
+    this.#entries.set(id, Object.assign(this.#entries.get(id) ?? fresh, { socket }));
+    if (!this.#isOpening)
+      this.#open(this.#handled).then(() => {
+        this.#isOpen = true;
+        this.deliver();
+      });
+    this.#isOpening = true;
+    this.deliver();
+  }
+
+  /** Passes on the unread messages, as long as there is a listener. */
+  deliver() {
+    for (const entry of this.#isOpen ? this.#entries.values() : []) {
+      if (this.#isClosed || !this.#client.hears('message', '*')) return;
+      if (entry.isOut) continue;
+      Object.assign(entry, { isOut: true, turnCount: 1, outcomes: new Set() });
+      const isDuplicate = this.#handled.has(entry.id);
+      if (!isDuplicate)
+        for (const listener of this.#client.takeListeners(['message', '*']))
+          this.#call(listener, entry);
+      this.#settle(entry, isDuplicate ? 'handled' : 'skipped');
+    }
+  }
+
+  /** @param {Function} listener @param {Entry} entry */
+  #call(listener, entry) {
+    const fail = (/** @type {unknown} */ error) => {
+      this.#settle(entry, 'failed');
+      reported(error);
+    };
+    entry.turnCount++;
+    if (this.#loops.has(listener)) {
+      this.#loops.get(listener)?.push({ said: entry.said, entry });
+      return;
+    }
+    try {
+      const result = listener(entry.said, 'message');
+      if (typeof result?.then !== 'function') {
+        this.#settle(entry, 'handled');
+        return;
+      }
+      const done = Promise.resolve(result).then(() => this.#settle(entry, 'handled'), fail)
+        .then(() => { this.busy.delete(done); });
+      this.busy.add(done);
+    } catch (error) {
+      fail(error);
+    }
+  }
+
+  /** Ends a turn. After the last one, acknowledges the message, or keeps it for the next loop if
+   * none has seen it. One that has failed stays at the node for the client's next start.
+   * @param {Entry} entry @param {Outcome} outcome */
+  #settle(entry, outcome) {
+    entry.outcomes.add(outcome);
+    if (--entry.turnCount > 0 || entry.outcomes.has('failed')) return;
+    entry.isOut = entry.outcomes.has('handled');
+    if (!entry.isOut) return;
+    if (!this.#handled.has(entry.id)) this.#handled.add(entry.id);
+    this.#entries.delete(entry.id);
+    entry.socket.say('confirm', { message: entry.id });
+  }
+
+  /** Returns an iterator over all future messages, queued or not.
+   * @returns {AsyncGenerator<Message, void, void>} */
+  loop() {
+    const queue = new Queue();
+    const listener = (/** @type {Message} */ said) => queue.push({ said });
+    this.#loops.set(listener, queue);
+    const off = this.#client.on('message', listener);
+    return this.#follow(queue, () => {
+      off();
+      this.#loops.delete(listener);
+      for (const { entry } of queue.items) if (entry) this.#settle(entry, 'skipped');
+      this.deliver();
+    });
+  }
+
+  /** A generator cannot tell `break` from an exception in the loop's body. So the message at which
+   * the program has left a loop counts as handled only when another loop begins.
+   * @param {Queue} queue @param {() => void} left
+   * @returns {AsyncGenerator<Message, void, void>} */
+  async *#follow(queue, left) {
+    for (const entry of this.#left.splice(0)) this.#settle(entry, 'handled');
+    /** @type {Entry | undefined} */
+    let inHand;
+    try {
+      for await (const { said, entry } of queue.events(left)) {
+        if (entry && this.#isClosed) continue;
+        inHand = entry;
+        /* Another program may have handled the message while it was in our queue. */
+        if (!entry || !this.#handled.has(entry.id)) yield said;
+        inHand = undefined;
+        if (entry) this.#settle(entry, 'handled');
+      }
+    } finally {
+      if (inHand) this.#left.push(inHand);
+    }
+  }
+
+  /** Passes on no more queued messages. The node keeps them. */
+  close() {
+    this.#isClosed = true;
+  }
+
+  /** Ends all loops. */
+  endLoops() {
+    for (const queue of this.#loops.values()) queue.end();
+  }
+}
