@@ -1,0 +1,101 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A peer for tests of messages: message_peer.py STYLE TRAP NAME URL...
+
+Prints each message that it has handled. STYLE is callback, loop, async-callback, async-loop, or
+send. TRAP is "none", or what happens at the Nth message: crash:N and raise:N before printing it,
+break:N afterwards. With `send`, each input line "TO TEXT" is queued with TEXT as its key, and the
+receipt is printed. The peer closes at the end of its input. message_peer.mjs does the same.
+"""
+
+import asyncio
+import itertools
+import json
+import os
+import sys
+import threading
+import time
+
+from aurora_p2p import AsyncAuroraP2PClient, AuroraError, AuroraP2PClient
+
+# Time before a crash, in which a client that acknowledges too early would do so.
+CRASH_S = 0.3
+
+style, trap, name, *urls = sys.argv[1:]
+numbers = itertools.count(1)
+options = {"port": 0, "address": "127.0.0.1", "auto_register": False}
+
+
+def handle(_sender, data):
+    """Returns True if the loop should end."""
+    number = next(numbers)
+    if trap == f"crash:{number}":
+        time.sleep(CRASH_S)
+        os._exit(9)
+    if trap == f"raise:{number}":
+        raise RuntimeError("as planned")
+    print(data, flush=True)
+    return trap == f"break:{number}"
+
+
+def after_input(then):
+    def wait():
+        while os.read(0, 4096):
+            pass
+        then()
+
+    threading.Thread(target=wait, daemon=True).start()
+
+
+def send(client):
+    for line in sys.stdin:
+        to, text = line.split()
+        try:
+            client.wait_registered(5)
+            receipt = client.send(to, text, key=text)
+        except AuroraError:
+            receipt = None
+        print(json.dumps(receipt), flush=True)
+
+
+def main():
+    with AuroraP2PClient(urls, name, **options) as client:
+        client.start_heartbeat()
+        if style == "send":
+            send(client)
+        elif style == "callback":
+            client.on("message", handle)
+            sys.stdin.read()
+        else:
+            after_input(client.close)
+            for sender, data in client.messages():
+                if handle(sender, data):
+                    break
+
+
+async def async_main():
+    async def handle_later(sender, data):
+        await asyncio.sleep(0.001)
+        return handle(sender, data)
+
+    async def read():
+        async for sender, data in client.messages():
+            if await handle_later(sender, data):
+                break
+
+    over, loop = asyncio.Event(), asyncio.get_running_loop()
+    after_input(lambda: loop.call_soon_threadsafe(over.set))
+    async with AsyncAuroraP2PClient(urls, name, **options) as client:
+        await client.start_heartbeat()
+        if style == "async-callback":
+            client.on("message", handle_later)
+            await over.wait()
+        else:
+            tasks = [asyncio.ensure_future(one) for one in (read(), over.wait())]
+            for done in (await asyncio.wait(tasks, return_when=asyncio.FIRST_COMPLETED))[0]:
+                done.result()
+
+
+if style.startswith("async"):
+    asyncio.run(async_main())
+else:
+    main()

@@ -1,0 +1,320 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The libraries and commands acknowledge a message only after handling it, drop duplicates across
+restarts, and never repeat one that may have been received."""
+
+import asyncio
+import contextlib
+import json
+import os
+import signal
+import socket
+import subprocess
+import threading
+
+import pytest
+import websockets
+
+from aurora_p2p import AuroraArgumentError, handled
+from dialogue import Program
+from harness import AURORA, aurora, ended, environment, wait_until
+from history_peers import PEERS, STYLES, peer_environment
+from releases import RELEASES, program
+from running import Running
+
+LIBRARIES = [(kind, style) for kind, styles in STYLES.items() for style in styles]
+LOOPS = [one for one in LIBRARIES if one[1].endswith("loop")]
+CALLBACKS = [one for one in LIBRARIES if one not in LOOPS]
+
+
+def queue(node, *values, to="kai"):
+    """Queues messages for a peer that is offline. Returns their ids."""
+    if node.register(to).ok:
+        node.session.delete(node.url(f"/v1/peers/{to}"), timeout=5)
+    return [node.post(f"/v1/peers/{to}/messages?from=mia", one).json()["message"] for one in values]
+
+
+def states(node, ids):
+    return [node.get(f"/v1/messages/{one}").json()["state"] for one in ids]
+
+
+def wait_read(node, ids):
+    wait_until(lambda: set(states(node, ids)) == {"read"}, 20, "all are acknowledged")
+
+
+def peer(node, kind, style, trap="none", name="kai"):
+    words = map(str, [*PEERS[kind], style, trap, name, f"http://{node.http}"])
+    return Program(*words, env=peer_environment(), stderr=None)
+
+
+def read(node, *words):
+    said = aurora("--node", node.http, "read", "kai", "--json", *words)
+    return [one["data"] for one in json.loads(said)["messages"]]
+
+
+# --- The libraries ---
+
+
+@pytest.mark.parametrize("kind, style", LIBRARIES)
+def test_crash_in_a_handler_loses_no_message(node, kind, style):
+    ids = queue(node, 1, 2, 3, 4)
+    with peer(node, kind, style, "crash:2") as first:
+        assert first.process.wait(30) == 9
+        first.says("1")
+    assert "read" not in states(node, ids[1:])
+    with peer(node, kind, style) as second:
+        wait_read(node, ids)
+        assert second.ends() == 0
+    assert (first.lines, second.lines) == (["1"], ["2", "3", "4"])
+
+
+@pytest.mark.parametrize("kind, style", CALLBACKS)
+def test_message_whose_callback_raised_stays_queued(node, kind, style):
+    one, two, three = queue(node, 1, 2, 3)
+    with peer(node, kind, style, "raise:2") as kai:
+        wait_read(node, [one, three])
+        assert kai.ends() == 0
+    assert states(node, [two]) != ["read"]
+    assert read(node) == [2]
+
+
+@pytest.mark.parametrize("kind, style", LOOPS)
+@pytest.mark.parametrize("trap, rest", [("raise:2", [2, 3]), ("break:2", [3])])
+def test_loop_that_ends_leaves_the_rest_queued(node, kind, style, trap, rest):
+    queue(node, 1, 2, 3)
+    with peer(node, kind, style, trap) as kai:
+        assert (kai.process.wait(30) == 0) == trap.startswith("break")
+    assert read(node) == rest
+
+
+def test_next_loop_continues_where_the_last_one_stopped(node, made):
+    ids = queue(node, 1, 2, 3)
+    kai = made([node], "kai")
+    kai.register()
+    for number, message in enumerate(ids, 1):
+        assert next(kai.messages()) == ("mia", number)
+        assert kai.message_id == message
+        assert states(node, [message]) != ["read"]
+    kai.close()
+    wait_read(node, ids)
+
+
+def test_message_is_acknowledged_only_when_every_loop_has_handled_it(node, made):
+    kai = made([node], "kai")
+    quick, slow = kai.messages(), kai.messages()
+    ids = queue(node, 1, 2)
+    kai.register()
+    assert [next(quick), next(quick), next(slow)] == [("mia", 1), ("mia", 2), ("mia", 1)]
+    kai.heartbeat()  # its response follows any acknowledgement
+    assert "read" not in states(node, ids)
+    assert next(slow) == ("mia", 2)
+    wait_read(node, ids[:1])
+
+
+@pytest.mark.parametrize("kind", PEERS)
+def test_libraries_queue_a_message_once_for_each_key(node, kind):
+    queue(node)
+    with peer(node, kind, "send", name="mia") as mia:
+        receipts = []
+        for text in ("one", "one", "two"):
+            mia.tell(f"kai {text}")
+            receipts.append(json.loads(mia.says("message|null")))
+    assert receipts[0] == receipts[1] != receipts[2] and receipts[0]["state"] == "waiting"
+    assert read(node) == ["one", "two"]
+
+
+def test_python_send_chooses_a_new_key_for_each_message(node, made):
+    queue(node)
+    mia = made([node], "mia")
+    mia.register()
+    assert mia.send("kai", "x", wait=True) != mia.send("kai", "x", wait=True)
+    for key in ("", "k" * 129, 5):
+        with pytest.raises(AuroraArgumentError, match="^key:"):
+            mia.send("kai", "x", key=key)
+
+
+# --- Duplicates across restarts ---
+
+
+class Forgetful:
+    """A fake node that delivers `ids` to each connection, whatever was acknowledged before."""
+
+    def __init__(self):
+        self.ids, self.confirmed = [], []
+        self.loop = asyncio.new_event_loop()
+        threading.Thread(target=self.loop.run_forever, daemon=True).start()
+        serving = asyncio.run_coroutine_threadsafe(self.start(), self.loop)
+        self.server = serving.result(10)
+        self.http = f"127.0.0.1:{self.server.sockets[0].getsockname()[1]}"
+
+    async def start(self):
+        return await websockets.serve(self.serve, "127.0.0.1", 0)
+
+    async def close(self):
+        self.server.close()
+        await self.server.wait_closed()
+
+    async def serve(self, connection, _path):
+        answers = {"register": "registered", "heartbeat": "renewed", "goodbye": "ended"}
+        with contextlib.suppress(websockets.ConnectionClosed):
+            async for said in connection:
+                said = json.loads(said)
+                if said["type"] in answers:
+                    await connection.send(json.dumps({"type": answers[said["type"]]}))
+                if said["type"] == "confirm":
+                    self.confirmed.append(said["message"])
+                for one in self.ids if said["type"] == "register" and said["listens"] else []:
+                    message = {"type": "message", "message": one, "from": "mia", "data": one}
+                    await connection.send(json.dumps(message))
+
+    def delivers(self, ids, start):
+        """Runs a program until it has acknowledged these messages. Returns those it printed."""
+        self.ids, self.confirmed = ids, []
+        with start() as kai:
+            wait_until(lambda: set(self.confirmed) == set(ids), 30, "all are acknowledged")
+            kai.ends(signal.SIGKILL)
+        return [line.split()[-1] for line in kai.lines]
+
+
+@pytest.fixture
+def forgetful():
+    server = Forgetful()
+    yield server
+    asyncio.run_coroutine_threadsafe(server.close(), server.loop).result(30)
+    server.loop.call_soon_threadsafe(server.loop.stop)
+
+
+def start_of(node, kind):
+    if kind == "listen":
+        return lambda: Running([node], "listen", "kai")
+    return lambda: peer(node, kind, "callback")
+
+
+def test_all_programs_of_a_user_drop_what_any_of_them_has_handled(forgetful, tmp_path):
+    ids = []
+    for kind in 2 * ["listen", "python", "web"]:
+        ids.append(f"id{len(ids)}")
+        assert forgetful.delivers(ids, start_of(forgetful, kind)) == ids[-1:]
+    runs = tmp_path / "runs"
+    serve = ["serve", "--id", "kai", "--", "sh", "-c", f"echo $AURORA_MESSAGE >> {runs}"]
+    for new in ("a", "b"):
+        ids.append(new)
+        forgetful.delivers(ids, lambda: Running([forgetful], *serve))
+    assert runs.read_text().split() == ["a", "b"]
+
+
+@pytest.mark.parametrize("kind", ["listen", "python", "web"])
+def test_file_of_handled_ids_is_bounded_and_survives_damage(forgetful, kind):
+    path = handled.path_of("kai")
+    path.parent.mkdir(parents=True)
+    unused = path.with_name("unused")
+    unused.touch()
+    os.utime(unused, (0, 0))
+    assert forgetful.delivers(["first"], start_of(forgetful, kind)) == ["first"]
+    assert not unused.exists()
+    with open(path, "ab") as file:
+        file.write(b"\0\0\n\xff\xfe\n" + b"x" * handled.FILE_MAX_BYTES + b"\nsecond\nthi")
+    ids = ["first", "second", "third"]
+    assert forgetful.delivers(ids, start_of(forgetful, kind)) == ["third"]
+    assert path.read_text().split() == ["third"]
+    assert forgetful.delivers(ids, start_of(forgetful, kind)) == []
+
+
+@pytest.mark.parametrize("kind", ["listen", "python", "web"])
+def test_messages_arrive_even_if_their_ids_cannot_be_saved(forgetful, kind, monkeypatch):
+    monkeypatch.setenv("XDG_STATE_HOME", "/dev/null")
+    assert forgetful.delivers(["a", "b", "a"], start_of(forgetful, kind)) == ["a", "b"]
+
+
+# --- The command line ---
+
+
+@pytest.mark.parametrize("words", [["listen"], ["listen", "--json"], ["read"], ["read", "--json"]])
+def test_message_that_cannot_be_printed_stays_queued(node, words):
+    queue(node, 1, 2, 3)
+    with open("/dev/full", "wb") as full:
+        done = ended(AURORA, "--node", node.http, *words, "kai", stdout=full, env=environment())
+    assert done.returncode == 3 and "could not be written" in done.stderr
+    assert read(node) == [1, 2, 3]
+
+
+def test_one_read_prints_the_whole_backlog_from_other_nodes(cluster):
+    here, there, third = cluster.start(3)
+    large = [f"{number}" + "x" * 700_000 for number in range(4)]
+    ids = queue(there, *range(300))
+    queue(third, *large)
+    got = read(here)
+    assert [one for one in got if one not in large] == list(range(300))
+    assert [one for one in got if one in large] == large
+    wait_read(there, ids)
+
+
+def test_peek_consumes_nothing_and_recent_repeats_what_was_read(node):
+    ids = queue(node, 1, 2)
+    assert read(node, "--peek") == read(node, "--peek", "--wait", "86400") == [1, 2]
+    assert "read" not in states(node, ids)
+    assert read(node) == read(node, "--recent") == [1, 2]
+    assert states(node, ids) == ["read", "read"]
+    assert "--recent cannot" in aurora("read", "kai", "--recent", "--peek", status=1)
+
+
+def test_read_acknowledges_a_duplicate_without_printing_it(node):
+    ids = queue(node, 1, 2)
+    handled.Handled(lambda: "kai").add(ids[0])
+    assert read(node, "--peek") == [2]
+    assert [state == "read" for state in states(node, ids)] == [True, False]
+
+
+def test_interrupted_read_consumes_nothing(node):
+    with Running([node], "read", "kai", "--wait", "50") as kai:
+        wait_until(lambda: "kai" in node.peers(), 10, "the request has arrived")
+        assert kai.stop() == -signal.SIGINT
+    node.post("/v1/peers/kai/messages", "hello")
+    assert read(node) == ["hello"]
+
+
+def test_only_one_of_two_readers_prints_a_message(node):
+    readers = [Running([node], "read", "kai") for _ in range(2)]
+    wait_until(lambda: "kai" in node.peers(), 10, "a request has arrived")
+    wait_read(node, [node.post("/v1/peers/kai/messages", "hello").json()["message"]])
+    assert [reader.ends() for reader in readers] == [0, 0]
+    assert len(readers[0].out + readers[1].out) == 1
+
+
+@pytest.mark.parametrize("sender", [["--from", "mia"], []])
+def test_send_queues_a_message_once_for_each_key(node, sender):
+    queue(node)
+    send = [AURORA, "--node", node.http, "send", "kai", *sender]
+    for words in 2 * [["a", "--key", "1"], ["b"], ["--key", "2"]]:
+        given = {"stdin": subprocess.DEVNULL} if words[0] != "--key" else {"input": "c\nc\n"}
+        assert ended(*send, *words, env=environment(), **given).returncode == 0
+    assert sorted(read(node)) == ["a", "b", "b", "c", "c"]
+    assert "--key: expected 1 to 100 bytes" in aurora("send", "kai", "x", "--key", "", status=1)
+
+
+def test_publish_is_not_repeated_at_the_next_node(node):
+    member = Running([node], "listen", "--group", "room")
+    wait_until(lambda: node.post("/v1/groups/room", "hello").json()["members"], 10, "it has joined")
+    with socket.create_server(("127.0.0.1", 0)) as dying:
+        nodes = f"127.0.0.1:{dying.getsockname()[1]},{node.http}"
+        with Running([], "--node", nodes, "publish", "room", "uncertain") as publish:
+            with dying.accept()[0] as connection:
+                connection.recv(4096)
+            assert publish.process.wait(15) == 6
+    aurora("--node", nodes, "publish", "room", "refused at first")
+    member.wait_line("refused at first")
+    assert member.stop() == 0 and not any("uncertain" in line for line in member.out)
+
+
+def test_clients_work_with_a_node_of_1_3_0(node, made):
+    node.replace(program(RELEASES[3])).wait_converged()
+    queue(node, 1)
+    aurora("--node", node.http, "send", "kai", "2", "--key", "k", "--from", "mia")
+    mia = made([node], "mia")
+    mia.register()
+    assert mia.send("kai", 3, wait=True)["state"] == "waiting"
+    assert "1.4.0" in aurora("--node", node.http, "read", "kai", "--peek", status=3)
+    assert read(node) == [1, 2, 3]
+    for kind in PEERS:
+        ids = queue(node, 4, to=kind)
+        with peer(node, kind, "loop", name=kind):
+            wait_read(node, ids)
