@@ -224,6 +224,8 @@ static const char *caller_challenge(const struct caller *caller, enum right righ
 {
     char error[64] = "";
 
+    if (caller->claims != NULL && caller->omits_scope_challenge)
+        return NULL;
     if (caller->claims != NULL)
         snprintf(error, sizeof error, ", error=\"insufficient_scope\", scope=\"%s\"", names[right]);
     else if (caller->fault != NULL)

@@ -33,6 +33,8 @@ struct caller {
      * a page, so it must not be able to make an agent act. A page with an access token is no
      * stranger, provided that --cors-origin lets it change data. */
     bool is_stranger;
+    /* Leaves WWW-Authenticate out of a 403, on which MCP clients would start an OAuth login. */
+    bool omits_scope_challenge;
 };
 
 /* Error message for a stranger that tries to reach an agent. */

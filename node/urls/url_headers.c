@@ -53,6 +53,7 @@ static const struct {
     {HEADER_ACCEPT_ENCODING, "accept-encoding"},
     {HEADER_IF_NONE_MATCH, "if-none-match"},
     {HEADER_LAST_EVENT_ID, "last-event-id"},
+    {HEADER_IDEMPOTENCY_KEY, "idempotency-key"},
     {HEADER_ORIGIN, "origin"},
     {HEADER_FETCH_SITE, "sec-fetch-site"},
     {HEADER_FORWARDED_FOR, "x-forwarded-for"},
