@@ -1522,6 +1522,10 @@ components:
         version: {type: string}
         epoch: {type: integer}
         http: {type: string}
+        open_to:
+          type: string
+          nullable: true
+          description: "Who can send jobs without a token: `machine` or `network`. Null with --access"
         gossip: {type: array, items: {type: string}}
         started_at: {$ref: "#/components/schemas/Time"}
         converged: {type: boolean}

@@ -11,7 +11,8 @@
 #include "tools/new_node.h"
 #include "tools/welcome.h"
 
-#define WELCOME_MAX_BYTES 65536
+#define WELCOME_MAX_BYTES    65536
+#define INVITATION_MAX_BYTES 4096
 
 /* --- Requesting the configuration --- */
 
@@ -88,7 +89,12 @@ static json_t *welcome_fetch(const struct request *request, const char *wish,
     struct client client = {.timeout_ms = request->client.timeout_ms};
     struct exchange exchange;
     json_t *welcome = NULL;
-    if (!welcome_read_invitation(request->words[0], &client.nodes, exchange.secret)) {
+    char line[INVITATION_MAX_BYTES] = "";
+    bool is_piped = strcmp(request->words[0], "-") == 0;
+    if (is_piped && fgets(line, sizeof line, stdin) != NULL)
+        line[strcspn(line, " \r\n")] = '\0';
+    if (!welcome_read_invitation(is_piped ? line : request->words[0], &client.nodes,
+                                 exchange.secret)) {
         *status = request_refuse(request, "this is no invitation; `aurora invite` prints one");
     } else {
         invitation_ask(exchange.secret, wish, exchange.own, exchange.question);
@@ -136,6 +142,9 @@ const struct command command_accept = {
         "Without packages, DIR may be missing (default: ~/.local/share/aurora). A node that has\n"
         "a cluster stays as it is. If another node has this machine's host name, the new one is\n"
         "called HOST-2, or HOST-3, and so on.\n"
+        "\n"
+        "This program hides INVITATION from `ps`, but sudo shows and logs its own arguments. On a\n"
+        "shared machine, write - instead, and paste the invitation on standard input.\n"
         "\n"
         "example: aurora accept 10.0.0.1:4780/Zk1vPqTq2bYc0H5x3nR7Ag --data DIR",
     .options = "",

@@ -12,6 +12,7 @@
 #include "tools/local.h"
 #include "tools/memory.h"
 #include "tools/output.h"
+#include "tools/trust.h"
 
 /* Maximum size of a response. The largest valid one, with 10,000 peers of up to 2 KB each, is much
  * smaller. */
@@ -95,6 +96,8 @@ CURL *client_handle(const char *url, const char *path)
     if (getenv(CLIENT_CA_FILE) != NULL)
         curl_easy_setopt(curl, CURLOPT_CAINFO, getenv(CLIENT_CA_FILE));
     bypass_proxy(curl);
+    if (strncasecmp(whole, "https:", 6) != 0)
+        trust_guard(curl);
     if (found != NULL)
         local_reach(curl, found);
     /* The local node is not running. Use a socket that cannot exist, so that curl reports the usual
@@ -108,6 +111,9 @@ const char *client_fault(const char *url, CURLcode code, const char *fault)
 {
     if (code == CURLE_COULDNT_CONNECT && local_url(url) == NULL)
         return "it does not run";
+    if ((code == CURLE_COULDNT_CONNECT || code == CURLE_ABORTED_BY_CALLBACK) &&
+        trust_fault() != NULL)
+        return trust_fault();
     return fault[0] != '\0' ? fault : curl_easy_strerror(code);
 }
 

@@ -19,7 +19,7 @@
 
 /* Connects through /proc/self/fd, because the path of a Unix socket is limited to 107 bytes.
  * Returns -1 and sets errno on failure. */
-static int connect_in(const char *data, long timeout_ms)
+static int connect_in(const char *data, int type, long timeout_ms)
 {
     struct sockaddr_un to = {.sun_family = AF_UNIX};
     struct timeval limit = {.tv_sec = timeout_ms / 1000, .tv_usec = timeout_ms % 1000 * 1000};
@@ -27,7 +27,7 @@ static int connect_in(const char *data, long timeout_ms)
     if (dir < 0)
         return -1;
     snprintf(to.sun_path, sizeof to.sun_path, "/proc/self/fd/%d/control.sock", dir);
-    int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    int fd = socket(AF_UNIX, type | SOCK_CLOEXEC, 0);
     if (fd >= 0)
         setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof limit);
     bool is_there = fd >= 0 && connect(fd, (const struct sockaddr *)&to, sizeof to) == 0;
@@ -39,6 +39,16 @@ static int connect_in(const char *data, long timeout_ms)
         close(fd);
     errno = error;
     return -1;
+}
+
+/* Connects with the wrong type of socket, which fails with EPROTOTYPE if a node is listening. This
+ * uses none of its few connections, and does not block if it is suspended. */
+bool control_is_abandoned(const char *data)
+{
+    int fd = connect_in(data, SOCK_DGRAM, 0);
+    if (fd >= 0)
+        close(fd);
+    return fd < 0 && errno == ECONNREFUSED;
 }
 
 /* Sends the command, and returns the answer, which the caller frees. */
@@ -89,7 +99,7 @@ static char *refusal_of(const json_t *answer)
 
 enum exit_status control_ask(const char *data, long timeout_ms, const char *command, char **said)
 {
-    int fd = connect_in(data, timeout_ms);
+    int fd = connect_in(data, SOCK_STREAM, timeout_ms);
     if (fd < 0) {
         *said = why_not(data, errno);
         return EXIT_NO_NODE;

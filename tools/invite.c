@@ -54,6 +54,19 @@ static void invitation_show(const struct request *request, const json_t *answer)
         output_tell("aurora accept %s%s%s", quote, invitation, quote);
 }
 
+/* Warns if the node needs no token, because the new member will inherit that. */
+static void say_if_open(const struct request *request)
+{
+    struct client_said said;
+    client_ask(&request->client, request->data, "GET", "/v1/status", NULL, &said);
+    json_auto_t *status = said.http == 200 ? json_text_read(said.text, 0) : NULL;
+    free(said.text);
+    if (strcmp(json_text_in(status, "open_to"), "network") == 0)
+        output_say("WARNING: anyone who can reach this node can change everything and give jobs "
+                   "to its peers, and the new node will be just as open. Set `access = write` "
+                   "(--access write) and restart this node first");
+}
+
 static void say_closed(const json_t *answer, const char *closed)
 {
     const char *address = json_text_of(answer, "address");
@@ -71,7 +84,8 @@ static enum exit_status run_invite(const struct request *request)
     if (closed != NULL && address != NULL) {
         if (strcmp(request->data, LOCAL_PACKAGED) != 0)
             return request_refuse(request, "--bind is for the service of the packages; restart "
-                                           "your own node with --bind and --http");
+                                           "your own node with --bind, --http, --key-file and "
+                                           "--access write");
         if (!service_open(address, closed))
             return EXIT_REFUSED;
         json_decref(answer);
@@ -82,6 +96,8 @@ static enum exit_status run_invite(const struct request *request)
         return status;
     if (closed != NULL)
         say_closed(answer, closed);
+    else
+        say_if_open(request);
     invitation_show(request, answer);
     return EXIT_DONE;
 }
@@ -99,8 +115,8 @@ const struct command command_invite = {
         "  --bind ADDRESS   if other machines cannot reach this node over HTTP, which is so after\n"
         "                   the installation: first lets them, at this IP address, and requires\n"
         "                   tokens for changes (`aurora help token`) unless `access` is set. It\n"
-        "                   restarts the service. For a node of your own, set --bind and --http\n"
-        "                   instead\n"
+        "                   restarts the service. For a node of your own, set --bind, --http,\n"
+        "                   --key-file and --access write instead\n"
         "\n"
         "example: sudo aurora invite --bind 10.0.0.1\n"
         "example: aurora invite --data DIR                  (a node that you have started)",

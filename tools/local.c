@@ -15,6 +15,7 @@
 #include "crypto/base64.h"
 #include "tools/json_text.h"
 #include "tools/memory.h"
+#include "tools/trust.h"
 
 struct local {
     struct local *next;
@@ -195,7 +196,15 @@ const char *local_find(const char *folder)
     local->told = text_join(told != NULL ? told : "", "");
     auto_free char *way = text_join("::", local->address);
     local->way = memory_own(curl_slist_append(NULL, way));
+    trust_expect(local->address, folder);
     return keep(local);
+}
+
+bool local_listens_at(const char *folder, const char *address)
+{
+    json_auto_t *ports = ports_in(folder);
+    auto_free char *own = address_of(json_text_in(ports, "http"));
+    return strcmp(own, address) == 0;
 }
 
 const char *local_url(const char *node)

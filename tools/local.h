@@ -19,6 +19,8 @@ const char *local_find(const char *folder);
  * directory on each call, because its node may have started since. Returns NULL if it is not
  * running. */
 const char *local_url(const char *node);
+/* Returns true if the data directory says that its node listens at this address, "IP:PORT". */
+bool local_listens_at(const char *folder, const char *address);
 /* Returns true if the URL belongs to a local node or to its reverse proxy. */
 bool local_is(const char *url);
 /* Makes curl connect directly to a local node. Does nothing for other URLs. */

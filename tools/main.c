@@ -137,12 +137,12 @@ static bool take_option(struct request *request, const char *name, char *value)
         return false;
     }
     if (is_own) {
-        take_own(request, name, value);
+        take_own(request, name, strcmp(name, "http") == 0 ? secret_take_url(value) : value);
     } else if (strcmp(name, "node") == 0) {
         nodes_add(&request->client.nodes, value);
         if (strchr(value, '@') != NULL)
             /* the URL contains a password: hide it from the process list */
-            free(secret_take(value));
+            (void)secret_take(value);
     } else if (strcmp(name, "token") == 0) {
         request->client.token = secret_take(value);
     } else if (strcmp(name, "data") == 0) {
@@ -159,13 +159,21 @@ static bool take_option(struct request *request, const char *name, char *value)
 
 enum parsed { PARSED_RUN, PARSED_HELP, PARSED_WRONG };
 
-static bool take_word(struct request *request, const char *word)
+/* Returns true if the next argument is an invitation, or the token of `token show` or `revoke`. */
+static bool is_secret_next(const struct request *request)
+{
+    return request->command == &command_accept ||
+           (request->command == &command_token && request->word_count > 0);
+}
+
+static bool take_word(struct request *request, char *word)
 {
     if (request->command == NULL) {
         request->command = find_command(word);
         return request->command != NULL;
     }
-    request->words[request->word_count++] = word;
+    const char *kept = is_secret_next(request) ? secret_take(word) : word;
+    request->words[request->word_count++] = kept;
     return true;
 }
 

@@ -13,8 +13,9 @@
 #include "tools/local.h"
 #include "tools/memory.h"
 #include "tools/output.h"
+#include "tools/trust.h"
 
-#define DEFAULT_URL "http://127.0.0.1:4780"
+#define DEFAULT_ADDRESS "127.0.0.1:4780"
 
 static void add_one(struct nodes *nodes, const char *text, size_t len)
 {
@@ -113,10 +114,13 @@ void nodes_choose(struct nodes *nodes, const char **data)
         return;
     nodes->is_locked = *data != NULL && errno == EACCES;
     nodes->missed = is_meant && !nodes->is_locked ? NULL : *data;
-    if (is_meant && !nodes->is_locked)
+    if (is_meant && !nodes->is_locked) {
         nodes->urls[nodes->count++] = memory_own(strdup(*data));
-    else
-        nodes_add(nodes, DEFAULT_URL);
+        return;
+    }
+    nodes_add(nodes, DEFAULT_ADDRESS);
+    if (*data != NULL)
+        trust_expect(DEFAULT_ADDRESS, *data);
 }
 
 void nodes_advise(const struct nodes *nodes)

@@ -12,6 +12,7 @@
 #include "gossip/base/text.h"
 #include "tools/json_text.h"
 #include "tools/memory.h"
+#include "tools/secrets.h"
 
 #define COLUMN_LEAST 8 /* columns are never shrunk below this width */
 
@@ -88,7 +89,7 @@ static void write_line(FILE *out, const char *begin, const char *format, va_list
     auto_free char *text = NULL;
     if (vasprintf(&text, format, arguments) < 0)
         abort();
-    fprintf(out, "%s%s\n", begin, clean(text));
+    fprintf(out, "%s%s\n", begin, clean(out == stderr ? secrets_hide_in(text) : text));
 }
 
 void output_say(const char *format, ...)

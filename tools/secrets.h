@@ -10,6 +10,10 @@
 
 /* Overwrites the secret, and returns a copy that stays valid until the program ends. */
 char *secret_take(char *value);
+/* Returns the argument, after taking it with secret_take if it has a URL with a password. */
+char *secret_take_url(char *value);
+/* Replaces the user name and password of each URL in the text with an asterisk. Returns `text`. */
+char *secrets_hide_in(char *text);
 /* Copies all secrets in the environment, and overwrites the originals. Call this before any
  * getenv(), whose results would also be overwritten. */
 void secrets_take_all(void);

@@ -14,7 +14,9 @@
 #include "tools/memory.h"
 #include "tools/payload.h"
 #include "tools/result.h"
+#include "tools/serve_help.h"
 #include "tools/serve_http.h"
+#include "tools/serve_warning.h"
 #include "tools/session.h"
 #include "tools/stop.h"
 #include "tools/work.h"
@@ -361,6 +363,7 @@ static void hear_working(struct serving *serving, const json_t *said)
 {
     if (serving->new_id != NULL)
         output_say("%s serves at %s", serving->new_id, serving->session.url);
+    serve_warning_print(&serving->session);
     free(serving->new_id);
     serving->new_id = NULL;
     serving->takes_progress = json_is_true(json_object_get(said, "progress"));
@@ -510,6 +513,8 @@ static enum exit_status serve_run(const struct request *request)
         .slots = 1};
     if (request_option(request, "http") != NULL)
         return serve_http(request);
+    if (request_option(request, "inference-only") != NULL)
+        return request_refuse(request, "--inference-only needs --http URL");
     if (request->word_count == 0)
         return request_refuse(request, "say what to run for each job, or --http URL");
     child_prepare();
@@ -545,53 +550,8 @@ const struct command command_serve = {
     .name = "serve",
     .arguments = "[OPTION]... -- COMMAND [ARGUMENT]...",
     .summary = "Be a peer that does jobs and answers messages: run a command for each",
-    .help =
-        "The job or message is the command's standard input, and its standard output is the "
-        "answer.\n"
-        "Others ask with `aurora ask`, in a browser, in Python or with curl, and write with\n"
-        "`aurora send`. What the command writes to standard error, `aurora ask` shows at once. If\n"
-        "the command fails, the requester gets the last line of that. With exit status 65 the job\n"
-        "itself was wrong; a peer that fails three times for other reasons gets few jobs.\n"
-        "\n"
-        "The command has the same environment as this program, but without AURORA_API_KEY and\n"
-        "AURORA_TOKEN, and with\n"
-        "\n"
-        "  AURORA_FROM      the peer that asks, if it has a name: continue its conversation\n"
-        "  AURORA_ID        the peer that answers, if --id names it\n"
-        "  AURORA_MESSAGE   the message's id; not set for a job\n"
-        "\n"
-        "The answer to a message is a message {\"re\": its id, \"text\": the output}. Such answers "
-        "start\n"
-        "no command, so two agents cannot go on for ever. A message is acknowledged when its "
-        "command\n"
-        "has ended, even with an error. If this program is killed or stopped before that, the\n"
-        "command runs again at the next start, with the same AURORA_MESSAGE.\n"
-        "\n"
-        "No web page of another site can start an agent. The peer is one if it has --about, or no\n"
-        "--archetype. Otherwise every page that may use the node can run the command.\n"
-        "\n"
-        "Ctrl-C or SIGTERM: it takes no more jobs, and ends when those that run are done. The\n"
-        "second one ends it at once. If nobody waits for an answer any more, its command gets\n"
-        "SIGTERM. If this program is killed, its peer is gone within 15 s, or as --ttl says.\n"
-        "\n"
-        "With --http there is no command: the peer passes requests on to a server on this machine\n"
-        "or near it. Everybody reaches that at each node, as http://NODE:4780/at/ARCHETYPE/PATH\n"
-        "or /to/ID/PATH.\n"
-        "\n"
-        "  --http URL       the server's address, such as http://127.0.0.1:11434\n"
-        "  --jobs N         run up to N commands at once (default: 1), or pass on up to N "
-        "requests\n"
-        "                   (default: 16, or 4 if the server has models)\n"
-        "  --id ID          the peer's name (default: a random one)\n" REGISTRATION_HELP
-        "  --node URL       repeat it, and the next node takes over when one is gone\n"
-        "\n"
-        "example: aurora serve --id kai -- claude -p\n"
-        "         aurora ask --to kai 'Which tests fail?'               (in another terminal)\n"
-        "example: aurora serve --archetype shout -- tr a-z A-Z\n"
-        "         aurora ask shout 'Guten Tag'                          (in another terminal)\n"
-        "example: aurora serve --archetype resize --jobs 4 -- convert - -resize 50% jpg:-\n"
-        "example: aurora serve --archetype gpu --http http://127.0.0.1:11434\n"
-        "         curl http://127.0.0.1:4780/at/gpu/api/tags            (at any node)",
+    .help = serve_help,
+    .flags = "inference-only ",
     .options = "http jobs id " REGISTRATION_OPTIONS,
     .words_min = 0,
     .words_max = ARGUMENTS_MAX,

@@ -17,7 +17,9 @@
 #include "tools/lending.h"
 #include "tools/memory.h"
 #include "tools/model_names.h"
+#include "tools/request_filter.h"
 #include "tools/result.h"
+#include "tools/serve_warning.h"
 #include "tools/stop.h"
 #include "tools/transfer.h"
 #include "tools/tunnel.h"
@@ -53,9 +55,11 @@ static struct proxy *proxy_of(struct session *session)
 static void proxy_say_slots(const struct proxy *proxy)
 {
     bool takes_none = proxy->is_leaving || proxy->is_down;
-    upstream_say(&proxy->server,
-                 json_pack("{s:s, s:I, s:b, s:b}", "type", "work", "jobs",
-                           (json_int_t)(takes_none ? 0 : proxy->slots), "pieces", 1, "lends", 1));
+    /* Over a connection that we pass to the node, requests would bypass our filter. */
+    bool lends = !proxy->server.is_inference_only;
+    upstream_say(&proxy->server, json_pack("{s:s, s:I, s:b, s:b}", "type", "work", "jobs",
+                                           (json_int_t)(takes_none ? 0 : proxy->slots), "pieces", 1,
+                                           "lends", lends));
 }
 
 static bool is_idle(const struct proxy *proxy)
@@ -301,14 +305,27 @@ static void proxy_hear_working(struct proxy *proxy, const json_t *said)
 {
     if (proxy->new_id != NULL)
         output_say("%s serves %s at %s", proxy->new_id, proxy->server.base, proxy->session.url);
+    serve_warning_print(&proxy->session);
     free(proxy->new_id);
     proxy->new_id = NULL;
     proxy->server.takes_bytes = json_is_true(json_object_get(said, "bytes"));
-    lending_take(&proxy->server, said);
+    if (!proxy->server.is_inference_only)
+        lending_take(&proxy->server, said);
     /* `open` counts the unfinished requests that the node has sent to the server itself. Wait for
      * them, too. */
     proxy->has_left = proxy->is_leaving && json_integer_value(json_object_get(said, "open")) == 0;
     proxy_leave_if_done(proxy);
+}
+
+static void proxy_take_job(struct proxy *proxy, const char *text, const json_t *job)
+{
+    json_t *refusal = request_filter_refusal(&proxy->server, job);
+    if (refusal != NULL) {
+        upstream_say(&proxy->server, refusal);
+        return;
+    }
+    (tunnel_is_wanted(job) ? tunnel_begin : transfer_begin)(&proxy->server, text, job);
+    proxy_go_on(proxy, CURL_SOCKET_TIMEOUT, 0); /* start the request immediately */
 }
 
 static void proxy_on_hear(struct session *session, const char *text, const json_t *said)
@@ -318,8 +335,7 @@ static void proxy_on_hear(struct session *session, const char *text, const json_
     struct transfer *transfer = transfer_of(&proxy->server, said);
     struct tunnel *tunnel = tunnel_of(&proxy->server, said);
     if (strcmp(type, "job") == 0) {
-        (tunnel_is_wanted(said) ? tunnel_begin : transfer_begin)(&proxy->server, text, said);
-        proxy_go_on(proxy, CURL_SOCKET_TIMEOUT, 0); /* start the request immediately */
+        proxy_take_job(proxy, text, said);
     } else if (strcmp(type, "stop") == 0 && (transfer != NULL || tunnel != NULL)) {
         if (transfer != NULL)
             transfer_stop(transfer);
@@ -441,7 +457,8 @@ enum exit_status serve_http(const struct request *request)
         return request_refuse(request,
                               "--http: \"%s\" is no address of a server, such as "
                               "http://127.0.0.1:11434",
-                              url);
+                              strchr(url, '@') != NULL ? "*" : url);
+    proxy.server.is_inference_only = request_option(request, "inference-only") != NULL;
     session_name(name);
     proxy.id = id != NULL ? id : name;
     proxy.models = model_names(proxy.server.base);

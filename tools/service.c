@@ -122,7 +122,7 @@ bool service_open(const char *address, const char *closed)
     bool has_access = service_sets((const char *const[]){"access", NULL}) != NULL;
     /* Also listen at the loopback address, so that a laptop's own programs reach the node in every
      * network. */
-    const char *own = count == 0 && !needs_bind ? "http = 127.0.0.1\n" : "";
+    const char *own = count == 0 ? "http = 127.0.0.1\n" : "";
     snprintf(lines, sizeof lines, "# written by `aurora invite`\n%s%shttp = %s\n%s", bind, own,
              host, has_access ? "" : "access = write\n");
     if (service_add(lines))

@@ -226,7 +226,9 @@ const struct command command_token = {
         "                                             servers that browsers are told to use: "
         "neither\n"
         "                                             register nor a * is enough for these\n"
-        "                     send                    messages and jobs for peers\n"
+        "                     send                    messages and jobs, to all peers and groups\n"
+        "                     send:ARCHETYPE          only to peers that have this archetype\n"
+        "                     send:ARCHETYPE/ID       and such an id; send:*/kai is kai alone\n"
         "                     admin                   everything, and making and revoking tokens\n"
         "  --for TIME       it ends after this time, such as 30d, 12h or 90m (default: 30d)\n"
         "  --name NAME      whose it is: for people, and for the list\n"
@@ -239,7 +241,9 @@ const struct command command_token = {
         "shows a token itself: revoke one by its id. A good one outlives a change of the\n"
         "cluster's key (`aurora help key`).\n"
         "\n"
-        "example: aurora token new --data /var/lib/aurora --can read --can 'register:agent*'",
+        "example: aurora token new --data /var/lib/aurora --can read --can 'register:agent*'\n"
+        "example: aurora token new --can send:gpu       (the API key of a program that uses "
+        "models)",
     .options = "can for name ",
     .words_min = 1,
     .words_max = 2,

@@ -18,6 +18,7 @@
 #include "tools/lending.h"
 #include "tools/memory.h"
 #include "tools/payload.h"
+#include "tools/secrets.h"
 
 /* Maximum size of each part of a response. Larger parts save messages, each of which has to pass
  * through two nodes. */
@@ -332,28 +333,15 @@ static void set_method(struct transfer *transfer, const char *method)
         curl_easy_setopt(curl, CURLOPT_POSTFIELDS, transfer->body);
     }
     transfer->is_head = strcmp(method, "HEAD") == 0;
+    /* If a reused connection closes without a response, libcurl silently repeats the request. */
+    if (!transfer->is_head && strcmp(method, "GET") != 0 && strcmp(method, "OPTIONS") != 0) {
+        curl_easy_setopt(curl, CURLOPT_FRESH_CONNECT, 1L);
+        curl_easy_setopt(curl, CURLOPT_FORBID_REUSE, 1L);
+    }
     if (transfer->is_head)
         curl_easy_setopt(curl, CURLOPT_NOBODY, 1L);
     else
         curl_easy_setopt(curl, CURLOPT_CUSTOMREQUEST, method);
-}
-
-/* Returns true if the path could escape from the base URL in --http through a ".." segment, even a
- * percent-encoded one. */
-static bool path_leaves(const char *base, const char *path)
-{
-    int len;
-    auto_free char *plain = NULL;
-    char *decoded = curl_easy_unescape(NULL, path, (int)strcspn(path, "?"), &len);
-    if (decoded == NULL || path[0] != '/')
-        return true;
-    plain = memory_own(strdup(decoded));
-    curl_free(decoded);
-    bool is_whole_server = strchr(strstr(base, "://") + 3, '/') == NULL;
-    for (char *rest = plain, *segment; (segment = strsep(&rest, "/\\")) != NULL;)
-        if (strcmp(segment, "..") == 0)
-            return !is_whole_server;
-    return false;
 }
 
 CURL *upstream_handle(const struct upstream *upstream, const char *path)
@@ -464,14 +452,12 @@ void transfer_begin(struct upstream *upstream, const char *text, const json_t *j
     transfer->prefix =
         memory_own(strdup(json_text_in(json_object_get(job, "headers"), "x-forwarded-prefix")));
     LIST_INSERT_HEAD(&upstream->transfers, transfer, next);
-    if (path != NULL && path_leaves(upstream->base, path)) {
-        say_failure(transfer, 400, "path: may not contain \"..\"");
-        transfer_free(transfer);
-        return;
-    }
     card_begin(transfer, job);
     take_body(transfer, text, job);
     transfer->headers = transfer_headers(job);
+    /* A server that ignores a request's body would read it as the next request, unfiltered. */
+    if (upstream->is_inference_only)
+        transfer->headers = add_header(transfer->headers, "Connection", "close");
     set_method(transfer, method != NULL && is_one_line(method) ? method : "POST");
     set_options(transfer, lending_is_wanted(upstream, job));
     transfer_go_on(transfer);
@@ -526,7 +512,7 @@ void transfer_end(struct transfer *transfer, CURLcode code)
         auto_free char *why = NULL;
         if (asprintf(&why, "%s: %s", upstream->base, curl_easy_strerror(code)) < 0)
             abort();
-        output_say("%s", why);
+        output_say("%s", secrets_hide_in(why));
         if (transfer->has_spoken)
             transfer_flush(transfer);
         say_failure(transfer, 502, why);

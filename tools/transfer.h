@@ -25,6 +25,7 @@ struct upstream {
     char *base;       /* the server's URL, without a trailing slash */
     char *peer_id;    /* our peer's id */
     bool takes_bytes; /* the node accepts binary messages */
+    bool is_inference_only;
     CURLM *multi;
     int events; /* epoll descriptor that watches all connections to the server */
     LIST_HEAD(, transfer) transfers;

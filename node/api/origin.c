@@ -189,3 +189,10 @@ bool origin_host_is_own(const struct http_request *request, const struct origin_
     return names->port == 0 || called.host.len == 0 || called.port != names->port ||
            host_is_ip(called.host) || host_is_named(called.host, names);
 }
+
+bool origin_url_is_loopback(struct span url)
+{
+    const struct span host = site_of_url(url).host;
+
+    return host_is_loopback(host) || text_is_same(host, span_of_text("localhost"));
+}

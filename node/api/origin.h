@@ -55,3 +55,6 @@ bool origin_is_link(const struct http_request *);
  * other machine can reach the node. Accepts names with no port or a different one, because they
  * come from a proxy on this machine. */
 bool origin_host_is_own(const struct http_request *, const struct origin_names *);
+
+/* Returns true if the URL's host is a loopback address or "localhost". */
+bool origin_url_is_loopback(struct span url);

@@ -326,6 +326,27 @@ static void put_flags(struct api *api, struct json_writer *json)
     writer_put_string(json, "storage", storage_of(api->options.store));
 }
 
+/* Returns who can give jobs without any credential, or NULL if nobody can. Assumes that the other
+ * members have this node's --access, because nodes do not publish theirs. */
+static const char *node_open_to(const struct api *api)
+{
+    const struct api_options *options = &api->options;
+    bool is_exposed =
+        options->names.port == 0 || !origin_url_is_loopback(span_of_text(options->http_url));
+
+    if (access_mode(options->access) != ACCESS_OPEN)
+        return NULL;
+    for (size_t i = 0; i < options->gossip_count && !access_has_keys(options->access); i++)
+        is_exposed |= !net_is_loopback(&options->gossip[i]);
+    for (size_t i = 0; i < api->view.member_count; i++) {
+        const struct view_member *member = api->view.members[i];
+
+        is_exposed |= member->state < MEMBER_DEAD && member->alive.http_url.len > 0 &&
+                      !origin_url_is_loopback(member->alive.http_url);
+    }
+    return is_exposed ? "network" : "machine";
+}
+
 static void put_node(struct api *api, struct json_writer *json)
 {
     const struct api_options *options = &api->options;
@@ -339,6 +360,7 @@ static void put_node(struct api *api, struct json_writer *json)
     writer_put_string(json, "version", AURORA_VERSION);
     writer_put_number(json, "epoch", status->epoch != 0 ? status->epoch : options->epoch);
     writer_put_string(json, "http", options->http_url);
+    writer_put_string(json, "open_to", node_open_to(api));
     writer_put_array(json, "gossip");
     for (size_t i = 0; i < options->gossip_count; i++)
         writer_string(json, net_text(&options->gossip[i], text));

@@ -1,0 +1,138 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Other users of the machine: they cannot pose as a stopped node, or read secrets in `ps`."""
+
+import contextlib
+import os
+import pathlib
+import signal
+import socket
+import subprocess
+
+import pytest
+
+from harness import AURORA, aurora, ended, environment, free_port, secret_file, wait_until
+from running import Running
+
+NOBODY = 65534
+needs_root = pytest.mark.skipif(os.geteuid() != 0, reason="only root can act as another user")
+
+
+@pytest.fixture
+def guarded(cluster):
+    """A node that requires tokens, and returns to the same port after a restart."""
+    keys = secret_file(cluster.folder / "keys", aurora("key", "new"))
+    address = f"127.0.0.1:{free_port()}"
+    return cluster.add("n0", ["--key-file", keys, "--access", "all", "--http", address])
+
+
+@contextlib.contextmanager
+def impostor(address, user=None):
+    """Listens at the address as this user. On exit, asserts that nobody has sent it anything."""
+    own = os.geteuid()
+    os.seteuid(own if user is None else user)
+    try:
+        server = socket.create_server(("127.0.0.1", int(address.rpartition(":")[2])))
+    finally:
+        os.seteuid(own)
+    with server:
+        yield
+        server.setblocking(False)
+        with contextlib.suppress(BlockingIOError):
+            while True:
+                with server.accept()[0] as connection:
+                    assert connection.recv(4096) == b""
+
+
+def wait_retries(worker, words):
+    """Waits until the worker has failed to connect twice more."""
+    before = len(worker.err)
+    wait_until(lambda: sum(words in line for line in worker.err[before:]) >= 2, 15, words)
+
+
+@pytest.mark.parametrize("end", ["stop", "kill"])
+def test_serve_sends_nothing_to_a_process_that_took_its_nodes_port(guarded, end):
+    with Running([], "--data", str(guarded.data), "serve", "--id", "kai", "--", "cat") as worker:
+        worker.wait_line("kai serves", of="err")
+        worker.process.send_signal(signal.SIGSTOP)  # no retry before the port is taken
+        getattr(guarded, end)()
+        with impostor(guarded.http):
+            worker.process.send_signal(signal.SIGCONT)
+            wait_retries(worker, "it does not run")
+        guarded.start()
+        wait_until(lambda: sum("kai serves" in line for line in worker.err) == 2, 15, "it is back")
+        assert aurora("--data", guarded.data, "ask", "--to", "kai", "hello") == "hello"
+
+
+def test_single_commands_do_not_trust_the_files_of_a_crashed_node(guarded):
+    guarded.kill()
+    with impostor(guarded.http):
+        for words in (["peers"], ["watch"], ["send", "kai", "hi"], ["read", "kai"]):
+            error = aurora("--data", guarded.data, *words, status=2, AURORA_API_KEY="secret")
+            assert "it does not run" in error, words
+
+
+@needs_root
+def test_a_worker_that_knows_only_the_url_refuses_another_users_process(guarded):
+    token = aurora("token", "new", "--data", guarded.data, "--can", "register")
+    with Running([guarded], "--api-key", token, "serve", "--id", "kai", "--", "cat") as worker:
+        worker.wait_line("kai serves", of="err")
+        guarded.kill()
+        with impostor(guarded.http, NOBODY):
+            wait_retries(worker, f"the port belongs to user {NOBODY}")
+
+
+@contextlib.contextmanager
+def silent_server():
+    with socket.create_server(("127.0.0.1", 0)) as server:
+        server.settimeout(15)
+        yield server, f"127.0.0.1:{server.getsockname()[1]}"
+
+
+SECRET = "Zk1vPqTq2bYc0H5x3nR7Ag"
+
+
+@pytest.mark.parametrize(
+    "command",
+    [
+        "accept {address}/{secret} --data {folder}",
+        "--node {address} token revoke {secret}",
+        "--node {address} --api-key {secret} --token={secret} peers",
+        "--node http://me:{secret}@{address} peers",
+        "--node {address} serve --http http://me:{secret}@{address}",
+    ],
+)
+def test_secrets_are_hidden_from_the_process_list(command, tmp_path):
+    with silent_server() as (server, address):
+        words = command.format(address=address, secret=SECRET, folder=tmp_path / "new").split()
+        with subprocess.Popen([AURORA, *words], env=environment()) as process:
+            try:
+                with server.accept()[0]:
+                    shown = pathlib.Path(f"/proc/{process.pid}/cmdline").read_text()
+            finally:
+                process.kill()
+    assert "***" in shown and SECRET not in shown
+
+
+def test_an_invitation_can_be_given_on_standard_input(tmp_path, cluster):
+    keys = secret_file(tmp_path / "keys", aurora("key", "new"))
+    inviting = cluster.add("inviting", ["--key-file", keys], [])
+    invitation = aurora("invite", "--data", inviting.data).split()[-1]
+    done = ended(AURORA, "accept", "-", "--data", tmp_path / "new", input=invitation + "\n")
+    assert done.returncode == 0, done.stderr
+    assert (tmp_path / "new" / "node.conf").exists()
+
+
+def test_a_password_in_a_url_appears_in_no_log_or_response(node):
+    assert SECRET not in aurora("--node", f"me:{SECRET}@127.0.0.1:{free_port()}", "peers", status=2)
+    with silent_server() as (server, address):
+        url = f"http://me:{SECRET}@{address}"
+        with Running([node], "serve", "--id", "wiki", "--http", url) as worker:
+            server.accept()[0].close()  # the request for the list of models
+            worker.wait_line("wiki serves", address, of="err")
+            with node.dial() as client:
+                client.sendall(b"GET /to/wiki/ HTTP/1.0\r\n\r\n")
+                server.accept()[0].close()
+                response = client.makefile().read()
+            worker.stop()
+    assert " 502 " in response and address in response
+    assert SECRET not in response + "".join(worker.err) + node.log()
