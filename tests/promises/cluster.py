@@ -12,7 +12,7 @@ import signal
 import socket
 import subprocess
 import threading
-from typing import Any, Dict, Iterator, Tuple
+from typing import Any, Callable, Dict, Iterator, Tuple
 
 from harness import AURORA, Cluster, Node, wait_until
 from programs import call, options, text_of
@@ -77,7 +77,8 @@ GET /metrics
 GET /nowhere
 """
 LISTS = ("Allow", "Access-Control-Allow-Methods", "Access-Control-Allow-Headers")
-OTHERS = ("ETag", "Retry-After", "X-Aurora-Converged", "X-Aurora-Truncated", "X-Aurora-View")
+OTHERS = ("Aurora-Peer", "ETag", "Mcp-Session-Id", "Retry-After", "X-Aurora-Converged",
+          "X-Aurora-Truncated", "X-Aurora-View")  # fmt: skip
 
 # Arguments for `aurora`, one call per line. $AURORA_NODE and $AURORA_DATA are set.
 CALLS = """
@@ -102,7 +103,7 @@ frob
 """
 
 
-def answer_of(got: Any) -> Offer:
+def answer_of(got: Any, describe: Callable[[Any], Offer] = fields) -> Offer:
     """Returns a response's status and headers, and the field types of its body if that is JSON, or
     else its Content-Type."""
     kind = got.headers.get("Content-Type", "none").partition(";")[0]
@@ -110,7 +111,7 @@ def answer_of(got: Any) -> Offer:
     for name in LISTS:
         values = re.split(", *", got.headers.get(name, ""))
         headers.update({f"{name}: {value}": "there" for value in values if value})
-    told = {"body": fields(got.json())} if kind == "application/json" else {"kind": kind}
+    told = {"body": describe(got.json())} if kind == "application/json" else {"kind": kind}
     return parts(status=str(got.status_code), headers=headers, **told)
 
 
@@ -269,7 +270,12 @@ def command_line(node: Node, peer: Node) -> Offer:
     busy.close()
     calls["--json watch"] = watch_command(environment)
     calls["leave"] = call(AURORA, ["leave"], environment)
-    return {"calls": calls, "options": options(text_of(AURORA, "--help"))}
+    usage = text_of(AURORA, "--help")
+    commands = {
+        name: dict.fromkeys(options(text_of(AURORA, "help", name)), "explained")
+        for name in re.findall(r"^  ([a-z]+)  +[A-Z]", usage, re.M)
+    }
+    return {"calls": calls, "options": options(usage), "commands": commands}
 
 
 # --- Collecting the results of a whole cluster ---

@@ -31,12 +31,19 @@ data.unusable joined keys.unusable leaving left member.accused member.alive memb
 member.suspect packet.unknown_key peer.down peer.up peer.update ready reload.failed reloaded
 restored stopped stopping store.epoch_damaged store.snapshot_damaged
 """.split()
-# Events that would need a full disk, a DNS server, or hours of waiting. The test only checks that
-# the program contains their names.
+# Events that would need a full disk, a DNS server, another configuration, or hours of waiting. The
+# test only checks that the program contains their names.
 RARE = """
-conflict.key_higher control.failed cut_off epoch.raised http.no_thread join.unresolved leave.hasty
-log.diverged log.equivocating member.forgotten member.refuted member.unreachable ports.failed
-reconnected seed.unresolved seeds.changed store.no_thread store.recovered store.write_failed
+access.open certificate.out_of_time certificate.read certificate.unusable clock.set
+cluster.incompatible cluster.mixed cluster.uniform conflict.key_higher control.failed cut_off
+drain.cut_off epoch.raised http.absent http.few_descriptors http.no_thread invitation.accepted
+invitation.made join.unresolved journal.not_cut journal.not_saved journal.not_shortened keys.exposed
+keys.read keys.refused leave.hasty log.diverged log.equivocating member.dismissed member.forgotten
+member.refuted member.unreachable nearby.failed nearby.found nearby.impossible nearby.silent
+node.address_gone node.forbidden node.no_route node.too_old node.unheard node.well packet.large_lost
+peer.ended ports.failed reconnected reload.restart_needed seed.unreachable seed.unresolved
+seeds.changed seeds.cut store.no_thread store.recovered store.unread store.unread_lost
+store.write_failed token.made token.revoked token.unlisted token.unrevoked turn_secret.exposed
 verify.no_thread
 """.split()
 # Options that make a node refuse to start. FILE is a regular file, and COPY is a copy of a running

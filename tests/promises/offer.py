@@ -10,6 +10,7 @@ import cluster
 import exports
 import logs
 import programs
+import scenarios
 from shape import Offer
 
 
@@ -23,7 +24,9 @@ def take(source: pathlib.Path, folder: pathlib.Path) -> Offer:
             "aurora-node": pool.submit(programs.daemon),
             "log": pool.submit(logs.take, folder / "logs"),
             "nodes": pool.submit(cluster.take, folder / "nodes"),
+            "scenarios": pool.submit(scenarios.take, folder / "scenarios"),
         }
         found: Offer = {name: part.result() for name, part in parts.items()}
     found.update(found.pop("nodes"))
+    found.update(found.pop("scenarios"))
     return found

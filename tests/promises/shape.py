@@ -7,7 +7,7 @@ An offer is a tree of names. Its leaves are strings: the type of a value, a defa
 
 from __future__ import annotations
 
-from typing import Any, Dict, List, Union
+from typing import AbstractSet, Any, Dict, List, Union
 
 Offer = Dict[str, Any]
 
@@ -28,12 +28,20 @@ def either(one: str, other: str) -> str:
     return "|".join(sorted({*one.split("|"), *other.split("|")} - {""}))
 
 
-def type_of(value: Any, key: str) -> str:
-    is_word = isinstance(value, str) and (key in WORDS or value in SENTENCES)
+def merged(one: Any, other: Any) -> Any:
+    """Returns an offer with the names and alternatives of both."""
+    if isinstance(one, str):
+        return either(one, other)
+    return {**one, **{name: merged(one[name], each) if name in one else each
+                      for name, each in other.items()}}  # fmt: skip
+
+
+def type_of(value: Any, key: str, words: AbstractSet[str] = WORDS) -> str:
+    is_word = isinstance(value, str) and (key in words or value in SENTENCES)
     return f"'{value}'" if is_word else TYPES[type(value)]
 
 
-def fields(value: Any, path: str = "") -> Dict[str, str]:
+def fields(value: Any, path: str = "", words: AbstractSet[str] = WORDS) -> Dict[str, str]:
     """Returns the JSON types of a value and of everything in it, by path, such as
     `.peers[].port`."""
     inside: List[Any] = []
@@ -42,10 +50,10 @@ def fields(value: Any, path: str = "") -> Dict[str, str]:
     elif isinstance(value, list):
         inside = [(f"{path}[]", each) for each in value]
     else:
-        return {path: type_of(value, path.rpartition(".")[2])}
+        return {path: type_of(value, path.rpartition(".")[2], words)}
     found = {path: "object" if isinstance(value, dict) else "array"}
     for name, each in inside:
-        for deeper, kind in fields(each, name).items():
+        for deeper, kind in fields(each, name, words).items():
             found[deeper] = either(found.get(deeper, ""), kind)
     return found
 

@@ -1,0 +1,133 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Scenarios for the routes of operators, and for the clients of other systems."""
+
+from __future__ import annotations
+
+import asyncio
+import json
+import shlex
+from typing import Dict
+
+from harness import Cluster, Node, aurora, wait_until
+from recorder import TIMEOUT_S, Recorder
+from scenarios_jobs import complete, working
+
+TORRENT = "h" * 20
+
+
+def admin_of(node: Node) -> Dict[str, str]:
+    made = aurora("--json", "--data", node.data, "token", "new", "--can", "admin", "--name", "root")
+    return {"X-Api-Key": json.loads(made)["token"]}
+
+
+async def discovery(record: Recorder, cluster: Cluster) -> None:
+    node = cluster.nodes[0]
+    for name in ("stun", "turn", "web"):
+        node.register(name, [name], metadata={"k": "v"})
+    for target in ("/ready?once", "/v1/ice", "/v1/archetypes", "/v1/keys", "/v1/traefik/web",
+                   "/v1/prometheus?archetype=web", "/discover?archetype=web&health=unknown",
+                   "/v1/peers?contains=web&home=n0&status=live&min_reputation=0",
+                   "/metrics", "/sim"):  # fmt: skip
+        await record.http(node, f"GET {target}")
+    checked = {"peer_id": "checked", "port": int(node.http.rpartition(":")[2]),
+               "check": {"path": "/health"}}  # fmt: skip
+    await record.http(node, "POST /register, with a check", json=checked)
+    listed = (await record.http(node, "GET /v1")).json()["routes"]
+    record.routes["GET /v1"]["routes"] = dict.fromkeys(listed, "listed")
+
+
+async def history(record: Recorder, cluster: Cluster) -> None:
+    """Gives each list of the console's routes an element."""
+    node = cluster.nodes[0]
+    admin = await asyncio.to_thread(admin_of, node)
+    worker, client = await working(record, node, "veteran"), await record.peer(node, "customer")
+    await client.send("ask", id="1", to="veteran", data=1)
+    await complete(worker, "job, to one", data=2)
+    await client.receive("answer, for the history")
+    node.register("gone")
+    node.session.delete(node.url("/v1/peers/gone"), timeout=TIMEOUT_S)
+    await client.request("send", "sent, queued", to="gone", data=1, id="2", wait=True)
+    await client.send("ask", id="3", query="archetype=absent", data=1, wait=True)
+    await client.send("ask", id="4", to="gone", data=1, wait=True)
+    await client.request("heartbeat", "renewed")
+    await asyncio.to_thread(
+        wait_until, lambda: "reputation_hint" in node.get("/v1/peers/veteran").json(), TIMEOUT_S,
+        "the worker has a reputation")  # fmt: skip
+    for target in ("/v1/events", "/v1/history", "/v1/history?seconds=3600", "/v1/usage", "/v1/jobs",
+                   "/v1/why/gone", "/v1/peers/veteran",
+                   "/discover?archetype=veterans&reputation=true"):  # fmt: skip
+        await record.http(node, f"GET {target}", headers=admin)
+
+
+async def administration(record: Recorder, cluster: Cluster) -> None:
+    node, other = cluster.nodes
+    admin = await asyncio.to_thread(admin_of, node)
+    wanted = {"can": ["read", "register:x", "send"], "for_seconds": 60, "name": "ci"}
+    made = (await record.http(node, "POST /v1/tokens", json=wanted, headers=admin)).json()
+    await record.http(node, "POST /v1/tokens, no rights", json={}, headers=admin)
+    await record.http(node, "GET /v1/tokens", headers=admin)
+    await record.http(node, "GET /v1/tokens, no token")
+    bearer = {"Authorization": f"Bearer {made['token']}"}
+    await record.http(node, "GET /v1/tokens, not an administrator", headers=bearer)
+    await record.http(node, "GET /v1/tokens?access_token={id}", id=admin["X-Api-Key"])
+    await record.http(node, "DELETE /v1/tokens/{id}", id=made["id"], headers=admin)
+    await record.http(node, "DELETE /v1/members/n1, alive", headers=admin)
+    await asyncio.to_thread(other.stop)
+    await asyncio.to_thread(wait_until, lambda: node.members()["n1"] != "alive", TIMEOUT_S, "gone")
+    await record.http(node, "DELETE /v1/members/n1", headers=admin)
+    await record.http(node, "DELETE /v1/members/nobody", headers=admin)
+
+
+async def invitations(record: Recorder, cluster: Cluster) -> None:
+    node = cluster.nodes[0]
+    await record.http(node, "GET /install, no invitation")
+    await record.http(node, "GET /install/programs, no invitation")
+    await record.http(node, "POST /v1/accept, malformed", json={"question": "x"})
+    await record.http(node, "POST /v1/accept, unknown invitation", json={"question": "A" * 188})
+    invitation = shlex.split(await asyncio.to_thread(aurora, "invite", "--data", node.data))[-1]
+    await asyncio.to_thread(aurora, "accept", invitation, "--data", cluster.folder / "invited")
+
+
+async def peerjs(record: Recorder, cluster: Cluster) -> None:
+    node = cluster.nodes[0]
+    await record.http(node, "GET /peerjs/id")
+    await record.http(node, "GET /peerjs/peers")
+    one, two = [await record.connect(node, f"/peerjs?key=peerjs&id={name}&token=t")
+                for name in ("one", "two")]  # fmt: skip
+    for client in (one, two):
+        await client.receive("OPEN")
+    await (await record.connect(node, "/peerjs?key=peerjs&id=one&token=other")).receive("ID-TAKEN")
+    await (await record.connect(node, "/peerjs?key=peerjs")).receive("ERROR")
+    await one.send("HEARTBEAT")
+    for kind in ("OFFER", "ANSWER", "CANDIDATE", "LEAVE"):
+        await one.send(kind, dst="two", payload={"sdp": "x"})
+        await two.receive(kind)
+    await one.request("OFFER", "EXPIRE", dst="nobody", payload={"sdp": "x"})
+
+
+async def y_webrtc(record: Recorder, cluster: Cluster) -> None:
+    one, two = [await record.connect(cluster.nodes[0], "/y-webrtc") for _ in range(2)]
+    for client in (one, two):
+        await client.send("subscribe", topics=["room"])
+        await client.request("ping", "pong")
+    await one.send("publish", topic="room", data={"from": "one"})
+    await two.receive("publish")
+    await two.send("unsubscribe", topics=["room"])
+    await two.request("ping", "pong")
+
+
+async def tracker(record: Recorder, cluster: Cluster) -> None:
+    one, two = [await record.connect(cluster.nodes[0], "/tracker") for _ in range(2)]
+    about = {"action": "announce", "info_hash": TORRENT}
+    await one.send(None, **about, peer_id="a" * 20, left=0, event="started", offers=[])
+    await one.receive("announce")
+    offers = [{"offer_id": "o", "offer": {"sdp": "x"}}]
+    await two.send(None, **about, peer_id="b" * 20, left=1, numwant=1, offers=offers)
+    await one.receive("announce, offer", offer_id="o")
+    await one.send(None, **about, peer_id="a" * 20, to_peer_id="b" * 20, offer_id="o",
+                   answer={"sdp": "y"})  # fmt: skip
+    await two.receive("announce, answer", offer_id="o")
+    await one.send(None, action="scrape", info_hash=TORRENT)
+    await one.receive("scrape")
+    await one.send(None, action="scrape")
+    await one.receive("scrape, failure")

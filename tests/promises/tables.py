@@ -1,0 +1,68 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Reads a release's own tables of routes and WebSocket messages from its source, and
+finds what the promises do not cover."""
+
+from __future__ import annotations
+
+import re
+from typing import Callable, Dict, List
+
+from shape import Offer
+
+Tables = Dict[str, List[str]]
+
+ROUTE = re.compile(r'^    X\(CAN_(\w+).*, "(.*)", \w+\)', re.M)
+# A line of the table in connect_types.c: the type of a request, and of its response, if any.
+REQUEST = re.compile(r'^    \{"([\w-]+)", \w+, (?:"([\w-]+)"|NULL), \w+\},', re.M)
+TYPE_WRITTEN = re.compile(r'writer_put_string\(&json, "type",([^;]*);|\\"type\\":\\("\w+)\\"')
+WRITERS = ("connect.c", "connect_work.c", "connect_moving.c")
+# Types that /v1/connect passes on from watches and groups, whose code has no table of them.
+PASSED_ON = ["snapshot", "resumed", "up", "update", "down", "home", "keep-alive", "missed"]
+REQUEST_LINE = re.compile(r"(?:[a-z]+ )?([A-Z]+ [^ ?]+?),?(?:[ ?]|$)")
+
+# Routes that have no successful response in released.json, and why. Their errors are promised.
+ONLY_ERRORS = {
+    "GET /peerjs/peers": "always refuses",
+    "GET /install": "needs the static build; test_invite.py",
+    "GET /install/programs": "needs the static build; test_invite.py",
+    "POST /v1/accept": "is encrypted; the scenario `invitations` calls it through `aurora accept`",
+}
+
+
+def take(read: Callable[[str], str]) -> Tables:
+    """`read` returns the text of one of the release's source files."""
+    requests = REQUEST.findall(read("node/connect/connect_types.c"))
+    written = TYPE_WRITTEN.findall("".join(read(f"node/connect/{name}") for name in WRITERS))
+    others = re.findall(r'"([\w-]+)"', " ".join(f'{one}{other}"' for one, other in written))
+    return {
+        "routes": [" ".join(route) for route in ROUTE.findall(read("node/app/routes.h"))],
+        "requests": [request for request, _ in requests],
+        "messages": sorted({*(response for _, response in requests), *others, *PASSED_ON} - {""}),
+    }
+
+
+def statuses(route: str, promised: Offer) -> List[int]:
+    """Returns the statuses of all promised responses of a route."""
+    pattern = re.escape(route).replace(r"/\{path\}", "/.*")
+    pattern = re.sub(r"\\\{.*?\\\}", "[^/]+", pattern)
+    return [
+        int(response["status"])
+        for request, response in {**promised["answers"], **promised["routes"]}.items()
+        if re.fullmatch(pattern, REQUEST_LINE.findall(request)[0])
+    ]
+
+
+def uncovered(tables: Tables, promised: Offer) -> List[str]:
+    """Returns a line for each route, message or MCP tool of the release that nothing promises."""
+    lines = [f"scenario {name}: {outcome}" for name, outcome in promised["scenarios"].items()
+             if outcome != "completed"]  # fmt: skip
+    for route in tables["routes"]:
+        if not any(status < 300 or route in ONLY_ERRORS for status in statuses(route, promised)):
+            lines.append(f"route {route}")
+    connect = promised["websockets"]["/v1/connect"]
+    received = {title.partition(",")[0] for title in connect["received"]}
+    lines += [f"request {name}" for name in tables["requests"] if name not in connect["sent"]]
+    lines += [f"message {name}" for name in tables["messages"] if name not in received]
+    tools = promised["routes"]["POST /mcp/ada, tools/list"]["tools"]
+    return lines + [f"MCP tool {name}" for name in tools
+                    if f"POST /mcp/ada, tools/call {name}" not in promised["routes"]]  # fmt: skip
