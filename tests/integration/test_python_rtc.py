@@ -14,6 +14,7 @@ from python_stage import no_thread_is_left, unused_port
 from aurora_p2p import AsyncAuroraP2PClient, AuroraLinkError
 
 pytest.importorskip("aiortc", reason="aiortc is not installed (.ci/packages test)")
+call = pytest.importorskip("aurora_p2p.call")
 
 pytestmark = pytest.mark.usefixtures("own_network")
 
@@ -83,6 +84,46 @@ async def test_what_was_sent_arrives_though_the_channel_and_the_client_are_close
             else:
                 await one.close()
             assert len([message async for message in answering]) == 40, close
+
+
+def pause(channel):
+    """Holds back the channel's incoming packets until release() is called. Returns release()."""
+    transport = channel.raw.transport
+    handle, released = transport._handle_data, asyncio.Event()
+
+    async def handle_later(data):
+        await released.wait()
+        await handle(data)
+
+    transport._handle_data = handle_later
+    return released.set
+
+
+async def test_close_waits_for_a_slow_recipient(cluster):
+    """A busy machine has the same effect as this pause, which is longer than the time that close()
+    allows for signalling."""
+    async with peers(cluster.start(2), "one", "two") as (one, two):
+        channel = await one.connect("two")
+        answering = await two.called.get()
+        asyncio.get_running_loop().call_later(call.CLOSING_MAX_S + 0.5, pause(answering))
+        for _ in range(4):
+            await channel.send(b"x" * 65536)
+        await one.close()
+        assert channel.raw.readyState == "closed"
+        assert len([message async for message in answering]) == 4
+
+
+async def test_close_gives_up_on_a_recipient_that_receives_nothing(cluster, monkeypatch):
+    monkeypatch.setattr("aurora_p2p.call.STALLED_MAX_S", 0.2)
+    async with peers(cluster.start(2), "one", "two") as (one, two):
+        channel = await one.connect("two")
+        answering = await two.called.get()
+        release = pause(answering)
+        await channel.send("never acknowledged")
+        await one.close()
+        assert channel.raw.readyState == "closed"
+        release()
+        assert [message async for message in answering] in ([], ["never acknowledged"])
 
 
 async def test_two_who_call_at_once_share_one_connection(cluster):

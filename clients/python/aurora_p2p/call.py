@@ -28,7 +28,10 @@ if TYPE_CHECKING:
 # Timeout for gathering ICE candidates. Allows for an unresponsive STUN server, which delays this by
 # 5 s, but not for an unresponsive TURN server, which would take far longer.
 GATHERING_MAX_S = 7.0
-CLOSING_MAX_S = 2.0
+CLOSING_MAX_S = 2.0  # how long closing waits for signalling messages
+# Closing waits for sent data as long as the other peer keeps acknowledging some. This limit for a
+# pause allows for several retransmissions, which are at least 1 s apart.
+STALLED_MAX_S = 10.0
 
 Signal = Mapping[str, Any]
 Server = Mapping[str, Any]
@@ -201,19 +204,27 @@ class Call:
         if self._is_ended:
             return
         self._is_ended = True
+        try:
+            await self._finish(why, is_told)
+        finally:
+            if self._connection is not None:
+                await self._connection.close()
+
+    async def _finish(self, why: AuroraError | None, is_told: bool) -> None:
+        """Waits until sent data has arrived, fails pending connect() calls, and notifies the other
+        peer."""
         if why is None:
-            await asyncio.gather(*(channel.arrived() for channel in self._channels))
+            await asyncio.gather(*(channel.arrived(STALLED_MAX_S) for channel in self._channels))
         for opening in self._openings:
             if not opening.done():
                 opening.set_exception(why or AuroraLinkError(f"{self.peer_id}: closed"))
         if is_told:
             try:
-                await self._calls.say(self.peer_id, self.session, end=str(why or "closed"))
-            except AuroraError as error:
+                saying = self._calls.say(self.peer_id, self.session, end=str(why or "closed"))
+                await wait_for(saying, CLOSING_MAX_S)
+            except (AuroraError, asyncio.TimeoutError) as error:
                 # Harmless: the other peer notices anyway that the connection has closed.
-                log.info("%s: %s", self.peer_id, error)
-        if self._connection is not None:
-            await self._connection.close()
+                log.info("%s: %r", self.peer_id, error)
 
 
 def _key(sdp: str) -> str:
@@ -235,6 +246,7 @@ class Calls:
     # One lock per peer, to handle its signalling messages one at a time and in order.
     _turns: MutableMapping[str, asyncio.Lock] = field(default_factory=weakref.WeakValueDictionary)
     _tasks: set[asyncio.Task[None]] = field(default_factory=set)
+    _endings: set[asyncio.Task[None]] = field(default_factory=set)  # tasks that run Call.end()
     _is_closed: bool = False
 
     # --- Methods that Call uses ---
@@ -263,12 +275,13 @@ class Calls:
     def end(self, call: Call, why: AuroraError | None = None, is_told: bool = True) -> None:
         if self._calls.get(call.peer_id) is call:
             del self._calls[call.peer_id]
-        self._begin_task(call.end(why, is_told))
+        self._begin_task(call.end(why, is_told), self._endings)
 
-    def _begin_task(self, work: Coroutine[Any, Any, None]) -> None:
+    @staticmethod
+    def _begin_task(work: Coroutine[Any, Any, None], tasks: set[asyncio.Task[None]]) -> None:
         task = asyncio.ensure_future(work)
-        self._tasks.add(task)
-        task.add_done_callback(self._tasks.discard)
+        tasks.add(task)
+        task.add_done_callback(tasks.discard)
 
     # --- Outgoing calls ---
 
@@ -323,7 +336,7 @@ class Calls:
     def hear(self, sender: str, signal: Signal) -> None:
         """Handles a signalling message from another peer."""
         if not self._is_closed:
-            self._begin_task(self._hear(sender, signal))
+            self._begin_task(self._hear(sender, signal), self._tasks)
 
     async def _hear(self, sender: str, signal: Signal) -> None:
         async with self._turn(sender):
@@ -364,9 +377,11 @@ class Calls:
     async def close(self) -> None:
         """Closes all connections, notifies the other peers, and refuses new connections."""
         self._is_closed = True
-        for call in list(self._calls.values()):
-            self.end(call)
-        if self._tasks:
+        if self._tasks:  # these may still add calls
             await asyncio.wait(set(self._tasks), timeout=CLOSING_MAX_S)
         for task in self._tasks:
             task.cancel()
+        for call in list(self._calls.values()):
+            self.end(call)
+        if self._endings:
+            await asyncio.wait(set(self._endings))

@@ -4,6 +4,7 @@
 from __future__ import annotations
 
 import asyncio
+import math
 from typing import Any, Callable
 
 from .errors import AuroraArgumentError, AuroraLinkError
@@ -77,20 +78,28 @@ class Channel:
         await self.arrived()
         self.raw.close()
 
-    async def arrived(self) -> None:
+    async def arrived(self, stalled_max_s: float = math.inf) -> None:
         """Waits until the other peer has received everything that was sent, or the channel is
-        closed.
+        closed, or the backlog has not shrunk for `stalled_max_s` seconds.
 
         This is needed because aiortc's close() drops what is still in its queues."""
-        while self.raw.readyState == "open" and self._is_waiting():
+        least, stalled_s = math.inf, 0.0
+        while self.raw.readyState == "open" and stalled_s < stalled_max_s:
+            backlog = self._unacknowledged_bytes()
+            if backlog == 0:
+                return
+            # Counts checks instead of reading the clock: while the event loop is blocked, it cannot
+            # receive acknowledgements, and that is not the other peer's fault.
+            least, stalled_s = (backlog, 0.0) if backlog < least else (least, stalled_s + LOOK_S)
             await asyncio.sleep(LOOK_S)
 
-    def _is_waiting(self) -> bool:
+    def _unacknowledged_bytes(self) -> int:
         transport = self.raw.transport
-        return self.raw.bufferedAmount > 0 or any(
-            chunk.stream_id == self.raw.id
+        return int(self.raw.bufferedAmount) + sum(
+            len(chunk.user_data)
             for queue in ("_outbound_queue", "_sent_queue")
             for chunk in getattr(transport, queue, ())
+            if chunk.stream_id == self.raw.id
         )
 
     def end(self) -> None:
