@@ -315,8 +315,11 @@ export class Life extends Peer {
   /* Sends heartbeats over plain HTTP until it is time to try a WebSocket again. */
   async #beat(signal) {
     while (!signal.aborted && !this.nodes.mayOpen) {
-      const ms = Math.min(this.heartbeatMs, (this.ttlSeconds * 1000) / 3)
+      const usualMs = Math.min(this.heartbeatMs, (this.ttlSeconds * 1000) / 3)
         * (1 - EARLY * Math.random());
+      /* Without a WebSocket, the peer gets no messages and outlives its page. So do not postpone
+       * the next attempt until a heartbeat is due. */
+      const ms = Math.min(usualMs, this.nodes.mayOpenInMs + 1);
       this.#beatAt = Date.now() + ms;
       await pause(ms, signal);
       if (!signal.aborted) await this.heartbeat();

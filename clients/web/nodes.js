@@ -149,6 +149,11 @@ export class Nodes extends Emitter {
     return Date.now() >= this.#refusedUntil;
   }
 
+  /** Milliseconds until `mayOpen` becomes true. */
+  get mayOpenInMs() {
+    return Math.max(0, this.#refusedUntil - Date.now());
+  }
+
   /** The WebSocket that all groups share, or undefined if there is none. */
   get ofGroups() {
     return [...this.#sockets].find(({ uses }) => uses.has('groups'));

@@ -18,9 +18,15 @@ def headless_chromium():
 
 
 @contextlib.contextmanager
-def served(folder, port=0):
+def served(folder, port=0, on_request=lambda: None):
     """Serves a folder with a plain web server. Yields its URL."""
-    handler = functools.partial(http.server.SimpleHTTPRequestHandler, directory=folder)
+
+    class Handler(http.server.SimpleHTTPRequestHandler):
+        def do_GET(self):
+            on_request()
+            super().do_GET()
+
+    handler = functools.partial(Handler, directory=folder)
     with http.server.ThreadingHTTPServer(("127.0.0.1", port), handler) as server:
         threading.Thread(target=server.serve_forever, daemon=True).start()
         try:

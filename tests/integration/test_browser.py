@@ -6,6 +6,7 @@ The scenarios are in tests/browser/. This file starts and kills the nodes.
 
 import pathlib
 import socket
+import threading
 import time
 
 import pytest
@@ -188,7 +189,11 @@ if (self === top) document.body.append(Object.assign(document.createElement('ifr
 def test_a_peer_ends_with_its_browser(cluster, tmp_path):
     node = cluster.add("n0")
     (tmp_path / "page.html").write_text(TWO_THAT_ARE_ONE % {"node": node.url("")})
-    with pages.served(tmp_path) as url, pages.shown(f"{url}/page.html", tmp_path):
+    requested = threading.Event()
+    server = pages.served(tmp_path, on_request=requested.set)
+    with server as url, pages.shown(f"{url}/page.html", tmp_path):
+        # Chromium's own start takes most of the time on a busy machine, and is not under test.
+        assert requested.wait(START_TIMEOUT_S), "Chromium has started"
         harness.wait_until(lambda: node.metric("aurora_http_connects") == 2, 20, "both are there")
         harness.wait_until(lambda: len(node.peers()) == 1, 5, "they are one peer")
     harness.wait_until(lambda: not node.peers(), 5, "the browser was ended")

@@ -113,6 +113,14 @@ testOf('where no WebSocket goes, requests and an event stream do, until one is t
   assert.deepEqual(told(events, 'unknown'), []);
 });
 
+testOf('after a failed WebSocket, the next attempt does not wait for a heartbeat', async (keep) => {
+  const proxy = keep(await proxyOf(nodes.n0));
+  proxy.letsUpgrade = false; /* the same happens if a busy browser needs 3 s to open it */
+  keep(await staying({ endpoints: proxy.url, heartbeatMs: 600000, ttlSeconds: 3600 }));
+  proxy.letsUpgrade = true;
+  await until(() => proxy.upgrades === 1, 'a WebSocket', 20000);
+});
+
 testOf('who writes while the nodes stop, one after the other, notices nothing', async (keep) => {
   const writer = keep(await staying());
   const reader = keep(await staying({ endpoints: nodes.n2 }));
