@@ -144,8 +144,14 @@ void connect_check_lease(struct connect *connect)
         return;
     }
     statement_record_of(peer->record, &record);
-    if (!lease_fits(connect, &record))
+    if (!lease_fits(connect, &record)) {
         connect_lose(connect, RESULT_WRONG_TOKEN);
+    } else if (view_home_of(view, peer)->tag != connect->home) {
+        /* Another node's registration has won before ours was answered, so peer_changed() has not
+         * seen this connection. The new home must still learn of it. */
+        connect->home = view_home_of(view, peer)->tag;
+        connect_renew_soon(connect);
+    }
 }
 
 /* Handles the end of a peer. If it expired or was deregistered, tells its clients. If only the node

@@ -7,7 +7,7 @@ import json
 import requests
 import websockets
 
-from harness import left_open
+from harness import left_open, wait_until
 import python_stage  # noqa: F401  (makes aurora_p2p importable)
 from aurora_p2p.identity import Identity, signed
 
@@ -83,6 +83,9 @@ async def test_a_peer_is_written_to_where_its_last_connection_is(cluster):
     for client in same:
         await client.say("register", peer_id="same", port=0, protect=False)
         await client.hears("registered")
+        # Two registrations in the same millisecond, at nodes that do not know of each other's, are
+        # concurrent: the node with the higher id wins, not the later registration.
+        wait_until(lambda: "same" in nodes[1].peers(), TIMEOUT_S, "node 1 knows the peer")
     await same[0].hears("renewed")  # node 0 has learned that the peer's home is now node 1
     await same[1].socket.close()
     await writer.say("send", to="same", data="hello")

@@ -500,6 +500,24 @@ Test(connect, a_new_home_hears_at_once_that_the_peer_is_kept_here)
     bridge_command_free(command);
 }
 
+/* If both nodes register the peer at the same time, the other's record can win before the client
+ * has its response. */
+Test(connect, a_home_that_wins_during_the_registration_is_told_of_the_connection)
+{
+    struct gossip_command *command;
+
+    frame_say_text(conn, REGISTER ",\"protect\":false}");
+    stage_obey(stage);
+    stage_peer(stage, STAGE_OTHER, "p", "a", "{}");
+    cr_assert(strstr(frames_now(conn), "\"type\":\"registered\"") != NULL);
+    cr_assert_not_null(command = stage_command(stage));
+    cr_assert(command->kind == GOSSIP_TELL_HOME);
+    bridge_command_free(command);
+    cr_assert_not_null(command = stage_command(stage));
+    cr_assert(command->kind == GOSSIP_TELL_HOST && command->note.node == STAGE_OTHER);
+    bridge_command_free(command);
+}
+
 /* Delivers a message in which the other node says whether it has a connection for the peer "p". */
 static void hear_from_elsewhere(const char *text)
 {
