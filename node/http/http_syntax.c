@@ -36,7 +36,7 @@ enum place {
     IN_METHOD,
     IN_TARGET,
     IN_VERSION, /* and the rest of the start line */
-    AT_LINE,    /* the start of the first header line or trailer line */
+    AT_LINE,    /* the start of a header line or trailer line that cannot be a fold */
     IN_NAME,
     IN_VALUE,
     AFTER_VALUE, /* the library has not seen the line end yet, since the next line may be a fold */
@@ -330,7 +330,28 @@ static size_t syntax_read_version(struct http_syntax *syntax, const char *data, 
     return syntax_pass(syntax, data, at);
 }
 
-static size_t syntax_read_line_start(struct http_syntax *syntax, const char *data)
+/* Returns the length of the leading header lines that are complete, regular and not folded. Nearly
+ * all are, and passing them together saves several calls of the library for each. */
+static size_t count_regular_lines(const char *data, size_t len)
+{
+    size_t start = 0;
+
+    while (data[start] != 'T' && data[start] != 't') {
+        size_t at = start + count_visible(data + start, len - start, ':');
+
+        if (at == len || data[at] != ':')
+            break;
+        while (at < len && !syntax_is_control(data[at]))
+            at++;
+        if (len - at < 3 || data[at] != '\r' || data[at + 1] != '\n' ||
+            syntax_is_blank(data[at + 2]))
+            break;
+        start = at + 2;
+    }
+    return start;
+}
+
+static size_t syntax_read_line_start(struct http_syntax *syntax, const char *data, size_t len)
 {
     if (syntax->place == AFTER_VALUE && syntax_is_blank(data[0])) {
         syntax->place = IN_VALUE; /* joins a folded line (RFC 9112, section 5.2) */
@@ -338,6 +359,10 @@ static size_t syntax_read_line_start(struct http_syntax *syntax, const char *dat
     }
     if (syntax->place == AFTER_VALUE)
         syntax_pass(syntax, "\r\n", 2);
+    syntax->place = AT_LINE;
+    size_t regular = syntax->has_head ? 0 : count_regular_lines(data, len);
+    if (regular > 0)
+        return syntax_pass(syntax, data, regular);
     syntax->place = IN_NAME;
     syntax->is_after_gap = false;
     /* Changing the first letter hides Transfer-Encoding and all trailers from the library. */
@@ -402,7 +427,7 @@ static size_t syntax_read_text(struct http_syntax *syntax, const char *data, siz
     case IN_TARGET: return syntax_read_target(syntax, data, len);
     case IN_VERSION: return syntax_read_version(syntax, data, len);
     case AT_LINE:
-    case AFTER_VALUE: return syntax_read_line_start(syntax, data);
+    case AFTER_VALUE: return syntax_read_line_start(syntax, data, len);
     case IN_NAME: return syntax_read_name(syntax, data, len);
     case IN_VALUE: return syntax_read_value(syntax, data, len);
     default: return syntax_read_chunk_line(syntax, data);
