@@ -201,6 +201,16 @@ static uint64_t remaining_ms(const struct gossip *g, const struct record *record
     return left_ms > ttl_ms / RENEW_DIVISOR ? left_ms : ttl_ms / RENEW_DIVISOR;
 }
 
+/* Has the host program remove a lease from its snapshot. Otherwise the lease would return after the
+ * next restart, if by then nobody remembers what superseded it. The snapshot has one entry per
+ * peer, so this must not be done if the peer has a new lease here. */
+static void report_superseded(struct gossip *g, const struct restored_lease *lease)
+{
+    if (registry_peer(g, restored_peer_id(lease))->lease == NULL)
+        event_push(g, (struct gossip_event){.kind = GOSSIP_EVENT_LEASE_END,
+                                            .heartbeat.record = blob_retain(lease->record)});
+}
+
 /* Signs the lease again if it is still valid, and removes it from the array. The seq stays the
  * same, because with a higher one, the record would override changes that the client is making on
  * another node. */
@@ -210,7 +220,9 @@ static void reissue_one(struct gossip *g, struct restored_lease *lease)
     statement_record_of(lease->record, &record);
     assert(record.home == g->tag);
     uint64_t runs_ms = remaining_ms(g, &record, lease->heartbeat_ms);
-    if (runs_ms > 0 && still_holds(g, &record))
+    if (!still_holds(g, &record))
+        report_superseded(g, lease);
+    else if (runs_ms > 0)
         lease_issue(g, &record, runs_ms, lease->heartbeat_ms);
     restored_remove(g, lease);
 }

@@ -102,7 +102,9 @@ static void lease_ended(struct world *world, size_t node, const struct gossip_ev
     struct record record;
     struct gossip_log_info log;
 
+    /* A restored lease that was superseded ends without a deletion in the log of its old epoch. */
     if (!statement_read_record(blob_span(event->heartbeat.record), &record) ||
+        record.epoch != world->nodes[node].epoch ||
         !gossip_log_find(core, record.home, record.epoch, &log))
         return;
     size_t peer = intern_add(&world->peer_ids, record.peer.peer_id);
