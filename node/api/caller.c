@@ -11,6 +11,7 @@
 #include "node/api/api_answer.h"
 #include "node/api/origin.h"
 #include "node/api/token.h"
+#include "node/http/http_query.h"
 
 #define PARAMETER "access_token="
 
@@ -21,40 +22,28 @@ static const char *const names[] = {
 
 /* --- Finding the token --- */
 
-static const uint8_t *parameter_find(struct span query)
-{
-    const uint8_t *end = query.data + query.len, *at = query.data;
-
-    while ((size_t)(end - at) >= sizeof PARAMETER - 1) {
-        if (memcmp(at, PARAMETER, sizeof PARAMETER - 1) == 0)
-            return at;
-        if ((at = memchr(at, '&', (size_t)(end - at))) == NULL)
-            break;
-        at++;
-    }
-    return NULL;
-}
-
-/* Removes the access token from the query and returns it. The token needs no decoding, because it
- * contains only characters that are valid in a URL. */
+/* Removes every access token from the query, and returns the first. The token needs no decoding,
+ * because it contains only characters that are valid in a URL. */
 static struct span token_from_query(struct http_request *request, struct buffer *room)
 {
-    const uint8_t *query = request->query.data, *end = query + request->query.len;
-    const uint8_t *at = parameter_find(request->query);
+    const size_t name_len = sizeof PARAMETER - 1;
+    struct span rest = request->query, found = span_of(NULL, 0);
 
-    if (at == NULL)
-        return span_of(NULL, 0);
-    const uint8_t *token = at + sizeof PARAMETER - 1;
-    const uint8_t *rest = memchr(token, '&', (size_t)(end - token));
-    struct span found = span_of(token, (size_t)((rest != NULL ? rest : end) - token));
-    size_t before = (size_t)(at - query), behind = rest != NULL ? (size_t)(end - rest - 1) : 0;
-
-    if (behind == 0 && before > 0)
-        before--; /* also remove the "&" before the parameter */
+    if (memmem(rest.data, rest.len, PARAMETER, name_len) == NULL)
+        return found;
     buffer_clear(room);
-    buffer_add(room, query, before);
-    buffer_add(room, rest != NULL ? rest + 1 : end, behind);
-    request->query = buffer_span(room);
+    while (rest.len > 0) {
+        struct span one = take_until(&rest, '&');
+
+        if (one.len < name_len || memcmp(one.data, PARAMETER, name_len) != 0) {
+            buffer_add(room, "&", room->len > 0);
+            buffer_add_span(room, one);
+        } else if (found.data == NULL) {
+            found = span_of(one.data + name_len, one.len - name_len);
+        }
+    }
+    if (found.data != NULL)
+        request->query = buffer_span(room);
     return found;
 }
 
@@ -397,18 +386,33 @@ static bool caller_may_use_name(struct api *api, struct http_exchange *exchange,
     return false;
 }
 
-bool caller_may_read_as(struct api *api, struct http_exchange *exchange,
-                        const struct caller *caller, struct span peer_id, struct span lease_token)
+/* `may_challenge`: answers a missing lease token with 401 instead of 403. */
+static bool caller_may_act_as(struct api *api, struct http_exchange *exchange,
+                              const struct caller *caller, struct span peer_id,
+                              struct span lease_token, bool may_challenge)
 {
     if (!caller_may_use_name(api, exchange, caller, peer_id))
         return false;
     if (token_fits_lease(api, peer_id, lease_token))
         return true;
-    api_error_about(api, exchange, (struct api_answer){.status = 403},
-                    "from: this peer belongs to another client; show its lease token, or take "
-                    "another name",
-                    peer_id);
+    if (may_challenge && lease_token.len == 0)
+        api_error_about(api, exchange, (struct api_answer){.status = 401, .headers = WANTS_TOKEN},
+                        "token: this peer is protected; send its lease token as \"Authorization: "
+                        "Bearer <token>\"",
+                        peer_id);
+    else
+        api_error_about(api, exchange, (struct api_answer){.status = 403},
+                        "from: this peer belongs to another client; show its lease token, or take "
+                        "another name",
+                        peer_id);
     return false;
+}
+
+bool caller_may_read_as(struct api *api, struct http_exchange *exchange,
+                        const struct caller *caller, struct span peer_id, struct span lease_token)
+{
+    return caller_may_act_as(api, exchange, caller, peer_id, lease_token,
+                             !caller->omits_scope_challenge);
 }
 
 bool caller_may_be(struct api *api, struct http_exchange *exchange, const struct caller *caller,
@@ -416,7 +420,7 @@ bool caller_may_be(struct api *api, struct http_exchange *exchange, const struct
 {
     if (caller_token_id(api, caller)[0] != '\0' && claims_name_peer(caller->claims, peer_id))
         return caller_may_use_name(api, exchange, caller, peer_id);
-    return caller_may_read_as(api, exchange, caller, peer_id, lease_token);
+    return caller_may_act_as(api, exchange, caller, peer_id, lease_token, false);
 }
 
 /* --- Recipients --- */

@@ -33,7 +33,8 @@ struct caller {
      * a page, so it must not be able to make an agent act. A page with an access token is no
      * stranger, provided that --cors-origin lets it change data. */
     bool is_stranger;
-    /* Leaves WWW-Authenticate out of a 403, on which MCP clients would start an OAuth login. */
+    /* Leaves WWW-Authenticate out of a 403, and answers a missing lease token with 403, not 401.
+     * MCP clients would start an OAuth login on either. */
     bool omits_scope_challenge;
 };
 

@@ -215,7 +215,7 @@ void connect_ask_job(struct connect *connect, struct http_exchange *exchange,
 
     buffer_init(&query, JOB_QUERY_MAX_BYTES);
     if (connect_take_id(connect, exchange, message) &&
-        caller_may(api, exchange, &caller, RIGHT_SEND) && api_is_ready(api, exchange) &&
+        caller_may(api, exchange, &caller, RIGHT_SEND_SOME) && api_is_ready(api, exchange) &&
         caller_rate_ok(api, exchange, &caller, RATE_MESSAGES) &&
         read_whom(connect, exchange, message, &query, &ask.is_for_all) &&
         read_number(connect, exchange, message, "timeout_ms", JOB_PATIENCE_MAX_MS,

@@ -76,6 +76,7 @@ void http_exchange_free(struct http *http, struct http_exchange *exchange)
         exchange->receipt->done(exchange->receipt, false);
     if (exchange->attachment_free != NULL)
         exchange->attachment_free(exchange);
+    mem_free(exchange->note);
     shared_text_release(exchange->body);
     http_budget_release(http, exchange->conn->client, exchange->held_bytes);
     http_parts_free(exchange->parts);

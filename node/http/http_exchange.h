@@ -50,6 +50,7 @@ struct http_exchange {
      */
     void *attachment;
     void (*attachment_free)(struct http_exchange *);
+    void *note; /* what a route must remember about the request; freed with mem_free */
     /* Set if the request causes work elsewhere, such as a worker's job. The request is then
      * cancelled if the client closes its side before the answer begins. Other requests are still
      * answered. */

@@ -18,6 +18,7 @@
 #include "node/urls/routes.h"
 #include "node/urls/url_answer.h"
 #include "node/urls/url_headers.h"
+#include "node/urls/url_redirect.h"
 
 static const struct job_reply_functions reply_functions = {
     .answer = url_answer, .part = url_answer_part, .has_read = http_answer_is_read};
@@ -92,6 +93,34 @@ static bool wants_websocket(const struct api_call *call)
     return handshake_check(call->request, call->exchange->is_http10).status == 0;
 }
 
+/* Remembers what url_answer needs to check a redirect. `headers` are those for the worker, which
+ * say how the client sees this node if there is a proxy. */
+static void url_note_scope(const struct api *api, const struct api_call *call, struct span headers)
+{
+    const struct span *sent = call->request->headers;
+    struct url_scope scope = {
+        .host = sent[HEADER_HOST],
+        .has_token = call->caller.claims != NULL &&
+                     (sent[HEADER_API_KEY].len > 0 || sent[HEADER_AUTHORIZATION].len > 0)};
+    struct span name, value;
+
+    while (job_header_next(&headers, &name, &value))
+        if (span_equal(name, span_of_text("x-forwarded-host")))
+            scope.public_host = value;
+        else if (span_equal(name, span_of_text("x-forwarded-prefix")))
+            scope.prefix = value;
+        else if (span_equal(name, span_of_text("x-forwarded-proto")))
+            scope.is_https = span_equal(value, span_of_text("https"));
+    /* A proxy may name the prefix of the whole node, below which are all of its routes. */
+    struct span own = span_of_text(api->options.http_url);
+    if (own.len >= scope.prefix.len &&
+        span_equal(span_of(own.data + own.len - scope.prefix.len, scope.prefix.len), scope.prefix))
+        scope.prefix = prefix_of(call);
+    for (size_t i = 0; i < call->path.len; i++)
+        scope.depth += call->path.data[i] == '/';
+    call->exchange->note = url_scope_copy(&scope);
+}
+
 static void url_pass_on(struct api *api, const struct api_call *call, struct span query,
                         bool repeats)
 {
@@ -125,6 +154,7 @@ static void url_pass_on(struct api *api, const struct api_call *call, struct spa
     content.path = url_target(&target, call);
     if (url_request_headers(&headers, request, api->options.http_url, prefix_of(call))) {
         content.headers = buffer_span(&headers);
+        url_note_scope(api, call, content.headers);
         if (query.data[0] != '=' && model_list_is_asked(api, call))
             model_list_begin(api, call, query, &content);
         else

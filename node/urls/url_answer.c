@@ -5,11 +5,14 @@
  * browser, or to inject a second response into the connection. */
 #include "node/urls/url_answer.h"
 
+#include <strings.h>
+
 #include "gossip/base/text.h"
 #include "node/base/digits.h"
 #include "node/http/http_query.h"
 #include "node/jobs/job_request.h"
 #include "node/urls/url_headers.h"
+#include "node/urls/url_redirect.h"
 
 /* Keeps browsers from running a worker's answer as a page of this node, and other sites from
  * embedding it. */
@@ -42,6 +45,24 @@ static struct span answer_type(const struct job_content *content)
                                         : span_of("", 0);
 }
 
+static bool is_unsafe_location(const struct http_exchange *exchange, struct span name,
+                               struct span value)
+{
+    return name.len == 8 && strncasecmp((const char *)name.data, "location", 8) == 0 &&
+           (exchange->note == NULL || !url_redirect_is_safe(exchange->note, value));
+}
+
+/* Returns true if the answer is a redirect that the client must not follow. */
+static bool answer_misleads(const struct http_exchange *exchange, const struct job_content *content)
+{
+    struct span headers = content->headers, name, value;
+
+    while (content->status / 100 == 3 && job_header_next(&headers, &name, &value))
+        if (is_unsafe_location(exchange, name, value))
+            return true;
+    return false;
+}
+
 static void put_answer_headers(struct api *api, struct http_exchange *exchange,
                                const struct job_content *content)
 {
@@ -55,7 +76,8 @@ static void put_answer_headers(struct api *api, struct http_exchange *exchange,
         (void)put_header(exchange, span_of_text("Aurora-Peer"), buffer_span(&api->scratch));
     }
     while (job_header_next(&headers, &name, &value))
-        if (url_answer_header_passes(name) && !put_header(exchange, name, value))
+        if (url_answer_header_passes(name) && !is_unsafe_location(exchange, name, value) &&
+            !put_header(exchange, name, value))
             break;
     api_put_origin(api, exchange);
     HTTP_PUT_LINE(exchange, "Access-Control-Expose-Headers: *");
@@ -75,6 +97,22 @@ static uint64_t answer_length(const struct job_content *content)
     return HTTP_LENGTH_UNKNOWN;
 }
 
+/* Sends a complete error as a body of known length. http_answer_add then drops the worker's body,
+ * so the job can end in the usual way. */
+static void refuse_redirect(struct api *api, struct http_exchange *exchange)
+{
+    static const char error[] =
+        "{\"error\":\"Location: the peer redirects outside its own path. It may not lead to the "
+        "node's other routes, or to another server if the request has a token in a header\"}\n";
+
+    http_answer_begin(exchange, 502);
+    http_answer_pass_on(exchange, sizeof error - 1);
+    HTTP_PUT_LINE(exchange, "Content-Type: application/json");
+    api_put_origin(api, exchange);
+    http_answer_end(exchange);
+    (void)http_answer_add(exchange, span_of_text(error));
+}
+
 /* Sends the status and headers. A status below 200 is replaced with 502, except for 101 if the
  * client has asked for a WebSocket. */
 static void answer_begin(struct api *api, struct http_exchange *exchange,
@@ -82,6 +120,10 @@ static void answer_begin(struct api *api, struct http_exchange *exchange,
 {
     unsigned status = content->status == 0 ? 200 : content->status < 200 ? 502 : content->status;
 
+    if (answer_misleads(exchange, content)) {
+        refuse_redirect(api, exchange);
+        return;
+    }
     if (content->status == 101 && exchange->may_switch) {
         http_answer_begin(exchange, 101);
         http_answer_switch(exchange, job_request_hear);

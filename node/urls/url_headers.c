@@ -5,6 +5,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "node/api/caller.h"
 #include "node/http/http_list.h"
 #include "node/http/http_query.h"
 
@@ -147,6 +148,28 @@ static void write_header(struct buffer *lines, struct url_headers *list, size_t 
     buffer_add_text(lines, "\n");
 }
 
+static bool text_has(struct span text, struct span part)
+{
+    return part.len > 0 && text.len >= part.len &&
+           memmem(text.data, text.len, part.data, part.len) != NULL;
+}
+
+/* Returns true if a header would show the worker an access token: in a URL, as Referer and a
+ * proxy's X-Original-URI do, or as a copy, since some clients send their key in several headers. */
+static bool value_has_token(struct span value, struct span token)
+{
+    return text_has(value, span_of_text("access_token=")) || text_has(value, token);
+}
+
+static struct span request_token(const struct http_request *request)
+{
+    struct span token = request->headers[HEADER_API_KEY].len > 0 ? request->headers[HEADER_API_KEY]
+                                                                 : caller_bearer(request);
+
+    return token.len > 0 && jws_is_one((const char *)token.data, token.len) ? token
+                                                                            : span_of("", 0);
+}
+
 bool url_request_headers(struct buffer *lines, const struct http_request *request,
                          const char *own_url, struct span prefix)
 {
@@ -163,6 +186,10 @@ bool url_request_headers(struct buffer *lines, const struct http_request *reques
         !headers_add_lines(&list, request->headers[HEADER_REST], connection) ||
         !headers_add_forwarded(&list, request, own_url, prefix))
         return false;
+    struct span token = request_token(request);
+    for (size_t i = 0; i < list.count; i++)
+        if (value_has_token(list.all[i].value, token))
+            list.all[i].name.len = 0;
     for (size_t i = 0; i < list.count; i++)
         if (list.all[i].name.len > 0)
             write_header(lines, &list, i);
@@ -193,11 +220,16 @@ bool url_answer_header_passes(struct span name)
         "Reporting-Endpoints",
         "Use-As-Dictionary",
         "WWW-Authenticate",
+        "Refresh",
     };
+    /* Redirects that a proxy in front of the node would follow, with the client's headers. */
+    static const char *const bind_proxy[] = {"X-Accel-Redirect", "X-Sendfile*", "X-Reproxy-*",
+                                             "X-Lighttpd-*"};
     /* Headers that the node sets itself. */
     static const char *const own[] = {"Date",       "Content-Type",
                                       "Aurora-*",   "Cross-Origin-Resource-Policy",
                                       "X-Aurora-*", "X-Content-Type-Options"};
 
-    return !is_about_connection(name) && !HAS_NAME(bind_browser, name) && !HAS_NAME(own, name);
+    return !is_about_connection(name) && !HAS_NAME(bind_browser, name) &&
+           !HAS_NAME(bind_proxy, name) && !HAS_NAME(own, name);
 }
