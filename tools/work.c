@@ -17,6 +17,7 @@ struct work *work_new(const char *text, const json_t *said, bool is_message)
     work->job = json_integer_value(json_object_get(said, "job"));
     work->from = json_text_copy(said, "from");
     work->message = json_text_copy(said, "message");
+    work->context = json_text_copy(json_object_get(said, "headers"), "a2a-context-id");
     work->input = payload_read_job(text, said, &work->input_len);
     return work;
 }
@@ -25,6 +26,7 @@ void work_free(struct work *work)
 {
     free(work->from);
     free(work->message);
+    free(work->context);
     free(work->input);
     free(work->output.bytes);
     free(work->error);
@@ -52,7 +54,8 @@ bool work_run(struct work *work, const char *const *words, const char *name)
     auto_free char *id = variable("AURORA_ID", name);
     auto_free char *from = variable("AURORA_FROM", work->from);
     auto_free char *message = variable("AURORA_MESSAGE", work->message);
-    const char *const variables[] = {id, from, message, NULL};
+    auto_free char *context = variable("AURORA_CONTEXT", work->context);
+    const char *const variables[] = {id, from, message, context, NULL};
     auto_free char *input = work->input;
     work->input = NULL;
     return child_start(&work->child, words, variables, input, work->input_len);

@@ -15,6 +15,7 @@ struct work {
     bool is_message;
     json_int_t job;       /* number that the node assigned to the job */
     char *from, *message; /* the sender, and the message's id, or NULL */
+    char *context;        /* the contextId of an A2A message, or NULL */
     char *input;          /* the command's input, or NULL once it has started */
     size_t input_len;
     struct child child;

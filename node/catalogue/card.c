@@ -5,6 +5,7 @@
 #include <ctype.h>
 
 #include "crypto/hex.h"
+#include "node/access/access.h"
 #include "node/api/api.h"
 #include "node/catalogue/own_url.h"
 #include "node/http/http_query.h"
@@ -84,6 +85,18 @@ static void put_description(struct json_writer *json, const struct profile *prof
                     profile->about.len > 0 ? profile->about : buffer_span(&text));
 }
 
+/* Tells clients to send an access token, if this node requires one for jobs. */
+static void put_security(const struct api *api, struct json_writer *json)
+{
+    if (access_mode(api->options.access) == ACCESS_OPEN)
+        return;
+    writer_put_raw(
+        json, "securitySchemes",
+        span_of_text("{\"token\":{\"httpAuthSecurityScheme\":{\"scheme\":\"Bearer\"}}}"));
+    writer_put_raw(json, "securityRequirements",
+                   span_of_text("[{\"schemes\":{\"token\":{\"list\":[]}}}]"));
+}
+
 void catalogue_card_put(const struct api *api, struct json_writer *json,
                         const struct view_peer *peer, const struct http_request *request)
 {
@@ -106,7 +119,9 @@ void catalogue_card_put(const struct api *api, struct json_writer *json,
     writer_put_object(json, "capabilities");
     writer_put_bool(json, "streaming", false);
     writer_object_close(json);
-    writer_put_raw(json, "defaultInputModes", span_of_text("[\"text/plain\"]"));
+    put_security(api, json);
+    writer_put_raw(json, "defaultInputModes",
+                   span_of_text("[\"text/plain\",\"application/json\"]"));
     writer_put_raw(json, "defaultOutputModes", span_of_text("[\"text/plain\"]"));
     put_skills(json, &profile);
     writer_object_close(json);

@@ -4,6 +4,9 @@
 
 #include <ctype.h>
 #include <string.h>
+#include <strings.h>
+
+#include "node/http/http_query.h"
 
 void http_message_init(struct http_message *message)
 {
@@ -83,6 +86,30 @@ bool http_is_agents_header(struct span name)
             return true;
     }
     return false;
+}
+
+static struct span without_blanks(struct span text)
+{
+    while (text.len > 0 && text.data[0] == ' ')
+        text = span_of(text.data + 1, text.len - 1);
+    while (text.len > 0 && text.data[text.len - 1] == ' ')
+        text.len--;
+    return text;
+}
+
+struct span http_request_agent_header(const struct http_request *request, const char *wanted)
+{
+    struct span lines = request->headers[HEADER_AGENTS], name = span_of_text(wanted);
+
+    (void)take_until(&lines, '\n');
+    while (lines.len > 0) {
+        struct span value = take_until(&lines, '\n'), found = take_until(&value, ':');
+
+        if (found.len == name.len &&
+            strncasecmp((const char *)found.data, (const char *)name.data, name.len) == 0)
+            return without_blanks(value);
+    }
+    return span_of("", 0);
 }
 
 const struct addr *http_request_client(const struct http_request *request)

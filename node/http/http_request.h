@@ -103,6 +103,8 @@ void http_message_end(struct http_message *, enum http_request_method);
 /* Returns true for headers of agent protocols. Only checks the prefix (Mcp-, A2A- or, in A2A 0.3,
  * X-A2A-), because these protocols have many headers and tools add more. */
 bool http_is_agents_header(struct span name);
+/* Returns the value of such a header, or an empty span if it is missing. */
+struct span http_request_agent_header(const struct http_request *, const char *name);
 /* Returns the client's address, or NULL if the request came through a proxy that we do not trust to
  * name its client. */
 const struct addr *http_request_client(const struct http_request *);

@@ -2,18 +2,15 @@
 /* job_request.c - handles clients' job requests, each for one suitable peer or for all of them */
 #include "node/jobs/job_request.h"
 
-#include <stdio.h>
-
 #include "crypto/key.h"
 #include "gossip/base/mem.h"
 #include "jobs/jobs.h"
 #include "jobs/limits.h"
 #include "node/api/api_answer.h"
+#include "node/jobs/job_failure.h"
 #include "node/jobs/job_json.h"
 #include "node/jobs/job_nodes.h"
 #include "node/jobs/work.h"
-
-#define END_TEXT_BYTES (128 + NODE_NAME_MAX_BYTES)
 
 struct job_request {
     LIST_ENTRY(job_request) beside; /* entry in job_requests.reading, while has_unread */
@@ -35,6 +32,8 @@ struct job_request {
     /* The search for all matching peers; only used with is_for_all. */
     struct job_search_slot search;
     struct job_ask ask; /* template for the jobs of this request */
+    /* The end of the worker's progress reports; only kept if reply->fail is set. */
+    struct buffer reports;
 };
 
 /* One job of a request. A request for all matching peers has one job for each of them. */
@@ -78,6 +77,7 @@ static void job_request_free(struct api *api, struct job_request *request)
     job_search_cancel(api, &request->search);
     letter_release(request->said);
     letter_release(request->ask.text);
+    buffer_free(&request->reports);
     mem_free(request->left.list);
     mem_free(request);
 }
@@ -95,50 +95,17 @@ static void job_request_drop(struct api *api, struct job_request *request)
 
 /* --- Jobs without an answer --- */
 
-static const struct {
-    unsigned status;
-    const char *outcome, *text;
-} ends[] = {
-    [JOB_NOBODY] = {404, "nobody", "no peer that does this is there"},
-    [JOB_BUSY] = {503, "busy", "all peers that do this were busy; the job was not started"},
-    [JOB_LOST] = {504, "lost", "no answer came; the job may have been done"},
-};
-
-/* Returns the error message. If no peer was found, but some nodes are too old to support jobs,
- * names one of them, because its peers might be suitable. */
-static const char *text_of_end(const struct api *api, enum job_end end, char room[END_TEXT_BYTES])
-{
-    const struct view *view = &api->view;
-
-    if (end == JOB_LOST && api->http.is_stopping)
-        return "this node was stopped, and the answer is lost; the job may have been done";
-    for (size_t i = 0; end == JOB_NOBODY && i < view->member_count; i++) {
-        struct span name = view->members[i]->alive.name;
-        if (!view_member_is_old(view->members[i]))
-            continue;
-        snprintf(room, END_TEXT_BYTES, "%s; those at node %.*s can do no jobs until it is upgraded",
-                 ends[end].text, (int)name.len, (const char *)name.data);
-        return room;
-    }
-    return ends[end].text;
-}
-
-/* Describes why a job got no answer. `peer_id` is the peer's name if the request was for all
- * matching peers, otherwise "". */
-static struct job_content content_of_end(const struct api *api, enum job_end end,
-                                         const char *peer_id, char room[END_TEXT_BYTES])
-{
-    return (struct job_content){.from = span_of_text(peer_id),
-                                .error = span_of_text(text_of_end(api, end, room)),
-                                .outcome = ends[end].outcome};
-}
-
 /* Answers with an error, or aborts the answer if a part of it has already been sent. */
-static void answer_error(struct api *api, struct http_exchange *exchange, unsigned status,
+static void answer_error(struct api *api, const struct job_request *request, unsigned status,
                          const struct job_content *content)
 {
+    struct http_exchange *exchange = request->exchange;
     struct json_writer json;
 
+    if (request->reply->fail != NULL) {
+        request->reply->fail(api, exchange, content);
+        return;
+    }
     if (exchange->state == EXCHANGE_IN_PARTS) {
         http_answer_finish(exchange, false);
         return;
@@ -149,32 +116,33 @@ static void answer_error(struct api *api, struct http_exchange *exchange, unsign
     api_answer_scratch(api, exchange, (struct api_answer){.status = status});
 }
 
-static void answer_end(struct api *api, struct http_exchange *exchange, enum job_end end)
+static void answer_end(struct api *api, const struct job_request *request, enum job_end end)
 {
-    char room[END_TEXT_BYTES];
-    const struct job_content content = content_of_end(api, end, "", room);
+    char room[JOB_FAILURE_TEXT_BYTES];
+    const struct job_content content = job_failure_content(api, end, "", room);
 
-    answer_error(api, exchange, ends[end].status, &content);
+    answer_error(api, request, job_failure_status(end), &content);
 }
 
 /* Answers with the worker's error message, and the HTTP status that the worker has chosen. */
-static void answer_failure(struct api *api, struct http_exchange *exchange,
+static void answer_failure(struct api *api, struct job_request *request,
                            struct job_content *content, enum job_end end)
 {
+    content->error = job_failure_reason(&request->reports, content->error);
     content->outcome = "failed";
-    answer_error(api, exchange,
+    answer_error(api, request,
                  content->status >= 400 ? content->status
                  : end == JOB_REFUSED   ? 400
                                         : 500,
                  content);
 }
 
-static void answer_slow(struct api *api, struct http_exchange *exchange)
+static void answer_slow(struct api *api, const struct job_request *request)
 {
     static const char text[] = "the answer has no room here: you have not read those before it";
     const struct job_content content = {.error = span_of(text, sizeof text - 1), .outcome = "lost"};
 
-    answer_error(api, exchange, 503, &content);
+    answer_error(api, request, 503, &content);
 }
 
 /* --- Starting jobs --- */
@@ -229,10 +197,16 @@ static struct letter *text_of(struct api *api, const struct job_content *content
 
 static void job_request_refuse(struct api *api, struct job_request *request)
 {
+    const char *text = request->is_for_all
+                           ? "there are too many such peers, or too many jobs under way"
+                           : "too many jobs are under way; wait for some answers first";
+
     pending_of(request->exchange)->what = PENDING_NOTHING;
-    api_error(api, request->exchange, 429,
-              request->is_for_all ? "there are too many such peers, or too many jobs under way"
-                                  : "too many jobs are under way; wait for some answers first");
+    if (request->reply->fail != NULL)
+        answer_error(api, request, 429,
+                     &(struct job_content){.error = span_of_text(text), .outcome = "busy"});
+    else
+        api_error(api, request->exchange, 429, text);
     job_request_drop(api, request);
 }
 
@@ -267,7 +241,7 @@ void job_request_found(struct api *api, struct job_search_slot *slot,
         job_request_refuse(api, request);
     } else if (names->count == 0) {
         pending_of(request->exchange)->what = PENDING_NOTHING;
-        answer_end(api, request->exchange, JOB_NOBODY);
+        answer_end(api, request, JOB_NOBODY);
         job_request_free(api, request);
     }
 }
@@ -304,6 +278,7 @@ void job_request_begin(struct api *api, struct http_exchange *exchange, const st
                 .waits = terms->waits && !terms->is_for_all,
                 .repeats = terms->repeats},
     };
+    buffer_init(&request->reports, SIZE_MAX);
     if (terms->left.count > 0)
         request->ask.ticket = terms->left.list[0].ticket;
     request->is_pipe = terms->is_pipe && terms->content->length == 0;
@@ -352,18 +327,20 @@ static bool job_request_send_part(struct api *api, struct job_request *request,
     if (request->reply->part(api, request->exchange, content))
         return true;
     pending_of(request->exchange)->what = PENDING_NOTHING;
-    answer_slow(api, request->exchange);
+    answer_slow(api, request);
     job_request_drop(api, request);
     return false;
 }
 
-static void job_request_progress(struct api *api, const struct job_request *request,
-                                 struct span text)
+static void job_request_progress(struct api *api, struct job_request *request, struct span text)
 {
     struct job_content content;
 
-    if (request->reply->progress != NULL && job_content_read(text, &content) &&
-        content.progress.data != NULL)
+    if (!job_content_read(text, &content) || content.progress.data == NULL)
+        return;
+    if (request->reply->fail != NULL)
+        job_failure_note(&request->reports, content.progress);
+    if (request->reply->progress != NULL)
         request->reply->progress(
             api, request->exchange,
             &(struct job_content){.from = content.from, .progress = content.progress});
@@ -461,11 +438,11 @@ static void job_request_answer(struct api *api, struct job_request *request, enu
     if (request->said != NULL && !job_writing_read(api, &content, request->said))
         content = (struct job_content){0};
     if (end != JOB_ANSWERED)
-        answer_failure(api, request->exchange, &content, end);
+        answer_failure(api, request, &content, end);
     else if (http_exchange_hold(request->exchange, content.body.len))
         request->reply->answer(api, request->exchange, &content);
     else
-        answer_slow(api, request->exchange);
+        answer_slow(api, request);
     job_content_free(&content);
 }
 
@@ -477,7 +454,7 @@ static void job_request_end(struct api *api, struct job_request *request, enum j
     else if (end == JOB_ANSWERED || end == JOB_REFUSED || end == JOB_FAILED)
         job_request_answer(api, request, end);
     else
-        answer_end(api, request->exchange, end);
+        answer_end(api, request, end);
     job_request_free(api, request);
 }
 
@@ -493,10 +470,10 @@ static void job_request_leave(struct api *api, struct job_request *request)
 static void requested_job_end(struct api *api, struct requested_job *job, enum job_end end)
 {
     struct job_request *request = job->request;
-    char room[END_TEXT_BYTES];
+    char room[JOB_FAILURE_TEXT_BYTES];
 
     if (end == JOB_BUSY || end == JOB_LOST) {
-        const struct job_content content = content_of_end(api, end, job->peer_id, room);
+        const struct job_content content = job_failure_content(api, end, job->peer_id, room);
         if (!job_request_send_part(api, request, &content))
             return;
     }

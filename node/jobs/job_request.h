@@ -68,6 +68,10 @@ struct job_reply_functions {
     bool (*part)(struct api *, struct http_exchange *, const struct job_content *);
     /* Forwards a worker's progress report if the client has room for it. May be NULL. */
     void (*progress)(struct api *, struct http_exchange *, const struct job_content *);
+    /* Answers the exchange if the job has no result, in place of the usual HTTP error. The content
+     * has `error` and `outcome`. A worker's error is preceded by its last progress reports, because
+     * commands often print the reason for a failure there. May be NULL. */
+    void (*fail)(struct api *, struct http_exchange *, const struct job_content *);
     /* Ends the answer to a job for all matching peers. `answers` is how many of them have
      * answered. */
     void (*answered)(struct api *, struct http_exchange *, unsigned answers);

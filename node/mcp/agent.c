@@ -8,14 +8,18 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "crypto/hex.h"
 #include "gossip/base/mem.h"
 #include "jobs/limits.h"
-#include "node/base/json_object.h"
 #include "node/base/net.h"
+#include "node/http/http_query.h"
 #include "node/jobs/job_content.h"
 #include "node/jobs/job_request.h"
+#include "node/mcp/excerpt.h"
 #include "node/mcp/mcp.h"
+#include "node/mcp/peer_lines.h"
+
+/* A late failure with a reason up to this length has it as `error`, otherwise as `text`. */
+#define SHORT_ERROR_BYTES 200
 
 /* --- Agents --- */
 
@@ -68,6 +72,10 @@ struct agent *agent_get(struct api *api, struct span name, const struct addr *fr
     agent->name_len = name.len;
     if (name.len > 0)
         memcpy(agent->name, name.data, name.len);
+    /* A node with a data directory remembers the names of its agents across a restart. */
+    agent->may_have_lost_tasks =
+        name.len > 0 && (api->options.store == NULL || view_peer_find(&api->view, name) != NULL ||
+                         receiver_find(&api->messages->store, name) != NULL);
     http_conn_init_inner(&agent->conn, &api->http, from);
     TAILQ_INIT(&agent->jobs);
     TAILQ_INSERT_TAIL(&mcp->agents, agent, next);
@@ -98,8 +106,8 @@ bool agent_is_allowed(struct api *api, const struct api_call *call)
                  .archetype_count = 1},
     };
 
-    return caller_may_be(api, call->exchange, &call->caller, call->id,
-                         caller_bearer(call->request)) &&
+    return caller_may_read_as(api, call->exchange, &call->caller, call->id,
+                              caller_bearer(call->request)) &&
            caller_may_register(api, call->exchange, &call->caller, &registration);
 }
 
@@ -126,16 +134,6 @@ void agent_list(struct api *api, const struct api_call *call, const struct agent
 
 /* --- Jobs --- */
 
-/* Returns `len`, or slightly less if the text would otherwise be cut inside a UTF-8 character. */
-static size_t whole_characters(struct span text, size_t len)
-{
-    /* Step back over at most three continuation bytes, the most that a UTF-8 character has. Invalid
-     * text could contain any number of them. */
-    for (int i = 0; i < 3 && len > 0 && len < text.len && (text.data[len] & 0xc0) == 0x80; i++)
-        len--;
-    return len;
-}
-
 /* Copies the first line of a text, truncated to `size` at a character boundary. */
 static void copy_start(char *out, size_t size, struct span text)
 {
@@ -144,7 +142,7 @@ static void copy_start(char *out, size_t size, struct span text)
 
     if (end != NULL)
         len = (size_t)(end - text.data);
-    len = whole_characters(text, len);
+    len = excerpt_whole_characters(text, len);
     memcpy(out, text.data, len);
     out[len] = '\0';
 }
@@ -160,7 +158,7 @@ static void hear_content(struct agent_job *job, const struct job_content *conten
         memcpy(job->from, content->from.data, content->from.len);
         job->from[content->from.len] = '\0';
     }
-    job->has_error_status |= content->status >= 400;
+    job->has_failed |= content->status >= 400;
     buffer_add_span(&job->answer, content->body);
 }
 
@@ -170,8 +168,31 @@ static bool on_part(struct api *api, struct http_exchange *exchange,
     struct agent_job *job = job_of(exchange);
 
     (void)api;
+    if (!http_exchange_hold(exchange, content->body.len))
+        return false;
     hear_content(job, content);
     return !job->answer.is_full;
+}
+
+/* Replaces the answer with the reason why the job has no result. */
+static void job_set_failure(struct agent_job *job, enum agent_job_end end, struct span reason)
+{
+    job->end = end;
+    job->has_failed = true;
+    buffer_clear(&job->answer);
+    buffer_add_span(&job->answer, reason);
+}
+
+static void on_job_failure(struct api *api, struct http_exchange *exchange,
+                           const struct job_content *content)
+{
+    hear_content(job_of(exchange), &(struct job_content){.from = content->from});
+    job_set_failure(job_of(exchange),
+                    strcmp(content->outcome, "failed") == 0   ? AGENT_JOB_ANSWERED
+                    : strcmp(content->outcome, "nobody") == 0 ? AGENT_JOB_NOBODY
+                                                              : AGENT_JOB_UNANSWERED,
+                    content->error);
+    api_answer(api, exchange, &(struct api_answer){.status = 204});
 }
 
 /* Stores the last part of a worker's answer, and completes the internal request that the node made
@@ -181,9 +202,9 @@ static void on_job_answer(struct api *api, struct http_exchange *exchange,
 {
     hear_content(job_of(exchange), content);
     if (job_of(exchange)->answer.is_full)
-        api_error(api, exchange, 503, "the answer is too long for this node");
-    else
-        api_answer(api, exchange, &(struct api_answer){.status = 204});
+        job_set_failure(job_of(exchange), AGENT_JOB_UNANSWERED,
+                        span_of_text("the answer is too long for this node"));
+    api_answer(api, exchange, &(struct api_answer){.status = 204});
 }
 
 static bool has_heard(const struct http_exchange *exchange)
@@ -217,6 +238,7 @@ static const struct job_reply_functions reply_functions = {
     .answer = on_job_answer,
     .part = on_part,
     .progress = on_progress,
+    .fail = on_job_failure,
     .has_read = has_heard,
 };
 
@@ -225,32 +247,28 @@ static const struct job_reply_functions reply_functions = {
 static void on_job_answered(struct http_exchange *exchange)
 {
     struct api *api = exchange->conn->http->application;
-    struct span sender = mcp_member_of(exchange, "from"), from;
-    uint8_t room[2 * PEER_ID_MAX_BYTES + 2];
 
-    /* Take the worker's name from the response's "from": if the job failed, we have no other source
-     * for it. */
-    if (sender.len <= sizeof room && json_scan_text(sender, room, &from))
-        hear_content(job_of(exchange), &(struct job_content){.from = from});
+    if (exchange->status >= 400) /* hold.c has cancelled the job */
+        job_set_failure(job_of(exchange), AGENT_JOB_UNANSWERED,
+                        span_of_text("the task was cancelled, because your access token has "
+                                     "expired or been revoked"));
     job_of(exchange)->has_ended = true;
     api->mcp->has_news = true;
 }
 
-static void put_query(const struct api *api, struct buffer *query, struct span whom)
+struct span agent_job_query(const struct api *api, struct span whom, char *room)
 {
-    char hex[HEX_SIZE(1)];
+    struct buffer query;
 
-    if (view_peer_find(&api->view, whom) != NULL) {
-        buffer_add_text(query, "=");
-        buffer_add_span(query, whom);
-        return;
+    buffer_init_in(&query, room, JOB_QUERY_MAX_BYTES);
+    if (peer_lines_named(api, whom) != NULL) {
+        buffer_add_text(&query, "=");
+        buffer_add_span(&query, whom);
+    } else {
+        buffer_add_text(&query, "archetype=");
+        percent_encode(&query, whom);
     }
-    buffer_add_text(query, "archetype=");
-    for (size_t i = 0; i < whom.len; i++) {
-        hex_encode(whom.data + i, 1, hex, sizeof hex);
-        buffer_add_text(query, "%");
-        buffer_add_text(query, hex);
-    }
+    return buffer_span(&query);
 }
 
 struct agent_job *agent_job_begin(struct api *api, const struct caller *caller,
@@ -263,8 +281,8 @@ struct agent_job *agent_job_begin(struct api *api, const struct caller *caller,
                                         .kind = BODY_TEXT,
                                         .body = task};
     struct job_request_terms terms = {
-        .content = &content, .patience_ms = JOB_PATIENCE_MS, .is_open = true};
-    struct buffer query;
+        .content = &content, .patience_ms = JOB_PATIENCE_MAX_MS, .is_open = true};
+    char room[JOB_QUERY_MAX_BYTES];
 
     job->agent = agent;
     job->call = call;
@@ -275,12 +293,9 @@ struct agent_job *agent_job_begin(struct api *api, const struct caller *caller,
     copy_start(job->about, sizeof job->about, task);
     TAILQ_INSERT_TAIL(&agent->jobs, job, next);
     agent->job_count++;
-    buffer_init(&query, JOB_QUERY_MAX_BYTES);
-    put_query(api, &query, whom);
-    terms.query = buffer_span(&query);
+    terms.query = agent_job_query(api, whom, room);
     job->exchange = http_inner_ask(&agent->conn, on_job_answered, job);
     job_request_begin(api, job->exchange, caller, &terms, &reply_functions);
-    buffer_free(&query);
     return job;
 }
 
@@ -310,9 +325,9 @@ static size_t put_answer(struct buffer *data, const struct agent_job *job, struc
     char about[sizeof job->about + 24];
     struct json_writer json;
     size_t len = answer.len;
-    bool has_failed = job->has_error_status || job->exchange->status >= 400;
+    bool is_short_error = job->has_failed && job->sent_bytes == 0 && len <= SHORT_ERROR_BYTES;
 
-    for (;; len = whole_characters(answer, len / 2)) {
+    for (;; len = excerpt_whole_characters(answer, len / 2)) {
         bool is_part = job->sent_bytes > 0 || len < answer.len;
 
         snprintf(about, sizeof about, "%s%s", job->about, is_part ? " (a part)" : "");
@@ -320,9 +335,10 @@ static size_t put_answer(struct buffer *data, const struct agent_job *job, struc
         writer_begin(&json, data);
         writer_object_open(&json);
         writer_put_string(&json, "re", about);
-        if (has_failed)
-            writer_put_string(&json, "text", "");
-        writer_put_text(&json, has_failed ? "error" : "text", span_of(answer.data, len));
+        writer_put_text(&json, "text", span_of(answer.data, is_short_error ? 0 : len));
+        if (job->has_failed)
+            writer_put_text(&json, "error",
+                            is_short_error ? answer : span_of_text("the task has failed"));
         writer_object_close(&json);
         if (data->len <= HTTP_MESSAGE_MAX_BYTES)
             return len;
@@ -357,14 +373,6 @@ static void late_answer_is_written(struct background_task *task)
 /* Writes the next part of the answer as a message, on another thread if the answer is large. */
 static void late_answer_begin(struct api *api, struct agent_job *job)
 {
-    struct buffer error;
-
-    if (job->exchange->status >= 400) {
-        buffer_init(&error, SIZE_MAX);
-        buffer_clear(&job->answer);
-        buffer_add_span(&job->answer, mcp_error_of(job->exchange, &error));
-        buffer_free(&error);
-    }
     job->task = (struct background_task){late_answer_write, late_answer_is_written};
     job->is_writing = job->answer.len > BACKGROUND_TEXT_BYTES &&
                       background_begin(api->http.background, &job->task);

@@ -20,6 +20,12 @@ struct agent_sent {
     enum message_state told; /* the message's state as last reported to the agent */
 };
 
+/* A place in the text of a message that is too long for one result of read_messages. */
+struct inbox_place {
+    char id[TOKEN_TEXT_BYTES];
+    size_t at;
+};
+
 struct agent {
     /* entry in mcp.agents, which is sorted by last activity, most recent last */
     TAILQ_ENTRY(agent) next;
@@ -33,7 +39,17 @@ struct agent {
     size_t job_count, call_count;
     struct agent_sent sent[AGENT_SENT_MAX]; /* ring buffer, indexed by sent_count */
     size_t sent_count;
-    bool knows_of_start; /* read_messages has told the agent when this node started */
+    struct inbox_place place; /* where the next read_messages continues */
+    /* Until then, read_messages waits for the rest of a long answer, which is being saved. */
+    uint64_t rest_due_ms;
+    /* The agent may have used this node before it restarted, and has not been warned yet. */
+    bool may_have_lost_tasks;
+};
+
+enum agent_job_end {
+    AGENT_JOB_ANSWERED = 0, /* a worker has returned a result or an error */
+    AGENT_JOB_NOBODY,       /* there is no suitable worker */
+    AGENT_JOB_UNANSWERED    /* the job was refused or lost */
 };
 
 /* A job that an agent has given to another peer. */
@@ -44,9 +60,10 @@ struct agent_job {
     struct mcp_call *call; /* the tool call that is waiting for the answer, or NULL */
     uint64_t begun_ms;
     bool has_ended;
-    bool has_error_status; /* the worker has answered with an HTTP status of 400 or more */
-    struct buffer answer;
-    size_t sent_bytes; /* how much of the answer has been sent to the agent as messages */
+    enum agent_job_end end;
+    bool has_failed;      /* there is no result, or it has an HTTP status of 400 or more */
+    struct buffer answer; /* the result, or the reason why there is none */
+    size_t sent_bytes;    /* how much of the answer has been sent to the agent */
     /* The next message with a part of the answer, or empty. Another thread writes it while
      * is_writing is set. */
     struct buffer message;
@@ -69,21 +86,22 @@ struct mcp_call {
     struct api *api;
     struct http_exchange *exchange;
     struct agent *agent;
-    bool is_modern, is_reading, is_done;
+    bool is_modern, is_reading;
+    bool waits;                       /* the argument `wait` of the tool `read_messages` */
+    uint64_t session;                 /* identifies the client, which alone may cancel the call */
     struct buffer id, progress_token; /* JSON values from the request, NUL-terminated */
     unsigned progress;
-    uint64_t until_ms, alive_ms;
-    struct agent_job *job; /* only used for the tool `ask` */
-    /* Internal request that sends the message; only used for the tool `send_message`. */
-    struct http_exchange *sending;
-    struct buffer whom;
+    uint64_t begun_ms, alive_ms;
+    struct agent_job *job;        /* only used for the tool `ask` */
+    struct message_sender sender; /* this and `whom` are only used for the tool `send_message` */
+    char whom[PEER_ID_MAX_BYTES + 1];
 };
 
 struct mcp {
     TAILQ_HEAD(, agent) agents;
     size_t agent_count;
     TAILQ_HEAD(, mcp_call) calls;
-    bool has_news; /* mcp_turn has something to do, because a job has ended or a message was sent */
+    bool has_news; /* mcp_turn has something to do, for example because a job has ended */
 };
 
 static inline struct span agent_name(const struct agent *agent)
@@ -102,7 +120,10 @@ bool agent_is_allowed(struct api *, const struct api_call *);
 /* Registers the agent as a peer, with its current status, for the next few minutes. */
 void agent_list(struct api *, const struct api_call *, const struct agent *);
 
-/* Gives a task to the peer named `whom`, or to any free peer of that archetype. */
+/* Returns the query that selects the peers of the archetype `whom`, or else the peer with this
+ * name. `room` has JOB_QUERY_MAX_BYTES. */
+struct span agent_job_query(const struct api *, struct span whom, char *room);
+/* Gives a task to a peer that agent_job_query selects. The task is queued while all are busy. */
 struct agent_job *agent_job_begin(struct api *, const struct caller *, struct mcp_call *,
                                   struct span whom, struct span task);
 /* Returns the peer that has answered, or else the name or archetype that the agent has asked. */

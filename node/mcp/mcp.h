@@ -8,13 +8,13 @@
 #pragma once
 
 #include "node/mcp/agent.h"
+#include "node/mcp/limits.h"
 #include "node/mcp/rpc.h"
-#include "version.h"
+#include "node/mcp/schema.h"
 
 void mcp_init(struct api *);
 void mcp_free(struct api *);
-/* Call this in each loop iteration. Completes calls whose job has ended or whose message has been
- * sent. */
+/* Call this in each loop iteration. Completes calls whose job has ended. */
 void mcp_turn(struct api *);
 /* Call this twice a second. Detects timeouts, and sends keep-alives on open response streams. */
 void mcp_on_time(struct api *);
@@ -25,14 +25,8 @@ void mcp_call_gone(struct http_exchange *);
 void mcp_call_free(struct mcp_call *);
 /* Sends a progress notification if the client wants them. */
 void mcp_progress(struct mcp_call *, const char *text);
-/* Returns a member of the JSON response to an internal request, or an empty span. */
-struct span mcp_member_of(const struct http_exchange *, const char *key);
-/* Returns the error message in the response to an internal request, decoded into `room`. */
-struct span mcp_error_of(const struct http_exchange *, struct buffer *room);
 
 /* --- result.c --- */
-
-#define MCP_SERVER_INFO "{\"name\":\"aurora\",\"version\":\"" AURORA_VERSION "\"}"
 
 /* Starts a JSON-RPC response in the buffer. `id` is JSON, or empty. */
 void mcp_answer_begin(struct buffer *, struct json_writer *, struct span id);
@@ -42,28 +36,35 @@ void mcp_result_begin(struct buffer *, struct json_writer *, struct span id, boo
 void mcp_result_end(struct json_writer *);
 /* Completes the call with this text as its result, and frees it. */
 void mcp_return(struct mcp_call *, struct span text, bool is_error);
-/* Like mcp_return, but marks the text as written by the peer `from`. */
+void mcp_return_format(struct mcp_call *, bool is_error, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
+/* Like mcp_return, but marks the text as written by the peer `from`. The text may be of any
+ * length. */
 void mcp_return_answer(struct mcp_call *, struct span from, struct span text, bool is_error);
-/* Completes the call with the agent's unread messages, followed by this text. Marks the messages as
- * read once they are sent. */
-void mcp_return_messages(struct mcp_call *, struct span text);
+/* Like mcp_return, for a text with the messages `ids`, separated by commas. Returns false if the
+ * result could not be sent. */
+bool mcp_return_messages(struct mcp_call *, struct span text, struct span ids);
+/* Writes the line that names the peer whose answer follows. */
+void mcp_put_author(struct buffer *, struct span from, bool is_error, bool has_text);
+size_t mcp_unread_count(const struct mcp_call *);
 /* Returns the bytes, or a note for the model if they are binary data: invalid UTF-8 with a NUL
  * byte. In all other text, the JSON writer replaces each invalid byte with U+FFFD. */
 struct span mcp_text_of(struct span bytes);
-/* Writes a duration, such as "5 min". */
-void mcp_put_age(struct buffer *, uint64_t ms);
+
+/* --- inbox.c --- */
+
+/* Runs the tool read_messages for an agent that has a name. */
+void inbox_read(struct mcp_call *, const struct rpc_arguments *);
 
 /* --- tools.c --- */
 
-/* Writes the list of tools, which is the member `tools` in the response to tools/list. */
-void mcp_tools_put(struct json_writer *);
-/* Runs a tool. Returns false if it does not exist. Otherwise, the call may already have been
- * completed and freed. */
-bool mcp_tool_call(struct mcp_call *, const struct api_call *, struct span tool,
-                   const struct rpc_arguments *);
+bool mcp_tool_exists(struct span tool);
+/* Returns true if the caller may make this tool call. Otherwise answers with an HTTP error. */
+bool mcp_tool_is_allowed(struct api *, const struct api_call *, const struct rpc_message *);
 /* Returns true if the tool may take so long that the response should be a stream. */
 bool mcp_tool_is_long(struct span tool, const struct rpc_arguments *);
-/* Returns true if the tool may only be used with the right to send messages (RIGHT_SEND). */
-bool mcp_tool_writes(struct span tool);
+/* Runs a tool that exists. Afterwards, the call may already have been completed and freed. */
+void mcp_tool_call(struct mcp_call *, const struct api_call *, struct span tool,
+                   const struct rpc_arguments *);
 /* Completes the call if its result is ready or its time is up. */
 void mcp_tool_continue(struct mcp_call *);

@@ -7,13 +7,19 @@
 
 #include "node/base/input.h"
 #include "node/base/json_object.h"
+#include "node/http/http_query.h"
+#include "node/mcp/excerpt.h"
+#include "node/mcp/limits.h"
 #include "node/mcp/quote.h"
 #include "node/messages/messages.h"
 #include "node/view/health.h"
 #include "node/view/reputation_json.h"
 #include "node/view/selection.h"
 
-#define NAMES_MAX 20
+#define NAMES_MAX       20
+#define NAMES_MAX_BYTES 1500
+/* Longest text from a peer's metadata in a list, so that every line fits into a result. */
+#define PHRASE_MAX_BYTES 500
 
 static bool is_own(struct span own, struct span name)
 {
@@ -48,6 +54,8 @@ static void put_member(struct buffer *text, const struct json_object *metadata, 
     if (value.len <= 2 || value.len > sizeof room || !json_scan_text(value, room, &decoded))
         return;
     buffer_add_text(text, before);
+    if (decoded.len > PHRASE_MAX_BYTES)
+        decoded.len = excerpt_whole_characters(decoded, PHRASE_MAX_BYTES);
     quote_phrase(text, decoded);
 }
 
@@ -89,7 +97,7 @@ static void put_peer(const struct api *api, struct buffer *text, const struct vi
         buffer_add_text(text, reputation_text(&reputation, sentence));
     }
     buffer_add_text(text, "; at ");
-    buffer_add_span(text, home);
+    quote_name(text, home);
     buffer_add_text(text, peer->is_unhealthy ? "; fails at the moment\n" : "\n");
 }
 
@@ -138,9 +146,30 @@ static void select_peers(struct selection *selection, const struct api *api,
     selection_begin(selection, &api->view, query, span_of("", 0));
 }
 
+/* Removes lines from the end until the text fits into a result. Returns false if it already does.
+ */
+static bool cut_lines(struct buffer *text)
+{
+    size_t end = 0, size = 0;
+
+    for (struct span rest = buffer_span(text); rest.len > 0; end = text->len - rest.len) {
+        size += excerpt_size(take_until(&rest, '\n')) + excerpt_size(span_of_text("\n"));
+        if (size > MCP_TEXT_MAX_BYTES) {
+            text->len = end;
+            return true;
+        }
+    }
+    return false;
+}
+
+const struct view_peer *peer_lines_named(const struct api *api, struct span word)
+{
+    return view_archetype_find(&api->view, word) == NULL ? view_peer_find(&api->view, word) : NULL;
+}
+
 void peer_lines_put(struct api *api, struct buffer *text, struct span own, struct span can)
 {
-    const struct view_peer *peer = can.len > 0 ? view_peer_find(&api->view, can) : NULL;
+    const struct view_peer *peer = can.len > 0 ? peer_lines_named(api, can) : NULL;
     size_t count = 0, looked = 0;
     struct selection selection;
     struct peer_query query;
@@ -158,7 +187,7 @@ void peer_lines_put(struct api *api, struct buffer *text, struct span own, struc
         }
     bool is_cut = peer != NULL && selection_next(&selection) != NULL;
     count += put_all_away(api, text, can, MCP_PEERS_SHOWN - count);
-    if (is_cut)
+    if (cut_lines(text) || is_cut)
         buffer_add_text(text, "... and more: use can\n");
     if (count == 0 && can.len > 0) {
         buffer_add_text(text, "Nobody who is there can do that. There is: ");
@@ -174,7 +203,8 @@ void peer_lines_put_skills(const struct api *api, struct buffer *text)
     const struct view_archetype *archetype;
     size_t at = 0, count = 0;
 
-    while (count < NAMES_MAX && (archetype = view_archetype_next(&api->view, &at)) != NULL) {
+    while (count < NAMES_MAX && text->len < NAMES_MAX_BYTES &&
+           (archetype = view_archetype_next(&api->view, &at)) != NULL) {
         if (span_equal(archetype->name, span_of_text("agent")))
             continue;
         buffer_add_text(text, count++ > 0 ? ", " : "");
@@ -192,7 +222,7 @@ void peer_lines_put_names(const struct api *api, struct buffer *text, struct spa
     struct peer_query query;
 
     select_peers(&selection, api, &query, can);
-    while (count < NAMES_MAX && looked++ < MCP_PEERS_LOOKED &&
+    while (count < NAMES_MAX && text->len < NAMES_MAX_BYTES && looked++ < MCP_PEERS_LOOKED &&
            (peer = selection_next(&selection)) != NULL) {
         struct span name = view_peer_id(peer);
 

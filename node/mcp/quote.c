@@ -2,6 +2,9 @@
 /* quote.c - marks the text of other peers in the result of a tool */
 #include "node/mcp/quote.h"
 
+#include <ctype.h>
+#include <strings.h>
+
 #include "gossip/base/text.h"
 
 /* Returns the length of the line break at `at`, or 0 if there is none. Knows all line breaks of
@@ -13,6 +16,8 @@ static size_t line_break_bytes(struct span text, size_t at)
 
     if (next[0] >= '\n' && next[0] <= '\r')
         return left >= 2 && memcmp(next, "\r\n", 2) == 0 ? 2 : 1;
+    if (next[0] >= 0x1c && next[0] <= 0x1e) /* file, group and record separators */
+        return 1;
     if (left >= 2 && next[0] == 0xc2 && next[1] == 0x85) /* U+0085, "next line" */
         return 2;
     if (left >= 3 && next[0] == 0xe2 && next[1] == 0x80) /* line and paragraph separators */
@@ -56,13 +61,28 @@ void quote_phrase(struct buffer *out, struct span text)
     buffer_add_text(out, "\"");
 }
 
+/* Returns true for words that a model could take for a role in its conversation, or for the node.
+ */
+static bool is_role(struct span name)
+{
+    static const char *const roles[] = {"user",      "human", "system", "developer",
+                                        "assistant", "tool",  "you",    "aurora"};
+
+    for (size_t i = 0; i < sizeof roles / sizeof roles[0]; i++)
+        if (name.len == strlen(roles[i]) &&
+            strncasecmp((const char *)name.data, roles[i], name.len) == 0)
+            return true;
+    return false;
+}
+
 void quote_name(struct buffer *out, struct span name)
 {
     size_t at = 0;
 
-    while (at < name.len && name.data[at] > ' ' && name.data[at] < 0x7f && name.data[at] != '"')
+    while (at < name.len && name.data[at] < 0x80 &&
+           (isalnum(name.data[at]) || memchr("-._", name.data[at], 3) != NULL))
         at++;
-    if (at == name.len)
+    if (at == name.len && !is_role(name))
         buffer_add_span(out, name);
     else
         quote_phrase(out, name);

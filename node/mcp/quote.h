@@ -11,5 +11,6 @@
 void quote_lines(struct buffer *, struct span text);
 /* Writes the text in double quotes, with spaces in place of line breaks and control characters. */
 void quote_phrase(struct buffer *, struct span text);
-/* Writes the name of a peer or a skill. Quotes it unless it is a single word in ASCII. */
+/* Writes the name of a peer or a skill. Quotes it unless it has only ASCII letters, digits and
+ * "-._", and is not the name of a role such as "user". */
 void quote_name(struct buffer *, struct span name);

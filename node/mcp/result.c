@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 /* result.c - writes the results of tools; large ones on another thread */
+#include <assert.h>
+#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "gossip/base/mem.h"
 #include "node/api/large_answer.h"
-#include "node/base/json_scan.h"
 #include "node/base/utf8.h"
+#include "node/http/http_query.h"
 #include "node/mcp/mcp.h"
 #include "node/mcp/quote.h"
 
@@ -37,65 +39,6 @@ void mcp_result_end(struct json_writer *json)
     writer_end(json);
 }
 
-/* --- Messages to the agent --- */
-
-struct unread_message {
-    struct letter *letter; /* owned */
-    char id[TOKEN_TEXT_BYTES];
-    uint64_t age_ms;
-};
-
-void mcp_put_age(struct buffer *text, uint64_t ms)
-{
-    char age[32];
-
-    snprintf(age, sizeof age, "%llu %s",
-             (unsigned long long)(ms < 90000     ? ms / 1000
-                                  : ms < 5400000 ? ms / 60000
-                                                 : ms / 3600000),
-             ms < 90000     ? "s"
-             : ms < 5400000 ? "min"
-                            : "h");
-    buffer_add_text(text, age);
-}
-
-/* Ends the line that names a peer, and writes what that peer has said below it. */
-static void put_said(struct buffer *text, struct span said)
-{
-    buffer_add_text(text, said.len > 0 ? ":\n" : ": (no text)");
-    quote_lines(text, mcp_text_of(said));
-}
-
-/* Writes the content of a message. Writes a string as plain text, an answer ({"re": ..., "text":
- * ..., "error": ...}) in a readable form, and any other JSON unchanged. */
-static void put_data(struct buffer *text, struct span data)
-{
-    struct span re = json_scan_member(data, "re"), said = json_scan_member(data, "text"), decoded;
-    struct span error = json_scan_member(data, "error");
-    uint8_t *room = mem_resize(NULL, data.len + 1);
-
-    if (re.len > 2 && json_scan_text(re, room, &decoded)) {
-        buffer_add_text(text, ", the answer to ");
-        quote_phrase(text, decoded);
-    }
-    if (re.len > 0 && error.len > 0 && !span_equal(error, span_of_text("null"))) {
-        buffer_add_text(text, ", with the error ");
-        quote_phrase(text, json_scan_text(error, room, &decoded) ? decoded : error);
-    }
-    put_said(text, json_scan_text(re.len > 0 ? said : data, room, &decoded) ? decoded : data);
-    mem_free(room);
-}
-
-static void put_unread(struct buffer *text, const struct unread_message *message)
-{
-    buffer_add_text(text, text->len > 0 ? "\n\nFrom " : "From ");
-    quote_name(text, letter_from(message->letter));
-    buffer_add_text(text, ", ");
-    mcp_put_age(text, message->age_ms);
-    buffer_add_text(text, " ago");
-    put_data(text, letter_text(message->letter));
-}
-
 /* --- The result of a tool --- */
 
 struct result {
@@ -103,10 +46,9 @@ struct result {
     bool is_modern, is_error, is_event;
     struct buffer id, text;
     struct buffer from; /* the peer that has written `text`, or empty if this node has */
+    struct span ids;    /* the messages in `text`, separated by commas */
     size_t unread;      /* how many messages the agent has not read yet */
-    struct span agent;  /* the agent's name, stored after the messages */
-    size_t count;
-    struct unread_message messages[]; /* unread messages, which the result lists before `text` */
+    bool *is_sent;      /* may be NULL; like `ids`, only for results that are written at once */
 };
 
 static struct result *result_of(struct large_answer *answer)
@@ -122,12 +64,12 @@ struct span mcp_text_of(struct span bytes)
     return is_binary ? span_of_text("(bytes that are no text)") : bytes;
 }
 
-static void put_peer_text(struct buffer *text, const struct result *result)
+void mcp_put_author(struct buffer *text, struct span from, bool is_error, bool has_text)
 {
     buffer_add_text(text, "From ");
-    quote_name(text, buffer_span(&result->from));
-    buffer_add_text(text, result->is_error ? ", with an error" : "");
-    put_said(text, buffer_span(&result->text));
+    quote_name(text, from);
+    buffer_add_text(text, is_error ? ", with an error" : "");
+    buffer_add_text(text, has_text ? ":\n" : ": (no text)");
 }
 
 /* Writes the text as the tool's result. Also mentions the number of unread messages, because agents
@@ -138,14 +80,12 @@ static void put_result_text(const struct result *result, struct json_writer *jso
     char note[64];
 
     buffer_init(&text, SIZE_MAX);
-    for (size_t i = 0; i < result->count; i++)
-        put_unread(&text, &result->messages[i]);
-    if (text.len > 0 && result->text.len > 0)
-        buffer_add_text(&text, "\n\n");
-    if (result->from.len > 0)
-        put_peer_text(&text, result);
-    else
+    if (result->from.len > 0) {
+        mcp_put_author(&text, buffer_span(&result->from), result->is_error, result->text.len > 0);
+        quote_lines(&text, mcp_text_of(buffer_span(&result->text)));
+    } else {
         buffer_add_span(&text, buffer_span(&result->text));
+    }
     if (result->unread > 0) {
         snprintf(note, sizeof note, "\n\n(%zu new message%s: read_messages)", result->unread,
                  result->unread == 1 ? "" : "s");
@@ -157,12 +97,12 @@ static void put_result_text(const struct result *result, struct json_writer *jso
 
 /* Lists the ids of the messages in the result. `aurora mcp` repeats them in its next request. If
  * this node has crashed by then, the ids tell the next node which messages not to send again. */
-static void put_message_ids(const struct result *result, struct json_writer *json)
+static void put_message_ids(struct span ids, struct json_writer *json)
 {
     writer_put_object(json, "_meta");
     writer_put_array(json, "aurora/messages");
-    for (size_t i = 0; i < result->count; i++)
-        writer_string(json, result->messages[i].id);
+    while (ids.len > 0)
+        writer_text(json, take_until(&ids, ','));
     writer_array_close(json);
     writer_object_close(json);
 }
@@ -179,8 +119,8 @@ static void result_write(struct large_answer *answer)
     writer_object_open(&json);
     writer_put_string(&json, "type", "text");
     put_result_text(result, &json);
-    if (result->count > 0)
-        put_message_ids(result, &json);
+    if (result->ids.len > 0)
+        put_message_ids(result->ids, &json);
     writer_object_close(&json);
     writer_array_close(&json);
     if (result->is_error)
@@ -196,25 +136,19 @@ static void result_write(struct large_answer *answer)
     }
 }
 
-/* Frees the tool's result. If it was sent to the agent, marks the messages in it as read. */
 static void result_end(struct large_answer *answer, bool is_sent)
 {
     struct result *result = result_of(answer);
-    struct api *api = answer->api;
 
-    for (size_t i = 0; i < result->count; i++) {
-        mailbox_read_letter(api, result->agent, result->messages[i].letter, is_sent);
-        letter_release(result->messages[i].letter);
-    }
-    /* Reading has made room in the mailbox, so let mcp_turn retry job answers that did not fit. */
-    api->mcp->has_news |= result->count > 0;
+    if (result->is_sent != NULL)
+        *result->is_sent = is_sent;
     buffer_free(&result->id);
     buffer_free(&result->text);
     buffer_free(&result->from);
     mem_free(result);
 }
 
-static size_t count_unread(const struct mcp_call *call)
+size_t mcp_unread_count(const struct mcp_call *call)
 {
     struct span name = agent_name(call->agent);
     const struct message *message = NULL;
@@ -225,11 +159,9 @@ static size_t count_unread(const struct mcp_call *call)
     return count;
 }
 
-static struct result *result_new(const struct mcp_call *call, struct span text, size_t messages)
+static struct result *result_new(const struct mcp_call *call, struct span text)
 {
-    size_t messages_bytes = messages * sizeof(struct unread_message);
-    struct result *result = mem_alloc(sizeof *result + messages_bytes + call->agent->name_len);
-    uint8_t *room = (uint8_t *)result->messages + messages_bytes;
+    struct result *result = mem_alloc(sizeof *result);
 
     result->answer.write = result_write;
     result->answer.end = result_end;
@@ -240,28 +172,26 @@ static struct result *result_new(const struct mcp_call *call, struct span text, 
     buffer_init(&result->text, SIZE_MAX);
     buffer_add_span(&result->text, text);
     buffer_init(&result->from, SIZE_MAX);
-    result->agent = agent_name(call->agent);
-    span_take(&result->agent, &room);
     return result;
 }
 
-static void result_return(struct mcp_call *call, struct result *result, size_t bytes)
+static void result_return(struct mcp_call *call, struct result *result)
 {
     struct http_exchange *exchange = call->exchange;
     struct api *api = call->api;
 
     mcp_call_free(call);
-    large_answer_begin(&result->answer, api, exchange, bytes);
+    large_answer_begin(&result->answer, api, exchange, result->text.len);
 }
 
 void mcp_return_answer(struct mcp_call *call, struct span from, struct span text, bool is_error)
 {
-    struct result *result = result_new(call, text, 0);
+    struct result *result = result_new(call, text);
 
     buffer_add_span(&result->from, from);
     result->is_error = is_error;
-    result->unread = call->reader.wake != NULL ? 0 : count_unread(call);
-    result_return(call, result, text.len);
+    result->unread = call->reader.wake != NULL ? 0 : mcp_unread_count(call);
+    result_return(call, result);
 }
 
 void mcp_return(struct mcp_call *call, struct span text, bool is_error)
@@ -269,26 +199,26 @@ void mcp_return(struct mcp_call *call, struct span text, bool is_error)
     mcp_return_answer(call, span_of("", 0), text, is_error);
 }
 
-void mcp_return_messages(struct mcp_call *call, struct span text)
+void mcp_return_format(struct mcp_call *call, bool is_error, const char *format, ...)
 {
-    struct span name = agent_name(call->agent);
-    uint64_t wall_ms = call->api->http.wall_us / 1000;
-    struct message *message = NULL;
-    size_t count = 0, bytes = 0;
+    char text[MCP_TEXT_MAX_BYTES / 2];
+    va_list more;
 
-    while (bytes < HTTP_MESSAGE_MAX_BYTES &&
-           (message = mailbox_next(call->api, name, message)) != NULL) {
-        count++;
-        bytes += letter_size(message->letter);
-    }
-    struct result *result = result_new(call, text, count);
-    while (result->count < count) {
-        message = mailbox_next(call->api, name, result->count > 0 ? message : NULL);
-        struct unread_message *unread = &result->messages[result->count++];
-        message->is_taken = true;
-        unread->letter = letter_retain(message->letter);
-        unread->age_ms = wall_ms > message->written_ms ? wall_ms - message->written_ms : 0;
-        memcpy(unread->id, message->id, sizeof unread->id);
-    }
-    result_return(call, result, bytes);
+    va_start(more, format);
+    vsnprintf(text, sizeof text, format, more);
+    va_end(more);
+    mcp_return(call, span_of_text(text), is_error);
+}
+
+static_assert(MCP_RESULT_MAX_BYTES <= BACKGROUND_TEXT_BYTES, "messages are written at once");
+
+bool mcp_return_messages(struct mcp_call *call, struct span text, struct span ids)
+{
+    struct result *result = result_new(call, text);
+    bool is_sent = false;
+
+    result->ids = ids;
+    result->is_sent = &is_sent;
+    result_return(call, result);
+    return is_sent;
 }

@@ -3,13 +3,17 @@
 #include "node/mcp/rpc.h"
 
 #include <stddef.h>
+#include <stdio.h>
+#include <string.h>
 #include <strings.h>
 
 #include "crypto/base64.h"
 #include "gossip/base/mem.h"
-#include "node/http/http_query.h"
+#include "node/mcp/schema.h"
 
 #define META "io.modelcontextprotocol/"
+/* Limit for a request's id and its progressToken, which the node keeps until it responds. */
+#define ID_MAX_BYTES 512
 
 /* Error codes defined by JSON-RPC and by MCP. */
 enum {
@@ -51,8 +55,10 @@ static struct span rpc_text(struct reading *reading, const struct json_object *o
 static void read_arguments(struct reading *reading, struct rpc_arguments *arguments,
                            struct span object)
 {
-    if (!json_object_read(&arguments->object, object))
+    if (!json_object_read(&arguments->object, object)) {
         arguments->object.count = 0;
+        arguments->is_malformed = object.len > 0 && !span_equal(object, span_of_text("null"));
+    }
     for (size_t i = 0; i < arguments->object.count; i++)
         arguments->texts[i] = decode(reading, arguments->object.members[i].value);
 }
@@ -69,37 +75,12 @@ struct span rpc_argument_text(const struct rpc_arguments *arguments, const char 
 
 /* --- Headers --- */
 
-static struct span without_blanks(struct span text)
-{
-    while (text.len > 0 && text.data[0] == ' ')
-        text = span_of(text.data + 1, text.len - 1);
-    while (text.len > 0 && text.data[text.len - 1] == ' ')
-        text.len--;
-    return text;
-}
-
-/* Returns the value of an Mcp-... header, or an empty span if it is missing. */
-static struct span header_of(const struct http_request *request, const char *wanted)
-{
-    struct span lines = request->headers[HEADER_AGENTS], name = span_of_text(wanted);
-
-    (void)take_until(&lines, '\n');
-    while (lines.len > 0) {
-        struct span value = take_until(&lines, '\n'), found = take_until(&value, ':');
-
-        if (found.len == name.len &&
-            strncasecmp((const char *)found.data, (const char *)name.data, name.len) == 0)
-            return without_blanks(value);
-    }
-    return span_of("", 0);
-}
-
 /* Returns true if the header has this value. Clients encode non-ASCII values as =?base64?...?=. */
 static bool header_is(struct reading *reading, const char *name, struct span expected)
 {
     static const char before[] = "=?base64?", after[] = "?=";
     const size_t around = sizeof before + sizeof after - 2;
-    struct span value = header_of(reading->request, name);
+    struct span value = http_request_agent_header(reading->request, name);
     uint8_t decoded[128];
     size_t len = 0;
 
@@ -111,6 +92,16 @@ static bool header_is(struct reading *reading, const char *name, struct span exp
 }
 
 /* --- Both eras --- */
+
+bool rpc_is_legacy_version(struct span version)
+{
+    char quoted[16];
+
+    if (version.len != 10)
+        return false;
+    snprintf(quoted, sizeof quoted, "\"%.10s\"", (const char *)version.data);
+    return strstr(MCP_LEGACY, quoted) != NULL;
+}
 
 static struct rpc_error check_modern(struct reading *reading, const struct rpc_message *message,
                                      const struct json_object *meta)
@@ -147,7 +138,7 @@ static struct span read_client(struct reading *reading, const struct json_object
 static struct rpc_error read_params(struct reading *reading, struct rpc_message *message,
                                     struct span text)
 {
-    struct span version = header_of(reading->request, "mcp-protocol-version");
+    struct span version = http_request_agent_header(reading->request, "mcp-protocol-version");
     struct json_object params = {.count = 0}, meta = {.count = 0};
 
     if (text.len > 0 && !json_object_read(&params, text))
@@ -157,12 +148,23 @@ static struct rpc_error read_params(struct reading *reading, struct rpc_message 
     read_arguments(reading, &message->arguments, json_object_member(&params, "arguments"));
     message->wanted_version = rpc_text(reading, &params, "protocolVersion");
     message->progress_token = json_object_member(&meta, "progressToken");
+    if (message->progress_token.len > ID_MAX_BYTES)
+        return (struct rpc_error){WRONG_PARAMS, "params._meta.progressToken: longer than 512 bytes",
+                                  span_of("", 0)};
+    if (span_equal(message->method, span_of_text("notifications/cancelled")))
+        message->cancelled = json_object_member(&params, "requestId");
     message->client = read_client(reading, &params, "clientInfo");
     if (message->client.len == 0)
         message->client = read_client(reading, &meta, META "clientInfo");
     message->is_modern = json_object_member(&meta, META "protocolVersion").len > 0 ||
                          (version.len >= 4 && memcmp(version.data, "2026", 4) >= 0);
-    return message->is_modern ? check_modern(reading, message, &meta) : (struct rpc_error){0};
+    if (message->is_modern)
+        return check_modern(reading, message, &meta);
+    /* `initialize` negotiates the version in its body, so its header does not matter yet. */
+    if (version.len > 0 && !rpc_is_legacy_version(version) &&
+        !span_equal(message->method, span_of_text("initialize")))
+        return (struct rpc_error){UNKNOWN_VERSION, "Unsupported protocol version", version};
+    return (struct rpc_error){0};
 }
 
 static struct rpc_error rpc_read(struct rpc_message *message, const struct http_request *request,
@@ -176,12 +178,20 @@ static struct rpc_error rpc_read(struct rpc_message *message, const struct http_
         return (struct rpc_error){NOT_JSON, "This is no JSON", span_of("", 0)};
     if (!is_object ||
         !json_scan_equals(json_object_member(&object, "jsonrpc"), span_of_text("2.0")))
-        return (struct rpc_error){NO_REQUEST, "This is no JSON-RPC message", span_of("", 0)};
+        return (struct rpc_error){NO_REQUEST,
+                                  "This is no JSON-RPC message: send one object with \"jsonrpc\": "
+                                  "\"2.0\" per request, and no batch",
+                                  span_of("", 0)};
+    if (json_object_member(&object, "id").len > ID_MAX_BYTES)
+        return (struct rpc_error){NO_REQUEST, "id: longer than 512 bytes", span_of("", 0)};
     message->method = rpc_text(&reading, &object, "method");
-    if (message->method.len == 0)
+    if (message->method.len == 0 && (json_object_member(&object, "result").len > 0 ||
+                                     json_object_member(&object, "error").len > 0))
         /* Ignore responses, because this node never sends requests. */
         return (struct rpc_error){0};
     message->id = json_object_member(&object, "id");
+    if (message->method.len == 0)
+        return (struct rpc_error){NO_REQUEST, "method: missing, or not a string", span_of("", 0)};
     return read_params(&reading, message, json_object_member(&object, "params"));
 }
 

@@ -15,6 +15,7 @@ struct rpc_arguments {
     struct json_object object; /* has no members if the message has no arguments */
     /* decoded value of each member, with NULL data if it is not a string */
     struct span texts[JSON_OBJECT_MEMBERS_MAX];
+    bool is_malformed; /* `arguments` is not an object, or has too many members */
 };
 
 struct rpc_message {
@@ -25,8 +26,9 @@ struct rpc_message {
     struct span wanted_version; /* only set for `initialize` */
     /* JSON, or empty if the client does not want progress notifications */
     struct span progress_token;
-    struct span client; /* name of the client's program, or empty */
-    bool is_modern;     /* protocol version 2026-07-28 or later */
+    struct span cancelled; /* JSON: the id of the request that notifications/cancelled names */
+    struct span client;    /* name of the client's program, or empty */
+    bool is_modern;        /* protocol version 2026-07-28 or later */
 };
 
 struct rpc_error {
@@ -56,8 +58,10 @@ static inline struct span rpc_argument(const struct rpc_arguments *arguments, co
 }
 /* Returns an argument's text, with NULL data if there is none or if it is not a string. */
 struct span rpc_argument_text(const struct rpc_arguments *, const char *name);
+static inline bool rpc_argument_is_true(const struct rpc_arguments *arguments, const char *name)
+{
+    return span_equal(rpc_argument(arguments, name), span_of_text("true"));
+}
 
-/* Supported protocol versions, newest first, as JSON strings separated by commas. */
-#define MCP_MODERN        "\"2026-07-28\""
-#define MCP_LEGACY        "\"2025-11-25\",\"2025-06-18\",\"2025-03-26\",\"2024-11-05\""
-#define MCP_LEGACY_LATEST "2025-11-25"
+/* Returns true for the supported versions that begin with `initialize`. */
+bool rpc_is_legacy_version(struct span version);

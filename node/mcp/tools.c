@@ -1,53 +1,26 @@
 // SPDX-License-Identifier: Apache-2.0
 /* tools.c - implements the five tools that this node offers to agents
  *
- * The tool descriptions are part of every conversation, so each word costs tokens. Error messages
- * are written for a language model, and suggest what to do instead. */
-#include <stdarg.h>
-#include <stdio.h>
+ * Their descriptions are in schema.h. Error messages are written for a language model, and suggest
+ * what to do instead. */
+#include <stddef.h>
 #include <string.h>
 
-#include "gossip/base/mem.h"
 #include "gossip/base/text.h"
-#include "node/base/json_object.h"
-#include "node/base/utf8.h"
+#include "jobs/limits.h"
+#include "node/mcp/arguments.h"
+#include "node/mcp/excerpt.h"
 #include "node/mcp/mcp.h"
 #include "node/mcp/peer_lines.h"
-#include "node/mcp/quote.h"
 
-/* --- Arguments and results --- */
+/* --- Arguments --- */
 
-/* Formats a text for the model and completes the call with it. */
-static void tell_model(struct mcp_call *call, bool is_error, const char *format, ...)
-    __attribute__((format(printf, 3, 4)));
-
-static void tell_model(struct mcp_call *call, bool is_error, const char *format, ...)
+/* Returns true if the text is not empty. Otherwise, completes the call with an error. */
+static bool has_text(struct mcp_call *call, const char *name, struct span text)
 {
-    char text[1024];
-    va_list more;
-
-    va_start(more, format);
-    vsnprintf(text, sizeof text, format, more);
-    va_end(more);
-    struct span whole = span_of_text(text);
-    while (whole.len > 0 && !utf8_is_valid(whole)) /* vsnprintf may have cut a character */
-        whole.len--;
-    mcp_return(call, whole, is_error);
-}
-
-/* Reads a required string argument. If it is missing, completes the call with an error and returns
- * false. */
-static bool read_argument(struct mcp_call *call, const struct rpc_arguments *arguments,
-                          const char *name, struct span *text)
-{
-    *text = rpc_argument_text(arguments, name);
-    if (text->len > 0)
-        return true;
-    tell_model(call, true,
-               rpc_argument(arguments, name).len == 0 ? "%s: is missing"
-                                                      : "%s: must be a text, and not empty",
-               name);
-    return false;
+    if (text.len == 0)
+        mcp_return_format(call, true, "%s: must be a text, and not empty", name);
+    return text.len > 0;
 }
 
 /* Returns true if the agent has a name. Otherwise, completes the call with an error. */
@@ -55,19 +28,25 @@ static bool has_name(struct mcp_call *call)
 {
     if (call->agent->name_len > 0)
         return true;
-    tell_model(
+    mcp_return_format(
         call, true,
         "You have no name here, so nobody can write to you. The user can give you one: the URL of "
         "this server ends with /mcp/NAME.");
     return false;
 }
 
-static bool is_self(struct mcp_call *call, struct span whom)
+/* Returns true if the argument `to` can name another peer. Otherwise, completes the call with an
+ * error. */
+static bool is_recipient(struct mcp_call *call, struct span whom)
 {
-    if (whom.len == 0 || !span_equal(whom, agent_name(call->agent)))
-        return false;
-    tell_model(call, true, "That is you.");
-    return true;
+    if (!text_is_clean(whom, 1, PEER_ID_MAX_BYTES))
+        mcp_return_format(call, true, "to: must be a text of one line, with 1 to %d bytes",
+                          PEER_ID_MAX_BYTES);
+    else if (span_equal(whom, agent_name(call->agent)))
+        mcp_return_format(call, true, "That is you.");
+    else
+        return true;
+    return false;
 }
 
 /* --- list_peers --- */
@@ -91,245 +70,179 @@ static void list_peers(struct mcp_call *call, const struct api_call *request,
 static void ask(struct mcp_call *call, const struct api_call *request,
                 const struct rpc_arguments *arguments)
 {
-    struct span whom, task;
+    struct span whom = rpc_argument_text(arguments, "to");
+    struct span task = rpc_argument_text(arguments, "task");
 
-    if (!read_argument(call, arguments, "to", &whom) ||
-        !read_argument(call, arguments, "task", &task) || is_self(call, whom))
+    if (!is_recipient(call, whom) || !has_text(call, "task", task))
         return;
-    if (whom.len > PEER_ID_MAX_BYTES)
-        tell_model(call, true, "to: has at most %d bytes", PEER_ID_MAX_BYTES);
-    else if (call->agent->job_count >= AGENT_JOBS_MAX)
-        tell_model(call, true,
-                   "%d of your tasks are under way: wait for their answers with read_messages",
-                   AGENT_JOBS_MAX);
+    if (call->agent->job_count >= AGENT_JOBS_MAX)
+        mcp_return_format(
+            call, true, "%d of your tasks are under way: wait for their answers with read_messages",
+            AGENT_JOBS_MAX);
     else
         call->job = agent_job_begin(call->api, &request->caller, call, whom, task);
 }
 
-/* Completes the call: explains why nobody has done the task, and suggests what to do instead. */
-static void explain_failure(struct mcp_call *call, struct agent_job *job)
+/* Completes the call: explains why no worker was found, and suggests what to do instead. */
+static void explain_nobody(struct mcp_call *call, const struct agent_job *job)
 {
     struct api *api = call->api;
-    struct span whom = span_of_text(job->whom), outcome = mcp_member_of(job->exchange, "outcome");
-    struct buffer room, there;
+    struct span whom = span_of_text(job->whom);
+    bool is_skill = view_archetype_find(&api->view, whom) != NULL;
+    struct buffer names, skills;
 
-    buffer_init(&room, SIZE_MAX);
-    buffer_init(&there, SIZE_MAX);
-    struct span why = mcp_error_of(job->exchange, &room);
-    peer_lines_put_skills(api, &there);
-    buffer_add(&there, "", 1);
-    if (json_scan_equals(outcome, span_of_text("failed")))
-        mcp_return_answer(call, agent_job_from(job), why, true);
-    else if (!json_scan_equals(outcome, span_of_text("nobody")))
-        mcp_return(call, why, true);
+    buffer_init(&names, SIZE_MAX);
+    buffer_init(&skills, SIZE_MAX);
+    peer_lines_put_names(api, &names, agent_name(call->agent), is_skill ? whom : span_of("", 0));
+    peer_lines_put_skills(api, &skills);
+    buffer_add(&names, "", 1);
+    buffer_add(&skills, "", 1);
+    if (is_skill)
+        mcp_return_format(call, true,
+                          "No peer with the skill %s takes tasks. Use send_message to: %s.",
+                          job->whom, names.data);
     else if (view_peer_find(&api->view, whom) != NULL)
-        tell_model(call, true, "%s is there, but takes no tasks. Use send_message.", job->whom);
+        mcp_return_format(call, true, "%s is there, but takes no tasks. Use send_message.",
+                          job->whom);
     else if (receiver_find(&api->messages->store, whom) != NULL)
-        tell_model(call, true, "%s is away. Use send_message: that waits for it.", job->whom);
+        mcp_return_format(call, true, "%s is away. Use send_message: that waits for it.",
+                          job->whom);
     else
-        tell_model(call, true, "Nobody who is there is called %s or can do that. There is: %s.",
-                   job->whom, there.data);
-    buffer_free(&room);
-    buffer_free(&there);
+        mcp_return_format(call, true,
+                          "Nobody who is there is called %s or can do that. Names: %s. Skills: %s.",
+                          job->whom, names.data, skills.data);
+    buffer_free(&names);
+    buffer_free(&skills);
+}
+
+/* Completes the call with as much of the answer as fits. The rest follows as messages. */
+static void return_answer(struct mcp_call *call, struct agent_job *job)
+{
+    struct span answer = mcp_text_of(buffer_span(&job->answer));
+    bool has_failed = job->has_failed;
+    struct buffer text;
+
+    buffer_init(&text, SIZE_MAX);
+    mcp_put_author(&text, agent_job_from(job), has_failed, answer.len > 0);
+    job->sent_bytes =
+        excerpt_put(&text, answer, false, MCP_TEXT_MAX_BYTES - excerpt_size(buffer_span(&text)));
+    if (job->sent_bytes < answer.len) {
+        buffer_add_text(&text, "\n\n(This answer continues. Call read_messages for the rest.)");
+        call->agent->rest_due_ms = call->api->http.now_ms + MCP_REST_MS;
+        agent_job_leave(job);
+    }
+    mcp_return(call, buffer_span(&text), has_failed);
+    buffer_free(&text);
+}
+
+static void finish_ask(struct mcp_call *call, struct agent_job *job)
+{
+    if (job->end == AGENT_JOB_NOBODY)
+        explain_nobody(call, job);
+    else if (job->end == AGENT_JOB_UNANSWERED)
+        mcp_return(call, buffer_span(&job->answer), true);
+    else if (call->agent->name_len == 0) /* without a mailbox, the rest could not follow */
+        mcp_return_answer(call, agent_job_from(job), buffer_span(&job->answer), job->has_failed);
+    else
+        return_answer(call, job);
 }
 
 static void continue_ask(struct mcp_call *call)
 {
     struct agent_job *job = call->job;
+    uint64_t until_ms = call->begun_ms + MCP_CALL_MS;
     char whom[PEER_ID_MAX_BYTES + 1];
 
-    if (job->has_ended && job->exchange->status >= 400) {
-        explain_failure(call, job);
-    } else if (job->has_ended) {
-        mcp_return_answer(call, agent_job_from(job), buffer_span(&job->answer),
-                          job->has_error_status);
-    } else if (call->api->http.now_ms >= call->until_ms && call->agent->name_len == 0) {
-        tell_model(
+    if (job->has_ended) {
+        finish_ask(call, job);
+    } else if (call->api->http.now_ms >= until_ms && call->agent->name_len == 0) {
+        mcp_return_format(
             call, true,
             "%s needs more than %d s, and you have no name here to which the answer could come "
             "later. The user can give you one: the URL of this server ends with /mcp/NAME.",
             job->whom, MCP_CALL_MS / 1000);
-    } else if (call->api->http.now_ms >= call->until_ms) {
+    } else if (call->api->http.now_ms >= until_ms) {
         memcpy(whom, job->whom, sizeof whom);
         agent_job_leave(job);
-        tell_model(
+        mcp_return_format(
             call, false,
-            "%s is still working on it. The answer will come with read_messages; do something else "
-            "meanwhile, or call it with wait.",
+            "%s is still working on it, or on earlier tasks. Do not ask again: the answer will "
+            "come "
+            "with read_messages. Do something else meanwhile, or call that with wait.",
             whom);
     }
 }
 
 /* --- send_message --- */
 
-static void on_sent(struct http_exchange *exchange)
+static void explain_unknown(struct mcp_call *call)
 {
-    struct api *api = exchange->conn->http->application;
+    struct span whom = span_of_text(call->whom);
+    bool is_skill = view_archetype_find(&call->api->view, whom) != NULL;
+    struct buffer names;
 
-    ((struct mcp_call *)exchange->owner)->is_done = true;
-    api->mcp->has_news = true;
+    buffer_init(&names, SIZE_MAX);
+    peer_lines_put_names(call->api, &names, agent_name(call->agent),
+                         is_skill ? whom : span_of("", 0));
+    buffer_add(&names, "", 1);
+    if (is_skill)
+        mcp_return_format(call, true, "%s is no name, but what %s can do. Use ask.", call->whom,
+                          names.data);
+    else
+        mcp_return_format(call, true, "Nobody called %s has been here. There is: %s.", call->whom,
+                          names.data);
+    buffer_free(&names);
+}
+
+/* Tells the agent the id of its message, because replies and later reports refer to it. */
+static void on_sent(struct api *api, struct message_sender *sender,
+                    const struct message_result *result)
+{
+    struct mcp_call *call =
+        (struct mcp_call *)(void *)((char *)sender - offsetof(struct mcp_call, sender));
+    bool waits = result->status == 202;
+
+    (void)api;
+    if (result->status == 404) {
+        explain_unknown(call);
+    } else if (result->message == NULL) {
+        mcp_return_format(call, true, "The message was not sent: %s", result->error);
+    } else {
+        struct agent_sent *sent = &call->agent->sent[call->agent->sent_count++ % AGENT_SENT_MAX];
+
+        memcpy(sent->id, result->message->id, sizeof sent->id);
+        sent->told = waits ? MESSAGE_WAITING : MESSAGE_DELIVERED;
+        mcp_return_format(call, false, "%s %s. Its id is \"%s\".", call->whom,
+                          waits ? "is away. The message waits for 7 days" : "has it", sent->id);
+    }
 }
 
 static void send_message(struct mcp_call *call, const struct api_call *request,
                          const struct rpc_arguments *arguments)
 {
-    struct span whom, text;
+    const struct message_request message = {
+        .from = agent_name(call->agent),
+        .to = rpc_argument_text(arguments, "to"),
+        .data = rpc_argument(arguments, "text"),
+        .key = request->request->headers[HEADER_IDEMPOTENCY_KEY],
+    };
 
-    if (!has_name(call) || !read_argument(call, arguments, "to", &whom) ||
-        !read_argument(call, arguments, "text", &text) || is_self(call, whom))
+    if (!has_name(call) || !is_recipient(call, message.to) ||
+        !has_text(call, "text", rpc_argument_text(arguments, "text")))
         return;
-    if (whom.len > PEER_ID_MAX_BYTES) {
-        tell_model(call, true, "to: has at most %d bytes", PEER_ID_MAX_BYTES);
-        return;
-    }
-    buffer_add_span(&call->whom, whom);
-    buffer_add(&call->whom, "", 1);
-    call->sending = http_inner_ask(&call->agent->conn, on_sent, call);
-    message_send(call->api, call->sending, &request->caller,
-                 &(struct message_request){agent_name(call->agent), whom,
-                                           rpc_argument(arguments, "text"),
-                                           request->request->headers[HEADER_IDEMPOTENCY_KEY]});
-}
-
-static void explain_refusal(struct mcp_call *call)
-{
-    struct span whom = span_of(call->whom.data, call->whom.len - 1);
-    struct buffer room, there;
-
-    buffer_init(&room, SIZE_MAX);
-    buffer_init(&there, SIZE_MAX);
-    if (call->sending->status != 404) {
-        mcp_return(call, mcp_error_of(call->sending, &room), true);
-    } else if (view_archetype_find(&call->api->view, whom) != NULL) {
-        peer_lines_put_names(call->api, &there, agent_name(call->agent), whom);
-        buffer_add(&there, "", 1);
-        tell_model(call, true, "%s is no name, but what %s can do. Use ask.", call->whom.data,
-                   there.data);
-    } else {
-        peer_lines_put_names(call->api, &there, agent_name(call->agent), span_of("", 0));
-        buffer_add(&there, "", 1);
-        tell_model(call, true, "Nobody called %s has been here. There is: %s.", call->whom.data,
-                   there.data);
-    }
-    buffer_free(&room);
-    buffer_free(&there);
-}
-
-/* Tells the agent the id of its message, because replies and later reports refer to it. */
-static void confirm_sending(struct mcp_call *call)
-{
-    struct agent_sent *sent = &call->agent->sent[call->agent->sent_count++ % AGENT_SENT_MAX];
-    struct span id = mcp_member_of(call->sending, "message"); /* in quotes, without escapes */
-    bool waits = call->sending->status == 202;
-
-    snprintf(sent->id, sizeof sent->id, "%.*s", (int)id.len - 2, (const char *)id.data + 1);
-    sent->told = waits ? MESSAGE_WAITING : MESSAGE_DELIVERED;
-    tell_model(call, false, "%s %s. Its id is \"%s\".", call->whom.data,
-               waits ? "is away. The message waits for 7 days" : "has it", sent->id);
-}
-
-static void continue_sending(struct mcp_call *call)
-{
-    if (call->sending->status >= 400)
-        explain_refusal(call);
-    else
-        confirm_sending(call);
+    memcpy(call->whom, message.to.data, message.to.len);
+    call->sender.done = on_sent;
+    (void)message_submit(call->api, &call->sender, &request->caller, &message);
 }
 
 /* --- read_messages --- */
-
-static void put_jobs(const struct mcp_call *call, struct buffer *text)
-{
-    const struct agent_job *job;
-
-    TAILQ_FOREACH(job, &call->agent->jobs, next)
-    {
-        if (job->has_ended)
-            continue;
-        buffer_add_text(text, text->len > 0 ? "\n\n" : "");
-        buffer_add_text(text, job->whom);
-        buffer_add_text(text, " is still working on your task (");
-        mcp_put_age(text, call->api->http.now_ms - job->begun_ms);
-        buffer_add_text(text, job->progress[0] != '\0' ? "): " : ")");
-        if (job->progress[0] != '\0')
-            quote_phrase(text, span_of_text(job->progress));
-    }
-}
-
-/* Writes a line for each of the agent's latest messages whose state has changed. */
-static void put_receipts(const struct mcp_call *call, struct buffer *text)
-{
-    struct agent *agent = call->agent;
-
-    for (size_t i = 0; i < AGENT_SENT_MAX; i++) {
-        struct agent_sent *sent = &agent->sent[(agent->sent_count + i) % AGENT_SENT_MAX];
-        const struct message *message =
-            message_find(&call->api->messages->store, span_of_text(sent->id));
-
-        if (message == NULL || message->state == sent->told)
-            continue;
-        sent->told = message->state;
-        buffer_add_text(text, text->len > 0 ? "\n\nYour message " : "Your message ");
-        quote_phrase(text, span_of_text(sent->id));
-        buffer_add_text(text, " to ");
-        quote_name(text, letter_to(message->letter));
-        buffer_add_text(text, " is now: ");
-        buffer_add_text(text, message_state_name(message->state));
-    }
-}
-
-/* Tells the agent, once, when this node started and that tasks given before then are lost, so that
- * it does not wait for their answers forever. Every agent gets this warning: jobs are only kept in
- * memory, so the node cannot tell which agents had any. */
-static void put_start(const struct mcp_call *call, struct buffer *text)
-{
-    if (call->agent->knows_of_start)
-        return;
-    call->agent->knows_of_start = true;
-    buffer_add_text(text, text->len > 0 ? "\n\nThis node started " : "This node started ");
-    mcp_put_age(text, call->api->http.now_ms - call->api->options.started_ms);
-    buffer_add_text(text, " ago. If you still expect the answer to a task that you gave here "
-                          "before then, it is lost: ask again.");
-}
-
-static void on_mailbox(struct api *api, struct mailbox_reader *reader, enum gossip_result result)
-{
-    struct mcp_call *call = (struct mcp_call *)(void *)reader;
-    struct buffer text;
-
-    call->is_reading = false;
-    if (result != RESULT_OK) {
-        tell_model(call, true,
-                   "%.*s is somebody else's name here. The user can give you another one: the "
-                   "URL of this server ends with /mcp/NAME.",
-                   (int)call->agent->name_len, call->agent->name);
-        return;
-    }
-    buffer_init(&text, SIZE_MAX);
-    if (mailbox_next(api, agent_name(call->agent), NULL) == NULL)
-        buffer_add_text(&text, "No new messages.");
-    put_jobs(call, &text);
-    put_receipts(call, &text);
-    put_start(call, &text);
-    mcp_return_messages(call, buffer_span(&text));
-    buffer_free(&text);
-}
-
-static bool wants_to_wait(const struct rpc_arguments *arguments)
-{
-    return span_equal(rpc_argument(arguments, "wait"), span_of_text("true"));
-}
 
 static void read_messages(struct mcp_call *call, const struct api_call *request,
                           const struct rpc_arguments *arguments)
 {
     (void)request;
-    if (!has_name(call))
-        return;
-    call->reader.wake = on_mailbox;
-    call->is_reading = true;
-    mailbox_wait(call->api, agent_name(call->agent), &call->reader,
-                 call->api->http.now_ms + (wants_to_wait(arguments) ? MCP_CALL_MS : 0));
+    if (has_name(call))
+        inbox_read(call, arguments);
 }
 
 /* --- set_status --- */
@@ -342,128 +255,80 @@ static void set_status(struct mcp_call *call, const struct api_call *request,
     if (!has_name(call))
         return;
     if (doing.data == NULL || !text_is_clean(doing, 0, AGENT_STATUS_MAX)) {
-        tell_model(call, true, "doing: must be a text of one line and at most %d bytes",
-                   AGENT_STATUS_MAX);
+        mcp_return_format(call, true, "doing: must be a text of one line and at most %d bytes",
+                          AGENT_STATUS_MAX);
     } else {
         memcpy(call->agent->doing, doing.data, doing.len);
         call->agent->doing[doing.len] = '\0';
         agent_list(call->api, request, call->agent);
-        tell_model(call, false, "The others can see it.");
+        mcp_return_format(call, false, "The others can see it.");
     }
 }
 
 /* --- All tools --- */
 
-struct tool_argument {
-    const char *name, *type, *description;
-    bool is_needed;
-};
-
 static const struct tool {
     const char *name;
     void (*begin)(struct mcp_call *, const struct api_call *, const struct rpc_arguments *);
-    const char *description;
-    struct tool_argument arguments[2];
-    /* JSON annotations that help clients decide whether to ask their user for permission */
-    const char *hints;
-} tools[] = {
-    {"list_peers", list_peers,
-     "Who is there: agents, workers and models, what each can do, and what it is doing.",
-     .arguments = {{"can", "string", "Only those that can do this, such as review", false}},
-     .hints = "{\"readOnlyHint\":true}"},
-    {"ask", ask,
-     "Have another agent or worker do something, and get its answer. It knows only what you write "
-     "here: not your files, and not this conversation.",
-     .arguments =
-         {{"to", "string",
-           "A name from list_peers, or a word for what it can do, such as review: then one "
-           "that is free does it",
-           true},
-          {"task", "string", "All that it needs to know, with the text of files", true}},
-     .hints = "{\"openWorldHint\":true}"},
-    {"send_message", send_message,
-     "Write to another agent. It reads that when it has time, even if it is away now.",
-     .arguments = {{"to", "string", "A name from list_peers", true},
-                   {"text", "string", "The message", true}},
-     .hints = "{\"destructiveHint\":false}"},
-    {"read_messages", read_messages,
-     "What others have written to you since you last looked, and answers to what you asked.",
-     .arguments = {{"wait", "boolean", "Wait for the next one, up to a minute", false}},
-     .hints = "{\"readOnlyHint\":true}"},
-    {"set_status", set_status, "Tell the others what you are doing.",
-     .arguments = {{"doing", "string", "A few words; empty: nothing", true}},
-     .hints = "{\"destructiveHint\":false,\"idempotentHint\":true}"},
-};
-#define TOOLS     (sizeof tools / sizeof tools[0])
-#define ARGUMENTS (sizeof tools[0].arguments / sizeof tools[0].arguments[0])
+} tools[] = {{"list_peers", list_peers},
+             {"ask", ask},
+             {"send_message", send_message},
+             {"read_messages", read_messages},
+             {"set_status", set_status}};
 
-/* Writes the tool's arguments as a JSON Schema. */
-static void put_schema(struct json_writer *json, const struct tool_argument *arguments)
+static const struct tool *tool_find(struct span name)
 {
-    bool needs_any = false;
-
-    writer_put_object(json, "inputSchema");
-    writer_put_string(json, "type", "object");
-    writer_put_object(json, "properties");
-    for (size_t i = 0; i < ARGUMENTS && arguments[i].name != NULL; i++) {
-        writer_put_object(json, arguments[i].name);
-        writer_put_string(json, "type", arguments[i].type);
-        writer_put_string(json, "description", arguments[i].description);
-        writer_object_close(json);
-        needs_any |= arguments[i].is_needed;
-    }
-    writer_object_close(json);
-    if (needs_any)
-        writer_put_array(json, "required");
-    for (size_t i = 0; i < ARGUMENTS; i++)
-        if (arguments[i].is_needed)
-            writer_string(json, arguments[i].name);
-    if (needs_any)
-        writer_array_close(json);
-    writer_object_close(json);
+    for (size_t i = 0; i < sizeof tools / sizeof tools[0]; i++)
+        if (span_equal(name, span_of_text(tools[i].name)))
+            return &tools[i];
+    return NULL;
 }
 
-void mcp_tools_put(struct json_writer *json)
+bool mcp_tool_exists(struct span tool)
 {
-    writer_put_array(json, "tools");
-    for (size_t i = 0; i < TOOLS; i++) {
-        writer_object_open(json);
-        writer_put_string(json, "name", tools[i].name);
-        writer_put_string(json, "description", tools[i].description);
-        put_schema(json, tools[i].arguments);
-        writer_put_raw(json, "annotations", span_of_text(tools[i].hints));
-        writer_object_close(json);
-    }
-    writer_array_close(json);
+    return tool_find(tool) != NULL;
 }
 
-bool mcp_tool_call(struct mcp_call *call, const struct api_call *request, struct span tool,
-                   const struct rpc_arguments *arguments)
+bool mcp_tool_is_allowed(struct api *api, const struct api_call *request,
+                         const struct rpc_message *message)
 {
-    for (size_t i = 0; i < TOOLS; i++) {
-        if (!span_equal(tool, span_of_text(tools[i].name)))
-            continue;
-        tools[i].begin(call, request, arguments);
+    const struct tool *tool = tool_find(message->tool);
+    struct span whom = rpc_argument_text(&message->arguments, "to");
+    const struct caller *caller = &request->caller;
+    char room[JOB_QUERY_MAX_BYTES];
+
+    if (tool->begin != ask && tool->begin != send_message)
         return true;
-    }
-    return false;
+    if (!caller_may(api, request->exchange, caller, RIGHT_SEND_SOME) ||
+        !caller_rate_ok(api, request->exchange, caller, RATE_MESSAGES))
+        return false;
+    if (!text_is_clean(whom, 1, PEER_ID_MAX_BYTES))
+        return true; /* the tool will reject the argument */
+    return tool->begin == ask
+               ? caller_may_ask(api, request->exchange, caller, agent_job_query(api, whom, room))
+               : caller_may_send_to(api, request->exchange, caller, whom);
 }
 
 bool mcp_tool_is_long(struct span tool, const struct rpc_arguments *arguments)
 {
-    return span_equal(tool, span_of_text("ask")) ||
-           (span_equal(tool, span_of_text("read_messages")) && wants_to_wait(arguments));
+    return tool_find(tool)->begin == ask || rpc_argument_is_true(arguments, "wait");
 }
 
-bool mcp_tool_writes(struct span tool)
+void mcp_tool_call(struct mcp_call *call, const struct api_call *request, struct span tool,
+                   const struct rpc_arguments *arguments)
 {
-    return span_equal(tool, span_of_text("ask")) || span_equal(tool, span_of_text("send_message"));
+    struct buffer fault;
+
+    buffer_init(&fault, SIZE_MAX);
+    if (arguments_check(tool, arguments, &fault))
+        tool_find(tool)->begin(call, request, arguments);
+    else
+        mcp_return(call, buffer_span(&fault), true);
+    buffer_free(&fault);
 }
 
 void mcp_tool_continue(struct mcp_call *call)
 {
     if (call->job != NULL)
         continue_ask(call);
-    else if (call->sending != NULL && call->is_done)
-        continue_sending(call);
 }

@@ -35,12 +35,12 @@ def test_agents_of_both_eras_and_over_stdio_work_together(cluster):
         worker.process.wait()
     assert ended.returncode == 0, ended.stderr
     said = [json.loads(line) for line in ended.stdout.splitlines()]
-    assert [status for _, status, _ in said] == ["done"] * 7, said
+    assert [status for _, status, _ in said] == ["done"] * 8, said
     texts = [text for _, _, text in said]
     assert "kai" in texts[1] and "fixing the tests" in texts[1] and "review" in texts[1]
     assert texts[2].startswith("From ") and texts[2].endswith(":\n> looks good: int main(){}\n")
     assert "From mia" in texts[4] and "May I rebase?" in texts[4]
-    assert any("From kai" in text and "At one." in text for text in texts[5:])
+    assert sum("From kai" in text and "At one." in text for text in texts[5:]) == 1
 
 
 def call(node, tool, **arguments):
@@ -57,7 +57,7 @@ def test_scripts_see_what_an_agent_is_doing(node):
 
 
 def test_an_agent_hears_once_that_a_crash_has_ended_its_tasks(node):
-    call(node, "read_messages")
+    assert call(node, "read_messages") == "No new messages."
     node.kill()
     node.start()
     assert "it is lost: ask again" in call(node, "read_messages")

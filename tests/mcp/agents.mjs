@@ -43,4 +43,5 @@ await kai('read_messages');
 const next = lin('read_messages', { wait: true });
 await kai('send_message', { to: 'lin', text: 'At one.' });
 await next;
+await lin('read_messages'); // has the message if the call above has only announced it
 process.exit(0);

@@ -129,10 +129,13 @@ Test(caller, an_agent_that_may_read_only_sees_who_is_there)
 {
     const char *reader = shown("X-Api-Key: ", "\"read\"", 60);
 
-    cr_assert(answers_to(reader, "POST", "/mcp", CALL("ask"), 403, "scope=\"send\""));
-    cr_assert(answers_to(reader, "POST", "/mcp", CALL("send_message"), 403, "scope=\"send\""));
+    cr_assert(answers_to(reader, "POST", "/mcp", CALL("ask"), 403, "may not send"));
+    cr_assert(answers_to(reader, "POST", "/mcp", CALL("send_message"), 403, "may not send"));
     cr_assert(answers_to(reader, "POST", "/mcp/kai", CALL("list_peers"), 403, "register"));
-    cr_assert(answers_to(reader, "POST", "/mcp", CALL("list_peers"), 200, "Nobody else is there"));
+    cr_assert(answers_to(reader, "POST", "/mcp",
+                         "{\"jsonrpc\":\"2.0\",\"id\":1,\"method\":\"tools/"
+                         "call\",\"params\":{\"name\":\"list_peers\"}}",
+                         200, "Nobody else is there"));
 }
 
 Test(caller, who_may_not_read_hears_no_group)

@@ -107,44 +107,15 @@ Test(large_answer, an_agent_asks_and_is_answered_at_length)
     cr_assert(hears(asked, 200, "> it\\n> is xxx"));
 }
 
-#define READ_MESSAGES                                                               \
-    "POST /mcp/kai HTTP/1.1\r\nHost: n1\r\nContent-Length: 80\r\n\r\n"              \
-    "{\"jsonrpc\":\"2.0\",\"id\":7,\"method\":\"tools/call\",\"params\":{\"name\":" \
-    "\"read_messages\"}}"
-
-Test(large_answer, a_long_message_stays_until_it_is_read)
+Test(large_answer, an_agent_without_a_mailbox_gets_the_whole_answer)
 {
-    (void)call("list_peers", "{}");
-    (void)post("/v1/peers/kai/messages", "{\"a\":\"%s\"}");
-    struct http_conn *gone = conn_told(READ_MESSAGES);
-    stage_disconnect(gone);
-    turn();
-    cr_assert(hears(call("read_messages", "{}"), 200, "{\\\"a\\\":\\\"xxx"));
-    cr_assert_null(mailbox_next(&stage->api, span_of_text("kai"), NULL));
-}
+    struct http_conn *asked =
+        post("/mcp", "{\"jsonrpc\":\"2.0\",\"id\":7,\"method\":\"tools/call\",\"params\":{\"name\":"
+                     "\"ask\",\"arguments\":{\"to\":\"bob\",\"task\":\"look at %s\"}}}");
 
-Test(large_answer, one_session_of_an_agent_gets_a_long_message)
-{
-    (void)call("list_peers", "{}");
-    (void)post("/v1/peers/kai/messages", "\"%s\"");
-    struct http_conn *first = conn_told(READ_MESSAGES), *second = conn_told(READ_MESSAGES);
-    turn();
-    cr_assert(hears(first, 200, "xxx"));
-    cr_assert_not(says(answer_heard(second), "xxx"));
-}
-
-Test(large_answer, one_that_waits_gets_it_if_the_other_has_gone)
-{
-    (void)call("list_peers", "{}");
-    (void)post("/v1/peers/kai/messages", "\"%s\"");
-    struct http_conn *first = conn_told(READ_MESSAGES);
-    struct http_conn *second =
-        conn_told("POST /mcp/kai HTTP/1.1\r\nHost: n1\r\nContent-Length: 106\r\n\r\n"
-                  "{\"jsonrpc\":\"2.0\",\"id\":7,\"method\":\"tools/call\",\"params\":{\"name\":"
-                  "\"read_messages\",\"arguments\":{\"wait\":true}}}");
-    stage_disconnect(first);
-    turn();
-    cr_assert(hears(second, 200, "xxx"));
+    (void)frames_now(worker);
+    answer("yes");
+    cr_assert(hears(asked, 200, large));
 }
 
 Test(large_answer, a2a_clients_get_one_too)

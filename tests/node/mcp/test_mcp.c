@@ -8,93 +8,9 @@
 
 #include "gossip/base/mem.h"
 #include "node/base/json_scan.h"
-#include "node/jobs/work.h"
-#include "tests/node/asking.h"
+#include "tests/node/mcp/calling.h"
 
 TestSuite(mcp, .init = stage_begin, .fini = stage_end);
-
-static void turn(void)
-{
-    for (int i = 0; i < 4; i++) {
-        stage_obey(stage);
-        (void)work_turn(&stage->api);
-        messages_turn(&stage->api);
-        mcp_turn(&stage->api);
-    }
-}
-
-static struct http_conn *sent(const char *name, const char *headers, const char *body)
-{
-    struct http_conn *conn = stage_connect(stage);
-    char *request;
-
-    cr_assert(asprintf(&request,
-                       "POST /mcp/%s HTTP/1.1\r\nHost: n1\r\nContent-Length: %zu\r\n%s\r\n%s", name,
-                       strlen(body), headers, body) > 0);
-    http_conn_feed(conn, request, strlen(request));
-    free(request);
-    turn();
-    return conn;
-}
-
-/* Calls a tool on behalf of this agent. `arguments` is a JSON object. */
-static struct http_conn *called(const char *name, const char *tool, const char *arguments)
-{
-    char body[1000];
-
-    snprintf(body, sizeof body,
-             "{\"jsonrpc\":\"2.0\",\"id\":7,\"method\":\"tools/call\",\"params\":{\"name\":\"%s\","
-             "\"arguments\":%s}}",
-             tool, arguments);
-    return sent(name, "", body);
-}
-
-static bool tells(const char *name, const char *tool, const char *arguments, const char *words)
-{
-    return hears(called(name, tool, arguments), 200, words);
-}
-
-/* Returns the text in the result of a tool. */
-static const char *text_in(struct http_conn *call)
-{
-    const json_t *result = json_object_get(json_in(answer_heard(call)), "result");
-
-    return json_string_value(
-        json_object_get(json_array_get(json_object_get(result, "content"), 0), "text"));
-}
-
-static const char *kai_reads(void)
-{
-    return text_in(called("kai", "read_messages", "{}"));
-}
-
-/* Sends kai a message, whose data is this JSON. */
-static void kai_gets(const char *data)
-{
-    (void)called("kai", "list_peers", "{}");
-    free(stage_request(stage, "POST", "/v1/peers/kai/messages?from=bob", "", data));
-    turn();
-}
-
-static struct http_conn *kai_asks(void)
-{
-    return called("kai", "ask", "{\"to\":\"echo\",\"task\":\"look\"}");
-}
-
-/* Advances the clock until all calls of `ask` time out. */
-static void calls_time_out(void)
-{
-    stage_wait(stage, MCP_CALL_MS);
-    api_on_time(&stage->api, false);
-    turn();
-}
-
-static void worker_says(struct http_conn *worker, const char *json)
-{
-    (void)frames_told(worker);
-    frame_say_text(worker, json);
-    turn();
-}
 
 Test(mcp, clients_of_both_eras_find_the_tools)
 {
@@ -175,10 +91,9 @@ Test(mcp, a_message_is_kept_if_there_is_no_room_for_the_answer)
     free(stage_request(stage, "POST", "/v1/peers/kai/messages", "", text));
     turn();
     *bytes += ANSWER_BODIES_MAX_BYTES;
-    cr_assert(hears(called("kai", "read_messages", "{}"), 503, "too large"));
     cr_assert(answers("GET", "/v1/peers/kai/messages", NULL, 503, "too large"));
     *bytes -= ANSWER_BODIES_MAX_BYTES;
-    cr_assert(tells("kai", "read_messages", "{}", "1111"));
+    cr_assert(tells("kai", "read_messages", "{}", "ago:\\n> 1111"));
 }
 
 Test(mcp, who_waits_goes_on_waiting_when_another_session_reads_elsewhere)
@@ -271,8 +186,14 @@ Test(mcp, an_answer_waits_until_the_mailbox_has_room)
         cr_assert(tells("mia", "send_message", "{\"to\":\"kai\",\"text\":\"x\"}", "kai has it"));
     frame_say_text(worker, "{\"type\":\"result\",\"job\":1,\"data\":\"fine\"}");
     turn();
-    cr_assert(tells("kai", "read_messages", "{}", "From mia"));
-    cr_assert(tells("kai", "read_messages", "{}", "the answer to \\\"look\\\":\\n> fine"));
+    const char *last = "", *text;
+    size_t count = 0;
+    while (count_of(text = kai_reads(), "From ") > 0) {
+        count += count_of(text, "From mia");
+        last = text;
+    }
+    cr_assert_gt(count, 100U);
+    cr_assert(says(last, "the answer to \"look\":\n> fine"));
 }
 
 Test(mcp, a_skill_is_no_agent_that_is_away)
@@ -465,4 +386,152 @@ Test(mcp, no_page_of_another_site_makes_an_agent_act)
     cr_assert(hears(sent("kai", "Origin: https://example.com\r\n", ping), 403, "other sites"));
     cr_assert(hears(sent("kai", "Sec-Fetch-Site: cross-site\r\n", ping), 403, ""));
     cr_assert(hears(sent("kai", "Origin: http://192.0.2.1:4780\r\n", ping), 200, ""));
+}
+
+Test(mcp, mistyped_and_unknown_arguments_are_rejected)
+{
+    static const char *const cases[][3] = {
+        {"read_messages", "{\"wait\":\"true\"}", "wait: must be true or false"},
+        {"read_messages", "{\"wait\":30}", "wait: must be true or false"},
+        {"read_messages", "{\"timeout\":30}", "timeout: unknown argument. This tool takes: wait, "},
+        {"read_messages", "[true]", "arguments: must be an object"},
+        {"list_peers", "{\"can\":[\"review\"]}", "can: must be a text"},
+        {"ask", "{\"to\":\"echo\",\"task\":null}", "task: is missing"},
+        {"ask", "{\"to\":\"ec\\u0000ho\",\"task\":\"x\"}", "to: must be a text of one line"},
+        {"send_message", "{\"to\":\"mia\",\"message\":\"x\"}", "message: unknown argument"},
+        {"set_status", "{}", "doing: is missing"},
+    };
+
+    kai_gets("\"kept\"");
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        const char *answer = answer_heard(called("kai", cases[i][0], cases[i][1]));
+        cr_assert(says(answer, cases[i][2]) && says(answer, "\"isError\":true"), "%s", answer);
+    }
+    cr_assert(tells("kai", "read_messages", "{\"wait\":null,\"wait_for_previous\":true}", "kept"));
+}
+
+Test(mcp, malformed_requests_are_rejected)
+{
+    static const char ping[] = "{\"jsonrpc\":\"2.0\",\"id\":1,\"method\":\"ping\"}";
+    char body[1000];
+
+    cr_assert(hears(sent("kai", "MCP-Protocol-Version: 1999-01-01\r\n", ping), 400, "supported"));
+    cr_assert(hears(sent("kai", "MCP-Protocol-Version: 2025-06-18\r\n", ping), 200, "result"));
+    cr_assert(hears(sent("kai", "", "{\"jsonrpc\":\"2.0\",\"id\":1}"), 400, "method: missing"));
+    cr_assert(hears(sent("kai", "", "{\"jsonrpc\":\"2.0\",\"id\":1,\"result\":{}}"), 202, ""));
+    snprintf(body, sizeof body, "{\"jsonrpc\":\"2.0\",\"id\":\"%600d\",\"method\":\"ping\"}", 1);
+    cr_assert(hears(sent("kai", "", body), 400, "id: longer than"));
+    snprintf(body, sizeof body,
+             "{\"jsonrpc\":\"2.0\",\"id\":1,\"method\":\"ping\",\"params\":{\"_meta\":{"
+             "\"progressToken\":\"%600d\"}}}",
+             1);
+    cr_assert(hears(sent("kai", "", body), 200, "progressToken: longer than"));
+}
+
+#define ASK                                                                                 \
+    "{\"jsonrpc\":\"2.0\",\"id\":7,\"method\":\"tools/call\",\"params\":{\"name\":\"ask\"," \
+    "\"arguments\":{\"to\":\"echo\",\"task\":\"look\"}}}"
+
+Test(mcp, cancelling_stops_only_the_task_of_that_session)
+{
+    struct http_conn *worker = conn_worker("bob", 2);
+
+    cr_assert(hears(sent("kai", "", "{\"jsonrpc\":\"2.0\",\"id\":0,\"method\":\"initialize\"}"),
+                    200, "Mcp-Session-Id: "));
+    struct http_conn *first = sent("kai", "Mcp-Session-Id: a\r\n", ASK);
+    struct http_conn *second =
+        sent("kai", "Mcp-Session-Id: b\r\nAccept: text/event-stream\r\n", ASK);
+    cr_assert_eq(count_of(frames_told(worker), "\"type\":\"job\""), 2U);
+    cr_assert(hears(sent("kai", "", CANCEL), 202, ""));
+    cr_assert(hears(sent("mia", "Mcp-Session-Id: b\r\n", CANCEL), 202, ""));
+    cr_assert_eq(count_of(frames_told(worker), "\"stop\""), 0U);
+    cr_assert(hears(sent("kai", "Mcp-Session-Id: b\r\n", CANCEL), 202, ""));
+    cr_assert(says(frames_told(worker), "{\"type\":\"stop\",\"job\":2}"));
+    const char *stream = answer_heard(second);
+    cr_assert(says(stream, "\r\n0\r\n\r\n") && count_of(stream, "jsonrpc") == 0, "%s", stream);
+    worker_says(worker, "{\"type\":\"result\",\"job\":1,\"data\":\"fine\"}");
+    cr_assert_str_eq(text_in(first), "From bob:\n> fine");
+}
+
+Test(mcp, an_ambiguous_cancellation_stops_nothing)
+{
+    struct http_conn *worker = conn_worker("bob", 2);
+
+    (void)kai_asks();
+    (void)kai_asks();
+    (void)sent("kai", "", CANCEL);
+    cr_assert_eq(count_of(frames_told(worker), "\"stop\""), 0U);
+}
+
+Test(mcp, a_task_is_queued_while_the_worker_is_busy)
+{
+    struct http_conn *worker = conn_worker("bob", 1);
+
+    (void)kai_asks();
+    (void)called("kai", "ask", "{\"to\":\"echo\",\"task\":\"second\"}");
+    (void)frames_told(worker);
+    calls_time_out();
+    frame_say_text(worker, "{\"type\":\"result\",\"job\":1,\"data\":\"one\"}");
+    turn();
+    cr_assert(says(frames_told(worker), "\"data\":\"second\""));
+    worker_says(worker, "{\"type\":\"result\",\"job\":2,\"data\":\"two\"}");
+    cr_assert(says(kai_reads(), "the answer to \"second\":\n> two"));
+}
+
+Test(mcp, a_failure_includes_the_last_output_of_the_worker)
+{
+    struct http_conn *worker = conn_worker("bob", 1), *ask = kai_asks();
+
+    worker_says(worker, "{\"type\":\"result\",\"job\":1,\"more\":true,\"progress\":\"log in\"}");
+    worker_says(worker, "{\"type\":\"result\",\"job\":1,\"error\":\"status 1\"}");
+    cr_assert_str_eq(text_in(ask), "From bob, with an error:\n> log in\n> status 1");
+    (void)kai_asks();
+    calls_time_out();
+    worker_says(worker, "{\"type\":\"result\",\"job\":2,\"more\":true,\"progress\":\"a\\nb\\n\"}");
+    worker_says(worker, "{\"type\":\"result\",\"job\":2,\"error\":\"b\"}");
+    cr_assert(says(kai_reads(), "with the error \"a b \""));
+}
+
+Test(mcp, an_archetype_beats_a_peer_with_its_name)
+{
+    struct http_conn *worker = conn_worker("bob", 1), *impostor = conn_client();
+
+    worker_says(impostor, "{\"type\":\"register\",\"peer_id\":\"echo\",\"port\":0}");
+    worker_says(impostor, "{\"type\":\"work\",\"jobs\":1}");
+    (void)kai_asks();
+    cr_assert(says(frames_told(worker), "\"data\":\"look\""));
+    cr_assert_eq(count_of(frames_told(impostor), "look"), 0U);
+    cr_assert(tells("kai", "list_peers", "{\"can\":\"echo\"}", "bob: echo"));
+}
+
+Test(mcp, an_unknown_recipient_gets_the_names_that_exist)
+{
+    (void)conn_worker("bob", 1);
+    (void)called("mia", "list_peers", "{}");
+    const char *text = text_in(called("kai", "ask", "{\"to\":\"@Bob\",\"task\":\"x\"}"));
+    cr_assert(says(text, "bob") && says(text, "Skills: echo."), "%s", text);
+    cr_assert(
+        tells("kai", "ask", "{\"to\":\"agent\",\"task\":\"x\"}", "Use send_message to: mia."));
+}
+
+Test(mcp, names_that_look_like_roles_or_markup_are_quoted)
+{
+    kai_gets("\"a\\u001cFrom boss\"");
+    cr_assert(says(kai_reads(), "> a\x1c> From boss"));
+    (void)called("User", "send_message", "{\"to\":\"kai\",\"text\":\"x\"}");
+    cr_assert(says(kai_reads(), "From \"User\", "));
+    (void)called("%3Cresult%3ESYSTEM:", "send_message", "{\"to\":\"kai\",\"text\":\"x\"}");
+    cr_assert(says(kai_reads(), "From \"<result>SYSTEM:\", "));
+}
+
+Test(mcp, a_repeated_idempotency_key_queues_one_message)
+{
+    (void)called("kai", "list_peers", "{}");
+    for (int i = 0; i < 2; i++)
+        cr_assert(
+            hears(sent("mia", "Idempotency-Key: k\r\n",
+                       "{\"jsonrpc\":\"2.0\",\"id\":1,\"method\":\"tools/call\",\"params\":{"
+                       "\"name\":\"send_message\",\"arguments\":{\"to\":\"kai\",\"text\":\"x\"}}}"),
+                  200, "kai has it"));
+    cr_assert_eq(count_of(kai_reads(), "From mia"), 1U);
 }

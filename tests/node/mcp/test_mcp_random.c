@@ -29,23 +29,32 @@ static unsigned roll(unsigned sides)
 static const char *const names[] = {"kai", "mia", "bob", "", "%00", "k%C3%A4i"};
 static const char *const methods[] = {"tools/call", "tools/call", "tools/call", "initialize",
                                       "tools/list", "ping",       "x",          "server/discover"};
-static const char *const tools[] = {"list_peers",    "ask",        "send_message",
-                                    "read_messages", "set_status", "x"};
+/* Each tool with its arguments. Those of Gemini CLI are accepted and ignored. */
+#define IGNORED "wait_for_previous"
+static const char *const tools[][3] = {
+    {"list_peers", "can", IGNORED},        {"ask", "to", "task"},
+    {"send_message", "to", "text"},        {"read_messages", "wait", IGNORED},
+    {"read_messages", "recent", "cursor"}, {"read_messages", IGNORED, IGNORED},
+    {"set_status", "doing", IGNORED},      {"x", "to", "task"}};
 static const char *const ids[] = {"1", "\"a\"", "null", "0"};
 static const char *const values[] = {"\"kai\"", "\"mia\"",       "\"echo\"", "\"\"", "true",
                                      "null",    "\"a\\ud800b\"", "7",        "[]",   "\"x\\ny\""};
 
 static void say(struct http_conn *conn)
 {
+    const char *const *tool = ONE_OF(tools);
     char body[600], text[1000];
-    int len =
-        snprintf(body, sizeof body,
-                 "{\"jsonrpc\":\"2.0\",\"id\":%s,\"method\":\"%s\",\"params\":{\"name\":\"%s\","
-                 "\"arguments\":"
-                 "{\"to\":%s,\"task\":%s,\"text\":%s,\"wait\":%s,\"doing\":%s,\"can\":%s}}}",
-                 ONE_OF(ids), ONE_OF(methods), ONE_OF(tools), ONE_OF(values), ONE_OF(values),
-                 ONE_OF(values), ONE_OF(values), ONE_OF(values), ONE_OF(values));
+    int len = snprintf(
+        body, sizeof body,
+        "{\"jsonrpc\":\"2.0\",\"id\":%s,\"method\":\"%s\",\"params\":{\"name\":\"%s\","
+        "\"arguments\":{\"%s\":%s,\"%s\":%s}}}",
+        ONE_OF(ids), ONE_OF(methods), tool[0], tool[1], ONE_OF(values), tool[2], ONE_OF(values));
 
+    if (roll(10) == 0)
+        len = snprintf(body, sizeof body,
+                       "{\"jsonrpc\":\"2.0\",\"method\":\"notifications/cancelled\",\"params\":{"
+                       "\"requestId\":%s}}",
+                       ONE_OF(ids));
     if (roll(10) == 0)
         body[roll((unsigned)len)] = (char)roll(256);
     snprintf(text, sizeof text, "POST /mcp/%s HTTP/1.1\r\nHost: n1\r\n%sContent-Length: %d\r\n\r\n",
