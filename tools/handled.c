@@ -24,6 +24,7 @@
 #define FOLDER     "aurora/handled"
 #define NAME_KEY   "handled"
 #define NAME_BYTES 16
+#define BLANKS     " \t\r\n"
 /* Messages expire after 7 days, so a file that has not changed for longer is useless. */
 #define KEPT_S (8L * 86400)
 
@@ -72,7 +73,7 @@ static void load_file(struct handled *handled, const char *suffix)
         if (text[i] == '\0')
             text[i] = '\n';
     char *rest;
-    for (char *id = strtok_r(text, "\r\n", &rest); id != NULL; id = strtok_r(NULL, "\r\n", &rest))
+    for (char *id = strtok_r(text, BLANKS, &rest); id != NULL; id = strtok_r(NULL, BLANKS, &rest))
         if (id_is_valid(id))
             handled_note(handled, id);
 }

@@ -32,8 +32,9 @@ struct reading {
     bool is_peek, is_recent;
     bool is_old_node; /* release 1.3.0, which consumes what it returns */
     struct handled handled;
-    struct handled shown; /* what --peek has printed */
-    size_t count;         /* messages printed */
+    struct handled shown;        /* what --peek has printed */
+    size_t count;                /* messages printed */
+    char first[HANDLED_ID_SIZE]; /* the first id in the previous acknowledgement */
     long began_ms;
     char began[32]; /* UTC, in the format of a message's `sent` */
 };
@@ -192,6 +193,11 @@ static enum exit_status read_page(struct reading *reading, long wait_s, struct p
     page->acknowledged = json_array_size(ids);
     if (page->acknowledged > 0 && !reading->is_old_node)
         status = acknowledge(reading, ids);
+    /* Do not ask for ever if the node keeps returning what we have acknowledged. */
+    const char *first = json_string_value(json_array_get(ids, 0));
+    if (first != NULL && page->printed == 0 && strcmp(first, reading->first) == 0)
+        *page = (struct page){0};
+    snprintf(reading->first, sizeof reading->first, "%s", first != NULL ? first : "");
     return ferror(stdout) ? EXIT_REFUSED : status;
 }
 

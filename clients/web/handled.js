@@ -84,7 +84,7 @@ export class Handled {
     if (this.#ids.has(id)) return true;
     try {
       /* A power cut can leave a block of zeros in a file. */
-      return `\n${this.#store?.read() ?? ''}\n`.replaceAll('\0', '\n').includes(`\n${id}\n`);
+      return `\n${this.#store?.read() ?? ''}\n`.replace(/[\0\t\r ]/g, '\n').includes(`\n${id}\n`);
     } catch (error) {
       this.#warn(error);
       return false;

@@ -29,7 +29,7 @@ async function read() {
 async function obey() {
   for await (const line of createInterface({ input: process.stdin })) {
     const [to, text] = line.split(' ');
-    say(JSON.stringify(await client.send(to, text, { key: text }).catch(() => null)));
+    say(JSON.stringify(await client.send(to, text, { key: text }).catch(() => null) ?? null));
   }
   await client.close();
 }

@@ -212,7 +212,7 @@ def test_file_of_handled_ids_is_bounded_and_survives_damage(forgetful, kind):
     assert forgetful.delivers(["first"], start_of(forgetful, kind)) == ["first"]
     assert not unused.exists()
     with open(path, "ab") as file:
-        file.write(b"\0\0\n\xff\xfe\n" + b"x" * handled.FILE_MAX_BYTES + b"\nsecond\nthi")
+        file.write(b"\0\0\n\xff\xfe\n" + b"x" * handled.FILE_MAX_BYTES + b"\r\nsecond\r\nthi")
     ids = ["first", "second", "third"]
     assert forgetful.delivers(ids, start_of(forgetful, kind)) == ["third"]
     assert path.read_text().split() == ["third"]

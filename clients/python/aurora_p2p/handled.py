@@ -20,6 +20,8 @@ from .errors import log
 # many as a node queues for one peer.
 FILE_MAX_BYTES = 48 * 1024
 MEMORY_MAX = 4000
+# Turns white space into line breaks, and also the zeros that a power cut can leave in a file.
+SEPARATORS = bytes.maketrans(b"\0\t\r ", b"\n\n\n\n")
 KEPT_S = 8 * 86400  # messages expire after 7 days, so older files are useless
 
 
@@ -37,8 +39,7 @@ def _file_has(path: pathlib.Path, message_id: str) -> bool:
             text = file.read(2 * FILE_MAX_BYTES)
     except OSError:
         return False
-    # A power cut can leave a block of zeros in the file.
-    return f"\n{message_id}\n".encode() in b"\n" + text.replace(b"\0", b"\n") + b"\n"
+    return f"\n{message_id}\n".encode() in b"\n" + text.translate(SEPARATORS) + b"\n"
 
 
 def _prune(folder: pathlib.Path) -> None:
