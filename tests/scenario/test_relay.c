@@ -257,7 +257,7 @@ Test(relay, lost_packets_replace_no_direct_path_for_long)
     enum { NODES_ALL = 20, SECONDS = 60 };
     struct cluster *c = scene_new(
         &(struct cluster_options){.nodes = NODES_ALL, .seed = 1, .loss = 0.4, .latency_ms = 100});
-    double relayed = 0, all = (double)NODES_ALL * (NODES_ALL - 1) * SECONDS;
+    double relayed = 0, all = (double)NODES_ALL * (NODES_ALL - 1) * (double)SECONDS;
 
     cluster_boot_known(c);
     cluster_run_for(c, 30000);

@@ -25,7 +25,7 @@ static double second_share(struct trial *trial, uint64_t *done, double first_s, 
         second += is_second;
         clock_s += is_second ? second_s : first_s;
     }
-    return (double)second / STEPS;
+    return (double)second / (double)STEPS;
 }
 
 Test(trial, the_quicker_way_is_used)

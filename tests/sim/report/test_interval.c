@@ -37,5 +37,5 @@ Test(interval, has_the_true_mean_95_times_in_a_hundred)
         struct interval it = interval_of(values, 4);
         hits += fabs(it.mean - 10) <= it.half;
     }
-    cr_assert(hits > 0.94 * TURNS && hits < 0.96 * TURNS, "%d of %d", hits, TURNS);
+    cr_assert(hits > 0.94 * (double)TURNS && hits < 0.96 * (double)TURNS, "%d of %d", hits, TURNS);
 }

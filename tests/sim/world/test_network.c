@@ -20,7 +20,7 @@ static struct network make(struct network_faults faults)
  * distribution. */
 static bool is_near(uint64_t seen, double probability)
 {
-    double expected = PACKETS * probability;
+    double expected = (double)PACKETS * probability;
 
     return fabs((double)seen - expected) <= 5 * sqrt(expected * (1 - probability)) + 1;
 }
@@ -104,7 +104,7 @@ Test(network, bursts_lose_runs_of_packets)
     }
     /* With bursts of loss, a sender loses 10 % of its packets, and a burst lasts for eleven packets
      * on average. */
-    cr_assert_float_eq((double)network.stats.lost / PACKETS, 0.1, 0.01);
+    cr_assert_float_eq((double)network.stats.lost / (double)PACKETS, 0.1, 0.01);
     cr_assert_float_eq((double)network.stats.lost / (double)runs, 11, 1);
     network_free(&network);
 }
@@ -217,7 +217,8 @@ static void draw_tail(double exponent, double most_mean_off)
     }
     cr_assert_leq(delays[PACKETS - 1], NETWORK_LATENCY_MAX_US);
     double mean = pareto_mean(exponent, NETWORK_LATENCY_MAX_US / 1000.0);
-    cr_assert_float_eq(sum / PACKETS / mean, 1, most_mean_off, "%f for %f", sum / PACKETS, mean);
+    cr_assert_float_eq(sum / (double)PACKETS / mean, 1, most_mean_off, "%f for %f",
+                       sum / (double)PACKETS, mean);
     network_free(&network);
 }
 
