@@ -135,6 +135,23 @@ def test_the_installer_does_not_take_an_option_for_an_invitation(tmp_path, optio
     assert os.path.exists(installer)
 
 
+@pytest.mark.skipif(not (BUILD / "static").exists(), reason="made by `make static`")
+def test_the_installer_keeps_the_invitation_out_of_process_arguments(tmp_path):
+    installer = shutil.copy(BUILD / "static/install", tmp_path)
+    fakes = {"aurora-node": "", "systemctl": "", "id": "echo 0",
+             "aurora": f'[ "$1" != help ] || exec {BUILD}/aurora "$@"\n'
+                       f'cat /proc/$$/cmdline /proc/$PPID/cmdline >{tmp_path}/arguments\n'
+                       f'cat >{tmp_path}/input'}
+    for name, text in fakes.items():
+        (tmp_path / name).write_text(f"#!/bin/sh\n{text}\n")
+        (tmp_path / name).chmod(0o755)
+    run("sh", installer, "127.0.0.1:1/secret", env={"PATH": f"{tmp_path}:/usr/bin:/bin",
+                                                    "HOME": str(tmp_path)})
+    assert (tmp_path / "input").read_text() == "127.0.0.1:1/secret\n"
+    arguments = (tmp_path / "arguments").read_text()
+    assert "accept" in arguments and "secret" not in arguments.replace(str(tmp_path), "")
+
+
 @pytest.mark.parametrize("client", ["python", "web"])
 def test_the_clients_copies_of_the_licence_are_unchanged(client):
     assert (ROOT / "clients" / client / "LICENSE").read_text() == (ROOT / "LICENSE").read_text()
