@@ -87,7 +87,7 @@ def test_every_section_with_commands_is_tested():
     ]
 
 
-def test_quick_start_runs_the_demo_and_ci_runs_its_test_command(own_network, checkout):  # noqa: F811
+def test_quick_start_runs_the_demo(own_network, checkout):  # noqa: F811
     ((_, block),) = SECTIONS["Quick start"]
     _, run, test = [line.split("#")[0].split() for line in block.splitlines()]
     assert " ".join(test) in (ROOT / ".ci" / "run").read_text(encoding="utf-8")
