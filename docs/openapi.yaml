@@ -480,6 +480,16 @@ paths:
         "400": {$ref: "#/components/responses/Malformed"}
         "403": {$ref: "#/components/responses/Forbidden"}
         "503": {$ref: "#/components/responses/NotNow"}
+    delete:
+      tags: [v1]
+      summary: Deletes the messages to a peer that are queued at this node
+      description: Their copies at other nodes are deleted, too. Messages that only other nodes have are not.
+      x-right: admin
+      security: [{accessToken: []}]
+      responses:
+        "200": {description: How many messages were deleted, content: {application/json: {schema: {type: object, required: [deleted], properties: {deleted: {type: integer}}}}}}
+        "401": {$ref: "#/components/responses/TokenNeeded"}
+        "403": {$ref: "#/components/responses/Forbidden"}
   /v1/peers/{id}/messages/ack:
     parameters:
       - {name: id, in: path, required: true, description: The recipient, schema: {type: string, maxLength: 128}}
@@ -506,6 +516,17 @@ paths:
       x-right: send
       responses:
         "200": {description: Its receipt, content: {application/json: {schema: {$ref: "#/components/schemas/Receipt"}}}}
+        "404": {$ref: "#/components/responses/NotFound"}
+    delete:
+      tags: [v1]
+      summary: Deletes a queued message
+      description: Its copies at other nodes are deleted, too. A message that is not queued any more keeps its state.
+      x-right: admin
+      security: [{accessToken: []}]
+      responses:
+        "200": {description: How many messages were deleted, content: {application/json: {schema: {type: object, required: [deleted], properties: {deleted: {type: integer}}}}}}
+        "401": {$ref: "#/components/responses/TokenNeeded"}
+        "403": {$ref: "#/components/responses/Forbidden"}
         "404": {$ref: "#/components/responses/NotFound"}
   /v1/groups/{name}:
     parameters:
@@ -1271,7 +1292,7 @@ components:
       properties:
         to: {$ref: "#/components/schemas/PeerId"}
         message: {type: string, description: The id of the message}
-        state: {type: string, enum: [waiting, delivered, read, expired]}
+        state: {type: string, enum: [waiting, delivered, read, expired, deleted]}
     WatchSnapshot:
       type: object
       description: "event: snapshot"

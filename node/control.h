@@ -4,7 +4,8 @@
  * The client sends one line of JSON, the node answers with another and closes the connection:
  *
  *     {"command":"join","addresses":["host:port", ...]}     {"ok":true}
- *     {"command":"leave"}                                   {"ok":true}   and the node stops
+ *     {"command":"leave"}                                   {"ok":true,"stranded_messages":N}
+ *                                                           and the node stops
  *     {"command":"drain","notice_seconds":15,               {"ok":true}   like leave, but first
  *      "wait_seconds":32}                                   gives load balancers notice, and then
  *                                                           waits for jobs that cannot move

@@ -56,6 +56,19 @@ static void control_status(struct daemon *daemon, struct buffer *answer)
     writer_end(&json);
 }
 
+static void control_leave(struct daemon *daemon, struct buffer *answer)
+{
+    struct json_writer json;
+
+    writer_begin(&json, answer);
+    writer_object_open(&json);
+    writer_put_bool(&json, "ok", true);
+    writer_put_number(&json, "stranded_messages", drain_stranded(&daemon->drain));
+    writer_object_close(&json);
+    writer_end(&json);
+    daemon_leave(daemon, "aurora leave", 0, HAND_OVER_MS);
+}
+
 /* Makes only this node forget the member. With a key file, an administrator can sign an order that
  * reaches all nodes (node/orders.h). In an open cluster anybody could sign one, so each node has to
  * be told through its own socket. */
@@ -82,7 +95,7 @@ static void on_control(void *context, const struct control_request *request, str
         if (!joining_ask(&daemon->joining, request->endpoints, request->endpoint_count))
             control_refuse(answer, "too many host names are being looked up; try again");
         break;
-    case CONTROL_LEAVE: daemon_leave(daemon, "aurora leave", 0, HAND_OVER_MS); break;
+    case CONTROL_LEAVE: control_leave(daemon, answer); break;
     case CONTROL_DRAIN:
         if (daemon->drain.phase == DRAIN_NONE)
             daemon_leave(daemon, "aurora drain", notice_ms(daemon, request),

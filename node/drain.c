@@ -172,6 +172,16 @@ void drain_put(const struct drain *drain, struct json_writer *json)
     writer_put_number(json, "letters", letters_left(drain));
 }
 
+uint64_t drain_stranded(const struct drain *drain)
+{
+    struct http_stats stats;
+
+    if (drain->team == NULL)
+        return 0;
+    http_team_sum(drain->team, &stats);
+    return stat_read(api_stat(&stats, messages_only_here));
+}
+
 void drain_stop(struct drain *drain)
 {
     if (drain->driver != NULL)

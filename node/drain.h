@@ -45,5 +45,8 @@ void drain_begin(struct drain *, uint64_t notice_ms, uint64_t jobs_ms);
 /* Writes the current phase, and how much time and how many clients, jobs and letters (messages
  * between peers) are left. */
 void drain_put(const struct drain *, struct json_writer *);
+/* Returns the number of queued messages that no other node is known to have. Nobody can read them
+ * while this node is off. */
+uint64_t drain_stranded(const struct drain *);
 /* Call this before freeing the driver. Does nothing if the struct is still zeroed. */
 void drain_stop(struct drain *);

@@ -116,6 +116,8 @@ static bool serve(struct http_thread *http)
      * worker is paused until then, and should be resumed without delay. */
     is_more |= job_requests_are_read(&http->api);
     is_more |= upstreams_are_due(&http->api);
+    uint64_t messages_ms = messages_flush(&http->api);
+    wait_ms = messages_ms < wait_ms ? messages_ms : wait_ms;
     wait_ms = work_ms < wait_ms ? work_ms : wait_ms;
     wait_ms = groups_ms < wait_ms ? groups_ms : wait_ms;
     if (!api_send_commands(&http->api) && wait_ms > COMMANDS_LOOK_MS)

@@ -179,8 +179,15 @@ static enum exit_status run_leave(const struct request *request)
 {
     char *said;
     enum exit_status status = request_tell(request, "{\"command\":\"leave\"}", &said);
-    if (status == EXIT_DONE)
-        request_conclude(request, said, "the node tells the others, and stops");
+    if (status != EXIT_DONE)
+        return status;
+    json_auto_t *response = json_text_read(said, 0);
+    long long count = json_integer_value(json_object_get(response, "stranded_messages"));
+    if (count > 0)
+        output_say("%lld queued %s stranded: stored only on this node, and not delivered until it "
+                   "runs again with the same data directory",
+                   count, count == 1 ? "message is" : "messages are");
+    request_conclude(request, said, "the node tells the others, and stops");
     return status;
 }
 
@@ -205,6 +212,7 @@ const struct command command_leave = {
     .arguments = "",
     .summary = "Make the node on this machine leave the cluster and stop",
     .help = "The others know at once that it has left. SIGTERM does the same.\n"
+            "Prints how many queued messages only this node has: they wait until it is back.\n"
             "\n"
             "example: sudo aurora leave\n"
             "example: aurora leave --data DIR                   (a node that you have started)",

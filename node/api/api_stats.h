@@ -29,6 +29,8 @@
     X(bodies_bytes, http_bodies_bytes, "Bytes of answers held, cached or being sent")          \
     X(fragments_bytes, view_fragments_bytes, "Bytes of ready-made JSON held")                  \
     X(channels, channels, "TCP connections now on which notes come from or go to other nodes") \
+    X(messages_only_here, messages_only_here,                                                  \
+      "Queued messages that are not known to be on another node")                              \
     X(jobs_open, jobs_open, "Jobs that entered at this node and have no end yet")              \
     X(jobs_waiting, jobs_waiting, "Jobs that wait for a worker of this node")                  \
     X(jobs_running, jobs_running, "Jobs that workers of this node do")

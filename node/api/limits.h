@@ -196,15 +196,20 @@ static_assert(HTTP_JOB_MAX_BYTES + 1024 <= STREAM_TEXT_MAX_BYTES, "a job does, t
 #define MESSAGES_KEPT_MS (7ull * 86400000)
 /* If the clock jumps, no messages are deleted for this long, in case the new time is wrong. */
 #define MESSAGES_LATE_MS 3600000
-/* Limits on stored messages, per peer and in total. The messages are also kept in memory. A single
- * sender may use half of the total. */
-#define MESSAGES_PER_PEER_MAX       1000
-#define MESSAGES_PER_PEER_MAX_BYTES (16u << 20)
-#define MESSAGES_MAX_BYTES          (64u << 20)
-#define MESSAGE_MORE_BYTES          256   /* memory used by each message in addition to its text */
-#define MESSAGE_SHARES              1024  /* hash table size for counting each client's bytes */
-#define RECEIPTS_MAX                32768 /* messages whose outcome we remember, 200 bytes each */
-#define MESSAGE_KEY_MAX_BYTES       128   /* idempotency key; a UUID or a hash fits easily */
+/* Limits on the stored messages to one peer: from one sender, from one client under any names, and
+ * from all. So no sender or client can fill a mailbox for the others. */
+#define MESSAGES_PER_SENDER_MAX       1000
+#define MESSAGES_PER_SENDER_MAX_BYTES (16u << 20)
+#define MESSAGES_PER_CLIENT_MAX       1500
+#define MESSAGES_PER_CLIENT_MAX_BYTES (20u << 20)
+#define MESSAGES_PER_PEER_MAX         2000
+#define MESSAGES_PER_PEER_MAX_BYTES   (24u << 20)
+/* Limit on all stored messages, which are also kept in memory. A single client may use half. */
+#define MESSAGES_MAX_BYTES    (64u << 20)
+#define MESSAGE_MORE_BYTES    256   /* memory used by each message in addition to its text */
+#define MESSAGE_SHARES        1024  /* hash table size for counting each client's bytes */
+#define RECEIPTS_MAX          32768 /* messages whose outcome we remember, 200 bytes each */
+#define MESSAGE_KEY_MAX_BYTES 128   /* idempotency key; a UUID or a hash fits easily */
 /* How long messages can be fetched again after they were read, and how much memory they may use. An
  * agent that has lost a response notices within its current task. */
 #define RECENT_KEPT_MS   3600000
@@ -214,6 +219,7 @@ static_assert(HTTP_JOB_MAX_BYTES + 1024 <= STREAM_TEXT_MAX_BYTES, "a job does, t
 #define MAILBOX_RESPONSE_MS 2000
 /* Maximum number of offline peers to remember. Messages for unknown peers are not stored. */
 #define RECEIVERS_MAX     10000
+#define SENDER_NAMES_MAX  10000 /* the same for senders that were never registered */
 #define RECEIVERS_SAVE_MS 60000 /* how often to save the list of offline peers */
 /* While the registry has at most this many peers, each new one is remembered as a receiver of
  * stored messages, because it may go offline while this node is down. LIVE_NAMES_RENEW_MS is how
@@ -224,6 +230,22 @@ static_assert(HTTP_JOB_MAX_BYTES + 1024 <= STREAM_TEXT_MAX_BYTES, "a job does, t
  * each time, up to a maximum. Peers that connect get their messages immediately. */
 #define MESSAGE_RETRY_MS     1000
 #define MESSAGE_RETRY_MAX_MS 60000
+/* Size of a batch of messages to another node, unless its only message is larger. The receiving
+ * node validates it in about a millisecond. */
+#define MESSAGE_BATCH_BYTES (1u << 20)
+/* How long a batch may wait for the receiving node's disk; less than LETTER_WAIT_MS. */
+#define INTAKE_MS      4000
+#define EARLY_ACKS_MAX 32768 /* acknowledgements of messages that are not here, 40 bytes each */
+/* How long messages wait for the other nodes' reports: a round trip around the world. */
+#define INQUIRY_MS 400
+/* In a cluster with more members than this, an inquiry goes only to three of them. */
+#define INQUIRY_MEMBERS_MAX 64
+#define INQUIRY_OLD_IDS_MAX 256 /* ids to ask a 1.3.0 node about; each needs a note of its own */
+/* Pause between inquiries about unacknowledged messages. It doubles up to the maximum.
+ */
+#define INQUIRY_PAUSE_MS     1000
+#define INQUIRY_PAUSE_MAX_MS 32000
+#define INQUIRIES_AT_ONCE    16 /* scheduled inquiries per half second; spares the core's queue */
 /* How long a peer that fetches its messages over HTTP stays registered after its last request. */
 #define MAILBOX_TTL_S 300
 /* Minimum interval at which a peer's requests for messages also renew its registration. */

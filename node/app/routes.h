@@ -73,6 +73,8 @@ enum {
     X(CAN_GET | READS_QUERY | NEEDS_REGISTER, "/v1/peers/{id}/messages", api_v1_read_messages)     \
     X(CAN_POST | NEEDS_REGISTER, "/v1/peers/{id}/messages/ack", api_v1_acknowledge)                \
     X(CAN_GET | NEEDS_SEND_SOME, "/v1/messages/{id}", api_v1_message)                              \
+    X(CAN_DELETE | NEEDS_ADMIN, "/v1/messages/{id}", api_v1_delete_message)                        \
+    X(CAN_DELETE | NEEDS_ADMIN, "/v1/peers/{id}/messages", api_v1_delete_messages)                 \
     X(CAN_GET | NEEDS_READ, "/v1/archetypes", api_v1_archetypes)                                   \
     X(CAN_GET | READS_QUERY | NEEDS_READ, "/v1/watch", api_v1_watch)                               \
     X(CAN_GET | NEEDS_READ, "/v1/ice", api_v1_ice)                                                 \

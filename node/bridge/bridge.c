@@ -319,6 +319,11 @@ static void letter_goes_back(struct event_box *box)
         loop_wake_send(&bridge->gossip);
 }
 
+void bridge_event_retain(const struct gossip_event *event)
+{
+    atomic_fetch_add(&((struct event_box *)(uintptr_t)event)->references, 1);
+}
+
 void bridge_take_letter(const struct gossip_event *event)
 {
     struct event_box *box = (struct event_box *)(uintptr_t)event;

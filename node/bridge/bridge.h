@@ -75,6 +75,9 @@ void bridge_flush_commands(struct bridge_end *);
  * to its content. If you stop before the queue is empty, call bridge_events_again. */
 const struct gossip_event *bridge_next_event(struct bridge_end *);
 void bridge_event_done(const struct gossip_event *);
+/* Keeps the event until a further call of bridge_event_done. A GOSSIP_EVENT_LETTER is not answered
+ * before then. */
+void bridge_event_retain(const struct gossip_event *);
 /* Reports that the receiver of a GOSSIP_EVENT_LETTER is connected to this thread and has received
  * the message. Call this before bridge_event_done. */
 void bridge_take_letter(const struct gossip_event *);

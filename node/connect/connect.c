@@ -157,9 +157,8 @@ static struct span say_event(struct connect *connect)
 
 static bool has_mailbox(const struct connect *connect)
 {
-    return connect != NULL && connect->terms.confirms &&
-           mailbox_connection(connect->conn.api, connect->heartbeat.peer_id) ==
-               &connect->conn.websocket.stream;
+    return connect != NULL && mailbox_connection(connect->conn.api, connect->heartbeat.peer_id) ==
+                                  &connect->conn.websocket.stream;
 }
 
 static void leave_mailbox(struct connect *connect)
@@ -199,9 +198,12 @@ void connect_take_peer(struct connect *connect, const struct pending *registrati
     connect->worker.has_registered = true;
     /* The latest connection that listens gets the peer's messages, including those that an earlier
      * connection has not confirmed. So detach the mailbox from any other one. */
-    if (mailbox_connection(api, connect->heartbeat.peer_id) != NULL &&
-        !has_mailbox(connect_find_listener(api, connect->heartbeat.peer_id)))
-        mailbox_detach(api, connect->heartbeat.peer_id);
+    struct span peer_id = connect->heartbeat.peer_id;
+    struct connect *listener = connect_find_listener(api, peer_id);
+    if (mailbox_connection(api, peer_id) != NULL && !has_mailbox(listener))
+        mailbox_detach(api, peer_id);
+    if (listener != NULL && !listener->must_go && mailbox_is_wanted(api, peer_id))
+        mailbox_attach(api, peer_id, &listener->conn.websocket.stream);
     connect_work_again(connect);
 }
 
@@ -232,11 +234,15 @@ static struct span say_mail(struct connect *connect)
 
     if (message == NULL)
         return nothing;
-    message->is_taken = true;
+    const struct message copy = *message;
+    struct letter *letter = letter_retain(message->letter);
+    /* This comes first, because it may answer the sender, which overwrites the scratch buffer. */
+    mailbox_hand_out(api, message, connect->terms.confirms);
     put_for_client(
-        api, letter_from(message->letter),
-        &(struct message_head){.id = span_of_text(message->id), .written_ms = message->written_ms},
-        letter_text(message->letter));
+        api, letter_from(letter),
+        &(struct message_head){.id = span_of_text(copy.id), .written_ms = copy.written_ms},
+        letter_text(letter));
+    letter_release(letter);
     return buffer_span(&api->scratch);
 }
 
@@ -262,7 +268,7 @@ bool connect_on_letter(struct api *api, const struct gossip_event *event)
         return false;
     if (connect->must_go)
         return true;
-    if (connect->terms.confirms && head.id.len > 0) {
+    if (head.id.len > 0) {
         mailbox_attach(api, letter_to(letter), &connect->conn.websocket.stream);
         return false;
     }
@@ -270,8 +276,6 @@ bool connect_on_letter(struct api *api, const struct gossip_event *event)
         !checked_text_is_json(&api->checked, data))
         return true;
     bridge_take_letter(event);
-    if (message_is_repeated(api, &head, letter))
-        return true;
     put_for_client(api, letter_from(letter), &head, data);
     client_conn_send_buffer(&connect->conn, &connect->conn.api->scratch);
     return true;

@@ -15,6 +15,8 @@
 #include "node/messages/routes.h"
 #include "node/peers/registration_body.h"
 
+#define UNKNOWN_MESSAGE "unknown message: the node where it was written knows it, for 7 days"
+
 /* --- Writing --- */
 
 struct parameter {
@@ -72,20 +74,21 @@ static bool read_sender(struct api *api, const struct api_call *call, struct spa
     return false;
 }
 
-static void message_put(struct json_writer *json, const struct message *message)
+static void message_put(struct json_writer *json, const struct message *message,
+                        enum message_state state)
 {
     writer_put_text(json, "to", letter_to(message->letter));
     writer_put_string(json, "message", message->id);
-    writer_put_string(json, "state", message_state_name(message->state));
+    writer_put_string(json, "state", message_state_name(state));
 }
 
 static void answer_state(struct api *api, struct http_exchange *exchange, unsigned status,
-                         const struct message *message)
+                         const struct message *message, enum message_state state)
 {
     struct json_writer json;
 
     api_json_begin(api, &json);
-    message_put(&json, message);
+    message_put(&json, message, state);
     api_json_end(&json);
     api_answer_scratch(api, exchange, (struct api_answer){.status = status});
 }
@@ -107,7 +110,7 @@ static void on_result(struct api *api, struct message_sender *sender,
     else if (result->message == NULL)
         api_error(api, exchange, result->status, result->error);
     else
-        answer_state(api, exchange, result->status, result->message);
+        answer_state(api, exchange, result->status, result->message, result->state);
 }
 
 void message_send(struct api *api, struct http_exchange *exchange, const struct caller *caller,
@@ -136,7 +139,7 @@ void message_sender_gone(struct http_exchange *exchange)
     mem_free(pending_of(exchange)->message_sender);
 }
 
-static bool names_peer(struct api *api, const struct api_call *call)
+static bool path_has_peer(struct api *api, const struct api_call *call)
 {
     if (peer_id_is_fine(call->id))
         return true;
@@ -152,7 +155,7 @@ void api_v1_write_message(struct api *api, const struct api_call *call)
 
     if (message.key.data != NULL && message.key.len == 0) {
         api_error(api, call->exchange, 400, MESSAGE_KEY_REFUSAL);
-    } else if (names_peer(api, call) && api_is_ready(api, call->exchange) &&
+    } else if (path_has_peer(api, call) && api_is_ready(api, call->exchange) &&
                api_may_stream(api, call->exchange) &&
                caller_rate_ok(api, call->exchange, &call->caller, RATE_MESSAGES) &&
                read_sender(api, call, &message.from) &&
@@ -168,10 +171,9 @@ void api_v1_message(struct api *api, const struct api_call *call)
         return;
     const struct message *message = message_find(&api->messages->store, call->id);
     if (message == NULL)
-        api_error(api, call->exchange, 404,
-                  "unknown message: the node where it was written knows it, for 7 days");
+        api_error(api, call->exchange, 404, UNKNOWN_MESSAGE);
     else
-        answer_state(api, call->exchange, 200, message);
+        answer_state(api, call->exchange, 200, message, message->state);
 }
 
 /* --- Reading --- */
@@ -189,8 +191,8 @@ struct mailbox_request {
     char peer_id[PEER_ID_MAX_BYTES];
 };
 
-static void put_one(struct json_writer *json, const char *id, const struct letter *letter,
-                    uint64_t written_ms)
+static void put_read_message(struct json_writer *json, const char *id, const struct letter *letter,
+                             uint64_t written_ms)
 {
     char sent[TIME_TEXT_ISO_BYTES];
 
@@ -211,7 +213,7 @@ static void put_mailbox(struct api *api, struct json_writer *json, struct span p
     writer_put_array(json, "messages");
     for (size_t bytes = 0; message != NULL && limit > 0 && bytes < HTTP_JOB_MAX_BYTES; limit--) {
         bytes += letter_size(message->letter);
-        put_one(json, message->id, message->letter, message->written_ms);
+        put_read_message(json, message->id, message->letter, message->written_ms);
         buffer_add_text(ids, ids->len > 0 ? "," : "");
         buffer_add_text(ids, message->id);
         message = mailbox_next(api, peer_id, message);
@@ -260,7 +262,7 @@ static void answer_recent(struct api *api, const struct api_call *call, size_t l
     api_json_begin(api, &json);
     writer_put_array(&json, "messages");
     while ((one = recent_next(api, call->id, one, limit, HTTP_JOB_MAX_BYTES)) != NULL)
-        put_one(&json, one->id, one->letter, one->written_ms);
+        put_read_message(&json, one->id, one->letter, one->written_ms);
     writer_array_close(&json);
     api_json_end(&json);
     api_answer_scratch(api, call->exchange, (struct api_answer){.status = 200});
@@ -272,7 +274,7 @@ void mailbox_request_gone(struct http_exchange *exchange)
     mem_free(pending_of(exchange)->mailbox);
 }
 
-static bool read_flag(struct span value, bool *flag)
+static bool read_boolean(struct span value, bool *flag)
 {
     *flag = span_equal(value, span_of_text("true"));
     return *flag || span_equal(value, span_of_text("false"));
@@ -297,9 +299,9 @@ static bool read_reading_terms(struct api *api, const struct api_call *call,
         error = "wait: must be a whole number of seconds, up to 60";
     else if (!input_number(list[LIMIT].value, UINT32_MAX, &terms->limit) || terms->limit == 0)
         error = "limit: must be a whole number of messages, at least 1";
-    else if (!read_flag(list[PEEK].value, &terms->is_peek))
+    else if (!read_boolean(list[PEEK].value, &terms->is_peek))
         error = "peek: must be true or false";
-    else if (!read_flag(list[RECENT].value, &terms->is_recent))
+    else if (!read_boolean(list[RECENT].value, &terms->is_recent))
         error = "recent: must be true or false";
     if (error != NULL)
         api_error(api, call->exchange, 400, error);
@@ -340,7 +342,8 @@ static bool open_mailbox(struct api *api, const struct api_call *call)
 
 static bool may_read(struct api *api, const struct api_call *call)
 {
-    return names_peer(api, call) && caller_may_reach_agents(api, call->exchange, &call->caller) &&
+    return path_has_peer(api, call) &&
+           caller_may_reach_agents(api, call->exchange, &call->caller) &&
            api_is_ready(api, call->exchange) && api_may_stream(api, call->exchange) &&
            caller_may_read_as(api, call->exchange, &call->caller, call->id,
                               caller_bearer(call->request));
@@ -412,4 +415,39 @@ void api_v1_acknowledge(struct api *api, const struct api_call *call)
                   "messages: must be an array of message ids, as in {\"messages\":[\"ID\"]}");
     }
     buffer_free(&ids);
+}
+
+/* --- Deleting --- */
+
+static void answer_deleted(struct api *api, struct http_exchange *exchange, size_t count)
+{
+    struct json_writer json;
+
+    api_json_begin(api, &json);
+    writer_put_number(&json, "deleted", count);
+    api_json_end(&json);
+    api_answer_scratch(api, exchange, (struct api_answer){.status = 200});
+}
+
+void api_v1_delete_message(struct api *api, const struct api_call *call)
+{
+    if (!api_may_stream(api, call->exchange))
+        return;
+    struct message *message = message_find(&api->messages->store, call->id);
+    if (message == NULL)
+        api_error(api, call->exchange, 404, UNKNOWN_MESSAGE);
+    else
+        answer_deleted(api, call->exchange, message_delete(api, message));
+}
+
+void api_v1_delete_messages(struct api *api, const struct api_call *call)
+{
+    size_t count = 0;
+
+    if (!path_has_peer(api, call) || !api_may_stream(api, call->exchange))
+        return;
+    const struct receiver *receiver = receiver_find(&api->messages->store, call->id);
+    while (receiver != NULL && receiver->count > 0)
+        count += message_delete(api, TAILQ_FIRST(&receiver->messages));
+    answer_deleted(api, call->exchange, count);
 }

@@ -1,21 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 /* mailbox.c - keeps a peer's messages until it has read them: by polling this node, or over a
- * connection that confirms each */
+ * connection */
 #include <string.h>
 
 #include "gossip/base/mem.h"
 #include "node/api/api_command.h"
-#include "node/base/json_scan.h"
 #include "node/http/http_conn.h"
 #include "node/http/http_query.h"
 #include "node/messages/delivery.h"
-#include "node/messages/message_head.h"
-
-/* Types of notes (short messages between nodes) about a message, whose id follows. NOTE_IS_READ
- * reports that the receiver has read the message, and NOTE_WAS_READ asks whether it has. For other
- * types, see connect_home.c and jobs/note.h. */
-#define NOTE_IS_READ  252
-#define NOTE_WAS_READ 251
 
 /* A response whose messages count as read once it has reached the client. */
 struct response {
@@ -41,22 +33,42 @@ struct mailbox {
 
 /* --- Readers --- */
 
-static void wake_readers(struct api *api, struct mailbox *mailbox, enum gossip_result result)
+bool mailbox_is_listed(const struct receiver *receiver)
 {
-    struct mailbox_reader *reader;
-
-    if (mailbox->connection != NULL)
-        http_stream_wake(mailbox->connection);
-    while ((reader = TAILQ_FIRST(&mailbox->readers)) != NULL &&
-           (mailbox->response == NULL || result != RESULT_OK || api->http.is_stopping)) {
-        mailbox_leave(reader);
-        reader->wake(api, reader, result);
-    }
+    return receiver->mailbox != NULL && receiver->mailbox->is_listed;
 }
 
-void mailbox_answer_all(struct api *api, struct receiver *receiver)
+/* Returns true while the mailbox shows nothing, because it will soon know better what to show. */
+static bool mailbox_is_held(const struct receiver *receiver)
 {
-    wake_readers(api, receiver->mailbox, RESULT_OK);
+    return receiver->inquiry != NULL || receiver->mailbox->response != NULL;
+}
+
+/* Returns this message or the next one that readers may get, or NULL. A connection does not wait
+ * for the disk, because the sender is only answered once the message is saved or acknowledged. */
+static struct message *next_shown(const struct receiver *receiver, struct message *message)
+{
+    if (!mailbox_is_listed(receiver) || mailbox_is_held(receiver))
+        return NULL;
+    while (message != NULL && (message->is_taken || (message->state == MESSAGE_NEW &&
+                                                     receiver->mailbox->connection == NULL)))
+        message = TAILQ_NEXT(message, next);
+    return message;
+}
+
+struct message *mailbox_next(const struct api *api, struct span peer_id, const struct message *last)
+{
+    const struct receiver *receiver = receiver_find(&api->messages->store, peer_id);
+
+    if (receiver == NULL)
+        return NULL;
+    return next_shown(receiver,
+                      last != NULL ? TAILQ_NEXT(last, next) : TAILQ_FIRST(&receiver->messages));
+}
+
+static bool has_any(const struct receiver *receiver)
+{
+    return next_shown(receiver, TAILQ_FIRST(&receiver->messages)) != NULL;
 }
 
 void mailbox_leave(struct mailbox_reader *reader)
@@ -66,16 +78,32 @@ void mailbox_leave(struct mailbox_reader *reader)
     reader->mailbox = NULL;
 }
 
-struct message *mailbox_next(const struct api *api, struct span peer_id, const struct message *last)
+static void wake_all(struct api *api, struct mailbox *mailbox, enum gossip_result result)
 {
-    const struct receiver *receiver = receiver_find(&api->messages->store, peer_id);
-    struct message *message = last != NULL       ? TAILQ_NEXT(last, next)
-                              : receiver != NULL ? TAILQ_FIRST(&receiver->messages)
-                                                 : NULL;
+    struct mailbox_reader *reader;
 
-    while (message != NULL && (message->state != MESSAGE_DELIVERED || message->is_taken))
-        message = TAILQ_NEXT(message, next);
-    return message;
+    while ((reader = TAILQ_FIRST(&mailbox->readers)) != NULL) {
+        mailbox_leave(reader);
+        reader->wake(api, reader, result);
+    }
+}
+
+void mailbox_answer_all(struct api *api, struct receiver *receiver)
+{
+    wake_all(api, receiver->mailbox, RESULT_OK);
+}
+
+void mailbox_continue(struct api *api, struct receiver *receiver)
+{
+    struct mailbox *mailbox = receiver->mailbox;
+    struct mailbox_reader *reader;
+
+    if (mailbox->connection != NULL && has_any(receiver))
+        http_stream_wake(mailbox->connection);
+    while ((reader = TAILQ_FIRST(&mailbox->readers)) != NULL && has_any(receiver)) {
+        mailbox_leave(reader);
+        reader->wake(api, reader, RESULT_OK);
+    }
 }
 
 /* Waits for messages to the peer. The first request waits for at least MAILBOX_FIRST_MS, because
@@ -83,13 +111,14 @@ struct message *mailbox_next(const struct api *api, struct span peer_id, const s
 void mailbox_wait(struct api *api, struct span peer_id, struct mailbox_reader *reader,
                   uint64_t until_ms)
 {
-    struct mailbox *mailbox = receiver_get(&api->messages->store, peer_id)->mailbox;
+    const struct receiver *receiver = receiver_get(&api->messages->store, peer_id);
+    struct mailbox *mailbox = receiver->mailbox;
     uint64_t first_ms = mailbox->opened_ms + MAILBOX_FIRST_MS;
 
     reader->mailbox = NULL;
     reader->until_ms = until_ms > first_ms ? until_ms : first_ms;
-    if (mailbox->is_listed && mailbox->response == NULL &&
-        (mailbox_next(api, peer_id, NULL) != NULL || api->http.now_ms >= reader->until_ms)) {
+    if (has_any(receiver) || (mailbox->is_listed && !mailbox_is_held(receiver) &&
+                              api->http.now_ms >= reader->until_ms)) {
         reader->wake(api, reader, RESULT_OK);
         return;
     }
@@ -97,29 +126,7 @@ void mailbox_wait(struct api *api, struct span peer_id, struct mailbox_reader *r
     TAILQ_INSERT_TAIL(&mailbox->readers, reader, next);
 }
 
-static void send_note(struct api *api, uint64_t node, uint8_t kind, const struct message *message)
-{
-    uint8_t text[1 + TOKEN_TEXT_BYTES] = {kind};
-    size_t len = strlen(message->id);
-
-    memcpy(text + 1, message->id, len);
-    if (node != api->options.tag && node != 0)
-        (void)api_tell_core(
-            api, &(struct gossip_command){.kind = GOSSIP_TELL_HOST,
-                                          .note = {.node = node, .text = span_of(text, 1 + len)}});
-}
-
-void message_ask_whether_read(struct api *api, uint64_t node, const struct message *message)
-{
-    send_note(api, node, NOTE_WAS_READ, message);
-}
-
-static void message_mark_read(struct api *api, struct message *message)
-{
-    send_note(api, message->origin, NOTE_IS_READ, message);
-    recent_add(api, message);
-    message_end(&api->messages->store, message, MESSAGE_READ, api->http.wall_us / 1000);
-}
+/* --- Acknowledgements --- */
 
 static void on_receipt(struct http_receipt *receipt, bool is_received)
 {
@@ -127,8 +134,11 @@ static void on_receipt(struct http_receipt *receipt, bool is_received)
     struct api *api = response->api;
     const struct receiver *receiver = receiver_find(&api->messages->store, response->peer_id);
 
-    if (receiver != NULL && receiver->mailbox != NULL && receiver->mailbox->response == response)
+    if (receiver != NULL && receiver->mailbox != NULL && receiver->mailbox->response == response) {
         receiver->mailbox->response = NULL;
+        if (!TAILQ_EMPTY(&receiver->mailbox->readers) || receiver->mailbox->connection != NULL)
+            messages_due(api, 0);
+    }
     if (is_received)
         mailbox_note_had(api, response->peer_id, response->ids);
     mem_free(response);
@@ -155,61 +165,20 @@ void mailbox_read_with(struct api *api, struct http_exchange *exchange, struct s
         receiver->mailbox->response = response;
 }
 
-void mailbox_read_letter(struct api *api, struct span peer_id, const struct letter *letter,
-                         bool is_read)
-{
-    const struct receiver *receiver = receiver_find(&api->messages->store, peer_id);
-    struct message *message = receiver != NULL ? TAILQ_FIRST(&receiver->messages) : NULL;
-
-    while (message != NULL && message->letter != letter)
-        message = TAILQ_NEXT(message, next);
-    if (message == NULL)
-        return;
-    message->is_taken = false;
-    if (message->state != MESSAGE_DELIVERED)
-        return; /* the mailbox has been closed meanwhile */
-    if (is_read)
-        message_mark_read(api, message);
-    else
-        wake_readers(api, receiver->mailbox, RESULT_OK);
-}
-
 void mailbox_note_had(struct api *api, struct span peer_id, struct span ids)
 {
-    struct message_store *store = &api->messages->store;
-
-    for (size_t count = 0; ids.len > 0 && count < MESSAGES_PER_PEER_MAX; count++) {
+    while (ids.len > 0) {
         struct span id = take_until(&ids, ',');
-        struct message *message = message_find(store, id);
+        struct message *message = message_find(&api->messages->store, id);
 
-        if (message == NULL && id.len > 0 && id.len < TOKEN_TEXT_BYTES) {
-            struct letter *letter = letter_new(span_of("", 0), peer_id, 0);
-            message_remember(store, id, letter, api->http.wall_us / 1000, api->http.wall_us / 1000);
-            letter_release(letter);
-        } else if (message != NULL && message->to != NULL && message->state != MESSAGE_NEW &&
-                   span_equal(receiver_name(message->to), peer_id)) {
-            message_mark_read(api, message);
-        }
+        if (message == NULL && id.len > 0 && id.len < TOKEN_TEXT_BYTES)
+            early_acks_add(&api->messages->early_acks, &api->view, peer_id, id);
+        if (message == NULL || !span_equal(letter_to(message->letter), peer_id))
+            continue;
+        if (message->to != NULL)
+            recent_add(api, message);
+        message_conclude(api, message, MESSAGE_OUTCOME_READ, 0);
     }
-}
-
-void messages_on_note(struct api *api, const struct gossip_event *event)
-{
-    struct span text =
-        event->note.letter != NULL ? letter_text(event->note.letter) : span_of("", 0);
-    struct message *message;
-
-    if (!api->messages->has_begun || text.len < 2 ||
-        (text.data[0] != NOTE_IS_READ && text.data[0] != NOTE_WAS_READ))
-        return;
-    message = message_find(&api->messages->store, span_of(text.data + 1, text.len - 1));
-    if (message != NULL && text.data[0] == NOTE_WAS_READ && message_is_over(message))
-        send_note(api, event->note.node, NOTE_IS_READ, message);
-    if (message == NULL || text.data[0] == NOTE_WAS_READ || message->state == MESSAGE_READ)
-        return;
-    message->state = MESSAGE_DELIVERED;
-    message_tell_sender(api, message);
-    message_end(&api->messages->store, message, MESSAGE_READ, api->http.wall_us / 1000);
 }
 
 /* --- Registering the peer --- */
@@ -230,6 +199,15 @@ static struct mailbox *mailbox_of(struct api *api, struct receiver *receiver)
         receiver->mailbox->opened_ms = api->http.now_ms;
     }
     return receiver->mailbox;
+}
+
+/* Call this when the peer is registered on this node. Collects its messages from other nodes. */
+static void mailbox_list(struct api *api, struct receiver *receiver)
+{
+    if (receiver->mailbox->is_listed)
+        return;
+    receiver->mailbox->is_listed = receiver->is_unsettled = true;
+    inquiry_begin(api, receiver, true);
 }
 
 void mailbox_keep_token(const struct api *api, struct gossip_registration *registration,
@@ -270,20 +248,22 @@ void mailbox_open(struct api *api, const struct gossip_registration *registratio
         receiver->registrations++;
 }
 
-/* Marks the messages that the peer has not read as waiting again. They are then sent to the node
- * where it registers next. */
-static void mailbox_empty(struct receiver *receiver)
+/* Takes back the messages that the peer has not acknowledged. They are then sent to the node where
+ * it registers next. */
+static void mailbox_empty(struct api *api, struct receiver *receiver)
 {
     struct message *message;
 
     TAILQ_FOREACH(message, &receiver->messages, next)
     {
-        if (message->state == MESSAGE_DELIVERED)
-            message->state = MESSAGE_WAITING;
-        if (receiver->mailbox->connection != NULL)
-            message->is_taken = false;
+        message->was_passed |= receiver->mailbox->is_listed;
+        message->is_taken = false;
     }
     receiver->mailbox->connection = NULL;
+    receiver->mailbox->is_listed = false;
+    receiver->must_ask = true;
+    receiver->retry_ms = 0;
+    inquiry_schedule(api, receiver);
 }
 
 void mailbox_close(struct api *api, struct receiver *receiver)
@@ -292,11 +272,9 @@ void mailbox_close(struct api *api, struct receiver *receiver)
 
     if (mailbox == NULL)
         return;
-    wake_readers(api, mailbox, RESULT_UNKNOWN_PEER);
-    mailbox_empty(receiver);
+    wake_all(api, mailbox, RESULT_UNKNOWN_PEER);
+    mailbox_empty(api, receiver);
     receiver->mailbox = NULL;
-    receiver->gone_ms = api->http.wall_us / 1000;
-    receiver->is_changed = true;
     mem_free(mailbox->room);
     mem_free(mailbox);
 }
@@ -312,8 +290,7 @@ static void mailbox_unlisted(struct api *api, struct receiver *receiver)
         mailbox_close(api, receiver);
         return;
     }
-    mailbox_empty(receiver);
-    mailbox->is_listed = false;
+    mailbox_empty(api, receiver);
     mem_free(mailbox->room);
     mailbox->room = NULL; /* makes the next read request register the peer again */
 }
@@ -340,11 +317,11 @@ void mailbox_on_registered(struct api *api, struct receiver *receiver,
     if (mailbox == NULL)
         return;
     if (reply->result == RESULT_OK) {
-        mailbox->is_listed = true;
+        mailbox_list(api, receiver);
         mailbox->registered_ms = api->http.now_ms;
         return;
     }
-    wake_readers(api, mailbox, reply->result);
+    wake_all(api, mailbox, reply->result);
     if (!mailbox->is_listed)
         mailbox_close(api, receiver);
 }
@@ -355,14 +332,14 @@ void mailbox_on_time(struct api *api, struct receiver *receiver)
     struct mailbox_reader *reader, *next;
     uint64_t now_ms = api->http.now_ms;
 
-    if (mailbox->response != NULL && now_ms >= mailbox->response->until_ms)
+    if (mailbox->response != NULL && now_ms >= mailbox->response->until_ms) {
         mailbox->response = NULL;
-    if (mailbox->is_listed && mailbox_next(api, receiver_name(receiver), NULL) != NULL)
-        wake_readers(api, mailbox, RESULT_OK);
+        mailbox_continue(api, receiver);
+    }
     for (reader = TAILQ_FIRST(&mailbox->readers); reader != NULL; reader = next) {
         next = TAILQ_NEXT(reader, next);
         mailbox->asked_ms = now_ms; /* an open request shows that the peer is still there */
-        if (now_ms < reader->until_ms || mailbox->response != NULL)
+        if (now_ms < reader->until_ms || mailbox_is_held(receiver))
             continue;
         mailbox_leave(reader);
         reader->wake(api, reader, RESULT_OK);
@@ -371,14 +348,31 @@ void mailbox_on_time(struct api *api, struct receiver *receiver)
         mailbox_close(api, receiver);
 }
 
-/* --- Connections that confirm their messages --- */
+/* --- Connections --- */
 
 void mailbox_attach(struct api *api, struct span peer_id, struct http_stream *connection)
 {
-    struct mailbox *mailbox = mailbox_of(api, receiver_get(&api->messages->store, peer_id));
+    struct receiver *receiver = receiver_get(&api->messages->store, peer_id);
 
-    mailbox->connection = connection;
-    mailbox->is_listed = true;
+    mailbox_of(api, receiver)->connection = connection;
+    mailbox_list(api, receiver);
+    receiver_continue(api, receiver);
+}
+
+bool mailbox_is_wanted(const struct api *api, struct span peer_id)
+{
+    const struct receiver *receiver =
+        api->messages->has_begun ? receiver_find(&api->messages->store, peer_id) : NULL;
+
+    return receiver != NULL && receiver->count > 0;
+}
+
+void mailbox_hand_out(struct api *api, struct message *message, bool confirms)
+{
+    if (confirms)
+        message->is_taken = true;
+    else
+        message_conclude(api, message, MESSAGE_OUTCOME_HEARD, 0);
 }
 
 struct http_stream *mailbox_connection(const struct api *api, struct span peer_id)
@@ -393,119 +387,6 @@ void mailbox_detach(struct api *api, struct span peer_id)
 {
     struct receiver *receiver = receiver_find(&api->messages->store, peer_id);
 
-    mailbox_empty(receiver);
     mailbox_unlisted(api, receiver);
     receiver_continue(api, receiver);
-}
-
-/* --- Messages that arrive --- */
-
-/* Returns true if the message must reach the disk before it enters its mailbox. A mailbox with a
- * connection does not wait: its client gets the message at once, so the message is only lost if
- * both this node and the client crash before it is saved. */
-static bool waits_for_disk(const struct message *message)
-{
-    return !message->is_saved && message->to->mailbox->connection == NULL;
-}
-
-bool mailbox_take_all(struct api *api, struct receiver *receiver)
-{
-    struct mailbox *mailbox = receiver->mailbox;
-    struct message *message;
-    bool has_any = false;
-
-    if (mailbox == NULL || !mailbox->is_listed)
-        return false;
-    /* If a message is currently being sent to the peer's previous node, wait for the result,
-     * because the peer may have received the message there. */
-    if (receiver->is_sending && receiver->sent != NULL && !receiver->sent->is_here)
-        return true;
-    TAILQ_FOREACH(message, &receiver->messages, next)
-    {
-        if (message->state == MESSAGE_DELIVERED || message->offered != NULL)
-            continue;
-        message_save(&api->messages->store, message);
-        if (waits_for_disk(message))
-            continue;
-        message->state = MESSAGE_DELIVERED;
-        message_tell_sender(api, message);
-        has_any = true;
-    }
-    if (has_any)
-        wake_readers(api, mailbox, RESULT_OK);
-    return true;
-}
-
-/* Returns the message that was created for this letter (a message in transit between nodes), or
- * NULL. The gossip core offers a letter repeatedly until it is accepted, but only the first offer
- * creates a message. */
-static struct message *message_of_offer(const struct api *api, const struct receiver *receiver,
-                                        struct span id, const struct letter *letter)
-{
-    struct message *message;
-
-    if (id.len > 0)
-        return message_find(&api->messages->store, id);
-    TAILQ_FOREACH(message, &receiver->messages, next)
-    if (message->offered == letter)
-        break;
-    return message;
-}
-
-static struct message *message_arrive(struct api *api, const struct message_head *head,
-                                      struct letter *letter, struct span data)
-{
-    struct letter *copy = letter_with_text(letter_from(letter), letter_to(letter), data);
-    uint64_t written_ms = head->written_ms != 0 ? head->written_ms : api->http.wall_us / 1000;
-
-    struct message *message =
-        message_add(&api->messages->store, head->id, copy, written_ms, head->origin);
-    message->offered = letter_retain(letter);
-    message_save(&api->messages->store, message);
-    message_note_sender(api, letter);
-    return message;
-}
-
-/* Stores a letter (a message in transit) from another node in the receiver's mailbox. Accepts the
- * letter only once it has been written to disk. Until then, the gossip core keeps offering it, and
- * the sender is not told that it was delivered. Never accepts a stranger's letter, because any
- * mailbox may be an agent's. */
-void messages_on_letter(struct api *api, const struct gossip_event *event)
-{
-    struct letter *letter = event->letter.letter;
-    struct messages *messages = api->messages;
-    struct message_head head;
-    struct span data;
-
-    if (!messages->has_begun || !message_head_read(letter_text(letter), &head, &data) ||
-        head.id.len >= TOKEN_TEXT_BYTES || head.is_from_stranger)
-        return;
-    struct receiver *receiver = receiver_find(&messages->store, letter_to(letter));
-    if (receiver == NULL || receiver->mailbox == NULL)
-        return;
-    struct message *message = message_of_offer(api, receiver, head.id, letter);
-    if (message != NULL && message->to == NULL && !message_is_over(message)) {
-        message_drop(&messages->store, message);
-        message = NULL;
-    }
-    if (message != NULL && message->to != NULL && message->to != receiver)
-        return; /* a faulty node has used the id of a message to another peer */
-    if (message == NULL) {
-        if (!checked_text_is_json(&api->checked, data) ||
-            !message_has_room(&messages->store, receiver, 0, letter_size(letter)))
-            return;
-        message = message_arrive(api, &head, letter, data);
-    }
-    if (message->to != NULL && waits_for_disk(message)) {
-        message_save(&messages->store, message);
-        return;
-    }
-    bridge_take_letter(event);
-    /* `offered` is NULL if the message was written on this node. The node has then sent it to
-     * itself, because the peer has started to poll this node for messages in the meantime. */
-    message->is_here = message->offered == NULL && message->to != NULL;
-    letter_release(message->offered);
-    message->offered = NULL;
-    if (message->to != NULL)
-        (void)mailbox_take_all(api, receiver);
 }

@@ -25,6 +25,23 @@ static void record_begin(struct json_writer *json, struct buffer *record)
     writer_object_open(json);
 }
 
+/* "state" only has the values that 1.3.0 would write, so that it can be rolled back to. */
+static void put_saved_state(struct json_writer *json, const struct message *message)
+{
+    bool is_queued = message->to != NULL, is_deleted = message->state == MESSAGE_DELETED;
+
+    writer_put_string(json, "state",
+                      message_state_name(is_queued    ? MESSAGE_WAITING
+                                         : is_deleted ? MESSAGE_EXPIRED
+                                                      : message->state));
+    if (is_queued && message->state == MESSAGE_DELIVERED)
+        writer_put_bool(json, "delivered", true);
+    if (is_deleted)
+        writer_put_bool(json, "deleted", true);
+    if (message->is_heard)
+        writer_put_bool(json, "heard", true);
+}
+
 /* Writes a queued message with its data, or the receipt of a finished one, to `record`. */
 static struct span record_of_message(struct buffer *record, const struct message *message)
 {
@@ -37,8 +54,9 @@ static struct span record_of_message(struct buffer *record, const struct message
     writer_put_text(&json, "to", letter_to(message->letter));
     writer_put_number(&json, "written", message->written_ms);
     writer_put_number(&json, "origin", message->origin);
-    writer_put_string(&json, "state",
-                      message_state_name(is_queued ? MESSAGE_WAITING : message->state));
+    put_saved_state(&json, message);
+    if (is_queued && message->token_id[0] != '\0')
+        writer_put_string(&json, "token", message->token_id);
     if (is_queued)
         message_record_put_data(&json, letter_text(message->letter));
     else
@@ -56,6 +74,8 @@ static struct span record_of_update(struct buffer *record, const struct message 
     record_begin(&json, record);
     writer_put_string(&json, "update", message->id);
     writer_put_number(&json, "written", message->written_ms);
+    if (message->state == MESSAGE_DELIVERED)
+        writer_put_bool(&json, "delivered", true);
     writer_object_close(&json);
     return buffer_span(record);
 }
@@ -194,6 +214,11 @@ static bool head_number(const struct message_record *record, const char *name, u
     return input_number(json_object_member(&record->head, name), UINT64_MAX, number);
 }
 
+static bool head_is_true(const struct message_record *record, const char *name)
+{
+    return span_equal(json_object_member(&record->head, name), span_of_text("true"));
+}
+
 /* Returns an empty span unless the member is a text of at most `max` bytes. */
 static struct span head_text(const struct message_record *record, const char *name,
                              uint8_t room[TEXT_ROOM_BYTES], size_t max)
@@ -217,6 +242,10 @@ static enum message_state read_state(const struct message_record *record)
 {
     struct span value = json_object_member(&record->head, "state");
 
+    if (head_is_true(record, "deleted"))
+        return MESSAGE_DELETED;
+    if (head_is_true(record, "delivered"))
+        return MESSAGE_DELIVERED;
     for (int i = MESSAGE_WAITING; i < MESSAGE_STATES; i++)
         if (json_scan_equals(value, span_of_text(message_state_name((enum message_state)i))))
             return (enum message_state)i;
@@ -235,7 +264,11 @@ static struct message *read_new_message(struct message_store *store,
     if (to.len == 0 || !head_number(record, "written", &written_ms) ||
         !head_number(record, "origin", &origin))
         return NULL;
-    return message_add(store, id, letter_with_text(from, to, record->data), written_ms, origin);
+    struct message *message =
+        message_add(store, id, letter_with_text(from, to, record->data), written_ms, origin);
+    struct span token_id = head_text(record, "token", from_room, sizeof message->token_id - 1);
+    memcpy(message->token_id, token_id.data, token_id.len);
+    return message;
 }
 
 static bool read_message(struct message_store *store, const struct message_record *record,
@@ -252,6 +285,7 @@ static bool read_message(struct message_store *store, const struct message_recor
     if (message == NULL && (message = read_new_message(store, record, id)) == NULL)
         return false;
     message->state = state;
+    message->is_heard = head_is_true(record, "heard");
     (void)head_number(record, "ended", &ended_ms);
     if (!record->has_data)
         message_end(store, message, state, ended_ms);
@@ -265,8 +299,11 @@ static bool read_update(struct message_store *store, const struct message_record
 {
     struct message *message = message_find(store, id);
 
-    if (message != NULL && message->to != NULL)
-        (void)head_number(record, "written", &message->written_ms);
+    if (message == NULL || message->to == NULL)
+        return true;
+    (void)head_number(record, "written", &message->written_ms);
+    if (head_is_true(record, "delivered"))
+        message->state = MESSAGE_DELIVERED;
     return true;
 }
 

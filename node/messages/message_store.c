@@ -10,8 +10,8 @@
 #include "node/messages/message_file.h"
 #include "node/view/view.h"
 
-static const char *const state_names[MESSAGE_STATES] = {"new", "waiting", "delivered", "read",
-                                                        "expired"};
+static const char *const state_names[MESSAGE_STATES] = {"new",  "waiting", "delivered",
+                                                        "read", "expired", "deleted"};
 
 const char *message_state_name(enum message_state state)
 {
@@ -47,21 +47,29 @@ static void receiver_free(struct message_store *store, struct receiver *receiver
     table_remove(&store->by_number, receiver->number, receiver);
     TAILQ_REMOVE(&store->receivers, receiver, next);
     store->receiver_count--;
+    store->name_counts[receiver->is_only_sender] -= receiver->gone_ms != 0;
     mem_free(receiver);
 }
 
 static bool is_idle(const struct receiver *receiver)
 {
-    return receiver->count == 0 && receiver->mailbox == NULL && !receiver->is_sending;
+    return receiver->count == 0 && receiver->mailbox == NULL && receiver->inquiry == NULL &&
+           receiver->transfer == TRANSFER_NONE;
 }
 
-/* If there are too many receivers, forgets the one that has been away for the longest time. */
-static void receivers_make_room(struct message_store *store)
+void receiver_release(struct message_store *store, struct receiver *receiver)
+{
+    if (receiver->gone_ms == 0 && is_idle(receiver))
+        receiver_free(store, receiver);
+}
+
+/* Forgets the name of this kind that has been away for the longest time. */
+static void names_make_room(struct message_store *store, bool is_only_sender)
 {
     struct receiver *receiver;
 
     TAILQ_FOREACH(receiver, &store->receivers, next)
-    if (is_idle(receiver)) {
+    if (receiver->gone_ms != 0 && receiver->is_only_sender == is_only_sender && is_idle(receiver)) {
         receiver_free(store, receiver);
         return;
     }
@@ -73,8 +81,6 @@ struct receiver *receiver_get(struct message_store *store, struct span name)
 
     if (receiver != NULL)
         return receiver;
-    if (store->receiver_count >= RECEIVERS_MAX)
-        receivers_make_room(store);
     receiver = mem_alloc(sizeof *receiver);
     receiver->number = ++store->numbers;
     receiver->name_len = name.len;
@@ -87,14 +93,48 @@ struct receiver *receiver_get(struct message_store *store, struct span name)
     return receiver;
 }
 
-void receiver_gone(struct message_store *store, struct span name, uint64_t wall_ms)
+static void name_remember(struct message_store *store, struct receiver *receiver, uint64_t wall_ms,
+                          bool is_only_sender)
 {
-    struct receiver *receiver = receiver_get(store, name);
+    bool is_new = receiver->gone_ms == 0;
+    bool is_full =
+        store->name_counts[is_only_sender] >= (is_only_sender ? SENDER_NAMES_MAX : RECEIVERS_MAX);
 
+    if (wall_ms == 0)
+        return;
+    if (is_full && (is_new || receiver->is_only_sender != is_only_sender))
+        names_make_room(store, is_only_sender);
+    store->name_counts[receiver->is_only_sender] -= !is_new;
+    store->name_counts[is_only_sender]++;
+    receiver->is_only_sender = is_only_sender;
     receiver->gone_ms = wall_ms;
     receiver->is_changed = true;
     TAILQ_REMOVE(&store->receivers, receiver, next);
     TAILQ_INSERT_TAIL(&store->receivers, receiver, next);
+    /* Where names come and go by the thousand, they are only saved by the sweep. After a crash,
+     * other nodes still know them (inquiry.h). */
+    if (is_new && !is_full)
+        message_file_name(store, receiver);
+}
+
+void receiver_gone(struct message_store *store, struct span name, uint64_t wall_ms)
+{
+    name_remember(store, receiver_get(store, name), wall_ms, false);
+}
+
+void receiver_has_written(struct message_store *store, struct span name, uint64_t wall_ms)
+{
+    struct receiver *receiver = receiver_get(store, name);
+
+    name_remember(store, receiver, wall_ms, receiver->gone_ms == 0 || receiver->is_only_sender);
+}
+
+void receiver_unsend(struct message_store *store, struct receiver *receiver)
+{
+    struct message *message;
+
+    TAILQ_FOREACH(message, &receiver->messages, next)
+    message_set_at_home(store, message, false);
 }
 
 /* --- Messages --- */
@@ -139,13 +179,38 @@ bool message_has_room(struct message_store *store, const struct receiver *receiv
            (holder == 0 || *client_share(store, holder) + cost <= MESSAGES_MAX_BYTES / 2);
 }
 
+bool message_fits_share(const struct receiver *receiver, struct span from, uint64_t holder,
+                        size_t bytes)
+{
+    size_t sender_count = 0, sender_bytes = bytes, client_count = 0, client_bytes = bytes;
+    const struct message *message;
+
+    if (receiver->count < MESSAGES_PER_SENDER_MAX &&
+        receiver->bytes + bytes <= MESSAGES_PER_SENDER_MAX_BYTES)
+        return true;
+    TAILQ_FOREACH(message, &receiver->messages, next)
+    {
+        if (span_equal(letter_from(message->letter), from)) {
+            sender_count++;
+            sender_bytes += letter_size(message->letter);
+        }
+        if (holder != 0 && message->holder == holder) {
+            client_count++;
+            client_bytes += letter_size(message->letter);
+        }
+    }
+    return sender_count < MESSAGES_PER_SENDER_MAX &&
+           sender_bytes <= MESSAGES_PER_SENDER_MAX_BYTES &&
+           client_count < MESSAGES_PER_CLIENT_MAX && client_bytes <= MESSAGES_PER_CLIENT_MAX_BYTES;
+}
+
 /* Inserts the message into the receiver's queue by age. It may be older than others in the queue,
  * if it comes from a node where the receiver did not read it. */
 static void queue_by_age(struct receiver *receiver, struct message *message)
 {
     struct message *before = TAILQ_LAST(&receiver->messages, message_queue);
 
-    while (before != NULL && before != receiver->sent && before->written_ms > message->written_ms)
+    while (before != NULL && before->written_ms > message->written_ms)
         before = TAILQ_PREV(before, message_queue, next);
     if (before != NULL)
         TAILQ_INSERT_AFTER(&receiver->messages, before, message, next);
@@ -170,6 +235,7 @@ struct message *message_add(struct message_store *store, struct span id, struct 
     message->origin = origin;
     queue_by_age(receiver, message);
     receiver->count++;
+    store->count++;
     receiver->bytes += letter_size(letter);
     store->bytes += message_cost(letter_size(letter));
     table_add(&store->by_id, view_hash(store->view, span_of_text(message->id)), message);
@@ -182,6 +248,7 @@ void message_save(struct message_store *store, struct message *message)
         return;
     TAILQ_INSERT_TAIL(&store->unsaved, message, beside);
     message->is_unsaved = true;
+    message->save_number = ++store->numbers;
     message_file_add(store, message);
 }
 
@@ -198,21 +265,44 @@ struct message *message_next_saved(struct message_store *store)
     return message;
 }
 
+void message_set_state(struct message_store *store, struct message *message,
+                       enum message_state state)
+{
+    message->state = state;
+    if (state == MESSAGE_DELIVERED)
+        message_file_update(store, message);
+}
+
+void message_set_at_home(struct message_store *store, struct message *message, bool is_at_home)
+{
+    store->at_home_count = store->at_home_count - message->is_at_home + is_at_home;
+    message->is_at_home = is_at_home;
+}
+
+static void stop_saving(struct message_store *store, struct message *message)
+{
+    if (message->is_unsaved)
+        TAILQ_REMOVE(&store->unsaved, message, beside);
+    message->is_unsaved = false;
+}
+
 /* Removes the message from its receiver's queue. */
 static void message_leave(struct message_store *store, struct message *message)
 {
     struct receiver *receiver = message->to;
     size_t bytes = letter_size(message->letter);
 
-    if (message->is_unsaved)
-        TAILQ_REMOVE(&store->unsaved, message, beside);
-    message->is_unsaved = false;
-    letter_release(message->offered);
-    message->offered = NULL;
+    /* A sender must not get an id that a crash would erase, so it still waits for the disk. */
+    if (LIST_EMPTY(&message->senders))
+        stop_saving(store, message);
     if (receiver == NULL)
         return;
-    if (receiver->sent == message)
-        receiver->sent = NULL;
+    if (message->hold != NULL)
+        hold_end(&message->hold->hold);
+    mem_free(message->hold);
+    message->hold = NULL;
+    message_set_at_home(store, message, false);
+    store->count--;
     TAILQ_REMOVE(&receiver->messages, message, next);
     receiver->count--;
     receiver->bytes -= bytes;
@@ -222,8 +312,9 @@ static void message_leave(struct message_store *store, struct message *message)
     message->to = NULL;
 }
 
-static void message_delete(struct message_store *store, struct message *message)
+static void message_destroy(struct message_store *store, struct message *message)
 {
+    stop_saving(store, message);
     table_remove(&store->by_id, view_hash(store->view, span_of_text(message->id)), message);
     letter_release(message->letter);
     mem_free(message);
@@ -233,7 +324,7 @@ static void receipt_drop(struct message_store *store, struct message *message)
 {
     TAILQ_REMOVE(&store->ended, message, next);
     store->ended_count--;
-    message_delete(store, message);
+    message_destroy(store, message);
 }
 
 static void receipt_add(struct message_store *store, struct message *message)
@@ -244,7 +335,8 @@ static void receipt_add(struct message_store *store, struct message *message)
     letter_release(message->letter);
     message->letter = without;
     TAILQ_INSERT_TAIL(&store->ended, message, next);
-    if (++store->ended_count > RECEIPTS_MAX)
+    store->ended_count++;
+    while (store->ended_count > RECEIPTS_MAX && LIST_EMPTY(&TAILQ_FIRST(&store->ended)->senders))
         receipt_drop(store, TAILQ_FIRST(&store->ended));
 }
 
@@ -261,16 +353,6 @@ void message_end(struct message_store *store, struct message *message, enum mess
     message_file_end(store, message);
 }
 
-void message_remember(struct message_store *store, struct span id, const struct letter *letter,
-                      uint64_t written_ms, uint64_t wall_ms)
-{
-    struct letter *without = letter_new(letter_from(letter), letter_to(letter), 0);
-    struct message *message = message_add(store, id, without, written_ms, 0);
-
-    message->is_heard = true;
-    message_end(store, message, MESSAGE_DELIVERED, wall_ms);
-}
-
 void message_drop(struct message_store *store, struct message *message)
 {
     if (message->to == NULL) {
@@ -282,7 +364,7 @@ void message_drop(struct message_store *store, struct message *message)
         return;
     }
     message_leave(store, message);
-    message_delete(store, message);
+    message_destroy(store, message);
 }
 
 /* --- Opening and closing --- */
@@ -337,12 +419,13 @@ void message_store_sweep(struct message_store *store, uint64_t wall_ms, uint64_t
     struct message *message;
     uint64_t oldest_ms = oldest_kept_ms(store, wall_ms, mono_ms);
 
-    while ((message = TAILQ_FIRST(&store->ended)) != NULL && message->ended_ms < oldest_ms)
+    while ((message = TAILQ_FIRST(&store->ended)) != NULL && message->ended_ms < oldest_ms &&
+           LIST_EMPTY(&message->senders))
         receipt_drop(store, message);
     for (receiver = TAILQ_FIRST(&store->receivers); receiver != NULL; receiver = next) {
         next = TAILQ_NEXT(receiver, next);
-        while ((message = TAILQ_FIRST(&receiver->messages)) != NULL && !receiver->is_sending &&
-               message->written_ms < oldest_ms)
+        while ((message = TAILQ_FIRST(&receiver->messages)) != NULL &&
+               LIST_EMPTY(&message->senders) && message->written_ms < oldest_ms)
             message_end(store, message, MESSAGE_EXPIRED, wall_ms);
         if (is_idle(receiver) && receiver->gone_ms < oldest_ms)
             receiver_free(store, receiver);

@@ -1,17 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 /* messages.h - delivers messages between peers, and stores them while the receiver is offline
  *
- * A message stays on the node where it was written until the receiver is registered on any node.
- * Then it is sent to that node as a letter (gossip/letters/), which passes it to the receiver's
- * connection. A peer without a connection polls a node, which collects the peer's messages in a
- * *mailbox*. If the peer switches to another node, its unread messages are sent there. A connection
- * that confirms its messages has a mailbox, too, so nothing is lost if its client sleeps or dies.
+ * docs/MESSAGES.md states the guarantee. The node that has accepted a message keeps it until the
+ * receiver has acknowledged it, and sends a copy to each node where the receiver registers
+ * (transfer.c). That node stores it (intake.c) in a *mailbox*, which the peer polls or has attached
+ * to its connection (mailbox.c). It then treats its copy in the same way, so that the message stays
+ * readable while the first node is off. inquiry.h explains how the other copies are removed.
  *
- * A message is written to disk before the sender is told that it is waiting, and before it is put
- * into a mailbox that is polled. All of this happens on the first HTTP thread. */
+ * All of this happens on the first HTTP thread. */
 #pragma once
 
 #include "node/api/api_answer.h"
+#include "node/messages/early_acks.h"
+#include "node/messages/inquiry.h"
 #include "node/messages/message_head.h"
 #include "node/messages/message_store.h"
 #include "node/messages/recent.h"
@@ -24,6 +25,11 @@ struct loop;
 struct messages {
     struct message_store store;
     struct recent recent;
+    struct early_acks early_acks;
+    STAILQ_HEAD(, intake) intakes; /* oldest first */
+    struct report reports[REPORTS_OPEN_MAX];
+    uint64_t due_ms;   /* when messages_on_time must run at the latest, or UINT64_MAX */
+    uint64_t members;  /* checksum of the live members when it last ran */
     bool has_begun;    /* messages_begin was called, which only happens on the first HTTP thread */
     uint64_t saved_ms; /* when the names of departed peers were last saved */
 };
@@ -49,7 +55,8 @@ struct message_request {
 
 struct message_result {
     unsigned status;               /* HTTP status: 202 if the message waits, 200, or an error */
-    const struct message *message; /* has the id and the state; NULL after an error */
+    const struct message *message; /* NULL after an error */
+    enum message_state state;      /* the state to report */
     const char *error;
     const struct gossip_reply *refusal; /* set if the error comes from the gossip core */
 };
@@ -58,6 +65,7 @@ struct message_result {
 struct message_sender {
     LIST_ENTRY(message_sender) next;
     bool is_waiting;
+    bool is_repeat; /* an earlier request had the same idempotency key */
     /* Called once, possibly before message_submit returns. The result is only valid during the
      * call, which may free the sender, but must not submit or acknowledge messages. */
     void (*done)(struct api *, struct message_sender *, const struct message_result *);
@@ -81,6 +89,10 @@ void message_send_now(struct api *, struct http_exchange *, const struct caller 
 /* Call this if the client disconnects while its exchange is waiting for the outcome of a message
  * (PENDING_MESSAGE). The message will still be delivered. */
 void message_sender_gone(struct http_exchange *);
+
+/* Deletes a queued message, here and on the other nodes that are known to have a copy. Returns
+ * false if it is not queued any more. */
+bool message_delete(struct api *, struct message *);
 
 /* --- Reading --- */
 
@@ -110,7 +122,7 @@ void mailbox_open(struct api *, const struct gossip_registration *);
 void mailbox_wait(struct api *, struct span peer_id, struct mailbox_reader *, uint64_t until_ms);
 void mailbox_leave(struct mailbox_reader *);
 /* Returns the message after `last` in the peer's mailbox, or the oldest one if `last` is NULL.
- * Returns NULL at the end. Skips messages with is_taken. */
+ * Returns NULL at the end. Skips messages that a connection has got. */
 struct message *mailbox_next(const struct api *, struct span peer_id, const struct message *last);
 /* Call this if the client disconnects while its exchange is waiting for messages to a peer
  * (PENDING_MAILBOX). */
@@ -118,19 +130,19 @@ void mailbox_request_gone(struct http_exchange *);
 /* Acknowledges messages, like mailbox_note_had, once the exchange's response has reached the client
  * (http_receipt.h). If it does not, they stay in the mailbox. Call this before answering. */
 void mailbox_read_with(struct api *, struct http_exchange *, struct span peer_id, struct span ids);
-/* Call this when the response with a message (`letter`) was sent, or could not be sent. `is_read`
- * tells whether the client has received it. If not, other requests may read the message. */
-void mailbox_read_letter(struct api *, struct span peer_id, const struct letter *, bool is_read);
 
 /* Acknowledges messages to the peer: marks them as read, and notifies the nodes where they were
  * written. A message that is not here yet is acknowledged when it arrives. `ids` is a
  * comma-separated list, or empty. */
 void mailbox_note_had(struct api *, struct span peer_id, struct span ids);
 
-/* Keeps the peer's messages in a mailbox, and wakes the connection when there are new ones. The
- * connection sets is_taken for each that it sends, and calls mailbox_note_had when its client has
- * confirmed one. */
+/* Keeps the peer's messages in a mailbox, and wakes the connection when there are new ones. */
 void mailbox_attach(struct api *, struct span peer_id, struct http_stream *connection);
+/* Returns true if this node has unacknowledged messages to the peer. */
+bool mailbox_is_wanted(const struct api *, struct span peer_id);
+/* Call this when the attached connection sends a message to its client. If the client confirms its
+ * messages, the message stays until mailbox_note_had. Otherwise it is finished. */
+void mailbox_hand_out(struct api *, struct message *, bool confirms);
 /* Returns the connection that is attached to the peer's mailbox, or NULL. */
 struct http_stream *mailbox_connection(const struct api *, struct span peer_id);
 /* Undoes mailbox_attach. Unconfirmed messages wait for the peer's next connection. */
@@ -138,19 +150,18 @@ void mailbox_detach(struct api *, struct span peer_id);
 
 /* --- Events --- */
 
-/* Returns true if a message with this id has been received before. Otherwise, remembers the id,
- * because a connection is about to receive the message. */
-bool message_is_repeated(struct api *, const struct message_head *, const struct letter *);
-/* Handles GOSSIP_EVENT_LETTER for receivers without a connection to this node. */
+/* Handles GOSSIP_EVENT_LETTER for receivers with a mailbox. */
 void messages_on_letter(struct api *, const struct gossip_event *);
 /* Handles events about peers that have appeared, changed or disappeared. */
 void messages_on_update(struct api *, const struct gossip_event *, const struct record *);
-/* Handles GOSSIP_EVENT_NOTE, with which another node reports that a message from this node was read
- * there, or asks whether one of its own was read here. */
+/* Handles GOSSIP_EVENT_NOTE, with which other nodes ask and report what became of messages. */
 void messages_on_note(struct api *, const struct gossip_event *);
 /* Handles a reply from the gossip core. Returns false if the reply is for another module. */
 bool messages_on_reply(struct api *, const struct gossip_reply *);
 /* Call this in each loop iteration. Answers the senders of messages that have reached the disk. */
 void messages_turn(struct api *);
+/* Call this at the end of each loop iteration. Sends the reports for other nodes. Returns the time
+ * until messages_turn must be called again, or UINT64_MAX. */
+uint64_t messages_flush(struct api *);
 /* Call this twice a second. Handles timeouts and retries. */
 void messages_on_time(struct api *);

@@ -20,7 +20,7 @@ static void lease_of(const struct api *api, struct span peer_id,
         memcpy(hash, record.token_hash, LEASE_TOKEN_HASH_BYTES);
 }
 
-static void drop_oldest(struct recent *recent)
+static void recent_drop_oldest(struct recent *recent)
 {
     struct recent_message *oldest = TAILQ_FIRST(&recent->messages);
 
@@ -43,7 +43,7 @@ void recent_add(struct api *api, const struct message *message)
     TAILQ_INSERT_TAIL(&recent->messages, one, next);
     recent->bytes += letter_size(one->letter) + MESSAGE_MORE_BYTES;
     while (recent->bytes > RECENT_MAX_BYTES)
-        drop_oldest(recent);
+        recent_drop_oldest(recent);
 }
 
 /* What a peer has read under a lease token is not shown to whoever takes its name later. */
@@ -85,5 +85,5 @@ const struct recent_message *recent_next(const struct api *api, struct span peer
 void recent_expire(struct recent *recent, uint64_t read_ms)
 {
     while (!TAILQ_EMPTY(&recent->messages) && TAILQ_FIRST(&recent->messages)->read_ms <= read_ms)
-        drop_oldest(recent);
+        recent_drop_oldest(recent);
 }

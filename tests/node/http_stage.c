@@ -79,6 +79,7 @@ void stage_member(struct http_stage *stage, uint64_t tag, const char *name, cons
         .address_count = 1,
         .protocol_version = release[0] == '\0'              ? 1
                             : strcmp(release, "1.2.0") == 0 ? JOB_CONTENT_VERSION - 1
+                            : strcmp(release, "1.3.0") == 0 ? JOB_CONTENT_VERSION
                                                             : PROTOCOL_VERSION,
         .oldest = release[0] == '\0' ? 0 : 1,
         .release = span_of_text(release),
@@ -317,6 +318,7 @@ static enum gossip_result deliver(struct http_stage *stage, const struct gossip_
     bridge_push_event(stage->bridge, &event);
     while (api_take_events(&stage->api, 1))
         ;
+    messages_turn(&stage->api); /* a letter to a mailbox is answered once it is saved */
     bool is_answered = bridge_next_answer(stage->bridge, &number, &is_taken);
     assert(is_answered);
     return is_answered && is_taken ? RESULT_OK : RESULT_UNKNOWN_PEER;
@@ -436,12 +438,34 @@ static bool obey_about_group(struct http_stage *stage, const struct gossip_comma
     return true;
 }
 
+/* Answers an inquiry as a node that has no messages. */
+static bool answer_inquiry(struct http_stage *stage, struct span text)
+{
+    struct message_note note;
+    struct buffer report;
+
+    if (!message_note_read(text, &note) || note.kind != NOTE_INQUIRY)
+        return false;
+    note.kind = NOTE_REPORT;
+    note.flags = 0;
+    buffer_init(&report, SIZE_MAX);
+    message_note_begin(&report, &note);
+    stage_event(stage,
+                (struct gossip_event){
+                    .kind = GOSSIP_EVENT_NOTE,
+                    .note = {.node = STAGE_OTHER, .letter = letter_of_text(buffer_span(&report))}});
+    buffer_free(&report);
+    return true;
+}
+
 /* Passes a message for another node on to the stage that plays that node, or to the test. Returns
  * false if the command is not such a message. */
-static bool hand_on_note(const struct http_stage *stage, const struct gossip_command *command)
+static bool hand_on_note(struct http_stage *stage, const struct gossip_command *command)
 {
     if (command->kind != GOSSIP_TELL_HOST)
         return false;
+    if (stage->other == NULL && answer_inquiry(stage, command->note.text))
+        return true;
     if (stage->on_note != NULL)
         stage->on_note(command->note.text);
     else if (stage->other != NULL)

@@ -182,8 +182,12 @@ Test(mcp, an_answer_waits_until_the_mailbox_has_room)
     stage_wait(stage, MCP_CALL_MS);
     api_on_time(&stage->api, false);
     turn();
-    while (message_has_room(store, receiver_get(store, span_of_text("kai")), 0, 1))
-        cr_assert(tells("mia", "send_message", "{\"to\":\"kai\",\"text\":\"x\"}", "kai has it"));
+    for (int i = 0; message_has_room(store, receiver_get(store, span_of_text("kai")), 0, 1); i++)
+        cr_assert(message_submit(
+            &stage->api, NULL, &(struct caller){0},
+            &(struct message_request){.from = span_of_text(i % 2 == 0 ? "mia" : "ada"),
+                                      .to = span_of_text("kai"),
+                                      .data = span_of_text("\"x\"")}));
     frame_say_text(worker, "{\"type\":\"result\",\"job\":1,\"data\":\"fine\"}");
     turn();
     const char *last = "", *text;

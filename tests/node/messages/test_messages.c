@@ -116,6 +116,9 @@ Test(messages, a_letter_that_is_lost_is_sent_again_with_the_same_id)
     cr_assert(hears(sender, 202, "waiting"), "nobody says delivered unless it is true");
     stage_wait(stage, MESSAGE_RETRY_MAX_MS);
     api_on_time(&stage->api, false);
+    cr_assert_eq(next_letter(&request).len, 0U, "it first asks whether the message was read");
+    stage_wait(stage, INQUIRY_MS);
+    messages_turn(&stage->api);
     cr_assert(message_head_read(next_letter(&request), &second, &data));
     cr_assert(span_equal(second.id, id));
 }
@@ -244,8 +247,8 @@ static bool offer(struct span text)
     letter_write(event.letter.letter, 0, text);
     bridge_push_event(stage->bridge, &event);
     (void)api_take_events(&stage->api, 1);
-    cr_assert(bridge_next_answer(stage->bridge, &number, &is_taken));
     messages_turn(&stage->api);
+    cr_assert(bridge_next_answer(stage->bridge, &number, &is_taken));
     return is_taken;
 }
 
@@ -263,6 +266,7 @@ Test(messages, a_connection_gets_a_message_once)
     frame_say_text(kai, "{\"type\":\"register\",\"peer_id\":\"kai\",\"port\":0}");
     (void)frames_told(kai);
     cr_assert(offer(span_of(text, len + 1)));
+    stage_obey(stage);
     cr_assert_eq(count_of(frames_now(kai), "\"message\":\"m1\""), 1U);
     cr_assert(offer(span_of(text, len + 1)));
     cr_assert_eq(count_of(frames_now(kai), "\"message\":\"m1\""), 0U);
@@ -292,10 +296,10 @@ Test(messages, what_a_client_has_does_not_come_again)
 
     stage_obey(stage);
     cr_assert(offer_message("m1"));
-    cr_assert(!offer_message("m2") && offer_message("m2"));
+    cr_assert(offer_message("m2"));
     const char *heard = answer_heard(kai);
     cr_assert(says(heard, "\"message\":\"m2\"") && count_of(heard, "\"m1\"") == 0, "%s", heard);
-    cr_assert(!offer_message("m3") && offer_message("m3"));
+    cr_assert(offer_message("m3"));
     stage_wait(stage, MAILBOX_FIRST_MS);
     cr_assert(answers("GET", "/v1/peers/kai/messages?had=m3", NULL, 200, "{\"messages\":[]}"));
     cr_assert(answers("GET", "/v1/peers/kai/messages?x=1", NULL, 400, "use wait, had, peek"));
@@ -313,7 +317,6 @@ Test(messages, a_letter_that_comes_back_stays_in_the_mailbox)
     struct http_conn *kai =
         conn_told("GET /v1/peers/kai/messages?wait=9 HTTP/1.1\r\nHost: n1\r\n\r\n");
     stage_obey(stage);
-    cr_assert_not(offer(text), "it is not saved yet");
     cr_assert(offer(text));
     reply(request, RESULT_OK);
     cr_assert(hears(sender, 200, "delivered"));
@@ -338,6 +341,7 @@ Test(messages, a_sender_hears_of_a_late_delivery_while_the_message_is_saved)
     event.reply.result = RESULT_LOST;
     stage_event(stage, event);
     cr_assert(offer(letter));
+    messages_turn(&stage->api);
     cr_assert(hears(sender, 200, "delivered"));
 }
 
@@ -349,4 +353,193 @@ Test(messages, who_waits_for_messages_hears_that_there_are_none_when_the_node_st
     stage_obey(stage);
     api_stop(&stage->api, false);
     cr_assert(hears(kai, 200, "{\"messages\":[]}"));
+}
+
+/* --- Batches --- */
+
+/* Offers a batch with one message from the other node, and leaves it to the test to save it. */
+static void batch_comes(const char *id, uint64_t target, bool has_more)
+{
+    const struct message_head head = {.id = span_of_text(id),
+                                      .written_ms = STAGE_WALL_MS,
+                                      .origin = STAGE_OTHER,
+                                      .from = span_of_text("mia")};
+    struct gossip_event event = {.kind = GOSSIP_EVENT_LETTER};
+    struct buffer text;
+
+    buffer_init(&text, SIZE_MAX);
+    message_batch_begin(&text, &(struct message_batch){
+                                   .source = STAGE_OTHER, .target = target, .has_more = has_more});
+    message_batch_add(&text, &head, span_of_text("7"));
+    event.letter.letter = letter_with_text(head.from, span_of_text("kai"), buffer_span(&text));
+    buffer_free(&text);
+    bridge_push_event(stage->bridge, &event);
+    (void)api_take_events(&stage->api, 1);
+}
+
+static bool is_accepted(void)
+{
+    uint64_t number;
+    bool is_taken = false;
+
+    return bridge_next_answer(stage->bridge, &number, &is_taken) && is_taken;
+}
+
+/* Reports on the latest inquiry about kai in the name of the other node. */
+static void report_comes(uint8_t flags)
+{
+    struct gossip_command *command;
+    struct message_note note = {0};
+    struct buffer text;
+
+    while ((command = stage_command(stage)) != NULL) {
+        if (command->kind == GOSSIP_TELL_HOST)
+            cr_assert(message_note_read(command->note.text, &note));
+        bridge_command_free(command);
+    }
+    cr_assert_eq(note.kind, NOTE_INQUIRY);
+    buffer_init(&text, SIZE_MAX);
+    message_note_begin(&text, &(struct message_note){.kind = NOTE_REPORT,
+                                                     .flags = flags,
+                                                     .number = note.number,
+                                                     .receiver = span_of_text("kai")});
+    stage_event(stage,
+                (struct gossip_event){
+                    .kind = GOSSIP_EVENT_NOTE,
+                    .note = {.node = STAGE_OTHER, .letter = letter_of_text(buffer_span(&text))}});
+    buffer_free(&text);
+}
+
+/* Starts a first request for kai's messages. Its inquiry is left unanswered. */
+static struct http_conn *mailbox_opens(void)
+{
+    struct http_conn *kai = conn_told("GET /v1/peers/kai/messages HTTP/1.1\r\nHost: n1\r\n\r\n");
+    struct gossip_command *registration = stage_command(stage);
+
+    stage_peer(stage, STAGE_OWN, "kai", "", "{}");
+    reply(registration->request, RESULT_OK);
+    bridge_command_free(registration);
+    return kai;
+}
+
+Test(messages, a_batch_is_accepted_only_once_it_is_saved)
+{
+    (void)mailbox_opens();
+    batch_comes("m1", STAGE_OWN, false);
+    cr_assert_not(is_accepted());
+    messages_turn(&stage->api);
+    cr_assert(is_accepted());
+}
+
+/* The batch may follow older messages that only the previous home has. */
+Test(messages, a_batch_for_another_home_is_not_stored)
+{
+    (void)mailbox_opens();
+    batch_comes("m1", STAGE_OTHER, false);
+    cr_assert(is_accepted());
+    cr_assert_null(message_find(&stage->api.messages->store, span_of_text("m1")));
+}
+
+Test(messages, the_first_read_waits_for_the_whole_backlog)
+{
+    struct http_conn *kai = mailbox_opens();
+
+    report_comes(REPORT_SENDS);
+    batch_comes("m1", STAGE_OWN, true);
+    messages_turn(&stage->api);
+    batch_comes("m2", STAGE_OWN, false);
+    messages_turn(&stage->api);
+    cr_assert_eq(count_of(answer_heard(kai), "\"from\":\"mia\""), 2U);
+}
+
+Test(messages, a_silent_member_delays_the_first_read_only_briefly)
+{
+    struct http_conn *kai = mailbox_opens();
+
+    batch_comes("m1", STAGE_OWN, false);
+    messages_turn(&stage->api);
+    cr_assert_eq(messages_flush(&stage->api), INQUIRY_MS);
+    stage_wait(stage, INQUIRY_MS);
+    messages_turn(&stage->api);
+    cr_assert(hears(kai, 200, "\"m1\""));
+}
+
+Test(messages, a_home_that_has_lost_a_message_gets_it_again)
+{
+    uint64_t request = 0;
+
+    stage_peer(stage, STAGE_OTHER, "kai", "", "{}");
+    (void)conn_told(WRITE);
+    cr_assert_gt(next_letter(&request).len, 0U);
+    reply(request, RESULT_OK);
+    stage_wait(stage, INQUIRY_PAUSE_MS);
+    api_on_time(&stage->api, false);
+    report_comes(REPORT_LACKS);
+    cr_assert_gt(next_letter(&request).len, 0U);
+}
+
+/* --- Limits --- */
+
+static bool is_queued(const char *from, uint64_t holder)
+{
+    return message_submit(&stage->api, NULL, &(struct caller){.holder = holder},
+                          &(struct message_request){.from = span_of_text(from),
+                                                    .to = span_of_text("kai"),
+                                                    .data = span_of_text("7")});
+}
+
+Test(messages, one_sender_or_client_cannot_fill_a_mailbox)
+{
+    size_t count = 0;
+
+    comes_and_goes("kai");
+    while (is_queued("mia", 1))
+        count++;
+    cr_assert_eq(count, MESSAGES_PER_SENDER_MAX);
+    cr_assert_not(is_queued("mia", 2));
+    while (is_queued("alias", 1))
+        count++;
+    cr_assert_eq(count, MESSAGES_PER_CLIENT_MAX);
+    cr_assert(is_queued("ada", 2));
+}
+
+Test(messages, invented_names_do_not_displace_known_ones)
+{
+    struct message_store *store = &stage->api.messages->store;
+    char name[24];
+
+    comes_and_goes("kai");
+    for (int i = 0; i <= RECEIVERS_MAX + SENDER_NAMES_MAX; i++) {
+        snprintf(name, sizeof name, "nobody-%d", i);
+        if (i % 2 == 0)
+            receiver_has_written(store, span_of_text(name), STAGE_WALL_MS);
+        else
+            (void)receiver_get(store, span_of_text(name));
+    }
+    api_on_time(&stage->api, false);
+    cr_assert_not_null(receiver_find(store, span_of_text("kai")));
+    cr_assert_eq(store->receiver_count, SENDER_NAMES_MAX + 1U);
+}
+
+Test(messages, invented_acknowledgements_do_not_displace_receipts)
+{
+    char id[TOKEN_TEXT_BYTES];
+
+    (void)mailbox_opens();
+    cr_assert(offer_message("m1"));
+    mailbox_note_had(&stage->api, span_of_text("kai"), span_of_text("m1"));
+    for (int i = 0; i <= RECEIPTS_MAX + EARLY_ACKS_MAX; i++) {
+        snprintf(id, sizeof id, "%d", i);
+        mailbox_note_had(&stage->api, span_of_text("mia"), span_of_text(id));
+    }
+    cr_assert(answers("GET", "/v1/messages/m1", NULL, 200, "\"state\":\"read\""));
+}
+
+Test(messages, only_the_recipient_can_acknowledge_a_message)
+{
+    (void)mailbox_opens();
+    mailbox_note_had(&stage->api, span_of_text("mia"), span_of_text("m1"));
+    cr_assert(offer_message("m1"));
+    mailbox_note_had(&stage->api, span_of_text("mia"), span_of_text("m1"));
+    cr_assert(answers("GET", "/v1/messages/m1", NULL, 200, "\"state\":\"delivered\""));
 }

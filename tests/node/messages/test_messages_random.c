@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 /* test_messages_random.c - a peer that moves between two nodes gets each message once, and in order
- * as long as it stays put
  *
  * On both nodes, mia sends numbers to kai. At random moments, kai connects to one of them, reads
  * messages with plain requests, or leaves. Some of its connections confirm messages, and may die
  * with unconfirmed ones. The test plays the gossip core, whose replies about messages may be late
- * or lost. SEED=N runs only this seed. */
+ * or lost. In every third world, the nodes take each other for release 1.3.0. SEED=N runs only this
+ * seed. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -17,7 +17,6 @@
 #define WORLDS  120
 #define STEPS   200
 #define NUMBERS STEPS
-#define OFFERS  4
 #define NOBODY  2
 
 #define REGISTER "{\"type\":\"register\",\"peer_id\":\"kai\",\"port\":0,\"protect\":false"
@@ -29,13 +28,12 @@ static struct http_stage *nodes[2];
 static unsigned home; /* the node where the receiver "kai" is registered, or NOBODY */
 static struct http_conn *kai;
 static bool is_connected, is_reading, confirms;
-static unsigned count, moves;
+static unsigned count;
+static int latest[2]; /* the highest number from each node that kai has got */
 static struct {
-    unsigned node, heard, moves; /* `moves`: how often the receiver had moved before the send */
-    bool was_taken;              /* the node has promised to deliver this message */
-    bool may_repeat;             /* may arrive twice: the reply was lost, and the receiver moved */
+    unsigned node, heard;
+    bool was_taken; /* the node has promised to deliver this message */
 } numbers[NUMBERS];
-static bool lost_since_move[NUMBERS];
 static struct gossip_reply late[2]; /* delayed replies about messages */
 
 static unsigned roll(unsigned sides)
@@ -47,9 +45,6 @@ static unsigned roll(unsigned sides)
 
 static void kai_is_at(unsigned node)
 {
-    if (home != node)
-        for (unsigned i = 0; i < count; i++)
-            numbers[i].may_repeat |= lost_since_move[i];
     for (unsigned i = 0; i < 2; i++)
         if (node == NOBODY && home != NOBODY)
             stage_peer_gone(nodes[i], "kai", PEER_DOWN_DEREGISTERED);
@@ -58,33 +53,57 @@ static void kai_is_at(unsigned node)
     home = node;
 }
 
-/* Offers the message to the receiver's node several times, as the gossip core does. */
-static enum gossip_result deliver(const struct gossip_letter *letter)
+static uint64_t other_tag(uint64_t tag)
 {
-    struct http_stage *node = home == NOBODY ? NULL : nodes[home];
+    return tag == STAGE_OWN ? STAGE_OTHER : STAGE_OWN;
+}
+
+/* Each node calls itself STAGE_OWN, so swap the tags in a letter that goes to the other one. */
+static void put_for_other(struct buffer *out, struct span text)
+{
+    uint8_t room[MESSAGE_HEAD_MAX_BYTES];
+    struct message_batch batch;
+    struct message_head head;
+    struct span data;
+
+    if (!message_batch_read(text, &batch)) {
+        cr_assert(message_head_read(text, &head, &data));
+        head.origin = other_tag(head.origin);
+        buffer_add(out, room, message_head_write(&head, room));
+        buffer_add_span(out, data);
+        return;
+    }
+    batch.source = other_tag(batch.source);
+    batch.target = other_tag(batch.target);
+    message_batch_begin(out, &batch);
+    while (message_batch_next(&batch, &head, &data)) {
+        head.origin = other_tag(head.origin);
+        message_batch_add(out, &head, data);
+    }
+}
+
+/* Offers a letter from the node `source` to the receiver's node, as the gossip core does. */
+static enum gossip_result deliver(unsigned source, const struct gossip_letter *letter)
+{
+    struct gossip_event event = {.kind = GOSSIP_EVENT_LETTER};
     bool is_taken = false;
+    struct buffer text;
     uint64_t number;
 
-    if (node == NULL)
+    if (home == NOBODY)
         return RESULT_UNKNOWN_PEER;
-    for (int i = 0; i < OFFERS && !is_taken; i++) {
-        struct gossip_event event = {.kind = GOSSIP_EVENT_LETTER};
-
-        event.letter.letter = letter_new(letter->from, letter->to, letter->text.len);
-        letter_write(event.letter.letter, 0, letter->text);
-        bridge_push_event(node->bridge, &event);
-        (void)api_take_events(&node->api, 1);
-        cr_assert(bridge_next_answer(node->bridge, &number, &is_taken));
-        messages_turn(&node->api);
-    }
-    if (!is_taken)
-        return RESULT_AWAY;
-    if (roll(8) > 0)
-        return RESULT_OK;
-    unsigned lost =
-        (unsigned)strtoul((const char *)letter->text.data + letter->text.len - 4, NULL, 10);
-    lost_since_move[lost] = true;
-    return RESULT_LOST;
+    buffer_init(&text, SIZE_MAX);
+    if (home == source)
+        buffer_add_span(&text, letter->text);
+    else
+        put_for_other(&text, letter->text);
+    event.letter.letter = letter_with_text(letter->from, letter->to, buffer_span(&text));
+    buffer_free(&text);
+    bridge_push_event(nodes[home]->bridge, &event);
+    (void)api_take_events(&nodes[home]->api, 1);
+    messages_turn(&nodes[home]->api);
+    cr_assert(bridge_next_answer(nodes[home]->bridge, &number, &is_taken));
+    return !is_taken ? RESULT_AWAY : roll(8) > 0 ? RESULT_OK : RESULT_LOST;
 }
 
 static void reply(struct http_stage *node, uint64_t request, enum gossip_result result)
@@ -107,7 +126,12 @@ static void obey(unsigned node)
         if (command->kind == GOSSIP_REGISTER)
             kai_is_at(node);
         else if (command->kind == GOSSIP_SEND)
-            result = deliver(&command->letter);
+            result = deliver(node, &command->letter);
+        else if (command->kind == GOSSIP_TELL_HOST)
+            stage_event(nodes[!node], (struct gossip_event){
+                                          .kind = GOSSIP_EVENT_NOTE,
+                                          .note = {.node = STAGE_OTHER,
+                                                   .letter = letter_of_text(command->note.text)}});
         if (command->kind == GOSSIP_SEND && roll(4) == 0)
             late[node] = (struct gossip_reply){.request = command->request, .result = result};
         else if (command->kind != GOSSIP_TELL_HOST)
@@ -115,6 +139,13 @@ static void obey(unsigned node)
         bridge_command_free(command);
     }
     messages_turn(&nodes[node]->api);
+}
+
+/* Lets the notes between the nodes arrive. */
+static void obey_both(void)
+{
+    for (unsigned i = 0; i < 8; i++)
+        obey(i % 2);
 }
 
 /* --- mia and kai --- */
@@ -125,7 +156,6 @@ static void write_number(unsigned node)
     struct http_conn *mia = stage_connect(nodes[node]);
 
     numbers[count].node = node;
-    numbers[count].moves = moves;
     snprintf(
         request, sizeof request,
         "POST /v1/peers/kai/messages?from=mia HTTP/1.1\r\nHost: n1\r\nContent-Length: 6\r\n\r\n"
@@ -159,7 +189,6 @@ static void confirm_all(const char *heard, unsigned seed)
 static void hear(unsigned seed)
 {
     static const char before[] = "\"data\":\"";
-    int last[2] = {-1, -1};
 
     if (kai == NULL)
         return;
@@ -169,11 +198,10 @@ static void hear(unsigned seed)
                  node = numbers[number].node;
 
         numbers[number].heard++;
-        cr_assert(numbers[number].heard == 1 || numbers[number].may_repeat,
-                  "seed %u: %u came twice", seed, number);
-        cr_assert((int)number > last[node] || numbers[number].moves < moves,
-                  "seed %u: %u came after %d", seed, number, last[node]);
-        last[node] = (int)number;
+        cr_assert_eq(numbers[number].heard, 1U, "seed %u: %u came twice", seed, number);
+        cr_assert((int)number > latest[node], "seed %u: %u came after %d", seed, number,
+                  latest[node]);
+        latest[node] = (int)number;
     }
     if (confirms)
         confirm_all(heard, seed);
@@ -204,7 +232,6 @@ static void come(unsigned node, bool connects, unsigned seed)
     static const char reads[] = "GET /v1/peers/kai/messages HTTP/1.1\r\nHost: n1\r\n\r\n";
 
     leave(seed);
-    moves++;
     kai = stage_connect(nodes[node]);
     is_connected = connects;
     is_reading = !connects;
@@ -223,6 +250,7 @@ static void come(unsigned node, bool connects, unsigned seed)
 static void pass_time(uint64_t ms)
 {
     for (unsigned i = 0; i < 2; i++) {
+        obey_both();
         stage_wait(nodes[i], ms);
         api_on_time(&nodes[i]->api, false);
         obey(i);
@@ -234,13 +262,13 @@ static void play(unsigned seed)
     dice = dice_of(seed);
     for (unsigned i = 0; i < 2; i++) {
         nodes[i] = stage_new();
-        stage_member(nodes[i], STAGE_OWN, "n1", "1.3.0");
-        stage_member(nodes[i], STAGE_OTHER, "n2", "1.3.0");
+        stage_member(nodes[i], STAGE_OWN, "n1", "1.4.0");
+        stage_member(nodes[i], STAGE_OTHER, "n2", seed % 3 == 0 ? "1.3.0" : "1.4.0");
     }
     nodes[0]->other = nodes[1];
     nodes[1]->other = nodes[0];
     memset(numbers, 0, sizeof numbers);
-    memset(lost_since_move, 0, sizeof lost_since_move);
+    latest[0] = latest[1] = -1;
     memset(late, 0, sizeof late);
     count = 0;
     home = NOBODY;
@@ -265,6 +293,8 @@ static void play(unsigned seed)
     for (unsigned i = 0; i < count; i++)
         cr_assert(numbers[i].heard > 0 || !numbers[i].was_taken, "seed %u: %u is lost", seed, i);
     leave(seed);
+    for (unsigned i = 0; i < 2; i++)
+        cr_assert_eq(nodes[i]->api.messages->store.count, 0U, "seed %u: a copy is left", seed);
     stage_free(nodes[0]);
     stage_free(nodes[1]);
 }
