@@ -294,9 +294,11 @@ export class Life extends Peer {
       this.#socket = socket;
       try {
         const lost = new Promise((resolve) => { this.#lose = () => resolve(undefined); });
-        await this.#make(socket, true);
-        if (!socket) this.nodes.refused();
-        await (socket ? lost : this.#beat(signal));
+        const retries = !socket && this.nodes.mayRetry;
+        await this.#make(socket, !retries);
+        if (retries) this.nodes.retried();
+        else if (!socket) this.nodes.refused();
+        if (!retries) await (socket ? lost : this.#beat(signal));
         failures = 0;
       } catch (error) {
         if (signal.aborted) return;

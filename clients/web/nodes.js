@@ -51,6 +51,8 @@ export class Nodes extends Emitter {
   #opening = null;
   #refusals = 0;
   #refusedUntil = 0;
+  #hasTimedOut = false; /* the last attempt to open a WebSocket got no response from some node */
+  #hasRetried = false; /* retried() has been called since a WebSocket was last opened */
 
   /**
    * @param {string | string[]} given
@@ -187,17 +189,21 @@ export class Nodes extends Emitter {
     const until = Date.now() + OPENING_MS;
     const passed = [];
     let socket = null;
+    this.#hasTimedOut = false;
     for (const endpoint of this.mayOpen ? this.order() : []) {
       if (socket || signal.aborted || Date.now() >= until) break;
+      const began = Date.now();
       socket = await Socket.open(endpoint, { apiKey, timeoutMs },
                                  (name, event) => this.emit(name, event));
       if (!socket) passed.push(endpoint);
+      this.#hasTimedOut ||= !socket && Date.now() - began > timeoutMs / 2;
     }
     if (socket || Date.now() >= until)
       for (const url of passed)
         this.failed(url, faultOf(url, 'unreachable', 'no WebSocket goes there'));
     if (!socket) return null;
     this.#refusals = 0;
+    this.#hasRetried = false;
     this.answered(socket.endpoint);
     if (signal.aborted) socket.close();
     if (!socket.isOpen) return null;
@@ -223,6 +229,17 @@ export class Nodes extends Emitter {
       }
       if (socket.isOpen) await pause(this.retryMs(this.urls.length), this.options.signal);
     }
+  }
+
+  /** True if the last WebSocket failed by a timeout, and deserves a second attempt as soon as HTTP
+   * works: the node or this program may only have been busy. */
+  get mayRetry() {
+    return this.#hasTimedOut && !this.#hasRetried;
+  }
+
+  /** Records that the second attempt begins. */
+  retried() {
+    this.#hasRetried = true;
   }
 
   /** Records that HTTP works but WebSockets do not, and postpones the next attempt. */

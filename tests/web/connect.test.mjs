@@ -115,10 +115,20 @@ testOf('where no WebSocket goes, requests and an event stream do, until one is t
 
 testOf('after a failed WebSocket, the next attempt does not wait for a heartbeat', async (keep) => {
   const proxy = keep(await proxyOf(nodes.n0));
-  proxy.letsUpgrade = false; /* the same happens if a busy browser needs 3 s to open it */
+  proxy.letsUpgrade = false;
   keep(await staying({ endpoints: proxy.url, heartbeatMs: 600000, ttlSeconds: 3600 }));
   proxy.letsUpgrade = true;
   await until(() => proxy.upgrades === 1, 'a WebSocket', 20000);
+});
+
+testOf('one timeout does not count as a blocked WebSocket, but two do', async (keep) => {
+  const [once, always] = [keep(await proxyOf(nodes.n0)), keep(await proxyOf(nodes.n0))];
+  once.ignoresUpgrades = 1; /* a busy machine has the same effect */
+  always.ignoresUpgrades = Infinity;
+  const [lucky, blocked] = await Promise.all([once, always].map(async ({ url }) =>
+    keep(await staying({ endpoints: url, deadlineMs: 30000 })).client));
+  await lucky.send(lucky.peerId, 1);
+  assert.equal((await errorOf(blocked.send(blocked.peerId, 1))).code, 'no-websocket');
 });
 
 testOf('who writes while the nodes stop, one after the other, notices nothing', async (keep) => {

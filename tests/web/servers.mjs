@@ -40,12 +40,13 @@ async function listening(server) {
 
 /**
  * Starts a proxy in front of a node. While `letsUpgrade` is false, it refuses WebSockets, as old
- * nodes do. `upgrades` counts the WebSockets that it has accepted, `paths` lists the paths of all
- * other requests, and cut() breaks all connections.
+ * nodes do. It leaves the next `ignoresUpgrades` WebSockets unanswered. `upgrades` counts those
+ * that it has accepted, `paths` lists the paths of all other requests, and cut() breaks all
+ * connections.
  */
 export async function proxyOf(node) {
   const { hostname: host, port } = new URL(node);
-  const proxy = { letsUpgrade: true, upgrades: 0, paths: [] };
+  const proxy = { letsUpgrade: true, ignoresUpgrades: 0, upgrades: 0, paths: [] };
   const server = createServer((request, response) => {
     const { method, url: path, headers } = request;
     proxy.paths.push(path);
@@ -59,6 +60,7 @@ export async function proxyOf(node) {
   });
   server.on('upgrade', (request, socket) => {
     socket.on('error', () => {});
+    if (proxy.ignoresUpgrades-- > 0) return;
     if (!proxy.letsUpgrade) {
       socket.end('HTTP/1.1 404 Not Found\r\nContent-Length: 0\r\n\r\n');
       return;
