@@ -23,8 +23,8 @@ REQUEST_LINE = re.compile(r"(?:[a-z]+ )?([A-Z]+ [^ ?]+?),?(?:[ ?]|$)")
 # Routes that have no successful response in released.json, and why. Their errors are promised.
 ONLY_ERRORS = {
     "GET /peerjs/peers": "always refuses",
-    "GET /install": "needs the static build; test_invite.py",
-    "GET /install/programs": "needs the static build; test_invite.py",
+    "GET /install": "succeeds only in the static build",
+    "GET /install/programs": "succeeds only in the static build",
     "POST /v1/accept": "is encrypted; the scenario `invitations` calls it through `aurora accept`",
 }
 
