@@ -72,6 +72,18 @@ static bool read_bare_data(struct message_record *record)
     return true;
 }
 
+/* Reads a record that has no data, or one whose members an editor has put in another order. */
+static bool read_whole(struct message_record *record, struct span payload)
+{
+    if (!json_object_read(&record->head, payload))
+        return false;
+    struct span data = json_object_member(&record->head, "data");
+
+    record->has_data = data.len > 0;
+    record->data = record->has_data ? data : span_of("", 0);
+    return true;
+}
+
 bool message_record_read(struct message_record *record, const struct journal_record *saved)
 {
     struct span payload = saved->payload;
@@ -82,7 +94,7 @@ bool message_record_read(struct message_record *record, const struct journal_rec
     record->has_data = key != NULL;
     record->data = span_of("", 0);
     if (key == NULL)
-        return json_object_read(&record->head, payload);
+        return read_whole(record, payload);
     size_t head_len = (size_t)(key - payload.data), data_at = head_len + strlen(DATA_KEY);
 
     buffer_add(&record->head_text, payload.data, head_len);
@@ -92,7 +104,7 @@ bool message_record_read(struct message_record *record, const struct journal_rec
         return false;
     record->data = span_of(payload.data + data_at, payload.len - 1 - data_at);
     if (saved->kind == JOURNAL_BARE_LINE)
-        return read_bare_data(record);
+        return read_bare_data(record) || read_whole(record, payload);
     if (json_object_member(&record->head, "wrapped").len == 0)
         return true;
     bool is_unwrapped = unwrap(record);

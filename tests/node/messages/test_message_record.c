@@ -72,3 +72,19 @@ Test(message_record, data_that_looks_wrapped_is_not_unwrapped)
         cr_assert(comes_back(span_of_text(texts[i]), JOURNAL_BARE_LINE));
     }
 }
+
+Test(message_record, a_bare_line_may_have_its_members_in_any_order)
+{
+    static const char *const lines[] = {"{\"data\":[1],\"to\":\"kai\"}",
+                                        "{\"from\":\"mia\",\"data\":[1],\"to\":\"kai\"}"};
+    struct message_record record;
+
+    for (size_t i = 0; i < 2; i++) {
+        struct journal_record line = {.kind = JOURNAL_BARE_LINE, .payload = span_of_text(lines[i])};
+
+        cr_assert(message_record_read(&record, &line) && record.has_data);
+        cr_assert(span_equal(record.data, span_of_text("[1]")));
+        cr_assert_gt(json_object_member(&record.head, "to").len, 0U);
+        message_record_free(&record);
+    }
+}
