@@ -19,6 +19,12 @@ static inline uint64_t messages_wall_ms(const struct api *api)
     return api->http.wall_us / 1000;
 }
 
+static inline void messages_follow_clock(struct api *api)
+{
+    message_clock_follow(&api->messages->clock, &api->messages->store, api->options.tag,
+                         messages_wall_ms(api), api->http.now_ms);
+}
+
 /* Makes sure that messages_on_time runs by this time on the monotonic clock. */
 static inline void messages_due(struct api *api, uint64_t at_ms)
 {

@@ -55,6 +55,7 @@ static bool message_accept(struct api *api, struct message_sender *sender,
         !message_fits_share(receiver, request->from, caller->holder, bytes))
         return sender_refuse(api, sender, 429,
                              "too many messages wait for this peer, or too many of yours");
+    messages_follow_clock(api);
     /* Even if the clock was set back, this message must not be sorted before earlier ones. */
     struct message *message = message_add(
         store, id, letter_with_text(request->from, request->to, request->data),

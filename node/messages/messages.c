@@ -122,6 +122,7 @@ void messages_turn(struct api *api)
 
     if (!api->messages->has_begun)
         return;
+    messages_follow_clock(api);
     /* Continue once for each run of messages to one receiver, so that a reader sees them all. */
     while (!TAILQ_EMPTY(&store->unsaved) && (message = message_next_saved(store)) != NULL) {
         struct receiver *last = receiver;

@@ -13,6 +13,7 @@
 #include "node/api/api_answer.h"
 #include "node/messages/early_acks.h"
 #include "node/messages/inquiry.h"
+#include "node/messages/message_clock.h"
 #include "node/messages/message_head.h"
 #include "node/messages/message_store.h"
 #include "node/messages/recent.h"
@@ -24,6 +25,7 @@ struct loop;
 /* The messages on this node. Only used on the first HTTP thread. */
 struct messages {
     struct message_store store;
+    struct message_clock clock;
     struct recent recent;
     struct early_acks early_acks;
     STAILQ_HEAD(, intake) intakes; /* oldest first */
