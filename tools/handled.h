@@ -9,8 +9,8 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-/* Size at which a peer's file replaces its predecessor, NAME.old. That is over 2,000 ids: twice as
- * many as a node queues for one peer. */
+/* Size at which a peer's file replaces its predecessor, NAME.old. That is over 2,000 ids, the most
+ * that a node queues for one peer. */
 #define HANDLED_FILE_MAX_BYTES (48u << 10)
 /* Number of ids in memory. Both files together hold fewer. */
 #define HANDLED_MAX     4400

@@ -5,8 +5,8 @@
  * files that the command line and the Python client also use: see docs/CLIENTS.md. */
 import { builtin, isNode } from './host.js';
 
-/* Size at which a peer's file replaces its predecessor, NAME.old. That is over 2,000 ids: twice as
- * many as a node queues for one peer. */
+/* Size at which a peer's file replaces its predecessor, NAME.old. That is over 2,000 ids, the most
+ * that a node queues for one peer. */
 const FILE_MAX_BYTES = 48 << 10;
 const MEMORY_MAX = 4000;
 /* Messages expire after 7 days, so older files are useless. */

@@ -20,6 +20,7 @@ import concurrent.futures
 import contextlib
 import itertools
 import json
+import math
 import os
 import pathlib
 import random
@@ -37,6 +38,9 @@ from history_peers import ENDINGS, RECIPIENTS, SENDERS, Recipient, Sender, aband
 FAULTS = ("kill", "restart", "freeze", "cut", "full", "full+kill")
 # How long the faults of one round last. The longest lets the other nodes declare a node dead.
 FAULT_S = (0.2, 0.2, 2, 2, 5, 9)
+# A seed with fewer messages proves little. On an overloaded machine, it takes extra rounds.
+MESSAGES_MIN = 150
+EXTRA_ROUNDS = 3
 SETTLE_S = 70  # a node retries a message after a minute at most
 # The PID namespace ends all programs of a seed with its first process.
 UNSHARE = ["unshare", *([] if os.geteuid() == 0 else ["--map-root-user"]),
@@ -52,8 +56,10 @@ class Trial:
         self.is_calm, self.is_over = threading.Event(), threading.Event()
         self.errors = open(folder / "events.log", "a", buffering=1, encoding="utf-8")
         self.pool = concurrent.futures.ThreadPoolExecutor(32)
-        self.recipients = {kind: Recipient(kind, folder, self.dice("own", kind), self.errors)
-                           for kind in (*RECIPIENTS, "plain")}  # fmt: skip
+        self.recipients = {
+            kind: Recipient(kind, folder, self.dice("own", kind), self.errors, self.is_over)
+            for kind in (*RECIPIENTS, "plain")
+        }
         self.nodes = self.start_nodes()
 
     def dice(self, *purpose):
@@ -111,7 +117,9 @@ class Trial:
 
     def cause_faults(self, faults, rounds):
         dice = self.dice("faults")
-        for _ in range(rounds):
+        for done in range(rounds + EXTRA_ROUNDS):
+            if done >= rounds and len(self.history.accepted) >= MESSAGES_MIN:
+                return
             for fault, seconds in zip(dice.sample(faults, len(faults)), dice.sample(FAULT_S, 6)):
                 time.sleep(dice.uniform(0.5, 2))
                 self.disturb(dice.choice(self.nodes), fault, seconds)
@@ -141,14 +149,11 @@ class Trial:
         dice, endings = self.dice("recipient", kind), ["close"]
         while not self.is_over.is_set():
             endings = endings or dice.sample(ENDINGS[kind], len(ENDINGS[kind]))
-            nodes, ends = dice.sample(self.nodes, 3), time.monotonic() + dice.uniform(2, 5)
+            nodes, seconds = dice.sample(self.nodes, 3), dice.uniform(2, 5)
             is_last = self.is_calm.is_set()
             ending = "close" if is_last else endings.pop()
             self.note("visit", kind, len(self.recipients[kind].logs), nodes[0].name, ending)
-            self.recipients[kind].visit(
-                nodes, ending,
-                lambda: not self.is_over.is_set() and (is_last or time.monotonic() < ends),
-            )  # fmt: skip
+            self.recipients[kind].visit(nodes, ending, math.inf if is_last else seconds)
             self.is_over.wait(dice.uniform(0.1, 1.5))
 
     def keep_abandoning(self):
@@ -205,9 +210,10 @@ class Trial:
             wait_until(lambda: is_settled() or time.sleep(0.5), SETTLE_S, "all are read")
 
     def run(self, faults, rounds):
+        for kind in self.recipients:  # a node refuses messages to names that it has never seen
+            self.nodes[0].register(f"r{kind}")
+            call(self.nodes[0], "DELETE", f"/v1/peers/r{kind}")
         readers = [self.pool.submit(self.keep_reading, kind) for kind in RECIPIENTS]
-        with contextlib.suppress(TimedOut):  # until then, senders repeat what nodes refuse
-            wait_until(lambda: len(self.nodes[0].peers()) >= len(RECIPIENTS), 8, "all are known")
         senders = [self.pool.submit(self.keep_sending, kind, self.nodes[i % 3])
                    for i, kind in enumerate(SENDERS)]  # fmt: skip
         senders += [self.pool.submit(self.keep_abandoning), self.pool.submit(self.keep_watching)]
@@ -237,7 +243,10 @@ def run_inside(options):
           f"checks, {time.monotonic() - trial.began:.0f} s")  # fmt: skip
     for kind, texts in sorted(found.items()):
         print(f"  {kind}: {len(set(texts))}, such as {' '.join(texts[:4])}")
-    return 1 if set(found) - {UNAVOIDABLE} or not history.accepted else 0
+    if len(history.accepted) < MESSAGES_MIN:
+        print(f"  too few messages: {MESSAGES_MIN} are needed")
+        return 1
+    return 1 if set(found) - {UNAVOIDABLE} else 0
 
 
 def why_not():

@@ -3,6 +3,7 @@
 
 import contextlib
 import json
+import os
 import pathlib
 import re
 import signal
@@ -12,7 +13,7 @@ import time
 
 import requests
 
-from harness import AURORA, BUILD, ended, environment
+from harness import AURORA, BUILD, ended, environment, wait_until
 from history_check import TEXT, Visit
 
 HERE = pathlib.Path(__file__).resolve().parent
@@ -79,6 +80,13 @@ def abandon(node, method, path, body=""):
         time.sleep(0.3)
 
 
+def has_socket(program):
+    with contextlib.suppress(OSError):
+        files = pathlib.Path(f"/proc/{program.pid}/fd").iterdir()
+        return any(os.readlink(file).startswith("socket:") for file in files)
+    return False
+
+
 class Sender:
     """Stays at one node. A message's text is also its idempotency key."""
 
@@ -110,9 +118,9 @@ class Sender:
 class Recipient:
     """Visits one node after another. Each visit writes what it has handled to a log of its own."""
 
-    def __init__(self, kind, folder, dice, errors):
+    def __init__(self, kind, folder, dice, errors, is_over):
         self.kind, self.name = kind, f"r{kind}"
-        self.folder, self.dice, self.errors = folder, dice, errors
+        self.folder, self.dice, self.errors, self.is_over = folder, dice, errors, is_over
         self.logs, self.killed = [], set()
 
     def visits(self):
@@ -128,11 +136,17 @@ class Recipient:
         self.logs.append(log)
         return open(log, "a", buffering=1, encoding="utf-8")
 
-    def visit(self, nodes, ending, stays):
-        """Reads at the first of the nodes while stays() is true."""
+    def timer(self, seconds):
+        """Returns a function that is true for so long, or until the test is over."""
+        ends = time.monotonic() + seconds
+        return lambda: not self.is_over.is_set() and time.monotonic() < ends
+
+    def visit(self, nodes, ending, seconds):
+        """Reads at the first of the nodes."""
         if self.kind not in ("http", "mcp", "read"):
-            self.run_program(nodes, ending, stays)
+            self.run_program(nodes, ending, seconds)
             return
+        stays = self.timer(seconds)
         while stays():
             with self.new_log() as log:
                 if self.kind == "http":
@@ -181,8 +195,11 @@ class Recipient:
         return [*words, "serve", "--id", self.name, "--address", "127.0.0.1", "--",
                 "sh", "-c", SERVE, "sh", self.logs[-1]]  # fmt: skip
 
-    def run_program(self, nodes, ending, stays):
+    def run_program(self, nodes, ending, seconds):
         with self.new_log() as log, self.start(self.command(nodes, ending), log, ending) as program:
+            # On a busy machine, starting can take longer than the whole visit.
+            wait_until(lambda: program.poll() is not None or has_socket(program), 120, "it starts")
+            stays = self.timer(seconds)
             while stays() and program.poll() is None:
                 time.sleep(0.1)
             if ending == "sleep":  # as on a laptop whose lid is closed

@@ -16,8 +16,8 @@ from typing import Callable
 
 from .errors import log
 
-# Size at which a peer's file replaces its predecessor, NAME.old. That is over 2,000 ids: twice as
-# many as a node queues for one peer.
+# Size at which a peer's file replaces its predecessor, NAME.old. That is over 2,000 ids, the most
+# that a node queues for one peer.
 FILE_MAX_BYTES = 48 * 1024
 MEMORY_MAX = 4000
 # Turns white space into line breaks, and also the zeros that a power cut can leave in a file.
