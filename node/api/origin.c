@@ -148,12 +148,56 @@ const char *origin_refusal(const struct http_request *request, const char *allow
     return "Origin: pages of other sites may only read here; see --cors-origin";
 }
 
+static bool text_begins_with(struct span text, const char *start)
+{
+    size_t len = strlen(start);
+
+    return text.len >= len && text_is_same(span_of(text.data, len), span_of_text(start));
+}
+
+/* Returns true if a browser may have sent this request without saying for which site. Browsers send
+ * Sec-Fetch-Site only to 127.0.0.0/8, [::1] and localhost, although other spellings and this
+ * machine's name also reach a node on loopback. Programs use that name, too, so there only
+ * User-Agent tells, which a page cannot change without sending Origin. */
+static bool host_hides_site(const struct http_request *request, const struct origin_names *names)
+{
+    const struct site called = site_of(request->headers[HEADER_HOST], 80);
+    const struct span host = called.host;
+
+    if (!names->is_local || called.port != names->port || host.len == 0)
+        return false;
+    if (host_is_ip(host) && host_is_loopback(host))
+        return !text_begins_with(host, "127.") && !text_is_same(host, span_of_text("[::1]"));
+    return !text_is_same(host, span_of_text("localhost")) &&
+           !text_ends_with(host, span_of_text(".localhost")) &&
+           text_begins_with(request->headers[HEADER_USER_AGENT], "Mozilla/");
+}
+
+/* Returns true for a GET request that any page could have caused, although it names no site. */
+static bool is_unattributed(const struct http_request *request, const struct origin_names *names)
+{
+    const struct span *headers = request->headers;
+
+    /* Browsers add Origin to all other methods, and to WebSockets. */
+    if (headers[HEADER_ORIGIN].len > 0 || headers[HEADER_UPGRADE].len > 0 ||
+        (request->method != METHOD_GET && request->method != METHOD_HEAD))
+        return false;
+    if (headers[HEADER_FETCH_SITE].len == 0)
+        return headers[HEADER_PURPOSE].len > 0 || host_hides_site(request, names);
+    /* "none" means that the user opened a URL, which may have redirected here. Chromium also says
+     * it for the URLs that a page prefetches. */
+    return text_is_same(headers[HEADER_FETCH_SITE], span_of_text("none")) &&
+           (headers[HEADER_PURPOSE].len > 0 ||
+            text_begins_with(headers[HEADER_ACCEPT], "text/html"));
+}
+
 bool origin_is_stranger(const struct http_request *request, const char *allowed,
                         const struct origin_names *names)
 {
     bool names_a_site = strcmp(allowed, "*") != 0 && strcmp(allowed, "null") != 0;
 
-    return origin_refusal(request, names_a_site ? allowed : "no site", names) != NULL;
+    return origin_refusal(request, names_a_site ? allowed : "no site", names) != NULL ||
+           is_unattributed(request, names);
 }
 
 bool origin_is_this_machine(const struct http_request *request, const struct origin_names *names)
@@ -163,7 +207,7 @@ bool origin_is_this_machine(const struct http_request *request, const struct ori
 
     return client != NULL && net_is_loopback(client) &&
            (host_is_loopback(host) || text_is_same(host, span_of_text("localhost"))) &&
-           !origin_is_stranger(request, "*", names);
+           origin_refusal(request, "no site", names) == NULL;
 }
 
 bool origin_is_link(const struct http_request *request)
@@ -179,7 +223,10 @@ bool origin_is_link(const struct http_request *request)
         is_by_user |= text_is_same(name, span_of_text("Sec-Fetch-User")) &&
                       span_equal(value, span_of_text("?1"));
     }
-    return is_whole_page && is_by_user && request->method == METHOD_GET;
+    /* Without a page that began the navigation, Sec-Fetch-User may be missing. */
+    is_by_user |= text_is_same(request->headers[HEADER_FETCH_SITE], span_of_text("none"));
+    return is_whole_page && is_by_user && request->method == METHOD_GET &&
+           request->headers[HEADER_PURPOSE].len == 0;
 }
 
 bool origin_host_is_own(const struct http_request *request, const struct origin_names *names)

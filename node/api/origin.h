@@ -36,7 +36,8 @@ const char *origin_refusal(const struct http_request *, const char *allowed,
                            const struct origin_names *);
 
 /* Returns true if the request comes from a page of a site that `allowed` does not name. "*" names
- * no site, and neither does "null", because any page can pose as one from a file. */
+ * no site, and neither does "null", because any page can pose as one from a file. Also true for a
+ * browser's GET request that does not show which site has caused it, such as a prefetch. */
 bool origin_is_stranger(const struct http_request *, const char *allowed,
                         const struct origin_names *);
 

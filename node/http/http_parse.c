@@ -45,6 +45,8 @@ static const struct known_header {
     ONCE(HEADER_IDEMPOTENCY_KEY, "Idempotency-Key"),
     ONCE(HEADER_ORIGIN, "Origin"),
     ONCE(HEADER_FETCH_SITE, "Sec-Fetch-Site"),
+    LIST(HEADER_PURPOSE, "Sec-Purpose"),
+    LIST(HEADER_USER_AGENT, "User-Agent"),
     LIST(HEADER_FORWARDED_FOR, "X-Forwarded-For"),
     LIST(HEADER_FORWARDED, "Forwarded"),
     LIST(HEADER_REAL_IP, "X-Real-IP"),

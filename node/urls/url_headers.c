@@ -57,6 +57,8 @@ static const struct {
     {HEADER_IDEMPOTENCY_KEY, "idempotency-key"},
     {HEADER_ORIGIN, "origin"},
     {HEADER_FETCH_SITE, "sec-fetch-site"},
+    {HEADER_PURPOSE, "sec-purpose"},
+    {HEADER_USER_AGENT, "user-agent"},
     {HEADER_FORWARDED_FOR, "x-forwarded-for"},
     {HEADER_FORWARDED, "forwarded"},
     {HEADER_REAL_IP, "x-real-ip"},

@@ -163,6 +163,7 @@ ONLY_IN_CI = (
     "test_frameworks",
     "test_guests",
     "test_installed",
+    "test_hostile_page",
     "test_llama_cpp",
     "test_model_clients",
     "test_mcp_clients",

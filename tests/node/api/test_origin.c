@@ -89,6 +89,43 @@ Test(origin, a_page_without_an_origin_is_known_by_its_distance)
     cr_assert_null(origin_refusal(&request, "*", &names));
 }
 
+static bool get_is_strangers(const char *host, enum http_header header, const char *value,
+                             const char *site)
+{
+    struct http_request request = {.method = METHOD_GET};
+
+    names.is_local = true;
+    names.port = 4780;
+    request.headers[HEADER_HOST] = span_of_text(host);
+    request.headers[header] = span_of_text(value);
+    request.headers[HEADER_FETCH_SITE] = span_of_text(site);
+    return origin_is_stranger(&request, "*", &names);
+}
+
+Test(origin, a_prefetch_or_a_redirected_visit_counts_as_another_sites)
+{
+    cr_assert(get_is_strangers("127.0.0.1:4780", HEADER_PURPOSE, "prefetch;prerender", "none"));
+    cr_assert(get_is_strangers("127.0.0.1:4780", HEADER_PURPOSE, "prefetch", ""));
+    cr_assert(get_is_strangers("127.0.0.1:4780", HEADER_ACCEPT, "text/html,*/*", "none"));
+    cr_assert_not(get_is_strangers("127.0.0.1:4780", HEADER_PURPOSE, "prefetch", "same-origin"));
+    cr_assert_not(get_is_strangers("127.0.0.1:4780", HEADER_ACCEPT, "*/*", "none"), "an extension");
+}
+
+Test(origin, addresses_that_get_no_fetch_metadata_count_as_another_sites)
+{
+    static const char *const hiding[] = {"0.0.0.0:4780", "[::ffff:7f00:1]:4780", "[::]:4780",
+                                         "eu-1:4780", "node.example:4780"};
+    static const char *const telling[] = {"127.0.0.1:4780", "[::1]:4780", "localhost:4780"};
+
+    for (size_t i = 0; i < sizeof hiding / sizeof hiding[0]; i++)
+        cr_assert(get_is_strangers(hiding[i], HEADER_USER_AGENT, "Mozilla/5.0", ""), "%s",
+                  hiding[i]);
+    /* PowerShell also calls itself Mozilla. */
+    for (size_t i = 0; i < sizeof telling / sizeof telling[0]; i++)
+        cr_assert_not(get_is_strangers(telling[i], HEADER_USER_AGENT, "Mozilla/5.0", ""));
+    cr_assert_not(get_is_strangers("eu-1:4780", HEADER_USER_AGENT, "curl/8", ""));
+}
+
 Test(origin, at_a_node_for_one_machine_only_its_own_pages_may_write)
 {
     static const char *const here[] = {
