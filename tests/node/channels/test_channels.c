@@ -6,6 +6,7 @@
 #include "node/channels/channels.h"
 
 #include <criterion/criterion.h>
+#include <errno.h>
 #include <stdio.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -409,6 +410,20 @@ Test(channels, silent_strangers_keep_no_node_out)
         close(strangers[i]);
 }
 
+/* Returns true if the node closes the connection before its deadline for silent ones. */
+static bool stranger_is_closed(int number)
+{
+    char room[256];
+
+    for (int i = 0; i < CHANNEL_OPENING_MS / 10; i++) {
+        turn();
+        ssize_t len = recv(number, room, sizeof room, MSG_DONTWAIT);
+        if (len == 0 || (len < 0 && errno == ECONNRESET))
+            return true;
+    }
+    return false;
+}
+
 Test(channels, strangers_are_refused)
 {
     const char text[] = "GET / HTTP/1.1\r\nHost: a\r\n\r\n";
@@ -416,9 +431,16 @@ Test(channels, strangers_are_refused)
     for (int i = 0; i < 2 * HTTP_CHANNELS_MAX; i++) {
         int number = stranger_connect();
         cr_assert_eq(send(number, text, sizeof text, MSG_NOSIGNAL), sizeof text);
-        turn();
-        turn();
+        cr_assert(stranger_is_closed(number));
         close(number);
     }
-    open_channel();
+    /* This stranger speaks the protocol, and has seen the key's name in a member's handshake. */
+    set_key(&nodes[0], 2);
+    memcpy(nodes[0].keys.keys[0].name, nodes[1].keys.keys[0].name, SEAL_TAG_BYTES);
+    for (int i = 0; i < 200; i++) {
+        cr_assert_eq(tell("a"), CHANNELS_NONE);
+        turn();
+        core_deliver();
+    }
+    cr_assert(second_hears(""));
 }
