@@ -9,6 +9,7 @@ import time
 
 ECDSA = ("ec", "-pkeyopt", "ec_paramgen_curve:P-256")
 RSA = ("rsa:2048",)
+SIGNS = "keyUsage=critical,keyCertSign"  # Python 3.13 rejects authorities without it
 
 # Configuration for `openssl ca`, the only command that can set both the start and the end of a
 # certificate's validity.
@@ -44,10 +45,11 @@ class Authority:
         (folder / "settings").write_text(SETTINGS.format(folder=folder))
         if above is None:
             self._run("req", "-x509", *self._new_key(self._key), "-days", "30",
-                      "-subj", "/CN=authority", "-out", self.file)
+                      "-subj", "/CN=authority", "-addext", SIGNS, "-out", self.file)
         else:
             self._request(self._key, "between")
-            above.grant(folder / "authority.csr", self.file, "basicConstraints=CA:true")
+            above.grant(folder / "authority.csr", self.file,
+                        f"basicConstraints=critical,CA:true\n{SIGNS}")
 
     def _run(self, *words: object) -> None:
         subprocess.run(["openssl", *map(str, words)], check=True, capture_output=True)

@@ -32,7 +32,9 @@ def fetch(folder: pathlib.Path) -> None:
         folder.mkdir(exist_ok=True)
         for library in pathlib.Path(scratch).glob("usr/lib/*/systemd/libsystemd-shared*"):
             shutil.copy(library, folder)
-        shutil.copy(pathlib.Path(scratch) / "lib/systemd/systemd-resolved", folder)
+        # Debian 12 has it in /lib, and Debian 13 in /usr/lib.
+        (found,) = pathlib.Path(scratch).rglob("lib/systemd/systemd-resolved")
+        shutil.copy(found, folder)
 
 
 def program() -> Tuple[pathlib.Path, Dict[str, str]]:

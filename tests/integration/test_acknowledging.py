@@ -153,7 +153,7 @@ class Forgetful:
         self.server.close()
         await self.server.wait_closed()
 
-    async def serve(self, connection, _path):
+    async def serve(self, connection):
         answers = {"register": "registered", "heartbeat": "renewed", "goodbye": "ended"}
         with contextlib.suppress(websockets.ConnectionClosed):
             async for said in connection:

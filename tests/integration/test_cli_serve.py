@@ -211,7 +211,7 @@ def test_a_node_that_knows_no_progress_gets_none(cluster):
         assert (len(requester.out), requester.process.wait(15)) == (1, 0)
 
 
-async def hesitate(connection, _path):
+async def hesitate(connection):
     """Acts as a node that sends an unrelated error before it confirms that a peer takes jobs."""
     async for text in connection:
         if json.loads(text)["type"] == "register":

@@ -148,7 +148,7 @@ class Leaving:
     async def start(self) -> Any:
         return await websockets.serve(self.serve, "127.0.0.1", 0)
 
-    async def serve(self, connection: Any, _path: str) -> None:
+    async def serve(self, connection: Any) -> None:
         async for text in connection:
             if json.loads(text)["type"] == "send":
                 await connection.close(self.code, "this node is stopping")

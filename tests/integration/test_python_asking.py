@@ -2,6 +2,8 @@
 """Jobs with the Python client, as requester and as worker."""
 
 import asyncio
+import contextlib
+import json
 import threading
 
 import pytest
@@ -100,6 +102,9 @@ def test_a_function_may_see_the_job_and_answer_with_headers(cluster, made, reque
 @pytest.mark.parametrize("data", ["9" * 5000, "[" * 1010 + "]" * 1010], ids=["number", "lists"])
 def test_what_python_cannot_read_costs_no_connection(cluster, made, requester, data):
     """Any client can send a job that Python cannot parse. It must not end the connection."""
+    with contextlib.suppress(ValueError, RecursionError):
+        json.loads(data)
+        pytest.skip("this version of Python can read lists that are nested so deeply")
     missed, node = [], cluster.nodes[0]
     worker = made([node], "bob", archetypes=["echo"])
     worker.on("missed", lambda *event: missed.append(event))

@@ -46,8 +46,8 @@ def connect(node: Node, path: str, origin: str) -> int:
         try:
             async with websockets.connect(f"ws://{node.http}{path}", origin=origin):  # type: ignore
                 return 101
-        except websockets.InvalidStatusCode as refusal:
-            return refusal.status_code
+        except websockets.InvalidHandshake as refusal:
+            return getattr(refusal, "response", refusal).status_code  # moved in websockets 14
 
     return asyncio.run(shake_hands())
 

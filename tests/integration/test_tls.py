@@ -213,7 +213,11 @@ def test_half_a_handshake_holds_nobody_up(node):
     assert node.get("/health").json() == {"status": "healthy"}
     garbage = node.dial()
     garbage.sendall(b"\x16" + bytes(range(256)) * 9)
-    assert garbage.recv(4096)[:1] in (b"", b"\x15")
+    try:
+        response = garbage.recv(4096)
+    except ConnectionResetError:  # closing with unread input resets a connection
+        response = b""
+    assert response[:1] in (b"", b"\x15")
     for sock in [*stuck, garbage]:
         sock.close()
     assert node.get("/health").json() == {"status": "healthy"}

@@ -371,7 +371,8 @@ async def test_websockets_pass_in_both_directions(far: Node) -> None:
     """Pings and close reasons also arrive, since the node forwards the bytes without parsing."""
     closed: asyncio.Queue[Tuple[str, int]] = asyncio.Queue()
 
-    async def echo(client: Any, path: str) -> None:
+    async def echo(client: Any) -> None:
+        path = getattr(client, "request", client).path  # moved in websockets 14
         await client.send(f"{path} {client.subprotocol}")
         with contextlib.suppress(websockets.ConnectionClosed):
             async for message in client:
@@ -398,7 +399,7 @@ async def test_websockets_pass_in_both_directions(far: Node) -> None:
             client = await websockets.connect(url, **more)  # type: ignore
             client.transport.abort()
             assert await asyncio.wait_for(closed.get(), 5) == ("/room?a=1", 1006)
-            with pytest.raises(websockets.InvalidStatusCode):
+            with pytest.raises(websockets.InvalidHandshake, match="HTTP 403"):
                 await websockets.connect(url, origin=EVIL)  # type: ignore
 
 

@@ -184,7 +184,7 @@ class Repeating:
     async def start(self):
         return await websockets.serve(self.serve, "127.0.0.1", 0)
 
-    async def serve(self, connection, _path):
+    async def serve(self, connection):
         answers = {"register": "registered", "heartbeat": "renewed", "goodbye": "ended"}
         async for text in connection:
             said = json.loads(text)["type"]

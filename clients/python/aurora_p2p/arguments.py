@@ -32,7 +32,8 @@ SOMEWHERE = "192.0.2.1"
 def seconds(name: str, value: Any) -> float:
     if isinstance(value, bool) or not isinstance(value, (int, float)) or not 0 < value < 1e9:
         raise AuroraArgumentError(f"{name}: must be a number of seconds above 0, not {value!r}")
-    return value
+    checked: float = value  # newer versions of mypy keep the type Any after isinstance
+    return checked
 
 
 def key_of(value: Any) -> str:
