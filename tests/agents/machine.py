@@ -2,11 +2,12 @@
 """A user's machine: a new home directory with agents that use the mock model."""
 
 import json
+import os
 import subprocess
 
 import harness
 
-TIMEOUT_S = 180  # agents start slowly on a busy machine
+TIMEOUT_S = int(os.environ.get("AURORA_AGENTS_TIMEOUT_S", "180"))  # agents start slowly on a busy machine
 # A process namespace ends whatever a command leaves behind, such as the daemon of Codex.
 CONTAINED = ["unshare", "--pid", "--fork", "--kill-child", "--mount-proc", "sh", "-ec"]
 CODEX_CONFIG = """model = "mock"

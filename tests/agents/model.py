@@ -135,7 +135,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
         if "count" in self.path.lower():
             self.send_json(dict.fromkeys(("input_tokens", "totalTokens"), len(str(body)) // 4))
             return
-        apis = {"/messages": self.anthropic, "/responses": self.responses, "/chat": self.chat}
+        apis = {"/messages": self.anthropic, "/responses": self.openai, "/chat": self.chat}
         respond = next((api for path, api in apis.items() if path in self.path), self.gemini)
         respond(body, self.server.next_call(body), f"call_{next(IDS)}")
 
@@ -161,7 +161,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
             {"type": "message_stop"},
         )
 
-    def responses(self, _, call, call_id):
+    def openai(self, _, call, call_id):
         usage = {"input_tokens": 1, "output_tokens": 1, "total_tokens": 2}
         item = {"type": "message", "role": "assistant", "id": f"msg_{call_id}"}
         item["content"] = [{"type": "output_text", "text": REPLY}]
