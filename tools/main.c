@@ -179,10 +179,12 @@ static bool take_word(struct request *request, char *word)
 
 static enum parsed parse(struct request *request, int argc, char **argv)
 {
-    bool only_words = false;
+    bool only_words = false, wants_help = false;
     for (int i = 1; i < argc; i++) {
         char *word = argv[i];
-        if (only_words || word[0] != '-' || word[1] == '\0') {
+        if (request->command == NULL && !wants_help && strcmp(word, "help") == 0) {
+            wants_help = true;
+        } else if (only_words || word[0] != '-' || word[1] == '\0') {
             if (!take_word(request, word))
                 return PARSED_WRONG;
         } else if (strcmp(word, "--") == 0) {
@@ -207,7 +209,7 @@ static enum parsed parse(struct request *request, int argc, char **argv)
                 return PARSED_WRONG;
         }
     }
-    return PARSED_RUN;
+    return wants_help ? PARSED_HELP : PARSED_RUN;
 }
 
 static enum exit_status command_run(struct request *request)
@@ -231,19 +233,6 @@ static enum exit_status command_run(struct request *request)
     return status;
 }
 
-/* Handles `aurora help [COMMAND]`. */
-static int help(int argc, char **argv)
-{
-    const struct command *command = argc > 2 ? find_command(argv[2]) : NULL;
-    if (argc > 2 && command == NULL)
-        return EXIT_USAGE;
-    if (command == NULL)
-        print_help();
-    else
-        print_command_help(command);
-    return EXIT_DONE;
-}
-
 static const char *or_default(const char *value, const char *otherwise)
 {
     return value != NULL && value[0] != '\0' ? value : otherwise;
@@ -257,8 +246,6 @@ int main(int argc, char **argv)
                    .timeout_ms = DEFAULT_TIMEOUT_MS},
         .data = or_default(getenv("AURORA_DATA"), NULL),
     };
-    if (argc > 1 && strcmp(argv[1], "help") == 0)
-        return help(argc, argv);
     if (argc > 1 && strcmp(argv[1], "--version") == 0) {
         version_print("aurora");
         return EXIT_DONE;

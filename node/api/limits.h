@@ -257,21 +257,6 @@ static_assert(HTTP_JOB_MAX_BYTES + 1024 <= STREAM_TEXT_MAX_BYTES, "a job does, t
  * outdated. */
 #define MESSAGES_COMPACT_BYTES (4u << 20)
 
-/* --- Agents that speak MCP --- */
-
-/* Timeout for a tool that an agent calls. It is shorter than the clients' own timeout of 60 s. */
-#define MCP_CALL_MS 50000
-/* How often to send the client something while a tool is running. Proxies would close a silent
- * connection. */
-#define MCP_ALIVE_MS 5000
-/* Maximum number of agents whose jobs and status this node remembers. */
-#define AGENTS_MAX        4096
-#define AGENT_STATUS_MAX  200 /* maximum length of an agent's status text */
-#define AGENT_PROGRAM_MAX 40
-#define AGENT_JOBS_MAX    64 /* maximum number of unfinished jobs per agent */
-#define MCP_PEERS_SHOWN   50
-#define MCP_PEERS_LOOKED  1000 /* peers to check per answer to an agent, which takes 0.5 ms */
-
 /* --- Signalling clients of other protocols --- */
 
 #define SIGNAL_TTL_S 60 /* lease of a signalling client's peer, which expires if its node dies */

@@ -9,6 +9,7 @@
 #include "node/api/api_answer.h"
 #include "node/base/background.h"
 #include "node/http/http_conn.h"
+#include "node/mcp/limits.h"
 #include "node/messages/messages.h"
 
 /* How many of an agent's latest messages read_messages reports on. Each report costs tokens. */
@@ -24,6 +25,7 @@ struct agent_sent {
 struct inbox_place {
     char id[TOKEN_TEXT_BYTES];
     size_t at;
+    uint64_t session; /* the client that has the text before this place */
 };
 
 struct agent {

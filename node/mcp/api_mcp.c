@@ -275,6 +275,9 @@ static void answer_rpc(struct api *api, const struct api_call *call,
         return;
     struct agent *agent = agent_get(api, call->id, from != NULL ? from : &nowhere);
     note_program(agent, message->client);
+    if (span_equal(message->method, span_of_text("initialize")) ||
+        span_equal(message->method, span_of_text("server/discover")))
+        agent->place.at = 0; /* a new conversation has not seen the start of a long message */
     agent->call_count++; /* keeps an agent without a name alive until the end of this function */
     if (has_name) {
         agent_list(api, call, agent);

@@ -131,11 +131,12 @@ static struct inbox_place put_unread(const struct mcp_call *call, struct page *p
 {
     const struct inbox_place *last = &call->agent->place;
     const struct message *message = NULL;
-    struct inbox_place place = {.at = 0};
+    struct inbox_place place = {.session = call->session};
     char note[128];
 
     while ((message = mailbox_next(call->api, agent_name(call->agent), message)) != NULL) {
-        place.at = strcmp(message->id, last->id) == 0 ? last->at : 0;
+        place.at =
+            last->session == call->session && strcmp(message->id, last->id) == 0 ? last->at : 0;
         if (!page_add(page, &SHOWN(message), &place.at))
             break;
     }

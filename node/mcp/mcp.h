@@ -8,7 +8,6 @@
 #pragma once
 
 #include "node/mcp/agent.h"
-#include "node/mcp/limits.h"
 #include "node/mcp/rpc.h"
 #include "node/mcp/schema.h"
 

@@ -105,6 +105,7 @@ def token(home: pathlib.Path) -> Iterator[str]:
 
 
 def test_quick_start(home: pathlib.Path, token: str) -> None:
+    assert done(home, "aurora --data ~/aurora help token") == done(home, "aurora help token")
     done(home, line("claude mcp add"))
     assert ask_over_mcp(home, token, "+ a line") == "From kai:\n> reviewed for mia: + a line\n"
     done(home, "git init -q . && echo a > a && git add a && echo b > a")

@@ -155,6 +155,19 @@ Test(inbox, a_long_message_is_read_in_full_and_again_as_recent)
     }
 }
 
+Test(inbox, a_new_session_gets_a_long_message_from_its_start)
+{
+    static char data[3 * MCP_RESULT_MAX_BYTES];
+
+    snprintf(data, sizeof data, "\"start%0*d\"", 2 * MCP_RESULT_MAX_BYTES, 0);
+    kai_gets(data);
+    cr_assert(says(kai_reads(), "> start"));
+    cr_assert(says(kai_reads(), "continued:\n> 000"));
+    cr_assert(tells("kai", "read_messages", "{\"recent\":true}", "> start"));
+    (void)sent("kai", "", "{\"jsonrpc\":\"2.0\",\"id\":0,\"method\":\"initialize\"}");
+    cr_assert(says(kai_reads(), "> start"));
+}
+
 Test(inbox, a_long_answer_is_read_in_full)
 {
     struct http_conn *worker = conn_worker("bob", 1);
