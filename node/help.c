@@ -28,7 +28,7 @@ static const char before[] =
     "On three hosts: the same on each, with its own name and address.\n"
     "\n"
     "  aurora-node --name eu-1 --data /var/lib/aurora --key-file /etc/aurora/keys \\\n"
-    "              --bind 10.0.0.1:4747 --http 10.0.0.1:4780 \\\n"
+    "              --bind 10.0.0.1:4747 --http 10.0.0.1:4780 --access write \\\n"
     "              --seed 10.0.0.1 --seed 10.0.0.2 --seed node3.example.net\n";
 
 static const char after[] =

@@ -27,7 +27,7 @@ struct url_scope *url_scope_copy(const struct url_scope *scope)
 }
 
 /* Removes `start` from the text if the text begins with it, ignoring case. */
-static bool text_skip(struct span *text, const char *start)
+static bool url_skip(struct span *text, const char *start)
 {
     size_t len = strlen(start);
 
@@ -56,12 +56,12 @@ static bool path_climbs(struct span path)
     for (size_t dots = 0, others = 0;;) {
         bool is_end = path.len == 0;
 
-        if (is_end || text_skip(&path, "/") || text_skip(&path, "%2f") || text_skip(&path, "%5c") ||
-            text_skip(&path, ";")) {
+        if (is_end || url_skip(&path, "/") || url_skip(&path, "%2f") || url_skip(&path, "%5c") ||
+            url_skip(&path, ";")) {
             if (is_end || (dots == 2 && others == 0))
                 return dots == 2 && others == 0;
             dots = others = 0;
-        } else if (text_skip(&path, ".") || text_skip(&path, "%2e")) {
+        } else if (url_skip(&path, ".") || url_skip(&path, "%2e")) {
             dots++;
         } else {
             others++;
@@ -85,9 +85,9 @@ static bool relative_is_below(const struct url_scope *scope, struct span path)
     if (path.len == 0)
         return true;
     for (;;) {
-        if (text_skip(&path, "../") || (path.len == 2 && text_skip(&path, "..")))
+        if (url_skip(&path, "../") || (path.len == 2 && url_skip(&path, "..")))
             removed++;
-        else if (!text_skip(&path, "./"))
+        else if (!url_skip(&path, "./"))
             break;
     }
     return removed <= scope->depth && !path_climbs(path);
@@ -163,16 +163,16 @@ bool url_redirect_is_safe(const struct url_scope *scope, struct span location)
             return false;
     if (url.len > 0 && url.data[url.len - 1] == ' ')
         return false;
-    if (text_skip(&url, "https://"))
+    if (url_skip(&url, "https://"))
         return absolute_is_safe(scope, url, true);
-    if (text_skip(&url, "http://"))
+    if (url_skip(&url, "http://"))
         return absolute_is_safe(scope, url, false);
-    if (text_skip(&url, "//"))
+    if (url_skip(&url, "//"))
         return absolute_is_safe(scope, url, scope->is_https);
     if (url.len > 0 && url.data[0] == '/')
         return path_is_below(url, scope->prefix);
     /* Another scheme, such as an app's own. "http:x" is none: clients take it for a path. */
     if (text_before(url, ":").len < text_before(url, "/").len)
-        return !scope->has_token && !text_skip(&url, "http:") && !text_skip(&url, "https:");
+        return !scope->has_token && !url_skip(&url, "http:") && !url_skip(&url, "https:");
     return relative_is_below(scope, url);
 }

@@ -39,7 +39,8 @@ def test_a_redirect_cannot_take_the_token_elsewhere(wiki):
         lines = f"Location: {elsewhere}|Refresh: 0; url=/v1|X-Accel-Redirect: /v1"
         created = redirected(lines, 201, headers=headers)
         assert created.status_code == 201
-        assert not {"location", "refresh", "x-accel-redirect"} & set(map(str.lower, created.headers))
+        for name in ("Location", "Refresh", "X-Accel-Redirect"):
+            assert name not in created.headers
     # A token in the query does not follow a redirect.
     response = redirected(f"Location: {elsewhere}", params={"access_token": token})
     assert response.headers["Location"] == elsewhere
@@ -48,7 +49,8 @@ def test_a_redirect_cannot_take_the_token_elsewhere(wiki):
 def test_no_copy_of_the_token_reaches_the_server(wiki):
     node, token = wiki
     headers = {"Referer": node.url(f"/?access_token={token}"), "X-Other": "stays"}
-    response = node.get(f"/to/wiki/x?access_token={token}&a=1&access_token={token}", headers=headers)
+    query = f"access_token={token}&a=1&access_token={token}"
+    response = node.get(f"/to/wiki/x?{query}", headers=headers)
     assert token not in response.text
     assert (shown(response)["path"], shown(response)["headers"]["x-other"]) == ("/x?a=1", "stays")
     response = node.get("/to/wiki/x", headers={"X-Api-Key": token, "Api-Key": token})

@@ -110,7 +110,11 @@ def test_a_page_of_another_site_has_no_effect(
             "gets": [url + path for url in nodes for path in (mailbox, "/to/wiki/")],
             "posts": [url + path for url in nodes for path in (mailbox, "/to/wiki/", "/register")],
             # Navigations are slow, so there is one for each host and kind of target.
-            "visits": [nodes[0] + mailbox, *(url + "/to/wiki/" for url in nodes), nodes[-1] + mailbox],
+            "visits": [
+                nodes[0] + mailbox,
+                *(url + "/to/wiki/" for url in nodes),
+                nodes[-1] + mailbox,
+            ],
             "last": control + "/prefetched",
         }
 

@@ -4,13 +4,16 @@
 import contextlib
 import os
 import pathlib
+import shutil
 import signal
 import socket
 import subprocess
+import tempfile
 
 import pytest
 
-from harness import AURORA, aurora, ended, environment, free_port, secret_file, wait_until
+from harness import AURORA, Node, aurora, environment, free_port, run, secret_file, wait_until
+from own_network import own_network  # noqa: F401  (a fixture)
 from running import Running
 
 NOBODY = 65534
@@ -40,7 +43,7 @@ def impostor(address, user=None):
         with contextlib.suppress(BlockingIOError):
             while True:
                 with server.accept()[0] as connection:
-                    assert connection.recv(4096) == b""
+                    assert (received := connection.recv(4096)) == b"", received
 
 
 def wait_retries(worker, words):
@@ -81,6 +84,42 @@ def test_a_worker_that_knows_only_the_url_refuses_another_users_process(guarded)
             wait_retries(worker, f"the port belongs to user {NOBODY}")
 
 
+@pytest.fixture
+def public_folder():
+    """A folder with the command line in it. Other users cannot enter those of pytest."""
+    with tempfile.TemporaryDirectory() as name:
+        os.chmod(name, 0o755)
+        shutil.copy(AURORA, name)
+        yield pathlib.Path(name)
+
+
+@needs_root
+def test_another_user_gets_no_token_from_the_data_directory(cluster, public_folder):
+    keys = secret_file(cluster.folder / "keys", aurora("key", "new"))
+    node = Node("n0", public_folder, ["--key-file", keys, "--access", "all"])
+    cluster.nodes.append(node.start())
+    node.data.chmod(0o755)  # even if the directory itself is readable
+    words = [public_folder / "aurora", "--data", node.data, "token", "new", "--can", "read"]
+    assert "try sudo" in run(*words, status=2, user=NOBODY, env=environment())
+    node.stop()
+
+
+@needs_root
+def test_a_user_who_may_not_open_the_directory_trusts_only_its_owner(
+    own_network, public_folder  # noqa: F811
+):
+    """This is how an ordinary user reaches the node of the packages, at the default port."""
+    data, node_user, other_user = public_folder / "data", 65001, 65002
+    data.mkdir(0o700)
+    os.chown(data, node_user, -1)
+    words = [public_folder / "aurora", "--data", data, "--timeout", "1", "peers"]
+    options = {"status": 2, "user": NOBODY, "env": environment(AURORA_API_KEY="secret")}
+    with impostor("127.0.0.1:4780", other_user):
+        assert f"the port belongs to user {other_user}" in run(*words, **options)
+    with pytest.raises(AssertionError, match="GET /v1/peers"), impostor(":4780", node_user):
+        run(*words, **options)
+
+
 @contextlib.contextmanager
 def silent_server():
     with socket.create_server(("127.0.0.1", 0)) as server:
@@ -117,8 +156,7 @@ def test_an_invitation_can_be_given_on_standard_input(tmp_path, cluster):
     keys = secret_file(tmp_path / "keys", aurora("key", "new"))
     inviting = cluster.add("inviting", ["--key-file", keys], [])
     invitation = aurora("invite", "--data", inviting.data).split()[-1]
-    done = ended(AURORA, "accept", "-", "--data", tmp_path / "new", input=invitation + "\n")
-    assert done.returncode == 0, done.stderr
+    run(AURORA, "accept", "-", "--data", tmp_path / "new", input=invitation + "\n")
     assert (tmp_path / "new" / "node.conf").exists()
 
 

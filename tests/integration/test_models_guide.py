@@ -6,10 +6,12 @@ from __future__ import annotations
 import json
 import pathlib
 import re
+import shlex
 
-from harness import wait_until
+from harness import Cluster, aurora, secret_file, wait_until
 from model_server import model_server
 from own_network import own_network  # noqa: F401  (a fixture)
+from running import Running
 from test_agents_guide import done, home, running  # noqa: F401  (`home` is a fixture)
 
 GUIDE = pathlib.Path(__file__).resolve().parents[2] / "docs" / "MODELS.md"
@@ -29,3 +31,20 @@ def test_a_model_on_another_machine(home: pathlib.Path) -> None:  # noqa: F811
 
             assert wait_until(models, 5, "the model is there")[0] == ["llama3.2"]
             assert "llama3.2" in done(home, "aurora peers --archetype llama3.2")
+
+
+def test_the_tokens_of_the_guide_are_enough(cluster: Cluster) -> None:
+    keys = secret_file(cluster.folder / "keys", aurora("key", "new"))
+    node = cluster.add("n0", ["--key-file", keys, "--access", "all"])
+    commands = re.findall(r"\$\(sudo aurora (token new .*)\)", GUIDE.read_text(encoding="utf-8"))
+    own, key = (aurora(*shlex.split(command), "--data", node.data) for command in commands)
+    with model_server("llama3.2") as server:
+        words = ["--id", "pc", "--archetype", "gpu", "--http", server.url, "--inference-only"]
+        with Running([node], "--api-key", own, "serve", *words) as worker:
+            worker.wait_line("pc serves", of="err")
+            client = {"headers": {"Authorization": f"Bearer {key}"}}
+            assert "llama3.2" in node.get("/at/gpu/v1/models", **client).text
+            chat = {"model": "llama3.2", "messages": [{"content": "Hi"}]}
+            assert "choices" in node.post("/at/gpu/v1/chat/completions", chat, **client).json()
+            for path in ("/at/gpu/api/pull", "/v1/ask?archetype=review"):
+                assert node.post(path, {}, **client).status_code == 403, path

@@ -20,6 +20,7 @@ UPGRADE = (
 )
 SHARE_BYTES = 33 << 20  # a client's half of the budget, and the request that crosses that line
 PADDING_BYTES = 1_000_000
+EXCESS = 3  # requests beyond the share, which must be refused
 
 
 def rpc(method, **params):
@@ -165,7 +166,8 @@ async def test_only_a_token_for_exactly_this_peer_speaks_without_its_lease_token
         stage.node.post("/v1/peers", {"peer_id": "kai", "port": 0, "archetypes": ["agent"]})
         for right, status in (("register:agent/kai", 200), ("register:agent/k*", 403)):
             own = {"headers": {"X-Api-Key": stage.token("send", right)}}
-            assert stage.node.post("/v1/peers/bob/messages?from=kai", 1, **own).status_code == status
+            sent = stage.node.post("/v1/peers/bob/messages?from=kai", 1, **own)
+            assert sent.status_code == status
             assert stage.node.get("/v1/peers/kai/messages", **own).status_code == 401
 
 
@@ -199,17 +201,16 @@ async def test_no_route_keeps_more_than_its_clients_share(cluster):
             if not task.done()
         }
         assert {path for path, _ in waiting} >= {"/mcp/mia", "/v1/ask", "/to/bob/"}
-        count = SHARE_BYTES // PADDING_BYTES + 8
+        count = SHARE_BYTES // PADDING_BYTES + EXCESS
         for probe in waiting.values():
             aurora("token", "revoke", token, "--data", stage.node.data)  # frees the whole share
             token = stage.token("read", "send", "register")
             tasks = [await stage.begin(token, probe, PADDING_BYTES) for _ in range(count)]
-            for _ in range(4):
-                open_tasks = [task for task in tasks if not task.done()]
-                if len(open_tasks) * PADDING_BYTES > SHARE_BYTES:
-                    await asyncio.wait(open_tasks, timeout=3, return_when=asyncio.FIRST_COMPLETED)
-            await stage.settle()
-            assert sum(not task.done() for task in tasks) * PADDING_BYTES <= SHARE_BYTES, probe
+            refused = asyncio.as_completed(tasks, timeout=15)
+            with contextlib.suppress(asyncio.TimeoutError):
+                for _ in range(EXCESS):
+                    await next(refused)
+            assert sum(task.done() for task in tasks) >= EXCESS, probe
             stage.received.clear()
 
 
@@ -242,8 +243,8 @@ async def test_a_pattern_allows_every_way_of_reaching_its_peers(cluster, right):
     async with Stage(cluster) as stage:
         token = stage.token("read", "register:agent/mia", right)
         plain, _, ask, send, a2a = bodies("bob")
-        probes = [("/v1/peers/bob/messages", plain), ("/v1/peers/bob/ask", plain), ("/to/bob/", a2a)]
-        probes += [("/mcp/mia", ask), ("/mcp/mia", send)]
+        probes = [("/v1/peers/bob/messages", plain), ("/v1/peers/bob/ask", plain)]
+        probes += [("/to/bob/", a2a), ("/mcp/mia", ask), ("/mcp/mia", send)]
         if "/" not in right:
             probes += [("/v1/ask?archetype=echo", plain), ("/at/echo/", plain)]
         await stage.run(token, [("POST", target, "", body) for target, body in probes])
