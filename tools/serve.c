@@ -28,6 +28,8 @@
 #define WORK_BYTES      1024
 /* How often to report a job's progress, which is what its command writes to standard error. */
 #define NEWS_MS 200
+/* How long the commands of messages may run on if we must stop while there is no connection. */
+#define GRACE_MS 1000
 
 struct serving {
     struct session session; /* must be first: serving_of() casts the pointer */
@@ -39,6 +41,7 @@ struct serving {
     bool takes_progress;      /* the node accepts progress reports */
     bool is_moving; /* our jobs are moving to another node; hold back results until it has them */
     bool is_leaving, has_left; /* we have stopped taking jobs; the node has confirmed the stop */
+    bool is_forced;            /* a second signal has told us to stop at once */
     char *new_id; /* our peer_id, kept only until "ID serves at URL" is printed, or NULL */
 };
 
@@ -455,14 +458,13 @@ static void read_ended(struct session *session)
 }
 
 /* Call this before exiting at once. Tells the senders of unfinished messages that the command was
- * stopped, except for messages that the node keeps for the next start. Commands that have ended
- * unnoticed, while there was no connection, must not run again then. */
+ * stopped, except for messages that the node keeps for the next start. */
 static void abandon_messages(struct serving *serving)
 {
     struct work *next;
     for (struct work *work = TAILQ_FIRST(&serving->works); work != NULL; work = next) {
         next = TAILQ_NEXT(work, next);
-        if (work->is_message && work_has_ended(work))
+        if (work->is_message && work_has_ended(work, 0))
             work_end(serving, work);
         else if (work->is_message && !work_is_kept(work))
             refuse_message(serving, work->from, work->message, "it was stopped");
@@ -473,6 +475,7 @@ static bool serving_on_stop(struct session *session)
 {
     struct serving *serving = serving_of(session);
     if (serving->is_leaving || !session->is_ready) {
+        serving->is_forced = serving->is_leaving;
         abandon_messages(serving);
         return true;
     }
@@ -482,6 +485,18 @@ static bool serving_on_stop(struct session *session)
     if (!TAILQ_EMPTY(&serving->works))
         output_say("takes no more jobs, and ends when those that run are done");
     return false;
+}
+
+/* Commands are not watched while there is no connection. Records the messages of those that have
+ * ended meanwhile, or are about to, so that they do not run again at the next start. */
+static void serving_on_over(struct session *session)
+{
+    struct serving *serving = serving_of(session);
+    long ends_ms = client_now_ms() + (serving->is_forced ? 0 : GRACE_MS);
+    const struct work *work;
+    TAILQ_FOREACH(work, &serving->works, next)
+    if (work->message != NULL && work_has_ended(work, ends_ms - client_now_ms()))
+        session_confirm(session, work->message);
 }
 
 /* --- The command line --- */
@@ -504,6 +519,7 @@ static enum exit_status serve_run(const struct request *request)
                                                        .input = ended_input,
                                                        .read = read_ended,
                                                        .stop = serving_on_stop,
+                                                       .over = serving_on_over,
                                                        .has_queued = serving_has_queued};
     char name[SESSION_NAME_SIZE];
     const char *id = request_option(request, "id");

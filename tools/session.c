@@ -352,6 +352,8 @@ enum exit_status session_run(struct session *session)
         live(session);
     else
         session->status = EXIT_REFUSED;
+    if (session->functions->over != NULL)
+        session->functions->over(session);
     free(session->registration);
     free(session->token);
     handled_close(&session->handled);

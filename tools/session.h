@@ -36,6 +36,9 @@ struct session_functions {
     /* Called on Ctrl-C and SIGTERM. Returns true to stop now, or false to continue until
      * session_end() or the next signal. */
     bool (*stop)(struct session *);
+    /* Called last, without a connection, however the session has ended. It may still call
+     * session_confirm. */
+    void (*over)(struct session *);
     /* Returns true if the command is still handling the message with this id, and will call
      * session_confirm. Other messages are confirmed after `hear`, unless that ends the session. */
     bool (*has_queued)(struct session *, const char *id);

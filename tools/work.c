@@ -34,10 +34,10 @@ void work_free(struct work *work)
     free(work);
 }
 
-bool work_has_ended(const struct work *work)
+bool work_has_ended(const struct work *work, long wait_ms)
 {
     struct pollfd ended = {.fd = work->child.process, .events = POLLIN};
-    return work_is_running(work) && poll(&ended, 1, 0) == 1;
+    return work_is_running(work) && poll(&ended, 1, wait_ms > 0 ? (int)wait_ms : 0) == 1;
 }
 
 /* Returns "name=value" for the command's environment. The caller frees it. */

@@ -33,8 +33,9 @@ void work_free(struct work *);
 /* Starts the command, with the peer's name, unless it is NULL, in the environment variable
  * AURORA_ID. Returns false and sets errno on failure. */
 bool work_run(struct work *, const char *const *words, const char *name);
-/* Returns true if the command has exited, and child_end has not been called yet. */
-bool work_has_ended(const struct work *);
+/* Returns true if the command has exited, and child_end has not been called yet. Waits for that for
+ * up to `wait_ms`. */
+bool work_has_ended(const struct work *, long wait_ms);
 /* Returns true for a message whose command has not ended, and which the node still keeps. */
 static inline bool work_is_kept(const struct work *work)
 {

@@ -237,6 +237,23 @@ def test_message_that_cannot_be_printed_stays_queued(node, words):
     assert read(node) == [1, 2, 3]
 
 
+def test_command_that_ends_while_serve_has_no_node_does_not_run_again(node, tmp_path):
+    node.replace(node.program).wait_converged()  # fixes its ports
+    first, _ = ids = queue(node, 1, 2)
+    gate, runs = tmp_path / "gate", tmp_path / "runs"
+    os.mkfifo(gate)
+    with Running([node], "serve", "--id", "kai", "--", "sh", "-c", f"cat {gate}; >{runs}") as kai:
+        with open(gate, "wb"):  # returns when the command runs
+            node.kill()
+            kai.wait_line("no node answers", of="err")
+        wait_until(runs.exists, 15, "the command has ended")
+        kai.stop()
+    node.start().wait_converged()
+    assert states(node, [first]) != ["read"]
+    assert read(node) == [2]
+    wait_read(node, ids)
+
+
 def test_one_read_prints_the_whole_backlog_from_other_nodes(cluster):
     here, there, third = cluster.start(3)
     large = [f"{number}" + "x" * 700_000 for number in range(4)]
