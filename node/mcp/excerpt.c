@@ -38,10 +38,13 @@ size_t excerpt_whole_characters(struct span text, size_t len)
 /* Returns the length of the escape at the start of `rest`. A surrogate pair counts as one. */
 static size_t escape_bytes(struct span rest)
 {
+    static const char high[] = {'8', '9', 'a', 'b', 'A', 'B'}; /* U+D800 to U+DBFF */
+
     if (rest.len < ESCAPE_BYTES || rest.data[1] != 'u')
         return 2;
-    bool is_pair = (rest.data[2] | 0x20) == 'd' && memchr("89abAB", rest.data[3], 6) != NULL &&
-                   rest.len > ESCAPE_BYTES + 1 && memcmp(rest.data + ESCAPE_BYTES, "\\u", 2) == 0;
+    bool is_pair = (rest.data[2] | 0x20) == 'd' &&
+                   memchr(high, rest.data[3], sizeof high) != NULL && rest.len > ESCAPE_BYTES + 1 &&
+                   memcmp(rest.data + ESCAPE_BYTES, "\\u", 2) == 0;
     return is_pair ? 2 * ESCAPE_BYTES : ESCAPE_BYTES;
 }
 

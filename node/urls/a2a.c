@@ -55,7 +55,7 @@ struct a2a_body {
     const char *unsupported;    /* why a part cannot be passed on as text, or NULL */
 };
 
-static void add_part(struct a2a_body *body, struct span line)
+static void add_to_text(struct a2a_body *body, struct span line)
 {
     buffer_add(&body->text, "\n", body->text.len > 0);
     buffer_add_span(&body->text, line);
@@ -69,7 +69,7 @@ static bool add_string(struct a2a_body *body, struct span string)
     bool is_string = string.len > 0 && json_scan_text(string, room, &text);
 
     if (is_string)
-        add_part(body, text);
+        add_to_text(body, text);
     mem_free(room);
     return is_string;
 }
@@ -89,7 +89,7 @@ static bool add_file(struct a2a_body *body, struct span raw, struct span name)
     if (is_text && add_string(body, name))
         buffer_add_text(&body->text, ":");
     if (is_text)
-        add_part(body, span_of(bytes, len));
+        add_to_text(body, span_of(bytes, len));
     mem_free(room);
     return is_text;
 }
@@ -107,7 +107,7 @@ static void read_part(struct a2a_body *body, struct span part)
         body->unsupported = "params.message.parts: each part needs `text`, `raw` or `data`; this "
                             "agent does not download a `url`";
     } else if (!span_equal(data, span_of_text("{}"))) {
-        add_part(body, data);
+        add_to_text(body, data);
     }
 }
 

@@ -7,7 +7,8 @@ import subprocess
 
 import harness
 
-TIMEOUT_S = int(os.environ.get("AURORA_AGENTS_TIMEOUT_S", "180"))  # agents start slowly on a busy machine
+# Agents start slowly on a busy machine.
+TIMEOUT_S = int(os.environ.get("AURORA_AGENTS_TIMEOUT_S", "240"))
 # A process namespace ends whatever a command leaves behind, such as the daemon of Codex.
 CONTAINED = ["unshare", "--pid", "--fork", "--kill-child", "--mount-proc", "sh", "-ec"]
 CODEX_CONFIG = """model = "mock"
@@ -102,6 +103,7 @@ class Terminal:
         size = ["-x", "150", "-y", "45"]
         new = [*self._tmux, "new", "-d", *size, "-c", machine.project, f"{command}; read line"]
         subprocess.run(new, env=machine.environment, check=True)
+        self.wait(lambda: len(self.screen().split()) > 8, "the agent's first screen")
 
     def screen(self):
         return subprocess.check_output([*self._tmux, "capture-pane", "-p"], text=True)
