@@ -141,7 +141,8 @@ void gossip_send(struct gossip *g, struct gossip_time now, uint64_t request, str
                  struct span to, struct span text, bool is_patient)
 {
     core_ask(g, now,
-             (struct gossip_command){request, GOSSIP_SEND, .letter = {from, to, text, is_patient}});
+             (struct gossip_command){request, GOSSIP_SEND,
+                                     .letter = {from, to, text, .is_patient = is_patient}});
 }
 
 void gossip_set_group(struct gossip *g, struct gossip_time now, uint64_t request,

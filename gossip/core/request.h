@@ -71,7 +71,8 @@ struct gossip_observed {
  * must verify the sender's identity. */
 struct gossip_letter {
     struct span from, to, text;
-    bool is_patient; /* wait up to LETTER_WAIT_MS even if the receiver is unknown */
+    bool is_patient;      /* wait up to LETTER_WAIT_MS even if the receiver is unknown */
+    uint32_t extra_count; /* messages in `text` beyond the first; only used for the statistics */
 };
 
 /* Hash of a group's name. The host program computes it, and the core never sees the name itself. */

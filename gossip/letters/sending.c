@@ -42,6 +42,7 @@ struct sending {
     struct hash pair;
     uint64_t request; /* request number of the host program's command */
     bool is_patient;
+    uint32_t message_count;
     uint64_t entered_ms;
     uint64_t number; /* number of the current attempt, or 0 if the letter is not being sent */
     struct aim aim;  /* destination of the current or previous attempt */
@@ -121,14 +122,14 @@ static void sending_reply(struct gossip *g, uint64_t request, enum gossip_result
                .request = request, .result = result, .field = field, .wall_ms = g->now.wall_ms});
 }
 
-static void count_end(struct gossip_stats *stats, enum gossip_result result)
+static void count_end(struct gossip_stats *stats, enum gossip_result result, uint32_t count)
 {
     switch (result) {
-    case RESULT_OK: stats->letters_delivered++; break;
-    case RESULT_AWAY: stats->letters_absent++; break;
-    case RESULT_LOST: stats->letters_lost++; break;
-    case RESULT_UNKNOWN_PEER: stats->letters_unknown++; break;
-    default: stats->letters_refused++; break;
+    case RESULT_OK: stats->letters_delivered += count; break;
+    case RESULT_AWAY: stats->letters_absent += count; break;
+    case RESULT_LOST: stats->letters_lost += count; break;
+    case RESULT_UNKNOWN_PEER: stats->letters_unknown += count; break;
+    default: stats->letters_refused += count; break;
     }
 }
 
@@ -139,7 +140,7 @@ static void sending_end(struct gossip *g, struct sending *sending, enum gossip_r
 {
     if (result == RESULT_OK && sending->behind != NULL)
         sending->behind->entered_ms = g->now.mono_ms;
-    count_end(&g->stats, result);
+    count_end(&g->stats, result, sending->message_count);
     sending_reply(g, sending->request, result, NULL);
     sending_free(g, sending);
 }
@@ -455,17 +456,18 @@ void sending_enter(struct gossip *g, uint64_t request, const struct gossip_lette
         sending_reply(g, request, result, result == RESULT_INVALID ? field : NULL);
         return;
     }
-    g->stats.letters_sent++;
+    g->stats.letters_sent += 1 + given->extra_count;
     g->stats.letters_bytes += given->text.len;
     struct letter *letter = letter_with_text(given->from, given->to, given->text);
     if (!shares_take(&g->letters->out, letter)) {
         letter_release(letter);
-        count_end(&g->stats, RESULT_BUSY);
+        count_end(&g->stats, RESULT_BUSY, 1 + given->extra_count);
         sending_reply(g, request, RESULT_BUSY, NULL);
         return;
     }
     struct sending *sending = sending_new(g, request, letter);
     sending->is_patient = given->is_patient;
+    sending->message_count = 1 + given->extra_count;
     struct sending *last = first_of(g, &sending->pair);
     if (last == NULL) {
         table_add(&g->letters->pairs, letters_pair_short(&sending->pair), sending);

@@ -109,7 +109,6 @@ struct message_store {
     const struct view *view; /* provides the hash function */
     struct journal *journal; /* NULL if messages are only stored in memory */
     size_t journal_bytes;    /* bytes written since the journal was last shortened */
-    bool lacks_lines;        /* the journal is incomplete, because the disk has failed */
     struct table by_id, by_name, by_number;
     TAILQ_HEAD(receivers, receiver) receivers; /* sorted by last change, most recent last */
     /* finished messages, oldest first; kept so that senders can ask for their state */

@@ -48,12 +48,15 @@ static struct message *next_unsent(struct message *message)
     return message;
 }
 
-static void put_as_batch(const struct api *api, struct buffer *text, struct message *first)
+/* Returns the number of messages in the batch. */
+static uint32_t put_as_batch(const struct api *api, struct buffer *text, struct message *first)
 {
     struct message *end = first;
+    uint32_t count = 0;
     size_t bytes = 0;
 
     do {
+        count++;
         bytes += letter_size(end->letter) + MESSAGE_MORE_BYTES;
         end = next_unsent(TAILQ_NEXT(end, next));
     } while (end != NULL && bytes + letter_size(end->letter) <= MESSAGE_BATCH_BYTES);
@@ -66,6 +69,7 @@ static void put_as_batch(const struct api *api, struct buffer *text, struct mess
         message_batch_add(text, &head, letter_text(one->letter));
         one->is_sent = one->was_passed = true;
     }
+    return count;
 }
 
 static void put_as_single(struct buffer *text, struct message *message, bool has_head)
@@ -116,6 +120,7 @@ void transfer_continue(struct api *api, struct receiver *receiver)
         return;
     struct message *first = next_unsent(TAILQ_FIRST(&receiver->messages));
     enum transfer_form form = form_for(api, receiver);
+    uint32_t count = 1;
     struct buffer text;
 
     if (first == NULL)
@@ -126,7 +131,7 @@ void transfer_continue(struct api *api, struct receiver *receiver)
         return;
     buffer_init(&text, SIZE_MAX);
     if (form == TRANSFER_BATCH)
-        put_as_batch(api, &text, first);
+        count = put_as_batch(api, &text, first);
     else
         put_as_single(&text, first, form != TRANSFER_PLAIN);
     receiver->transfer = form;
@@ -135,7 +140,8 @@ void transfer_continue(struct api *api, struct receiver *receiver)
                                                      .kind = GOSSIP_SEND,
                                                      .letter = {.from = letter_from(first->letter),
                                                                 .to = receiver_name(receiver),
-                                                                .text = buffer_span(&text)}})) {
+                                                                .text = buffer_span(&text),
+                                                                .extra_count = count - 1}})) {
         transfer_end(receiver);
         receiver->retry_ms = api->http.now_ms + MESSAGE_RETRY_MS;
     }

@@ -45,10 +45,10 @@ void signal_ping_holder(struct kept_peer *kept)
     if (kept->is_doubted)
         return;
     kept->is_doubted = true;
-    send_asked(signal_request_with(kept->client, kept, ASK_HOLDER, span_of("", 0)),
-               kept->client->conn.api,
-               (struct gossip_letter){
-                   id, id, signal_identity_seal(&kept->identity, span_of("", 0), room), false});
+    send_asked(
+        signal_request_with(kept->client, kept, ASK_HOLDER, span_of("", 0)), kept->client->conn.api,
+        (struct gossip_letter){id, id, signal_identity_seal(&kept->identity, span_of("", 0), room),
+                               .is_patient = false});
 }
 
 static bool is_entering(const struct kept_peer *kept)

@@ -293,7 +293,8 @@ Test(bridge, a_letter_to_send_owns_copies_of_its_texts)
     char from[] = "a", to[] = "bob", text[] = "offer";
     struct bridge *bridge = bridge_new(1);
     struct gossip_command said = {
-        7, GOSSIP_SEND, .letter = {span_of_text(from), span_of_text(to), span_of_text(text), true}};
+        7, GOSSIP_SEND,
+        .letter = {span_of_text(from), span_of_text(to), span_of_text(text), .is_patient = true}};
     struct gossip_command *command = bridge_command_new(bridge_end_of(bridge, 0), &said);
 
     memset(from, 'x', sizeof from);
@@ -329,7 +330,7 @@ static bool send_letter(struct bridge_end *end, size_t bytes)
     static const uint8_t text[LETTER_MAX_BYTES];
     struct span id = span_of_text("p");
     struct gossip_command command = {1, GOSSIP_SEND,
-                                     .letter = {id, id, span_of(text, bytes), false}};
+                                     .letter = {id, id, span_of(text, bytes), .is_patient = false}};
 
     return bridge_send_command(end, bridge_command_new(end, &command));
 }

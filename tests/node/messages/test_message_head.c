@@ -6,6 +6,7 @@
 #include <criterion/criterion.h>
 #include <string.h>
 
+#include "node/messages/message_note.h"
 #include "tests/support/guard.h"
 
 Test(message_head, its_bytes_are_those_of_the_protocol)
@@ -65,4 +66,45 @@ Test(message_head, a_head_that_is_cut_is_refused)
         cr_assert_eq(message_head_read(span_of(bytes, len), &head, &data), len == sizeof whole - 1);
         guard_free(bytes, len);
     }
+}
+
+Test(message_head, a_batch_has_the_bytes_of_the_protocol_and_is_refused_if_cut)
+{
+    static const char whole[] = "\x03\x01\0\0\0\0\0\0\0\x07\0\0\0\0\0\0\0\x08"
+                                "\x02m1\0\0\0\0\0\0\0\x05\0\0\0\0\0\0\0\x06"
+                                "\x03mia\x01t\0\0\0\x02{}";
+    struct message_head head = {.id = span_of_text("m1"),
+                                .written_ms = 5,
+                                .origin = 6,
+                                .from = span_of_text("mia"),
+                                .token_id = span_of_text("t")};
+    struct span data = span_of_text("{}");
+    struct buffer text;
+
+    buffer_init(&text, SIZE_MAX);
+    message_batch_begin(&text, &(struct message_batch){.source = 7, .target = 8, .has_more = true});
+    message_batch_add(&text, &head, data);
+    cr_assert(span_equal(buffer_span(&text), span_of(whole, sizeof whole - 1)));
+    buffer_free(&text);
+    for (size_t len = 1; len < sizeof whole; len++) {
+        uint8_t *bytes = guard_copy(whole, len);
+        cr_assert_eq(message_head_read(span_of(bytes, len), &head, &data), len == sizeof whole - 1);
+        guard_free(bytes, len);
+    }
+}
+
+Test(message_head, a_report_has_the_bytes_of_the_protocol_and_may_have_later_outcomes)
+{
+    static const char whole[] = "\xf9\x02\0\0\0\0\0\0\0\x07\0\0\0\0\0\0\0\x08"
+                                "\x03kai\x03\x02m1\x09\x02m2";
+    enum message_outcome outcome;
+    struct message_note note;
+    struct span id;
+
+    cr_assert(message_note_read(span_of(whole, sizeof whole - 1), &note));
+    cr_assert(note.kind == NOTE_REPORT && note.flags == REPORT_LACKS && note.number == 7);
+    cr_assert(note.seen_ms == 8 && span_equal(note.receiver, span_of_text("kai")));
+    cr_assert(message_note_next(&note, &outcome, &id) && outcome == MESSAGE_OUTCOME_DELETED);
+    cr_assert(message_note_next(&note, &outcome, &id) && outcome == MESSAGE_OUTCOME_NONE);
+    cr_assert(span_equal(id, span_of_text("m2")) && !message_note_next(&note, &outcome, &id));
 }
