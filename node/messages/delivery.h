@@ -51,7 +51,7 @@ void message_advance(struct api *, struct message *, enum message_state);
 void message_conclude(struct api *, struct message *, enum message_outcome, uint64_t source);
 /* Answers the senders with an error, and removes the message. */
 void message_refuse(struct api *, struct message *, const struct gossip_reply *);
-/* Refuses the new messages that the disk has not taken, unless they can still be delivered. */
+/* Refuses the new messages that the disk has not taken. */
 void messages_refuse_unsaved(struct api *);
 /* Deletes the message when this access token is revoked, or at once if it has been. */
 void message_tie(struct api *, struct message *, struct span token_id);

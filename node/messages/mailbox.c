@@ -44,14 +44,12 @@ static bool mailbox_is_held(const struct receiver *receiver)
     return receiver->inquiry != NULL || receiver->mailbox->response != NULL;
 }
 
-/* Returns this message or the next one that readers may get, or NULL. A connection does not wait
- * for the disk, because the sender is only answered once the message is saved or acknowledged. */
+/* Returns this message or the next one that readers may get, or NULL. */
 static struct message *next_shown(const struct receiver *receiver, struct message *message)
 {
     if (!mailbox_is_listed(receiver) || mailbox_is_held(receiver))
         return NULL;
-    while (message != NULL && (message->is_taken || (message->state == MESSAGE_NEW &&
-                                                     receiver->mailbox->connection == NULL)))
+    while (message != NULL && (message->is_taken || message->state == MESSAGE_NEW))
         message = TAILQ_NEXT(message, next);
     return message;
 }

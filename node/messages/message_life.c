@@ -30,8 +30,8 @@ static void senders_end(struct api *api, struct message *message, struct message
 
 void message_tell_senders(struct api *api, struct message *message)
 {
-    /* A message that is beyond MESSAGE_NEW without being saved is safe elsewhere, so a failing disk
-     * here need not fail the request. */
+    /* An unsaved message is beyond MESSAGE_NEW only if it came from another node, or went to a peer
+     * that was still unknown. It is on another disk then, so a failure of this one is no error. */
     if (LIST_EMPTY(&message->senders) || message->state == MESSAGE_NEW ||
         (message->is_unsaved && !message_store_is_failing(&api->messages->store)))
         return;
@@ -49,17 +49,6 @@ void message_refuse(struct api *api, struct message *message, const struct gossi
     message_drop(&api->messages->store, message);
 }
 
-/* Returns true while a message can reach its receiver without this node's disk. */
-static bool is_under_way(const struct api *api, const struct message *message)
-{
-    const struct receiver *receiver = message->to;
-
-    if (message->is_taken)
-        return messages_wall_ms(api) - message->written_ms < LETTER_WAIT_MS;
-    return message->is_sent || (receiver->failures == 0 && receiver->mailbox == NULL &&
-                                view_peer_find(&api->view, receiver_name(receiver)) != NULL);
-}
-
 void messages_refuse_unsaved(struct api *api)
 {
     static const struct message_result full = {
@@ -70,7 +59,7 @@ void messages_refuse_unsaved(struct api *api)
     for (message = TAILQ_FIRST(&store->unsaved); message != NULL; message = next) {
         next = TAILQ_NEXT(message, beside);
         message_tell_senders(api, message);
-        if (LIST_EMPTY(&message->senders) || message->to == NULL || is_under_way(api, message))
+        if (LIST_EMPTY(&message->senders) || message->to == NULL || message->is_sent)
             continue;
         senders_end(api, message, full);
         message_drop(store, message);

@@ -40,12 +40,13 @@ static struct message_head head_of(const struct message *message)
                                  .token_id = span_of_text(message->token_id)};
 }
 
-/* Returns this message or the next one that the home lacks, or NULL. */
+/* Returns this message or the next one that the home lacks, or NULL. A new message must be saved
+ * first: if the disk fails, its sender gets an error, and it must not arrive after that. */
 static struct message *next_unsent(struct message *message)
 {
     while (message != NULL && message->is_at_home)
         message = TAILQ_NEXT(message, next);
-    return message;
+    return message != NULL && message->state == MESSAGE_NEW && message->is_unsaved ? NULL : message;
 }
 
 /* Returns the number of messages in the batch. */

@@ -227,6 +227,17 @@ async def test_message_is_not_delivered_while_the_recipients_disk_fails(cluster)
     wait_state(origin, sent["message"], "read")
 
 
+def test_node_with_a_failing_disk_refuses_a_message_and_does_not_deliver_it(cluster):
+    origin, home = cluster.start(2)
+    in_the_way = origin.data / "messages"
+    in_the_way.mkdir()
+    open_mailbox(cluster, home)
+    assert send(origin, 1, "k").status_code == 503
+    in_the_way.rmdir()
+    wait_until(lambda: send(origin, 2, "k").status_code == 200, 15, "the disk works again")
+    assert data_of(home) == [2]
+
+
 def test_delivered_message_is_read_once_while_its_origin_is_off(cluster):
     origin, first, second = cluster.start(3)
     open_mailbox(cluster, first)
@@ -261,7 +272,8 @@ def test_leave_says_how_many_messages_are_stranded(cluster):
     states = [send(origin, 1, to=name).json()["state"] for name in ("kai", "ada", "ada")]
     assert states == ["delivered", "waiting", "waiting"]
     assert "2 queued messages are stranded" in ended(AURORA, "leave", "--data", origin.data).stderr
-    assert json.loads(ended(AURORA, "leave", "--data", home.data, "--json").stdout)["stranded_messages"]
+    printed = ended(AURORA, "leave", "--data", home.data, "--json").stdout
+    assert json.loads(printed)["stranded_messages"] == 1
 
 
 # --- Administration ---
