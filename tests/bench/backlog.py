@@ -22,6 +22,7 @@ OLD = RELEASES[3]
 def send(node, number, state):
     response = node.post(MAILBOX + "?from=mia", [number, TEXT])
     assert response.json().get("state") == state, response.text
+    return response.json()["message"]
 
 
 def one_round(folder, release):
@@ -34,7 +35,7 @@ def one_round(folder, release):
         origin.session.delete(origin.url("/v1/peers/kai"), timeout=5)
         wait_until(lambda: "kai" not in home.peers(), 5, "kai is offline")
         for number in range(BACKLOG):
-            send(origin, number, "waiting")
+            last = send(origin, number, "waiting")
         received, reads, begun = [], 0, time.monotonic()
         while len(received) < BACKLOG:
             page = home.get(MAILBOX + "?wait=3").json()["messages"]
@@ -43,6 +44,8 @@ def one_round(folder, release):
             reads += 1
         seconds = time.monotonic() - begun
         assert received == list(range(BACKLOG))
+        path = f"/v1/messages/{last}"  # until it is read, the sender's share of the mailbox is full
+        wait_until(lambda: origin.get(path).json()["state"] == "read", 5, "the origin knows it")
         waits = []
         for number in range(SENDS):
             begun = time.monotonic()
