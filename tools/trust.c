@@ -79,6 +79,18 @@ static bool user_is_trusted(struct trusted *node, const char *ip, unsigned port,
     return false;
 }
 
+/* Expects the same user at all addresses with this port. Otherwise another user could listen at
+ * [::1], and so become the "localhost" of a node at 127.0.0.1. */
+static void user_inherit(struct trusted *node)
+{
+    for (const struct trusted *other = all; other != NULL && !node->has_user; other = other->next) {
+        if (strcmp(strrchr(other->address, ':'), strrchr(node->address, ':')) != 0)
+            continue;
+        node->has_user = other->has_user;
+        node->user = other->user;
+    }
+}
+
 static bool is_trusted(const char *ip, unsigned port, bool is_connected)
 {
     char address[ADDRESS_SIZE];
@@ -92,6 +104,7 @@ static bool is_trusted(const char *ip, unsigned port, bool is_connected)
         snprintf(fault, sizeof fault, "it does not run");
         return false;
     }
+    user_inherit(node);
     return user_is_trusted(node, ip, port, is_connected);
 }
 

@@ -7,12 +7,10 @@
 #include "gossip/base/mem.h"
 #include "node/api/api.h"
 
-static void hold_link(struct api *api, struct hold *hold, const char *token_id,
-                      void (*end)(struct hold *))
+static void hold_link(struct api *api, struct hold *hold, void (*end)(struct hold *))
 {
     hold->api = api;
     hold->end = end;
-    snprintf(hold->token_id, sizeof hold->token_id, "%s", token_id);
     LIST_INSERT_HEAD(&api->holds, hold, next);
 }
 
@@ -25,7 +23,7 @@ void hold_begin(struct api *api, struct hold *hold, const struct caller *caller,
         return;
     hold->claims = mem_alloc(sizeof *hold->claims);
     *hold->claims = *caller->claims;
-    hold_link(api, hold, caller->claims->id, end);
+    hold_link(api, hold, end);
 }
 
 bool hold_until_revoked(struct api *api, struct hold *hold, const char *token_id,
@@ -35,7 +33,8 @@ bool hold_until_revoked(struct api *api, struct hold *hold, const char *token_id
         return true;
     if (access_is_revoked(api->options.access, token_id))
         return false;
-    hold_link(api, hold, token_id, end);
+    snprintf(hold->token_id, sizeof hold->token_id, "%s", token_id);
+    hold_link(api, hold, end);
     return true;
 }
 

@@ -15,10 +15,12 @@
 struct hold {
     LIST_ENTRY(hold) next;
     struct api *api;
-    void (*end)(struct hold *);    /* NULL if there is no token */
-    char token_id[CLAIMS_ID_SIZE]; /* "" if there is no token */
-    struct claims *claims;         /* owned; NULL unless hold_begin has found a token */
-    struct caller caller;          /* set by hold_begin; hold_caller adds `claims` */
+    void (*end)(struct hold *); /* NULL if there is no token */
+    struct claims *claims;      /* owned; NULL unless hold_begin has found a token */
+    union {
+        struct caller caller;          /* set by hold_begin; hold_caller adds `claims` */
+        char token_id[CLAIMS_ID_SIZE]; /* set by hold_until_revoked; "" if there is no token */
+    };
 };
 LIST_HEAD(holds, hold);
 

@@ -29,12 +29,13 @@ def guarded(cluster):
 
 
 @contextlib.contextmanager
-def impostor(address, user=None):
+def impostor(address, user=None, host="127.0.0.1"):
     """Listens at the address as this user. On exit, asserts that nobody has sent it anything."""
     own = os.geteuid()
     os.seteuid(own if user is None else user)
     try:
-        server = socket.create_server(("127.0.0.1", int(address.rpartition(":")[2])))
+        family = socket.AF_INET6 if ":" in host else socket.AF_INET
+        server = socket.create_server((host, int(address.rpartition(":")[2])), family=family)
     finally:
         os.seteuid(own)
     with server:
@@ -75,13 +76,17 @@ def test_single_commands_do_not_trust_the_files_of_a_crashed_node(guarded):
 
 
 @needs_root
-def test_a_worker_that_knows_only_the_url_refuses_another_users_process(guarded):
+@pytest.mark.parametrize("host", ["127.0.0.1", "::1"])
+def test_a_worker_that_knows_only_the_url_refuses_another_users_process(
+    own_network, guarded, host  # noqa: F811
+):
     token = aurora("token", "new", "--data", guarded.data, "--can", "register")
-    with Running([guarded], "--api-key", token, "serve", "--id", "kai", "--", "cat") as worker:
+    words = ["--node", guarded.http.replace("127.0.0.1", "localhost"), "--api-key", token]
+    with Running([], *words, "serve", "--id", "kai", "--", "cat") as worker:
         worker.wait_line("kai serves", of="err")
         guarded.kill()
-        with impostor(guarded.http, NOBODY):
-            wait_retries(worker, f"the port belongs to user {NOBODY}")
+        with impostor(guarded.http, NOBODY, host):
+            wait_retries(worker, "no node answers")
 
 
 @pytest.fixture

@@ -128,3 +128,29 @@ Test(claims, a_word_that_is_no_right_is_found)
     const char *wrong = claims_wrong_right("read fly admin", &len);
     cr_assert(len == 3 && memcmp(wrong, "fly", 3) == 0);
 }
+
+Test(claims, an_offline_peer_needs_a_permission_that_names_its_id)
+{
+    static const struct {
+        const char *scope;
+        bool may;
+    } cases[] = {{"send", true},        {"send:*", true},         {"send:*/k*", true},
+                 {"send:x/kai", true},  {"send:agent", false},    {"send:agent/k*", false},
+                 {"send:*/mia", false}, {"register:*/kai", false}};
+
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        struct claims claims = claims_with(cases[i].scope);
+
+        cr_assert_eq(claims_can_send_to_absent(&claims, span_of_text("kai")), cases[i].may, "%s",
+                     cases[i].scope);
+    }
+}
+
+/* Nodes recognise a listed token by the text of its entry, so all releases must write the same. */
+Test(claims, send_patterns_are_listed_in_the_order_of_release_1_3)
+{
+    char text[CLAIMS_RIGHTS_SIZE];
+
+    cr_assert_eq(claims_rights("register:a send:b read", SIZE_MAX, text), 3U);
+    cr_assert_str_eq(text, "send:b read register:a");
+}
