@@ -120,6 +120,13 @@ def test_quick_start(home: pathlib.Path, token: str) -> None:
         client.says("kai: review")
 
 
+def test_wrong_name_does_not_start_oauth(token: str) -> None:
+    ping = {"jsonrpc": "2.0", "id": 1, "method": "ping"}
+    url, headers = "http://192.168.1.20:4780/mcp/max", {"Authorization": f"Bearer {token}"}
+    response = requests.post(url, json=ping, headers=headers, timeout=60)
+    assert response.status_code == 403 and "WWW-Authenticate" not in response.headers
+
+
 def test_agent_card_asks_for_a_token(token: str) -> None:
     url = "http://192.168.1.20:4780/to/kai/.well-known/agent-card.json"
     card = requests.get(url, headers={"Authorization": f"Bearer {token}"}, timeout=60).json()
