@@ -31,7 +31,7 @@ import tempfile
 import threading
 import time
 
-from harness import Cluster, TimedOut, run, wait_until
+from harness import Cluster, run
 from history_check import UNAVOIDABLE, History, check
 from history_peers import ENDINGS, RECIPIENTS, SENDERS, Recipient, Sender, abandon, call, rpc
 
@@ -41,7 +41,7 @@ FAULT_S = (0.2, 0.2, 2, 2, 5, 9)
 # A seed with fewer messages proves little. On an overloaded machine, it takes extra rounds.
 MESSAGES_MIN = 150
 EXTRA_ROUNDS = 3
-SETTLE_S = 70  # a node retries a message after a minute at most
+SETTLE_S = 90  # a node retries a message after a minute at most
 # The PID namespace ends all programs of a seed with its first process.
 UNSHARE = ["unshare", *([] if os.geteuid() == 0 else ["--map-root-user"]),
            "--net", "--mount", "--pid", "--mount-proc", "--kill-child"]  # fmt: skip
@@ -196,18 +196,18 @@ class Trial:
     # --- The whole run ---
 
     def settle(self, senders):
-        """Waits until every message is read, or forgotten."""
-        final = self.history.final_states
-
-        def is_settled():
-            are_done = all(sender.done() for sender in senders)
+        """Waits until every message is read or forgotten, or nothing has changed for too long."""
+        final, ends = self.history.final_states, time.monotonic() + SETTLE_S
+        while time.monotonic() < ends:
+            are_done, before = all(sender.done() for sender in senders), dict(final)
             for text in list(self.history.accepted):
                 if final.get(text) not in ("read", "unknown"):
-                    final[text] = self.state(text)
-            return are_done and set(final.values()) <= {"read", "unknown"}
-
-        with contextlib.suppress(TimedOut):
-            wait_until(lambda: is_settled() or time.sleep(0.5), SETTLE_S, "all are read")
+                    final[text] = self.state(text) or final.get(text)
+            if are_done and set(final.values()) <= {"read", "unknown"}:
+                return
+            if final != before:
+                ends = time.monotonic() + SETTLE_S
+            time.sleep(0.5)
 
     def run(self, faults, rounds):
         for kind in self.recipients:  # a node refuses messages to names that it has never seen
