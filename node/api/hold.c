@@ -77,10 +77,10 @@ static void exchange_end_with_token(struct hold *hold)
     struct api *api = hold->api;
 
     exchange_hold_free(exchange);
-    if (pending_of(exchange)->what == PENDING_NOTHING)
+    if (pending_of(exchange)->cancel == NULL)
         return; /* the response is complete, and only waits to be sent */
-    api->http.functions->forget(api, exchange);
-    pending_of(exchange)->what = PENDING_NOTHING;
+    pending_of(exchange)->cancel(api, exchange);
+    pending_end(exchange);
     if (exchange->state == EXCHANGE_IN_PARTS)
         http_answer_finish(exchange, false);
     else

@@ -18,7 +18,7 @@ static bool large_answer_send(struct large_answer *answer)
     struct http_exchange *exchange = answer->exchange;
     struct api *api = answer->api;
 
-    pending_of(exchange)->what = PENDING_NOTHING;
+    pending_end(exchange);
     if (exchange->state == EXCHANGE_IN_PARTS) {
         bool has_room = http_answer_add(exchange, buffer_span(&answer->body));
 
@@ -42,6 +42,12 @@ static void large_answer_done(struct background_task *task)
     answer->end(answer, is_sent);
 }
 
+static void large_answer_cancel(struct api *api, struct http_exchange *exchange)
+{
+    (void)api;
+    large_answer_of(pending_of(exchange)->state)->exchange = NULL;
+}
+
 void large_answer_begin(struct large_answer *answer, struct api *api,
                         struct http_exchange *exchange, size_t bytes)
 {
@@ -49,15 +55,9 @@ void large_answer_begin(struct large_answer *answer, struct api *api,
     answer->api = api;
     answer->exchange = exchange;
     buffer_init(&answer->body, SIZE_MAX);
-    pending_of(exchange)->what = PENDING_LARGE_ANSWER;
-    pending_of(exchange)->large_answer = answer;
+    pending_begin(exchange, large_answer_cancel, answer);
     if (bytes > BACKGROUND_TEXT_BYTES && background_begin(api->http.background, &answer->task))
         return;
     answer->write(answer);
     large_answer_done(&answer->task);
-}
-
-void large_answer_gone(struct http_exchange *exchange)
-{
-    pending_of(exchange)->large_answer->exchange = NULL;
 }

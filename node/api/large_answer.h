@@ -25,6 +25,3 @@ struct large_answer {
 /* Answers with status 200 and the body. If the response is already being sent in parts, the body is
  * its last part. `bytes` is the approximate length of the body. */
 void large_answer_begin(struct large_answer *, struct api *, struct http_exchange *, size_t bytes);
-/* Call this if the client disconnects while its exchange is waiting for the body
- * (PENDING_LARGE_ANSWER). */
-void large_answer_gone(struct http_exchange *);

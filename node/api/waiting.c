@@ -4,6 +4,7 @@
 
 #include <assert.h>
 
+#include "node/api/api.h"
 #include "node/api/presync_request.h"
 #include "node/bridge/bridge.h"
 
@@ -33,16 +34,32 @@ void waiting_free(struct waiting *waiting)
     table_free(&waiting->by_number);
 }
 
+/* Called when a client disconnects before it gets the reply. The request's command is still
+ * sent. */
+static void waiting_cancel(struct api *api, struct http_exchange *exchange)
+{
+    struct gossip_command *command = waiting_command(&api->waiting, exchange);
+
+    if (command != NULL)
+        (void)bridge_send_command(api->options.bridge, command);
+    waiting_remove(&api->waiting, exchange);
+}
+
+bool waiting_has(struct http_exchange *exchange)
+{
+    return pending_of(exchange)->cancel == waiting_cancel;
+}
+
 bool waiting_add(struct waiting *waiting, struct http_exchange *exchange, uint64_t now_ms)
 {
     struct pending *pending = pending_of(exchange);
     struct http_client *client = http_exchange_client(exchange);
 
-    assert(exchange->state == EXCHANGE_OPEN && pending->what == PENDING_NOTHING);
+    assert(exchange->state == EXCHANGE_OPEN && pending->cancel == NULL);
     if (client->other_count + waiting->by_number.count >= WAITING_MAX)
         return false;
     client->other_count++;
-    pending->what = PENDING_REPLY;
+    pending_begin(exchange, waiting_cancel, NULL);
     pending->number = ++waiting->next_number;
     pending->deadline_ms = now_ms + WAITING_TIMEOUT_MS;
     TAILQ_INSERT_TAIL(&waiting->by_age, pending, by_age);
@@ -62,7 +79,7 @@ void waiting_enqueue(struct waiting *waiting, struct http_exchange *exchange,
 {
     struct pending *pending = pending_of(exchange);
 
-    assert(pending->what == PENDING_REPLY && pending->command == NULL);
+    assert(pending->cancel == waiting_cancel && pending->command == NULL);
     pending->command = command;
     waiting->text_bytes += bridge_command_text_bytes(command);
     fair_queue_add(&waiting->unsent, &http_exchange_client(exchange)->others, &pending->turn);
@@ -109,7 +126,7 @@ bool waiting_add_presync(struct waiting *waiting, struct http_exchange *exchange
         !waiting_add(waiting, exchange, now_ms))
         return false;
     waiting->presync_bytes += bytes;
-    pending->presync = presync;
+    pending->state = presync;
     fair_queue_add(&waiting->unsent, &http_exchange_client(exchange)->others, &pending->turn);
     return true;
 }
@@ -117,13 +134,13 @@ bool waiting_add_presync(struct waiting *waiting, struct http_exchange *exchange
 static struct presync_request *presync_request_dequeue(struct waiting *waiting,
                                                        struct pending *pending)
 {
-    struct presync_request *presync = pending->presync;
+    struct presync_request *presync = pending->state;
 
     if (presync == NULL)
         return NULL;
     fair_queue_remove(&waiting->unsent, &pending->turn);
     waiting->presync_bytes -= presync_request_bytes(presync);
-    pending->presync = NULL;
+    pending->state = NULL;
     return presync;
 }
 
@@ -131,10 +148,10 @@ static struct presync_request *presync_request_dequeue(struct waiting *waiting,
 
 static struct http_exchange *waiting_take_out(struct waiting *waiting, struct pending *pending)
 {
-    assert(pending->what == PENDING_REPLY);
+    assert(pending->cancel == waiting_cancel);
     table_remove(&waiting->by_number, waiting_hash(pending->number), pending);
     TAILQ_REMOVE(&waiting->by_age, pending, by_age);
-    pending->what = PENDING_NOTHING;
+    pending->cancel = NULL;
     if (pending->command != NULL)
         bridge_command_free(waiting_command(waiting, pending_exchange(pending)));
     presync_request_free(presync_request_dequeue(waiting, pending));

@@ -23,28 +23,12 @@
 #include "node/http/http_client.h"
 #include "node/http/http_exchange.h"
 
+struct api;
 struct bridge_end;
-struct catalogue_search;
-struct job_request;
-struct large_answer;
-struct mailbox_request;
-struct mcp_call;
-struct message_sender;
 struct gossip_command;
 struct presync_request;
-struct search;
 
-enum pending_for {
-    PENDING_NOTHING = 0, /* the request is being processed */
-    PENDING_REPLY,       /* waiting for the gossip thread's reply */
-    PENDING_SEARCH,      /* waiting for the next step of a search for peers */
-    PENDING_JOB,         /* waiting for a job to end */
-    PENDING_MESSAGE,     /* waiting until a message has been delivered or stored */
-    PENDING_MAILBOX,     /* waiting for a peer's next message */
-    PENDING_MCP,         /* waiting for the result of an MCP tool */
-    PENDING_CATALOGUE,   /* waiting for the next step of a catalogue search */
-    PENDING_LARGE_ANSWER /* waiting until another thread has written the body */
-};
+typedef void pending_function(struct api *, struct http_exchange *);
 
 /* The route of a waiting request, which determines how the reply becomes a response. */
 enum pending_route {
@@ -59,11 +43,17 @@ enum pending_route {
     ROUTE_COUNT /* not an HTTP route: the internal request of group_answer_count */
 };
 
-/* A request that is waiting, and the event that ends the wait. Stored in http_exchange.room. */
+/* A request that is waiting. Stored in http_exchange.room. */
 struct pending {
-    enum pending_for what;
+    /* Ends the wait without a response, because the client has disconnected or its access token is
+     * no longer valid. NULL unless the request is waiting. */
+    pending_function *cancel;
+    pending_function *step; /* continues the work after http_exchange_defer */
+    /* Belongs to the module that has set `cancel`. In waiting.c, it is the request that waits for
+     * the first sync, or NULL. */
+    void *state;
 
-    /* The members from here to `token` are only valid for PENDING_REPLY. */
+    /* The remaining members are for requests that wait for the gossip thread's reply. */
     enum pending_route route;
     uint64_t number, deadline_ms;
     struct gossip_command *command; /* owned; NULL once the command has been sent */
@@ -74,24 +64,25 @@ struct pending {
     bool has_shown_token;
     /* The lease token to return to the client; only for ROUTE_V1_REGISTER. */
     char token[TOKEN_MAX_BYTES + 1];
-
-    union {
-        /* Owned: a request that waits for the first sync, or NULL. Only for PENDING_REPLY. */
-        struct presync_request *presync;
-        struct search *search;                     /* for PENDING_SEARCH */
-        struct job_request *job_request;           /* for PENDING_JOB */
-        struct message_sender *message_sender;     /* for PENDING_MESSAGE */
-        struct mailbox_request *mailbox;           /* for PENDING_MAILBOX */
-        struct mcp_call *mcp_call;                 /* for PENDING_MCP */
-        struct catalogue_search *catalogue_search; /* for PENDING_CATALOGUE */
-        struct large_answer *large_answer;         /* for PENDING_LARGE_ANSWER */
-    };
 };
 static_assert(sizeof(struct pending) <= HTTP_ROOM_BYTES, "it fits an exchange's room");
 
 static inline struct pending *pending_of(struct http_exchange *exchange)
 {
     return (struct pending *)(void *)exchange->room;
+}
+
+/* Marks a request as waiting, until pending_end. */
+static inline void pending_begin(struct http_exchange *exchange, pending_function *cancel,
+                                 void *state)
+{
+    pending_of(exchange)->cancel = cancel;
+    pending_of(exchange)->state = state;
+}
+
+static inline void pending_end(struct http_exchange *exchange)
+{
+    pending_of(exchange)->cancel = NULL;
 }
 
 static inline struct http_exchange *pending_exchange(struct pending *pending)
@@ -119,6 +110,8 @@ void waiting_free(struct waiting *);
  * requests are waiting. A client may not have more waiting requests than there are free slots, so a
  * single client can use only half of the slots. */
 bool waiting_add(struct waiting *, struct http_exchange *, uint64_t now_ms);
+/* Returns true if the request waits for a reply, or for the first sync. */
+bool waiting_has(struct http_exchange *);
 /* Returns true if the queue has room for this command's message. Check this before waiting_add. */
 bool waiting_has_room(const struct waiting *, const struct gossip_command *);
 /* Queues a command for this request. Takes ownership of the command. */

@@ -7,7 +7,6 @@
 
 #include "node/api/api_answer.h"
 #include "node/api/api_command.h"
-#include "node/api/large_answer.h"
 #include "node/app/large_letters.h"
 #include "node/app/pages.h"
 #include "node/app/routes.h"
@@ -81,7 +80,7 @@ static void on_http_request(void *application, struct http_request *request,
         api_error(api, exchange, 503, stopping);
     else
         api_handle(api, request, exchange);
-    assert(exchange->state != EXCHANGE_OPEN || pending_of(exchange)->what != PENDING_NOTHING);
+    assert(exchange->state != EXCHANGE_OPEN || pending_of(exchange)->cancel != NULL);
 }
 
 static bool on_http_head(void *application, const struct http_request *request)
@@ -106,32 +105,10 @@ static void on_http_refusal(void *application, struct http_exchange *exchange, u
     api_error(application, exchange, status, text);
 }
 
-/* Called when a client disconnects before it gets the reply. The request's command is still
- * sent. */
-static void forget_reply(struct api *api, struct http_exchange *exchange)
-{
-    struct gossip_command *command = waiting_command(&api->waiting, exchange);
-
-    if (command != NULL)
-        (void)bridge_send_command(api->options.bridge, command);
-    waiting_remove(&api->waiting, exchange);
-}
-
 static void on_exchange_lost(void *application, struct http_exchange *exchange)
 {
-    struct api *api = application;
-
-    switch (pending_of(exchange)->what) {
-    case PENDING_NOTHING: break;
-    case PENDING_REPLY: forget_reply(api, exchange); break;
-    case PENDING_SEARCH: search_drop(api, exchange); break;
-    case PENDING_JOB: job_request_cancel(api, exchange); break;
-    case PENDING_MESSAGE: message_sender_gone(exchange); break;
-    case PENDING_MAILBOX: mailbox_request_gone(exchange); break;
-    case PENDING_MCP: mcp_call_gone(exchange); break;
-    case PENDING_CATALOGUE: catalogue_search_drop(api, exchange); break;
-    case PENDING_LARGE_ANSWER: large_answer_gone(exchange); break;
-    }
+    if (pending_of(exchange)->cancel != NULL)
+        pending_of(exchange)->cancel(application, exchange);
 }
 
 static void on_http_time(void *application, bool is_idle)
@@ -139,12 +116,9 @@ static void on_http_time(void *application, bool is_idle)
     api_on_time(application, is_idle);
 }
 
-static void on_search_turn(void *application, struct http_exchange *exchange)
+static void on_exchange_turn(void *application, struct http_exchange *exchange)
 {
-    if (pending_of(exchange)->what == PENDING_CATALOGUE)
-        catalogue_search_step(application, exchange);
-    else
-        search_step(application, exchange);
+    pending_of(exchange)->step(application, exchange);
 }
 
 static const struct http_application functions = {
@@ -152,7 +126,7 @@ static const struct http_application functions = {
     .takes_messages = on_http_head,
     .body_reader = on_http_large,
     .passes_on = on_http_target,
-    .go_on = on_search_turn,
+    .go_on = on_exchange_turn,
     .refuse = on_http_refusal,
     .forget = on_exchange_lost,
     .on_time = on_http_time,

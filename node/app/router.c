@@ -372,9 +372,7 @@ static bool budget_is_fine(struct api *api, const struct route *route, const str
  * gossip thread: these have their own limit, end within seconds, and cannot be taken back. */
 static void route_keep(struct api *api, const struct api_call *call)
 {
-    enum pending_for what = pending_of(call->exchange)->what;
-
-    if (what == PENDING_NOTHING || what == PENDING_REPLY)
+    if (pending_of(call->exchange)->cancel == NULL || waiting_has(call->exchange))
         return;
     hold_exchange(api, call->exchange, &call->caller);
     if (api->http.thread == HTTP_FIRST_THREAD)

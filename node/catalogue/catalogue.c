@@ -205,11 +205,16 @@ static bool search_by_id(struct api *api, struct catalogue_search *search)
 static void catalogue_search_free(struct api *api, struct catalogue_search *search)
 {
     TAILQ_REMOVE(&api->catalogue->searches, search, next);
-    pending_of(search->exchange)->what = PENDING_NOTHING;
+    pending_end(search->exchange);
     for (size_t i = 0; i < search->count; i++)
         blob_release(search->found[i].record);
     blob_release(search->behind);
     mem_free(search);
+}
+
+static void catalogue_search_cancel(struct api *api, struct http_exchange *exchange)
+{
+    catalogue_search_free(api, pending_of(exchange)->state);
 }
 
 /* Creates a search. Copies the query's strings, because they belong to the request. */
@@ -227,19 +232,20 @@ static struct catalogue_search *catalogue_search_new(struct api *api, const stru
     if (query->text.data != NULL)
         span_take(&search->query.text, &room);
     span_take(&search->query.tags, &room);
-    pending_of(call->exchange)->what = PENDING_CATALOGUE;
-    pending_of(call->exchange)->catalogue_search = search;
+    pending_begin(call->exchange, catalogue_search_cancel, search);
     TAILQ_INSERT_TAIL(&api->catalogue->searches, search, next);
     return search;
 }
 
-static void catalogue_search_continue(struct api *api, struct catalogue_search *search)
+static void catalogue_search_step(struct api *api, struct http_exchange *exchange)
 {
+    struct catalogue_search *search = pending_of(exchange)->state;
     bool has_ended =
         search->query.text.data != NULL ? search_by_words(api, search) : search_by_id(api, search);
 
     if (!has_ended) {
-        http_exchange_defer(search->exchange);
+        pending_of(exchange)->step = catalogue_search_step;
+        http_exchange_defer(exchange);
         return;
     }
     catalogue_answer(api, search);
@@ -252,17 +258,7 @@ void catalogue_search_begin(struct api *api, const struct api_call *call,
     if (api->http.thread != HTTP_FIRST_THREAD)
         http_exchange_move(call->exchange);
     else
-        catalogue_search_continue(api, catalogue_search_new(api, call, query));
-}
-
-void catalogue_search_step(struct api *api, struct http_exchange *exchange)
-{
-    catalogue_search_continue(api, pending_of(exchange)->catalogue_search);
-}
-
-void catalogue_search_drop(struct api *api, struct http_exchange *exchange)
-{
-    catalogue_search_free(api, pending_of(exchange)->catalogue_search);
+        catalogue_search_step(api, catalogue_search_new(api, call, query)->exchange);
 }
 
 void catalogue_refuse_all(struct api *api, unsigned status, const char *text)

@@ -60,10 +60,6 @@ void catalogue_on_update(struct api *, const struct gossip_event *);
 /* Starts a search for the peers that match best. The response may be sent immediately or after
  * further steps. */
 void catalogue_search_begin(struct api *, const struct api_call *, const struct catalogue_query *);
-/* Runs the next step of the search that this HTTP request is waiting for. */
-void catalogue_search_step(struct api *, struct http_exchange *);
-/* Cancels the search for an HTTP request whose connection has closed. */
-void catalogue_search_drop(struct api *, struct http_exchange *);
 /* Cancels all searches, and answers them with this error. */
 void catalogue_refuse_all(struct api *, unsigned status, const char *text);
 

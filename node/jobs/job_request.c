@@ -195,13 +195,18 @@ static struct letter *text_of(struct api *api, const struct job_content *content
     return letter_of_parts(buffer_span(&api->scratch), content->body);
 }
 
+static void job_request_cancel(struct api *api, struct http_exchange *exchange)
+{
+    job_request_drop(api, pending_of(exchange)->state);
+}
+
 static void job_request_refuse(struct api *api, struct job_request *request)
 {
     const char *text = request->is_for_all
                            ? "there are too many such peers, or too many jobs under way"
                            : "too many jobs are under way; wait for some answers first";
 
-    pending_of(request->exchange)->what = PENDING_NOTHING;
+    pending_end(request->exchange);
     if (request->reply->fail != NULL)
         answer_error(api, request, 429,
                      &(struct job_content){.error = span_of_text(text), .outcome = "busy"});
@@ -240,7 +245,7 @@ void job_request_found(struct api *api, struct job_search_slot *slot,
     if (!has_room) {
         job_request_refuse(api, request);
     } else if (names->count == 0) {
-        pending_of(request->exchange)->what = PENDING_NOTHING;
+        pending_end(request->exchange);
         answer_end(api, request, JOB_NOBODY);
         job_request_free(api, request);
     }
@@ -287,8 +292,7 @@ void job_request_begin(struct api *api, struct http_exchange *exchange, const st
         request->rest =
             span_of(terms->whole.data + request->sent, terms->whole.len - request->sent);
     }
-    pending_of(exchange)->what = PENDING_JOB;
-    pending_of(exchange)->job_request = request;
+    pending_begin(exchange, job_request_cancel, request);
     exchange->ends_with_client = true;
     hold_exchange(api, exchange, caller); /* the router does not see the jobs of MCP agents */
     if (!http_exchange_hold(exchange, request->ask.text->text_len))
@@ -326,7 +330,7 @@ static bool job_request_send_part(struct api *api, struct job_request *request,
     request->has_unread = true;
     if (request->reply->part(api, request->exchange, content))
         return true;
-    pending_of(request->exchange)->what = PENDING_NOTHING;
+    pending_end(request->exchange);
     answer_slow(api, request);
     job_request_drop(api, request);
     return false;
@@ -378,7 +382,7 @@ static void requested_job_send_piece(struct api *api, const struct requested_job
 
 void job_request_hear(struct http_exchange *exchange)
 {
-    struct job_request *request = pending_of(exchange)->job_request;
+    struct job_request *request = pending_of(exchange)->state;
     struct api *api = request->api;
 
     if (!request->is_awaited || exchange->kept_body.len == 0)
@@ -448,7 +452,7 @@ static void job_request_answer(struct api *api, struct job_request *request, enu
 
 static void job_request_end(struct api *api, struct job_request *request, enum job_end end)
 {
-    pending_of(request->exchange)->what = PENDING_NOTHING;
+    pending_end(request->exchange);
     if (request->is_for_all && request->answers > 0)
         request->reply->answered(api, request->exchange, request->answers);
     else if (end == JOB_ANSWERED || end == JOB_REFUSED || end == JOB_FAILED)
@@ -524,12 +528,13 @@ bool job_requests_are_read(const struct api *api)
 void job_request_let_go(struct api *api, const struct http_exchange *exchange)
 {
     const struct pending *pending = (const struct pending *)(const void *)exchange->room;
+    const struct job_request *request = pending->state;
     const struct requested_job *job;
     uint64_t secret;
 
-    if (pending->what != PENDING_JOB || pending->job_request->reply->left == NULL)
+    if (pending->cancel != job_request_cancel || request->reply->left == NULL)
         return;
-    LIST_FOREACH(job, &pending->job_request->jobs, beside)
+    LIST_FOREACH(job, &request->jobs, beside)
     {
         key_random(&secret, sizeof secret);
         jobs_let_client_go(api->work->jobs, api->http.now_ms, job->number, secret | 1);
@@ -551,9 +556,4 @@ void job_requests_on_left(struct api *api, const struct job_action *act)
     requested_job_free(api, job);
     if (LIST_EMPTY(&request->jobs))
         job_request_leave(api, request);
-}
-
-void job_request_cancel(struct api *api, struct http_exchange *exchange)
-{
-    job_request_drop(api, pending_of(exchange)->job_request);
 }

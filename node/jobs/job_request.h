@@ -92,8 +92,6 @@ void job_request_let_go(struct api *, const struct http_exchange *);
 /* Callback for http_answer_switch: forwards the client's bytes to the worker once the worker asks
  * for more. */
 void job_request_hear(struct http_exchange *);
-/* Cancels the jobs of this exchange, whose client has disconnected. */
-void job_request_cancel(struct api *, struct http_exchange *);
 
 /* Starts a job for each peer that job_peers_find has found. */
 void job_request_found(struct api *, struct job_search_slot *, const struct job_peer_queries *);

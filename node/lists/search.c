@@ -186,12 +186,12 @@ static void search_finish(struct api *api, struct search *search, struct span as
 
 /* --- Searches that take several steps --- */
 
+static pending_function search_step, search_cancel;
+
 static void search_enqueue(struct api *api, struct search *search)
 {
-    struct pending *pending = pending_of(search->exchange);
-
-    pending->what = PENDING_SEARCH;
-    pending->search = search;
+    pending_begin(search->exchange, search_cancel, search);
+    pending_of(search->exchange)->step = search_step;
     TAILQ_INSERT_TAIL(&api->searches->all, search, all);
     api->searches->count++;
     http_exchange_defer(search->exchange);
@@ -212,7 +212,7 @@ static void search_take_out(struct api *api, struct search *search)
     TAILQ_REMOVE(&api->searches->all, search, all);
     api->searches->count--;
     api->http.bodies.bytes -= search->text.len;
-    pending_of(search->exchange)->what = PENDING_NOTHING;
+    pending_end(search->exchange);
 }
 
 /* Copies a search from the stack to the heap, so that it can continue in later steps. */
@@ -270,9 +270,9 @@ static void search_go_on(struct api *api, struct search *search, struct span ask
     mem_free(search);
 }
 
-void search_step(struct api *api, struct http_exchange *exchange)
+static void search_step(struct api *api, struct http_exchange *exchange)
 {
-    struct search *search = pending_of(exchange)->search;
+    struct search *search = pending_of(exchange)->state;
     struct span asked = span_of(search->asked, search->asked_len);
 
     search_take_out(api, search);
@@ -286,11 +286,11 @@ void search_step(struct api *api, struct http_exchange *exchange)
     mem_free(search);
 }
 
-void search_drop(struct api *api, struct http_exchange *exchange)
+static void search_cancel(struct api *api, struct http_exchange *exchange)
 {
-    struct search *search = pending_of(exchange)->search;
+    struct search *search = pending_of(exchange)->state;
 
-    assert(pending_of(exchange)->what == PENDING_SEARCH && search->exchange == exchange);
+    assert(search->exchange == exchange);
     search_take_out(api, search);
     search_clear(search);
     mem_free(search);
@@ -301,7 +301,7 @@ void search_refuse_all(struct api *api, unsigned status, const char *text)
     while (api->searches->count > 0) {
         struct http_exchange *exchange = TAILQ_FIRST(&api->searches->all)->exchange;
 
-        search_drop(api, exchange);
+        search_cancel(api, exchange);
         api_error(api, exchange, status, text);
     }
 }

@@ -42,10 +42,6 @@ void search_free(struct api *);
  * response. */
 void search_begin(struct api *, struct http_exchange *, struct span asked,
                   const struct cached_answer *made);
-/* Runs the next step of the search that this HTTP request is waiting for. */
-void search_step(struct api *, struct http_exchange *);
-/* Cancels the request's search without sending an answer. */
-void search_drop(struct api *, struct http_exchange *);
 /* Cancels all searches, and answers them with this error. */
 void search_refuse_all(struct api *, unsigned status, const char *text);
 

@@ -85,9 +85,15 @@ static void call_cancel(struct api *api, const struct api_call *request, struct 
         mcp_return(found, span_of_text("The call was cancelled."), true);
         return;
     }
-    pending_of(exchange)->what = PENDING_NOTHING;
+    pending_end(exchange);
     mcp_call_free(found);
     http_answer_finish(exchange, true); /* MCP wants no response to a cancelled request */
+}
+
+static void call_on_disconnect(struct api *api, struct http_exchange *exchange)
+{
+    (void)api;
+    mcp_call_free(pending_of(exchange)->state);
 }
 
 static struct mcp_call *call_begin(struct api *api, const struct api_call *request,
@@ -108,8 +114,7 @@ static struct mcp_call *call_begin(struct api *api, const struct api_call *reque
     buffer_add_span(&call->progress_token, message->progress_token);
     agent->call_count++;
     TAILQ_INSERT_TAIL(&api->mcp->calls, call, next);
-    pending_of(request->exchange)->what = PENDING_MCP;
-    pending_of(request->exchange)->mcp_call = call;
+    pending_begin(request->exchange, call_on_disconnect, call);
     return call;
 }
 

@@ -20,11 +20,6 @@ void mcp_call_free(struct mcp_call *call)
     mem_free(call);
 }
 
-void mcp_call_gone(struct http_exchange *exchange)
-{
-    mcp_call_free(pending_of(exchange)->mcp_call);
-}
-
 /* Sends the JSON in the scratch buffer as an event of the response stream. Returns false if there
  * is no room, because the client reads too slowly. */
 static bool send_event(struct mcp_call *call)

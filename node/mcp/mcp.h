@@ -17,9 +17,6 @@ void mcp_free(struct api *);
 void mcp_turn(struct api *);
 /* Call this twice a second. Detects timeouts, and sends keep-alives on open response streams. */
 void mcp_on_time(struct api *);
-/* Cancels a call and its job. Call this if the client disconnects while its exchange is waiting for
- * an MCP tool (PENDING_MCP). */
-void mcp_call_gone(struct http_exchange *);
 
 void mcp_call_free(struct mcp_call *);
 /* Sends a progress notification if the client wants them. */

@@ -104,13 +104,21 @@ static void on_result(struct api *api, struct message_sender *sender,
     struct http_exchange *exchange = ((struct sending_request *)(void *)sender)->exchange;
 
     mem_free(sender);
-    pending_of(exchange)->what = PENDING_NOTHING;
+    pending_end(exchange);
     if (result->refusal != NULL)
         api_reply(api, exchange, result->refusal);
     else if (result->message == NULL)
         api_error(api, exchange, result->status, result->error);
     else
         answer_state(api, exchange, result->status, result->message, result->state);
+}
+
+/* The message is still delivered. */
+static void sending_request_cancel(struct api *api, struct http_exchange *exchange)
+{
+    (void)api;
+    message_sender_leave(pending_of(exchange)->state);
+    mem_free(pending_of(exchange)->state);
 }
 
 void message_send(struct api *api, struct http_exchange *exchange, const struct caller *caller,
@@ -125,18 +133,11 @@ void message_send(struct api *api, struct http_exchange *exchange, const struct 
     struct sending_request *request = mem_alloc(sizeof *request);
     request->sender.done = on_result;
     request->exchange = exchange;
-    pending->what = PENDING_MESSAGE;
-    pending->message_sender = &request->sender;
+    pending_begin(exchange, sending_request_cancel, &request->sender);
     pending->route = ROUTE_V1_SEND;
     pending->peer_id_bytes = message->to.len <= PEER_ID_MAX_BYTES ? message->to.len : 0;
     memcpy(pending->peer_id, message->to.data, pending->peer_id_bytes);
     (void)message_submit(api, &request->sender, caller, message);
-}
-
-void message_sender_gone(struct http_exchange *exchange)
-{
-    message_sender_leave(pending_of(exchange)->message_sender);
-    mem_free(pending_of(exchange)->message_sender);
 }
 
 static bool path_has_peer(struct api *api, const struct api_call *call)
@@ -246,11 +247,20 @@ static void on_messages(struct api *api, struct mailbox_reader *reader, enum gos
 {
     struct mailbox_request *request = (struct mailbox_request *)(void *)reader;
 
-    pending_of(request->exchange)->what = PENDING_NOTHING;
+    pending_end(request->exchange);
     if (result == RESULT_OK)
         answer_mailbox(api, request);
     else
         api_reply(api, request->exchange, &(struct gossip_reply){.result = result});
+    mem_free(request);
+}
+
+static void mailbox_request_cancel(struct api *api, struct http_exchange *exchange)
+{
+    struct mailbox_request *request = pending_of(exchange)->state;
+
+    (void)api;
+    mailbox_leave(&request->reader);
     mem_free(request);
 }
 
@@ -266,12 +276,6 @@ static void answer_recent(struct api *api, const struct api_call *call, size_t l
     writer_array_close(&json);
     api_json_end(&json);
     api_answer_scratch(api, call->exchange, (struct api_answer){.status = 200});
-}
-
-void mailbox_request_gone(struct http_exchange *exchange)
-{
-    mailbox_leave(&pending_of(exchange)->mailbox->reader);
-    mem_free(pending_of(exchange)->mailbox);
 }
 
 static bool read_boolean(struct span value, bool *flag)
@@ -371,8 +375,7 @@ void api_v1_read_messages(struct api *api, const struct api_call *call)
     request->terms = terms;
     request->peer_id_len = call->id.len;
     memcpy(request->peer_id, call->id.data, call->id.len);
-    pending_of(call->exchange)->what = PENDING_MAILBOX;
-    pending_of(call->exchange)->mailbox = request;
+    pending_begin(call->exchange, mailbox_request_cancel, request);
     /* A client that closes only its sending side still expects the messages that it consumes. */
     call->exchange->ends_with_client = terms.is_peek && terms.wait_s > 1;
     mailbox_wait(api, call->id, &request->reader, api->http.now_ms + terms.wait_s * 1000);

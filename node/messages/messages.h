@@ -88,9 +88,6 @@ void message_send(struct api *, struct http_exchange *, const struct caller *,
  * not connected. `data` is JSON. */
 void message_send_now(struct api *, struct http_exchange *, const struct caller *, struct span from,
                       struct span to, struct span data);
-/* Call this if the client disconnects while its exchange is waiting for the outcome of a message
- * (PENDING_MESSAGE). The message will still be delivered. */
-void message_sender_gone(struct http_exchange *);
 
 /* Deletes a queued message, here and on the other nodes that are known to have a copy. Returns
  * false if it is not queued any more. */
@@ -126,9 +123,6 @@ void mailbox_leave(struct mailbox_reader *);
 /* Returns the message after `last` in the peer's mailbox, or the oldest one if `last` is NULL.
  * Returns NULL at the end. Skips messages that a connection has got. */
 struct message *mailbox_next(const struct api *, struct span peer_id, const struct message *last);
-/* Call this if the client disconnects while its exchange is waiting for messages to a peer
- * (PENDING_MAILBOX). */
-void mailbox_request_gone(struct http_exchange *);
 /* Acknowledges messages, like mailbox_note_had, once the exchange's response has reached the client
  * (http_receipt.h). If it does not, they stay in the mailbox. Call this before answering. */
 void mailbox_read_with(struct api *, struct http_exchange *, struct span peer_id, struct span ids);
