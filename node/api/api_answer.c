@@ -191,13 +191,9 @@ bool api_can_list(struct api *api, struct http_exchange *exchange)
 
 bool api_may_stream(struct api *api, struct http_exchange *exchange)
 {
+    assert(api->http.thread == HTTP_FIRST_THREAD);
     if (api->http.is_stopping) {
         api_error(api, exchange, 503, "this node is stopping; try another");
-        return false;
-    }
-    /* The first thread handles all streams, so that only one thread has to store recent changes. */
-    if (api->http.thread != HTTP_FIRST_THREAD) {
-        http_exchange_move(exchange);
         return false;
     }
     if (api->http.stream_count < STREAM_SHARE(api->options.connections_max))

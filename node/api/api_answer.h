@@ -59,7 +59,6 @@ bool api_is_ready(struct api *, struct http_exchange *);
 /* Like api_is_ready, but for lists of peers. After a restart, lists are available even before the
  * first sync, because the node has saved the peers. */
 bool api_can_list(struct api *, struct http_exchange *);
-/* Returns true if this request may be answered with a stream or another long-lived connection. If
- * it returns false, it has answered the request, or moved it to the first thread, which handles all
- * streams. */
+/* Returns true if this request may be answered with a stream or another long-lived connection.
+ * Otherwise answers with 503. Only for routes that run on the first thread (ON_FIRST). */
 bool api_may_stream(struct api *, struct http_exchange *);

@@ -380,6 +380,17 @@ static void route_keep(struct api *api, const struct api_call *call)
                                     call->request->query.len + call->request->body.len);
 }
 
+/* Moves the connection to the first thread if the route needs that, and returns true if so. That
+ * thread then receives the request again. */
+static bool move_to_first_thread(const struct api *api, const struct route *route,
+                                 struct http_exchange *exchange)
+{
+    if (!(route->is & ON_FIRST) || api->http.thread == HTTP_FIRST_THREAD)
+        return false;
+    http_exchange_move(exchange);
+    return true;
+}
+
 static void route_call(struct api *api, const struct route *route, struct http_request *request,
                        struct http_exchange *exchange, struct span id)
 {
@@ -401,6 +412,8 @@ static void route_call(struct api *api, const struct route *route, struct http_r
              caller_is_fine(api, route, &call) && query_is_fine(api, route, &call) &&
              body_is_fine(api, route, request, exchange) && budget_is_fine(api, route, &call)) {
         usage_count(api, &call);
+        if (move_to_first_thread(api, route, exchange))
+            return;
         route->answer(api, &call);
         route_keep(api, &call);
     }

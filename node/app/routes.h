@@ -31,20 +31,23 @@ enum {
     IS_SIGNALLING = 32,   /* disabled by --signalling off */
     TAKES_MESSAGES = 64,  /* accepts bodies of up to HTTP_MESSAGE_MAX_BYTES */
     TAKES_ANYTHING = 128, /* accepts any Content-Type, not only JSON */
-    TAKES_JOBS = READS_QUERY | TAKES_MESSAGES | TAKES_ANYTHING,
-    WANTS_JSON = 256, /* expects JSON, which the route reads with api_json_body */
+    /* Only the first HTTP thread can answer, because it has the streams, jobs, messages and
+     * history. The router moves the connection there. */
+    ON_FIRST = 256,
+    TAKES_JOBS = READS_QUERY | TAKES_MESSAGES | TAKES_ANYTHING | ON_FIRST,
+    WANTS_JSON = 512, /* expects JSON, which the route reads with api_json_body */
     /* Accepts any method, and any path that begins with the route's. Forwards such requests to a
      * worker. */
-    PASSES_ON = 512,
-    WANTS_RPC = 1024, /* expects a JSON-RPC message, read with rpc_body_of */
+    PASSES_ON = 1024,
+    WANTS_RPC = 2048, /* expects a JSON-RPC message, read with rpc_body_of */
     TAKES_REQUESTS = PASSES_ON | TAKES_JOBS,
     TAKES_LETTERS = TAKES_JOBS | WANTS_JSON,
     /* Without --key-file, no access tokens exist, so programs and web pages on this machine may use
      * this route without one. */
-    OPEN_ON_HOST = 2048,
+    OPEN_ON_HOST = 4096,
     /* This bit and all higher bits contain the right that the client needs (caller.h). Rights that
      * depend on the peer are checked by the route's function. */
-    NEEDS = 4096,
+    NEEDS = 8192,
     NEEDS_READ = NEEDS * RIGHT_READ,
     NEEDS_REGISTER = NEEDS * RIGHT_REGISTER,
     NEEDS_SEND = NEEDS * RIGHT_SEND,
@@ -70,30 +73,31 @@ enum {
     X(CAN_POST | TAKES_JOBS | NEEDS_SEND_SOME, "/v1/ask", api_v1_ask)                              \
     X(CAN_POST | TAKES_JOBS | NEEDS_SEND_SOME, "/v1/peers/{id}/ask", api_v1_ask_peer)              \
     X(CAN_POST | TAKES_LETTERS | NEEDS_SEND_SOME, "/v1/peers/{id}/messages", api_v1_write_message) \
-    X(CAN_GET | READS_QUERY | NEEDS_REGISTER, "/v1/peers/{id}/messages", api_v1_read_messages)     \
-    X(CAN_POST | NEEDS_REGISTER, "/v1/peers/{id}/messages/ack", api_v1_acknowledge)                \
-    X(CAN_GET | NEEDS_SEND_SOME, "/v1/messages/{id}", api_v1_message)                              \
-    X(CAN_DELETE | NEEDS_ADMIN, "/v1/messages/{id}", api_v1_delete_message)                        \
-    X(CAN_DELETE | NEEDS_ADMIN, "/v1/peers/{id}/messages", api_v1_delete_messages)                 \
+    X(CAN_GET | ON_FIRST | READS_QUERY | NEEDS_REGISTER, "/v1/peers/{id}/messages",                \
+      api_v1_read_messages)                                                                        \
+    X(CAN_POST | ON_FIRST | NEEDS_REGISTER, "/v1/peers/{id}/messages/ack", api_v1_acknowledge)     \
+    X(CAN_GET | ON_FIRST | NEEDS_SEND_SOME, "/v1/messages/{id}", api_v1_message)                   \
+    X(CAN_DELETE | ON_FIRST | NEEDS_ADMIN, "/v1/messages/{id}", api_v1_delete_message)             \
+    X(CAN_DELETE | ON_FIRST | NEEDS_ADMIN, "/v1/peers/{id}/messages", api_v1_delete_messages)      \
     X(CAN_GET | NEEDS_READ, "/v1/archetypes", api_v1_archetypes)                                   \
-    X(CAN_GET | READS_QUERY | NEEDS_READ, "/v1/watch", api_v1_watch)                               \
+    X(CAN_GET | ON_FIRST | READS_QUERY | NEEDS_READ, "/v1/watch", api_v1_watch)                    \
     X(CAN_GET | NEEDS_READ, "/v1/ice", api_v1_ice)                                                 \
     X(CAN_GET | READS_QUERY | NEEDS_READ, "/v1/prometheus", api_targets)                           \
     X(CAN_GET | NEEDS_READ, "/v1/traefik/{archetypes}", api_traefik)                               \
-    X(CAN_GET, "/v1/connect", api_v1_connect)                                                      \
-    X(CAN_GET | NEEDS_READ, "/v1/groups/{name}", api_v1_listen)                                    \
+    X(CAN_GET | ON_FIRST, "/v1/connect", api_v1_connect)                                           \
+    X(CAN_GET | ON_FIRST | NEEDS_READ, "/v1/groups/{name}", api_v1_listen)                         \
     X(CAN_POST | TAKES_MESSAGES | WANTS_JSON | NEEDS_SEND, "/v1/groups/{name}", api_v1_publish)    \
-    X(CAN_POST | TAKES_MESSAGES | WANTS_RPC | NEEDS_READ, "/mcp", api_mcp)                         \
-    X(CAN_POST | TAKES_MESSAGES | WANTS_RPC | NEEDS_READ, "/mcp/{name}", api_mcp)                  \
+    X(CAN_POST | ON_FIRST | TAKES_MESSAGES | WANTS_RPC | NEEDS_READ, "/mcp", api_mcp)              \
+    X(CAN_POST | ON_FIRST | TAKES_MESSAGES | WANTS_RPC | NEEDS_READ, "/mcp/{name}", api_mcp)       \
     X(CAN_GET | NEEDS_READ, "/v1/peers/{id}/card", api_v1_card)                                    \
-    X(CAN_GET | NEEDS_READ, "/.well-known/ard.json", api_ard_catalogue)                            \
-    X(CAN_GET | NEEDS_READ, "/.well-known/ai-catalog.json", api_ard_catalogue)                     \
-    X(CAN_POST | NEEDS_READ, "/search", api_ard_search)                                            \
-    X(CAN_GET | IS_SIGNALLING, "/peerjs", api_peerjs)                                              \
+    X(CAN_GET | ON_FIRST | NEEDS_READ, "/.well-known/ard.json", api_ard_catalogue)                 \
+    X(CAN_GET | ON_FIRST | NEEDS_READ, "/.well-known/ai-catalog.json", api_ard_catalogue)          \
+    X(CAN_POST | ON_FIRST | NEEDS_READ, "/search", api_ard_search)                                 \
+    X(CAN_GET | ON_FIRST | IS_SIGNALLING, "/peerjs", api_peerjs)                                   \
     X(CAN_GET | IS_SIGNALLING, "/peerjs/id", api_peerjs_id)                                        \
     X(CAN_GET | IS_SIGNALLING | NEEDS_READ, "/peerjs/peers", api_peerjs_peers)                     \
-    X(CAN_GET | IS_SIGNALLING, "/y-webrtc", api_y_webrtc)                                          \
-    X(CAN_GET | IS_SIGNALLING, "/tracker", api_tracker)                                            \
+    X(CAN_GET | ON_FIRST | IS_SIGNALLING, "/y-webrtc", api_y_webrtc)                               \
+    X(CAN_GET | ON_FIRST | IS_SIGNALLING, "/tracker", api_tracker)                                 \
     X(CAN_GET | NEEDS_READ, "/v1/members", api_v1_members)                                         \
     X(CAN_DELETE | NEEDS_ADMIN, "/v1/members/{name}", api_v1_forget)                               \
     X(CAN_GET | NEEDS_ADMIN, "/v1/tokens", api_v1_tokens)                                          \
@@ -104,10 +108,10 @@ enum {
     X(CAN_GET, "/install", api_install)                                                            \
     X(CAN_GET, "/install/programs", api_install_programs)                                          \
     X(CAN_GET | NEEDS_READ, "/v1/status", api_v1_status)                                           \
-    X(CAN_GET | READS_QUERY | NEEDS_READ, "/v1/history", api_v1_history)                           \
-    X(CAN_GET | NEEDS_READ, "/v1/events", api_v1_events)                                           \
-    X(CAN_GET | OPEN_ON_HOST | NEEDS_ADMIN, "/v1/usage", api_v1_usage)                             \
-    X(CAN_GET | READS_QUERY | OPEN_ON_HOST | NEEDS_ADMIN, "/v1/jobs", api_v1_jobs)                 \
+    X(CAN_GET | ON_FIRST | READS_QUERY | NEEDS_READ, "/v1/history", api_v1_history)                \
+    X(CAN_GET | ON_FIRST | NEEDS_READ, "/v1/events", api_v1_events)                                \
+    X(CAN_GET | ON_FIRST | OPEN_ON_HOST | NEEDS_ADMIN, "/v1/usage", api_v1_usage)                  \
+    X(CAN_GET | ON_FIRST | READS_QUERY | OPEN_ON_HOST | NEEDS_ADMIN, "/v1/jobs", api_v1_jobs)      \
     X(CAN_GET | NEEDS_READ, "/v1/why/{peer or node}", api_v1_why)                                  \
     X(CAN_GET | TAKES_REQUESTS | NEEDS_SEND_SOME, "/at/{archetype}/{path}", api_at)                \
     X(CAN_GET | TAKES_REQUESTS | NEEDS_SEND_SOME, "/to/{id}/{path}", api_to)                       \

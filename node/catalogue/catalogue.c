@@ -255,10 +255,7 @@ static void catalogue_search_step(struct api *api, struct http_exchange *exchang
 void catalogue_search_begin(struct api *api, const struct api_call *call,
                             const struct catalogue_query *query)
 {
-    if (api->http.thread != HTTP_FIRST_THREAD)
-        http_exchange_move(call->exchange);
-    else
-        catalogue_search_step(api, catalogue_search_new(api, call, query)->exchange);
+    catalogue_search_step(api, catalogue_search_new(api, call, query)->exchange);
 }
 
 void catalogue_refuse_all(struct api *api, unsigned status, const char *text)

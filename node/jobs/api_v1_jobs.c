@@ -81,10 +81,6 @@ void api_v1_jobs(struct api *api, const struct api_call *call)
     struct json_writer json;
     struct terms terms;
 
-    if (api->http.thread != HTTP_FIRST_THREAD) { /* only that thread has the jobs */
-        http_exchange_move(call->exchange);
-        return;
-    }
     const char *error = terms_read(call->request->query, api->query.text, &terms);
     if (error != NULL) {
         api_error(api, call->exchange, 400, error);

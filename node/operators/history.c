@@ -295,10 +295,6 @@ void api_v1_history(struct api *api, const struct api_call *call)
     const char *error = seconds_read(call->request->query, api->query.text, &seconds);
     struct json_writer json;
 
-    if (api->http.thread != HTTP_FIRST_THREAD) {
-        http_exchange_move(call->exchange);
-        return;
-    }
     if (error != NULL) {
         api_error(api, call->exchange, 400, error);
         return;

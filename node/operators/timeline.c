@@ -226,10 +226,6 @@ void api_v1_events(struct api *api, const struct api_call *call)
 {
     struct json_writer json;
 
-    if (api->http.thread != HTTP_FIRST_THREAD) {
-        http_exchange_move(call->exchange);
-        return;
-    }
     nodes_save(api, false);
     api_json_begin(api, &json);
     writer_put_array(&json, "nodes");

@@ -142,10 +142,6 @@ void api_v1_usage(struct api *api, const struct api_call *call)
 {
     struct json_writer json;
 
-    if (api->http.thread != HTTP_FIRST_THREAD) { /* only that thread has the jobs and messages */
-        http_exchange_move(call->exchange);
-        return;
-    }
     api_json_begin(api, &json);
     put_clients(&json, api->http.wall_us / 1000);
     writer_key(&json, "jobs");

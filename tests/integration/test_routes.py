@@ -14,7 +14,7 @@ sys.path.append(str(ROOT / "tests" / "promises"))
 from cluster import answers  # noqa: E402  (needs the path above)
 
 API = yaml.safe_load((ROOT / "docs" / "openapi.yaml").read_text(encoding="utf-8"))
-LINE = re.compile(r'^    X\(CAN_(\w+)(.*), "(.*)", \w+\)', re.M)
+LINE = re.compile(r'^    X\(CAN_(\w+)([^"]*)"(.*)",[\s\\]+\w+\)', re.M)
 # Finds the method and the path in the keys that answers() returns.
 ASKED = re.compile(r"(?:[a-z]+ )?([A-Z]+) (?:/dev|/staging|/prod)?([^ ?,]+)")
 # Pages that node/app/pages.c serves, although they are not in the table of routes.

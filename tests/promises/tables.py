@@ -11,7 +11,7 @@ from shape import Offer
 
 Tables = Dict[str, List[str]]
 
-ROUTE = re.compile(r'^    X\(CAN_(\w+).*, "(.*)", \w+\)', re.M)
+ROUTE = re.compile(r'^    X\(CAN_(\w+)[^"]*"(.*)",[\s\\]+\w+\)', re.M)
 # A line of the table in connect_types.c: the type of a request, and of its response, if any.
 REQUEST = re.compile(r'^    \{"([\w-]+)", \w+, (?:"([\w-]+)"|NULL), \w+\},', re.M)
 TYPE_WRITTEN = re.compile(r'writer_put_string\(&json, "type",([^;]*);|\\"type\\":\\("\w+)\\"')
