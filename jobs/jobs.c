@@ -59,7 +59,7 @@ static void jobs_hear(struct jobs *jobs, uint64_t from, struct span bytes)
     case NOTE_HERE:
     case NOTE_HELD:
     case NOTE_LOST: asked_hear(jobs, from, &note); return;
-    case NOTE_KINDS: return;
+    default: return; /* note_read accepts no other kind */
     }
 }
 

@@ -73,7 +73,7 @@ struct letter *note_write(const struct note *note)
 
 bool note_read(struct span bytes, struct note *note)
 {
-    if (bytes.len < HEAD_BYTES || bytes.data[0] == 0 || bytes.data[0] >= NOTE_KINDS)
+    if (bytes.len < HEAD_BYTES || bytes.data[0] == 0 || bytes.data[0] >= NOTE_JOB_KINDS)
         return false;
     size_t query_len = (size_t)number_get(bytes.data + 14, 2);
     if (query_len > bytes.len - HEAD_BYTES)

@@ -15,6 +15,7 @@
 struct job_ticket;
 struct letter;
 
+/* The first byte of every note between nodes. on_note in node/app/api.c dispatches by it. */
 enum note_kind {
     /* Sent by the job's owner (the node to which the client is connected): */
     /* Offers a job. query: selects workers; flag: enum offer_flag; number: hash that identifies the
@@ -47,7 +48,20 @@ enum note_kind {
     NOTE_HOLD,  /* hold back the answer while the client moves; text: a secret to recognise it */
     NOTE_HELD,  /* replies to NOTE_HOLD: this node holds back the rest of the answer */
     NOTE_OWNS,  /* the client has moved to this node, which now owns the job; text: job_ticket */
-    NOTE_KINDS
+    NOTE_JOB_KINDS,
+
+    /* These kinds are not about jobs. The modules that handle them define what follows. */
+    NOTE_INQUIRY = 248, /* asks what became of some messages (message_note.h) */
+    NOTE_REPORT = 249,  /* says what became of them */
+    NOTE_CHANNEL = 250, /* controls a TCP channel (channels_impl.h) */
+    /* For nodes of protocol version 5. The id of one message follows. */
+    NOTE_WAS_READ = 251,
+    NOTE_IS_READ = 252,
+    /* About a peer's connections. The peer's ID follows. The node that holds its lease sends the
+     * first two, and receives the third. */
+    NOTE_HOME_ENDS = 253, /* take the lease: the sender has no connection, or only an older one */
+    NOTE_HOME_HAS = 254,  /* the sender also has a connection for the peer */
+    NOTE_HOME_KEPT = 255, /* the sender has a connection for the peer */
 };
 
 enum offer_flag {

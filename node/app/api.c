@@ -5,6 +5,7 @@
 #include <assert.h>
 #include <string.h>
 
+#include "jobs/note.h"
 #include "node/api/api_answer.h"
 #include "node/api/api_command.h"
 #include "node/app/large_letters.h"
@@ -212,6 +213,28 @@ static bool has_lost_node(const struct api *api, const struct gossip_event *even
            (member != NULL && member->state < MEMBER_DEAD && member->epoch < event->member.epoch);
 }
 
+/* Passes a note from another node to its module. All of them run on the first thread. */
+static void on_note(struct api *api, uint64_t node, const struct letter *note)
+{
+    if (note == NULL) { /* notes to or from that node may have been lost */
+        channels_renew(api, node);
+        work_lose_node(api, node);
+        return;
+    }
+    struct span text = letter_text(note);
+    switch (text.len > 0 ? text.data[0] : 0) {
+    case NOTE_INQUIRY:
+    case NOTE_REPORT:
+    case NOTE_WAS_READ:
+    case NOTE_IS_READ: messages_on_note(api, node, text); break;
+    case NOTE_CHANNEL: channels_on_note(api, node, text); break;
+    case NOTE_HOME_ENDS:
+    case NOTE_HOME_HAS:
+    case NOTE_HOME_KEPT: connect_on_note(api, node, text); break;
+    default: work_hear(api, node, text); /* ignores unknown kinds */
+    }
+}
+
 void api_on_event(struct api *api, const struct gossip_event *event)
 {
     struct gossip_event down;
@@ -248,12 +271,8 @@ void api_on_event(struct api *api, const struct gossip_event *event)
         messages_on_update(api, event, record);
         catalogue_on_update(api, event);
     }
-    if (event->kind == GOSSIP_EVENT_NOTE) {
-        connect_on_note(api, event);
-        messages_on_note(api, event);
-        channels_on_note(api, event);
-        work_on_note(api, event);
-    }
+    if (event->kind == GOSSIP_EVENT_NOTE && api->http.thread == HTTP_FIRST_THREAD)
+        on_note(api, event->note.node, event->note.letter);
     if (event->kind == GOSSIP_EVENT_LETTER && !connect_on_letter(api, event))
         messages_on_letter(api, event);
     if (event->kind == GOSSIP_EVENT_PUBLISHED)

@@ -8,6 +8,7 @@
 #include "crypto/number.h"
 #include "gossip/base/mem.h"
 #include "gossip/core/letter.h"
+#include "jobs/note.h"
 #include "node/api/api.h"
 #include "node/channels/channels_impl.h"
 #include "node/channels/limits.h"
@@ -127,7 +128,7 @@ void channels_free(struct api *api)
 void core_head_write(uint8_t out[CORE_HEAD_BYTES], enum core_kind kind, uint64_t channel,
                      uint64_t note)
 {
-    out[0] = CORE_FIRST_BYTE;
+    out[0] = NOTE_CHANNEL;
     out[1] = (uint8_t)kind;
     number_to_bytes(channel, out + 2);
     number_to_bytes(note, out + 2 + NUMBER_BYTES);
@@ -138,9 +139,11 @@ enum channels_result channels_send(struct api *api, const struct gossip_note *no
     return api->channels->loop == NULL ? CHANNELS_NONE : outgoing_send(api->channels, note);
 }
 
-static void on_core_note(struct channels *all, uint64_t node, struct span text)
+void channels_on_note(struct api *api, uint64_t node, struct span text)
 {
-    if (text.len < CORE_HEAD_BYTES || text.data[0] != CORE_FIRST_BYTE)
+    struct channels *all = api->channels;
+
+    if (all->loop == NULL || text.len < CORE_HEAD_BYTES)
         return;
     uint64_t channel = number_from_bytes(text.data + 2);
     if (text.data[1] == CORE_MARK)
@@ -150,16 +153,10 @@ static void on_core_note(struct channels *all, uint64_t node, struct span text)
                           span_of(text.data + CORE_HEAD_BYTES, text.len - CORE_HEAD_BYTES));
 }
 
-void channels_on_note(struct api *api, const struct gossip_event *event)
+void channels_renew(struct api *api, uint64_t node)
 {
-    struct channels *all = api->channels;
-
-    if (all->loop == NULL)
-        return;
-    if (event->note.letter == NULL)
-        outgoing_renew(all, event->note.node);
-    else
-        on_core_note(all, event->note.node, letter_text(event->note.letter));
+    if (api->channels->loop != NULL)
+        outgoing_renew(api->channels, node);
 }
 
 void channels_lose_node(struct api *api, uint64_t node)

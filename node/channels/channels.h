@@ -52,8 +52,10 @@ enum channels_result {
 /* Sends a note if there is a channel to its node. Otherwise may open one, for later notes. */
 enum channels_result channels_send(struct api *, const struct gossip_note *);
 
-/* Handles GOSSIP_EVENT_NOTE. */
-void channels_on_note(struct api *, const struct gossip_event *);
+/* Handles a NOTE_CHANNEL. */
+void channels_on_note(struct api *, uint64_t node, struct span text);
+/* Call this when notes to a node may have been lost in the gossip core. */
+void channels_renew(struct api *, uint64_t node);
 /* Call this when a node's process seems to have ended. Drops all notes to it. */
 void channels_lose_node(struct api *, uint64_t node);
 /* Passes on the notes that have arrived. Call this in each loop iteration. Returns true if there

@@ -36,14 +36,12 @@ struct channels {
 
 #define HELLO_BYTES 24 /* tags of the receiver and of the sender, and the channel's number */
 
-/* The notes that channels send through the gossip core begin with this. Notes about jobs and
- * messages begin with other bytes. */
-#define CORE_FIRST_BYTE 250
+/* The second byte of a NOTE_CHANNEL, which channels send through the gossip core. */
 enum core_kind {
     CORE_MARK = 1, /* the sender has switched to TCP: later notes arrive on the channel */
     CORE_AGAIN,    /* a note follows that may have got lost in a broken channel */
 };
-#define CORE_HEAD_BYTES 18 /* CORE_FIRST_BYTE, kind, channel number, note number */
+#define CORE_HEAD_BYTES 18 /* NOTE_CHANNEL, kind, channel number, note number */
 void core_head_write(uint8_t out[CORE_HEAD_BYTES], enum core_kind, uint64_t channel, uint64_t note);
 
 /* Starts the timer for the channels' timeouts. Call this when there is a new channel. */

@@ -177,9 +177,8 @@ void connect_check_lease(struct connect *);
 /* Handles the event that a peer has appeared, changed or ended. Tells the peer's clients if they
  * have lost its lease. If another node now holds the lease, sends a heartbeat there. */
 void connect_on_update(struct api *, const struct gossip_event *);
-/* Handles GOSSIP_EVENT_NOTE, which other nodes use to report whether they have a connection for a
- * peer. */
-void connect_on_note(struct api *, const struct gossip_event *);
+/* Handles the notes in which other nodes report whether they have a connection for a peer. */
+void connect_on_note(struct api *, uint64_t node, struct span text);
 /* Reports to the peer's home node, which holds its lease, that this node has a connection for the
  * peer. */
 void connect_tell_home(struct connect *);

@@ -218,22 +218,7 @@ void connect_on_update(struct api *api, const struct gossip_event *event)
 
 /* --- Connections to other nodes --- */
 
-/* First byte of a note between nodes about a peer's connections. The rest is the peer's ID. These
- * kinds count down from 255, because those in jobs/note.h count up from 1. */
-enum home_note {
-    /* Sent by the node that holds the peer's lease. Asks the receiver to take over the lease,
-     * because the sender has no connection for the peer, or only an older one. */
-    HOME_ENDS = 253,
-    /* Sent by the node that holds the peer's lease, to say that it also has a connection for the
-     * peer. */
-    HOME_HAS = 254,
-    /* Sent to the node that holds the peer's lease, by a node that has a connection for the
-     * peer. */
-    HOME_KEPT = 255,
-};
-static_assert((int)NOTE_KINDS <= (int)HOME_ENDS, "a note has one meaning");
-
-static void home_tell(const struct connect *connect, uint64_t node, enum home_note kind)
+static void home_tell(const struct connect *connect, uint64_t node, enum note_kind kind)
 {
     struct span peer_id = connect->heartbeat.peer_id;
     uint8_t text[1 + PEER_ID_MAX_BYTES] = {(uint8_t)kind};
@@ -255,7 +240,7 @@ void connect_tell_home(struct connect *connect)
     if (connect->home == api->options.tag || node_lacks_groups(api, connect->home) ||
         connect_find(api, connect->heartbeat.peer_id) != connect)
         return;
-    home_tell(connect, connect->home, HOME_KEPT);
+    home_tell(connect, connect->home, NOTE_HOME_KEPT);
     connect->is_given = false;
     connect->ask_home_at_ms = api->http.now_ms + CONNECT_HOME_MS / 2;
     connect->take_at_ms = api->http.now_ms + CONNECT_HOME_MS;
@@ -269,7 +254,7 @@ static void ask_home_again(struct connect *connect)
 {
     uint64_t answer_by_ms = connect->conn.api->http.now_ms + CONNECT_HOME_MS / 2;
 
-    home_tell(connect, connect->home, HOME_KEPT);
+    home_tell(connect, connect->home, NOTE_HOME_KEPT);
     connect->ask_home_at_ms = 0;
     if (connect->take_at_ms < answer_by_ms)
         connect->take_at_ms = answer_by_ms;
@@ -295,7 +280,7 @@ void connect_pass_on(struct connect *connect)
     if (connect->other_node != 0 && connect->heartbeat.peer_id.len > 0 &&
         connect->home == connect->conn.api->options.tag &&
         !connect_in_use(connect->conn.api, &connect->heartbeat, connect))
-        home_tell(connect, connect->other_node, HOME_ENDS);
+        home_tell(connect, connect->other_node, NOTE_HOME_ENDS);
     connect->other_node = 0;
 }
 
@@ -308,11 +293,11 @@ static void hear_of_other(struct connect *connect, uint64_t node)
 
     if (!is_later)
         connect->other_node = node;
-    home_tell(connect, node, is_later ? HOME_ENDS : HOME_HAS);
+    home_tell(connect, node, is_later ? NOTE_HOME_ENDS : NOTE_HOME_HAS);
 }
 
 /* Handles the report of the node that holds the peer's lease on whether it has a connection for the
- * peer. If it has none, or hands the peer back (HOME_ENDS), this node takes the peer over. */
+ * peer. If it has none, or hands the peer back (NOTE_HOME_ENDS), this node takes the peer over. */
 static void hear_of_home(struct connect *connect, bool has_connection)
 {
     connect->is_given = !has_connection && connect->take_at_ms != 0;
@@ -321,21 +306,19 @@ static void hear_of_home(struct connect *connect, bool has_connection)
     http_stream_wake(&connect->conn.websocket.stream);
 }
 
-void connect_on_note(struct api *api, const struct gossip_event *event)
+void connect_on_note(struct api *api, uint64_t node, struct span text)
 {
-    const struct letter *letter = event->note.letter;
-    struct span text = letter != NULL ? letter_text(letter) : span_of("", 0);
     struct connect *connect;
 
-    if (text.len < 2 || text.data[0] < HOME_ENDS || api->connects->by_peer_id.count == 0)
+    if (text.len < 2 || api->connects->by_peer_id.count == 0)
         return;
     connect = connect_find(api, span_of(text.data + 1, text.len - 1));
     if (connect == NULL)
         return;
-    if (text.data[0] == HOME_KEPT)
-        hear_of_other(connect, event->note.node);
-    else if (event->note.node == connect->home)
-        hear_of_home(connect, text.data[0] == HOME_HAS);
+    if (text.data[0] == NOTE_HOME_KEPT)
+        hear_of_other(connect, node);
+    else if (node == connect->home)
+        hear_of_home(connect, text.data[0] == NOTE_HOME_HAS);
 }
 
 /* --- Taking the peer from its home node --- */

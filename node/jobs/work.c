@@ -264,16 +264,6 @@ void work_lose_node(struct api *api, uint64_t node)
         jobs_node_gone(api->work->jobs, api->http.now_ms, node);
 }
 
-void work_on_note(struct api *api, const struct gossip_event *event)
-{
-    if (api->http.thread != HTTP_FIRST_THREAD)
-        return;
-    if (event->note.letter != NULL)
-        work_hear(api, event->note.node, letter_text(event->note.letter));
-    else
-        work_lose_node(api, event->note.node);
-}
-
 /* --- Workers --- */
 
 void connected_worker_set(struct api *api, struct connected_worker *worker, unsigned slots)

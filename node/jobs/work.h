@@ -109,8 +109,6 @@ uint64_t connected_worker_brings(struct api *, const struct connected_worker *,
 
 /* Handles a note about a job from another node. */
 void work_hear(struct api *, uint64_t node, struct span text);
-/* Handles GOSSIP_EVENT_NOTE. */
-void work_on_note(struct api *, const struct gossip_event *);
 /* Call this when notes between this node and another may have been lost, or when the other one's
  * process has ended. Ends all jobs between them. */
 void work_lose_node(struct api *, uint64_t node);

@@ -92,16 +92,14 @@ static void on_old_note(struct api *api, uint64_t node, uint8_t kind, struct spa
         inquiry_send_old(api, node, NOTE_IS_READ, id);
 }
 
-void messages_on_note(struct api *api, const struct gossip_event *event)
+void messages_on_note(struct api *api, uint64_t node, struct span text)
 {
-    struct span text =
-        event->note.letter != NULL ? letter_text(event->note.letter) : span_of("", 0);
     struct message_note note;
 
     if (!api->messages->has_begun || text.len < 2)
         return;
     if (text.data[0] == NOTE_IS_READ || text.data[0] == NOTE_WAS_READ)
-        on_old_note(api, event->note.node, text.data[0], span_of(text.data + 1, text.len - 1));
+        on_old_note(api, node, text.data[0], span_of(text.data + 1, text.len - 1));
     else if (message_note_read(text, &note))
-        (note.kind == NOTE_INQUIRY ? on_inquiry : on_report)(api, event->note.node, &note);
+        (note.kind == NOTE_INQUIRY ? on_inquiry : on_report)(api, node, &note);
 }

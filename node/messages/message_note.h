@@ -3,14 +3,8 @@
  * messages to one receiver (PROTOCOL.md, section 9.8) */
 #pragma once
 
+#include "jobs/note.h"
 #include "node/messages/bytes.h"
-
-/* First bytes of notes. For those of other modules, see connect_home.c, channels_impl.h and
- * jobs/note.h. The last two are for nodes of protocol version 5, and are followed by one id. */
-#define NOTE_INQUIRY  248
-#define NOTE_REPORT   249
-#define NOTE_WAS_READ 251
-#define NOTE_IS_READ  252
 
 enum {
     INQUIRY_OPENS = 1, /* the receiver has just opened a mailbox on the asking node */

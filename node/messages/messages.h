@@ -150,8 +150,8 @@ void mailbox_detach(struct api *, struct span peer_id);
 void messages_on_letter(struct api *, const struct gossip_event *);
 /* Handles events about peers that have appeared, changed or disappeared. */
 void messages_on_update(struct api *, const struct gossip_event *, const struct record *);
-/* Handles GOSSIP_EVENT_NOTE, with which other nodes ask and report what became of messages. */
-void messages_on_note(struct api *, const struct gossip_event *);
+/* Handles the notes in which other nodes ask and report what became of messages. */
+void messages_on_note(struct api *, uint64_t node, struct span text);
 /* Handles a reply from the gossip core. Returns false if the reply is for another module. */
 bool messages_on_reply(struct api *, const struct gossip_reply *);
 /* Call this in each loop iteration. Answers the senders of messages that have reached the disk. */

@@ -13,6 +13,7 @@
 
 #include "gossip/base/prng.h"
 #include "gossip/core/letter.h"
+#include "jobs/note.h"
 #include "node/base/net.h"
 #include "node/channels/channel_keys.h"
 #include "node/channels/limits.h"
@@ -120,16 +121,15 @@ static void core_take(struct node *node)
     }
 }
 
-/* Delivers the notes in `carried` to nodes[1]. As in work.c, ordinary notes go to on_note, but the
+/* Delivers the notes in `carried` to nodes[1]. As in api.c, ordinary notes go to on_note, but the
  * channels' own control notes do not. */
 static void core_deliver(void)
 {
     for (size_t i = 0; i < carried_count; i++) {
-        const struct gossip_event event = {.kind = GOSSIP_EVENT_NOTE,
-                                           .note = {.node = tags[0], .letter = carried[i]}};
-        channels_on_note(&nodes[1].stage->api, &event);
-        if (letter_text(carried[i]).data[0] < 128)
-            on_note(&nodes[1].stage->api, tags[0], letter_text(carried[i]));
+        struct span text = letter_text(carried[i]);
+
+        (text.data[0] == NOTE_CHANNEL ? channels_on_note : on_note)(&nodes[1].stage->api, tags[0],
+                                                                    text);
         letter_release(carried[i]);
     }
     carried_count = 0;
@@ -255,7 +255,6 @@ static void cut(void)
  * lost notes. Returns how many notes went over a TCP channel. */
 static unsigned send_notes_in_trouble(struct prng *prng, struct buffer *expected)
 {
-    const struct gossip_event lost = {.kind = GOSSIP_EVENT_NOTE, .note.node = STAGE_OTHER};
     char text[16];
     unsigned by_channel = 0;
 
@@ -273,7 +272,7 @@ static unsigned send_notes_in_trouble(struct prng *prng, struct buffer *expected
         if (prng_below(prng, 100) == 0)
             cut();
         if (prng_below(prng, 300) == 0)
-            channels_on_note(&nodes[0].stage->api, &lost);
+            channels_renew(&nodes[0].stage->api, STAGE_OTHER);
     }
     return by_channel;
 }

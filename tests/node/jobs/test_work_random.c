@@ -346,7 +346,7 @@ static void say_any_note(void)
     buffer_init(&text, SIZE_MAX);
     job_content_write(&text, &content);
     struct note note = {
-        .kind = (enum note_kind)(1 + roll(NOTE_KINDS - 1)),
+        .kind = (enum note_kind)(1 + roll(NOTE_JOB_KINDS - 1)),
         .flag = (uint8_t)roll(roll(4) == 0 ? 256 : PART_PROGRESS + 1),
         .job = heard_count > 0 && roll(8) > 0 ? heard_notes[roll((unsigned)heard_count) % 64].job
                                               : roll(100),
