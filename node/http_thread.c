@@ -213,8 +213,7 @@ static void end_jobs(struct http_thread *http)
 
     background_free(api->http.background);
     api->http.background = NULL;
-    jobs_expire_all(api->work->jobs, api->http.now_ms);
-    (void)work_turn(api);
+    work_expire_all(api);
     http_server_flush(&http->server);
 }
 

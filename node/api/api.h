@@ -111,8 +111,8 @@ struct api {
     uint64_t listed_ms;
     struct api_problems problems;
 
-    /* State of the API's modules. The types are opaque, so that only the modules themselves can
-     * access it. */
+    /* State of the API's modules. Only a module itself may look into its state; tests/tidy checks
+     * this. */
     struct channels *channels;
     struct delayed_removals *delayed_removals;
     struct checks *checks;

@@ -348,8 +348,7 @@ void api_stop(struct api *api, bool now)
     struct http_exchange *exchange;
 
     api->http.is_stopping = true;
-    work_begin(api);
-    jobs_leave(api->work->jobs);
+    work_stop(api);
     messages_stop(api);
     if (!now)
         return;

@@ -496,7 +496,7 @@ static bool answer_has_room(struct connect *connect, size_t bytes)
 {
     const struct api *api = connect->conn.api;
 
-    return !api->work->is_stuck || bytes <= OUTBOX_FREE_BYTES ||
+    return !work_is_stuck(api) || bytes <= OUTBOX_FREE_BYTES ||
            http_budget_has(&api->http, http_stream_client(&connect->conn.websocket.stream), bytes);
 }
 
@@ -506,7 +506,7 @@ static void say_result(struct connect *connect, uint64_t run, enum job_part part
     static const char text[] = "the answer has no room at its worker's node";
     struct api *api = connect->conn.api;
 
-    if (part == PART_PROGRESS && api->work->is_stuck)
+    if (part == PART_PROGRESS && work_is_stuck(api))
         return;
     if (!answer_has_room(connect, content->body.len)) {
         content->body = span_of("", 0);
@@ -517,8 +517,7 @@ static void say_result(struct connect *connect, uint64_t run, enum job_part part
     content->from = connect->heartbeat.peer_id;
     buffer_clear(&api->scratch);
     job_content_write(&api->scratch, content);
-    if (content->status != 0)
-        jobs_answer_status(api->work->jobs, connect->worker.number, run, content->status);
+    connected_worker_status(api, &connect->worker, run, content->status);
     (void)connected_worker_answered(api, &connect->worker, run, part, buffer_span(&api->scratch),
                                     bytes);
 }

@@ -102,3 +102,22 @@ void api_v1_jobs(struct api *api, const struct api_call *call)
     mem_free(waiting);
     api_answer_scratch(api, call->exchange, (struct api_answer){.status = 200});
 }
+
+void work_publish(struct api *api)
+{
+    if (api->work->jobs == NULL)
+        return;
+    struct jobs_count count = jobs_count_now(api->work->jobs);
+
+    api_stat_now(api, jobs_open, count.open);
+    api_stat_now(api, jobs_waiting, count.waiting);
+    api_stat_now(api, jobs_running, count.running);
+#define PUBLISH_JOB_END(end, outcome) api_stat_now(api, jobs_##outcome, count.ended[end]);
+    API_JOB_ENDS(PUBLISH_JOB_END)
+#undef PUBLISH_JOB_END
+}
+
+void work_put_runs(const struct api *api, struct json_writer *json)
+{
+    job_runs_put(&api->work->runs, json);
+}

@@ -264,6 +264,23 @@ void work_lose_node(struct api *api, uint64_t node)
         jobs_node_gone(api->work->jobs, api->http.now_ms, node);
 }
 
+bool work_is_stuck(const struct api *api)
+{
+    return api->work->is_stuck;
+}
+
+void work_stop(struct api *api)
+{
+    work_begin(api);
+    jobs_leave(api->work->jobs);
+}
+
+void work_expire_all(struct api *api)
+{
+    jobs_expire_all(api->work->jobs, api->http.now_ms);
+    (void)work_turn(api);
+}
+
 /* --- Workers --- */
 
 void connected_worker_set(struct api *api, struct connected_worker *worker, unsigned slots)
@@ -301,6 +318,13 @@ void connected_worker_returned(struct api *api, const struct connected_worker *w
 {
     job_runs_end(&api->work->runs, run, "returned");
     jobs_returned(api->work->jobs, api->http.now_ms, worker->number, run);
+}
+
+void connected_worker_status(struct api *api, const struct connected_worker *worker, uint64_t run,
+                             unsigned status)
+{
+    if (status != 0)
+        jobs_answer_status(api->work->jobs, worker->number, run, status);
 }
 
 bool connected_worker_answered(struct api *api, const struct connected_worker *worker, uint64_t run,

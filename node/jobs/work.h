@@ -89,6 +89,15 @@ void work_free(struct api *);
 
 /* Creates the state for assigning jobs to workers (work.jobs), unless it exists. */
 void work_begin(struct api *);
+/* For a node that is stopping: see jobs_leave and jobs_expire_all. */
+void work_stop(struct api *);
+void work_expire_all(struct api *);
+/* Returns true while other nodes cannot accept more parts of answers. */
+bool work_is_stuck(const struct api *);
+/* In api_v1_jobs.c: these update the gauges of /metrics, and write the latest jobs for /v1/usage.
+ */
+void work_publish(struct api *);
+void work_put_runs(const struct api *, struct json_writer *);
 
 /* Sets how many jobs the worker can do at the same time. With 0, it gets no new ones. Call this
  * again whenever the peer's record has changed. */
@@ -96,6 +105,9 @@ void connected_worker_set(struct api *, struct connected_worker *, unsigned slot
 void connected_worker_remove(struct api *, struct connected_worker *);
 /* Call this when the worker returns a job that it received in advance but has not started. */
 void connected_worker_returned(struct api *, const struct connected_worker *, uint64_t run);
+/* Records the HTTP status of the worker's answer, unless it is 0; see jobs_answer_status. */
+void connected_worker_status(struct api *, const struct connected_worker *, uint64_t run,
+                             unsigned status);
 /* Forwards a part of the worker's answer; see jobs_answer. */
 bool connected_worker_answered(struct api *, const struct connected_worker *, uint64_t run,
                                enum job_part, struct span text, size_t bytes);

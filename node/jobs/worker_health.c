@@ -31,7 +31,7 @@ void workers_check_health(struct api *api)
 {
     const struct table *workers = &api->work->workers;
 
-    if (api->checks->loop == NULL) /* health checks run on a different thread */
+    if (!checks_run_here(api)) /* health checks run on a different thread */
         return;
     uint64_t until_us = clock_mono_us() + WORKERS_CHECK_US;
     for (size_t i = 0; i < workers->capacity; i++) {

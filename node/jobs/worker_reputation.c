@@ -166,7 +166,7 @@ void workers_on_adoption(struct api *api, const struct gossip_event *event)
     struct health health;
     uint8_t room[OBSERVED_MAX_BYTES];
 
-    if (api->checks->loop == NULL || event->kind != GOSSIP_EVENT_PEER_UPDATE ||
+    if (!checks_run_here(api) || event->kind != GOSSIP_EVENT_PEER_UPDATE ||
         event->peer.home != api->view.own_tag || event->peer.expires_in_ms == 0 ||
         !statement_read_record(blob_span(event->peer.record), &after))
         return;

@@ -70,6 +70,12 @@ static void forget_changes(struct watchers *watch, uint64_t now_ms)
 
 /* --- Rounds --- */
 
+void watch_publish(struct api *api)
+{
+    api_stat_now(api, watchers, api->watch->count);
+    api_stat_now(api, ring_bytes, api->watch->ring.bytes);
+}
+
 uint64_t watch_wait_ms(const struct watchers *watch, uint64_t now_ms)
 {
     uint64_t due_ms = watch->round_ms + watch->count * WATCH_ROUND_US / 1000;

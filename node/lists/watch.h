@@ -58,6 +58,8 @@ void watch_on_time(struct api *);
 /* Returns the time until idle watchers are woken next, or UINT64_MAX if there are no changes to
  * send. */
 uint64_t watch_wait_ms(const struct watchers *, uint64_t now_ms);
+/* Updates the gauges of /metrics. */
+void watch_publish(struct api *);
 /* Wakes all idle watchers if there are changes, unless they were woken only a moment ago. */
 void watch_round(struct api *);
 

@@ -75,7 +75,7 @@ struct agent *agent_get(struct api *api, struct span name, const struct addr *fr
     /* A node with a data directory remembers the names of its agents across a restart. */
     agent->may_have_lost_tasks =
         name.len > 0 && (api->options.store == NULL || view_peer_find(&api->view, name) != NULL ||
-                         receiver_find(&api->messages->store, name) != NULL);
+                         receiver_find(messages_store(api), name) != NULL);
     http_conn_init_inner(&agent->conn, &api->http, from);
     TAILQ_INIT(&agent->jobs);
     TAILQ_INSERT_TAIL(&mcp->agents, agent, next);

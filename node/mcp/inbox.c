@@ -244,7 +244,7 @@ static void put_receipts(const struct mcp_call *call, struct buffer *text)
     for (size_t i = 0; i < AGENT_SENT_MAX; i++) {
         struct agent_sent *sent = &agent->sent[(agent->sent_count + i) % AGENT_SENT_MAX];
         const struct message *message =
-            message_find(&call->api->messages->store, span_of_text(sent->id));
+            message_find(messages_store(call->api), span_of_text(sent->id));
         size_t before = text->len;
 
         if (message == NULL || message->state == sent->told)

@@ -104,7 +104,7 @@ static void explain_nobody(struct mcp_call *call, const struct agent_job *job)
     else if (view_peer_find(&api->view, whom) != NULL)
         mcp_return_format(call, true, "%s is there, but takes no tasks. Use send_message.",
                           job->whom);
-    else if (receiver_find(&api->messages->store, whom) != NULL)
+    else if (receiver_find(messages_store(api), whom) != NULL)
         mcp_return_format(call, true, "%s is away. Use send_message: that waits for it.",
                           job->whom);
     else

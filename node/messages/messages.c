@@ -263,6 +263,11 @@ void messages_stop(struct api *api)
         mailbox_answer_all(api, receiver);
 }
 
+const struct message_store *messages_store(const struct api *api)
+{
+    return &api->messages->store;
+}
+
 void messages_free(struct api *api)
 {
     struct messages *messages = api->messages;

@@ -44,6 +44,8 @@ void messages_begin(struct api *, struct loop *);
  * nodes. */
 void messages_stop(struct api *);
 void messages_free(struct api *);
+/* Returns the stored messages and known receivers, for reading. */
+const struct message_store *messages_store(const struct api *);
 
 /* --- Writing --- */
 

@@ -231,26 +231,12 @@ static void put_certificate_times(struct buffer *out, const struct tls_certifica
               tls_certificate_ends_s(certificate));
 }
 
-static void publish_jobs(struct api *api, const struct jobs *jobs)
-{
-    struct jobs_count count = jobs_count_now(jobs);
-
-    api_stat_now(api, jobs_open, count.open);
-    api_stat_now(api, jobs_waiting, count.waiting);
-    api_stat_now(api, jobs_running, count.running);
-#define PUBLISH_JOB_END(end, outcome) api_stat_now(api, jobs_##outcome, count.ended[end]);
-    API_JOB_ENDS(PUBLISH_JOB_END)
-#undef PUBLISH_JOB_END
-}
-
 void api_publish(struct api *api)
 {
-    if (api->work->jobs != NULL)
-        publish_jobs(api, api->work->jobs);
+    work_publish(api);
+    watch_publish(api);
     api_stat_now(api, waiting, api->waiting.by_number.count);
-    api_stat_now(api, watchers, api->watch->count);
     api_stat_now(api, connects, api->connect_count);
-    api_stat_now(api, ring_bytes, api->watch->ring.bytes);
     api_stat_now(api, bodies_bytes, api->http.bodies.bytes);
     api_stat_now(api, unread_bytes, api->http.unread.bytes);
     api_stat_now(api, fragments_bytes, api->view.fragments.bytes);

@@ -145,8 +145,8 @@ void api_v1_usage(struct api *api, const struct api_call *call)
     api_json_begin(api, &json);
     put_clients(&json, api->http.wall_us / 1000);
     writer_key(&json, "jobs");
-    job_runs_put(&api->work->runs, &json);
-    put_receivers(&api->messages->store, &json);
+    work_put_runs(api, &json);
+    put_receivers(messages_store(api), &json);
     api_json_end(&json);
     api_answer_scratch(api, call->exchange, (struct api_answer){.status = 200});
 }

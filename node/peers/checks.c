@@ -379,6 +379,11 @@ void checks_begin(struct api *api, struct loop *loop)
     ended_peers_save(&api->checks->ended, api->options.store, loop);
 }
 
+bool checks_run_here(const struct api *api)
+{
+    return api->checks->loop != NULL;
+}
+
 void checks_free(struct api *api)
 {
     struct checks *checks = api->checks;

@@ -33,6 +33,7 @@ struct checks {
 void checks_init(struct api *);
 /* Starts health checks on this thread. Call it on only one thread per node. */
 void checks_begin(struct api *, struct loop *);
+bool checks_run_here(const struct api *);
 void checks_free(struct api *);
 /* Updates the health checks after a peer has appeared, changed or disappeared in the view. */
 void checks_on_update(struct api *, const struct gossip_event *, const struct record *);

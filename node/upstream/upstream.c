@@ -129,9 +129,7 @@ static void upstream_conn_say(struct upstream_conn *conn, enum job_part part,
     job_content_write(text, answer);
     size_t bytes = part == PART_MORE ? text->len : 0;
     conn->unread += bytes;
-    if (answer->status != 0)
-        jobs_answer_status(upstream->api->work->jobs, upstream->worker->number, conn->run,
-                           answer->status);
+    connected_worker_status(upstream->api, upstream->worker, conn->run, answer->status);
     (void)connected_worker_answered(upstream->api, upstream->worker, conn->run, part,
                                     buffer_span(text), bytes);
 }
@@ -493,7 +491,7 @@ void upstreams_turn(struct api *api)
 
     /* Backpressure: stop reading from the HTTP servers while other nodes cannot accept more of
      * their answers. */
-    if (api->work->is_stuck) {
+    if (work_is_stuck(api)) {
         TAILQ_FOREACH(conn, &all->due, due)
         loop_fd_stop(&conn->watcher);
         return;
@@ -509,7 +507,7 @@ void upstreams_turn(struct api *api)
 
 bool upstreams_are_due(const struct api *api)
 {
-    return !api->work->is_stuck && !TAILQ_EMPTY(&api->upstreams->due);
+    return !work_is_stuck(api) && !TAILQ_EMPTY(&api->upstreams->due);
 }
 
 void upstreams_init(struct api *api)
