@@ -11,6 +11,7 @@
 #include "gossip/base/mem.h"
 #include "gossip/base/text.h"
 #include "node/base/digits.h"
+#include "node/base/fnv.h"
 #include "node/base/input.h"
 #include "node/base/net.h"
 
@@ -439,10 +440,7 @@ const struct option *option_find(const char *name)
 /* Adds a value to an option's hash (FNV-1a), which config_changed uses to detect changes. */
 static void option_hash_add(uint64_t *hash, const char *value, bool is_first)
 {
-    if (is_first)
-        *hash = UINT64_C(0xcbf29ce484222325);
-    for (size_t i = 0; i <= strlen(value); i++)
-        *hash = (*hash ^ (uint8_t)value[i]) * UINT64_C(0x100000001b3);
+    *hash = fnv64_add(is_first ? FNV64_START : *hash, span_of(value, strlen(value) + 1));
 }
 
 static bool set_one(const struct option *option, struct node_config *config, const char *value,

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "node/base/ascii.h"
+#include "node/base/fnv.h"
 #include "node/catalogue/meaning.h"
 
 #define STEM_MAX_BYTES 6 /* "financ" stands for finance, financial and financing */
@@ -130,11 +131,7 @@ static void word_strip_verb(struct word *word)
 /* Returns the FNV-1a hash of the word's first letters. */
 static uint32_t word_hash(const struct word *word, size_t max)
 {
-    uint32_t hash = 2166136261u;
-
-    for (size_t i = 0; i < word->len && i < max; i++)
-        hash = (hash ^ (uint8_t)word->text[i]) * 16777619u;
-    return hash;
+    return fnv32_add(FNV32_START, span_of(word->text, word->len < max ? word->len : max));
 }
 
 /* Returns the hash of the stem, folded to WORD_BITS. */

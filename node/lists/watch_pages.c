@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "gossip/base/mem.h"
+#include "node/base/fnv.h"
 
 /* Number of cache entries for each hash value. If there were only one, two pages of a snapshot that
  * all watchers need could keep replacing each other. */
@@ -16,10 +17,8 @@
 static struct watch_page *watch_page_places(const struct watch_pages *pages,
                                             const struct watch_page_key *key)
 {
-    uint64_t hash = 14695981039346656037u ^ key->filter;
+    uint64_t hash = fnv64_add(FNV64_START ^ key->filter, key->after);
 
-    for (size_t i = 0; i < key->after.len; i++)
-        hash = (hash ^ key->after.data[i]) * 1099511628211u;
     return &pages->all[(hash >> 32) % (WATCH_PAGES / PLACES) * PLACES];
 }
 

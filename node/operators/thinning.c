@@ -6,6 +6,7 @@
 #include <time.h>
 
 #include "node/api/limits.h"
+#include "node/base/fnv.h"
 #include "node/base/json_scan.h"
 
 #define CANDIDATES (PAST_EVENTS_MAX - PAST_NEWEST_EVENTS)
@@ -25,20 +26,12 @@ static uint32_t hour_of(struct span time)
     return (uint32_t)(timegm(&date) / 3600);
 }
 
-/* Adds a text to an FNV-1a hash. */
-static uint32_t hash_add(uint32_t hash, struct span text)
-{
-    for (size_t i = 0; i < text.len; i++)
-        hash = (hash ^ text.data[i]) * 16777619u;
-    return hash;
-}
-
 struct thinning_mark thinning_mark_of(struct span event)
 {
-    uint32_t cause = hash_add(2166136261u, json_scan_member(event, "event"));
+    uint32_t cause = fnv32_add(FNV32_START, json_scan_member(event, "event"));
 
-    cause = hash_add(cause, json_scan_member(event, "node"));
-    cause = hash_add(cause, json_scan_member(event, "reason"));
+    cause = fnv32_add(cause, json_scan_member(event, "node"));
+    cause = fnv32_add(cause, json_scan_member(event, "reason"));
     return (struct thinning_mark){hour_of(json_scan_member(event, "time")), cause};
 }
 
