@@ -3,8 +3,11 @@
 #include "node/urls/url_redirect.h"
 
 #include <criterion/criterion.h>
+#include <stdio.h>
+#include <string.h>
 
 #include "gossip/base/mem.h"
+#include "tests/node/answering.h"
 
 /* The request is GET http://node.example:4780/to/wiki/a/b. */
 static struct url_scope scope;
@@ -70,4 +73,47 @@ Test(url_redirect, behind_a_proxy_both_names_are_the_nodes)
     EXPECT(true, "https://aurora.example/to/wiki/", "https://example.com/");
     EXPECT(false, "http://aurora.example/to/wiki/", "https://aurora.example:443/v1",
            "https://aurora.example./v1", "http://node.example:4780/v1");
+}
+
+/* Resolves a path as RFC 3986 does, after decoding. Returns true if it is below /to/wiki. */
+static bool resolves_below(const char *location)
+{
+    char whole[256], *rest = whole;
+    const char *segments[128];
+    size_t count = 0, len = 0;
+
+    if (location[0] != '/')
+        len = (size_t)snprintf(whole, sizeof whole, "/to/wiki/a/");
+    for (const char *at = location; *at != '\0' && *at != '?'; at += *at == '%' ? 3 : 1)
+        whole[len++] = *at != '%' ? *at : at[2] == 'e' ? '.' : '/';
+    whole[len] = '\0';
+    for (const char *segment; (segment = strsep(&rest, "/\\")) != NULL;)
+        if (strcmp(segment, "..") == 0)
+            count -= count > 0;
+        else if (segment[0] != '\0' && strcmp(segment, ".") != 0)
+            segments[count++] = segment;
+    return count >= 2 && strcmp(segments[0], "to") == 0 && strcmp(segments[1], "wiki") == 0;
+}
+
+Test(url_redirect, no_accepted_path_resolves_outside_the_prefix)
+{
+    static const char *const pieces[] = {"/to/wiki", "/",   "/", "..", "../", ".",
+                                         "%2e",      "%2f", "x", "?",  "\\"};
+    unsigned accepted = 0;
+
+    scope.has_token = true;
+    for (uint32_t seed = 1; seed <= 20000; seed++) {
+        struct prng dice = dice_of(seed);
+        char text[128] = "";
+
+        for (uint32_t i = prng_below(&dice, 9); i > 0; i--)
+            snprintf(text + strlen(text), sizeof text - strlen(text), "%s",
+                     pieces[prng_below(&dice, sizeof pieces / sizeof pieces[0])]);
+        if (!url_redirect_is_safe(&scope, span_of_text(text)))
+            continue;
+        accepted++;
+        if (!resolves_below(text))
+            cr_assert_fail("seed %u: %s", seed, text);
+    }
+    cr_assert_gt(accepted, 1000);
 }
