@@ -248,15 +248,11 @@ class Node:
         }
 
     def wait_saved(self, peer_id, timeout_s=5):
-        """Waits until some file in the data folder contains the peer's lease. Returns the
-        seconds."""
+        """Waits until the snapshot contains the peer's lease. Returns the seconds."""
+        snapshot = self.data / "snapshot"
 
         def saved():
-            return any(
-                peer_id.encode() in path.read_bytes()
-                for path in self.data.iterdir()
-                if path.is_file() and path.suffix != ".tmp"
-            )
+            return snapshot.exists() and peer_id.encode() in snapshot.read_bytes()
 
         return wait_until(saved, timeout_s, f"{peer_id} is on {self.name}'s disk")[1]
 
