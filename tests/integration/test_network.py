@@ -120,6 +120,8 @@ async def heal_with_an_id_taken_twice(network, nodes):
     for task in others:
         task.cancel()
     assert done.pop().result()
+    for tab in tabs:  # since websockets 14, connections outlive their event loop
+        await tab.socket.close()
     return took
 
 
