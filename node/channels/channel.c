@@ -30,7 +30,7 @@ void channel_close(struct channel *channel)
     if (channel->number < 0)
         return;
     loop_fd_stop(&channel->watcher);
-    tls_free(channel->tls);
+    tls_destroy(channel->tls);
     close(channel->number);
     channel->number = -1;
     channel->is_ready = false;

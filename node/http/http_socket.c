@@ -72,7 +72,7 @@ static bool socket_is_plain(struct http_socket *socket)
     socket->is_unheard = false;
     if (first == TLS_FIRST_BYTE)
         return false;
-    tls_free(socket->tls);
+    tls_destroy(socket->tls);
     socket->tls = NULL;
     http_conn_refuse(&socket->conn, 400, "this port speaks HTTPS: ask https://, not http://");
     return true;
@@ -142,7 +142,7 @@ static void socket_forget(struct http_socket *socket)
         server->lingering_count--;
     atomic_fetch_sub(&server->http->stats->connections, 1);
     buffer_free(&socket->stalled);
-    tls_free(socket->tls);
+    tls_destroy(socket->tls);
     mem_free(socket);
     if (server->count == 0) {
         loop_timer_stop(&server->tick);

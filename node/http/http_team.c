@@ -228,7 +228,7 @@ void http_arrival_free(struct http_arrival *arrival)
     if (arrival->asked != NULL)
         http_message_free(arrival->asked);
     mem_free(arrival->asked);
-    tls_free(arrival->tls);
+    tls_destroy(arrival->tls);
     mem_free(arrival);
 }
 

@@ -222,7 +222,7 @@ struct tls *tls_new(struct tls_certificate *certificate, int number)
     return tls;
 }
 
-void tls_free(struct tls *tls)
+void tls_destroy(struct tls *tls)
 {
     if (tls == NULL)
         return;

@@ -42,7 +42,7 @@ struct tls;
 struct tls *tls_new(struct tls_certificate *, int number);
 /* Like tls_new, but uses the given OpenSSL context, and can act as either client or server. */
 struct tls *tls_new_with(struct ssl_ctx_st *, int number, bool is_client);
-void tls_free(struct tls *);
+void tls_destroy(struct tls *);
 
 /* Like recv() and sendmsg(), but encrypted. They also perform the handshake. `room` is a temporary
  * buffer for encrypted output, which all connections of a thread can share. If they return -1 with
