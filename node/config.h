@@ -18,6 +18,7 @@
 #include "node/dns/dns_name.h"
 #include "node/http/limits.h"
 #include "node/limits.h"
+#include "node/resolver.h"
 
 #define CONFIG_GOSSIP_PORT 4747
 #define CONFIG_HTTP_PORT   4780
@@ -29,12 +30,6 @@
  * default only with a cluster key: without one, any nearby node with the same cluster name could
  * join. */
 enum nearby_mode { NEARBY_IF_KEYED, NEARBY_ON, NEARBY_OFF };
-
-/* A seed: a host name or an address, and a port. */
-struct config_endpoint {
-    char host[CONFIG_HOST_MAX_BYTES + 1];
-    uint16_t port;
-};
 
 /* The parsed options. Can be copied with `=`; all strings are NUL-terminated. */
 struct node_config {

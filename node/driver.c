@@ -11,7 +11,7 @@
 #include "node/base/clock.h"
 #include "node/base/fresh_random.h"
 #include "node/base/log.h"
-#include "node/limits.h"
+#include "node/cluster_limits.h"
 #include "node/narrate.h"
 #include "node/verifier.h"
 

@@ -4,7 +4,7 @@
 #include "node/joining.h"
 
 #include "node/base/log.h"
-#include "node/limits.h"
+#include "node/cluster_limits.h"
 
 static void tell_seeds(struct joining *joining)
 {

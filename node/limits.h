@@ -6,9 +6,6 @@
 
 #define CONFIG_OPTIONS_MAX    64 /* config.c keeps one bit per option in a uint64_t */
 #define CONFIG_PATH_MAX_BYTES 1024
-#define CONFIG_HOST_MAX_BYTES 255 /* RFC 1035, section 2.3.4 */
-/* Addresses kept per host name. The node contacts at most SEEDS_MAX in total. */
-#define HOST_ADDRESSES_MAX 64
 /* Maximum number of URL prefixes. Small, because every request's path is compared with each one. */
 #define CONFIG_PREFIXES_MAX     8
 #define CONFIG_PREFIX_MAX_BYTES 64
@@ -23,7 +20,6 @@
  * limits are in node/http/limits.h. */
 #define HTTP_EVENTS_SHARE_US 2000
 
-#define FIRST_RESOLVE_MS 2000 /* how long a slow DNS server may delay the node's start */
 /* TTL of the peers that announce this node's STUN servers. After a restart without --stun, they
  * stay listed for at most this long. */
 #define STUN_PEER_TTL_S 60
@@ -35,10 +31,6 @@
  * takes effect soon. */
 #define CERTIFICATE_LOOK_MS 2000
 
-/* How long a failed disk must work again before the node announces its recovery. Each announcement
- * goes to all nodes, so a flapping disk would otherwise cause a lot of traffic. */
-#define DISK_WELL_MS 5000
-
 /* Administrators' orders, such as revoked tokens, spread through the cluster as peers. This is how
  * often to check that the peer for each valid order still exists. */
 #define ORDERS_LOOK_MS 30000
@@ -46,38 +38,6 @@
  * administrator wants forgotten still counts as alive. */
 #define ORDERS_AGAIN_MS   1000
 #define ORDERS_FORGET_MAX 64
-
-/* How often to resolve the seeds' host names until one of them has answered. */
-#define SEEDS_RETRY_MS 30000
-/* How often to resolve the seeds' host names once a seed has answered. Containers often get a new
- * address when they are replaced. */
-#define SEEDS_REFRESH_MS 60000
-
-/* --- Finding nodes on the local network (nearby.h) --- */
-
-/* Maximum number of network interfaces on which to search for other nodes. Hosts with containers
- * have many. */
-#define NEARBY_LINKS_MAX 16
-/* Delay between the first two searches for other nodes. It doubles after each search, up to
- * NEARBY_LOOK_MS. A node also waits this long between joining through the first member that answers
- * and contacting the others. */
-#define NEARBY_AGAIN_MS 1000
-/* How often a node that is not alone looks for new network interfaces, and checks that it still has
- * contact with other members. */
-#define NEARBY_LOOK_MS 60000
-/* How long a restarted node tries to reach the members it remembers before it searches the
- * network. */
-#define NEARBY_REMEMBERS_MS 5000
-/* Number of unanswered searches after which the node logs that nobody answers. One or two packets
- * may simply get lost. */
-#define NEARBY_SILENT_QUESTIONS 3
-/* Maximum number of answers to one search that a node uses. One is enough to join, but more can
- * reveal parts of the cluster that have formed separately. */
-#define NEARBY_TAKEN_MAX 8
-/* Maximum number of answers per second to one address. Must be at least 2, because each question
- * arrives twice, by multicast and by broadcast. */
-#define NEARBY_ANSWERS_PER_S 2
-#define NEARBY_BATCH         8 /* datagrams to read before handling gossip again */
 
 /* --- Readiness --- */
 
@@ -127,10 +87,7 @@
 #define STOP_EXTEND_MS 30000
 /* How long a stopping node tries to deliver the remaining messages. They wait up to 5 s for a
  * receiver that has lost its connection. */
-#define LETTERS_MS 6000
-/* How long the node may take to tell the other members that it is leaving. Normally this takes half
- * a second. */
-#define LEAVE_MS       1500
+#define LETTERS_MS     6000
 #define HTTP_GRACE_MS  500 /* time to finish sending responses when the node stops */
 #define STORE_GRACE_MS 1000
 #define STUCK_S        10 /* SIGALRM kills the process if stopping takes longer */

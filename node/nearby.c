@@ -11,7 +11,7 @@
 #include "node/base/log.h"
 #include "node/base/meter.h"
 #include "node/base/net.h"
-#include "node/limits.h"
+#include "node/cluster_limits.h"
 #include "node/nearby_packet.h"
 #include "node/nearby_socket.h"
 

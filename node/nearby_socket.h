@@ -11,7 +11,7 @@
 
 #include "gossip/base/addr.h"
 #include "gossip/base/span.h"
-#include "node/limits.h"
+#include "node/cluster_limits.h"
 
 #define NEARBY_PORT \
     4748 /* a separate port, because a gossip socket bound to one address gets no broadcasts */

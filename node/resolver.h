@@ -9,7 +9,13 @@
 
 #include "gossip/base/addr.h"
 #include "node/base/loop.h"
-#include "node/config.h"
+#include "node/cluster_limits.h"
+
+/* A seed: a host name or an address, and a port. */
+struct config_endpoint {
+    char host[CONFIG_HOST_MAX_BYTES + 1];
+    uint16_t port;
+};
 
 struct resolver;
 

@@ -6,8 +6,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "gossip/base/limits.h"
 #include "node/base/loop.h"
-#include "node/config.h"
 #include "node/resolver.h"
 
 struct seed {

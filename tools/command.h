@@ -85,6 +85,9 @@ bool request_query(const struct request *, char *path);
  * let the node choose. `jobs` is the number of jobs that the peer runs in parallel, or 0 if it
  * takes none. */
 char *request_registration(const struct request *, const char *peer_id, long ttl_s, long jobs);
+/* Like request_number, but adds the number to `body`. */
+bool request_add_number(const struct request *request, json_t *body, const char *option,
+                        const char *key, long least, long most);
 
 /* Sends a request. With --json, prints the response and sets *answer to NULL. Otherwise, the caller
  * prints and releases *answer, which is NULL on failure. */

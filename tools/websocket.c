@@ -251,7 +251,7 @@ static CURLcode dial(struct websocket *websocket, const struct client *client)
 }
 
 /* Returns a component of the URL, or NULL. The caller frees it with curl_free. */
-static char *part_of(CURLU *url, CURLUPart what, unsigned flags)
+static char *url_part_of(CURLU *url, CURLUPart what, unsigned flags)
 {
     char *part = NULL;
     return curl_url_get(url, what, &part, flags) == CURLUE_OK ? part : NULL;
@@ -261,8 +261,8 @@ static char *part_of(CURLU *url, CURLUPart what, unsigned flags)
  * this handshake. */
 static void put_password(FILE *out, CURLU *url)
 {
-    char *user = part_of(url, CURLUPART_USER, CURLU_URLDECODE), *plain;
-    char *password = part_of(url, CURLUPART_PASSWORD, CURLU_URLDECODE);
+    char *user = url_part_of(url, CURLUPART_USER, CURLU_URLDECODE), *plain;
+    char *password = url_part_of(url, CURLUPART_PASSWORD, CURLU_URLDECODE);
     if (user != NULL) {
         int len = asprintf(&plain, "%s:%s", user, password != NULL ? password : "");
         size_t size = BASE64_SIZE((size_t)len);
@@ -288,8 +288,8 @@ static char *ask_text(CURL *curl, const char *key)
         abort();
     curl_easy_getinfo(curl, CURLINFO_EFFECTIVE_URL, &whole);
     curl_url_set(url, CURLUPART_URL, whole, 0);
-    char *path = part_of(url, CURLUPART_PATH, 0), *host = part_of(url, CURLUPART_HOST, 0);
-    char *port = part_of(url, CURLUPART_PORT, 0);
+    char *path = url_part_of(url, CURLUPART_PATH, 0), *host = url_part_of(url, CURLUPART_HOST, 0);
+    char *port = url_part_of(url, CURLUPART_PORT, 0);
     fprintf(out, "GET %s HTTP/1.1\r\nHost: %s%s%s\r\n", path, host, port != NULL ? ":" : "",
             port != NULL ? port : "");
     put_password(out, url);

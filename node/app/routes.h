@@ -124,5 +124,12 @@ bool api_takes_messages(const struct api *, const struct http_request *);
 const struct http_body_reader *api_body_reader(const struct api *, const struct http_request *);
 /* Returns true if requests for this target are forwarded to a worker (PASSES_ON). */
 bool api_passes_on(const struct api *, struct span target);
+/* In api_v1_access.c and api_v1_accept.c. */
+void api_v1_forget(struct api *, const struct api_call *);
+void api_v1_tokens(struct api *, const struct api_call *);
+void api_v1_grant(struct api *, const struct api_call *);
+void api_v1_revoke(struct api *, const struct api_call *);
+void api_v1_keys(struct api *, const struct api_call *);
+void api_v1_accept(struct api *, const struct api_call *);
 /* Answers GET /v1 with the list of routes. */
 void api_routes(struct api *, const struct api_call *);

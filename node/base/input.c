@@ -75,7 +75,7 @@ bool input_is_utf16(struct span text)
             (text.data[0] == '\0') != (text.data[1] == '\0'));
 }
 
-static struct span take_line(struct span *rest)
+static struct span input_take_line(struct span *rest)
 {
     struct span line = {rest->data, 0};
 
@@ -93,7 +93,7 @@ bool input_lines_next(struct input_lines *lines, struct span *line)
 {
     while (lines->rest.len > 0) {
         lines->number++;
-        *line = input_trim(take_line(&lines->rest));
+        *line = input_trim(input_take_line(&lines->rest));
         if (line->len > 0 && line->data[0] != '#')
             return true;
     }

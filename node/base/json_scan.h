@@ -9,7 +9,9 @@
 #include <stddef.h>
 
 #include "gossip/base/span.h"
-#include "node/base/limits.h"
+
+/* Maximum nesting depth of objects and arrays; the same as in Python. Must be a multiple of 64. */
+#define JSON_DEPTH_MAX 1024
 
 /* Returns true if the text is a single valid JSON value. Otherwise sets *fault_at, unless it is
  * NULL, to the position of the error. */

@@ -9,7 +9,11 @@
 #include <stddef.h>
 
 #include "gossip/base/span.h"
-#include "node/base/limits.h"
+
+/* Maximum size of the summary of a message that is too large to store. It contains names and IDs,
+ * which are at most a few hundred bytes long. */
+#define JSON_SUMMARY_BYTES            2048
+#define JSON_SUMMARY_MEMBER_MAX_BYTES 600
 
 /* A summary in progress. Zeroed memory is valid and empty. */
 struct json_summary {

@@ -5,14 +5,6 @@
 /* Maximum length of an error message. Paths and values in it are truncated to fit. */
 #define ERROR_MAX_BYTES 512
 
-/* Maximum nesting depth of objects and arrays; the same as in Python. Must be a multiple of 64. */
-#define JSON_DEPTH_MAX 1024
-
-/* Maximum size of the summary of a message that is too large to store. It contains names and IDs,
- * which are at most a few hundred bytes long. */
-#define JSON_SUMMARY_BYTES            2048
-#define JSON_SUMMARY_MEMBER_MAX_BYTES 600
-
 /* Larger texts are passed on without being copied. Allocating memory to copy a megabyte would take
  * half a millisecond. */
 #define TEXT_COPIED_MAX_BYTES (64u << 10)

@@ -4,6 +4,7 @@
 
 #include <sys/queue.h>
 
+#include "gossip/base/limits.h"
 #include "node/base/buffer.h"
 #include "node/channels/channel.h"
 #include "node/channels/channel_keys.h"

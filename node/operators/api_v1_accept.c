@@ -4,10 +4,10 @@
 #include "gossip/base/mem.h"
 #include "node/access/invitations.h"
 #include "node/api/api_answer.h"
+#include "node/app/routes.h"
 #include "node/base/json_scan.h"
 #include "node/base/log.h"
 #include "node/base/net.h"
-#include "node/operators/routes.h"
 
 /* Reads a new node's request for the keys (crypto/invitation.h) from {"question": "..."}, whose
  * value is base64url. */

@@ -5,8 +5,8 @@
 #include "node/access/grant.h"
 #include "node/access/order_peer.h"
 #include "node/api/api_answer.h"
+#include "node/app/routes.h"
 #include "node/base/log.h"
-#include "node/operators/routes.h"
 #include "node/peers/lease.h"
 
 /* --- Listing --- */

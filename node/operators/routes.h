@@ -13,13 +13,6 @@ void api_v1_members(struct api *, const struct api_call *);
 void api_v1_status(struct api *, const struct api_call *);
 void api_v1_why(struct api *, const struct api_call *);
 
-void api_v1_forget(struct api *, const struct api_call *);
-void api_v1_tokens(struct api *, const struct api_call *);
-void api_v1_grant(struct api *, const struct api_call *);
-void api_v1_revoke(struct api *, const struct api_call *);
-void api_v1_keys(struct api *, const struct api_call *);
-void api_v1_accept(struct api *, const struct api_call *);
-
 void api_v1_history(struct api *, const struct api_call *);
 void api_v1_events(struct api *, const struct api_call *);
 void api_v1_usage(struct api *, const struct api_call *);

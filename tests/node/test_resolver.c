@@ -7,6 +7,8 @@
 #include <pthread.h>
 #include <string.h>
 
+#include "node/config.h"
+
 #define AT_ONCE 64
 
 /* The test's own getaddrinfo() takes this lock. While the test holds it, the DNS server appears not

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "node/base/net.h"
+#include "node/config.h"
 #include "tests/node/log_heard.h"
 
 static struct seeds seeds;

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "node/base/json_scan.h"
 #include "node/base/limits.h"
 #include "node/view/health.h"
 #include "tests/support/guard.h"
