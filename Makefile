@@ -39,10 +39,11 @@ HARDEN   :=
 OPTIMISE := -O1 -g1 -fno-omit-frame-pointer -fsanitize=$(SANITIZE) -fno-sanitize-recover=all
 endif
 # The portable core may use only POSIX. All other code may also use Linux and GNU extensions.
-DEFINES = $(if $(filter crypto/% gossip/% jobs/% sim/%,$<),-D_POSIX_C_SOURCE=200809L,-D_GNU_SOURCE)
+PORTABLE := base/% crypto/% gossip/% jobs/% sim/%
+DEFINES = $(if $(filter $(PORTABLE),$<),-D_POSIX_C_SOURCE=200809L,-D_GNU_SOURCE)
 # The simulator must give identical results with all compilers. So forbid fused multiply-add, which
 # rounds once instead of twice and which only some compilers use.
-EXACT   = $(if $(filter gossip/% sim/%,$<),-ffp-contract=off)
+EXACT   = $(if $(filter base/% gossip/% sim/%,$<),-ffp-contract=off)
 # -ffile-prefix-map removes the path of the source directory from the programs, so that builds are
 # reproducible.
 COMPILE = $(CC) -std=c11 -I. -ffile-prefix-map=$(call quoted,$(CURDIR))=. $(OPTIMISE) $(HARDEN) \
@@ -54,20 +55,21 @@ say = $(if $(V),,@printf '  %-6s %s\n' $(1) $(patsubst $(BUILD)/%,%,$@))
 
 # Each of these folders is compiled into one static library, including its subfolders, but without
 # main.c. So the daemon and the simulator run exactly the same code from gossip/.
-AREAS   := crypto gossip jobs sim node tools
+AREAS   := base crypto gossip jobs sim node tools
 objects  = $(patsubst %.c,$(BUILD)/%.o,$(1))
-sources  = $(filter-out $(1)/main.c,$(wildcard $(1)/*.c $(1)/*/*.c))
+sources  = $(filter-out $(1)/main.c,$(wildcard $(1)/*.c $(1)/*/*.c $(1)/*/*/*.c))
 archives = $(foreach a,$(1),$(if $(call sources,$(a)),$(BUILD)/libaurora-$(a).a))
 
 # The static libraries to link into each folder's programs and tests.
-USES_crypto := crypto
-USES_gossip := sim gossip crypto
-USES_jobs   := jobs gossip crypto
-USES_sim    := sim jobs gossip crypto
-USES_scenario := sim jobs gossip crypto
-USES_node   := node jobs gossip crypto
-USES_tools  := tools gossip crypto
-USES_fuzz   := node jobs sim tools gossip crypto
+USES_base   := crypto base
+USES_crypto := crypto base
+USES_gossip := sim gossip crypto base
+USES_jobs   := jobs gossip crypto base
+USES_sim    := sim jobs gossip crypto base
+USES_scenario := sim jobs gossip crypto base
+USES_node   := node jobs gossip crypto base
+USES_tools  := tools gossip crypto base
+USES_fuzz   := node jobs sim tools gossip crypto base
 LENT_fuzz   := tests/node/http_stage.c tests/node/frames.c # helpers from another folder's tests
 LENT_node   := tests/gossip/samples.c
 LENT_gossip := tests/scenario/scene.c
@@ -103,7 +105,7 @@ $(BUILD)/%.o: %.c $(BUILD)/flags | packages
 	$(Q)mkdir -p $(@D) && $(COMPILE) $(EXACT) $(DEFINES) -MMD -MP -c -o $@ $<
 
 # meaning.c embeds the word vectors for the search, which meanings.py generates, and their licences.
-$(BUILD)/node/catalogue/meaning.o: node/catalogue/meanings.bin NOTICE
+$(BUILD)/node/registry/catalogue/meaning.o: node/registry/catalogue/meanings.bin NOTICE
 
 # The commit shown by --version, with "-dirty" if tracked files have been modified. Empty outside a
 # git checkout; --git-dir keeps git from searching parent directories for one. --no-optional-locks
@@ -125,12 +127,13 @@ $(BUILD)/libaurora-node.a: $(BUILD)/node/pages_data.o
 $(BUILD)/node/pages_data.o: $(BUILD)/node/pages_data.c $(BUILD)/flags | packages
 	$(call say,CC)
 	$(Q)$(COMPILE) $(DEFINES) -c -o $@ $<
-$(BUILD)/console.html: $(wildcard clients/web/console/* clients/web/pages/*) node/app/join.sh \
-    | packages
+$(BUILD)/console.html: $(wildcard clients/web/console/* clients/web/pages/*) \
+    node/daemon/app/join.sh | packages
 	$(call say,PAGE)
-	$(Q)mkdir -p $(@D) && node/app/join.sh clients/web/console/console.html > $@.new && mv $@.new $@
+	$(Q)mkdir -p $(@D) && node/daemon/app/join.sh clients/web/console/console.html > $@.new && \
+	    mv $@.new $@
 $(BUILD)/node/pages_data.c: $(SERVED) $(BUILD)/sim.html $(BUILD)/console.html FORCE
-	@mkdir -p $(@D); node/app/embed.sh $(@D)/packed $(EMBED) > $@.new && \
+	@mkdir -p $(@D); node/daemon/app/embed.sh $(@D)/packed $(EMBED) > $@.new && \
 	    { cmp -s $@.new $@ && rm $@.new || mv $@.new $@; }
 
 # The npm package with the web client. Its files are only copied, not compiled. aurora.wasm is from
@@ -153,11 +156,11 @@ $(BUILD)/flags: FORCE | packages
 	    printf '%s\n' $(FLAGS) > $@; }
 FORCE:
 
-# Each tests/<area>/test_x.c or tests/<area>/<module>/test_x.c is built as a program, together with
+# Each test_x.c in tests/<area> or one of its subfolders is built as a program, together with
 # the helpers: all other sources in tests/<area> and tests/support. Fuzzers are built the same way,
 # but libFuzzer provides their main function.
 tests_of = $(patsubst %.c,$(BUILD)/%, \
-    $(wildcard tests/$(1)/$(2)_*.c tests/$(1)/*/$(2)_*.c))
+    $(wildcard tests/$(1)/$(2)_*.c tests/$(1)/*/$(2)_*.c tests/$(1)/*/*/$(2)_*.c))
 besides  = $(filter-out tests/$(1)/$(2)_%,$(wildcard tests/$(1)/*.c tests/support/*.c $(LENT_$(1))))
 # LLVM's linker takes a third of the time, which adds up to minutes for some 300 programs.
 # It cannot read the objects that gcc writes with -flto.

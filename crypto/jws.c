@@ -6,7 +6,7 @@
 #include <sodium.h>
 #include <string.h>
 
-#include "crypto/base64.h"
+#include "base/base64.h"
 #include "crypto/hash.h"
 
 static const char header[] = "{\"alg\":\"EdDSA\",\"typ\":\"JWT\"}";

@@ -3,7 +3,7 @@
  * (RFC 6455, section 4). The response only proves that the server supports WebSockets. */
 #pragma once
 
-#include "crypto/base64.h"
+#include "base/base64.h"
 #include "crypto/sha1.h"
 
 #define WEBSOCKET_KEY_BYTES      16

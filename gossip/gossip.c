@@ -6,7 +6,7 @@
 
 #include <assert.h>
 
-#include "gossip/base/mem.h"
+#include "base/mem.h"
 #include "gossip/core/signing.h"
 #include "gossip/groups/presence.h"
 #include "gossip/groups/publish.h"

@@ -13,12 +13,13 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "gossip/base/span.h"
+#include "base/span.h"
 #include "gossip/core/config.h"
 #include "gossip/core/event.h"
 #include "gossip/core/letter.h"
 #include "gossip/core/request.h"
 #include "gossip/core/stats.h"
+#include "gossip/records/view_digest.h"
 #include "gossip/wire/blob.h"
 #include "gossip/wire/sealed.h"
 

@@ -8,7 +8,7 @@
 
 #include <stdint.h>
 
-#include "gossip/base/span.h"
+#include "base/span.h"
 
 struct body;
 struct gossip;

@@ -2,7 +2,7 @@
 /* report.c - reports the gossip core's status to the host program about once a second */
 #include "gossip/report.h"
 
-#include "gossip/base/mem.h"
+#include "base/mem.h"
 #include "gossip/lease/reissue.h"
 #include "gossip/records/log_state.h"
 #include "gossip/state.h"

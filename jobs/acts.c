@@ -2,7 +2,7 @@
 /* acts.c - queue of actions for the host (the program that uses this module) */
 #include "jobs/acts.h"
 
-#include "gossip/base/mem.h"
+#include "base/mem.h"
 #include "jobs/core.h"
 #include "jobs/note.h"
 

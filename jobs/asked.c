@@ -9,7 +9,7 @@
 
 #include <assert.h>
 
-#include "gossip/base/mem.h"
+#include "base/mem.h"
 #include "jobs/core.h"
 #include "jobs/job.h"
 #include "jobs/limits.h"

@@ -6,7 +6,7 @@
 #include <stdint.h>
 #include <sys/queue.h>
 
-#include "gossip/base/table.h"
+#include "base/table.h"
 #include "jobs/jobs.h"
 
 struct job;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* asked_moves.c - what the client's node does when a worker or client moves to another node */
-#include "gossip/base/mem.h"
+#include "base/mem.h"
 #include "jobs/core.h"
 #include "jobs/job.h"
 #include "jobs/limits.h"

@@ -2,7 +2,7 @@
 /* core.h - state shared by all files in jobs/ */
 #pragma once
 
-#include "gossip/base/timers.h"
+#include "base/timers.h"
 #include "jobs/acts.h"
 #include "jobs/asked.h"
 #include "jobs/jobs.h"

@@ -2,7 +2,7 @@
 /* jobs.c - the module's public functions; each calls into the file that does the work */
 #include "jobs/jobs.h"
 
-#include "gossip/base/mem.h"
+#include "base/mem.h"
 #include "jobs/core.h"
 #include "jobs/limits.h"
 #include "jobs/note.h"

@@ -23,7 +23,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "gossip/base/span.h"
+#include "base/span.h"
 #include "gossip/core/letter.h"
 #include "jobs/reputation.h"
 

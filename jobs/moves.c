@@ -17,7 +17,7 @@
  *                            <----   HELD: the client may go
  *     the client's next node
  *       OWNS, with the secret  -->   it sends what it has kept, and the rest */
-#include "gossip/base/mem.h"
+#include "base/mem.h"
 #include "jobs/core.h"
 #include "jobs/limits.h"
 #include "jobs/note.h"

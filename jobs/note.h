@@ -10,12 +10,12 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "gossip/base/span.h"
+#include "base/span.h"
 
 struct job_ticket;
 struct letter;
 
-/* The first byte of every note between nodes. on_note in node/app/api.c dispatches by it. */
+/* The first byte of every note between nodes. on_note in node/daemon/app/api.c dispatches by it. */
 enum note_kind {
     /* Sent by the job's owner (the node to which the client is connected): */
     /* Offers a job. query: selects workers; flag: enum offer_flag; number: hash that identifies the

@@ -4,7 +4,7 @@
 
 #include <assert.h>
 
-#include "gossip/base/mem.h"
+#include "base/mem.h"
 #include "jobs/core.h"
 #include "jobs/limits.h"
 #include "jobs/note.h"

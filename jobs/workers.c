@@ -4,8 +4,8 @@
 
 #include <assert.h>
 
+#include "base/mem.h"
 #include "crypto/hash.h"
-#include "gossip/base/mem.h"
 #include "jobs/core.h"
 #include "jobs/limits.h"
 

@@ -10,9 +10,9 @@
 #include <stdint.h>
 #include <sys/queue.h>
 
-#include "gossip/base/span.h"
-#include "gossip/base/table.h"
-#include "gossip/base/timers.h"
+#include "base/span.h"
+#include "base/table.h"
+#include "base/timers.h"
 #include "jobs/reputation.h"
 
 struct jobs;

@@ -6,10 +6,10 @@
 #include <sys/resource.h>
 
 #include "crypto/key.h"
-#include "node/base/heap.h"
-#include "node/daemon.h"
-#include "node/dry_run.h"
-#include "node/notify.h"
+#include "node/daemon/config/dry_run.h"
+#include "node/daemon/daemon.h"
+#include "node/daemon/notify.h"
+#include "node/system/heap.h"
 #include "version.h"
 
 /* Raises the limit on file descriptors to its maximum, because each connection needs one. The

@@ -36,7 +36,7 @@ $(BUILD)/packaging/static.o: $(STATIC)/NOTICE
 $(BUILD)/packaging/static.o: private DEFINES += -DAURORA_NOTICE='"$(STATIC)/NOTICE"'
 
 # Generates the script that installs Aurora on other machines. It is appended to the node's program,
-# so that they can download it from a node (node/app/installer.h).
+# so that they can download it from a node (node/daemon/app/installer.h).
 $(STATIC)/install: packaging/bundle packaging/install packaging/node.conf $(SCRIPTS) \
     $(wildcard packaging/systemd/aurora*) $(BUILD)/linked/aurora-node $(STATIC)/aurora
 	$(Q)packaging/bundle $(firstword $(subst -, ,$(shell $(CC) -dumpmachine))) \

@@ -18,7 +18,7 @@ import sys
 TABLE = "tests/modules.txt"
 KNOT_MAX = 4
 PAGE = "docs/ARCHITECTURE.md"
-SHOWN = re.compile(r"^\| `((?:gossip|jobs|node|sim)/(?:\w+/)?)` \|", re.M)
+SHOWN = re.compile(r"^\| `((?:gossip|jobs|node|sim|tools)/(?:\w+/)*)` \|", re.M)
 INCLUDE = re.compile(r'^\s*#\s*include\s*"([^"]+)"', re.M)
 
 
@@ -39,9 +39,9 @@ def sources_of(folder: str) -> list[str]:
                   if re.search(r"\.[ch]$", name))  # fmt: skip
 
 
-def module_of(path: str) -> str:
-    parts = path.split("/")
-    return parts[1] if len(parts) > 2 else "."
+def module_of(folder: str, path: str) -> str:
+    parts = os.path.relpath(path, folder).split("/")
+    return parts[0] if len(parts) > 1 else "."
 
 
 @functools.lru_cache(None)
@@ -107,19 +107,20 @@ def knots(arrows: list[tuple[str, str, str]]) -> list[list[str]]:
 def check_folder(build: str, folder: str, modules: list[str]) -> list[str]:
     sources = sources_of(folder)
     height = {module: at for at, beside in enumerate(modules) for module in beside.split("|")}
-    level = {path: height.get(module_of(path)) for path in sources}
+    level = {path: height.get(module_of(folder, path)) for path in sources}
     findings = [f"{path}:1: is in no module of {TABLE}" for path in sources if level[path] is None]
     up: dict[tuple[str, str], list[str]] = {}
     arrows = calls(build, sources)
     for knot in knots(arrows):
-        if len(knot) > KNOT_MAX:
+        if len(knot) > KNOT_MAX and "/" not in folder:
             findings.append(f"{knot[0]}:1: {len(knot)} files, more than {KNOT_MAX}, all need one "
                             f"another: {' '.join(knot)}")  # fmt: skip
     for user, used, name in arrows + includes(sources):
         below, above = level[user], level[used]
         if below is None or above is None:
             continue
-        if below < above or (below == above and module_of(user) != module_of(used)):
+        if below < above or (below == above
+                             and module_of(folder, user) != module_of(folder, used)):
             up.setdefault((user, used), []).append(name)
     for (user, used), names in sorted(up.items()):
         findings.append(f"{user}:1: uses {used}, a module above or beside its own: "
@@ -127,13 +128,18 @@ def check_folder(build: str, folder: str, modules: list[str]) -> list[str]:
     return findings
 
 
+def in_order(modules: dict[str, list[str]], folder: str) -> list[str]:
+    """Returns the paths of a folder's modules, from low to high, with nested ones in place."""
+    names = " ".join(modules.get(folder, ["."])).replace("|", " ").split()
+    return [path for name in names
+            for path in ([f"{folder}/"] if name == "." else in_order(modules, f"{folder}/{name}"))]
+
+
 def check_page(modules: dict[str, list[str]]) -> list[str]:
     """Checks that docs/ARCHITECTURE.md lists the same modules in the same order."""
     with open(PAGE, encoding="utf-8") as file:
         shown = SHOWN.findall(file.read())
-    wanted = [f"{folder}/" if module == "." else f"{folder}/{module}/"
-              for folder, beside in modules.items()
-              for module in " ".join(beside).replace("|", " ").split()]  # fmt: skip
+    wanted = [path for folder in modules if "/" not in folder for path in in_order(modules, folder)]
     return [] if shown == wanted else [f"{PAGE}:1: shows other modules than {TABLE}: it has "
                                        f"{' '.join(shown)}, not {' '.join(wanted)}"]  # fmt: skip
 

@@ -14,7 +14,8 @@ import re
 import subprocess
 import sys
 
-PROGRAMS = (("crypto", "gossip", "node"), ("crypto", "gossip", "sim"), ("crypto", "tools"))
+PROGRAMS = (("base", "crypto", "gossip", "node"), ("base", "crypto", "gossip", "sim"),
+            ("base", "crypto", "tools"))
 FUNCTION = re.compile(r"^static [\w \*]*?(\w+)\((?=[^;{]*\)\n\{)", re.M)
 
 

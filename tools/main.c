@@ -5,9 +5,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "tools/admin.h"
-#include "tools/command.h"
-#include "tools/secrets.h"
+#include "tools/client/admin.h"
+#include "tools/client/command.h"
+#include "tools/client/secrets.h"
 #include "version.h"
 
 #define DEFAULT_TIMEOUT_MS 10000

@@ -173,7 +173,8 @@ static_assert(STATEMENT_MAX_BYTES + SPREAD_OVERHEAD_MAX_BYTES <= MESSAGE_MAX_BYT
 /* --- Streams: transfer of large messages between two nodes --- */
 
 /* Maximum size of a text that is sent in a stream. Fits a 1 MiB message after encryption and base64
- * encoding (which adds a third), plus whatever the host program adds (node/api/limits.h). */
+ * encoding (which adds a third), plus whatever the host program adds (node/registry/api/limits.h).
+ */
 #define STREAM_TEXT_MAX_BYTES (3u << 19)
 /* Maximum size of the text plus the peer_ids of sender and receiver and a few other fields. */
 #define STREAM_BODY_MAX_BYTES (STREAM_TEXT_MAX_BYTES + 1024)

@@ -3,8 +3,8 @@
  * pointer. */
 #pragma once
 
-#include "gossip/base/prng.h"
-#include "gossip/base/timers.h"
+#include "base/prng.h"
+#include "base/timers.h"
 #include "gossip/core/config.h"
 #include "gossip/core/events.h"
 #include "gossip/core/notices.h"

@@ -4,7 +4,7 @@
 
 #include <assert.h>
 
-#include "gossip/base/mem.h"
+#include "base/mem.h"
 
 /* Does not initialise the text: zeroing a megabyte takes as long as copying it. */
 static struct letter *letter_begin(struct span from, struct span to, size_t text_len)

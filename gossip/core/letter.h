@@ -7,7 +7,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "gossip/base/span.h"
+#include "base/span.h"
 
 /* The reference count is atomic because the daemon's HTTP threads also hold references. */
 struct letter {

@@ -5,8 +5,8 @@
 #include <assert.h>
 #include <string.h>
 
+#include "base/mem.h"
 #include "gossip/base/limits.h"
-#include "gossip/base/mem.h"
 #include "gossip/core/core.h"
 
 /* Returns the key of a group in the hash table. The name is already a hash, so its first bytes will

@@ -11,9 +11,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "gossip/base/cells.h"
-#include "gossip/base/table.h"
-#include "gossip/base/timers.h"
+#include "base/cells.h"
+#include "base/table.h"
+#include "base/timers.h"
 #include "gossip/core/request.h"
 
 struct gossip;

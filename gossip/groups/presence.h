@@ -9,7 +9,7 @@
 
 #include <stdbool.h>
 
-#include "gossip/base/span.h"
+#include "base/span.h"
 #include "gossip/core/request.h"
 
 struct body;

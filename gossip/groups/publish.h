@@ -6,7 +6,7 @@
  * the same group reports how many. */
 #pragma once
 
-#include "gossip/base/span.h"
+#include "base/span.h"
 #include "gossip/core/request.h"
 
 struct body;

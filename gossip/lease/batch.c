@@ -6,7 +6,7 @@
 #include <assert.h>
 #include <string.h>
 
-#include "gossip/base/mem.h"
+#include "base/mem.h"
 #include "gossip/core/core.h"
 #include "gossip/lease/lease.h"
 #include "gossip/membership/mtu.h"

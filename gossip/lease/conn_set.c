@@ -3,7 +3,7 @@
  * thread */
 #include "gossip/lease/conn_set.h"
 
-#include "gossip/base/mem.h"
+#include "base/mem.h"
 #include "gossip/core/core.h"
 #include "gossip/lease/lease.h"
 #include "gossip/membership/members.h"

@@ -9,8 +9,8 @@
 #include <stdint.h>
 #include <sys/queue.h>
 
-#include "gossip/base/table.h"
-#include "gossip/base/timers.h"
+#include "base/table.h"
+#include "base/timers.h"
 #include "gossip/core/event.h"
 
 struct forward;  /* a command that is being forwarded to a peer's home node (forward.c) */

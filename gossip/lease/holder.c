@@ -4,9 +4,9 @@
 
 #include <assert.h>
 
+#include "base/mem.h"
+#include "base/table.h"
 #include "crypto/hash.h"
-#include "gossip/base/mem.h"
-#include "gossip/base/table.h"
 #include "gossip/core/core.h"
 #include "gossip/lease/lease.h"
 

@@ -4,7 +4,7 @@
 
 #include <assert.h>
 
-#include "gossip/base/mem.h"
+#include "base/mem.h"
 #include "gossip/core/core.h"
 #include "gossip/core/signing.h"
 #include "gossip/lease/batch.h"

@@ -6,8 +6,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "gossip/base/table.h"
-#include "gossip/base/timers.h"
+#include "base/table.h"
+#include "base/timers.h"
 #include "gossip/core/event.h"
 #include "gossip/records/registry.h"
 

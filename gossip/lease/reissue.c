@@ -4,9 +4,9 @@
 
 #include <assert.h>
 
+#include "base/mem.h"
+#include "base/refs.h"
 #include "crypto/hash.h"
-#include "gossip/base/mem.h"
-#include "gossip/base/refs.h"
 #include "gossip/core/core.h"
 #include "gossip/core/signing.h"
 #include "gossip/lease/batch.h"

@@ -6,7 +6,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "gossip/base/span.h"
+#include "base/span.h"
 #include "gossip/letters/letters.h"
 
 struct gossip;

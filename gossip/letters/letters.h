@@ -13,10 +13,10 @@
 #include <stdint.h>
 #include <sys/queue.h>
 
+#include "base/span.h"
+#include "base/table.h"
 #include "crypto/hash.h"
 #include "gossip/base/limits.h"
-#include "gossip/base/span.h"
-#include "gossip/base/table.h"
 #include "gossip/letters/shares.h"
 
 struct gossip;

@@ -9,7 +9,7 @@
  *     kind 1 | fate 1 | number 8 */
 #include "gossip/letters/run.h"
 
-#include "gossip/base/text.h"
+#include "base/text.h"
 #include "gossip/core/letter.h"
 #include "gossip/stream/stream.h"
 

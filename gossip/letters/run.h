@@ -11,7 +11,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "gossip/base/span.h"
+#include "base/span.h"
 #include "gossip/letters/letters.h"
 
 struct gossip;

@@ -9,8 +9,8 @@
 
 #include <assert.h>
 
-#include "gossip/base/mem.h"
-#include "gossip/base/text.h"
+#include "base/mem.h"
+#include "base/text.h"
 #include "gossip/core/core.h"
 #include "gossip/core/letter.h"
 #include "gossip/lease/forward.h"

@@ -4,9 +4,9 @@
 
 #include <assert.h>
 
+#include "base/mem.h"
 #include "crypto/hash.h"
 #include "gossip/base/limits.h"
-#include "gossip/base/mem.h"
 #include "gossip/core/letter.h"
 
 /* Memory used by the letters that a peer sends, or by those that it receives. Freed when there are

@@ -6,7 +6,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#include "gossip/base/table.h"
+#include "base/table.h"
 
 struct letter;
 

@@ -5,7 +5,7 @@
 
 #include <assert.h>
 
-#include "gossip/base/mem.h"
+#include "base/mem.h"
 #include "gossip/core/core.h"
 #include "gossip/core/signing.h"
 #include "gossip/membership/accusers.h"

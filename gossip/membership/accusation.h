@@ -6,7 +6,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "gossip/base/span.h"
+#include "base/span.h"
 #include "gossip/core/verdict.h"
 
 struct blob;

@@ -5,7 +5,7 @@
 
 #include <assert.h>
 
-#include "gossip/base/mem.h"
+#include "base/mem.h"
 #include "gossip/membership/suspicion.h"
 
 #define WORD 1000u

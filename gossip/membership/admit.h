@@ -4,7 +4,7 @@
 
 #include <stdint.h>
 
-#include "gossip/base/span.h"
+#include "base/span.h"
 #include "gossip/core/verdict.h"
 
 struct gossip;

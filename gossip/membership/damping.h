@@ -8,8 +8,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/timers.h"
 #include "gossip/base/limits.h"
-#include "gossip/base/timers.h"
 #include "gossip/membership/fallback.h"
 
 /* To test whether others receive our packets, we send rounds of PINGs, each in several steps. This

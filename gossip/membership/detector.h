@@ -7,8 +7,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/timers.h"
 #include "gossip/base/limits.h"
-#include "gossip/base/timers.h"
 #include "gossip/membership/health.h"
 
 struct addr;

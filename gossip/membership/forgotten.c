@@ -3,7 +3,7 @@
  * cannot bring one back. */
 #include "gossip/membership/forgotten.h"
 
-#include "gossip/base/mem.h"
+#include "base/mem.h"
 
 void forgotten_add(struct forgotten *forgotten, struct forgotten_life life)
 {

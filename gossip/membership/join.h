@@ -7,8 +7,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/timers.h"
 #include "gossip/base/addr.h"
-#include "gossip/base/timers.h"
 #include "gossip/core/config.h"
 #include "gossip/core/event.h"
 #include "gossip/membership/paging.h"

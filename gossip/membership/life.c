@@ -5,9 +5,9 @@
 #include <assert.h>
 #include <string.h>
 
+#include "base/mem.h"
 #include "crypto/hash.h"
 #include "crypto/number.h"
-#include "gossip/base/mem.h"
 #include "gossip/core/config.h"
 #include "gossip/wire/statement.h"
 

@@ -6,10 +6,10 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/span.h"
 #include "crypto/key.h"
 #include "gossip/base/addr.h"
 #include "gossip/base/limits.h"
-#include "gossip/base/span.h"
 #include "gossip/wire/blob.h"
 #include "gossip/wire/statement.h"
 

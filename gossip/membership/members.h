@@ -10,7 +10,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "gossip/base/cells.h"
+#include "base/cells.h"
 #include "gossip/core/event.h"
 #include "gossip/membership/forgotten.h"
 #include "gossip/membership/life.h"

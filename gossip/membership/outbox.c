@@ -5,8 +5,8 @@
 
 #include <assert.h>
 
+#include "base/mem.h"
 #include "crypto/hash.h"
-#include "gossip/base/mem.h"
 #include "gossip/core/core.h"
 #include "gossip/membership/members.h"
 #include "gossip/wire/sealed.h"

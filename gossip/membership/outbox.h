@@ -7,9 +7,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/timers.h"
 #include "gossip/base/addr.h"
 #include "gossip/base/limits.h"
-#include "gossip/base/timers.h"
 #include "gossip/wire/wire.h"
 
 struct gossip;

@@ -11,8 +11,8 @@
 #include <stdbool.h>
 #include <stddef.h>
 
+#include "base/span.h"
 #include "gossip/base/addr.h"
-#include "gossip/base/span.h"
 
 struct gossip;
 struct member;

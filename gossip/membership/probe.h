@@ -7,8 +7,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "base/timers.h"
 #include "gossip/base/addr.h"
-#include "gossip/base/timers.h"
 
 enum probe_purpose {
     PROBE_NONE = 0,

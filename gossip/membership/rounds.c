@@ -3,8 +3,8 @@
  * returned, and decides which nodes observe a member. */
 #include "gossip/membership/rounds.h"
 
+#include "base/prng.h"
 #include "gossip/base/limits.h"
-#include "gossip/base/prng.h"
 #include "gossip/membership/members.h"
 
 /* A member that has been gone for a time t is probed again after t / 8, but at least every 10

@@ -4,7 +4,7 @@
 
 #include <assert.h>
 
-#include "gossip/base/mem.h"
+#include "base/mem.h"
 #include "gossip/core/config.h"
 #include "gossip/core/rules.h"
 #include "gossip/wire/blob.h"

@@ -6,8 +6,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/timers.h"
 #include "gossip/base/limits.h"
-#include "gossip/base/timers.h"
 
 struct blob;
 struct detector_rules;

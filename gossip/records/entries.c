@@ -10,7 +10,7 @@
 #include <assert.h>
 #include <string.h>
 
-#include "gossip/base/mem.h"
+#include "base/mem.h"
 #include "gossip/wire/wire.h"
 
 /* Initial capacity of a log's array. Small, because there is a log for each home node, and most of

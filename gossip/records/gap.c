@@ -9,7 +9,7 @@
 #include <assert.h>
 #include <stddef.h>
 
-#include "gossip/base/mem.h"
+#include "base/mem.h"
 #include "gossip/core/core.h"
 #include "gossip/membership/link.h"
 #include "gossip/membership/members.h"

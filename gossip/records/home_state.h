@@ -6,7 +6,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "gossip/base/timers.h"
+#include "base/timers.h"
 #include "gossip/core/event.h"
 
 struct entry;

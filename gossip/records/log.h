@@ -11,8 +11,8 @@
 #include <stdint.h>
 #include <sys/queue.h>
 
+#include "base/timers.h"
 #include "crypto/hash.h"
-#include "gossip/base/timers.h"
 #include "gossip/core/event.h"
 #include "gossip/records/home_state.h"
 #include "gossip/records/root.h"

@@ -4,7 +4,7 @@
 
 #include <assert.h>
 
-#include "gossip/base/cells.h"
+#include "base/cells.h"
 #include "gossip/core/core.h"
 #include "gossip/membership/members.h"
 #include "gossip/records/registry.h"

@@ -6,7 +6,7 @@
 #include <assert.h>
 #include <string.h>
 
-#include "gossip/base/mem.h"
+#include "base/mem.h"
 #include "gossip/core/core.h"
 #include "gossip/membership/members.h"
 #include "gossip/records/entries.h"

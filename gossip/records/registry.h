@@ -14,8 +14,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "gossip/base/cells.h"
-#include "gossip/base/refs.h"
+#include "base/cells.h"
+#include "base/refs.h"
 #include "gossip/records/log.h"
 
 /* A peer with an operation in at least one log. */

@@ -9,7 +9,7 @@
 #include <assert.h>
 #include <string.h>
 
-#include "gossip/base/mem.h"
+#include "base/mem.h"
 #include "gossip/core/core.h"
 #include "gossip/records/registry.h"
 

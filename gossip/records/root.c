@@ -14,8 +14,8 @@
 #include <assert.h>
 #include <string.h>
 
+#include "base/mem.h"
 #include "crypto/number.h"
-#include "gossip/base/mem.h"
 #include "gossip/records/log.h"
 
 #define KEY_BITS   32

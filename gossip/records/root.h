@@ -19,9 +19,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/span.h"
 #include "crypto/hash.h"
 #include "gossip/base/limits.h"
-#include "gossip/base/span.h"
 
 struct entry;
 

@@ -10,7 +10,7 @@
 
 #include <stdint.h>
 
-#include "gossip/base/span.h"
+#include "base/span.h"
 
 /* Computes what one record adds to the checksum of all visible peers. */
 void view_digest_of(uint64_t home, uint64_t epoch, uint64_t version, struct span peer_id,

@@ -10,8 +10,8 @@
 
 #include <assert.h>
 
+#include "base/mem.h"
 #include "gossip/base/limits.h"
-#include "gossip/base/mem.h"
 #include "gossip/spread/arc.h"
 
 #define FIRST_SETS 4

@@ -5,7 +5,7 @@
 
 #include <assert.h>
 
-#include "gossip/base/mem.h"
+#include "base/mem.h"
 #include "gossip/core/core.h"
 #include "gossip/membership/detector.h"
 #include "gossip/membership/members.h"

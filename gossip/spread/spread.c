@@ -10,7 +10,7 @@
 
 #include <assert.h>
 
-#include "gossip/base/mem.h"
+#include "base/mem.h"
 #include "gossip/core/core.h"
 #include "gossip/membership/compare.h"
 #include "gossip/membership/link.h"

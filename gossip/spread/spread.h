@@ -6,9 +6,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/span.h"
+#include "base/timers.h"
 #include "gossip/base/limits.h"
-#include "gossip/base/span.h"
-#include "gossip/base/timers.h"
 #include "gossip/spread/dedup.h"
 #include "gossip/spread/flow.h"
 #include "gossip/wire/wire.h"

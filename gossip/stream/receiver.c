@@ -5,7 +5,7 @@
 
 #include <assert.h>
 
-#include "gossip/base/mem.h"
+#include "base/mem.h"
 
 /* A part of a message that arrived too early, because an earlier one is still missing. */
 struct buffered_part {

@@ -8,7 +8,7 @@
 
 #include <assert.h>
 
-#include "gossip/base/mem.h"
+#include "base/mem.h"
 #include "gossip/core/letter.h"
 
 #define RING_FIRST_CAPACITY 8

@@ -9,7 +9,7 @@
 
 #include <assert.h>
 
-#include "gossip/base/mem.h"
+#include "base/mem.h"
 #include "gossip/core/core.h"
 #include "gossip/core/letter.h"
 #include "gossip/membership/members.h"

@@ -15,7 +15,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "gossip/base/table.h"
+#include "base/table.h"
 #include "gossip/stream/sender.h"
 #include "gossip/wire/wire.h"
 

@@ -6,8 +6,8 @@
 #include <stdalign.h>
 #include <string.h>
 
-#include "gossip/base/mem.h"
-#include "gossip/base/table.h"
+#include "base/mem.h"
+#include "base/table.h"
 #include "gossip/wire/statement.h"
 
 static size_t life_at(size_t len)

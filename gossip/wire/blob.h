@@ -7,10 +7,10 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/span.h"
 #include "crypto/hash.h"
 #include "crypto/key.h"
 #include "crypto/sign.h"
-#include "gossip/base/span.h"
 
 struct life;
 

@@ -10,8 +10,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/span.h"
 #include "gossip/base/limits.h"
-#include "gossip/base/span.h"
 
 struct cursor {
     struct span rest;

@@ -5,8 +5,8 @@
  * the other body (Merkle 1987; inclusion proofs: RFC 9162, section 2.1.3). */
 #pragma once
 
+#include "base/span.h"
 #include "crypto/hash.h"
-#include "gossip/base/span.h"
 
 void merkle_leaf(struct span body, struct hash *out);
 void merkle_root(const struct hash *left, const struct hash *right, struct hash *out);

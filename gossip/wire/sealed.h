@@ -10,8 +10,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/span.h"
 #include "gossip/base/limits.h"
-#include "gossip/base/span.h"
 
 /* The last packet that a node encrypted, and its plaintext, which saves the receiver from
  * decrypting it. All zero if there is none. Not thread-safe. */

@@ -13,12 +13,12 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "base/span.h"
 #include "crypto/hash.h"
 #include "crypto/key.h"
 #include "crypto/sign.h"
 #include "gossip/base/addr.h"
 #include "gossip/base/limits.h"
-#include "gossip/base/span.h"
 #include "gossip/wire/blob.h"
 #include "gossip/wire/merkle.h"
 

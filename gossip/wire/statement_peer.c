@@ -3,8 +3,8 @@
 #include <assert.h>
 #include <string.h>
 
+#include "base/text.h"
 #include "crypto/hex.h"
-#include "gossip/base/text.h"
 #include "gossip/wire/statement.h"
 
 #define ROW(name, kind, least, most, version) {#name, PEER_##kind, least, most, version},

@@ -3,8 +3,8 @@
 #include <assert.h>
 #include <string.h>
 
+#include "base/text.h"
 #include "crypto/number.h"
-#include "gossip/base/text.h"
 #include "gossip/wire/cursor.h"
 #include "gossip/wire/statement.h"
 #include "gossip/wire/wire.h"

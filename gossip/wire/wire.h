@@ -13,9 +13,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/span.h"
 #include "gossip/base/addr.h"
 #include "gossip/base/limits.h"
-#include "gossip/base/span.h"
 
 /* Message types, with their fields in encoding order. */
 enum wire_type {

@@ -9,7 +9,7 @@
 #include <sys/uio.h>
 #include <unistd.h>
 
-#include "gossip/base/mem.h"
+#include "base/mem.h"
 #include "node/http/limits.h"
 
 bool answer_file_count_use(struct shared_text *body)

@@ -8,7 +8,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#include "node/base/shared_text.h"
+#include "node/system/shared_text.h"
 
 /* Counts another request for this body. Returns true if it is requested often enough to be worth a
  * memory file (memfd). */

@@ -2,7 +2,7 @@
 /* client_outbox.c - queue of messages that a client has not read yet */
 #include "node/http/client_outbox.h"
 
-#include "gossip/base/mem.h"
+#include "base/mem.h"
 #include "node/http/http.h"
 #include "node/http/http_budget.h"
 #include "node/http/limits.h"

@@ -10,8 +10,8 @@
 #include <stddef.h>
 #include <sys/queue.h>
 
-#include "gossip/base/span.h"
-#include "node/base/shared_text.h"
+#include "base/span.h"
+#include "node/system/shared_text.h"
 
 struct http;
 struct http_client;

@@ -6,10 +6,10 @@
 #include <string.h>
 #include <strings.h>
 
-#include "node/base/digits.h"
-#include "node/base/input.h"
-#include "node/base/net.h"
+#include "base/digits.h"
+#include "base/input.h"
 #include "node/http/http_query.h"
+#include "node/system/net.h"
 
 /* --- Headers --- */
 

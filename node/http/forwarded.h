@@ -12,8 +12,8 @@
 #include <stddef.h>
 #include <sys/types.h>
 
-#include "node/base/network.h"
 #include "node/http/http_request.h"
+#include "node/system/network.h"
 
 /* If the request comes from a trusted proxy, replaces its source address with the client named in
  * the proxy's headers. If the headers name no client, or contradict each other, the request keeps

@@ -5,10 +5,10 @@
 #include <assert.h>
 #include <string.h>
 
-#include "gossip/base/mem.h"
-#include "node/base/clock.h"
+#include "base/mem.h"
 #include "node/http/http_conn.h"
 #include "node/http/http_parts.h"
+#include "node/system/clock.h"
 
 void http_init(struct http *http, const struct http_application *functions, void *application,
                struct http_team *team, size_t thread)

@@ -23,12 +23,12 @@
 #include <sys/queue.h>
 #include <sys/uio.h>
 
-#include "node/base/shared_text.h"
-#include "node/base/time_text.h"
 #include "node/http/http_client.h"
 #include "node/http/http_exchange.h"
 #include "node/http/http_request.h"
 #include "node/http/http_team.h"
+#include "node/system/shared_text.h"
+#include "node/system/time_text.h"
 
 struct background;
 

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 /* http_answer.c - writes the status line, common headers and body of a response */
-#include "node/base/clock.h"
-#include "node/base/turns.h"
 #include "node/http/answer_file.h"
 #include "node/http/http_capacity.h"
 #include "node/http/http_conn.h"
 #include "node/http/http_parts.h"
+#include "node/system/clock.h"
+#include "node/system/turns.h"
 
 static const char *status_reason(unsigned status)
 {

@@ -5,9 +5,9 @@
 #include <assert.h>
 #include <string.h>
 
+#include "base/mem.h"
 #include "crypto/key.h"
-#include "gossip/base/mem.h"
-#include "node/base/net.h"
+#include "node/system/net.h"
 
 /* Identifies IPv6 clients by their /64 prefix. IPv4 addresses are inverted, so that they never
  * equal a /64 prefix in use. */

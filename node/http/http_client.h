@@ -9,10 +9,10 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/fair_queue.h"
+#include "base/table.h"
 #include "crypto/hash.h"
 #include "gossip/base/addr.h"
-#include "gossip/base/table.h"
-#include "node/base/fair_queue.h"
 #include "node/http/http_idle.h"
 
 /* Queues of connections that have work to do. Each loop iteration serves them in this order, and

@@ -5,9 +5,9 @@
 #include <assert.h>
 #include <string.h>
 
-#include "gossip/base/mem.h"
-#include "node/base/clock.h"
+#include "base/mem.h"
 #include "node/http/request_reading.h"
+#include "node/system/clock.h"
 
 /* Returns the maximum size of a body that is forwarded to another server, or 0 if the budget is
  * used up. Reserves more than `wanted`, because a chunked body may still grow. */

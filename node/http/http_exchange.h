@@ -18,9 +18,9 @@
 #include <string.h>
 #include <sys/uio.h>
 
-#include "node/base/buffer.h"
-#include "node/base/shared_text.h"
+#include "base/buffer.h"
 #include "node/http/limits.h"
+#include "node/system/shared_text.h"
 
 struct http_client;
 struct http_conn;

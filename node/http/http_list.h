@@ -5,7 +5,7 @@
 
 #include <stdbool.h>
 
-#include "gossip/base/span.h"
+#include "base/span.h"
 
 /* Removes the next element from *list and trims it. Skips empty elements. Returns false if there
  * are no more. */

@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "gossip/base/mem.h"
+#include "base/mem.h"
 #include "node/http/http_output.h"
 
 #define LINE_END   "\r\n"

@@ -5,8 +5,8 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#include "gossip/base/span.h"
-#include "node/base/buffer.h"
+#include "base/buffer.h"
+#include "base/span.h"
 
 /* Decodes `text` into `out`, which must have room for text.len bytes. Set `plus_is_space` for
  * queries, but not for paths. Returns false if a "%" is not followed by two hexadecimal digits. */

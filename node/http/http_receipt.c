@@ -7,8 +7,8 @@
 #include <netinet/tcp.h>
 #include <sys/ioctl.h>
 
-#include "node/base/net.h"
 #include "node/http/http_conn.h"
+#include "node/system/net.h"
 
 void http_receipt_await(struct http_conn *conn, struct http_receipt *receipt)
 {

@@ -4,9 +4,9 @@
 
 #include <stdbool.h>
 
+#include "base/buffer.h"
+#include "base/span.h"
 #include "gossip/base/addr.h"
-#include "gossip/base/span.h"
-#include "node/base/buffer.h"
 #include "node/http/limits.h"
 
 enum http_request_method {

@@ -5,7 +5,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#include "node/base/buffer.h"
+#include "base/buffer.h"
 #include "node/http/http_syntax.h"
 
 struct http_response {

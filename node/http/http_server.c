@@ -10,11 +10,11 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "gossip/base/mem.h"
-#include "node/base/clock.h"
-#include "node/base/net.h"
+#include "base/mem.h"
 #include "node/http/http_capacity.h"
 #include "node/http/http_socket.h"
+#include "node/system/clock.h"
+#include "node/system/net.h"
 
 static struct http_socket *socket_of(struct http_conn *conn)
 {

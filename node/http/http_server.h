@@ -6,9 +6,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "node/base/buffer.h"
-#include "node/base/loop.h"
+#include "base/buffer.h"
 #include "node/http/http.h"
+#include "node/system/loop.h"
 
 struct http_socket;
 

@@ -11,7 +11,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "gossip/base/mem.h"
+#include "base/mem.h"
 #include "node/http/forwarded.h"
 #include "node/http/http_server.h"
 #include "node/http/tls.h"

@@ -4,9 +4,9 @@
  * The HTTP protocol itself is implemented in http_conn.c. */
 #pragma once
 
-#include "node/base/buffer.h"
-#include "node/base/loop.h"
+#include "base/buffer.h"
 #include "node/http/http_conn.h"
+#include "node/system/loop.h"
 
 struct http_server;
 struct tls;

@@ -7,7 +7,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "gossip/base/span.h"
+#include "base/span.h"
 
 #define HTTP_LIBRARY_BYTES 112 /* at least the size of the library's parser, which is checked */
 

@@ -9,18 +9,18 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/mem.h"
+#include "base/table.h"
 #include "crypto/hash.h"
 #include "crypto/key.h"
-#include "gossip/base/mem.h"
-#include "gossip/base/table.h"
-#include "node/base/log.h"
-#include "node/base/net.h"
-#include "node/base/queue.h"
 #include "node/http/forwarded.h"
 #include "node/http/http_capacity.h"
 #include "node/http/http_client.h"
 #include "node/http/http_parse.h"
 #include "node/http/tls.h"
+#include "node/system/log.h"
+#include "node/system/net.h"
+#include "node/system/queue.h"
 
 /* Number of connections from one client address (http_client.h). */
 struct http_address {

@@ -15,9 +15,9 @@
 #include <stdint.h>
 
 #include "gossip/base/addr.h"
-#include "node/base/loop.h"
 #include "node/http/http_stats.h"
 #include "node/http/limits.h"
+#include "node/system/loop.h"
 
 #define HTTP_FIRST_THREAD 0 /* the thread that accepts connections */
 

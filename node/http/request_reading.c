@@ -2,10 +2,10 @@
 /* request_reading.c - parses large request bodies on another thread */
 #include "node/http/request_reading.h"
 
-#include "gossip/base/mem.h"
-#include "node/base/background.h"
-#include "node/base/limits.h"
+#include "base/mem.h"
 #include "node/http/http_conn.h"
+#include "node/system/background.h"
+#include "node/system/limits.h"
 
 struct request_reading {
     struct background_task task;

@@ -12,10 +12,10 @@
 #include <string.h>
 #include <sys/socket.h>
 
-#include "gossip/base/mem.h"
-#include "node/base/time_text.h"
+#include "base/mem.h"
 #include "node/http/limits.h"
 #include "node/http/tls_pem.h"
+#include "node/system/time_text.h"
 
 /* --- The certificate --- */
 

@@ -11,8 +11,8 @@
 #include <sys/types.h>
 #include <sys/uio.h>
 
-#include "node/base/buffer.h"
-#include "node/base/limits.h"
+#include "base/buffer.h"
+#include "node/system/limits.h"
 
 /* --- The certificate, shared by all threads --- */
 

@@ -12,9 +12,9 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/input.h"
+#include "base/mem.h"
 #include "crypto/key.h"
-#include "gossip/base/mem.h"
-#include "node/base/input.h"
 #include "node/http/limits.h"
 
 struct pem_file {

@@ -9,7 +9,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#include "node/base/limits.h"
+#include "node/system/limits.h"
 
 /* Removes in place what editors and people add to PEM files, such as blank lines and byte order
  * marks, so that OpenSSL can read the text. Returns the new length. `text` must have room for one

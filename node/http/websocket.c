@@ -5,10 +5,10 @@
 #include <assert.h>
 #include <string.h>
 
+#include "base/json_summary.h"
+#include "base/mem.h"
+#include "base/utf8.h"
 #include "crypto/websocket_key.h"
-#include "gossip/base/mem.h"
-#include "node/base/json_summary.h"
-#include "node/base/utf8.h"
 #include "node/http/http_conn.h"
 #include "node/http/websocket_reading.h"
 

@@ -13,9 +13,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "crypto/websocket_frame.h"
-#include "gossip/base/span.h"
-#include "node/base/buffer.h"
+#include "base/buffer.h"
+#include "base/span.h"
+#include "base/websocket_frame.h"
 #include "node/http/http_budget.h"
 #include "node/http/http_exchange.h"
 #include "node/http/http_request.h"

@@ -2,13 +2,13 @@
 /* websocket_reading.c - parses large messages on another thread */
 #include "node/http/websocket_reading.h"
 
-#include "gossip/base/mem.h"
-#include "node/base/background.h"
-#include "node/base/clock.h"
-#include "node/base/limits.h"
-#include "node/base/utf8.h"
+#include "base/mem.h"
+#include "base/utf8.h"
 #include "node/http/http.h"
 #include "node/http/websocket.h"
+#include "node/system/background.h"
+#include "node/system/clock.h"
+#include "node/system/limits.h"
 
 struct websocket_reading {
     struct background_task task;

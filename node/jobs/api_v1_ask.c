@@ -1,16 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 /* api_v1_ask.c - POST /v1/ask and POST /v1/peers/{id}/ask: passes a job from an HTTP client to a
  * suitable peer */
-#include "gossip/base/text.h"
+#include "base/input.h"
+#include "base/text.h"
 #include "jobs/limits.h"
-#include "node/api/api_answer.h"
-#include "node/base/input.h"
 #include "node/http/http_query.h"
 #include "node/jobs/job_http.h"
 #include "node/jobs/job_json.h"
 #include "node/jobs/job_request.h"
 #include "node/jobs/routes.h"
-#include "node/peers/registration_body.h"
+#include "node/registry/api/api_answer.h"
+#include "node/registry/peers/registration_body.h"
 
 /* --- The answer --- */
 

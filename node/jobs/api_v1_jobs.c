@@ -3,15 +3,15 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "gossip/base/mem.h"
-#include "node/api/api_answer.h"
-#include "node/base/digits.h"
-#include "node/base/net.h"
+#include "base/digits.h"
+#include "base/mem.h"
 #include "node/http/http_query.h"
 #include "node/jobs/job_content.h"
 #include "node/jobs/job_request.h"
 #include "node/jobs/routes.h"
 #include "node/jobs/work.h"
+#include "node/registry/api/api_answer.h"
+#include "node/system/net.h"
 
 #define LIMIT_DEFAULT 100
 #define LIMIT_MAX     1000

@@ -6,8 +6,8 @@
 #include <string.h>
 #include <strings.h>
 
-#include "gossip/base/mem.h"
-#include "gossip/base/text.h"
+#include "base/mem.h"
+#include "base/text.h"
 #include "node/http/http_query.h"
 #include "node/http/http_stats.h"
 #include "node/http/limits.h"

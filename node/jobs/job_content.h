@@ -15,8 +15,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "gossip/base/span.h"
-#include "node/base/buffer.h"
+#include "base/buffer.h"
+#include "base/span.h"
 
 /* Format of a body that has no Content-Type. */
 enum job_body {

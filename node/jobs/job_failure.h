@@ -3,8 +3,8 @@
 #pragma once
 
 #include "jobs/jobs.h"
-#include "node/api/api.h"
 #include "node/jobs/job_content.h"
+#include "node/registry/api/api.h"
 
 #define JOB_FAILURE_TEXT_BYTES (128 + NODE_NAME_MAX_BYTES)
 

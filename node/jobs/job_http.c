@@ -8,8 +8,8 @@
 #include <ctype.h>
 #include <string.h>
 
-#include "gossip/base/text.h"
-#include "node/base/json_scan.h"
+#include "base/json_scan.h"
+#include "base/text.h"
 #include "node/http/http_query.h"
 
 #define UNTRUSTED_HEADERS                 \

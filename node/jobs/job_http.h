@@ -2,8 +2,8 @@
 /* job_http.h - converts jobs and answers to and from HTTP messages */
 #pragma once
 
-#include "node/api/api_answer.h"
 #include "node/jobs/job_content.h"
+#include "node/registry/api/api_answer.h"
 
 /* Reads a job from an HTTP request. Writes its header lines to `room`. */
 void job_http_read(struct job_content *, const struct http_request *, struct buffer *room);

@@ -4,10 +4,10 @@
 
 #include <string.h>
 
-#include "crypto/base64.h"
-#include "gossip/base/mem.h"
-#include "node/base/input.h"
-#include "node/base/utf8.h"
+#include "base/base64.h"
+#include "base/input.h"
+#include "base/mem.h"
+#include "base/utf8.h"
 #include "node/http/limits.h"
 
 /* --- Reading --- */

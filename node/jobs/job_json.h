@@ -13,8 +13,8 @@
  * as base64. */
 #pragma once
 
-#include "node/base/json_object.h"
-#include "node/base/json_writer.h"
+#include "base/json_object.h"
+#include "base/json_writer.h"
 #include "node/jobs/job_content.h"
 
 /* Reads a job or an answer from a JSON object. The spans point into the object's text. Call

@@ -5,13 +5,13 @@
 
 #include <string.h>
 
+#include "base/mem.h"
 #include "crypto/hash.h"
-#include "gossip/base/mem.h"
 #include "jobs/limits.h"
-#include "node/api/api_answer.h"
-#include "node/base/clock.h"
+#include "node/cluster/view/selection.h"
 #include "node/jobs/work.h"
-#include "node/view/selection.h"
+#include "node/registry/api/api_answer.h"
+#include "node/system/clock.h"
 
 #define PEERS_PER_CLOCK 64 /* number of peers to examine before checking the time again */
 #define PLACES_FIRST    8  /* initial capacity of a list of nodes */

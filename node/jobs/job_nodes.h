@@ -10,9 +10,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/fair_queue.h"
+#include "base/span.h"
 #include "gossip/base/limits.h"
-#include "gossip/base/span.h"
-#include "node/base/fair_queue.h"
 
 struct api;
 struct http_client;

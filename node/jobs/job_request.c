@@ -2,15 +2,15 @@
 /* job_request.c - handles clients' job requests, each for one suitable peer or for all of them */
 #include "node/jobs/job_request.h"
 
+#include "base/mem.h"
 #include "crypto/key.h"
-#include "gossip/base/mem.h"
 #include "jobs/jobs.h"
 #include "jobs/limits.h"
-#include "node/api/api_answer.h"
 #include "node/jobs/job_failure.h"
 #include "node/jobs/job_json.h"
 #include "node/jobs/job_nodes.h"
 #include "node/jobs/work.h"
+#include "node/registry/api/api_answer.h"
 
 struct job_request {
     LIST_ENTRY(job_request) beside; /* entry in job_requests.reading, while has_unread */

@@ -6,9 +6,9 @@
 #include <stdint.h>
 #include <sys/queue.h>
 
+#include "base/span.h"
+#include "base/table.h"
 #include "gossip/base/limits.h"
-#include "gossip/base/span.h"
-#include "gossip/base/table.h"
 #include "jobs/jobs.h"
 #include "node/http/http_exchange.h"
 

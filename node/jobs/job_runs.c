@@ -5,7 +5,7 @@
 #include <assert.h>
 #include <string.h>
 
-#include "node/base/time_text.h"
+#include "node/system/time_text.h"
 
 static const char running[] = "running";
 

@@ -7,9 +7,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/json_writer.h"
+#include "base/span.h"
 #include "gossip/base/limits.h"
-#include "gossip/base/span.h"
-#include "node/base/json_writer.h"
 
 #define JOB_RUNS_KEPT 64
 

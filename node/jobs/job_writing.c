@@ -6,10 +6,10 @@
 #include <stddef.h>
 
 #include "jobs/note.h"
-#include "node/api/api.h"
 #include "node/jobs/job_json.h"
 #include "node/jobs/job_request.h"
 #include "node/jobs/work.h"
+#include "node/registry/api/api.h"
 
 static struct job_writing *writing_of(struct background_task *task)
 {

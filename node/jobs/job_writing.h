@@ -7,10 +7,10 @@
  * so that they stay in order. */
 #pragma once
 
+#include "base/buffer.h"
 #include "jobs/jobs.h"
-#include "node/base/background.h"
-#include "node/base/buffer.h"
 #include "node/jobs/job_content.h"
+#include "node/system/background.h"
 
 struct api;
 

@@ -5,13 +5,13 @@
 #include <assert.h>
 #include <string.h>
 
+#include "base/mem.h"
 #include "crypto/key.h"
-#include "gossip/base/mem.h"
 #include "jobs/limits.h"
-#include "node/api/api_answer.h"
-#include "node/api/api_command.h"
-#include "node/base/clock.h"
-#include "node/channels/channels.h"
+#include "node/jobs/channels/channels.h"
+#include "node/registry/api/api_answer.h"
+#include "node/registry/api/api_command.h"
+#include "node/system/clock.h"
 
 /* How long to wait before retrying to send another node a note about a job, if the gossip core's
  * queue was full. */

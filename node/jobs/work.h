@@ -9,8 +9,8 @@
 #include <stdint.h>
 #include <sys/queue.h>
 
-#include "gossip/base/span.h"
-#include "gossip/base/table.h"
+#include "base/span.h"
+#include "base/table.h"
 #include "jobs/jobs.h"
 #include "node/jobs/job_nodes.h"
 #include "node/jobs/job_request.h"

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 /* worker_health.c - marks peers as failing in their records if they keep failing their jobs */
-#include "node/api/api.h"
-#include "node/base/clock.h"
 #include "node/jobs/work.h"
-#include "node/peers/checks.h"
+#include "node/registry/api/api.h"
+#include "node/registry/peers/checks.h"
+#include "node/system/clock.h"
 
 /* Updates the peer's record if it disagrees with `is_failing`. Returns false if an update was
  * needed. The caller must then check again later, because the gossip core ignores the update if the

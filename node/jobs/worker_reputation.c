@@ -7,12 +7,12 @@
  * worker with few jobs may exceed that share. */
 #include <stdlib.h>
 
-#include "node/api/api.h"
-#include "node/api/api_command.h"
-#include "node/base/clock.h"
+#include "node/cluster/view/health.h"
 #include "node/jobs/work.h"
-#include "node/peers/checks.h"
-#include "node/view/health.h"
+#include "node/registry/api/api.h"
+#include "node/registry/api/api_command.h"
+#include "node/registry/peers/checks.h"
+#include "node/system/clock.h"
 
 /* Returns a hash that identifies the peer's id and its owner. Anybody can take over an id that has
  * neither a signature nor a lease token, so each registration of such an id counts as a new

@@ -2,9 +2,9 @@
 /* scenario_revoking.c - revoking: the holder of an access token tries to prevent its revocation
  *
  * Nodes spread a revocation by registering a peer whose peer_id is derived from the token's ID. As
- * node/orders.c does in the daemon, each node here remembers revocations, and registers that peer
- * again if it is missing or replaced. The holder of the token can also register peers, and knows
- * that peer_id. */
+ * node/daemon/orders.c does in the daemon, each node here remembers revocations, and registers that
+ * peer again if it is missing or replaced. The holder of the token can also register peers, and
+ * knows that peer_id. */
 #include "sim/scenarios/grid.h"
 
 #include <assert.h>
@@ -53,7 +53,7 @@ static int side_at(struct cluster *c, size_t node)
 
 /* Nodes announce a revocation by registering a special peer. Each node that knows of the revocation
  * registers that peer again if it is missing, or if the holder of the revoked token has replaced
- * it. In the daemon, node/orders.c does this. */
+ * it. In the daemon, node/daemon/orders.c does this. */
 static void revocation_keep(struct cluster *c, bool knows[])
 {
     for (size_t i = 0; i < cluster_nodes(c); i++) {

@@ -8,7 +8,7 @@
 set -eu
 cd "$(dirname "$0")"
 
-../../node/app/join.sh page.html | while IFS= read -r line; do
+../../node/daemon/app/join.sh page.html | while IFS= read -r line; do
     case $line in
     *'name="release"'*)
         version=$(sed -n 's/^#define AURORA_VERSION "\(.*\)"/\1/p' ../../version.h)

@@ -4,7 +4,7 @@
 # The page /sim: a single file that works without a node.
 all: $(BUILD)/sim.html
 $(BUILD)/sim.html: $(filter-out %.c %.h %.mk,$(wildcard sim/web/*)) $(wildcard clients/web/pages/*) \
-    node/app/join.sh version.h | packages
+    node/daemon/app/join.sh version.h | packages
 	$(call say,PAGE)
 	$(Q)mkdir -p $(@D) && sim/web/join.sh > $@.new && mv $@.new $@
 
@@ -13,6 +13,7 @@ $(BUILD)/sim.html: $(filter-out %.c %.h %.mk,$(wildcard sim/web/*)) $(wildcard c
 
 PAGE      := $(BUILD)/page
 PAGE_C    := $(patsubst %,crypto/%.c,hash hex key seal sign sign_frame) \
+    $(patsubst %,base/%.c,cells digits mem prng refs table text timers) \
     $(wildcard gossip/*.c gossip/*/*.c $(patsubst %,sim/%/*.c,checks cluster host later web world)) \
     $(filter-out $(patsubst %,sim/base/%.c,helper output pool progress),$(wildcard sim/base/*.c))
 PAGE_O    := $(PAGE_C:%.c=$(PAGE)/%.obj)

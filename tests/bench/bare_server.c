@@ -20,8 +20,8 @@
 #include <wslay/wslay.h>
 
 #include "crypto/websocket_key.h"
-#include "node/base/net.h"
 #include "node/http/limits.h"
+#include "node/system/net.h"
 
 #define EVENTS      256
 #define HEAD_BYTES  200

@@ -8,12 +8,12 @@
 #include <time.h>
 
 #include "gossip/core/letter.h"
-#include "node/api/api_command.h"
-#include "node/base/background.h"
-#include "node/base/clock.h"
+#include "node/adapters/mcp/mcp.h"
 #include "node/jobs/work.h"
-#include "node/mcp/mcp.h"
-#include "node/messages/messages.h"
+#include "node/messaging/messages/messages.h"
+#include "node/registry/api/api_command.h"
+#include "node/system/background.h"
+#include "node/system/clock.h"
 #include "tests/node/frames.h"
 
 /* How many iterations of the event loop (1 ms or more each) to wait for the background thread to

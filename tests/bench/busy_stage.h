@@ -5,7 +5,7 @@
  * time, so that other programs don't matter. */
 #pragma once
 
-#include "gossip/base/span.h"
+#include "base/span.h"
 #include "tests/node/http_stage.h"
 
 /* The node and its clients. `asker` and `worker` are connected to GET /v1/connect at first, and

@@ -23,12 +23,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "gossip/base/mem.h"
+#include "base/mem.h"
 #include "gossip/inspect.h"
-#include "node/base/clock.h"
-#include "node/disk/keyring.h"
-#include "node/driver.h"
-#include "node/udp.h"
+#include "node/cluster/driver.h"
+#include "node/cluster/udp.h"
+#include "node/storage/keyring.h"
+#include "node/system/clock.h"
 
 #define CLUSTER        "aurora"
 #define HOMES          10

@@ -13,9 +13,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "gossip/base/prng.h"
-#include "node/base/heap.h"
-#include "node/base/limits.h"
+#include "base/prng.h"
+#include "node/system/heap.h"
+#include "node/system/limits.h"
 #include "tests/bench/busy_stage.h"
 
 #define LONG_BYTES  (1u << 20)

@@ -9,7 +9,7 @@
 #include <time.h>
 
 #include "crypto/sign.h"
-#include "node/peers/registration_body.h"
+#include "node/registry/peers/registration_body.h"
 
 #define ROUNDS     51
 #define SIGNATURES 200 /* per round, so that a round takes a few milliseconds */

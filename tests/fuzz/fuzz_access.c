@@ -4,7 +4,7 @@
  * Anything that parses must respect all limits, and round-trip unchanged. */
 #include <string.h>
 
-#include "node/access/grant.h"
+#include "node/registry/access/grant.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/support/guard.h"
 

@@ -4,10 +4,10 @@
  * The first byte selects one of these. Accepted input must respect all limits, and rejected input
  * must produce an error message. */
 #include "crypto/key.h"
-#include "node/base/net.h"
-#include "node/config.h"
-#include "node/control.h"
-#include "node/disk/keyring.h"
+#include "node/daemon/config/config.h"
+#include "node/daemon/control.h"
+#include "node/storage/keyring.h"
+#include "node/system/net.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/support/guard.h"
 

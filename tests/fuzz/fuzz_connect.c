@@ -9,7 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "node/base/json_scan.h"
+#include "base/json_scan.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/node/frames.h"
 #include "tests/node/http_stage.h"

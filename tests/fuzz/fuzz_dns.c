@@ -6,8 +6,8 @@
  * first byte selects UDP from this machine, UDP from another one, or TCP. */
 #include <ldns/ldns.h>
 
-#include "node/dns/dns_responder.h"
-#include "node/view/view_names.h"
+#include "node/adapters/dns/dns_responder.h"
+#include "node/cluster/view/view_names.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/node/http_stage.h"
 #include "tests/support/guard.h"

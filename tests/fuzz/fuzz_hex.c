@@ -2,7 +2,7 @@
 /* fuzz_hex.c - hexadecimal and base64 text: accepted input must encode back to the same text
  *
  * The first byte selects hexadecimal (0), a variant of base64 (1 or 2), or bytes to encode (3). */
-#include "crypto/base64.h"
+#include "base/base64.h"
 #include "crypto/hex.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/support/guard.h"

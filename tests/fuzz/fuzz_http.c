@@ -5,8 +5,8 @@
  * once whole and once in pieces, to a simulated node that has a few peers. Both times, the
  * responses must have the same status codes, correct lengths, and valid JSON if their Content-Type
  * says so. */
-#include "node/base/json_scan.h"
-#include "node/operators/why.h"
+#include "base/json_scan.h"
+#include "node/observability/why.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/node/http_stage.h"
 

@@ -7,8 +7,8 @@
 #include "crypto/key.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/support/guard.h"
-#include "tools/json_text.h"
-#include "tools/welcome.h"
+#include "tools/client/json_text.h"
+#include "tools/setup/welcome.h"
 
 static void read_answer(const uint8_t *data, size_t size)
 {

@@ -5,7 +5,7 @@
  * found, whatever came before. Then the input is used as a payload, which must come back unchanged,
  * and must yield no record of its own if the record around it is torn. */
 #include "crypto/key.h"
-#include "node/disk/journal_record.h"
+#include "node/storage/journal_record.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/support/guard.h"
 

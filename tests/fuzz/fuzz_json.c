@@ -4,9 +4,9 @@
  * The scanner must also agree with jansson on what valid JSON is. The exceptions are limits that
  * only one of them has: nesting depth, large numbers, NUL in a member's name, and incomplete
  * surrogate pairs. */
-#include "node/base/json_scan.h"
-#include "node/peers/metadata_check.h"
-#include "node/peers/registration_body.h"
+#include "base/json_scan.h"
+#include "node/registry/peers/metadata_check.h"
+#include "node/registry/peers/registration_body.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/support/guard.h"
 

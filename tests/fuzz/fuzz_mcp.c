@@ -7,9 +7,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "node/base/json_scan.h"
+#include "base/json_scan.h"
+#include "node/adapters/mcp/mcp.h"
 #include "node/jobs/work.h"
-#include "node/mcp/mcp.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/node/http_stage.h"
 

@@ -8,13 +8,13 @@
 #include <unistd.h>
 
 #include "crypto/key.h"
-#include "node/base/file.h"
-#include "node/base/log.h"
-#include "node/base/loop.h"
-#include "node/disk/journal_record.h"
-#include "node/messages/message_record.h"
-#include "node/messages/message_store.h"
-#include "node/view/view.h"
+#include "node/cluster/view/view.h"
+#include "node/messaging/messages/message_record.h"
+#include "node/messaging/messages/message_store.h"
+#include "node/storage/journal_record.h"
+#include "node/system/file.h"
+#include "node/system/log.h"
+#include "node/system/loop.h"
 #include "tests/fuzz/fuzz.h"
 
 #define HEAD                                                                                   \

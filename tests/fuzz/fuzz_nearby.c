@@ -3,7 +3,7 @@
  *
  * The input is received as a datagram, and then as the contents of a datagram that a member has
  * encrypted. Accepted contents must produce the same bytes when sent again. */
-#include "node/nearby_packet.h"
+#include "node/cluster/nearby_packet.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/support/guard.h"
 

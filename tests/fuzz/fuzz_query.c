@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 /* fuzz_query.c - query strings: every peer that a valid query selects must match it */
-#include "gossip/base/mem.h"
-#include "node/api/query.h"
-#include "node/view/selection.h"
-#include "node/view/watch_filter.h"
+#include "base/mem.h"
+#include "node/cluster/view/selection.h"
+#include "node/cluster/view/watch_filter.h"
+#include "node/registry/api/query.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/node/http_stage.h"
 #include "tests/support/guard.h"

@@ -4,7 +4,7 @@
  *
  * The first byte sets the size of the pieces, and whether the request was HEAD. */
 #include "node/http/http_response.h"
-#include "node/upstream/upstream_text.h"
+#include "node/jobs/upstream/upstream_text.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/support/guard.h"
 

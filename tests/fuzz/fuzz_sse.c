@@ -4,7 +4,7 @@
  *
  * The first byte sets the size of the pieces that the rest is split into. */
 #include "tests/fuzz/fuzz.h"
-#include "tools/sse.h"
+#include "tools/client/sse.h"
 
 #include <stdint.h>
 #include <stdlib.h>

@@ -7,12 +7,12 @@
  * ms in 8 bytes, length in 2, bytes), to which valid checksums are added, because a fuzzer would
  * never guess them. Kinds 250 and up are used as they are, and others are mapped to a known
  * kind. */
+#include "base/mem.h"
 #include "crypto/key.h"
-#include "gossip/base/mem.h"
-#include "node/disk/limits.h"
-#include "node/disk/mirror.h"
-#include "node/disk/snapshot.h"
-#include "node/disk/unread.h"
+#include "node/storage/limits.h"
+#include "node/storage/mirror.h"
+#include "node/storage/snapshot.h"
+#include "node/storage/unread.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/support/guard.h"
 

@@ -4,7 +4,7 @@
  * An answer must be small and repeat its request's transaction id. If it is sent back as a request,
  * it must go unanswered, or two servers could answer each other forever. The first byte selects
  * IPv4 or IPv6. */
-#include "node/stun/stun.h"
+#include "node/adapters/stun/stun.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/support/guard.h"
 

@@ -3,7 +3,7 @@
  * repeats its run */
 #include <sodium.h>
 
-#include "gossip/base/prng.h"
+#include "base/prng.h"
 #include "tests/fuzz/fuzz.h"
 
 static struct prng numbers;

@@ -11,7 +11,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "gossip/base/prng.h"
+#include "base/prng.h"
 #include "gossip/core/letter.h"
 #include "gossip/records/log.h"
 #include "gossip/records/logs.h"

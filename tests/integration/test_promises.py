@@ -51,7 +51,8 @@ def test_the_tables_are_those_of_the_latest_release(promised: shape.Offer) -> No
     commit = RELEASES[-1].commit
     if not shutil.which("git") or ended("git", "cat-file", "-e", commit, cwd=ROOT).returncode != 0:
         pytest.skip("releases are read from the git history, and this tree has none")
-    released = tables.take(lambda path: run("git", "show", f"{commit}:{path}", cwd=ROOT))
+    paths = run("git", "ls-tree", "-r", "--name-only", commit, cwd=ROOT).splitlines()
+    released = tables.take(paths, lambda path: run("git", "show", f"{commit}:{path}", cwd=ROOT))
     assert promised["tables"] == released
 
 

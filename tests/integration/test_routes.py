@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""docs/openapi.yaml and docs/HTTP.md describe every route in node/app/routes.h, and its real
+"""docs/openapi.yaml and docs/HTTP.md describe every route in node/daemon/app/routes.h, and its real
 answers."""
 
 import pathlib
@@ -17,7 +17,7 @@ API = yaml.safe_load((ROOT / "docs" / "openapi.yaml").read_text(encoding="utf-8"
 LINE = re.compile(r'^    X\(CAN_(\w+)([^"]*)"(.*)",[\s\\]+\w+\)', re.M)
 # Finds the method and the path in the keys that answers() returns.
 ASKED = re.compile(r"(?:[a-z]+ )?([A-Z]+) (?:/dev|/staging|/prod)?([^ ?,]+)")
-# Pages that node/app/pages.c serves, although they are not in the table of routes.
+# Pages that node/daemon/app/pages.c serves, although they are not in the table of routes.
 PAGES = {"GET /demo": None, "GET /sim": None}
 
 
@@ -28,7 +28,7 @@ def plain(path):
 
 def routes():
     """Returns the right that each route needs: {"GET /v1/peers/{}": "read", ...}."""
-    text = (ROOT / "node" / "app" / "routes.h").read_text(encoding="utf-8")
+    text = (ROOT / "node/daemon/app/routes.h").read_text(encoding="utf-8")
     right = re.compile(r"NEEDS_([A-Z]+)")
     return {
         f"{method} {plain(path)}": right.search(flags)[1].lower() if right.search(flags) else None

@@ -5,7 +5,7 @@
 #include <criterion/criterion.h>
 #include <string.h>
 
-#include "gossip/base/mem.h"
+#include "base/mem.h"
 #include "jobs/limits.h"
 
 /* Size that simulated workers report for each part of an answer, whatever its real size. */

@@ -2,7 +2,7 @@
 /* test_jobs.c - every job finds a worker, and its client gets exactly one result */
 #include "jobs/jobs.h"
 
-#include "gossip/base/prng.h"
+#include "base/prng.h"
 #include "jobs/limits.h"
 #include "market.h"
 

@@ -3,7 +3,7 @@
  * once */
 #include <criterion/criterion.h>
 
-#include "gossip/base/prng.h"
+#include "base/prng.h"
 #include "jobs/limits.h"
 #include "market.h"
 

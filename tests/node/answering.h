@@ -2,7 +2,7 @@
 /* answering.h - test fixture: HTTP connections on which the test answers the requests */
 #pragma once
 
-#include "gossip/base/prng.h"
+#include "base/prng.h"
 #include "tests/node/asking.h"
 
 /* Prepares each test. Use it as TestSuite(name, .init = answering_begin, .fini = stage_end). */

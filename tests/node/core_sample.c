@@ -2,7 +2,7 @@
 /* core_sample.c - creates a gossip core in the cluster "sample", which has no secret key */
 #include "tests/node/core_sample.h"
 
-#include "node/driver.h"
+#include "node/cluster/driver.h"
 
 struct gossip *core_sample(const char *name, uint8_t number, const struct addr *addr,
                            const struct addr *seed)

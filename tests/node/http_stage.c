@@ -7,13 +7,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "gossip/base/mem.h"
+#include "base/mem.h"
 #include "gossip/core/letter.h"
-#include "node/access/invitations.h"
-#include "node/messages/messages.h"
-#include "node/operators/past.h"
-#include "node/operators/why.h"
-#include "node/peers/registration_body.h"
+#include "node/messaging/messages/messages.h"
+#include "node/observability/past.h"
+#include "node/observability/why.h"
+#include "node/registry/access/invitations.h"
+#include "node/registry/peers/registration_body.h"
 
 /* `conn` must be the first member, because pointers to it are cast back to this struct. */
 struct stage_conn {

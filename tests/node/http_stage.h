@@ -6,9 +6,9 @@
  * STAGE_OWN. Peers can also belong to node "n2" with the tag STAGE_OTHER. */
 #pragma once
 
-#include "node/app/app.h"
+#include "node/daemon/app/app.h"
 #include "node/http/http_conn.h"
-#include "node/lists/watcher.h"
+#include "node/registry/lists/watcher.h"
 
 #define STAGE_OWN      0x1111111111111111u
 #define STAGE_OTHER    0x2222222222222222u

@@ -2,7 +2,7 @@
 /* job_sample.h - random jobs and answers for tests */
 #pragma once
 
-#include "gossip/base/prng.h"
+#include "base/prng.h"
 #include "node/jobs/job_content.h"
 
 #define JOB_SAMPLE_MAX_BYTES 5000 /* maximum length of a body */

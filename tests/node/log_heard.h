@@ -2,7 +2,7 @@
 /* log_heard.h - captures log lines for tests */
 #pragma once
 
-#include "node/base/log.h"
+#include "node/system/log.h"
 
 /* Starts capturing log lines at this level and in this format. */
 void log_listen(enum log_level, enum log_format);

@@ -6,10 +6,10 @@
 #include <sched.h>
 #include <string.h>
 
-#include "gossip/base/mem.h"
-#include "node/base/clock.h"
-#include "node/base/file.h"
-#include "node/disk/store.h"
+#include "base/mem.h"
+#include "node/storage/store.h"
+#include "node/system/clock.h"
+#include "node/system/file.h"
 #include "tests/support/folder.h"
 
 #define DISK_WAIT_MS 60000

@@ -29,13 +29,18 @@ ONLY_ERRORS = {
 }
 
 
-def take(read: Callable[[str], str]) -> Tables:
-    """`read` returns the text of one of the release's source files."""
-    requests = REQUEST.findall(read("node/connect/connect_types.c"))
-    written = TYPE_WRITTEN.findall("".join(read(f"node/connect/{name}") for name in WRITERS))
+def take(paths: List[str], read: Callable[[str], str]) -> Tables:
+    """`paths` lists a release's source files, and `read` returns the text of one."""
+
+    def source(ending: str) -> str:  # the folders above differ between releases
+        path, = (path for path in paths if path.startswith("node/") and path.endswith(ending))
+        return read(path)
+
+    requests = REQUEST.findall(source("/connect/connect_types.c"))
+    written = TYPE_WRITTEN.findall("".join(source(f"/connect/{name}") for name in WRITERS))
     others = re.findall(r'"([\w-]+)"', " ".join(f'{one}{other}"' for one, other in written))
     return {
-        "routes": [" ".join(route) for route in ROUTE.findall(read("node/app/routes.h"))],
+        "routes": [" ".join(route) for route in ROUTE.findall(source("/app/routes.h"))],
         "requests": [request for request, _ in requests],
         "messages": sorted({*(response for _, response in requests), *others, *PASSED_ON} - {""}),
     }

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The file `snapshot` of a data directory, read and written as node/disk/snapshot.h says."""
+"""The file `snapshot` of a data directory, read and written as node/storage/snapshot.h says."""
 
 from __future__ import annotations
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A second implementation of node/disk/identity.c and snapshot.c, which write a node's files.
+"""A second implementation of node/storage/identity.c and snapshot.c, which write a node's files.
 
 make.py calls it. README.md describes the output.
 """

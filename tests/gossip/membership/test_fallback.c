@@ -4,7 +4,7 @@
 
 #include <criterion/criterion.h>
 
-#include "gossip/base/prng.h"
+#include "base/prng.h"
 
 /* Sends PINGs to a member that answers `percent` of them. Returns true if it then counts as a
  * member that reliably receives our packets. */

@@ -3,7 +3,7 @@
  * the table */
 #include <criterion/criterion.h>
 
-#include "gossip/base/mem.h"
+#include "base/mem.h"
 #include "gossip/membership/forgotten.h"
 
 Test(forgotten, the_last_life_counts_however_they_were_forgotten)

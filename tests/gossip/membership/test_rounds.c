@@ -3,8 +3,8 @@
  * member table */
 #include <criterion/criterion.h>
 
+#include "base/prng.h"
 #include "gossip/base/limits.h"
-#include "gossip/base/prng.h"
 #include "gossip/membership/members.h"
 #include "gossip/membership/rounds.h"
 

@@ -7,8 +7,8 @@
 
 #include <criterion/criterion.h>
 
-#include "gossip/base/mem.h"
-#include "gossip/base/prng.h"
+#include "base/mem.h"
+#include "base/prng.h"
 #include "gossip/core/letter.h"
 #include "gossip/stream/receiver.h"
 

@@ -6,7 +6,7 @@
 #include <criterion/criterion.h>
 #include <string.h>
 
-#include "node/base/net.h"
+#include "node/system/net.h"
 
 static struct network trusted[2];
 

@@ -4,7 +4,7 @@
 
 #include <criterion/criterion.h>
 
-#include "gossip/base/prng.h"
+#include "base/prng.h"
 
 #define CLIENTS 20
 #define CONNS   400

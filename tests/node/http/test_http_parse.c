@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "gossip/base/prng.h"
+#include "base/prng.h"
 
 #define FIRST "GET / HTTP/1.1\r\nHost: n1\r\n"
 

@@ -13,9 +13,9 @@
 #include <unistd.h>
 
 #include "crypto/key.h"
-#include "node/base/clock.h"
-#include "node/base/net.h"
 #include "node/http/http_server.h"
+#include "node/system/clock.h"
+#include "node/system/net.h"
 
 #define PIECE_BYTES 16384
 

@@ -8,8 +8,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/mem.h"
 #include "crypto/key.h"
-#include "gossip/base/mem.h"
 #include "node/http/http_request.h"
 
 static struct http_team *team;

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "node/base/background.h"
+#include "node/system/background.h"
 #include "tests/node/asking.h"
 
 #define LARGE_BYTES (HTTP_BODY_MAX_BYTES * 3)

@@ -5,7 +5,7 @@
 #include <criterion/criterion.h>
 #include <stdlib.h>
 
-#include "gossip/base/text.h"
+#include "base/text.h"
 #include "node/http/http_stats.h"
 #include "tests/node/answering.h"
 #include "tests/node/job_sample.h"

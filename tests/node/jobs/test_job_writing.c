@@ -6,8 +6,8 @@
 #include <string.h>
 
 #include "jobs/note.h"
-#include "node/base/background.h"
 #include "node/jobs/work.h"
+#include "node/system/background.h"
 #include "tests/node/asking.h"
 
 #define LARGE_BYTES (HTTP_BODY_MAX_BYTES * 3)

@@ -5,9 +5,9 @@
 #include <string.h>
 
 #include "jobs/limits.h"
-#include "node/base/loop.h"
-#include "node/connect/connect.h"
-#include "node/peers/checks.h"
+#include "node/adapters/connect/connect.h"
+#include "node/registry/peers/checks.h"
+#include "node/system/loop.h"
 #include "tests/node/asking.h"
 
 TestSuite(work, .init = stage_begin, .fini = stage_end);

@@ -10,9 +10,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "gossip/base/prng.h"
+#include "base/prng.h"
 #include "jobs/note.h"
-#include "node/connect/connect.h"
+#include "node/adapters/connect/connect.h"
 #include "node/jobs/job_content.h"
 #include "tests/node/asking.h"
 

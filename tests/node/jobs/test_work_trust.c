@@ -5,9 +5,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "gossip/base/mem.h"
+#include "base/mem.h"
 #include "jobs/limits.h"
-#include "node/connect/connect.h"
+#include "node/adapters/connect/connect.h"
 #include "tests/node/asking.h"
 
 TestSuite(work_trust, .init = stage_begin, .fini = stage_end);

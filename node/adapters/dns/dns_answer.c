@@ -1,0 +1,353 @@
+// SPDX-License-Identifier: Apache-2.0
+/* dns_answer.c - finds the records that answer a DNS question */
+#include "node/adapters/dns/dns_answer.h"
+
+#include <string.h>
+
+#include "base/json_scan.h"
+#include "node/adapters/dns/dns_below.h"
+#include "node/cluster/view/view_names.h"
+#include "node/system/net.h"
+
+/* TTL of a CNAME record, which is used for peers whose address is a host name. It is 0 to prevent
+ * caching: caches would follow the CNAME for all record types, but the name also has records of its
+ * own, such as SRV. */
+#define ALIAS_TTL_S 0
+
+static struct span domain_of(const struct dns_sources *sources)
+{
+    return span_of(sources->domain.wire, sources->domain.len);
+}
+
+static struct span server_of(const struct dns_sources *sources)
+{
+    return span_of(sources->server.wire, sources->server.len);
+}
+
+/* --- Addresses of peers --- */
+
+static struct dns_pick *pick_at(struct dns_sources *sources, size_t index)
+{
+    return dns_peers_at(&sources->peers, sources->list, index);
+}
+
+static struct peer_contact pick_contact(const struct dns_pick *pick)
+{
+    return peer_contact_of(blob_span(pick->peer->record));
+}
+
+static const struct addr *pick_address(struct dns_pick *pick)
+{
+    char text[PEER_ADDRESS_MAX_BYTES + 1];
+
+    if (!pick->is_read) {
+        struct peer_contact contact = pick_contact(pick);
+
+        memcpy(text, contact.address.data, contact.address.len);
+        text[contact.address.len] = '\0';
+        if (!net_parse(text, 0, &pick->addr))
+            pick->addr.family = ADDR_NONE;
+        pick->addr.port = contact.port;
+        pick->is_read = true;
+    }
+    return &pick->addr;
+}
+
+/* Returns the peer's host name in DNS wire format, or an empty span if it is invalid. */
+static struct span pick_host(const struct dns_pick *pick, uint8_t room[DNS_NAME_MAX_BYTES])
+{
+    size_t len;
+
+    return dns_name_of_host(pick_contact(pick).address, room, &len) ? span_of(room, len)
+                                                                    : span_of(NULL, 0);
+}
+
+static bool type_takes(unsigned type, const struct addr *addr)
+{
+    return (type == DNS_TYPE_A && addr->family == ADDR_IPV4) ||
+           (type == DNS_TYPE_AAAA && addr->family == ADDR_IPV6);
+}
+
+/* --- A, AAAA and CNAME records --- */
+
+/* Returns true if the answer does not contain this address yet. */
+static bool is_new(struct dns_peers *peers, const struct addr *addr)
+{
+    /* The hash uses a secret key, so that an attacker cannot choose two addresses that collide. */
+    return dns_seen_add(&peers->seen, hash_short(addr->ip, sizeof addr->ip, peers->key) | 1);
+}
+
+/* Adds the address records, each address only once, because peers on the same host share one. Adds
+ * a CNAME only if no peer has an address, because a name with a CNAME must not have other
+ * records. */
+static void add_addresses(struct dns_sources *sources, struct dns_writer *writer)
+{
+    uint8_t room[DNS_NAME_MAX_BYTES];
+    struct span alias = span_of(NULL, 0);
+    struct dns_pick *pick;
+    size_t count = sources->list->count;
+    bool has_address = false;
+
+    dns_seen_begin(&sources->peers.seen, count < DNS_PEERS_MAX ? count : DNS_PEERS_MAX);
+    for (size_t i = 0; !writer->is_cut && (pick = pick_at(sources, i)) != NULL; i++) {
+        const struct addr *addr = pick_address(pick);
+
+        has_address |= addr->family != ADDR_NONE;
+        if (!has_address && alias.len == 0)
+            alias = pick_host(pick, room);
+        if (type_takes(writer->question.type, addr) && is_new(&sources->peers, addr))
+            dns_writer_add_address(writer, DNS_ANSWERS, span_of(NULL, 0), addr, DNS_TTL_S);
+    }
+    if (!has_address && alias.len > 0)
+        dns_writer_add_name(writer, DNS_TYPE_CNAME, alias, ALIAS_TTL_S);
+}
+
+/* --- SRV records --- */
+
+/* Returns the target for a peer's SRV record, or an empty span if the peer has no port, or an
+ * address that DNS cannot express. The target must have address records and no CNAME (RFC 2782), so
+ * this is normally the peer's own name. That name disappears with the peer, so programs that keep
+ * the target, such as Prometheus, notice this when they resolve it again. */
+static struct span target_of(const struct dns_sources *sources, struct dns_pick *pick,
+                             uint8_t room[DNS_NAME_MAX_BYTES])
+{
+    size_t len;
+
+    if (pick_address(pick)->port == 0)
+        return span_of(NULL, 0);
+    if (pick->addr.family == ADDR_NONE)
+        return pick_host(pick, room);
+    dns_name_of_peer(view_peer_id(pick->peer), &sources->domain, room, &len);
+    return span_of(room, len);
+}
+
+/* Adds the SRV records. Then adds the addresses of their targets while there is room, which saves
+ * most clients another question. */
+static void add_services(struct dns_sources *sources, struct dns_writer *writer)
+{
+    uint8_t room[DNS_NAME_MAX_BYTES];
+    struct span target;
+    struct dns_pick *pick;
+    bool has_room;
+
+    for (size_t i = 0; !writer->is_cut && (pick = pick_at(sources, i)) != NULL; i++)
+        if ((target = target_of(sources, pick, room)).len > 0)
+            dns_writer_add_service(writer, pick->class, pick->addr.port, target, DNS_TTL_S);
+    has_room = !writer->is_cut;
+    for (size_t i = 0; has_room && (pick = pick_at(sources, i)) != NULL; i++)
+        if (pick_address(pick)->family != ADDR_NONE &&
+            (target = target_of(sources, pick, room)).len > 0)
+            has_room =
+                dns_writer_add_address(writer, DNS_ADDITIONAL, target, &pick->addr, DNS_TTL_S);
+}
+
+/* --- TXT records --- */
+
+/* The strings of a TXT record, each in the form "key=value" (RFC 6763). */
+struct texts {
+    struct span all[DNS_TEXTS_MAX];
+    size_t count, len;
+    uint8_t room[PEER_METADATA_MAX_BYTES + DNS_TEXTS_MAX + NODE_URL_MAX_BYTES + 256];
+};
+
+/* Adds a string, unless it is too long for DNS. */
+static void texts_add(struct texts *texts, struct span key, struct span value)
+{
+    size_t len = key.len + 1 + value.len;
+    uint8_t *at = texts->room + texts->len;
+
+    if (len > UINT8_MAX || texts->count == DNS_TEXTS_MAX || len > sizeof texts->room - texts->len)
+        return;
+    memcpy(at, key.data, key.len);
+    at[key.len] = '=';
+    if (value.len > 0)
+        memcpy(at + key.len + 1, value.data, value.len);
+    texts->all[texts->count++] = span_of(at, len);
+    texts->len += len;
+}
+
+static void texts_add_metadata(struct texts *texts, struct span metadata)
+{
+    uint8_t key_room[PEER_METADATA_MAX_BYTES], value_room[PEER_METADATA_MAX_BYTES];
+    struct json_members members;
+    struct json_member member;
+    struct span key, value;
+
+    if (metadata.len == 0 || !json_scan_members_begin(&members, metadata))
+        return;
+    while (json_scan_members_next(&members, &member)) {
+        if (member.value.data[0] == '{' || member.value.data[0] == '[' ||
+            !json_scan_text(member.key, key_room, &key) || key.len == 0 ||
+            memchr(key.data, '=', key.len) != NULL)
+            continue;
+        if (!json_scan_text(member.value, value_room, &value))
+            value = member.value; /* a number, true, false or null stays as it is */
+        texts_add(texts, key, value);
+    }
+}
+
+static void texts_put(const struct texts *texts, struct dns_writer *writer)
+{
+    dns_writer_add_texts(writer, DNS_TYPE_TXT, texts->all, texts->count, DNS_TTL_S);
+}
+
+static void add_peer_texts(struct dns_sources *sources, struct dns_writer *writer)
+{
+    const struct dns_pick *pick;
+    struct texts texts;
+    size_t bytes = 0;
+
+    for (size_t i = 0; !writer->is_cut && (pick = pick_at(sources, i)) != NULL; i++) {
+        struct peer_contact contact = pick_contact(pick);
+
+        bytes += contact.metadata.len;
+        if (bytes > DNS_METADATA_MAX_BYTES) {
+            writer->is_cut = true;
+            return;
+        }
+        texts.count = texts.len = 0;
+        texts_add(&texts, span_of_text("peer_id"), contact.peer_id);
+        texts_add_metadata(&texts, contact.metadata);
+        texts_put(&texts, writer);
+    }
+}
+
+/* --- One function per kind of name; each returns false if the name does not exist --- */
+
+static bool answer_peers(struct dns_sources *sources, struct dns_writer *writer)
+{
+    sources->list = dns_peers_find(&sources->peers, &sources->name, sources->now_ms);
+    switch (writer->question.type) {
+    case DNS_TYPE_A:
+    case DNS_TYPE_AAAA:
+    case DNS_TYPE_CNAME: add_addresses(sources, writer); break;
+    case DNS_TYPE_SRV: add_services(sources, writer); break;
+    case DNS_TYPE_TXT: add_peer_texts(sources, writer); break;
+    default: break;
+    }
+    return sources->list->count > 0;
+}
+
+static void add_member(struct dns_writer *writer, const struct alive *alive)
+{
+    struct texts texts = {.count = 0};
+
+    for (size_t i = 0; i < alive->address_count; i++)
+        if (type_takes(writer->question.type, &alive->addresses[i]))
+            dns_writer_add_address(writer, DNS_ANSWERS, span_of(NULL, 0), &alive->addresses[i],
+                                   DNS_TTL_S);
+    if (writer->question.type != DNS_TYPE_TXT)
+        return;
+    texts_add(&texts, span_of_text("name"), alive->name);
+    texts_add(&texts, span_of_text("zone"), alive->zone);
+    texts_add(&texts, span_of_text("http_url"), alive->http_url);
+    texts_put(&texts, writer);
+}
+
+static bool answer_node(const struct dns_sources *sources, struct dns_writer *writer)
+{
+    const struct view *view = sources->view;
+    bool is_there = false;
+
+    for (size_t i = 0; i < view->member_count; i++) {
+        const struct view_member *member = view->members[i];
+
+        if (member->state >= MEMBER_DEAD || !span_equal(member->dns_name, sources->name.canonical))
+            continue;
+        add_member(writer, &member->alive);
+        is_there = true;
+    }
+    return is_there;
+}
+
+static bool answer_apex(const struct dns_sources *sources, struct dns_writer *writer)
+{
+    if (writer->question.type == DNS_TYPE_SOA)
+        dns_writer_add_zone(writer, DNS_ANSWERS, domain_of(sources), server_of(sources),
+                            (uint32_t)sources->view->generation, DNS_TTL_S);
+    else if (writer->question.type == DNS_TYPE_NS)
+        dns_writer_add_name(writer, DNS_TYPE_NS, server_of(sources), DNS_TTL_S);
+    return true;
+}
+
+static bool answer_name(struct dns_sources *sources, struct dns_writer *writer)
+{
+    switch (sources->name.kind) {
+    case DNS_APEX: return answer_apex(sources, writer);
+    case DNS_BRANCH: return true;
+    case DNS_ZONE: return dns_zone_is_known(sources->view, sources->name.canonical_zone);
+    case DNS_ARCHETYPE:
+    case DNS_PEER: return answer_peers(sources, writer);
+    case DNS_NODE: return answer_node(sources, writer);
+    case DNS_NOTHING:
+    case DNS_OUTSIDE: break;
+    }
+    return false;
+}
+
+/* --- The whole answer --- */
+
+/* Answers a question of type ANY with a single small record (RFC 8482). Otherwise, attackers could
+ * forge a victim's address in small questions to flood the victim with large answers. */
+static void answer_any(struct dns_writer *writer)
+{
+    const struct span texts[] = {span_of_text("RFC8482"), span_of(NULL, 0)};
+
+    dns_writer_add_texts(writer, DNS_TYPE_HINFO, texts, 2, DNS_TTL_S);
+}
+
+/* Answers that no records match the question. The SOA record tells caches how long to remember this
+ * (RFC 2308). */
+static void answer_no(struct dns_sources *sources, struct dns_writer *writer, bool is_there)
+{
+    if (!is_there && sources->why != READY && sources->why != UNREADY_LEAVING) {
+        dns_writer_set_result(writer, DNS_SERVFAIL);
+        return;
+    }
+    dns_writer_set_result(writer, is_there ? DNS_NOERROR : DNS_NXDOMAIN);
+    dns_writer_add_zone(writer, DNS_AUTHORITY, domain_of(sources), server_of(sources),
+                        (uint32_t)sources->view->generation, DNS_TTL_S);
+}
+
+static bool is_internet(const struct dns_question *question)
+{
+    return question->class == DNS_CLASS_IN || question->class == DNS_CLASS_ANY;
+}
+
+void dns_answer(struct dns_sources *sources, struct dns_writer *writer)
+{
+    if (!writer->has_question)
+        return;
+    dns_name_read(&sources->name, writer->question.name, &sources->domain);
+    dns_name_map(&sources->name);
+    if (sources->name.kind == DNS_OUTSIDE || !is_internet(&writer->question)) {
+        dns_writer_set_result(writer, DNS_REFUSED);
+        return;
+    }
+    if (sources->why == UNREADY_STARTING) {
+        dns_writer_set_result(writer, DNS_SERVFAIL);
+        return;
+    }
+    dns_writer_set_result(writer, DNS_NOERROR);
+    bool is_there = answer_name(sources, writer) || dns_has_below(sources->view, &sources->name);
+    if (is_there && writer->question.type == DNS_TYPE_ANY)
+        answer_any(writer);
+    if (writer->counts[DNS_ANSWERS] == 0 && !writer->is_cut)
+        answer_no(sources, writer, is_there);
+}
+
+void dns_sources_init(struct dns_sources *sources, struct view *view,
+                      const struct dns_domain *domain, const char *node_name, const char *zone)
+{
+    struct dns_server_name *server = &sources->server;
+
+    *sources = (struct dns_sources){.view = view, .domain = *domain};
+    view_names_begin(view);
+    dns_peers_init(&sources->peers, view, span_of_text(zone));
+    dns_name_of_node(span_of_text(node_name), domain, server->wire, &server->len);
+}
+
+void dns_sources_free(struct dns_sources *sources)
+{
+    dns_peers_free(&sources->peers);
+}

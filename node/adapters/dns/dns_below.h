@@ -1,0 +1,17 @@
+// SPDX-License-Identifier: Apache-2.0
+/* dns_below.h - checks whether a DNS name has subdomains
+ *
+ * For example, "main.aurora." has no records itself. But if there is an archetype "db.main", the
+ * server must not answer that "main.aurora." does not exist, because resolvers that ask label by
+ * label would then stop (RFC 8020). */
+#pragma once
+
+#include <stdbool.h>
+
+#include "node/adapters/dns/dns_name.h"
+#include "node/cluster/view/view.h"
+
+/* Returns true if this name has subdomains. If there are too many names to search (DNS_LOOKS_MAX),
+ * returns false. That does little harm: few resolvers ask label by label, and most of those
+ * continue even after being told that a name does not exist. */
+bool dns_has_below(const struct view *, const struct dns_name *);

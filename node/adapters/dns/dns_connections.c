@@ -1,0 +1,276 @@
+// SPDX-License-Identifier: Apache-2.0
+/* dns_connections.c - answers DNS questions over TCP */
+#include "node/adapters/dns/dns_connections.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <string.h>
+#include <sys/resource.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "base/buffer.h"
+#include "base/mem.h"
+#include "node/system/clock.h"
+#include "node/system/net.h"
+
+#define LENGTH_BYTES 2
+
+struct dns_connection {
+    TAILQ_ENTRY(dns_connection) by_use;
+    struct dns_connections *all;
+    int fd;
+    struct loop_fd watcher;
+    struct addr client; /* the client's IPv4 address or IPv6 network (net_client_of) */
+    uint64_t used_ms;
+    bool has_ended; /* the client has closed its end of the connection */
+    size_t in_len;
+    uint8_t in[LENGTH_BYTES + DNS_QUESTION_MAX_BYTES];
+    struct buffer out; /* answers; `out_at` is the offset of the first unsent byte */
+    size_t out_at;
+};
+
+/* --- Lifecycle --- */
+
+static void connection_end(struct dns_connection *connection)
+{
+    struct dns_connections *all = connection->all;
+
+    TAILQ_REMOVE(&all->by_use, connection, by_use);
+    all->count--;
+    loop_fd_stop(&connection->watcher);
+    close(connection->fd);
+    buffer_free(&connection->out);
+    mem_free(connection);
+}
+
+static void connection_use(struct dns_connection *connection)
+{
+    struct dns_connections *all = connection->all;
+
+    connection->used_ms = clock_mono_ms();
+    TAILQ_REMOVE(&all->by_use, connection, by_use);
+    TAILQ_INSERT_TAIL(&all->by_use, connection, by_use);
+}
+
+/* Closes idle connections, and resumes accepting new ones if that was paused. The timer runs only
+ * while there is something to do. */
+static void on_idle_time(void *context)
+{
+    struct dns_connections *all = context;
+    uint64_t now_ms = clock_mono_ms();
+    struct dns_connection *oldest;
+
+    while ((oldest = TAILQ_FIRST(&all->by_use)) != NULL && now_ms - oldest->used_ms >= DNS_IDLE_MS)
+        connection_end(oldest);
+    if (oldest != NULL)
+        loop_timer_start(&all->timer, oldest->used_ms + DNS_IDLE_MS - now_ms);
+    for (size_t i = 0; i < all->listener_count; i++)
+        loop_fd_watch(&all->listeners[i].watcher, LOOP_READ);
+}
+
+/* --- Questions and answers --- */
+
+/* Sends as much as possible. Returns false if the connection is broken. */
+static bool connection_flush(struct dns_connection *connection)
+{
+    struct buffer *out = &connection->out;
+
+    while (connection->out_at < out->len) {
+        ssize_t sent = send(connection->fd, out->data + connection->out_at,
+                            out->len - connection->out_at, MSG_NOSIGNAL);
+
+        if (sent < 0)
+            return errno == EAGAIN || errno == EINTR;
+        connection->out_at += (size_t)sent;
+    }
+    buffer_free(out);
+    connection->out_at = 0;
+    return true;
+}
+
+static bool is_flushed(const struct dns_connection *connection)
+{
+    return connection->out.len == 0;
+}
+
+/* Returns the length of the first buffered question, including its length field, or 0 if the
+ * question is incomplete. */
+static size_t question_bytes(const struct dns_connection *connection)
+{
+    size_t len = (size_t)connection->in[0] << 8 | connection->in[1];
+
+    return connection->in_len >= LENGTH_BYTES && connection->in_len - LENGTH_BYTES >= len
+               ? LENGTH_BYTES + len
+               : 0;
+}
+
+/* Answers the first buffered question. Returns false if the message is not a question, or the
+ * connection is broken. */
+static bool connection_answer_first(struct dns_connection *connection, size_t len)
+{
+    struct span question = span_of(connection->in + LENGTH_BYTES, len - LENGTH_BYTES);
+    struct span answer = dns_responder_stream(connection->all->desk, question);
+    uint8_t length[LENGTH_BYTES] = {(uint8_t)(answer.len >> 8), (uint8_t)answer.len};
+
+    if (answer.len == 0)
+        return false;
+    buffer_add(&connection->out, length, sizeof length);
+    buffer_add(&connection->out, answer.data, answer.len);
+    connection->in_len -= len;
+    memmove(connection->in, connection->in + len, connection->in_len);
+    connection_use(connection);
+    return connection_flush(connection);
+}
+
+/* Answers at most one question, so that other clients do not have to wait. Does nothing until the
+ * previous answer has been sent completely. Returns false if the connection should be closed. */
+static bool connection_serve(struct dns_connection *connection)
+{
+    size_t len = question_bytes(connection);
+
+    if (!connection_flush(connection))
+        return false;
+    if (is_flushed(connection) && len > 0 && !connection_answer_first(connection, len))
+        return false;
+    return !is_flushed(connection) || question_bytes(connection) > 0 ||
+           (!connection->has_ended && connection->in_len < sizeof connection->in);
+}
+
+static bool connection_read(struct dns_connection *connection)
+{
+    ssize_t len = recv(connection->fd, connection->in + connection->in_len,
+                       sizeof connection->in - connection->in_len, 0);
+
+    if (len < 0)
+        return errno == EAGAIN || errno == EINTR;
+    connection->has_ended = len == 0;
+    connection->in_len += (size_t)len;
+    return true;
+}
+
+/* Returns the events to wait for. If another complete question is already buffered, waits for the
+ * socket to be writable. It usually is, so the next question is handled in the next loop
+ * iteration. */
+static unsigned connection_waits_for(const struct dns_connection *connection)
+{
+    return is_flushed(connection) && question_bytes(connection) == 0 ? LOOP_READ : LOOP_WRITE;
+}
+
+static void on_dns_connection_ready(void *context, unsigned ready)
+{
+    struct dns_connection *connection = context;
+
+    dns_responder_catch_up(connection->all->desk);
+    if (((ready & LOOP_READ) != 0 && !connection_read(connection)) || !connection_serve(connection))
+        connection_end(connection);
+    else
+        loop_fd_watch(&connection->watcher, connection_waits_for(connection));
+}
+
+/* --- New connections --- */
+
+/* Makes room for a new connection. If this client has too many, closes its least recently used one;
+ * if there are too many in total, closes the least recently used of all. */
+static void make_room(struct dns_connections *all, const struct addr *client)
+{
+    struct dns_connection *connection, *oldest = NULL;
+    size_t own = 0;
+
+    TAILQ_FOREACH(connection, &all->by_use, by_use)
+    {
+        if (!addr_equal(&connection->client, client))
+            continue;
+        if (own++ == 0)
+            oldest = connection;
+    }
+    if (own >= all->most / DNS_CLIENT_SHARE)
+        connection_end(oldest);
+    else if (all->count >= all->most)
+        connection_end(TAILQ_FIRST(&all->by_use));
+}
+
+static void connection_open(struct dns_connections *all, int fd, const struct addr *from)
+{
+    struct addr client = net_client_of(from);
+
+    make_room(all, &client);
+    struct dns_connection *connection = mem_alloc(sizeof *connection);
+    connection->all = all;
+    connection->fd = fd;
+    connection->client = client;
+    connection->used_ms = clock_mono_ms();
+    buffer_init(&connection->out, LENGTH_BYTES + DNS_MAX_BYTES);
+    loop_fd_init(&connection->watcher, all->loop, fd, on_dns_connection_ready, connection);
+    loop_fd_watch(&connection->watcher, LOOP_READ);
+    TAILQ_INSERT_TAIL(&all->by_use, connection, by_use);
+    if (all->count++ == 0)
+        loop_timer_start(&all->timer, DNS_IDLE_MS);
+}
+
+static void on_listener_ready(void *context, unsigned ready)
+{
+    struct dns_listener *listener = context;
+    struct sockaddr_storage name;
+
+    (void)ready;
+    for (int i = 0; i < DNS_ACCEPT_BATCH; i++) {
+        socklen_t len = sizeof name;
+        int fd =
+            accept4(listener->fd, (struct sockaddr *)&name, &len, SOCK_NONBLOCK | SOCK_CLOEXEC);
+
+        /* If there are no more file descriptors, pause. The listener stays readable, and would
+         * otherwise keep the event loop busy. */
+        if (fd < 0 && (errno == EMFILE || errno == ENFILE)) {
+            loop_fd_watch(&listener->watcher, 0);
+            loop_timer_start(&listener->all->timer, DNS_ACCEPT_AGAIN_MS);
+        }
+        if (fd < 0)
+            return;
+        struct addr from = net_from_system((struct sockaddr *)&name);
+        connection_open(listener->all, fd, &from);
+    }
+}
+
+static size_t connections_most(void)
+{
+    struct rlimit limit;
+    size_t most =
+        getrlimit(RLIMIT_NOFILE, &limit) == 0 ? limit.rlim_max / DNS_DESCRIPTORS_SHARE : 0;
+
+    if (most > DNS_CONNECTIONS_MAX)
+        return DNS_CONNECTIONS_MAX;
+    return most < DNS_CONNECTIONS_MIN ? DNS_CONNECTIONS_MIN : most;
+}
+
+void dns_connections_init(struct dns_connections *all, struct loop *loop,
+                          struct dns_responder *desk)
+{
+    all->loop = loop;
+    all->desk = desk;
+    all->most = connections_most();
+    TAILQ_INIT(&all->by_use);
+    loop_timer_init(&all->timer, loop, on_idle_time, all);
+}
+
+void dns_connections_listen(struct dns_connections *all, int fd)
+{
+    struct dns_listener *listener = &all->listeners[all->listener_count++];
+
+    assert(all->listener_count <= NODE_ADDRESSES_MAX);
+    listener->all = all;
+    listener->fd = fd;
+    loop_fd_init(&listener->watcher, all->loop, fd, on_listener_ready, listener);
+    loop_fd_watch(&listener->watcher, LOOP_READ);
+}
+
+void dns_connections_free(struct dns_connections *all)
+{
+    while (!TAILQ_EMPTY(&all->by_use))
+        connection_end(TAILQ_FIRST(&all->by_use));
+    loop_timer_stop(&all->timer);
+    for (size_t i = 0; i < all->listener_count; i++) {
+        loop_fd_stop(&all->listeners[i].watcher);
+        close(all->listeners[i].fd);
+    }
+}

@@ -1,0 +1,245 @@
+// SPDX-License-Identifier: Apache-2.0
+/* dns_peers.c - selects and orders the peers for a DNS answer */
+#include "node/adapters/dns/dns_peers.h"
+
+#include <assert.h>
+#include <string.h>
+
+#include "base/mem.h"
+#include "crypto/hash.h"
+#include "crypto/key.h"
+#include "node/cluster/view/health.h"
+#include "node/cluster/view/view_names.h"
+
+/* Returns the canonical name of the peer's zone, which is the zone of the node where it is
+ * registered. */
+static struct span peer_zone(const struct view *view, const struct view_peer *peer)
+{
+    const struct view_member *home = view_home_of(view, peer)->member;
+
+    return home != NULL ? home->dns_zone : span_of(NULL, 0);
+}
+
+bool dns_zone_is_known(const struct view *view, struct span zone)
+{
+    if (zone.len == 0) /* an overlong zone name maps to an empty one (dns_name_map) */
+        return false;
+    for (size_t i = 0; i < view->member_count; i++)
+        if (view->members[i]->state < MEMBER_DEAD && span_equal(view->members[i]->dns_zone, zone))
+            return true;
+    return false;
+}
+
+/* --- Selecting peers --- */
+
+/* Adds a peer to the list. list_finish sets its class (health and distance) later. */
+static void list_add(struct dns_list *list, const struct view_peer *peer)
+{
+    if (list->count == list->capacity) {
+        list->capacity = list->capacity == 0 ? 4 : 2 * list->capacity;
+        list->all = mem_resize(list->all, list->capacity * sizeof list->all[0]);
+    }
+    list->all[list->count++] = (struct dns_pick){.peer = peer};
+}
+
+/* Adds up to `most` peers of an archetype, and returns how many it has checked. If there are more,
+ * starts at a random position, so that each answer can contain different ones. */
+static size_t list_add_archetype(struct dns_peers *peers, struct dns_list *list,
+                                 const struct peer_order *order, bool is_repeated, size_t most)
+{
+    struct peer_order_place place = {0, 0};
+    size_t count = order->count < most ? order->count : most;
+
+    if (count < order->count)
+        place.block = prng_below(&peers->prng, (uint32_t)order->block_count);
+    for (size_t i = 0; i < count; i++) {
+        const struct view_peer *peer = peer_order_any(order, &place);
+
+        if (!is_repeated || dns_seen_add(&peers->seen, (uintptr_t)peer))
+            list_add(list, peer);
+    }
+    return count;
+}
+
+/* Adds the peers of all archetypes with this canonical name, such as "Web" and "WEB". Adds a peer
+ * only once, even if it has several of them. Starts with a random archetype, so that a search that
+ * reaches DNS_LOOKS_MAX does not always leave out the same ones. */
+static void list_fill(struct dns_peers *peers, struct dns_list *list, const struct dns_name *name)
+{
+    const struct view_archetype *spellings[DNS_SPELLINGS_MAX];
+    size_t count = view_archetypes_like(peers->view, name->canonical, spellings, DNS_SPELLINGS_MAX);
+    size_t first = count > 0 ? prng_below(&peers->prng, (uint32_t)count) : 0, looks = 0;
+
+    dns_seen_begin(&peers->seen, DNS_LOOKS_MAX);
+    for (size_t i = 0; i < count; i++)
+        looks += list_add_archetype(peers, list, &spellings[(first + i) % count]->peers, count > 1,
+                                    DNS_LOOKS_MAX - looks);
+}
+
+static unsigned peer_score(const struct view_peer *peer)
+{
+    struct record record;
+
+    statement_record_of(peer->record, &record);
+    struct reputation reputation = reputation_of_record(&record);
+    return reputation_score(&reputation);
+}
+
+/* Returns the peer's class (health and distance), or DNS_CLASSES if the peer must not be in the
+ * answer. */
+static enum dns_class class_of(const struct dns_peers *peers, const struct view_peer *peer,
+                               const struct dns_name *name)
+{
+    struct span zone = peer_zone(peers->view, peer);
+    bool is_near = span_equal(zone, peers->own_zone);
+
+    if (peer->is_unlisted || (name->zone.len > 0 && !span_equal(zone, name->canonical_zone)))
+        return DNS_CLASSES;
+    if (name->min_score > 0 && peer_score(peer) < name->min_score)
+        return DNS_CLASSES;
+    if (peer->is_unhealthy || view_peer_is_orphaned(peers->view, peer))
+        return is_near ? DNS_DOUBTFUL_NEAR : DNS_DOUBTFUL_FAR;
+    return is_near ? DNS_NEAR : DNS_FAR;
+}
+
+/* Sorts the peers by class (health and distance), and removes those that do not belong in the
+ * answer. Does not order the peers within a class, because each answer shuffles them anyway. */
+static void list_finish(const struct dns_peers *peers, struct dns_list *list,
+                        const struct dns_name *name)
+{
+    size_t at = 0;
+
+    /* Prefetch the peers: they are scattered in memory, and waiting for each of them would take
+     * most of the time. */
+    for (size_t i = 0; i < list->count; i++) {
+        if (i + DNS_PREFETCH < list->count)
+            __builtin_prefetch(list->all[i + DNS_PREFETCH].peer);
+        list->all[i].class = (uint8_t)class_of(peers, list->all[i].peer, name);
+    }
+    for (enum dns_class class = 0; class < DNS_CLASSES; class ++) {
+        for (size_t i = at; i < list->count; i++) {
+            struct dns_pick pick = list->all[i];
+
+            if (pick.class != class)
+                continue;
+            list->all[i] = list->all[at];
+            list->all[at++] = pick;
+        }
+        list->ends[class] = at;
+    }
+    list->count = at;
+}
+
+/* --- Cached lists --- */
+
+/* Returns true if the cached list belongs to this name and is still valid. Lists also expire after
+ * a while, because a change to a node's zone does not count as a change to its peers. */
+static bool list_holds(const struct dns_peers *peers, const struct dns_list *list,
+                       const struct dns_name *name, uint64_t now_ms)
+{
+    return list->made_ms != 0 && now_ms - list->made_ms < DNS_LIST_MS &&
+           view_is_unchanged(peers->view, list->moment) && list->min_score == name->min_score &&
+           span_equal(span_of(list->text, list->text_len), name->canonical) &&
+           span_equal(span_of(list->zone, list->zone_len), name->canonical_zone);
+}
+
+static struct dns_list *list_place(struct dns_peers *peers, const struct dns_name *name)
+{
+    uint8_t both[2 * CANONICAL_NAME_MAX_BYTES];
+    size_t len = name->canonical.len;
+
+    memcpy(both, name->canonical.data, len);
+    memcpy(both + len, name->canonical_zone.data, name->canonical_zone.len);
+    len += name->canonical_zone.len;
+    return &peers->lists[hash_short(both, len, peers->key) % DNS_LISTS];
+}
+
+static struct dns_list *find_archetype(struct dns_peers *peers, const struct dns_name *name,
+                                       uint64_t now_ms)
+{
+    struct dns_list *list = list_place(peers, name);
+
+    if (list_holds(peers, list, name, now_ms))
+        return list;
+    list->count = 0;
+    list->moment = view_stamp_of(peers->view, name->canonical);
+    list->made_ms = now_ms;
+    list->min_score = name->min_score;
+    list->text_len = name->canonical.len;
+    memcpy(list->text, name->canonical.data, name->canonical.len);
+    list->zone_len = name->canonical_zone.len;
+    memcpy(list->zone, name->canonical_zone.data, name->canonical_zone.len);
+    list_fill(peers, list, name);
+    list_finish(peers, list, name);
+    return list;
+}
+
+struct dns_list *dns_peers_find(struct dns_peers *peers, const struct dns_name *name,
+                                uint64_t now_ms)
+{
+    bool can_be = name->canonical.len > 0 && (name->zone.len == 0 || name->canonical_zone.len > 0);
+    struct dns_list *list = &peers->one;
+
+    if (name->kind == DNS_ARCHETYPE && can_be) {
+        list = find_archetype(peers, name, now_ms);
+    } else {
+        const struct view_peer *peer =
+            name->kind == DNS_PEER ? view_peer_like(peers->view, name->text, name->canonical)
+                                   : NULL;
+
+        list->count = 0;
+        if (peer != NULL)
+            list_add(list, peer);
+        list_finish(peers, list, name);
+    }
+    list->settled = 0;
+    return list;
+}
+
+/* --- Shuffling --- */
+
+/* Moves a random peer of the current class to the next position in the answer (one step of a
+ * Fisher-Yates shuffle). */
+static void list_settle(struct dns_peers *peers, struct dns_list *list)
+{
+    struct dns_pick *here = &list->all[list->settled], first = *here;
+    uint32_t left = (uint32_t)(list->ends[first.class] - list->settled++);
+    struct dns_pick *chosen = here + prng_below(&peers->prng, left);
+
+    *here = *chosen;
+    *chosen = first;
+    if (!here->is_read) {
+        for (size_t at = 0; at < DNS_PREFETCH_BYTES; at += 64)
+            __builtin_prefetch(here->peer->record->bytes + at);
+    }
+}
+
+struct dns_pick *dns_peers_at(struct dns_peers *peers, struct dns_list *list, size_t index)
+{
+    if (index >= list->count || index >= DNS_PEERS_MAX)
+        return NULL;
+    while (list->settled < list->count && list->settled <= index + DNS_PREFETCH)
+        list_settle(peers, list);
+    return &list->all[index];
+}
+
+/* --- Lifecycle --- */
+
+void dns_peers_init(struct dns_peers *peers, const struct view *view, struct span own_zone)
+{
+    uint8_t seed[32];
+
+    *peers = (struct dns_peers){.view = view};
+    peers->own_zone = span_of(peers->own_room, canonical_name(own_zone, peers->own_room));
+    key_random(seed, sizeof seed);
+    prng_seed(&peers->prng, seed);
+    key_random(peers->key, sizeof peers->key);
+    peers->seen.factor = prng_next(&peers->prng) | 1;
+}
+
+void dns_peers_free(struct dns_peers *peers)
+{
+    for (size_t i = 0; i < DNS_LISTS; i++)
+        mem_free(peers->lists[i].all);
+    mem_free(peers->one.all);
+}

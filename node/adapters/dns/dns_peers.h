@@ -1,0 +1,75 @@
+// SPDX-License-Identifier: Apache-2.0
+/* dns_peers.h - selects and orders the peers for a DNS answer
+ *
+ * Healthy peers come first, and among them those whose home node is in this node's zone. Peers of
+ * the same class are shuffled for each answer, because many clients always use the first one.
+ *
+ * Checking all peers of an archetype takes longer than writing the answer. Therefore the resulting
+ * list is cached until the peers change, and each answer shuffles only as many as it has room
+ * for. */
+#pragma once
+
+#include "base/prng.h"
+#include "crypto/hash.h"
+#include "gossip/base/addr.h"
+#include "node/adapters/dns/dns_name.h"
+#include "node/adapters/dns/dns_seen.h"
+#include "node/cluster/view/view.h"
+
+/* A peer's rank, which is also its priority in SRV records. */
+enum dns_class {
+    DNS_NEAR = 0,
+    DNS_FAR,
+    DNS_DOUBTFUL_NEAR, /* unhealthy peer, or one registered on a dead node */
+    DNS_DOUBTFUL_FAR,
+    DNS_CLASSES,
+};
+
+struct dns_pick {
+    const struct view_peer *peer;
+    /* Address and port from the peer's record. The family is ADDR_NONE if the peer has a host name
+     * instead of an address. */
+    struct addr addr;
+    /* `addr` has been read from the peer's record, which is slow and therefore only done when
+     * needed */
+    bool is_read;
+    uint8_t class;
+};
+
+struct dns_list {
+    struct dns_pick *all; /* sorted by class */
+    size_t count, capacity;
+    size_t ends[DNS_CLASSES]; /* for each class, the index after its last peer */
+    size_t settled;           /* number of peers that have been shuffled for the current answer */
+    /* Part of the view that the list was made from, and its version at that time. */
+    struct view_stamp moment;
+    uint64_t made_ms;
+    unsigned min_score;
+    size_t text_len, zone_len;
+    uint8_t text[CANONICAL_NAME_MAX_BYTES], zone[CANONICAL_NAME_MAX_BYTES];
+};
+
+struct dns_peers {
+    const struct view *view;
+    struct span own_zone; /* canonical name of this node's zone; stored in own_room */
+    uint8_t own_room[CANONICAL_NAME_MAX_BYTES];
+    struct prng prng;
+    uint8_t key[HASH_SHORT_KEY_BYTES];
+    /* detects duplicates: first of peers in a list, then of addresses in the answer */
+    struct dns_seen seen;
+    /* cached lists for archetypes, indexed by a hash of the name */
+    struct dns_list lists[DNS_LISTS];
+    struct dns_list one; /* list for a question about a single peer */
+};
+
+/* The view must have an index of names (view_names.h). */
+void dns_peers_init(struct dns_peers *, const struct view *, struct span own_zone);
+void dns_peers_free(struct dns_peers *);
+/* Returns the peers that answer a question about an archetype or a single peer. The list is valid
+ * until the view's next event. */
+struct dns_list *dns_peers_find(struct dns_peers *, const struct dns_name *, uint64_t now_ms);
+/* Returns the peer at position `index` in the answer, or NULL after the last one. Call this for 0,
+ * 1, 2 and so on, in that order. */
+struct dns_pick *dns_peers_at(struct dns_peers *, struct dns_list *, size_t index);
+/* Returns true if there is a live node in this zone. */
+bool dns_zone_is_known(const struct view *, struct span zone);

@@ -1,0 +1,159 @@
+// SPDX-License-Identifier: Apache-2.0
+/* dns_responder.c - answers DNS questions, using its own view of all peers */
+#include "node/adapters/dns/dns_responder.h"
+
+#include "crypto/key.h"
+#include "node/cluster/view/view_names.h"
+#include "node/system/clock.h"
+#include "node/system/counters.h"
+#include "node/system/net.h"
+
+void dns_responder_init(struct dns_responder *desk, const struct dns_options *options,
+                        struct bridge_end *bridge)
+{
+    view_init(&desk->view, options->tag);
+    desk->ready = options->ready;
+    desk->bridge = bridge;
+    dns_sources_init(&desk->sources, &desk->view, &options->domain, options->node_name,
+                     options->zone);
+    key_random(desk->meter.key, sizeof desk->meter.key);
+    dns_cache_init(&desk->repeats);
+}
+
+void dns_responder_free(struct dns_responder *desk)
+{
+    dns_cache_free(&desk->repeats);
+    dns_sources_free(&desk->sources);
+    view_free(&desk->view);
+}
+
+/* Applies the next event from the gossip core to this thread's view of all peers. Returns false if
+ * there is no event. */
+static bool desk_apply(struct dns_responder *desk)
+{
+    const struct gossip_event *event =
+        desk->bridge != NULL ? bridge_next_event(desk->bridge) : NULL;
+
+    if (event == NULL)
+        return false;
+    view_apply(&desk->view, event);
+    bridge_event_done(event);
+    return true;
+}
+
+/* Applies pending events first, because the whole node has to wait if their queue is full. Then
+ * converts new names to their canonical DNS form. Converting one name takes as long as a batch of
+ * events, so this checks for new events after each name. */
+void dns_responder_catch_up(struct dns_responder *desk)
+{
+    uint64_t until_us = clock_mono_us() + DNS_EVENTS_SHARE_US;
+
+    do {
+        int applied = 0;
+
+        while (applied < DNS_EVENTS_BATCH && desk_apply(desk))
+            applied++;
+        if (applied < DNS_EVENTS_BATCH && !view_names_map(&desk->view))
+            return;
+    } while (clock_mono_us() < until_us);
+    if (desk->bridge != NULL)
+        bridge_events_again(desk->bridge);
+}
+
+/* Returns why the node is not ready. Unlike GET /ready, also checks that the result of the first
+ * sync has reached this thread's view, which gets events later than the gossip thread. */
+static enum unready desk_why_not(const struct dns_responder *desk)
+{
+    enum unready why = desk->ready != NULL ? atomic_load(&desk->ready->why) : READY;
+
+    if (desk->view.status.leaving)
+        return UNREADY_LEAVING;
+    return why != UNREADY_LEAVING && !desk->view.status.synced ? UNREADY_STARTING : why;
+}
+
+static struct span answer_counted(struct span answer)
+{
+    bool is_failure = answer.len > 0 && (answer.data[3] & 0xf) == DNS_SERVFAIL;
+
+    counter_add(dns_answers, answer.len > 0);
+    counter_add(dns_failures, is_failure);
+    return answer;
+}
+
+/* Returns the version of the data that the current answer depends on. For an archetype, that is
+ * only its own peers, which change less often than the whole view. */
+static struct view_stamp desk_moment(const struct dns_responder *desk)
+{
+    const struct dns_name *name = &desk->sources.name;
+
+    return view_stamp_of(desk->sources.view,
+                         name->kind == DNS_ARCHETYPE ? name->canonical : span_of(NULL, 0));
+}
+
+static struct dns_state desk_state(struct dns_responder *desk, size_t most)
+{
+    struct dns_state state = {clock_mono_ms(), most, desk_why_not(desk)};
+
+    desk->sources.now_ms = state.now_ms;
+    desk->sources.why = (enum unready)state.why;
+    return state;
+}
+
+/* Returns the full answer, without checking the rate limit. Never marks an answer over TCP as
+ * truncated, because TCP already allows the longest possible answer. */
+static struct span answer_whole(struct dns_responder *desk, struct span question, bool is_udp,
+                                const struct dns_state *state)
+{
+    struct span answer = dns_cache_find(&desk->repeats, desk->sources.view, question, state,
+                                        &desk->sources.peers.prng);
+
+    if (answer.len > 0)
+        return answer;
+    if (!dns_writer_begin(&desk->writer, question, is_udp, state->most)) {
+        counter_add(dns_malformed, 1);
+        return span_of(NULL, 0);
+    }
+    dns_answer(&desk->sources, &desk->writer);
+    desk->writer.is_cut &= is_udp;
+    answer = dns_writer_end(&desk->writer);
+    if (answer.len > 0 && desk->writer.has_question)
+        dns_cache_add(&desk->repeats, desk->sources.view, question, answer, state,
+                      desk_moment(desk));
+    return answer;
+}
+
+/* Returns an empty answer that is marked as truncated, so that the client asks again over TCP. */
+static struct span answer_cut(struct dns_responder *desk, struct span question)
+{
+    if (!dns_writer_begin(&desk->writer, question, true, DNS_UDP_MAX_BYTES))
+        return span_of(NULL, 0);
+    desk->writer.is_cut = true;
+    return dns_writer_end(&desk->writer);
+}
+
+struct span dns_responder_datagram(struct dns_responder *desk, struct span question,
+                                   const struct addr *from)
+{
+    struct dns_state state =
+        desk_state(desk, net_is_loopback(from) ? DNS_LOCAL_MAX_BYTES : DNS_UDP_MAX_BYTES);
+
+    if (question.len > DNS_QUESTION_MAX_BYTES) {
+        counter_add(dns_malformed, 1);
+        return span_of(NULL, 0);
+    }
+    enum dns_share share = dns_meter_ask(&desk->meter, from, state.now_ms);
+    counter_add(dns_limited, share != DNS_WHOLE);
+    if (share == DNS_SILENCE)
+        return span_of(NULL, 0);
+    struct span answer = share == DNS_WHOLE ? answer_whole(desk, question, true, &state)
+                                            : answer_cut(desk, question);
+    dns_meter_add(&desk->meter, from, answer.len, state.now_ms);
+    return answer_counted(answer);
+}
+
+struct span dns_responder_stream(struct dns_responder *desk, struct span question)
+{
+    struct dns_state state = desk_state(desk, DNS_MAX_BYTES);
+
+    return answer_counted(answer_whole(desk, question, false, &state));
+}

@@ -1,0 +1,10 @@
+// SPDX-License-Identifier: Apache-2.0
+/* arguments.h - checks the arguments of a tool call against the tool's schema (schema.h) */
+#pragma once
+
+#include "base/buffer.h"
+#include "node/adapters/mcp/rpc.h"
+
+/* Returns false if an argument is unknown, missing or of the wrong type, and explains this in
+ * `fault`. The tool must exist. */
+bool arguments_check(struct span tool, const struct rpc_arguments *, struct buffer *fault);

@@ -1,0 +1,336 @@
+// SPDX-License-Identifier: Apache-2.0
+/* tools.c - implements the five tools that this node offers to agents
+ *
+ * Their descriptions are in schema.h. Error messages are written for a language model, and suggest
+ * what to do instead. */
+#include <stddef.h>
+#include <string.h>
+
+#include "base/text.h"
+#include "jobs/limits.h"
+#include "node/adapters/mcp/arguments.h"
+#include "node/adapters/mcp/excerpt.h"
+#include "node/adapters/mcp/mcp.h"
+#include "node/adapters/mcp/peer_lines.h"
+
+/* --- Arguments --- */
+
+/* Returns true if the text is not empty. Otherwise, completes the call with an error. */
+static bool has_text(struct mcp_call *call, const char *name, struct span text)
+{
+    if (text.len == 0)
+        mcp_return_format(call, true, "%s: must be a text, and not empty", name);
+    return text.len > 0;
+}
+
+/* Returns true if the agent has a name. Otherwise, completes the call with an error. */
+static bool has_name(struct mcp_call *call)
+{
+    if (call->agent->name_len > 0)
+        return true;
+    mcp_return_format(
+        call, true,
+        "You have no name here, so nobody can write to you. The user can give you one: the URL of "
+        "this server ends with /mcp/NAME.");
+    return false;
+}
+
+/* Returns true if the argument `to` can name another peer. Otherwise, completes the call with an
+ * error. */
+static bool is_recipient(struct mcp_call *call, struct span whom)
+{
+    if (!text_is_clean(whom, 1, PEER_ID_MAX_BYTES))
+        mcp_return_format(call, true, "to: must be a text of one line, with 1 to %d bytes",
+                          PEER_ID_MAX_BYTES);
+    else if (span_equal(whom, agent_name(call->agent)))
+        mcp_return_format(call, true, "That is you.");
+    else
+        return true;
+    return false;
+}
+
+/* --- list_peers --- */
+
+static void list_peers(struct mcp_call *call, const struct api_call *request,
+                       const struct rpc_arguments *arguments)
+{
+    struct buffer text;
+
+    (void)request;
+    buffer_init(&text, SIZE_MAX);
+    peer_lines_put(call->api, &text, agent_name(call->agent), rpc_argument_text(arguments, "can"));
+    if (text.data[text.len - 1] == '\n')
+        text.len--;
+    mcp_return(call, buffer_span(&text), false);
+    buffer_free(&text);
+}
+
+/* --- ask --- */
+
+static void ask(struct mcp_call *call, const struct api_call *request,
+                const struct rpc_arguments *arguments)
+{
+    struct span whom = rpc_argument_text(arguments, "to");
+    struct span task = rpc_argument_text(arguments, "task");
+
+    if (!is_recipient(call, whom) || !has_text(call, "task", task))
+        return;
+    if (call->agent->job_count >= AGENT_JOBS_MAX)
+        mcp_return_format(
+            call, true, "%d of your tasks are under way: wait for their answers with read_messages",
+            AGENT_JOBS_MAX);
+    else
+        call->job = agent_job_begin(call->api, &request->caller, call, whom, task);
+}
+
+/* Completes the call: explains why no worker was found, and suggests what to do instead. */
+static void explain_nobody(struct mcp_call *call, const struct agent_job *job)
+{
+    struct api *api = call->api;
+    struct span whom = span_of_text(job->whom);
+    bool is_skill = view_archetype_find(&api->view, whom) != NULL;
+    struct buffer names, skills;
+
+    buffer_init(&names, SIZE_MAX);
+    buffer_init(&skills, SIZE_MAX);
+    peer_lines_put_names(api, &names, agent_name(call->agent), is_skill ? whom : span_of("", 0));
+    peer_lines_put_skills(api, &skills);
+    buffer_add(&names, "", 1);
+    buffer_add(&skills, "", 1);
+    if (is_skill)
+        mcp_return_format(call, true,
+                          "No peer with the skill %s takes tasks. Use send_message to: %s.",
+                          job->whom, names.data);
+    else if (view_peer_find(&api->view, whom) != NULL)
+        mcp_return_format(call, true, "%s is there, but takes no tasks. Use send_message.",
+                          job->whom);
+    else if (receiver_find(messages_store(api), whom) != NULL)
+        mcp_return_format(call, true, "%s is away. Use send_message: that waits for it.",
+                          job->whom);
+    else
+        mcp_return_format(call, true,
+                          "Nobody who is there is called %s or can do that. Names: %s. Skills: %s.",
+                          job->whom, names.data, skills.data);
+    buffer_free(&names);
+    buffer_free(&skills);
+}
+
+/* Completes the call with as much of the answer as fits. The rest follows as messages. */
+static void return_answer(struct mcp_call *call, struct agent_job *job)
+{
+    struct span answer = mcp_text_of(buffer_span(&job->answer));
+    bool has_failed = job->has_failed;
+    struct buffer text;
+
+    buffer_init(&text, SIZE_MAX);
+    mcp_put_author(&text, agent_job_from(job), has_failed, answer.len > 0);
+    job->sent_bytes =
+        excerpt_put(&text, answer, false, MCP_TEXT_MAX_BYTES - excerpt_size(buffer_span(&text)));
+    if (job->sent_bytes < answer.len) {
+        buffer_add_text(&text, "\n\n(This answer continues. Call read_messages for the rest.)");
+        call->agent->rest_due_ms = call->api->http.now_ms + MCP_REST_MS;
+        agent_job_leave(job);
+    }
+    mcp_return(call, buffer_span(&text), has_failed);
+    buffer_free(&text);
+}
+
+static void finish_ask(struct mcp_call *call, struct agent_job *job)
+{
+    if (job->end == AGENT_JOB_NOBODY)
+        explain_nobody(call, job);
+    else if (job->end == AGENT_JOB_UNANSWERED)
+        mcp_return(call, buffer_span(&job->answer), true);
+    else if (call->agent->name_len == 0) /* without a mailbox, the rest could not follow */
+        mcp_return_answer(call, agent_job_from(job), buffer_span(&job->answer), job->has_failed);
+    else
+        return_answer(call, job);
+}
+
+static void continue_ask(struct mcp_call *call)
+{
+    struct agent_job *job = call->job;
+    uint64_t until_ms = call->begun_ms + MCP_CALL_MS;
+    char whom[PEER_ID_MAX_BYTES + 1];
+
+    if (job->has_ended) {
+        finish_ask(call, job);
+    } else if (call->api->http.now_ms >= until_ms && call->agent->name_len == 0) {
+        mcp_return_format(
+            call, true,
+            "%s needs more than %d s, and you have no name here to which the answer could come "
+            "later. The user can give you one: the URL of this server ends with /mcp/NAME.",
+            job->whom, MCP_CALL_MS / 1000);
+    } else if (call->api->http.now_ms >= until_ms) {
+        memcpy(whom, job->whom, sizeof whom);
+        agent_job_leave(job);
+        mcp_return_format(
+            call, false,
+            "%s is still working on it, or on earlier tasks. Do not ask again: the answer will "
+            "come "
+            "with read_messages. Do something else meanwhile, or call that with wait.",
+            whom);
+    }
+}
+
+/* --- send_message --- */
+
+static void explain_unknown(struct mcp_call *call)
+{
+    struct span whom = span_of_text(call->whom);
+    bool is_skill = view_archetype_find(&call->api->view, whom) != NULL;
+    struct buffer names;
+
+    buffer_init(&names, SIZE_MAX);
+    peer_lines_put_names(call->api, &names, agent_name(call->agent),
+                         is_skill ? whom : span_of("", 0));
+    buffer_add(&names, "", 1);
+    if (is_skill)
+        mcp_return_format(call, true, "%s is no name, but what %s can do. Use ask.", call->whom,
+                          names.data);
+    else
+        mcp_return_format(call, true, "Nobody called %s has been here. There is: %s.", call->whom,
+                          names.data);
+    buffer_free(&names);
+}
+
+/* Tells the agent the id of its message, because replies and later reports refer to it. */
+static void on_sent(struct api *api, struct message_sender *sender,
+                    const struct message_result *result)
+{
+    struct mcp_call *call =
+        (struct mcp_call *)(void *)((char *)sender - offsetof(struct mcp_call, sender));
+    bool waits = result->status == 202;
+
+    (void)api;
+    if (result->status == 404) {
+        explain_unknown(call);
+    } else if (result->message == NULL) {
+        mcp_return_format(call, true, "The message was not sent: %s", result->error);
+    } else if (result->state == MESSAGE_DELETED) { /* only for a repeated idempotency key */
+        mcp_return_format(call, true, "This message was sent before, and has been deleted unread.");
+    } else {
+        struct agent_sent *sent = &call->agent->sent[call->agent->sent_count++ % AGENT_SENT_MAX];
+
+        memcpy(sent->id, result->message->id, sizeof sent->id);
+        sent->told = waits ? MESSAGE_WAITING : MESSAGE_DELIVERED;
+        mcp_return_format(call, false, "%s %s. Its id is \"%s\".", call->whom,
+                          waits ? "is away. The message waits for 7 days" : "has it", sent->id);
+    }
+}
+
+static void send_message(struct mcp_call *call, const struct api_call *request,
+                         const struct rpc_arguments *arguments)
+{
+    const struct message_request message = {
+        .from = agent_name(call->agent),
+        .to = rpc_argument_text(arguments, "to"),
+        .data = rpc_argument(arguments, "text"),
+        .key = request->request->headers[HEADER_IDEMPOTENCY_KEY],
+    };
+
+    if (!has_name(call) || !is_recipient(call, message.to) ||
+        !has_text(call, "text", rpc_argument_text(arguments, "text")))
+        return;
+    memcpy(call->whom, message.to.data, message.to.len);
+    call->sender.done = on_sent;
+    (void)message_submit(call->api, &call->sender, &request->caller, &message);
+}
+
+/* --- read_messages --- */
+
+static void read_messages(struct mcp_call *call, const struct api_call *request,
+                          const struct rpc_arguments *arguments)
+{
+    (void)request;
+    if (has_name(call))
+        inbox_read(call, arguments);
+}
+
+/* --- set_status --- */
+
+static void set_status(struct mcp_call *call, const struct api_call *request,
+                       const struct rpc_arguments *arguments)
+{
+    struct span doing = rpc_argument_text(arguments, "doing");
+
+    if (!has_name(call))
+        return;
+    if (doing.data == NULL || !text_is_clean(doing, 0, AGENT_STATUS_MAX)) {
+        mcp_return_format(call, true, "doing: must be a text of one line and at most %d bytes",
+                          AGENT_STATUS_MAX);
+    } else {
+        memcpy(call->agent->doing, doing.data, doing.len);
+        call->agent->doing[doing.len] = '\0';
+        agent_list(call->api, request, call->agent);
+        mcp_return_format(call, false, "The others can see it.");
+    }
+}
+
+/* --- All tools --- */
+
+static const struct tool {
+    const char *name;
+    void (*begin)(struct mcp_call *, const struct api_call *, const struct rpc_arguments *);
+} tools[] = {{"list_peers", list_peers},
+             {"ask", ask},
+             {"send_message", send_message},
+             {"read_messages", read_messages},
+             {"set_status", set_status}};
+
+static const struct tool *tool_find(struct span name)
+{
+    for (size_t i = 0; i < sizeof tools / sizeof tools[0]; i++)
+        if (span_equal(name, span_of_text(tools[i].name)))
+            return &tools[i];
+    return NULL;
+}
+
+bool mcp_tool_exists(struct span tool)
+{
+    return tool_find(tool) != NULL;
+}
+
+bool mcp_tool_is_allowed(struct api *api, const struct api_call *request,
+                         const struct rpc_message *message)
+{
+    const struct tool *tool = tool_find(message->tool);
+    struct span whom = rpc_argument_text(&message->arguments, "to");
+    const struct caller *caller = &request->caller;
+    char room[JOB_QUERY_MAX_BYTES];
+
+    if (tool->begin != ask && tool->begin != send_message)
+        return true;
+    if (!caller_may(api, request->exchange, caller, RIGHT_SEND_SOME) ||
+        !caller_rate_ok(api, request->exchange, caller, RATE_MESSAGES))
+        return false;
+    if (!text_is_clean(whom, 1, PEER_ID_MAX_BYTES))
+        return true; /* the tool will reject the argument */
+    return tool->begin == ask
+               ? caller_may_ask(api, request->exchange, caller, agent_job_query(api, whom, room))
+               : caller_may_send_to(api, request->exchange, caller, whom);
+}
+
+bool mcp_tool_is_long(struct span tool, const struct rpc_arguments *arguments)
+{
+    return tool_find(tool)->begin == ask || rpc_argument_is_true(arguments, "wait");
+}
+
+void mcp_tool_call(struct mcp_call *call, const struct api_call *request, struct span tool,
+                   const struct rpc_arguments *arguments)
+{
+    struct buffer fault;
+
+    buffer_init(&fault, SIZE_MAX);
+    if (arguments_check(tool, arguments, &fault))
+        tool_find(tool)->begin(call, request, arguments);
+    else
+        mcp_return(call, buffer_span(&fault), true);
+    buffer_free(&fault);
+}
+
+void mcp_tool_continue(struct mcp_call *call)
+{
+    if (call->job != NULL)
+        continue_ask(call);
+}

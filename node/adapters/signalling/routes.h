@@ -1,0 +1,15 @@
+// SPDX-License-Identifier: Apache-2.0
+/* routes.h - handlers for PeerJS, y-webrtc and WebTorrent clients; their paths are in
+ * node/daemon/app/routes.h */
+#pragma once
+
+struct api;
+struct api_call;
+
+void api_peerjs(struct api *, const struct api_call *);
+void api_peerjs_id(struct api *, const struct api_call *);
+void api_peerjs_peers(struct api *, const struct api_call *);
+
+void api_y_webrtc(struct api *, const struct api_call *);
+
+void api_tracker(struct api *, const struct api_call *);

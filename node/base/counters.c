@@ -1,5 +1,0 @@
-// SPDX-License-Identifier: Apache-2.0
-/* counters.c - the daemon's counters, for /metrics */
-#include "node/base/counters.h"
-
-struct counters counters;

@@ -1,0 +1,539 @@
+// SPDX-License-Identifier: Apache-2.0
+/* driver.c - owns struct gossip and connects it to the sockets and the other threads */
+#include "node/cluster/driver.h"
+
+#include <assert.h>
+#include <stdlib.h>
+
+#include "base/mem.h"
+#include "crypto/key.h"
+#include "node/cluster/accused.h"
+#include "node/cluster/limits.h"
+#include "node/cluster/narrate.h"
+#include "node/cluster/verifier.h"
+#include "node/system/clock.h"
+#include "node/system/fresh_random.h"
+#include "node/system/log.h"
+
+/* Limits per iteration of the event loop, so that a flood of datagrams or commands cannot delay a
+ * probe. Datagrams are limited by time, not by number, because verifying their signatures makes
+ * some a hundred times as expensive as others. */
+#define RECEIVE_US 2000
+/* While a burst of datagrams arrives, hold back answers for up to this long, so that one packet can
+ * acknowledge several of them. */
+#define ANSWER_US      200
+#define COMMANDS_BATCH 128
+#define VERDICTS_BATCH 64
+
+struct driver_socket {
+    struct driver *driver;
+    size_t number;
+    struct loop_fd watcher;
+};
+
+struct driver {
+    struct loop *loop;
+    struct gossip *gossip;
+    struct udp *udp;
+    struct bridge *bridge;
+    struct store *store;
+    struct narrator *narrator;
+    struct accused accused;
+    struct verifier *verifier;
+    struct driver_socket sockets[NODE_ADDRESSES_MAX];
+    struct loop_timer timer; /* fires at the gossip core's next deadline */
+    struct loop_timer leaving;
+    /* wakes the loop to continue with commands that did not fit into one iteration */
+    struct loop_wake again;
+    uint64_t armed_ms;
+    uint64_t self, epoch;
+    /* wall-clock time minus monotonic time */
+    int64_t wall_ahead_ms;
+    /* called with the record of each new or changed peer (driver_on_record) */
+    void (*hear)(void *context, const struct blob *record);
+    void *hear_context;
+    uint64_t disk_failed_ms; /* when the disk was last seen failing, or 0 */
+    bool is_joined, is_alone, is_synced, is_held;
+    enum driver_end end;
+};
+
+struct gossip_time driver_now(void)
+{
+    return (struct gossip_time){clock_mono_ms(), clock_wall_ms()};
+}
+
+/* --- Output of the gossip core --- */
+
+static void end_with(struct driver *driver, enum driver_end end)
+{
+    if (driver->end == DRIVER_RUNS)
+        driver->end = end;
+    loop_stop(driver->loop);
+}
+
+static void driver_save_member(struct driver *driver, const struct gossip_event *event)
+{
+    if (event->member.is_self)
+        return;
+    if (event->member.state == MEMBER_LEFT || event->member.state == MEMBER_FORGOTTEN)
+        store_member_end(driver->store, event->member.tag);
+    else if (event->member.alive != NULL)
+        store_member(driver->store, event->member.alive);
+}
+
+/* If the system clock was changed, shifts the times in the store, so that no lease ends early or
+ * late after a restart. */
+static void follow_clock(struct driver *driver, const struct gossip_event *event)
+{
+    int64_t before_ms = driver->wall_ahead_ms;
+
+    if (!clock_follow(&driver->wall_ahead_ms, event->mono_ms, event->wall_ms))
+        return;
+    int64_t by_ms = driver->wall_ahead_ms - before_ms;
+    log_say(LOG_LEVEL_INFO, "clock.set", "the machine's clock was set; leases go on as they were",
+            log_text("direction", by_ms > 0 ? "forward" : "back"),
+            log_number("ms", (uint64_t)llabs(by_ms)));
+    store_clock_set(driver->store, by_ms);
+}
+
+static uint64_t driver_wall_ms(const struct driver *driver, const struct gossip_event *event)
+{
+    return event->mono_ms + (uint64_t)driver->wall_ahead_ms;
+}
+
+/* Returns when the client sent its last heartbeat, computed from the lease's remaining time. */
+static uint64_t heartbeat_wall_ms(const struct driver *driver, const struct gossip_event *event)
+{
+    uint64_t ttl_ms = statement_order_of(blob_span(event->peer.record)).ttl_s * 1000ull;
+    uint64_t left_ms = event->peer.expires_in_ms;
+
+    return driver_wall_ms(driver, event) - (ttl_ms > left_ms ? ttl_ms - left_ms : 0);
+}
+
+/* Saves what the node needs after a restart. Stops the driver if the node has left the cluster, or
+ * if another node is running with the same identity. */
+static void act_on(struct driver *driver, const struct gossip_event *event)
+{
+    switch (event->kind) {
+    case GOSSIP_EVENT_MEMBER: driver_save_member(driver, event); break;
+    case GOSSIP_EVENT_PEER_UP:
+    case GOSSIP_EVENT_PEER_UPDATE:
+        if (driver->hear != NULL)
+            driver->hear(driver->hear_context, event->peer.record);
+        /* Save only leases that this process has signed. Other members may still send older ones,
+         * whose clients have not contacted us since the restart. */
+        if (event->peer.home == driver->self && event->peer.epoch == driver->epoch)
+            store_lease(driver->store, event->peer.record, heartbeat_wall_ms(driver, event));
+        break;
+    case GOSSIP_EVENT_HEARTBEAT:
+        store_heartbeat(driver->store, event->heartbeat.record, driver_wall_ms(driver, event));
+        break;
+    case GOSSIP_EVENT_LEASE_END: store_lease_end(driver->store, event->heartbeat.record); break;
+    case GOSSIP_EVENT_EPOCH:
+        driver->epoch = event->epoch.epoch;
+        store_set_epoch(driver->store, driver->epoch);
+        break;
+    case GOSSIP_EVENT_STATUS:
+        driver->is_synced = event->status->synced;
+        follow_clock(driver, event);
+        break;
+    case GOSSIP_EVENT_ALONE: driver->is_alone = true; break;
+    case GOSSIP_EVENT_JOINED: driver->is_joined = true; break;
+    case GOSSIP_EVENT_LEFT: end_with(driver, DRIVER_LEFT); break;
+    case GOSSIP_EVENT_CONFLICT:
+        if (event->conflict.what != CONFLICT_NAME)
+            end_with(driver, DRIVER_CONFLICT);
+        break;
+    default: break;
+    }
+}
+
+static void drain_checks(struct driver *driver)
+{
+    struct gossip_check *check;
+
+    while ((check = gossip_next_check(driver->gossip)) != NULL)
+        verifier_submit(driver->verifier, check);
+}
+
+static void drain_packets(struct driver *driver, struct gossip_time now)
+{
+    uint8_t random[GOSSIP_STIR_BYTES];
+
+    if (!gossip_has_packets(driver->gossip))
+        return;
+    /* mix in fresh randomness: a cloned machine starts with the same random state as the
+     * original */
+    fresh_random(random, sizeof random);
+    gossip_stir(driver->gossip, random);
+    for (;;) {
+        struct udp_packet *packet = udp_slot(driver->udp);
+
+        if (!gossip_next_packet(driver->gossip, now, &packet->addr, packet->bytes, &packet->len))
+            break;
+        udp_queue(driver->udp);
+    }
+    udp_flush(driver->udp);
+}
+
+/* Forwards the gossip core's events to the other threads until a queue is full. The remaining
+ * events stay in the core until the bridge wakes this thread. */
+static void drain_events(struct driver *driver)
+{
+    struct gossip_event event;
+
+    while (bridge_has_room(driver->bridge) && gossip_next_event(driver->gossip, &event)) {
+        if (accused_is_told(&driver->accused, &event))
+            continue; /* a repeated accusation; such events hold no memory to release */
+        narrate_event(driver->narrator, &event);
+        act_on(driver, &event);
+        bridge_push_event(driver->bridge, &event);
+    }
+    bridge_flush_events(driver->bridge);
+    bool is_pressed = bridge_is_pressed(driver->bridge);
+    if (is_pressed != driver->is_held)
+        gossip_hold_pulls(driver->gossip, is_pressed);
+    driver->is_held = is_pressed;
+}
+
+static void driver_arm(struct driver *driver)
+{
+    uint64_t deadline_ms = gossip_deadline_ms(driver->gossip), now_ms;
+
+    if (deadline_ms == driver->armed_ms && loop_timer_is_running(&driver->timer))
+        return;
+    driver->armed_ms = deadline_ms;
+    now_ms = clock_mono_ms();
+    if (deadline_ms == UINT64_MAX)
+        loop_timer_stop(&driver->timer);
+    else
+        loop_timer_start(&driver->timer, deadline_ms > now_ms ? deadline_ms - now_ms : 0);
+}
+
+static void driver_drain(struct driver *driver, struct gossip_time now)
+{
+    drain_checks(driver);
+    /* Send events before packets, so that other threads can work while this one encrypts the
+     * packets. */
+    drain_events(driver);
+    drain_packets(driver, now);
+    driver_arm(driver);
+}
+
+/* --- Input to the gossip core --- */
+
+static void receive_batch(struct driver *driver, size_t count, struct gossip_time now)
+{
+    for (size_t i = 0; i < count; i++) {
+        const struct udp_packet *packet = &driver->udp->in[i];
+        enum gossip_drop reason =
+            gossip_receive(driver->gossip, now, &packet->addr, packet->bytes, packet->len);
+
+        if (reason != DROP_NONE)
+            narrate_drop(driver->narrator, reason, &packet->addr, now.mono_ms);
+    }
+}
+
+/* Tells the gossip core which of its packets were rejected because no process is listening at the
+ * destination. */
+static void receive_refused(struct driver *driver, struct gossip_time now)
+{
+    for (; driver->udp->refused_count > 0; driver->udp->refused_count--) {
+        const struct udp_packet *packet = &driver->udp->refused[driver->udp->refused_count - 1];
+
+        gossip_refused(driver->gossip, now, &packet->addr, packet->bytes, packet->len);
+    }
+}
+
+static void driver_receive(struct driver *driver, size_t socket)
+{
+    bool is_empty = false, is_late = false;
+    uint64_t begun_us = clock_mono_us(), drained_us = begun_us;
+
+    while (!is_empty && !is_late) {
+        size_t count = udp_receive(driver->udp, socket, &is_empty);
+        struct gossip_time now = driver_now();
+
+        receive_batch(driver, count, now);
+        receive_refused(driver, now);
+        uint64_t now_us = clock_mono_us();
+        is_late = now_us - begun_us >= RECEIVE_US;
+        if (!is_empty && !is_late && now_us - drained_us < ANSWER_US)
+            continue;
+        driver_drain(driver, now);
+        drained_us = now_us;
+    }
+    if (udp_has_received(driver->udp))
+        loop_wake_send(&driver->again);
+}
+
+static void driver_on_readable(void *context, unsigned ready)
+{
+    struct driver_socket *socket = context;
+
+    (void)ready;
+    driver_receive(socket->driver, socket->number);
+}
+
+/* Tells the other nodes when this one can no longer save its data, and when it can again. A nearly
+ * full disk may fail intermittently, so it only counts as recovered after DISK_WELL_MS without
+ * failures. */
+static void tell_disk(struct driver *driver, struct gossip_time now)
+{
+    if (driver->store != NULL && store_is_failing(driver->store)) {
+        driver->disk_failed_ms = now.mono_ms;
+        gossip_set_disk(driver->gossip, now, DISK_FAILING);
+    } else if (driver->disk_failed_ms != 0 &&
+               now.mono_ms - driver->disk_failed_ms >= DISK_WELL_MS) {
+        driver->disk_failed_ms = 0;
+        gossip_set_disk(driver->gossip, now, DISK_OK);
+    }
+}
+
+/* Runs the gossip core's timers, but reads all sockets first. If this thread has waited for a CPU,
+ * some answers may have arrived in time and still be unread; without this, they would count as
+ * late. */
+static void on_deadline(void *context)
+{
+    struct driver *driver = context;
+
+    for (size_t i = 0; i < driver->udp->count; i++)
+        driver_receive(driver, i);
+    struct gossip_time now = driver_now();
+    driver->armed_ms = 0;
+    tell_disk(driver, now);
+    gossip_tick(driver->gossip, now);
+    driver_drain(driver, now);
+}
+
+static void on_verdicts(void *context)
+{
+    struct driver *driver = context;
+    struct gossip_time now = driver_now();
+    struct gossip_check *check;
+    int count = 0;
+
+    while (count < VERDICTS_BATCH && (check = verifier_next(driver->verifier)) != NULL) {
+        gossip_checked(driver->gossip, now, check);
+        count++;
+    }
+    if (count == VERDICTS_BATCH)
+        verifier_wake(driver->verifier);
+    driver_drain(driver, now);
+}
+
+static void run_commands(struct driver *driver, struct gossip_command **commands, size_t count,
+                         struct gossip_time now)
+{
+    gossip_command(driver->gossip, now, commands, count);
+    for (size_t i = 0; i < count; i++)
+        bridge_command_free(commands[i]);
+}
+
+/* Tells the gossip core which messages between peers (letters) have been accepted by their
+ * receivers. Returns true if there may be more to tell in the next loop iteration. */
+static bool run_answers(struct driver *driver, struct gossip_time now)
+{
+    uint64_t number;
+    bool is_taken;
+    size_t count = 0;
+
+    for (; count < COMMANDS_BATCH && bridge_next_answer(driver->bridge, &number, &is_taken);
+         count++)
+        gossip_letter_answer(driver->gossip, now, number, is_taken);
+    return count == COMMANDS_BATCH;
+}
+
+/* Passes commands to the gossip core. Consecutive registrations go in one call, so that the core
+ * can sign them together. */
+static void on_commands(void *context)
+{
+    struct driver *driver = context;
+    struct gossip_time now = driver_now();
+    struct gossip_command *together[SIGNED_TOGETHER_MAX], *command;
+    size_t count = 0, waiting = 0;
+
+    for (; count < COMMANDS_BATCH && (command = bridge_next_command(driver->bridge)); count++) {
+        together[waiting++] = command;
+        if (waiting == SIGNED_TOGETHER_MAX || command->kind != GOSSIP_REGISTER) {
+            run_commands(driver, together, waiting, now);
+            waiting = 0;
+        }
+    }
+    run_commands(driver, together, waiting, now);
+    if (run_answers(driver, now) || count == COMMANDS_BATCH)
+        loop_wake_send(&driver->again);
+    driver_drain(driver, now);
+}
+
+/* Continues with the datagrams and commands that were left over when the last loop iteration
+ * reached its limits. */
+static void on_again(void *context)
+{
+    struct driver *driver = context;
+
+    if (udp_has_received(driver->udp))
+        driver_receive(driver, 0);
+    on_commands(driver);
+}
+
+/* --- Lifecycle --- */
+
+static void on_leaving_takes_too_long(void *context)
+{
+    struct driver *driver = context;
+
+    log_say(LOG_LEVEL_WARNING, "leave.hasty", "leaving took too long: stopping without it");
+    end_with(driver, DRIVER_LEFT);
+}
+
+struct driver *driver_new(struct loop *loop, struct gossip *gossip, uint64_t epoch, struct udp *udp,
+                          struct bridge *bridge, struct store *store)
+{
+    struct driver *driver = mem_alloc(sizeof *driver);
+
+    assert(gossip != NULL && udp->count > 0);
+    driver->loop = loop;
+    driver->gossip = gossip;
+    driver->udp = udp;
+    driver->bridge = bridge;
+    driver->store = store;
+    driver->self = gossip_tag(gossip);
+    driver->epoch = epoch;
+    struct gossip_time now = driver_now();
+    (void)clock_follow(&driver->wall_ahead_ms, now.mono_ms, now.wall_ms);
+    driver->narrator = narrator_new(driver->self);
+    driver->verifier = verifier_new(loop, on_verdicts, driver);
+    loop_timer_init(&driver->timer, loop, on_deadline, driver);
+    loop_timer_init(&driver->leaving, loop, on_leaving_takes_too_long, driver);
+    loop_wake_init(&driver->again, loop, on_again, driver);
+    bridge_attach_gossip(bridge, loop, on_commands, driver);
+    for (size_t i = 0; i < udp->count; i++) {
+        driver->sockets[i].driver = driver;
+        driver->sockets[i].number = i;
+        loop_fd_init(&driver->sockets[i].watcher, loop, udp->fds[i], driver_on_readable,
+                     &driver->sockets[i]);
+    }
+    return driver;
+}
+
+void driver_start(struct driver *driver)
+{
+    for (size_t i = 0; i < driver->udp->count; i++)
+        loop_fd_watch(&driver->sockets[i].watcher, LOOP_READ);
+    on_deadline(driver);
+}
+
+void driver_free(struct driver *driver)
+{
+    if (driver == NULL)
+        return;
+    for (size_t i = 0; i < driver->udp->count; i++)
+        loop_fd_stop(&driver->sockets[i].watcher);
+    loop_timer_stop(&driver->timer);
+    loop_timer_stop(&driver->leaving);
+    loop_wake_stop(&driver->again);
+    bridge_detach_gossip(driver->bridge);
+    verifier_free(driver->verifier);
+    gossip_free(driver->gossip);
+    narrator_free(driver->narrator);
+    accused_free(&driver->accused);
+    mem_free(driver);
+}
+
+enum driver_end driver_ended(const struct driver *driver)
+{
+    return driver->end;
+}
+
+bool driver_is_joined(const struct driver *driver)
+{
+    return driver->is_joined;
+}
+
+bool driver_is_alone(const struct driver *driver)
+{
+    return driver->is_alone && !driver->is_joined;
+}
+
+bool driver_is_synced(const struct driver *driver)
+{
+    return driver->is_synced;
+}
+
+bool driver_is_doubted(const struct driver *driver)
+{
+    struct gossip_queues queues;
+
+    gossip_queues_now(driver->gossip, &queues);
+    return queues.refutations > 0;
+}
+
+void driver_join(struct driver *driver, const struct addr *addrs, size_t count)
+{
+    struct gossip_time now = driver_now();
+
+    gossip_join(driver->gossip, now, addrs, count);
+    driver_drain(driver, now);
+}
+
+void driver_set_seeds(struct driver *driver, const struct addr *addrs, size_t count)
+{
+    gossip_set_seeds(driver->gossip, addrs, count);
+    driver_drain(driver, driver_now());
+}
+
+void driver_set_keyring(struct driver *driver, const struct seal_keyring *ring)
+{
+    gossip_set_keyring(driver->gossip, ring);
+}
+
+/* Leaves the request number at 0, which no client request uses, so the reply is discarded. */
+void driver_register(struct driver *driver, const struct gossip_registration *registration)
+{
+    struct gossip_time now = driver_now();
+    struct gossip_command command = {.kind = GOSSIP_REGISTER, .registration = registration};
+
+    gossip_command(driver->gossip, now, &(struct gossip_command *){&command}, 1);
+    driver_drain(driver, now);
+}
+
+void driver_on_record(struct driver *driver, void (*hear)(void *context, const struct blob *record),
+                      void *context)
+{
+    driver->hear = hear;
+    driver->hear_context = context;
+}
+
+bool driver_has_peer(const struct driver *driver, struct span peer_id, bool *is_ours)
+{
+    struct gossip_peer_info info;
+
+    if (!gossip_peer_find(driver->gossip, peer_id, &info) || !info.visible)
+        return false;
+    *is_ours = info.home == driver->self;
+    return true;
+}
+
+bool driver_forget(struct driver *driver, uint64_t tag, uint64_t epoch)
+{
+    struct gossip_time now = driver_now();
+    bool is_forgotten = gossip_forget(driver->gossip, now, tag, epoch);
+
+    driver_drain(driver, now);
+    return is_forgotten;
+}
+
+void driver_leave(struct driver *driver)
+{
+    struct gossip_time now = driver_now();
+
+    loop_timer_start(&driver->leaving, LEAVE_MS);
+    gossip_leave(driver->gossip, now);
+    driver_drain(driver, now);
+}
+
+void driver_status(struct driver *driver, struct gossip_status *status)
+{
+    gossip_status_now(driver->gossip, status);
+}

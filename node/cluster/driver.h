@@ -1,0 +1,57 @@
+// SPDX-License-Identifier: Apache-2.0
+/* driver.h - owns struct gossip: passes it the time, datagrams and commands, and forwards its
+ * packets and events */
+#pragma once
+
+#include <stdbool.h>
+#include <stddef.h>
+
+#include "gossip/gossip.h"
+#include "node/cluster/bridge/bridge.h"
+#include "node/cluster/udp.h"
+#include "node/storage/store.h"
+#include "node/system/loop.h"
+
+enum driver_end {
+    DRIVER_RUNS = 0,
+    DRIVER_LEFT,     /* left the cluster as requested */
+    DRIVER_CONFLICT, /* another node is running with our identity */
+};
+
+/* Returns the current monotonic and wall-clock time. */
+struct gossip_time driver_now(void);
+
+struct driver;
+
+/* Takes ownership of the gossip core, whose epoch is `epoch`; everything else must outlive the
+ * driver. `store` may be NULL. The driver stops the loop when it ends. */
+struct driver *driver_new(struct loop *, struct gossip *, uint64_t epoch, struct udp *,
+                          struct bridge *, struct store *);
+void driver_free(struct driver *);
+/* Starts watching the sockets, and runs the gossip core's timers for the first time. */
+void driver_start(struct driver *);
+enum driver_end driver_ended(const struct driver *);
+bool driver_is_joined(const struct driver *); /* a seed has answered */
+bool driver_is_alone(const struct driver *);  /* no seed has answered within the time limit */
+/* Returns true once the first sync with the other members is complete. */
+bool driver_is_synced(const struct driver *);
+
+/* Returns true while other members consider this node dead and have not acknowledged its
+ * refutation. */
+bool driver_is_doubted(const struct driver *);
+
+void driver_join(struct driver *, const struct addr *, size_t count);
+void driver_set_seeds(struct driver *, const struct addr *, size_t count);
+void driver_set_keyring(struct driver *, const struct seal_keyring *);
+/* Registers a peer on behalf of the node itself. The reply is discarded. */
+void driver_register(struct driver *, const struct gossip_registration *);
+/* Sets a function that is called with the record of each new or changed peer, or NULL for none. It
+ * must not call the driver. */
+void driver_on_record(struct driver *, void (*hear)(void *context, const struct blob *record),
+                      void *context);
+/* Returns true if this node knows the peer. Sets *is_ours if this node holds the peer's lease. */
+bool driver_has_peer(const struct driver *, struct span peer_id, bool *is_ours);
+/* Makes the gossip core forget a dead member. Returns false if the member is still alive. */
+bool driver_forget(struct driver *, uint64_t tag, uint64_t epoch);
+void driver_leave(struct driver *);
+void driver_status(struct driver *, struct gossip_status *);

@@ -1,0 +1,378 @@
+// SPDX-License-Identifier: Apache-2.0
+/* narrate.c - logs the gossip core's events: what happened, and why */
+#include "node/cluster/narrate.h"
+
+#include <stdio.h>
+#include <string.h>
+#include <sys/queue.h>
+
+#include "base/mem.h"
+#include "base/table.h"
+#include "crypto/number.h"
+#include "node/cluster/view/down_reason.h"
+#include "node/cluster/view/member_event.h"
+#include "node/cluster/view/mixture.h"
+#include "node/system/clock.h"
+#include "node/system/closed_port.h"
+#include "node/system/log.h"
+
+/* The last logged state of a member. Only changes are logged. */
+struct known {
+    uint64_t tag;
+    enum member_state state;
+    uint64_t epoch;
+    char name[NODE_NAME_MAX_BYTES + 1];
+    struct addr addr;
+    struct dialect dialect;
+    SLIST_ENTRY(known) others;
+};
+
+struct narrator {
+    uint64_t self;
+    struct table table; /* entries (struct known), indexed by the member's tag (short id) */
+    SLIST_HEAD(, known) all;
+    bool was_told, was_converged, was_cut_off;
+    enum mixture_kind mixture;
+    /* Highest required protocol version about which this node has warned. It warns once per
+     * version. */
+    uint64_t version_needed;
+    struct log_limit names, drops[DROP_REASONS];
+};
+
+struct narrator *narrator_new(uint64_t self)
+{
+    struct narrator *narrator = mem_alloc(sizeof *narrator);
+
+    narrator->self = self;
+    return narrator;
+}
+
+void narrator_free(struct narrator *narrator)
+{
+    struct known *known;
+
+    if (narrator == NULL)
+        return;
+    while ((known = SLIST_FIRST(&narrator->all)) != NULL) {
+        SLIST_REMOVE_HEAD(&narrator->all, others);
+        mem_free(known);
+    }
+    table_free(&narrator->table);
+    mem_free(narrator);
+}
+
+/* Copies a string into `out`, truncated to `size` and NUL-terminated. */
+static const char *span_text(struct span text, char *out, size_t size)
+{
+    size_t len = text.len < size ? text.len : size - 1;
+
+    if (len > 0)
+        memcpy(out, text.data, len);
+    out[len] = '\0';
+    return out;
+}
+
+/* --- Members --- */
+
+static struct known *known_find(struct narrator *narrator, uint64_t tag)
+{
+    size_t cursor = 0;
+
+    return table_next(&narrator->table, tag, &cursor);
+}
+
+static const char *name_of(struct narrator *narrator, uint64_t tag)
+{
+    const struct known *known = known_find(narrator, tag);
+
+    return tag == narrator->self ? "this node" : known != NULL ? known->name : "unknown";
+}
+
+static struct known *known_add(struct narrator *narrator, uint64_t tag)
+{
+    struct known *known = mem_alloc(sizeof *known);
+
+    known->tag = tag;
+    known->state = MEMBER_FORGOTTEN; /* makes the first real state count as a change */
+    SLIST_INSERT_HEAD(&narrator->all, known, others);
+    table_add(&narrator->table, tag, known);
+    return known;
+}
+
+static void known_update(struct known *known, const struct blob *blob)
+{
+    struct alive alive;
+
+    if (blob == NULL || !statement_read_alive(blob_span(blob), &alive))
+        return;
+    span_text(alive.name, known->name, sizeof known->name);
+    known->addr = alive.addresses[0];
+    known->dialect = dialect_of(&alive);
+}
+
+/* Returns true if another live member has the same name and address. Only one process can listen on
+ * an address, so the older member must have been replaced. */
+static bool takes_a_place(const struct narrator *narrator, const struct known *known)
+{
+    const struct known *other;
+
+    SLIST_FOREACH(other, &narrator->all, others)
+    if (other != known && other->state <= MEMBER_UNREACHABLE && other->epoch <= known->epoch &&
+        addr_equal(&other->addr, &known->addr) && strcmp(other->name, known->name) == 0)
+        return true;
+    return false;
+}
+
+static void say_state(const struct narrator *narrator, const struct known *known,
+                      enum member_state before, bool is_dismissed)
+{
+    bool is_vacant = closed_port_has(&known->addr, 1);
+    struct member_event event = *member_event_of(known->state, is_dismissed, is_vacant);
+    char tag[NUMBER_HEX_SIZE], message[256];
+
+    if (known->state == MEMBER_ALIVE && before == MEMBER_SUSPECT) {
+        event.name = "member.refuted";
+        event.text = "is alive after all";
+    } else if (known->state == MEMBER_ALIVE && before == MEMBER_FORGOTTEN &&
+               takes_a_place(narrator, known)) {
+        event.text = "has taken the place of one with its name and address, which is gone";
+    }
+    snprintf(message, sizeof message, "a member %s", event.text);
+    log_say(event.level, event.name, message, log_text("name", known->name),
+            log_addr("addr", &known->addr), log_text("id", number_to_hex(known->tag, tag)),
+            log_number("epoch", known->epoch));
+}
+
+static const struct {
+    enum log_level level;
+    const char *event, *message;
+} mixtures[] = {
+    [MIXTURE_NONE] = {LOG_LEVEL_INFO, "cluster.uniform", "all members run the same release again"},
+    [MIXTURE_COMPATIBLE] = {LOG_LEVEL_INFO, "cluster.mixed",
+                            "the members run different releases, and understand one another"},
+    [MIXTURE_INCOMPATIBLE] =
+        {LOG_LEVEL_WARNING, "cluster.incompatible",
+         "a member cannot read all that another one writes: give all of them one release"},
+};
+
+static void narrate_mixture(struct narrator *narrator)
+{
+    struct mixture mixture = {0};
+    const struct known *known;
+
+    SLIST_FOREACH(known, &narrator->all, others)
+    mixture_add(&mixture, known->state, &known->dialect);
+    if (mixture.kind != narrator->mixture)
+        log_say(mixtures[mixture.kind].level, mixtures[mixture.kind].event,
+                mixtures[mixture.kind].message);
+    narrator->mixture = mixture.kind;
+}
+
+static void narrate_member(struct narrator *narrator, const struct gossip_event *event)
+{
+    struct known *known = known_find(narrator, event->member.tag);
+
+    if (known == NULL)
+        known = known_add(narrator, event->member.tag);
+    known_update(known, event->member.alive);
+    if (event->member.addr.family != ADDR_NONE)
+        known->addr = event->member.addr;
+    enum member_state before = known->state;
+    bool is_news = known->state != event->member.state || known->epoch != event->member.epoch;
+    known->state = event->member.state;
+    known->epoch = event->member.epoch;
+    if (known->state == MEMBER_ALIVE)
+        closed_port_drop(&known->addr);
+    if (!is_news)
+        return;
+    if (!event->member.is_self)
+        say_state(narrator, known, before, event->member.is_dismissed);
+    narrate_mixture(narrator);
+}
+
+static void narrate_accused(struct narrator *narrator, const struct gossip_event *event)
+{
+    log_say(LOG_LEVEL_INFO, "member.accused", "a member says that another does not answer",
+            log_text("accuser", name_of(narrator, event->accused.accuser)),
+            log_text("subject", name_of(narrator, event->accused.subject)),
+            log_number("accusers", event->accused.accusers));
+}
+
+static void narrate_narrow(struct narrator *narrator, uint64_t tag)
+{
+    const struct known *known = known_find(narrator, tag);
+    struct addr addr = known == NULL ? (struct addr){.family = ADDR_NONE} : known->addr;
+
+    log_say(LOG_LEVEL_WARNING, "packet.large_lost",
+            "large packets to a member get lost on the way, so smaller ones are sent, which is "
+            "slower: let UDP packets of 1,200 bytes through, in tunnels with an MTU of 1,280",
+            log_text("member", name_of(narrator, tag)), log_addr("addr", &addr));
+}
+
+/* Logs that several members share a name. Rate-limited, because a hundred nodes with the same name
+ * cause ten thousand conflicts. */
+static void narrate_name(struct narrator *narrator, const struct gossip_event *event)
+{
+    char tag[NUMBER_HEX_SIZE];
+    uint64_t repeated;
+
+    if (!log_limit_pass(&narrator->names, clock_mono_ms(), &repeated))
+        return;
+    log_say(LOG_LEVEL_ERROR, "conflict.name",
+            "two live members have one name: give each its own --name",
+            log_text("id", number_to_hex(event->conflict.tag, tag)),
+            log_text("name", name_of(narrator, event->conflict.tag)),
+            log_addr("addr", &event->conflict.addr), log_number("repeated", repeated));
+}
+
+static void narrate_conflict(struct narrator *narrator, const struct gossip_event *event)
+{
+    const struct addr *addr = &event->conflict.addr;
+
+    switch (event->conflict.what) {
+    case CONFLICT_NAME: narrate_name(narrator, event); break;
+    case CONFLICT_KEY_IN_USE:
+        log_say(LOG_LEVEL_ERROR, "conflict.key_in_use",
+                "a node with our identity still answers at another address: is this a copy of its "
+                "--data? Stop that one, or remove the file `identity` here",
+                log_addr("addr", addr));
+        break;
+    case CONFLICT_KEY_HIGHER:
+        log_say(LOG_LEVEL_ERROR, "conflict.key_higher",
+                "a later start of our identity is running elsewhere: this node stops",
+                log_addr("addr", addr));
+        break;
+    }
+}
+
+/* --- Peers and logs --- */
+
+static void narrate_peer(struct narrator *narrator, const struct gossip_event *event)
+{
+    struct record record;
+    char id[PEER_ID_MAX_BYTES + 1];
+    const char *home = name_of(narrator, event->peer.home);
+
+    if (!log_is_on(LOG_LEVEL_DEBUG) || event->peer.record == NULL ||
+        !statement_read_record(blob_span(event->peer.record), &record))
+        return;
+    span_text(record.peer.peer_id, id, sizeof id);
+    if (event->kind == GOSSIP_EVENT_PEER_DOWN)
+        log_say(LOG_LEVEL_DEBUG, "peer.down", "a peer is gone", log_text("peer", id),
+                log_text("home", home),
+                log_text("reason", down_reason_of(event->peer.reason)->old_name),
+                log_text("cause", down_reason_of(event->peer.reason)->name));
+    else
+        log_say(LOG_LEVEL_DEBUG, event->kind == GOSSIP_EVENT_PEER_UP ? "peer.up" : "peer.update",
+                "a peer is here", log_text("peer", id), log_text("home", home),
+                log_number("version", event->peer.version));
+}
+
+static void narrate_log(struct narrator *narrator, const struct gossip_event *event)
+{
+    enum log_state state = event->log.state;
+
+    if (event->log.is_gone || (state != LOG_DIVERGED && state != LOG_EQUIVOCATING))
+        return;
+    log_say(LOG_LEVEL_WARNING, state == LOG_DIVERGED ? "log.diverged" : "log.equivocating",
+            state == LOG_DIVERGED
+                ? "our copy of a home's records differs from what it signed; fetching it again"
+                : "a home has signed two different contents for one version: its log is frozen",
+            log_text("home", name_of(narrator, event->log.tag)),
+            log_number("version", event->log.applied));
+}
+
+/* Logs that this node is too old for the cluster, but only once per required protocol version, even
+ * if members that need it keep joining and leaving. */
+static void narrate_version(struct narrator *narrator, const struct gossip_status *status)
+{
+    const struct known *known;
+
+    if (status->version_needed <= narrator->version_needed)
+        return;
+    narrator->version_needed = status->version_needed;
+    known = known_find(narrator, status->version_needed_by);
+    log_say(LOG_LEVEL_ERROR, "node.too_old",
+            "this node cannot read all that the cluster holds: upgrade it to the release of the "
+            "member that is named",
+            log_number("reads", PROTOCOL_VERSION), log_number("needs", status->version_needed),
+            log_text("member", name_of(narrator, status->version_needed_by)),
+            log_text("release", known == NULL ? "" : known->dialect.release));
+}
+
+static void narrate_status(struct narrator *narrator, const struct gossip_status *status)
+{
+    narrate_version(narrator, status);
+    if (status->cut_off != narrator->was_cut_off)
+        log_say(status->cut_off ? LOG_LEVEL_WARNING : LOG_LEVEL_INFO,
+                status->cut_off ? "cut_off" : "reconnected",
+                status->cut_off
+                    ? "no packet arrives from any member: this node judges none until that ends"
+                    : "packets arrive again");
+    if (!narrator->was_told || status->converged != narrator->was_converged)
+        log_say(LOG_LEVEL_INFO, status->converged ? "converged" : "catching_up",
+                status->converged ? "this node's view is up to date"
+                                  : "this node's view is not up to date yet",
+                log_number("members", status->members_alive),
+                log_number("peers", status->peers_visible));
+    narrator->was_told = true;
+    narrator->was_cut_off = status->cut_off;
+    narrator->was_converged = status->converged;
+}
+
+/* --- All events --- */
+
+void narrate_event(struct narrator *narrator, const struct gossip_event *event)
+{
+    switch (event->kind) {
+    case GOSSIP_EVENT_MEMBER: narrate_member(narrator, event); break;
+    case GOSSIP_EVENT_ACCUSED: narrate_accused(narrator, event); break;
+    case GOSSIP_EVENT_CONFLICT: narrate_conflict(narrator, event); break;
+    case GOSSIP_EVENT_PEER_UP:
+    case GOSSIP_EVENT_PEER_UPDATE:
+    case GOSSIP_EVENT_PEER_DOWN: narrate_peer(narrator, event); break;
+    case GOSSIP_EVENT_LOG: narrate_log(narrator, event); break;
+    case GOSSIP_EVENT_STATUS: narrate_status(narrator, event->status); break;
+    case GOSSIP_EVENT_JOINED:
+        log_say(LOG_LEVEL_INFO, "joined", "a seed has answered",
+                log_addr("seed", &event->joined.addr));
+        break;
+    case GOSSIP_EVENT_ALONE:
+        log_say(LOG_LEVEL_WARNING, "alone",
+                "no seed has answered: started alone, and still trying");
+        break;
+    case GOSSIP_EVENT_NARROW: narrate_narrow(narrator, event->narrow.tag); break;
+    case GOSSIP_EVENT_EPOCH:
+        log_say(LOG_LEVEL_INFO, "epoch.raised", "the cluster remembers a later start of this node",
+                log_number("epoch", event->epoch.epoch));
+        break;
+    case GOSSIP_EVENT_LEFT: log_say(LOG_LEVEL_INFO, "left", "the others know that we leave"); break;
+    default: break;
+    }
+}
+
+/* Log messages for dropped datagrams, by reason. Reasons without a message say nothing about the
+ * sender, so they are not logged. */
+static const char *const drop_messages[DROP_REASONS] = {
+    [DROP_UNKNOWN_KEY] = "a packet sealed with another key, or of another cluster, was dropped: "
+                         "check --key-file and --cluster of the sender",
+    [DROP_FORGED] = "a packet that does not authenticate was dropped",
+    [DROP_VERSION] = "a packet that is none of ours, or of another version, was dropped",
+    [DROP_MALFORMED] = "a packet of a member could not be read and was dropped",
+    [DROP_BAD_SIGNATURE] = "a packet with a wrong signature was dropped",
+    [DROP_CONFLICT] = "a packet of a node that claims another one's place was dropped",
+};
+
+void narrate_drop(struct narrator *narrator, enum gossip_drop reason, const struct addr *from,
+                  uint64_t now_ms)
+{
+    const char *message = drop_messages[reason];
+    char event[64];
+    uint64_t repeated;
+
+    if (message == NULL || !log_limit_pass(&narrator->drops[reason], now_ms, &repeated))
+        return;
+    snprintf(event, sizeof event, "packet.%s", gossip_drop_name(reason));
+    log_say(LOG_LEVEL_WARNING, event, message, log_addr("from", from),
+            log_number("repeated", repeated));
+}

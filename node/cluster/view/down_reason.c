@@ -1,0 +1,21 @@
+// SPDX-License-Identifier: Apache-2.0
+/* down_reason.c - names and descriptions of the reasons why peers disappear */
+#include "node/cluster/view/down_reason.h"
+
+#include <assert.h>
+
+static const struct down_reason reasons[] = {
+    [PEER_DOWN_EXPIRED] = {"expired", "expired: no heartbeat reached its home within its ttl",
+                           "expired"},
+    [PEER_DOWN_DEREGISTERED] = {"left", "was deregistered by its client", "deregistered"},
+    [PEER_DOWN_MOVED] = {"moved", "moved: another home has the newer record", "moved"},
+    [PEER_DOWN_ORPHAN_GRACE] = {"home-dead", "hidden: its home is gone for longer than the grace",
+                                "orphan_grace"},
+    [PEER_DOWN_SWEPT] = {"swept", "swept: its home no longer holds it", "swept"},
+};
+
+const struct down_reason *down_reason_of(enum peer_down_reason reason)
+{
+    assert((size_t)reason < sizeof reasons / sizeof reasons[0] && reasons[reason].name != NULL);
+    return &reasons[reason];
+}

@@ -1,0 +1,122 @@
+// SPDX-License-Identifier: Apache-2.0
+/* peer_json.c - writes a peer's full record as JSON */
+#include "node/cluster/view/peer_json.h"
+
+#include <assert.h>
+
+#include "base/base64.h"
+#include "crypto/hex.h"
+#include "node/cluster/view/fragment.h"
+#include "node/cluster/view/health.h"
+#include "node/cluster/view/reputation_json.h"
+#include "node/system/time_text.h"
+
+static void put_hex(struct json_writer *json, const char *key, const uint8_t *bytes, size_t len)
+{
+    char text[HEX_SIZE(SIGN_BYTES)];
+
+    assert(len <= SIGN_BYTES);
+    hex_encode(bytes, len, text, sizeof text);
+    writer_put_string(json, key, text);
+}
+
+/* Writes who signed the peer's description: the peer itself, or only the node where it is
+ * registered. */
+static void put_issuer(struct json_writer *json, const struct peer_description *peer)
+{
+    struct key_public key;
+
+    writer_put_string(json, "issued_by", peer->is_signed ? "self" : "home");
+    if (!peer->is_signed || !statement_peer_key(peer->peer_id, &key))
+        return;
+    put_hex(json, "public_key", key.bytes, sizeof key.bytes);
+    writer_put_number(json, "peer_version", peer->peer_version);
+    put_hex(json, "peer_signature", peer->peer_signature, sizeof peer->peer_signature);
+}
+
+static void put_optional_texts(struct json_writer *json, const struct peer_description *peer)
+{
+    for (size_t i = PEER_OPTIONAL; i < PEER_TEXTS; i++) {
+        if (peer->texts[i].len > 0 && peer_texts[i].kind == PEER_NUMBER)
+            writer_put_raw(json, peer_texts[i].name, peer->texts[i]);
+        else if (peer->texts[i].len > 0)
+            writer_put_text(json, peer_texts[i].name, peer->texts[i]);
+    }
+}
+
+/* Writes the lease's remaining time, and the numbers that the peer has reported in its heartbeats.
+ * Only the node where the peer is registered knows them. */
+static void put_lease(struct json_writer *json, const struct view *view,
+                      const struct view_peer *peer, uint64_t now_wall_ms)
+{
+    const struct view_lease *lease = view_lease_of(view, peer);
+
+    writer_key(json, "expires_in");
+    if (lease == NULL) {
+        writer_null(json);
+        return;
+    }
+    uint64_t wall_ms = view_wall_ms(view, lease->expires_ms);
+    writer_number(json, wall_ms > now_wall_ms ? (wall_ms - now_wall_ms + 999) / 1000 : 0);
+    for (int i = 0; i < HEARTBEAT_SAYS; i++)
+        if (lease->said.numbers[i] > 0)
+            writer_put_number(json, heartbeat_numbers[i].name, lease->said.numbers[i] - 1);
+}
+
+static void put_rest(const struct view *view, struct json_writer *json,
+                     const struct view_peer *peer, uint64_t now_wall_us)
+{
+    char time[TIME_TEXT_ISO_BYTES], room[NUMBER_HEX_SIZE];
+    struct record record;
+    struct health health;
+    statement_record_of(peer->record, &record);
+    (void)health_read(&record, &health);
+
+    put_optional_texts(json, &record.peer);
+    writer_put_text(json, "home", view_node_name(view, view_home_of(view, peer)->tag, room));
+    writer_put_string(json, "status", view_peer_is_orphaned(view, peer) ? "orphaned" : "live");
+    writer_put_string(json, "health", health_name(health_state_of(health.sight)));
+    if (health.reputation.jobs > 0)
+        reputation_json_put(json, &health.reputation, record.registered_at_ms, now_wall_us / 1000);
+    put_issuer(json, &record.peer);
+    put_lease(json, view, peer, now_wall_us / 1000);
+    writer_put_number(json, "ttl_seconds", record.peer.ttl_s);
+    writer_put_string(json, "registered_at", time_text_iso(record.registered_at_ms * 1000, time));
+    writer_put_bool(json, "has_token", record.has_token);
+    writer_put_number(json, "epoch", record.epoch);
+    writer_put_number(json, "version", record.version);
+    put_hex(json, "signature", peer->record->bytes, STATEMENT_SIGNATURE_BYTES);
+}
+
+void peer_json_put(struct view *view, struct json_writer *json, struct view_peer *peer,
+                   uint64_t now_wall_us)
+{
+    char time[TIME_TEXT_ISO_BYTES];
+
+    fragment_put(json, fragment_of(view, peer),
+                 time_text_iso(view_last_seen_us(view, peer, now_wall_us), time));
+    put_rest(view, json, peer, now_wall_us);
+}
+
+void peer_json_put_last(struct json_writer *json, const struct blob *last, struct span home)
+{
+    char time[TIME_TEXT_ISO_BYTES];
+    struct record record;
+
+    statement_record_of(last, &record);
+    fragment_put_description(json, &record.peer);
+    put_optional_texts(json, &record.peer);
+    writer_put_text(json, "home", home);
+    writer_put_number(json, "ttl_seconds", record.peer.ttl_s);
+    writer_put_string(json, "registered_at", time_text_iso(record.registered_at_ms * 1000, time));
+    writer_put_bool(json, "has_token", record.has_token);
+}
+
+void peer_json_put_whole(struct view *view, struct json_writer *json, struct view_peer *peer,
+                         uint64_t now_wall_us)
+{
+    peer_json_put(view, json, peer, now_wall_us);
+    char text[BASE64_SIZE(STATEMENT_MAX_BYTES)];
+    base64_encode(BASE64_STANDARD, peer->record->bytes, peer->record->len, text, sizeof text);
+    writer_put_string(json, "statement", text);
+}

@@ -1,0 +1,458 @@
+// SPDX-License-Identifier: Apache-2.0
+/* view.c - the read model: current peers and members, indexed for queries */
+#include "node/cluster/view/view.h"
+
+#include <assert.h>
+#include <string.h>
+
+#include "base/mem.h"
+#include "crypto/hash.h"
+#include "crypto/key.h"
+#include "gossip/records/view_digest.h"
+#include "node/cluster/view/fragment.h"
+#include "node/cluster/view/health.h"
+#include "node/cluster/view/remembered.h"
+#include "node/cluster/view/view_members.h"
+#include "node/cluster/view/view_names.h"
+#include "node/system/clock.h"
+#include "node/system/unlisted.h"
+
+uint64_t view_hash(const struct view *view, struct span text)
+{
+    return hash_short(text.data, text.len, view->hash_key);
+}
+
+/* --- Detecting changes --- */
+
+struct view_stamp view_stamp_of(const struct view *view, struct span archetype)
+{
+    unsigned part = archetype.len > 0 ? view_hash(view, archetype) % VIEW_PARTS : VIEW_PARTS;
+
+    return (struct view_stamp){part, view->generation};
+}
+
+bool view_is_unchanged(const struct view *view, struct view_stamp moment)
+{
+    assert(moment.part <= VIEW_PARTS);
+    return view->changed[moment.part] <= moment.generation;
+}
+
+/* Invalidates cached answers about the archetype, and updates its place among the largest. */
+static void archetype_changed(struct view *view, struct view_archetype *archetype)
+{
+    view->changed[archetype->part] = view->generation;
+    if (!span_equal(archetype->name, span_of_text(ARCHETYPE_UNLISTED)))
+        archetype_order_update(&view->archetypes, archetype);
+}
+
+void view_invalidate(struct view *view)
+{
+    view->generation++;
+    for (size_t i = 0; i <= VIEW_PARTS; i++)
+        view->changed[i] = view->generation;
+}
+
+char *view_digest_text(const struct view *view, char out[VIEW_DIGEST_SIZE])
+{
+    number_to_hex(view->digest[0], out);
+    number_to_hex(view->digest[1], out + 2 * NUMBER_BYTES);
+    return out;
+}
+
+/* --- Archetypes --- */
+
+/* Adds a peer to an index. Peers that were saved before a restart arrive all at once, so they are
+ * only collected at first, and sorted together later. */
+static void order_add(const struct view *view, struct peer_order *order, uint32_t reference)
+{
+    const struct view_peer *peer = cells_at(&view->cells, reference);
+
+    if (peer->is_remembered)
+        peer_order_gather(order, reference);
+    else
+        peer_order_add(order, reference);
+}
+
+static struct view_archetype *archetype_hashed(const struct view *view, uint64_t hash,
+                                               struct span name)
+{
+    struct view_archetype *archetype;
+
+    TABLE_FOREACH(archetype, &view->by_archetype, hash)
+        if (span_equal(archetype->name, name))
+            return archetype;
+    return NULL;
+}
+
+struct view_archetype *view_archetype_find(const struct view *view, struct span name)
+{
+    return archetype_hashed(view, view_hash(view, name), name);
+}
+
+const struct view_archetype *view_archetype_next(const struct view *view, size_t *at)
+{
+    while (*at < view->by_archetype.capacity) {
+        const struct view_archetype *archetype = view->by_archetype.slots[(*at)++].item;
+
+        if (archetype != NULL && !span_equal(archetype->name, span_of_text(ARCHETYPE_UNLISTED)))
+            return archetype;
+    }
+    return NULL;
+}
+
+size_t view_peer_count(const struct view *view)
+{
+    return view->peers.count - view->unlisted_count;
+}
+
+static struct view_archetype *archetype_open(struct view *view, struct span name)
+{
+    uint64_t hash = view_hash(view, name);
+    struct view_archetype *archetype = archetype_hashed(view, hash, name);
+
+    if (archetype != NULL)
+        return archetype;
+    archetype = mem_alloc(sizeof *archetype + name.len);
+    memcpy(archetype + 1, name.data, name.len);
+    archetype->name = span_of(archetype + 1, name.len);
+    archetype->hash = hash;
+    archetype->part = hash % VIEW_PARTS;
+    archetype->peers.cells = &view->cells;
+    view_names_add_archetype(view, archetype);
+    table_add(&view->by_archetype, hash, archetype);
+    return archetype;
+}
+
+static void archetype_leave(struct view *view, struct span name, uint32_t reference,
+                            const uint64_t digest[2])
+{
+    struct view_archetype *archetype = view_archetype_find(view, name);
+
+    assert(archetype != NULL);
+    view_digest_subtract(archetype->digest, digest);
+    peer_order_remove(&archetype->peers, reference);
+    archetype_changed(view, archetype);
+    if (archetype->peers.count > 0)
+        return;
+    view_names_remove_archetype(view, name);
+    table_remove(&view->by_archetype, archetype->hash, archetype);
+    peer_order_free(&archetype->peers);
+    mem_free(archetype);
+}
+
+static void archetype_join(struct view *view, struct span name, uint32_t reference,
+                           const uint64_t digest[2])
+{
+    struct view_archetype *archetype = archetype_open(view, name);
+
+    view_digest_add(archetype->digest, digest);
+    order_add(view, &archetype->peers, reference);
+    archetype_changed(view, archetype);
+}
+
+/* --- Peers --- */
+
+struct view_home *view_home_of(const struct view *view, const struct view_peer *peer)
+{
+    return cells_at(&view->home_cells, peer->home);
+}
+
+struct view_lease *view_lease_of(const struct view *view, const struct view_peer *peer)
+{
+    return peer->lease == 0 ? NULL : cells_at(&view->leases, peer->lease);
+}
+
+uint64_t view_peer_registered_ms(const struct view_peer *peer)
+{
+    return statement_order_of(blob_span(peer->record)).registered_at_ms;
+}
+
+bool view_peer_has(const struct view_peer *peer, struct span archetype)
+{
+    return statement_has_archetype(blob_span(peer->record), archetype);
+}
+
+/* Returns the peer's slot number in view.cells, or 0 if the view has no such peer. */
+static uint32_t view_peer_reference(const struct view *view, uint64_t hash, struct span peer_id)
+{
+    uint32_t reference;
+    size_t cursor = 0;
+
+    while ((reference = refs_next(&view->by_id, hash, &cursor)) != 0)
+        if (span_equal(view_peer_id(cells_at(&view->cells, reference)), peer_id))
+            return reference;
+    return 0;
+}
+
+struct view_peer *view_peer_find(const struct view *view, struct span peer_id)
+{
+    uint32_t reference = view_peer_reference(view, view_hash(view, peer_id), peer_id);
+
+    return reference == 0 ? NULL : cells_at(&view->cells, reference);
+}
+
+bool view_is_home_of(const struct view *view, struct span peer_id)
+{
+    const struct view_peer *peer = view_peer_find(view, peer_id);
+
+    return peer != NULL && view_home_of(view, peer)->tag == view->own_tag;
+}
+
+/* Returns true if the archetype at `index` also occurs earlier in the list. This node refuses such
+ * duplicates, but records from other nodes may contain them. */
+static bool archetype_is_repeated(const struct peer_description *peer, size_t index)
+{
+    for (size_t i = 0; i < index; i++)
+        if (span_equal(peer->archetypes[i], peer->archetypes[index]))
+            return true;
+    return false;
+}
+
+static void record_digest(const struct record *record, uint64_t out[2])
+{
+    view_digest_of(record->home, record->epoch, record->version, record->peer.peer_id, out);
+}
+
+static void archetypes_change(struct view *view, const struct peer_description *peer,
+                              uint32_t reference,
+                              void (*change)(struct view *, struct span name, uint32_t reference,
+                                             const uint64_t digest[2]),
+                              const uint64_t digest[2])
+{
+    for (size_t i = 0; i < peer->archetype_count; i++)
+        if (!archetype_is_repeated(peer, i))
+            change(view, peer->archetypes[i], reference, digest);
+}
+
+static void peer_remove(struct view *view, uint64_t hash, uint32_t reference)
+{
+    struct view_peer *peer = cells_at(&view->cells, reference);
+    struct view_home *home = view_home_of(view, peer);
+    struct record record;
+    uint64_t digest[2];
+    statement_record_of(peer->record, &record);
+
+    assert(home->peer_count > 0);
+    record_digest(&record, digest);
+    archetypes_change(view, &record.peer, reference, archetype_leave, digest);
+    if (peer->is_remembered) {
+        view_digest_subtract(view->remembered, digest);
+        view->remembered_count--;
+    }
+    peer_order_remove(&view->peers, reference);
+    refs_remove(&view->by_id, hash, reference);
+    view_names_remove_peer(view, record.peer.peer_id);
+    fragment_drop(view, peer);
+    home->peer_count--;
+    view->unlisted_count -= peer->is_unlisted;
+    view_home_tidy(view, home);
+    blob_release(peer->record);
+    if (peer->lease != 0)
+        cells_give(&view->leases, peer->lease);
+    cells_give(&view->cells, reference);
+}
+
+/* Computes the time of the last heartbeat from the lease's expiry time. Returns the current time if
+ * the lease has just been renewed. */
+static int64_t lease_heartbeat_before(int64_t expires_ms, uint32_t ttl_s, int64_t now_ms)
+{
+    int64_t heartbeat_ms = expires_ms - ttl_s * 1000ll;
+
+    return heartbeat_ms < now_ms ? heartbeat_ms : now_ms;
+}
+
+/* largest slot number that fits into the bit field view_peer.lease */
+#define LEASE_MAX ((1u << 29) - 1)
+
+static struct view_lease *view_lease_open(struct view *view, struct view_peer *peer)
+{
+    uint32_t reference;
+
+    if (peer->lease != 0)
+        return view_lease_of(view, peer);
+    struct view_lease *lease = cells_take(&view->leases, &reference);
+    assert(reference <= LEASE_MAX);
+    peer->lease = reference & LEASE_MAX;
+    return lease;
+}
+
+static void peer_add(struct view *view, uint64_t hash, const struct gossip_event *event,
+                     const struct record *record, bool is_remembered, const uint64_t digest[2])
+{
+    uint32_t reference;
+    struct view_peer *peer = cells_take(&view->cells, &reference);
+    struct view_home *home = view_home_open(view, event->peer.home, event->peer.epoch);
+
+    peer->record = blob_retain(event->peer.record);
+    peer->home = home->reference;
+    peer->is_remembered = is_remembered;
+    peer->is_unlisted = is_unlisted(record->peer.archetypes, record->peer.archetype_count);
+    peer->is_unhealthy = health_of_record(record) == HEALTH_UNHEALTHY;
+    home->peer_count++;
+    view->unlisted_count += peer->is_unlisted;
+    if (event->peer.home == view->own_tag && event->peer.expires_in_ms > 0) {
+        struct view_lease *lease = view_lease_open(view, peer);
+
+        lease->expires_ms = (int64_t)(event->mono_ms + event->peer.expires_in_ms);
+        lease->heartbeat_ms =
+            lease_heartbeat_before(lease->expires_ms, record->peer.ttl_s, (int64_t)event->mono_ms);
+    }
+    refs_add(&view->by_id, hash, reference);
+    view_names_add_peer(view, record->peer.peer_id);
+    order_add(view, &view->peers, reference);
+    archetypes_change(view, &record->peer, reference, archetype_join, digest);
+}
+
+/* Updates the digest of all visible peers. The gossip core's digest does not cover peers that this
+ * node has only loaded from disk, so their digest is added. */
+static void digest_follow(struct view *view, const uint64_t of_core[2])
+{
+    memcpy(view->digest, of_core, sizeof view->digest);
+    view_digest_add(view->digest, view->remembered);
+}
+
+void view_remember(struct view *view, const struct remembered_peer *peer)
+{
+    struct record record;
+
+    if (!statement_read_record(blob_span(peer->record), &record))
+        return;
+    const struct gossip_event up = {
+        .kind = GOSSIP_EVENT_PEER_UP,
+        .mono_ms = (uint64_t)peer->heartbeat_ms,
+        .peer = {.record = peer->record,
+                 .home = record.home,
+                 .epoch = record.epoch,
+                 .version = record.version,
+                 .expires_in_ms = record.peer.ttl_s * 1000ull},
+    };
+    uint64_t hash = view_hash(view, record.peer.peer_id);
+    if (view_peer_reference(view, hash, record.peer.peer_id) != 0)
+        return;
+    view->changed[VIEW_PARTS] = ++view->generation;
+    peer_add(view, hash, &up, &record, true, peer->digest);
+    view->remembered_count++;
+    view_digest_add(view->remembered, peer->digest);
+    view_digest_add(view->digest, peer->digest);
+}
+
+static void on_peer(struct view *view, const struct gossip_event *event)
+{
+    struct record record;
+    uint64_t digest[2];
+
+    if (event->peer.record == NULL ||
+        !statement_read_record(blob_span(event->peer.record), &record))
+        return;
+    view->changed[VIEW_PARTS] = ++view->generation;
+    uint64_t hash = view_hash(view, record.peer.peer_id);
+    uint32_t known = view_peer_reference(view, hash, record.peer.peer_id);
+    if (known != 0)
+        peer_remove(view, hash, known);
+    if (event->kind != GOSSIP_EVENT_PEER_DOWN) {
+        record_digest(&record, digest);
+        peer_add(view, hash, event, &record, false, digest);
+    }
+    digest_follow(view, event->peer.view_digest);
+}
+
+/* Updates the peer's lease. Ignores a heartbeat for a record that has been replaced by a newer one
+ * from another home node. */
+static void on_heartbeat(struct view *view, const struct gossip_event *event)
+{
+    const struct blob *record = event->heartbeat.record;
+    if (record == NULL)
+        return;
+    struct view_peer *peer = view_peer_find(view, statement_peer_id_of(blob_span(record)));
+    if (peer == NULL || peer->record != record)
+        return;
+    struct view_lease *lease = view_lease_open(view, peer);
+    lease->heartbeat_ms = (int64_t)event->mono_ms;
+    lease->expires_ms = (int64_t)(event->mono_ms + event->heartbeat.expires_in_ms);
+    for (int i = 0; i < HEARTBEAT_SAYS; i++)
+        /* A client may report numbers with its heartbeat. 0 means that it left this one out, so
+         * keep the old value. */
+        if (event->heartbeat.said.numbers[i] > 0)
+            lease->said.numbers[i] = event->heartbeat.said.numbers[i];
+}
+
+bool view_peer_is_orphaned(const struct view *view, const struct view_peer *peer)
+{
+    return peer->lease == 0 && view_home_of(view, peer)->presence == HOME_GONE;
+}
+
+void view_set_clock(struct view *view, uint64_t mono_ms, uint64_t wall_ms)
+{
+    if (clock_follow(&view->wall_ahead_ms, mono_ms, wall_ms))
+        view_invalidate(view); /* cached answers contain outdated wall-clock times */
+}
+
+uint64_t view_wall_ms(const struct view *view, int64_t mono_ms)
+{
+    int64_t wall_ms = mono_ms + view->wall_ahead_ms;
+
+    return wall_ms > 0 ? (uint64_t)wall_ms : 0;
+}
+
+uint64_t view_last_seen_us(const struct view *view, const struct view_peer *peer,
+                           uint64_t now_wall_us)
+{
+    const struct view_home *home = view_home_of(view, peer);
+
+    if (peer->lease != 0)
+        return view_wall_ms(view, view_lease_of(view, peer)->heartbeat_ms) * 1000;
+    return home->presence == HOME_PRESENT ? now_wall_us : view_wall_ms(view, home->since_ms) * 1000;
+}
+
+/* --- The whole view --- */
+
+void view_init(struct view *view, uint64_t own_tag)
+{
+    *view = (struct view){.own_tag = own_tag, .generation = 1};
+    view->cells.item_bytes = sizeof(struct view_peer);
+    view->leases.item_bytes = sizeof(struct view_lease);
+    view->home_cells.item_bytes = sizeof(struct view_home);
+    view->peers.cells = &view->cells;
+    TAILQ_INIT(&view->fragments.by_age);
+    key_random(view->hash_key, sizeof view->hash_key);
+}
+
+void view_free(struct view *view)
+{
+    struct peer_order_place first = {0, 0};
+    struct view_peer *peer;
+
+    while ((peer = peer_order_next(&view->peers, &first)) != NULL) {
+        uint64_t hash = view_hash(view, view_peer_id(peer));
+
+        peer_remove(view, hash, view_peer_reference(view, hash, view_peer_id(peer)));
+        first = (struct peer_order_place){0, 0};
+    }
+    view_names_free(view);
+    view_members_free(view);
+    peer_order_free(&view->peers);
+    refs_free(&view->by_id);
+    cells_free(&view->cells);
+    cells_free(&view->leases);
+    table_free(&view->by_archetype);
+    archetype_order_free(&view->archetypes);
+    *view = (struct view){0};
+}
+
+void view_apply(struct view *view, const struct gossip_event *event)
+{
+    switch (event->kind) {
+    case GOSSIP_EVENT_PEER_UP:
+    case GOSSIP_EVENT_PEER_UPDATE:
+    case GOSSIP_EVENT_PEER_DOWN: on_peer(view, event); break;
+    case GOSSIP_EVENT_HEARTBEAT: on_heartbeat(view, event); break;
+    case GOSSIP_EVENT_MEMBER: view_on_member(view, event); break;
+    case GOSSIP_EVENT_HOME: view_on_home(view, event); break;
+    case GOSSIP_EVENT_LOG: view_on_log(view, event); break;
+    case GOSSIP_EVENT_STATUS:
+        view->status = *event->status;
+        digest_follow(view, event->status->view_digest);
+        break;
+    default: break; /* other events do not affect the view */
+    }
+}

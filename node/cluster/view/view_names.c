@@ -1,0 +1,127 @@
+// SPDX-License-Identifier: Apache-2.0
+/* view_names.c - finds archetypes and peers by their canonical names, for DNS */
+#include "node/cluster/view/view_names.h"
+
+#include <assert.h>
+
+#include "base/mem.h"
+
+const struct spellings *view_archetype_names(const struct view *view)
+{
+    return view->names == NULL ? NULL : &view->names->archetypes;
+}
+
+const struct spellings *view_peer_names(const struct view *view)
+{
+    return view->names == NULL ? NULL : &view->names->peers;
+}
+
+void view_names_begin(struct view *view)
+{
+    assert(view->peers.count == 0 && view->names == NULL);
+    view->names = mem_alloc(sizeof *view->names);
+    spellings_init(&view->names->archetypes, view->hash_key);
+    spellings_init(&view->names->peers, view->hash_key);
+}
+
+void view_names_free(struct view *view)
+{
+    if (view->names == NULL)
+        return;
+    spellings_free(&view->names->archetypes);
+    spellings_free(&view->names->peers);
+    mem_free(view->names);
+    view->names = NULL;
+}
+
+/* Assigns the archetype to a part (VIEW_PARTS), which determines the cached answers that a change
+ * invalidates. Archetypes with the same canonical name share a part, because a DNS answer covers
+ * all of them. */
+static void archetype_part_set(const struct view *view, struct view_archetype *archetype,
+                               const struct spelling *spelling)
+{
+    if (spelling != NULL && spelling->group != NULL)
+        archetype->part = view_hash(view, spelling->group->canonical) % VIEW_PARTS;
+}
+
+bool view_names_map(struct view *view)
+{
+    const struct spelling *mapped;
+
+    if (spellings_map(&view->names->archetypes, &mapped)) {
+        if (mapped == NULL)
+            return true;
+        struct view_archetype *archetype = view_archetype_find(view, mapped->name);
+        archetype_part_set(view, archetype, mapped);
+        view->changed[archetype->part] = view->changed[VIEW_PARTS] = ++view->generation;
+        return true;
+    }
+    if (!spellings_map(&view->names->peers, &mapped))
+        return false;
+    if (mapped != NULL)
+        view->changed[VIEW_PARTS] = ++view->generation;
+    return true;
+}
+
+void view_names_add_archetype(struct view *view, struct view_archetype *archetype)
+{
+    if (view->names != NULL)
+        archetype_part_set(view, archetype,
+                           spellings_add(&view->names->archetypes, archetype->name));
+}
+
+void view_names_remove_archetype(struct view *view, struct span name)
+{
+    if (view->names != NULL)
+        spellings_remove(&view->names->archetypes, name);
+}
+
+void view_names_add_peer(struct view *view, struct span peer_id)
+{
+    if (view->names != NULL)
+        (void)spellings_add(&view->names->peers, peer_id);
+}
+
+void view_names_remove_peer(struct view *view, struct span peer_id)
+{
+    if (view->names != NULL)
+        spellings_remove(&view->names->peers, peer_id);
+}
+
+/* Returns the first name in the index `all` with this canonical form, or NULL. `all` may be
+ * NULL. */
+static const struct spelling *first_like(const struct spellings *all, struct span canonical)
+{
+    const struct spelling_group *group = all == NULL ? NULL : spellings_find(all, canonical);
+
+    return group == NULL ? NULL : TAILQ_FIRST(&group->spellings);
+}
+
+size_t view_archetypes_like(const struct view *view, struct span canonical,
+                            const struct view_archetype **out, size_t most)
+{
+    const struct spelling *like = first_like(view_archetype_names(view), canonical);
+    const struct view_archetype *same = view_archetype_find(view, canonical);
+    size_t count = 0;
+
+    /* Skip an archetype in another part (VIEW_PARTS), because its changes would not invalidate the
+     * cached answer. */
+    if (same != NULL && same->part == view_hash(view, canonical) % VIEW_PARTS)
+        out[count++] = same;
+    for (; like != NULL && count < most; like = TAILQ_NEXT(like, next))
+        out[count++] = view_archetype_find(view, like->name);
+    return count;
+}
+
+struct view_peer *view_peer_like(const struct view *view, struct span peer_id,
+                                 struct span canonical)
+{
+    struct view_peer *peer = view_peer_find(view, peer_id);
+
+    if (peer == NULL)
+        peer = view_peer_find(view, canonical);
+    if (peer != NULL)
+        return peer;
+    const struct spelling *like = first_like(view_peer_names(view), canonical);
+    return like == NULL ? NULL : view_peer_find(view, like->name);
+}

@@ -1,0 +1,38 @@
+// SPDX-License-Identifier: Apache-2.0
+/* view_names.h - finds archetypes and peers by their canonical names, for DNS
+ *
+ * Only the DNS thread's view has this index. HTTP threads look up exact names, so they avoid the
+ * cost of maintaining it. */
+#pragma once
+
+#include "node/cluster/view/spellings.h"
+#include "node/cluster/view/view.h"
+
+struct view_names {
+    struct spellings archetypes, peers;
+};
+
+/* Creates the index. Call this before adding peers to the view. view_free frees the index. */
+void view_names_begin(struct view *);
+void view_names_free(struct view *);
+/* Adds the next queued name to the index (spellings.h). Returns false if the queue is empty. */
+bool view_names_map(struct view *);
+
+/* Keep the index up to date. view.c calls these functions when it adds or removes an archetype or a
+ * peer. */
+void view_names_add_archetype(struct view *, struct view_archetype *);
+void view_names_remove_archetype(struct view *, struct span name);
+void view_names_add_peer(struct view *, struct span peer_id);
+void view_names_remove_peer(struct view *, struct span peer_id);
+
+/* Returns the index of archetype names, or NULL if this view has none. */
+const struct spellings *view_archetype_names(const struct view *);
+const struct spellings *view_peer_names(const struct view *);
+/* Writes up to `most` archetypes with this canonical name to `out`, and returns their number. They
+ * are all in the same part (VIEW_PARTS), so one view_stamp is enough to tell whether a cached
+ * answer about them is still valid. */
+size_t view_archetypes_like(const struct view *, struct span canonical,
+                            const struct view_archetype **out, size_t most);
+/* Returns the peer with this id. If there is none, returns a peer whose id has this canonical form,
+ * or NULL. */
+struct view_peer *view_peer_like(const struct view *, struct span peer_id, struct span canonical);

@@ -1,0 +1,359 @@
+// SPDX-License-Identifier: Apache-2.0
+/* api.c - the HTTP API: handles events from the gossip thread and callbacks from the HTTP server */
+#include "node/daemon/app/app.h"
+
+#include <assert.h>
+#include <string.h>
+
+#include "jobs/note.h"
+#include "node/adapters/connect/connect.h"
+#include "node/adapters/mcp/mcp.h"
+#include "node/adapters/signalling/signal_client.h"
+#include "node/daemon/app/large_letters.h"
+#include "node/daemon/app/pages.h"
+#include "node/daemon/app/routes.h"
+#include "node/jobs/channels/channels.h"
+#include "node/jobs/upstream/upstream.h"
+#include "node/jobs/work.h"
+#include "node/messaging/groups/group_subscription.h"
+#include "node/messaging/groups/local_groups.h"
+#include "node/messaging/messages/messages.h"
+#include "node/observability/api_v1_status.h"
+#include "node/observability/deaths.h"
+#include "node/observability/history.h"
+#include "node/observability/past.h"
+#include "node/observability/ready.h"
+#include "node/observability/timeline.h"
+#include "node/observability/why.h"
+#include "node/registry/api/api_answer.h"
+#include "node/registry/api/api_command.h"
+#include "node/registry/catalogue/catalogue.h"
+#include "node/registry/lists/search.h"
+#include "node/registry/lists/watch.h"
+#include "node/registry/peers/checks.h"
+#include "node/registry/peers/delayed_removal.h"
+
+static const char stopping[] = "this node is stopping; try another";
+
+/* --- Callbacks of the HTTP server --- */
+
+/* Applies all events that are queued now. This way, a client immediately sees a peer that it has
+ * registered on another thread, because the event was queued before the client got its response. */
+static void api_catch_up(struct api *api)
+{
+    size_t count = 0;
+
+    if (http_team_size(api->http.team) > 1)
+        count = bridge_event_count(api->options.bridge);
+    if (count > 0)
+        (void)api_take_events(api, large_letters_count(api) + count);
+}
+
+/* Treats OPTIONS /ready like GET, because HAProxy's health checks use OPTIONS by default. Excludes
+ * a browser's preflight requests, which must always get a 200. */
+static void read_balancer(struct http_request *request)
+{
+    if (request->method == METHOD_OPTIONS && request->headers[HEADER_PREFLIGHT_METHOD].len == 0 &&
+        span_equal(request->path, span_of_text("/ready")))
+        request->method = METHOD_GET;
+}
+
+/* Returns true if another node should handle this request. A stopping node accepts no changes,
+ * because a newly registered peer would immediately lose the node that holds its lease. */
+static bool is_for_others(const struct api *api, const struct http_request *request)
+{
+    return api->http.is_stopping &&
+           (request->method == METHOD_POST || request->method == METHOD_DELETE);
+}
+
+static void on_http_request(void *application, struct http_request *request,
+                            struct http_exchange *exchange)
+{
+    struct api *api = application;
+
+    holds_catch_up(api);
+    api_catch_up(api);
+    read_balancer(request);
+    /* Close the connection, so that the client sends its next request to another node. */
+    if (ready_why_not(api) == UNREADY_LEAVING)
+        exchange->is_last = true;
+    if (is_for_others(api, request))
+        api_error(api, exchange, 503, stopping);
+    else
+        api_handle(api, request, exchange);
+    assert(exchange->state != EXCHANGE_OPEN || pending_of(exchange)->cancel != NULL);
+}
+
+static bool on_http_head(void *application, const struct http_request *request)
+{
+    return api_takes_messages(application, request);
+}
+
+static const struct http_body_reader *on_http_large(void *application,
+                                                    const struct http_request *request)
+{
+    return api_body_reader(application, request);
+}
+
+static bool on_http_target(void *application, struct span target)
+{
+    return api_passes_on(application, target);
+}
+
+static void on_http_refusal(void *application, struct http_exchange *exchange, unsigned status,
+                            const char *text)
+{
+    api_error(application, exchange, status, text);
+}
+
+static void on_exchange_lost(void *application, struct http_exchange *exchange)
+{
+    if (pending_of(exchange)->cancel != NULL)
+        pending_of(exchange)->cancel(application, exchange);
+}
+
+static void on_http_time(void *application, bool is_idle)
+{
+    api_on_time(application, is_idle);
+}
+
+static void on_exchange_turn(void *application, struct http_exchange *exchange)
+{
+    pending_of(exchange)->step(application, exchange);
+}
+
+static const struct http_application functions = {
+    .answer = on_http_request,
+    .takes_messages = on_http_head,
+    .body_reader = on_http_large,
+    .passes_on = on_http_target,
+    .go_on = on_exchange_turn,
+    .refuse = on_http_refusal,
+    .forget = on_exchange_lost,
+    .on_time = on_http_time,
+};
+
+/* --- Start, events and end --- */
+
+void api_init(struct api *api, const struct api_options *options, struct http_team *team,
+              size_t thread)
+{
+    memset(api, 0, sizeof *api);
+    http_init(&api->http, &functions, api, team, thread);
+    api->options = *options;
+    hex_encode(options->id.bytes, sizeof options->id.bytes, api->id_text, sizeof api->id_text);
+    view_init(&api->view, options->tag);
+    view_digest_text(&api->view, api->digest_text);
+    waiting_init(&api->waiting);
+    LIST_INIT(&api->holds);
+    buffer_init(&api->open_query, HTTP_HEAD_MAX_BYTES);
+    buffer_init(&api->scratch, ANSWER_BODY_MAX_BYTES);
+    delayed_removals_init(api);
+    checks_init(api);
+    api->cache = answer_cache_new();
+    search_init(api);
+    watch_init(api);
+    work_init(api);
+    upstreams_init(api);
+    channels_init(api);
+    groups_init(api);
+    messages_init(api);
+    mcp_init(api);
+    catalogue_init(api);
+    signal_clients_init(api);
+    connects_init(api);
+    why_init(api);
+    past_init(api);
+    timeline_init(api);
+    history_init(api);
+    pages_init(api);
+    large_letters_init(api);
+}
+
+void api_free(struct api *api)
+{
+    large_letters_free(api);
+    pages_free(api);
+    history_free(api);
+    timeline_free(api);
+    past_free(api);
+    why_free(api);
+    connects_free(api);
+    signal_clients_free(api);
+    catalogue_free(api);
+    mcp_free(api);
+    messages_free(api);
+    groups_clear(api);
+    upstreams_free(api);
+    channels_free(api);
+    work_free(api);
+    watch_free(api);
+    search_free(api);
+    answer_cache_free(api->cache);
+    checks_free(api);
+    delayed_removals_free(api);
+    buffer_free(&api->scratch);
+    buffer_free(&api->open_query);
+    callers_free(&api->callers);
+    waiting_free(&api->waiting);
+    remembered_release(api->remembered);
+    view_free(&api->view);
+    http_free(&api->http);
+}
+
+/* Returns true if the event says that another node has died or restarted, and so has forgotten our
+ * jobs. A quick restart shows only as a higher epoch. Call this before the event is applied to the
+ * view, which still has the old epoch. */
+static bool has_lost_node(const struct api *api, const struct gossip_event *event)
+{
+    if (event->kind != GOSSIP_EVENT_MEMBER || event->member.is_self)
+        return false;
+    const struct view_member *member = view_member_find(&api->view, event->member.tag);
+    return event->member.state >= MEMBER_DEAD ||
+           (member != NULL && member->state < MEMBER_DEAD && member->epoch < event->member.epoch);
+}
+
+/* Passes a note from another node to its module. All of them run on the first thread. */
+static void on_note(struct api *api, uint64_t node, const struct letter *note)
+{
+    if (note == NULL) { /* notes to or from that node may have been lost */
+        channels_renew(api, node);
+        work_lose_node(api, node);
+        return;
+    }
+    struct span text = letter_text(note);
+    switch (text.len > 0 ? text.data[0] : 0) {
+    case NOTE_INQUIRY:
+    case NOTE_REPORT:
+    case NOTE_WAS_READ:
+    case NOTE_IS_READ: messages_on_note(api, node, text); break;
+    case NOTE_CHANNEL: channels_on_note(api, node, text); break;
+    case NOTE_HOME_ENDS:
+    case NOTE_HOME_HAS:
+    case NOTE_HOME_KEPT: connect_on_note(api, node, text); break;
+    default: work_hear(api, node, text); /* ignores unknown kinds */
+    }
+}
+
+void api_on_event(struct api *api, const struct gossip_event *event)
+{
+    struct gossip_event down;
+    struct record decoded;
+    const struct record *record = NULL;
+    size_t at = 0;
+
+    holds_catch_up(api); /* before this event can deliver anything to a revoked token */
+    while (event->kind == GOSSIP_EVENT_STATUS &&
+           api_remembered_next(api, event->status, &at, &down))
+        api_on_event(api, &down);
+    struct watch_before before = watch_capture(api->watch, &api->view, event);
+
+    if (event->kind >= GOSSIP_EVENT_PEER_UP && event->kind <= GOSSIP_EVENT_PEER_DOWN &&
+        event->peer.record != NULL) {
+        statement_record_of(event->peer.record, &decoded);
+        record = &decoded;
+    }
+    why_record(api, trouble_now(api), event);
+    history_note(api, event);
+    workers_on_adoption(api, event);
+    timeline_count(api, event, record);
+    bool is_lost = has_lost_node(api, event);
+    view_apply(&api->view, event);
+    deaths_note(api, event);
+    timeline_keep(api, event);
+    watch_record(api, event, before);
+    /* Remove peers and deliver messages on time even while no clients are connected, because
+     * api_on_time does not run then. */
+    if (event->kind == GOSSIP_EVENT_STATUS)
+        delayed_removals_send(api), messages_on_time(api);
+    if (record != NULL) {
+        connect_on_update(api, event);
+        messages_on_update(api, event, record);
+        catalogue_on_update(api, event);
+    }
+    if (event->kind == GOSSIP_EVENT_NOTE && api->http.thread == HTTP_FIRST_THREAD)
+        on_note(api, event->note.node, event->note.letter);
+    if (event->kind == GOSSIP_EVENT_LETTER && !connect_on_letter(api, event))
+        messages_on_letter(api, event);
+    if (event->kind == GOSSIP_EVENT_PUBLISHED)
+        groups_on_published(api, event);
+    if (is_lost) {
+        channels_lose_node(api, event->member.tag);
+        work_lose_node(api, event->member.tag);
+    }
+    if (event->kind == GOSSIP_EVENT_STATUS)
+        workers_check_health(api), api_v1_status_note(api);
+    if (record != NULL)
+        checks_on_update(api, event, record);
+    signal_clients_on_event(api, event);
+    if (event->kind != GOSSIP_EVENT_REPLY || messages_on_reply(api, &event->reply))
+        return;
+    struct http_exchange *exchange = waiting_take(&api->waiting, event->reply.request);
+    if (exchange != NULL)
+        api_reply(api, exchange, &event->reply);
+}
+
+bool api_take_events(struct api *api, size_t max)
+{
+    const struct gossip_event *event;
+
+    for (size_t i = 0; i < max; i++) {
+        if ((event = large_letters_next(api)) != NULL) {
+            api_on_event(api, event);
+            large_letters_done(api);
+            continue;
+        }
+        event = bridge_next_event(api->options.bridge);
+        if (event == NULL)
+            return false;
+        if (large_letters_wait(api, event))
+            continue;
+        api_on_event(api, event);
+        bridge_event_done(event);
+    }
+    return true;
+}
+
+uint64_t api_groups_turn(struct api *api)
+{
+    uint64_t wait_ms = groups_turn(api);
+
+    return group_subscriptions_join(api) || wait_ms < GROUPS_REPORT_MS ? wait_ms : GROUPS_REPORT_MS;
+}
+
+void api_on_time(struct api *api, bool is_idle)
+{
+    uint64_t now_ms = api->http.now_ms;
+    struct http_exchange *exchange;
+
+    if (is_idle || now_ms - api->listed_ms >= ANSWER_CACHE_MS) {
+        answer_cache_clear(api->cache);
+        buffer_free(&api->scratch);
+    }
+    answer_cache_sweep(api->cache, now_ms);
+    holds_look(api);
+    watch_on_time(api);
+    delayed_removals_send(api);
+    messages_on_time(api);
+    mcp_on_time(api);
+    group_subscriptions_on_time(api);
+    while ((exchange = waiting_expire(&api->waiting, now_ms)) != NULL) {
+        api_count(api, waits_timed_out);
+        api_error(api, exchange, 504, "no reply from the peer's home in time; try again");
+    }
+}
+
+void api_stop(struct api *api, bool now)
+{
+    struct http_exchange *exchange;
+
+    api->http.is_stopping = true;
+    work_stop(api);
+    messages_stop(api);
+    if (!now)
+        return;
+    while ((exchange = waiting_expire(&api->waiting, UINT64_MAX)) != NULL)
+        api_error(api, exchange, 503, stopping);
+    search_refuse_all(api, 503, stopping);
+    catalogue_refuse_all(api, 503, stopping);
+}

@@ -1,0 +1,208 @@
+// SPDX-License-Identifier: Apache-2.0
+/* api_v1_access.c - routes for administrators: access tokens, keys, and forgetting dead nodes */
+#include <string.h>
+
+#include "node/daemon/app/routes.h"
+#include "node/registry/access/grant.h"
+#include "node/registry/access/order_peer.h"
+#include "node/registry/api/api_answer.h"
+#include "node/registry/peers/lease.h"
+#include "node/system/log.h"
+
+/* --- Listing --- */
+
+/* Writes one access token. `claims` is NULL if only the token's ID is known. */
+static void access_token_put(struct json_writer *json, const char *id, const struct claims *claims,
+                             bool is_revoked, bool is_lasting)
+{
+    char time[TIME_TEXT_ISO_BYTES];
+    uint64_t ends_s = 0;
+
+    (void)claims_id_read(span_of_text(id), &ends_s);
+    writer_object_open(json);
+    writer_put_string(json, "id", id);
+    writer_put_string(json, "name", claims != NULL ? claims->name : NULL);
+    writer_put_string(json, "rights", claims != NULL ? claims->scope : NULL);
+    writer_put_string(json, "made",
+                      claims != NULL ? time_text_iso(claims->made_s * 1000000, time) : NULL);
+    writer_put_string(json, "ends", time_text_iso(ends_s * 1000000, time));
+    writer_put_bool(json, "revoked", is_revoked);
+    writer_put_bool(json, "outlives_key", is_lasting);
+    writer_object_close(json);
+}
+
+/* Writes the known tokens and the revoked IDs as one sorted list. Both inputs are sorted. A revoked
+ * ID without a known token belongs to a short-lived token, or to one issued by an older release. */
+static void access_tokens_put(struct access *access, struct json_writer *json)
+{
+    struct access_listed token;
+    struct claims claims;
+    char id[CLAIMS_ID_SIZE];
+    size_t at = 0, revoked_at = 0;
+
+    for (;;) {
+        bool is_listed = access_listed(access, at, &token);
+        bool is_revoked = access_revoked(access, revoked_at, &id, 1) > 0;
+        int order = is_listed && is_revoked ? strcmp(token.listed.id, id) : is_revoked - is_listed;
+
+        if (!is_listed && !is_revoked)
+            return;
+        at += order <= 0;
+        revoked_at += order >= 0;
+        if (order > 0)
+            access_token_put(json, id, NULL, true, false);
+        else if (listed_read(token.listed.text, &claims))
+            access_token_put(json, token.listed.id, &claims, token.is_revoked, token.is_lasting);
+    }
+}
+
+/* Lists the tokens, sorted by expiry time. */
+void api_v1_tokens(struct api *api, const struct api_call *call)
+{
+    struct json_writer json;
+
+    api_json_begin(api, &json);
+    writer_put_array(&json, "tokens");
+    access_tokens_put(api->options.access, &json);
+    writer_array_close(&json);
+    api_json_end(&json);
+    api_answer_scratch(api, call->exchange, (struct api_answer){.status = 200});
+}
+
+/* Lists the fingerprints of this node's keys, never the keys themselves. */
+void api_v1_keys(struct api *api, const struct api_call *call)
+{
+    const struct known_keys known = access_known_keys(api->options.access);
+    char time[TIME_TEXT_ISO_BYTES];
+    struct json_writer json;
+
+    api_json_begin(api, &json);
+    writer_put_string(&json, "node", api->options.name);
+    writer_put_bool(&json, "has_keys", known.count > 0);
+    writer_put_array(&json, "keys"); /* in order of preference: the first key encrypts packets */
+    for (size_t i = 0; i < known.count; i++) {
+        writer_object_open(&json);
+        writer_put_string(&json, "fingerprint", known.keys[i].name);
+        writer_put_string(&json, "since", time_text_iso(known.keys[i].since_s * 1000000, time));
+        writer_object_close(&json);
+    }
+    writer_array_close(&json);
+    api_json_end(&json);
+    api_answer_scratch(api, call->exchange, (struct api_answer){.status = 200});
+}
+
+/* --- Making tokens --- */
+
+void api_v1_grant(struct api *api, const struct api_call *call)
+{
+    char error[ERROR_MAX_BYTES];
+    struct json_writer json;
+    struct claims claims;
+
+    if (!grant_read(call->request->body, api_now_s(api), &claims, error)) {
+        api_error(api, call->exchange, 400, error);
+        return;
+    }
+    api_json_begin(api, &json);
+    bool is_made =
+        grant_write_by(api->options.access, call->caller.claims, &claims, api_now_s(api), &json);
+    api_json_end(&json);
+    if (is_made)
+        api_answer_scratch(api, call->exchange, (struct api_answer){.status = 200});
+    else
+        api_error(
+            api, call->exchange, 503,
+            "the cluster's keys have just changed, or there are too many access tokens to make "
+            "another one for administrators; try again later");
+}
+
+/* --- Orders to all nodes: revoke a token, forget a node --- */
+
+static void text_take(struct span text, char *out, size_t size)
+{
+    size_t len = text.len < size ? text.len : size - 1;
+
+    memcpy(out, text.data, len);
+    out[len] = '\0';
+}
+
+static void order_give(struct api *api, const struct api_call *call, const struct order *wanted)
+{
+    struct order order = *wanted;
+    struct order_peer peer;
+
+    memcpy(order.by, call->caller.claims->id, sizeof order.by);
+    if (order.kind == ORDER_FORGET)
+        text_take(call->id, order.name, sizeof order.name);
+    if (!order_peer_make(&peer, api->options.access, &order))
+        api_error(api, call->exchange, 500, "the order does not fit a peer's metadata");
+    else
+        api_register(api, call->exchange, ROUTE_V1_ORDER, &peer.registration);
+}
+
+/* Revokes the token on this node immediately, in case the signed command to all nodes does not
+ * reach them. */
+static void revoke_here(struct api *api, const struct api_call *call, const char *id)
+{
+    char who[CLAIMS_WHO_SIZE];
+
+    if (!access_revoke(api->options.access, id, api_now_s(api)))
+        return;
+    const struct claims claims = access_describe(api->options.access, id);
+    log_say(LOG_LEVEL_INFO, "token.revoked", "an access token is not good any more",
+            log_text("id", id), log_text("name", claims.name),
+            log_text("by", claims_who(call->caller.claims, who)));
+}
+
+void api_v1_revoke(struct api *api, const struct api_call *call)
+{
+    struct order order = {.kind = ORDER_REVOKE};
+
+    if (!claims_id_read(call->id, &order.ends_s)) {
+        api_error(api, call->exchange, 400, "id: must be that of a token, 24 hexadecimal digits");
+        return;
+    }
+    if (order.ends_s <= api_now_s(api)) {
+        api_error(api, call->exchange, 409, "id: the time of this token is over anyway");
+        return;
+    }
+    text_take(call->id, order.what, sizeof order.what);
+    revoke_here(api, call, order.what);
+    order_give(api, call, &order);
+}
+
+/* How long the command to forget a node stays in force. Nodes that join in the meantime need it as
+ * well, because other nodes keep announcing a dead member for as long as its peers are listed. */
+#define FORGET_FOR_S ORDER_PEER_TTL_S
+
+/* Finds the node to forget by name. Prefers a dead node, because a replacement machine may have
+ * taken the name. Of several dead nodes, picks the oldest. */
+static const struct view_member *member_to_forget(const struct view *view, struct span name)
+{
+    const struct view_member *gone = NULL;
+
+    for (size_t i = 0; i < view->member_count; i++) {
+        const struct view_member *member = view->members[i];
+
+        if (span_equal(member->alive.name, name) && member->state >= MEMBER_UNREACHABLE &&
+            (gone == NULL || member->epoch < gone->epoch))
+            gone = member;
+    }
+    return gone != NULL ? gone : view_member_named(view, name);
+}
+
+void api_v1_forget(struct api *api, const struct api_call *call)
+{
+    const struct view_member *member = member_to_forget(&api->view, call->id);
+
+    if (member == NULL) {
+        api_error(api, call->exchange, 404, "no such node; see GET /v1/members");
+        return;
+    }
+    if (member->state < MEMBER_UNREACHABLE) {
+        api_error(api, call->exchange, 409, "this node is alive: stop it first");
+        return;
+    }
+    struct order order = order_to_forget(member->tag, member->epoch, api_now_s(api) + FORGET_FOR_S);
+    order_give(api, call, &order);
+}

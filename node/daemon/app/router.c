@@ -1,0 +1,487 @@
+// SPDX-License-Identifier: Apache-2.0
+/* router.c - finds the route for a request and calls it */
+#include <assert.h>
+#include <stdio.h>
+#include <string.h>
+#include <strings.h>
+
+#include "node/adapters/mcp/rpc.h"
+#include "node/daemon/app/app.h"
+#include "node/daemon/app/pages.h"
+#include "node/daemon/app/routes.h"
+#include "node/http/http_budget.h"
+#include "node/http/http_list.h"
+#include "node/http/http_query.h"
+#include "node/jobs/proxy/a2a.h"
+#include "node/observability/usage.h"
+#include "node/registry/api/api_answer.h"
+#include "node/registry/api/json_body.h"
+#include "node/registry/api/origin.h"
+#include "version.h"
+
+#define ROUTE(is, path, function) {is, path, sizeof path - 1, function},
+static const struct route {
+    unsigned is; /* one method, combined with flags from routes.h */
+    const char *path;
+    size_t len; /* length of `path` */
+    void (*answer)(struct api *, const struct api_call *);
+} routes[] = {API_ROUTES(ROUTE)};
+#define ROUTES (sizeof routes / sizeof routes[0])
+
+static unsigned route_method(const struct route *route)
+{
+    return route->is & (CAN_GET | CAN_POST | CAN_DELETE);
+}
+
+/* Answers GET /v1 with the list of routes. */
+void api_routes(struct api *api, const struct api_call *call)
+{
+    static const char *const names[] = {
+        [CAN_GET] = "GET ", [CAN_POST] = "POST ", [CAN_DELETE] = "DELETE "};
+    struct json_writer json;
+
+    api_json_begin(api, &json);
+    writer_put_string(&json, "service", "aurora");
+    writer_put_string(&json, "version", AURORA_VERSION);
+    writer_put_string(&json, "node", api->options.name);
+    writer_put_string(&json, "cluster", api->options.cluster);
+    writer_put_array(&json, "routes");
+    for (size_t i = 0; i < ROUTES && !(routes[i].is & IS_UNLISTED); i++) {
+        char line[64];
+
+        snprintf(line, sizeof line, "%s%s", names[route_method(&routes[i])], routes[i].path);
+        writer_string(&json, line);
+    }
+    writer_array_close(&json);
+    api_json_end(&json);
+    api_answer_scratch(api, call->exchange, (struct api_answer){.status = 200});
+}
+
+/* --- Paths --- */
+
+static bool path_begins_with(struct span path, const char *prefix)
+{
+    size_t len = strlen(prefix);
+
+    return path.len >= len && memcmp(path.data, prefix, len) == 0;
+}
+
+static struct span path_skip(struct span path, size_t len)
+{
+    assert(len <= path.len);
+    return span_of(path.data + len, path.len - len);
+}
+
+/* Strips slashes from the end, and double slashes from the start. Clients send them if their base
+ * URL ends with a slash. */
+static struct span path_trim_slashes(struct span path)
+{
+    while (path.len > 1 && path.data[0] == '/' && path.data[1] == '/')
+        path = path_skip(path, 1);
+    while (path.len > 1 && path.data[path.len - 1] == '/')
+        path.len--;
+    return path;
+}
+
+static struct span path_strip_prefix(const struct api_options *options, struct span path)
+{
+    path = path_trim_slashes(path);
+    for (size_t i = 0; i < options->prefix_count; i++) {
+        size_t len = strlen(options->prefixes[i]);
+
+        if (!path_begins_with(path, options->prefixes[i]))
+            continue;
+        if (path.len == len)
+            return span_of("/", 1);
+        if (path.data[len] == '/')
+            return path_trim_slashes(path_skip(path, len));
+    }
+    return path;
+}
+
+/* Returns true if the path matches this route, and sets `id` to the segment that matches "{...}".
+ * The path is still percent-encoded, so a slash in an ID does not split it. */
+static bool path_is(struct span path, const struct route *route, struct span *id)
+{
+    const char *pattern = route->path;
+
+    if (path.len > 1 && path.data[1] != (uint8_t)pattern[1]) /* rules out most routes quickly */
+        return false;
+    /* Fast path, since most routes have no "{...}". Skip it for a route that has one, because `id`
+     * must be set even if the path contains that placeholder literally. */
+    if (path.len == route->len && memcmp(path.data, pattern, path.len) == 0 &&
+        strchr(pattern, '{') == NULL)
+        return true;
+    for (; *pattern != '\0'; pattern++) {
+        if (*pattern == '{') {
+            const uint8_t *slash = path.len > 0 ? memchr(path.data, '/', path.len) : NULL;
+
+            *id = span_of(path.data, slash != NULL ? (size_t)(slash - path.data) : path.len);
+            if (id->len == 0)
+                return false;
+            path = path_skip(path, id->len);
+            if (route->is & PASSES_ON)
+                return true;
+            pattern = strchr(pattern, '}');
+        } else if (path.len > 0 && path.data[0] == (uint8_t)*pattern) {
+            path = path_skip(path, 1);
+        } else {
+            return false;
+        }
+    }
+    return path.len == 0;
+}
+
+static unsigned method_bit(enum http_request_method method)
+{
+    switch (method) {
+    case METHOD_GET:
+    case METHOD_HEAD: return CAN_GET;
+    case METHOD_POST: return CAN_POST;
+    case METHOD_DELETE: return CAN_DELETE;
+    default: return 0;
+    }
+}
+
+/* Finds the route for a path and method. If the path exists, but not with this method, returns one
+ * of its other routes and sets *others to the methods that it supports. Returns NULL if the path
+ * does not exist. */
+static const struct route *route_find(struct span path, unsigned method, struct span *id,
+                                      unsigned *others)
+{
+    const struct route *found = NULL;
+
+    *id = span_of("", 0);
+    *others = 0;
+    for (size_t i = 0; i < ROUTES; i++) {
+        if (!path_is(path, &routes[i], id))
+            continue;
+        found = &routes[i];
+        if (route_method(found) == method || (found->is & PASSES_ON))
+            return found;
+        *others |= route_method(found);
+    }
+    return found;
+}
+
+static bool route_has(const struct api *api, const struct http_request *request, unsigned flag)
+{
+    struct span path = path_strip_prefix(&api->options, request->path), id;
+    unsigned others;
+    const struct route *route = route_find(path, method_bit(request->method), &id, &others);
+
+    return route != NULL && (route->is & flag) != 0;
+}
+
+bool api_takes_messages(const struct api *api, const struct http_request *request)
+{
+    return route_has(api, request, TAKES_MESSAGES);
+}
+
+const struct http_body_reader *api_body_reader(const struct api *api,
+                                               const struct http_request *request)
+{
+    struct span path = path_strip_prefix(&api->options, request->path), id;
+    char id_text[3 * PEER_ID_MAX_BYTES];
+    unsigned others;
+    const struct route *route = route_find(path, method_bit(request->method), &id, &others);
+    size_t id_len;
+
+    if (route == NULL)
+        return NULL;
+    if (route->answer == api_to && id.len <= sizeof id_text &&
+        percent_decode(id, false, id_text, &id_len))
+        return a2a_body_reader(api, request, span_of(id_text, id_len));
+    return route->is & WANTS_JSON  ? &json_body_reader
+           : route->is & WANTS_RPC ? &rpc_body_reader
+                                   : NULL;
+}
+
+bool api_passes_on(const struct api *api, struct span target)
+{
+    struct span path = path_strip_prefix(&api->options, target);
+
+    return path_begins_with(path, "/at/") || path_begins_with(path, "/to/");
+}
+
+/* Returns the part of the path after `id`, to forward to a worker. Keeps any trailing slashes. */
+static struct span path_behind(const struct http_request *request, struct span id)
+{
+    const uint8_t *begin = id.data + id.len, *end = request->path.data + request->path.len;
+
+    return span_of(begin, (size_t)(end - begin));
+}
+
+/* --- Errors --- */
+
+static void answer_wrong_method(struct api *api, struct http_exchange *exchange, unsigned methods)
+{
+    char allow[64];
+
+    snprintf(allow, sizeof allow, "Allow: %s%s%sOPTIONS\r\n",
+             methods & CAN_GET ? "GET, HEAD, " : "", methods & CAN_POST ? "POST, " : "",
+             methods & CAN_DELETE ? "DELETE, " : "");
+    api_error_about(api, exchange, (struct api_answer){.status = 405, .headers = allow},
+                    "this path does not answer that method; see Allow", span_of("", 0));
+}
+
+/* Accepts JSON, and types that clients often send by mistake with a JSON body: curl -d says that it
+ * is a form, and web pages use text/plain to avoid a preflight. */
+static bool type_is_fine(struct span type)
+{
+    static const char *const fine[] = {"application/json", "text/plain", "text/json",
+                                       "application/x-www-form-urlencoded"};
+    const uint8_t *end = type.len > 0 ? memchr(type.data, ';', type.len) : NULL;
+
+    if (end != NULL)
+        type.len = (size_t)(end - type.data);
+    while (type.len > 0 && type.data[type.len - 1] == ' ')
+        type.len--;
+    if (type.len == 0)
+        return true;
+    for (size_t i = 0; i < sizeof fine / sizeof fine[0]; i++)
+        if (type.len == strlen(fine[i]) &&
+            strncasecmp((const char *)type.data, fine[i], type.len) == 0)
+            return true;
+    return type.len > 5 && memcmp(type.data + type.len - 5, "+json", 5) == 0;
+}
+
+static bool body_is_fine(struct api *api, const struct route *route,
+                         const struct http_request *request, struct http_exchange *exchange)
+{
+    struct span encoding = request->headers[HEADER_CONTENT_ENCODING];
+
+    if (request->body.len == 0 || (route->is & PASSES_ON))
+        return true;
+    if (encoding.len > 0 && !http_list_is_only(encoding, "identity")) {
+        api_error(api, exchange, 415, "Content-Encoding: none is understood");
+        return false;
+    }
+    if (!(route->is & TAKES_ANYTHING) && !type_is_fine(request->headers[HEADER_CONTENT_TYPE])) {
+        api_error(api, exchange, 415, "Content-Type: must be application/json");
+        return false;
+    }
+    return true;
+}
+
+/* Rejects unknown query parameters of /v1 routes, so that typos do not go unnoticed. */
+static bool query_is_fine(struct api *api, const struct route *route, const struct api_call *call)
+{
+    struct http_query reader;
+    struct http_parameter parameter;
+    char text[128] = "query: malformed";
+
+    if ((route->is & READS_QUERY) || strncmp(route->path, "/v1/", 4) != 0 ||
+        call->request->query.len == 0)
+        return true;
+    http_query_begin(&reader, call->request->query, api->query.text);
+    enum http_query_next next = http_query_next(&reader, &parameter);
+    if (next == QUERY_END)
+        return true;
+    if (next == QUERY_PARAMETER)
+        snprintf(text, sizeof text, "%.*s: unknown query parameter",
+                 (int)(parameter.name.len < 64 ? parameter.name.len : 64),
+                 (const char *)parameter.name.data);
+    api_error(api, call->exchange, 400, text);
+    return false;
+}
+
+/* --- Dispatch --- */
+
+/* Returns true if a browser's preflight asks for a method that may change data. */
+static bool preflight_is_for_change(const struct http_request *request)
+{
+    struct span method = request->headers[HEADER_PREFLIGHT_METHOD];
+
+    return method.len > 0 && !span_equal(method, span_of_text("GET")) &&
+           !span_equal(method, span_of_text("HEAD"));
+}
+
+/* Value of Access-Control-Allow-Origin for refused preflights. The browser's console shows only
+ * this value, so it contains a hint for the developer. It must not be a valid origin or a list, so
+ * it has no spaces or commas. */
+#define PREFLIGHT_HINT "other-sites-may-only-read;see--cors-origin"
+
+static void refuse_preflight(struct api *api, struct http_exchange *exchange, const char *refusal)
+{
+    struct json_writer json;
+
+    api_json_begin(api, &json);
+    writer_put_string(&json, "error", refusal);
+    api_json_end(&json);
+    struct shared_text *body = api_scratch_body(api, exchange);
+    if (body == NULL)
+        return;
+    http_answer_begin(exchange, 403);
+    http_answer_body(exchange, "application/json", body);
+    HTTP_PUT_HEADER(exchange, "Access-Control-Allow-Origin", PREFLIGHT_HINT);
+    HTTP_PUT_LINE(exchange, "Cache-Control: no-store");
+    http_answer_end(exchange);
+}
+
+/* Answers a preflight with 200, whatever its path. */
+static void answer_preflight(struct api *api, const struct http_request *request,
+                             struct http_exchange *exchange)
+{
+    struct api_answer answer = {
+        .status = 200,
+        .is_preflight = true,
+        .allows_private_network =
+            span_equal(request->headers[HEADER_PREFLIGHT_NETWORK], span_of_text("true")),
+    };
+
+    api_answer(api, exchange, &answer);
+}
+
+static bool caller_is_fine(struct api *api, const struct route *route, const struct api_call *call)
+{
+    enum right right = (enum right)(route->is / NEEDS);
+
+    if ((route->is & OPEN_ON_HOST) && !access_has_keys(api->options.access) &&
+        origin_is_this_machine(call->request, &api->options.names))
+        return true;
+    return right == 0 || caller_may(api, call->exchange, &call->caller, right);
+}
+
+/* Returns true if the caller may use a worker's URL. Any page may read what the node itself returns
+ * for GET. But a worker's answer may be private, and even a GET may have side effects there, so
+ * strangers may only link to it. Following a link is the user's own act. */
+static bool caller_may_pass_on(struct api *api, struct api_call *call)
+{
+    if (call->caller.is_stranger && origin_is_link(call->request))
+        call->caller.is_stranger = false;
+    return caller_may_reach_agents(api, call->exchange, &call->caller);
+}
+
+/* Refuses a JSON-RPC call if the client's budget has no room for it. Jobs and messages have their
+ * own checks, and other routes keep nothing of a body while they wait. */
+static bool budget_is_fine(struct api *api, const struct route *route, const struct api_call *call)
+{
+    size_t bytes = call->request->body.len;
+
+    /* The server has already reserved room for a body above HTTP_BODY_MAX_BYTES. */
+    if (!(route->is & WANTS_RPC) || bytes <= OUTBOX_FREE_BYTES || bytes > HTTP_BODY_MAX_BYTES ||
+        http_budget_has(&api->http, http_exchange_client(call->exchange), bytes))
+        return true;
+    api_error(api, call->exchange, 503, HTTP_MESSAGES_BUSY);
+    return false;
+}
+
+/* Ties a request that outlives its route's function to its access token, and counts its size
+ * towards the client's budget, so that no route can forget either. Leaves out commands to the
+ * gossip thread: these have their own limit, end within seconds, and cannot be taken back. */
+static void route_keep(struct api *api, const struct api_call *call)
+{
+    if (pending_of(call->exchange)->cancel == NULL || waiting_has(call->exchange))
+        return;
+    hold_exchange(api, call->exchange, &call->caller);
+    if (api->http.thread == HTTP_FIRST_THREAD)
+        http_exchange_hold_at_least(call->exchange,
+                                    call->request->query.len + call->request->body.len);
+}
+
+/* Moves the connection to the first thread if the route needs that, and returns true if so. That
+ * thread then receives the request again. */
+static bool move_to_first_thread(const struct api *api, const struct route *route,
+                                 struct http_exchange *exchange)
+{
+    if (!(route->is & ON_FIRST) || api->http.thread == HTTP_FIRST_THREAD)
+        return false;
+    http_exchange_move(exchange);
+    return true;
+}
+
+static void route_call(struct api *api, const struct route *route, struct http_request *request,
+                       struct http_exchange *exchange, struct span id)
+{
+    char id_text[3 * PEER_ID_MAX_BYTES];
+    size_t id_len = 0;
+
+    if (id.len > sizeof id_text || !percent_decode(id, false, id_text, &id_len)) {
+        api_error(api, exchange, 400, "path: the id is too long, or has a malformed \"%\"");
+        return;
+    }
+    struct api_call call = {
+        .request = request, .exchange = exchange, .id = span_of(id_text, id_len)};
+    if (route->is & PASSES_ON)
+        call.path = path_behind(request, id);
+    if ((route->is & IS_SIGNALLING) && !api->options.has_signalling)
+        api_error(api, exchange, 404, "this node runs with --signalling off");
+    else if (caller_identify(api, request, exchange, &api->open_query, &call.caller) &&
+             (!(route->is & PASSES_ON) || caller_may_pass_on(api, &call)) &&
+             caller_is_fine(api, route, &call) && query_is_fine(api, route, &call) &&
+             body_is_fine(api, route, request, exchange) && budget_is_fine(api, route, &call)) {
+        usage_count(api, &call);
+        if (move_to_first_thread(api, route, exchange))
+            return;
+        route->answer(api, &call);
+        route_keep(api, &call);
+    }
+}
+
+/* Returns the built-in file for this path, or NULL. Routes have priority over files, except that
+ * browsers get the console at "/". */
+static const struct page_file *request_page(const struct api *api,
+                                            const struct http_request *request, struct span path,
+                                            const struct route *route)
+{
+    bool is_top = span_equal(path, span_of("/", 1));
+
+    if (!api->options.has_pages || (route != NULL && !(is_top && !pages_wants_json(request))))
+        return NULL;
+    return pages_find(path);
+}
+
+/* Returns true if we answer this OPTIONS request ourselves. If the route forwards requests to a
+ * worker (PASSES_ON), the worker may answer OPTIONS itself, so we only answer a browser's
+ * preflight. */
+static bool is_preflight(const struct http_request *request, const struct route *route)
+{
+    return request->method == METHOD_OPTIONS && (route == NULL || !(route->is & PASSES_ON) ||
+                                                 request->headers[HEADER_PREFLIGHT_METHOD].len > 0);
+}
+
+static void route_request(struct api *api, struct http_request *request,
+                          struct http_exchange *exchange)
+{
+    struct span path = path_strip_prefix(&api->options, request->path), id;
+    unsigned method = method_bit(request->method), others;
+    const struct route *route = route_find(path, method, &id, &others);
+    const struct page_file *page = request_page(api, request, path, route);
+    const char *refusal = origin_refusal(request, api->options.cors_origin, &api->options.names);
+
+    if (!origin_host_is_own(request, &api->options.names))
+        api_error(api, exchange, 403,
+                  "Host: this node has another name; if it is to have this one, see --http-url");
+    else if (request->method == METHOD_OPTIONS && refusal != NULL &&
+             preflight_is_for_change(request))
+        refuse_preflight(api, exchange, refusal);
+    else if (is_preflight(request, route))
+        answer_preflight(api, request, exchange);
+    else if (page != NULL && method != CAN_GET)
+        answer_wrong_method(api, exchange, CAN_GET);
+    else if (page != NULL)
+        pages_answer(api, request, exchange, page);
+    else if (route == NULL)
+        api_error(api, exchange, 404, "no such path; see GET /v1 for those there are");
+    else if (route->is & PASSES_ON)
+        route_call(api, route, request, exchange, id);
+    else if (route_method(route) != method)
+        answer_wrong_method(api, exchange, others);
+    else if (method != CAN_GET && refusal != NULL)
+        api_error(api, exchange, 403, refusal);
+    else {
+        if (method == CAN_GET && id.len == 0)
+            *request->known = route;
+        route_call(api, route, request, exchange, id);
+    }
+}
+
+/* Reuses the route found last time if a connection repeats its previous request byte for byte. */
+void api_handle(struct api *api, struct http_request *request, struct http_exchange *exchange)
+{
+    if (*request->known != NULL)
+        route_call(api, *request->known, request, exchange, span_of("", 0));
+    else
+        route_request(api, request, exchange);
+}

@@ -1,0 +1,122 @@
+// SPDX-License-Identifier: Apache-2.0
+/* config.h - reads the daemon's configuration from the command line and from a file with the same
+ * options */
+#pragma once
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "gossip/base/addr.h"
+#include "gossip/base/limits.h"
+#include "gossip/core/config.h"
+#include "node/adapters/dns/dns_name.h"
+#include "node/cluster/resolver.h"
+#include "node/daemon/config/limits.h"
+#include "node/http/limits.h"
+#include "node/registry/access/access.h"
+#include "node/registry/access/rate_limit.h"
+#include "node/system/limits.h"
+#include "node/system/log.h"
+#include "node/system/network.h"
+
+#define CONFIG_GOSSIP_PORT 4747
+#define CONFIG_HTTP_PORT   4780
+#define CONFIG_STUN_PORT   3478 /* RFC 8489, section 18.6 */
+/* Default port for DNS. Port 53 would need root, and is often taken by the system's resolver. */
+#define CONFIG_DNS_PORT 4753
+
+/* Whether the node searches the local network for other nodes, and answers their searches. By
+ * default only with a cluster key: without one, any nearby node with the same cluster name could
+ * join. */
+enum nearby_mode { NEARBY_IF_KEYED, NEARBY_ON, NEARBY_OFF };
+
+/* The parsed options. Can be copied with `=`; all strings are NUL-terminated. */
+struct node_config {
+    char name[NODE_NAME_MAX_BYTES + 1];
+    char zone[NODE_ZONE_MAX_BYTES + 1];
+    char cluster[CLUSTER_NAME_MAX_BYTES + 1];
+    struct addr bind[NODE_ADDRESSES_MAX]; /* at most one per address family */
+    size_t bind_count;
+    struct addr advertise[NODE_ADDRESSES_MAX]; /* port 0 means the port that is actually bound */
+    size_t advertise_count;
+    struct addr http[HTTP_LISTENERS_MAX];
+    size_t http_count;
+    char http_url[NODE_URL_MAX_BYTES + 1]; /* "" to derive the URL from --http */
+    char tls_cert[CONFIG_PATH_MAX_BYTES];  /* "" for HTTP without TLS */
+    char tls_key[CONFIG_PATH_MAX_BYTES];
+    struct addr stun[NODE_ADDRESSES_MAX]; /* empty if the STUN server is off */
+    size_t stun_count;
+    struct addr dns[NODE_ADDRESSES_MAX]; /* empty if the DNS server is off */
+    size_t dns_count;
+    struct dns_domain dns_domain;
+    char turn_secret_file[CONFIG_PATH_MAX_BYTES]; /* "" if the node issues no TURN credentials */
+    struct config_endpoint seeds[SEEDS_MAX];
+    size_t seed_count;
+    enum nearby_mode nearby;
+    enum relay_mode relay;
+    char data[CONFIG_PATH_MAX_BYTES];     /* data directory, or "" to store nothing */
+    char key_file[CONFIG_PATH_MAX_BYTES]; /* "" for an open cluster, which anybody can join */
+    char file[CONFIG_PATH_MAX_BYTES];     /* path from --config */
+    enum access_mode access;              /* which requests need an access token */
+    bool is_check;                        /* --check was given */
+    struct rate_limits limits;            /* rate limits for each client */
+    struct network trusted[NETWORKS_MAX]; /* proxies whose forwarding headers are trusted */
+    size_t trusted_count;
+    bool knows_proxies; /* the user has set --trust-proxy, perhaps to "none" */
+    uint32_t ttl_s;
+    enum log_level log_level;
+    enum log_format log_format;
+    /* path prefixes that the HTTP server accepts, such as "/dev", without a trailing slash */
+    char http_prefixes[CONFIG_PREFIXES_MAX][CONFIG_PREFIX_MAX_BYTES + 1];
+    size_t http_prefix_count;
+    /* allowed CORS origin: "*", or a single one in the form that browsers send */
+    char cors_origin[CONFIG_HOST_MAX_BYTES + 1];
+    bool has_cors_origin; /* the user has set --cors-origin */
+    bool has_signalling;  /* serve the signalling protocols at /peerjs, /y-webrtc and /tracker */
+    /* serve the console at /, the simulator at /sim and the files they need */
+    bool has_pages;
+    uint32_t http_threads;
+    uint32_t http_connections_max;
+    uint32_t http_connections_per_address_max;
+    uint32_t orphan_grace_ms;
+    uint32_t probe_interval_ms;
+    uint32_t suspicion_min_ms;
+    uint32_t forward_timeout_ms;
+    uint32_t rejoin_interval_ms; /* interval for probing dead members and seeds */
+    /* If no seed has answered after this time, the node starts on its own. */
+    uint32_t join_wait_ms;
+    /* hash of each option's value, which config_changed uses to detect changes */
+    uint64_t option_hashes[CONFIG_OPTIONS_MAX];
+    /* The last value that option_set rejected. For a list, only the invalid item. */
+    char refused[CONFIG_HOST_MAX_BYTES + 1];
+    bool is_one_too_many; /* the rejected item is valid, but the list is full */
+};
+
+enum config_outcome {
+    CONFIG_RUN = 0,
+    CONFIG_SHOWN,   /* --help has been printed on standard output; exit 0 */
+    CONFIG_VERSION, /* --version was given; the caller prints it and exits with 0 */
+    CONFIG_CHECK,   /* --check was given, and the options are valid */
+    CONFIG_WRONG,   /* `error` names the option and what it expects; exit 2 */
+};
+
+/* Reads the command line, which takes precedence over the file. Prints only for --help. */
+enum config_outcome config_parse(struct node_config *, int argc, char **argv,
+                                 char error[ERROR_MAX_BYTES]);
+/* Parses the text of a configuration file; for the fuzzer and tests. `name` is the file name in
+ * error messages. Returns false and sets `error` if the text is invalid. */
+bool config_parse_text(struct node_config *, const char *name, const char *text, size_t len,
+                       char error[ERROR_MAX_BYTES]);
+void config_defaults(struct node_config *);
+/* Rejects invalid combinations of options, such as a wildcard --bind without --advertise. */
+bool config_check(const struct node_config *, char error[ERROR_MAX_BYTES]);
+/* Lists the changed options that need a restart to take effect, such as "ttl, http". Returns
+ * `out`. */
+const char *config_changed(const struct node_config *was, const struct node_config *now,
+                           char out[ERROR_MAX_BYTES]);
+/* Returns true if the options let this node search for other nodes on the local network. A node
+ * that listens only on loopback never does. */
+bool config_is_nearby(const struct node_config *);
+/* Parses "host", "host:port" or "[ipv6]:port". The default port is CONFIG_GOSSIP_PORT. */
+bool config_parse_endpoint(const char *text, struct config_endpoint *);

@@ -1,0 +1,66 @@
+// SPDX-License-Identifier: Apache-2.0
+/* options.h - the table of the daemon's options, with their names, values, defaults and
+ * descriptions
+ *
+ * The command line, the configuration file, --help and error messages all use it. A test compares
+ * docs/REFERENCE.md with this table. */
+#pragma once
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+
+#include "node/daemon/config/config.h"
+
+#define OPTION_TEXT_BYTES 128 /* buffer size for option_default and option_expected */
+
+enum option_kind {
+    OPTION_OTHER = 0, /* parsed by the function `set` */
+    OPTION_TEXT,
+    OPTION_NUMBER,
+    OPTION_SECONDS, /* number with up to three decimals, stored as milliseconds */
+};
+
+struct option {
+    /* heading above this option in --help, or NULL if it belongs to the previous group */
+    const char *heading;
+    const char *name;
+    const char *value; /* placeholder for the value in --help, as in "--name VALUE" */
+    const char *about;
+    const char *preset; /* default as users write it, with ", " between the items of a list */
+    const char *absent; /* description of the default if it has no fixed value */
+    /* Description of a valid value for error messages, or NULL to derive it from the limits or
+     * `about`. */
+    const char *expected;
+    bool is_list;    /* accepts several values: "a, b" is the same as giving the option twice */
+    bool is_live;    /* can change on SIGHUP, without a restart */
+    bool is_for_all; /* setting this option also applies rate limits to clients on this machine */
+    /* Setting this option has an effect even if the value is the default, so a reload must notice
+     * it. For example, --client-requests also applies rate limits to clients on this machine. */
+    bool says_more;
+    enum option_kind kind;
+    /* Offset of the value in struct node_config. Not used for OPTION_OTHER. */
+    size_t field;
+    /* smallest and largest valid value: a text's length in bytes, a number, or milliseconds */
+    uint32_t least, most;
+    uint32_t usual; /* default value of a number or duration */
+    bool (*set)(struct node_config *, const char *value, bool is_first);
+};
+
+extern const struct option options[];
+extern const size_t options_count;
+
+/* Finds an option by its name, ignoring case. Returns NULL if there is none. */
+const struct option *option_find(const char *name);
+/* Sets an option. If `is_first` is true, the value replaces a list instead of being appended.
+ * Returns false if the value is invalid. */
+bool option_set(const struct option *, struct node_config *, const char *value, bool is_first);
+void option_set_default(const struct option *, struct node_config *);
+/* Writes the default as users write it, or a description of it. Returns `out`. */
+const char *option_default(const struct option *, char out[OPTION_TEXT_BYTES]);
+/* Describes a valid value, for error messages. Returns `out` or a constant string. */
+const char *option_expected(const struct option *, char out[OPTION_TEXT_BYTES]);
+
+/* Prints the text of --help. */
+void options_print_help(FILE *);

@@ -1,0 +1,165 @@
+// SPDX-License-Identifier: Apache-2.0
+/* daemon_control.c - executes the commands that arrive on the control socket */
+#include <errno.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/json_writer.h"
+#include "node/daemon/config/limits.h"
+#include "node/daemon/daemon_parts.h"
+#include "node/registry/access/grant.h"
+#include "node/storage/ports.h"
+#include "node/system/log.h"
+
+void daemon_leave(struct daemon *daemon, const char *why, uint64_t notice_ms, uint64_t jobs_ms)
+{
+    if (daemon->driver == NULL || daemon->drain.phase > DRAIN_NOTICE) {
+        log_say(LOG_LEVEL_INFO, "stopping", "stopping at once", log_text("why", why));
+        daemon->is_leaving = true;
+        loop_stop(daemon->loop);
+        return;
+    }
+    daemon->is_leaving = true;
+    log_say(LOG_LEVEL_INFO, "leaving",
+            "sending clients to other nodes, telling these, then stopping", log_text("why", why));
+    drain_begin(&daemon->drain, notice_ms, jobs_ms);
+}
+
+/* Returns how long load balancers have to notice the shutdown before clients are sent away. This is
+ * 0 if the request specifies no time and no load balancer has requested GET /ready recently. */
+static uint64_t notice_ms(const struct daemon *daemon, const struct control_request *request)
+{
+    uint64_t usual_s = readiness_is_asked(&daemon->readiness) ? NOTICE_S : 0;
+
+    return 1000 * (request->has_notice ? request->notice_s : usual_s);
+}
+
+static void control_status(struct daemon *daemon, struct buffer *answer)
+{
+    struct gossip_status status;
+    struct json_writer json;
+
+    driver_status(daemon->driver, &status);
+    writer_begin(&json, answer);
+    writer_object_open(&json);
+    writer_put_bool(&json, "ok", true);
+    writer_put_bool(&json, "converged", status.converged);
+    writer_put_bool(&json, "leaving", status.leaving);
+    writer_put_number(&json, "pid", (uint64_t)getpid());
+    writer_put_number(&json, "members", status.members_alive);
+    writer_put_number(&json, "peers", status.peers_visible);
+    writer_put_number(&json, "epoch", status.epoch);
+    writer_put_string(&json, "http_url", daemon->http_options.http_url);
+    writer_put_number(&json, "orphan_grace_s", daemon->config->orphan_grace_ms / 1000);
+    drain_put(&daemon->drain, &json);
+    writer_object_close(&json);
+    writer_end(&json);
+}
+
+static void control_leave(struct daemon *daemon, struct buffer *answer)
+{
+    struct json_writer json;
+
+    writer_begin(&json, answer);
+    writer_object_open(&json);
+    writer_put_bool(&json, "ok", true);
+    writer_put_number(&json, "stranded_messages", drain_stranded(&daemon->drain));
+    writer_object_close(&json);
+    writer_end(&json);
+    daemon_leave(daemon, "aurora leave", 0, HAND_OVER_MS);
+}
+
+/* Makes only this node forget the member. With a key file, an administrator can sign an order that
+ * reaches all nodes (node/daemon/orders.h). In an open cluster anybody could sign one, so each node
+ * has to be told through its own socket. */
+static void control_forget(struct daemon *daemon, const struct control_request *request,
+                           struct buffer *answer)
+{
+    const struct order order = order_to_forget(request->tag, request->epoch, 0);
+    char by[CLAIMS_WHO_SIZE];
+
+    if (!driver_forget(daemon->driver, request->tag, request->epoch))
+        control_refuse(answer, "this node is alive: stop it first");
+    else
+        log_say(LOG_LEVEL_INFO, "member.dismissed", "an administrator has this node forgotten",
+                log_text("id", order.what), log_text("by", grant_user(&request->claims, by)));
+}
+
+static void on_control(void *context, const struct control_request *request, struct buffer *answer)
+{
+    struct daemon *daemon = context;
+    char error[ERROR_MAX_BYTES];
+
+    switch (request->command) {
+    case CONTROL_JOIN:
+        if (!joining_ask(&daemon->joining, request->endpoints, request->endpoint_count))
+            control_refuse(answer, "too many host names are being looked up; try again");
+        break;
+    case CONTROL_LEAVE: control_leave(daemon, answer); break;
+    case CONTROL_DRAIN:
+        if (daemon->drain.phase == DRAIN_NONE)
+            daemon_leave(daemon, "aurora drain", notice_ms(daemon, request),
+                         request->jobs_s * 1000);
+        break;
+    case CONTROL_STATUS: control_status(daemon, answer); break;
+    case CONTROL_TOKEN: control_grant(daemon->secrets.access, &request->claims, answer); break;
+    case CONTROL_FORGET: control_forget(daemon, request, answer); break;
+    case CONTROL_INVITE: daemon_invite(daemon, request, answer); break;
+    case CONTROL_RELOAD:
+        if (!daemon_reload(daemon, error))
+            control_refuse(answer, error);
+        break;
+    case CONTROL_WRONG: break;
+    }
+}
+
+static bool write_ports(const struct daemon *daemon)
+{
+    const struct http_options *http = &daemon->http_options;
+    const struct ports ports = {
+        .name = daemon->config->name,
+        .id = http->api.id,
+        .gossip = http->api.gossip[0],
+        .http = http->http[0],
+        .http_url = http->http_url,
+        .certificate = daemon->config->tls_cert,
+    };
+
+    return ports_write(store_directory(daemon->store), &ports);
+}
+
+/* Creates the control socket and ports.json, unless they exist. Returns false if either failed, and
+ * logs this if `must_say`. */
+static bool open_control(struct daemon *daemon, bool must_say)
+{
+    if (daemon->control == NULL)
+        daemon->control =
+            control_new(daemon->loop, store_directory(daemon->store), on_control, daemon);
+    if (daemon->control == NULL && must_say)
+        log_say(LOG_LEVEL_WARNING, "control.failed",
+                "no control socket: `aurora join` and `aurora leave` will not work until there is "
+                "one; trying again",
+                log_text("error", strerror(errno)));
+    daemon->has_ports = daemon->has_ports || write_ports(daemon);
+    if (!daemon->has_ports && must_say)
+        log_say(LOG_LEVEL_WARNING, "ports.failed", "cannot write ports.json; trying again",
+                log_text("error", strerror(errno)));
+    return daemon->control != NULL && daemon->has_ports;
+}
+
+static void on_control_timer(void *context)
+{
+    struct daemon *daemon = context;
+
+    if (!open_control(daemon, false))
+        loop_timer_start(&daemon->control_timer, STORE_RETRY_MS);
+}
+
+void daemon_open_control(struct daemon *daemon)
+{
+    if (daemon->store == NULL)
+        return;
+    loop_timer_init(&daemon->control_timer, daemon->loop, on_control_timer, daemon);
+    if (!open_control(daemon, true))
+        loop_timer_start(&daemon->control_timer, STORE_RETRY_MS);
+}

@@ -1,0 +1,141 @@
+// SPDX-License-Identifier: Apache-2.0
+/* daemon_core.c - starts the gossip core with the state saved by the previous run, then the DNS and
+ * HTTP threads */
+#include <errno.h>
+#include <string.h>
+
+#include "base/mem.h"
+#include "node/cluster/view/remembered.h"
+#include "node/daemon/daemon_parts.h"
+#include "node/daemon/notify.h"
+#include "node/system/log.h"
+#include "version.h"
+
+static void configure_gossip(struct daemon *daemon, struct gossip_config *out)
+{
+    const struct node_config *config = daemon->config;
+
+    gossip_config_defaults(out);
+    out->cluster = config->cluster;
+    out->name = config->name;
+    out->zone = config->zone;
+    out->http_url = daemon->http_options.http_url;
+    out->release = AURORA_VERSION;
+    memcpy(out->addresses, daemon->http_options.api.gossip, sizeof out->addresses);
+    out->address_count = daemon->http_options.api.gossip_count;
+    out->identity = daemon->identity;
+    out->keyring = daemon->secrets.keyring;
+    key_random(out->seed, sizeof out->seed);
+    out->epoch = daemon->epoch;
+    out->relay = config->relay;
+    out->seed_count = seeds_addresses(&daemon->joining.seeds, out->seeds);
+    out->orphan_grace_ms = config->orphan_grace_ms;
+    out->probe_interval_ms = config->probe_interval_ms;
+    out->suspicion_min_ms = config->suspicion_min_ms;
+    out->forward_timeout_ms = config->forward_timeout_ms;
+    out->old_member_probe_ms = config->rejoin_interval_ms;
+    out->join_alone_ms = config->join_wait_ms;
+}
+
+static bool restore_lease(struct daemon *daemon, struct gossip *gossip, struct gossip_time now,
+                          const struct mirror_entry *entry)
+{
+    uint64_t age_ms = now.wall_ms > entry->wall_ms ? now.wall_ms - entry->wall_ms : 0;
+
+    if (!gossip_restore_lease(gossip, entry->blob, entry->wall_ms))
+        return false;
+    remembered_add(daemon->http_options.remembered, entry->blob, (int64_t)(now.mono_ms - age_ms));
+    return true;
+}
+
+static void restore(struct daemon *daemon, struct gossip *gossip)
+{
+    struct mirror *mirror = store_mirror(daemon->store);
+    struct gossip_time now = driver_now();
+    struct mirror_entry entry;
+    uint64_t leases = 0, members = 0;
+
+    mirror_walk_begin(mirror);
+    while (mirror_walk_next(mirror, &entry, 1) == 1) {
+        if (entry.kind == SNAPSHOT_LEASE)
+            leases += restore_lease(daemon, gossip, now, &entry);
+        else
+            members += gossip_restore_member(gossip, entry.bytes);
+        mirror_entries_release(&entry, 1);
+    }
+    if (leases + members > 0)
+        log_say(LOG_LEVEL_INFO, "restored", "leases and members of the last run are remembered",
+                log_number("leases", leases), log_number("members", members));
+}
+
+/* Starts the DNS thread. The bridge, which carries events from the gossip thread to the other
+ * threads, has one end for each HTTP thread, followed by one for DNS. */
+static bool start_dns(struct daemon *daemon)
+{
+    const struct node_config *config = daemon->config;
+    const struct dns_options options = {
+        .domain = config->dns_domain,
+        .node_name = config->name,
+        .zone = config->zone,
+        .tag = daemon->http_options.api.tag,
+        .ready = &daemon->ready_sign,
+    };
+
+    return daemon->dns == NULL ||
+           dns_server_start(daemon->dns, &options,
+                            bridge_end_of(daemon->bridge, config->http_threads));
+}
+
+/* Starts the DNS thread, then the HTTP threads. HTTP_FIRST_THREAD comes last, because it accepts
+ * connections and hands them to the others. */
+static bool start_http(struct daemon *daemon)
+{
+    if (!start_dns(daemon))
+        return false;
+    for (size_t number = daemon->config->http_threads; number-- > 0;) {
+        struct http_options options = daemon->http_options;
+
+        options.number = number;
+        options.api.bridge = bridge_end_of(daemon->bridge, number);
+        if (number != HTTP_FIRST_THREAD)
+            options.listener_count = 0;
+        daemon->http[daemon->http_count] = http_thread_start(&options);
+        if (daemon->http[daemon->http_count] == NULL)
+            return false;
+        daemon->http_count++;
+    }
+    return true;
+}
+
+/* Starts the HTTP threads, then restores the gossip core's leases. Meanwhile, the threads load the
+ * saved peers into their views. */
+static bool start_http_and_restore(struct daemon *daemon, struct gossip *gossip)
+{
+    struct remembered *remembered = remembered_new(mirror_lease_count(store_mirror(daemon->store)));
+
+    daemon->http_options.remembered = remembered;
+    bool is_started = start_http(daemon);
+    restore(daemon, gossip);
+    remembered_end(remembered);
+    remembered_release(remembered); /* each thread holds its own reference */
+    daemon->http_options.remembered = NULL;
+    if (!store_start(daemon->store))
+        log_say(LOG_LEVEL_ERROR, "store.no_thread", "nothing will be written to --data");
+    return is_started;
+}
+
+bool daemon_start_core(struct daemon *daemon)
+{
+    struct gossip_config config = {0};
+    struct gossip *gossip;
+
+    configure_gossip(daemon, &config);
+    gossip = gossip_new(&config, driver_now());
+    key_wipe(&config, sizeof config);
+    daemon->driver =
+        driver_new(daemon->loop, gossip, daemon->epoch, daemon->udp, daemon->bridge, daemon->store);
+    if (!(daemon->store != NULL ? start_http_and_restore(daemon, gossip) : start_http(daemon)))
+        return notify_failed("http.no_thread", "the system refused a thread", strerror(errno));
+    driver_start(daemon->driver);
+    return true;
+}

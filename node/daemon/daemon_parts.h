@@ -1,0 +1,79 @@
+// SPDX-License-Identifier: Apache-2.0
+/* daemon_parts.h - the parts of a node, shared by the daemon*.c files */
+#pragma once
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "gossip/core/config.h"
+#include "node/adapters/dns/dns_server.h"
+#include "node/adapters/stun/stun_server.h"
+#include "node/cluster/bridge/bridge.h"
+#include "node/cluster/driver.h"
+#include "node/cluster/joining.h"
+#include "node/cluster/nearby.h"
+#include "node/cluster/udp.h"
+#include "node/daemon/control.h"
+#include "node/daemon/drain.h"
+#include "node/daemon/http_thread.h"
+#include "node/daemon/orders.h"
+#include "node/daemon/readiness.h"
+#include "node/daemon/secrets.h"
+#include "node/daemon/stun_peers.h"
+#include "node/storage/store.h"
+
+struct daemon {
+    const struct node_config *config;
+    int argc;
+    char **argv;
+    struct loop *loop;
+    struct store *store;
+    struct key_pair identity;
+    uint64_t epoch;
+    struct secrets secrets;
+    struct orders orders;
+    struct udp *udp;
+    struct stun_server *stun;
+    struct addr stun_addrs[NODE_ADDRESSES_MAX];
+    struct stun_peers stun_peers;
+    struct dns_server *dns;
+    struct addr dns_addrs[NODE_ADDRESSES_MAX];
+    struct http_options http_options;
+    struct http_team *team;
+    /* HTTP threads in the order they were started, so thread 0 comes last. */
+    struct http_thread *http[HTTP_THREADS_MAX];
+    size_t http_count;
+    struct bridge *bridge;
+    struct joining joining;
+    struct nearby *nearby; /* NULL if the node does not look for others on the local network */
+    struct ready_sign ready_sign;
+    struct readiness readiness;
+    struct drain drain;
+    struct driver *driver;
+    struct control *control;
+    bool has_ports;                  /* ports.json has been written */
+    struct loop_timer control_timer; /* retries creating the control socket and ports.json */
+    struct loop_signal signals[3];
+    bool is_leaving;
+};
+
+/* In daemon_core.c: starts the gossip core with the state saved by the previous run, then the DNS
+ * and HTTP threads. */
+bool daemon_start_core(struct daemon *);
+
+/* In daemon_reload.c: rereads all options that may change while the node runs. On failure, returns
+ * false, sets `error` and changes nothing. */
+bool daemon_reload(struct daemon *, char error[ERROR_MAX_BYTES]);
+
+/* In daemon_invite.c: creates an invitation for one new node. The answer contains its secret and
+ * the URLs where the new node can use it. */
+void daemon_invite(struct daemon *, const struct control_request *, struct buffer *answer);
+
+/* In daemon_control.c: opens the socket for commands such as `aurora join`, and writes the node's
+ * addresses to ports.json. Retries until both succeed. */
+void daemon_open_control(struct daemon *);
+/* Drains the node: sends its clients to other nodes, tells the cluster, then stops. Load balancers
+ * first get `notice_ms` to notice, and running jobs another `jobs_ms` to finish. If the node is
+ * already sending its clients away, it stops immediately. */
+void daemon_leave(struct daemon *, const char *why, uint64_t notice_ms, uint64_t jobs_ms);

@@ -1,0 +1,50 @@
+// SPDX-License-Identifier: Apache-2.0
+/* daemon_reload.c - rereads the options that may change while the node runs, on SIGHUP */
+#include <stdio.h>
+
+#include "node/daemon/daemon_parts.h"
+#include "node/daemon/notify.h"
+#include "node/system/log.h"
+
+static void say_restart_needed(const struct node_config *was, const struct node_config *now)
+{
+    char names[ERROR_MAX_BYTES];
+
+    if (*config_changed(was, now, names) != '\0')
+        log_say(LOG_LEVEL_WARNING, "reload.restart_needed",
+                "these options have changed, and will be taken at the next start",
+                log_text("options", names));
+}
+
+static bool reload(struct daemon *daemon, char error[ERROR_MAX_BYTES])
+{
+    struct node_config config;
+
+    if (config_parse(&config, daemon->argc, daemon->argv, error) != CONFIG_RUN)
+        return notify_failed("reload.failed", "everything stays as it was", error);
+    if (!secrets_load(&daemon->secrets, daemon->config->cluster, &config, error))
+        return notify_failed("reload.failed", "everything stays as it was", error);
+    driver_set_keyring(daemon->driver, &daemon->secrets.keyring);
+    log_configure(config.log_level, config.log_format);
+    joining_set_seeds(&daemon->joining, config.seeds, config.seed_count);
+    log_say(LOG_LEVEL_INFO, "reloaded", "log level, seeds, keys and secrets were read again",
+            log_text("log_level", log_level_name(config.log_level)),
+            log_number("seeds", config.seed_count),
+            log_number("keys", daemon->secrets.keyring.count));
+    say_restart_needed(daemon->config, &config);
+    return true;
+}
+
+bool daemon_reload(struct daemon *daemon, char error[ERROR_MAX_BYTES])
+{
+    char status[ERROR_MAX_BYTES + 64];
+
+    notify_reloading("Reading the configuration, keys and certificate again");
+    if (reload(daemon, error)) {
+        readiness_say(&daemon->readiness);
+        return true;
+    }
+    snprintf(status, sizeof status, "Not reloaded, everything stays as it was: %s", error);
+    notify_ready(status);
+    return false;
+}

@@ -1,9 +1,0 @@
-// SPDX-License-Identifier: Apache-2.0
-/* routes.h - handlers of the group routes; their paths are in node/app/routes.h */
-#pragma once
-
-struct api;
-struct api_call;
-
-void api_v1_listen(struct api *, const struct api_call *);
-void api_v1_publish(struct api *, const struct api_call *);

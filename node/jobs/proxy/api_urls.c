@@ -1,0 +1,232 @@
+// SPDX-License-Identifier: Apache-2.0
+/* api_urls.c - /at/{archetype}/{path} and /to/{id}/{path}: forwards any HTTP request to a worker
+ *
+ * The request becomes a job, and the worker's answer is returned unchanged. A worker is either
+ * `aurora serve --http`, which forwards the request to a local HTTP server, or a program that runs
+ * jobs. */
+#include <stdio.h>
+
+#include "jobs/limits.h"
+#include "node/http/handshake.h"
+#include "node/http/http_query.h"
+#include "node/jobs/job_content.h"
+#include "node/jobs/job_request.h"
+#include "node/jobs/proxy/a2a.h"
+#include "node/jobs/proxy/model_list.h"
+#include "node/jobs/proxy/models.h"
+#include "node/jobs/proxy/routes.h"
+#include "node/jobs/proxy/url_answer.h"
+#include "node/jobs/proxy/url_headers.h"
+#include "node/jobs/proxy/url_redirect.h"
+#include "node/registry/api/api_answer.h"
+
+static const struct job_reply_functions reply_functions = {
+    .answer = url_answer, .part = url_answer_part, .has_read = http_answer_is_read};
+
+/* Returns true if the request can safely be repeated (RFC 9110, section 9.2.2). If its worker dies,
+ * it is then sent to another one. */
+static bool is_idempotent(const struct http_request *request)
+{
+    struct span method = span_of_text(request->method_name);
+
+    return request->method == METHOD_GET || request->method == METHOD_HEAD ||
+           request->method == METHOD_DELETE || request->method == METHOD_OPTIONS ||
+           span_equal(method, span_of_text("PUT"));
+}
+
+/* Chooses an encoding that preserves every byte of the body. Sending a JSON body as JSON could lose
+ * surrounding spaces, and the quotes of a plain string. */
+static enum job_body url_body_kind(struct span body)
+{
+    char first = body.len > 0 ? (char)body.data[0] : '\0';
+    char last = body.len > 0 ? (char)body.data[body.len - 1] : '\0';
+
+    return body.len == 0 || (first == '{' && last == '}') || (first == '[' && last == ']')
+               ? BODY_ANY
+               : BODY_BYTES;
+}
+
+/* Writes the path and query for the worker's HTTP server into `out`, and returns them. */
+static struct span url_target(struct buffer *out, const struct api_call *call)
+{
+    if (call->path.len == 0)
+        buffer_add_text(out, "/");
+    buffer_add_span(out, call->path);
+    if (call->request->query.len > 0)
+        buffer_add_text(out, "?");
+    buffer_add_span(out, call->request->query);
+    return buffer_span(out);
+}
+
+/* Returns the start of the request's path, which selects the worker, such as "/at/gpu". */
+static struct span prefix_of(const struct api_call *call)
+{
+    struct span path = call->request->path;
+
+    return span_of(path.data, path.len - call->path.len);
+}
+
+/* Keeps a long body in memory, so that it can be sent in pieces. If there is not enough memory, or
+ * if an old node in the cluster could forward only the first piece, answers with an error and
+ * returns false. */
+static bool url_keep_body(struct api *api, struct http_exchange *exchange)
+{
+    char text[160];
+
+    for (size_t i = 0; i < api->view.member_count; i++) {
+        const struct view_member *member = api->view.members[i];
+        if (member->state >= MEMBER_DEAD || view_member_reads(member, JOB_CONTENT_VERSION))
+            continue;
+        snprintf(text, sizeof text, "the request is over 1 MiB, for which node %.*s is too old",
+                 (int)member->alive.name.len, (const char *)member->alive.name.data);
+        api_error(api, exchange, 413, text);
+        return false;
+    }
+    if (http_exchange_keep_body(exchange))
+        return true;
+    api_error(api, exchange, 503, HTTP_MESSAGES_BUSY);
+    return false;
+}
+
+static bool wants_websocket(const struct api_call *call)
+{
+    return handshake_check(call->request, call->exchange->is_http10).status == 0;
+}
+
+/* Remembers what url_answer needs to check a redirect. `headers` are those for the worker, which
+ * say how the client sees this node if there is a proxy. */
+static void url_note_scope(const struct api *api, const struct api_call *call, struct span headers)
+{
+    const struct span *sent = call->request->headers;
+    struct url_scope scope = {
+        .host = sent[HEADER_HOST],
+        .has_token = call->caller.claims != NULL &&
+                     (sent[HEADER_API_KEY].len > 0 || sent[HEADER_AUTHORIZATION].len > 0)};
+    struct span name, value;
+
+    while (job_header_next(&headers, &name, &value))
+        if (span_equal(name, span_of_text("x-forwarded-host")))
+            scope.public_host = value;
+        else if (span_equal(name, span_of_text("x-forwarded-prefix")))
+            scope.prefix = value;
+        else if (span_equal(name, span_of_text("x-forwarded-proto")))
+            scope.is_https = span_equal(value, span_of_text("https"));
+    /* A proxy may name the prefix of the whole node, below which are all of its routes. */
+    struct span own = span_of_text(api->options.http_url);
+    if (own.len >= scope.prefix.len &&
+        span_equal(span_of(own.data + own.len - scope.prefix.len, scope.prefix.len), scope.prefix))
+        scope.prefix = prefix_of(call);
+    for (size_t i = 0; i < call->path.len; i++)
+        scope.depth += call->path.data[i] == '/';
+    call->exchange->note = url_scope_copy(&scope);
+}
+
+static void url_pass_on(struct api *api, const struct api_call *call, struct span query,
+                        bool repeats)
+{
+    const struct http_request *request = call->request;
+    char headers_room[2 * HTTP_HEAD_MAX_BYTES], target_room[HTTP_HEAD_MAX_BYTES + 2];
+    struct buffer headers, target;
+    struct job_content content = {.method = span_of_text(request->method_name),
+                                  .type = request->headers[HEADER_CONTENT_TYPE],
+                                  .kind = url_body_kind(request->body),
+                                  .body = request->body};
+    /* Use the longest possible timeout, because a model may think for an hour. The client can give
+     * up earlier. */
+    const struct job_request_terms ask = {.query = query,
+                                          .content = &content,
+                                          .whole = request->body,
+                                          .patience_ms = JOB_PATIENCE_MAX_MS,
+                                          .is_open = true,
+                                          .repeats = repeats,
+                                          .is_pipe = wants_websocket(call)};
+
+    call->exchange->may_switch = ask.is_pipe;
+    if (request->body.len > HTTP_MESSAGE_MAX_BYTES) {
+        if (!url_keep_body(api, call->exchange))
+            return;
+        content.length = (uint32_t)request->body.len;
+        content.body.len = JOB_PIECE_BYTES;
+        content.kind = BODY_BYTES;
+    }
+    buffer_init_in(&headers, headers_room, sizeof headers_room);
+    buffer_init_in(&target, target_room, sizeof target_room);
+    content.path = url_target(&target, call);
+    if (url_request_headers(&headers, request, api->options.http_url, prefix_of(call))) {
+        content.headers = buffer_span(&headers);
+        url_note_scope(api, call, content.headers);
+        if (query.data[0] != '=' && model_list_is_asked(api, call))
+            model_list_begin(api, call, query, &content);
+        else
+            job_request_begin(api, call->exchange, &call->caller, &ask, &reply_functions);
+    } else {
+        api_error(api, call->exchange, 431, "the request has more than 100 headers");
+    }
+}
+
+/* Returns true if the request can be sent to a worker now. Otherwise the request has been answered
+ * with an error, or moved to the thread that handles jobs. */
+static bool url_is_ready(struct api *api, const struct api_call *call)
+{
+    /* If the agent's URL was entered as /to/kai, without a trailing slash, A2A clients look for its
+     * agent card at /to/.well-known/. Explain the mistake. */
+    if (span_equal(call->id, span_of_text(".well-known"))) {
+        api_error(api, call->exchange, 404,
+                  "the agent's URL must end with a slash, such as /to/kai/");
+        return false;
+    }
+    return api_is_ready(api, call->exchange) && api_may_stream(api, call->exchange) &&
+           caller_rate_ok(api, call->exchange, &call->caller, RATE_MESSAGES);
+}
+
+/* Sends each request to a machine that has the requested model, so that machines with different
+ * models look like a single server. */
+void api_at(struct api *api, const struct api_call *call)
+{
+    char room[MODEL_ROOM_BYTES], query_room[JOB_QUERY_MAX_BYTES];
+    struct api_call chosen = *call;
+    struct buffer query;
+
+    if (!url_is_ready(api, call))
+        return;
+    const struct model_choice choice = model_choose(api, call->id, call->request->body, room);
+    chosen.id = choice.kind;
+    buffer_init_in(&query, query_room, sizeof query_room);
+    buffer_add_text(&query, "archetype=");
+    percent_encode(&query, choice.kind);
+    if (choice.model.len > 0) {
+        buffer_add_text(&query, "&archetype=");
+        percent_encode(&query, choice.model);
+    }
+    if (call->request->method != METHOD_POST)
+        /* Select only workers with an HTTP server, because the others accept nothing but POST (see
+         * api_to). */
+        buffer_add_text(&query, "&meta.http=true");
+    /* Running a model has no side effects, so even a POST can be repeated. */
+    url_pass_on(api, &chosen, buffer_span(&query),
+                choice.model.len > 0 || is_idempotent(call->request));
+}
+
+/* If the peer has no HTTP server, accepts only POST. Browsers preload and repeat GET requests, and
+ * each one would run the peer's command. */
+void api_to(struct api *api, const struct api_call *call)
+{
+    const struct view_peer *peer = view_peer_find(&api->view, call->id);
+    char query_room[JOB_QUERY_MAX_BYTES];
+    struct buffer query;
+
+    if (!url_is_ready(api, call))
+        return;
+    if (a2a_begin(api, call))
+        return;
+    if (call->request->method != METHOD_POST && peer != NULL && !a2a_peer_has_server(peer)) {
+        api_error_about(api, call->exchange,
+                        (struct api_answer){.status = 405, .headers = "Allow: POST\r\n"},
+                        "this peer does jobs, and has no server", call->id);
+        return;
+    }
+    buffer_init_in(&query, query_room, sizeof query_room);
+    buffer_add_text(&query, "=");
+    buffer_add_span(&query, call->id);
+    url_pass_on(api, call, buffer_span(&query), is_idempotent(call->request));
+}

@@ -1,0 +1,237 @@
+// SPDX-License-Identifier: Apache-2.0
+/* url_headers.c - filters the headers between a client and the HTTP server behind a worker */
+#include "node/jobs/proxy/url_headers.h"
+
+#include <string.h>
+#include <strings.h>
+
+#include "node/http/http_list.h"
+#include "node/http/http_query.h"
+#include "node/registry/api/caller.h"
+
+/* Returns true if the list contains this name. An entry such as "Proxy-*" matches every name that
+ * begins with "Proxy-". */
+static bool list_has_name(const char *const *list, size_t count, struct span name)
+{
+    for (size_t i = 0; i < count; i++) {
+        /* Fast path: most names already differ in the first letter, ignoring case. */
+        if (name.len == 0 || ((name.data[0] ^ (uint8_t)list[i][0]) & ~0x20) != 0)
+            continue;
+        size_t len = strlen(list[i]);
+        bool is_prefix = list[i][len - 1] == '*';
+
+        len -= is_prefix;
+        if ((is_prefix ? name.len >= len : name.len == len) &&
+            strncasecmp((const char *)name.data, list[i], len) == 0)
+            return true;
+    }
+    return false;
+}
+#define HAS_NAME(list, name) list_has_name(list, sizeof(list) / sizeof(list)[0], name)
+
+/* Returns true for headers that concern only one connection (RFC 9110, section 7.6.1), and for
+ * Content-Length, since the next hop sets its own. */
+static bool is_about_connection(struct span name)
+{
+    static const char *const names[] = {"Connection", "Keep-Alive",        "Proxy-*", "TE",
+                                        "Trailer",    "Transfer-Encoding", "Upgrade", "Expect",
+                                        "HTTP2-*",    "Content-Length"};
+
+    return HAS_NAME(names, name);
+}
+
+/* --- Requests --- */
+
+/* Headers to forward that the parser stores in fields of their own. Content-Type is not among them
+ * because jobs have a field for it. Host, Authorization, X-Api-Key and Cookie are not, because they
+ * are meant for this node. */
+static const struct {
+    enum http_header header;
+    const char *name;
+} known[] = {
+    {HEADER_CONTENT_ENCODING, "content-encoding"},
+    {HEADER_ACCEPT, "accept"},
+    {HEADER_ACCEPT_ENCODING, "accept-encoding"},
+    {HEADER_IF_NONE_MATCH, "if-none-match"},
+    {HEADER_LAST_EVENT_ID, "last-event-id"},
+    {HEADER_IDEMPOTENCY_KEY, "idempotency-key"},
+    {HEADER_ORIGIN, "origin"},
+    {HEADER_FETCH_SITE, "sec-fetch-site"},
+    {HEADER_PURPOSE, "sec-purpose"},
+    {HEADER_USER_AGENT, "user-agent"},
+    {HEADER_FORWARDED_FOR, "x-forwarded-for"},
+    {HEADER_FORWARDED, "forwarded"},
+    {HEADER_REAL_IP, "x-real-ip"},
+    {HEADER_VIA, "via"},
+    {HEADER_WEBSOCKET_KEY, "sec-websocket-key"},
+    {HEADER_WEBSOCKET_VERSION, "sec-websocket-version"},
+    {HEADER_UPGRADE, "upgrade"}, /* set only if the client wants to switch protocols */
+};
+
+struct url_header {
+    struct span name, value;
+};
+
+struct url_headers {
+    size_t count;
+    struct url_header all[URL_HEADERS_MAX];
+};
+
+static bool headers_add(struct url_headers *list, struct span name, struct span value)
+{
+    if (list->count == URL_HEADERS_MAX)
+        return false;
+    list->all[list->count++] = (struct url_header){name, value};
+    return true;
+}
+
+static bool headers_have(const struct url_headers *list, struct span name)
+{
+    for (size_t i = 0; i < list->count; i++)
+        if (list->all[i].name.len == name.len &&
+            strncasecmp((const char *)list->all[i].name.data, (const char *)name.data, name.len) ==
+                0)
+            return true;
+    return false;
+}
+
+/* Adds the headers in `lines`, except for private ones. A line feed precedes each header. */
+static bool headers_add_lines(struct url_headers *list, struct span lines, struct span connection)
+{
+    static const char *const secret[] = {"Cookie", "Cookie2"};
+    char word[HTTP_FIELD_MAX_BYTES + 1];
+
+    (void)take_until(&lines, '\n');
+    while (lines.len > 0) {
+        struct span value = take_until(&lines, '\n'), name = take_until(&value, ':');
+        size_t len = name.len < HTTP_FIELD_MAX_BYTES ? name.len : HTTP_FIELD_MAX_BYTES;
+        memcpy(word, name.data, len);
+        word[len] = '\0';
+        if (!is_about_connection(name) && !HAS_NAME(secret, name) &&
+            !http_list_has(connection, word) && !headers_add(list, name, value))
+            return false;
+    }
+    return true;
+}
+
+static bool headers_add_forwarded(struct url_headers *list, const struct http_request *request,
+                                  const char *own_url, struct span prefix)
+{
+    bool is_https = strncasecmp(own_url, "https:", 6) == 0;
+    const struct url_header added[] = {
+        {span_of_text("x-forwarded-host"), request->headers[HEADER_HOST]},
+        {span_of_text("x-forwarded-proto"), span_of_text(is_https ? "https" : "http")},
+        {span_of_text("x-forwarded-prefix"), prefix},
+    };
+
+    for (size_t i = 0; i < sizeof added / sizeof added[0]; i++)
+        if (!headers_have(list, added[i].name) && !headers_add(list, added[i].name, added[i].value))
+            return false;
+    return true;
+}
+
+/* Writes a header, combined with all later headers that have the same name. */
+static void write_header(struct buffer *lines, struct url_headers *list, size_t at)
+{
+    const struct span name = list->all[at].name;
+
+    buffer_add_lower(lines, name);
+    buffer_add_text(lines, ":");
+    buffer_add_span(lines, list->all[at].value);
+    for (size_t i = at + 1; i < list->count; i++) {
+        struct url_header *other = &list->all[i];
+        if (other->name.len != name.len ||
+            strncasecmp((const char *)other->name.data, (const char *)name.data, name.len) != 0)
+            continue;
+        buffer_add_text(lines, ", ");
+        buffer_add_span(lines, other->value);
+        other->name.len = 0; /* already written as part of the combined header, so skip it later */
+    }
+    buffer_add_text(lines, "\n");
+}
+
+static bool text_has(struct span text, struct span part)
+{
+    return part.len > 0 && text.len >= part.len &&
+           memmem(text.data, text.len, part.data, part.len) != NULL;
+}
+
+/* Returns true if a header would show the worker an access token: in a URL, as Referer and a
+ * proxy's X-Original-URI do, or as a copy, since some clients send their key in several headers. */
+static bool value_has_token(struct span value, struct span token)
+{
+    return text_has(value, span_of_text("access_token=")) || text_has(value, token);
+}
+
+static struct span request_token(const struct http_request *request)
+{
+    struct span token = request->headers[HEADER_API_KEY].len > 0 ? request->headers[HEADER_API_KEY]
+                                                                 : caller_bearer(request);
+
+    return token.len > 0 && jws_is_one((const char *)token.data, token.len) ? token
+                                                                            : span_of("", 0);
+}
+
+bool url_request_headers(struct buffer *lines, const struct http_request *request,
+                         const char *own_url, struct span prefix)
+{
+    struct span connection = request->headers[HEADER_CONNECTION];
+    struct url_headers list;
+
+    list.count = 0; /* leaves the large array uninitialised, to save time */
+
+    for (size_t i = 0; i < sizeof known / sizeof known[0]; i++)
+        if (request->headers[known[i].header].len > 0)
+            (void)headers_add(&list, span_of_text(known[i].name),
+                              request->headers[known[i].header]);
+    if (!headers_add_lines(&list, request->headers[HEADER_AGENTS], connection) ||
+        !headers_add_lines(&list, request->headers[HEADER_REST], connection) ||
+        !headers_add_forwarded(&list, request, own_url, prefix))
+        return false;
+    struct span token = request_token(request);
+    for (size_t i = 0; i < list.count; i++)
+        if (value_has_token(list.all[i].value, token))
+            list.all[i].name.len = 0;
+    for (size_t i = 0; i < list.count; i++)
+        if (list.all[i].name.len > 0)
+            write_header(lines, &list, i);
+    return true;
+}
+
+/* --- Answers --- */
+
+/* Blocks headers that would affect this node's own site in the browser: they could set cookies, ask
+ * for a password on behalf of the node, or make browsers send reports to third parties. */
+bool url_answer_header_passes(struct span name)
+{
+    static const char *const bind_browser[] = {
+        "Set-*",
+        "Access-Control-*",
+        "Strict-Transport-Security",
+        "Public-Key-Pins*",
+        "Expect-CT",
+        "Alt-Svc",
+        "Clear-Site-Data",
+        "Service-Worker-Allowed",
+        "Origin-Agent-Cluster",
+        "Accept-CH*",
+        "Critical-CH",
+        "Sec-Session-*",
+        "NEL",
+        "Report-To",
+        "Reporting-Endpoints",
+        "Use-As-Dictionary",
+        "WWW-Authenticate",
+        "Refresh",
+    };
+    /* Redirects that a proxy in front of the node would follow, with the client's headers. */
+    static const char *const bind_proxy[] = {"X-Accel-Redirect", "X-Sendfile*", "X-Reproxy-*",
+                                             "X-Lighttpd-*"};
+    /* Headers that the node sets itself. */
+    static const char *const own[] = {"Date",       "Content-Type",
+                                      "Aurora-*",   "Cross-Origin-Resource-Policy",
+                                      "X-Aurora-*", "X-Content-Type-Options"};
+
+    return !is_about_connection(name) && !HAS_NAME(bind_browser, name) &&
+           !HAS_NAME(bind_proxy, name) && !HAS_NAME(own, name);
+}

@@ -1,0 +1,24 @@
+// SPDX-License-Identifier: Apache-2.0
+/* url_headers.h - filters the headers between a client and the HTTP server behind a worker
+ *
+ * All headers are forwarded except these: headers about the connection, the client's credentials
+ * for this node, and response headers that would affect this node's own site. */
+#pragma once
+
+#include <stdbool.h>
+
+#include "base/buffer.h"
+#include "base/span.h"
+#include "node/http/http_request.h"
+
+/* Maximum number of headers in a request. */
+#define URL_HEADERS_MAX 100
+
+/* Writes the request's headers as lines for job_header_next, combining headers with the same name.
+ * Unless a proxy has already set them, adds X-Forwarded-Host, -Proto and -Prefix, which the server
+ * needs to generate correct links to itself. Returns false if there are too many headers. */
+bool url_request_headers(struct buffer *lines, const struct http_request *, const char *own_url,
+                         struct span prefix);
+
+/* Returns true if this header from a worker's answer may be forwarded to the client. */
+bool url_answer_header_passes(struct span name);

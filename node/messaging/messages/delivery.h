@@ -1,0 +1,89 @@
+// SPDX-License-Identifier: Apache-2.0
+/* delivery.h - internal functions that the files of this folder share */
+#pragma once
+
+#include "node/messaging/messages/messages.h"
+
+/* Flags in the request numbers of commands that this module sends to the gossip core. The remaining
+ * bits are the receiver's number. Requests from clients have smaller numbers, so their replies
+ * cannot be mistaken for replies to this module. */
+#define REPLY_TO_LETTER       (UINT64_C(1) << (BRIDGE_REQUEST_BITS - 1))
+#define REPLY_TO_REGISTRATION (UINT64_C(1) << (BRIDGE_REQUEST_BITS - 2))
+
+#define MESSAGE_KEY_REFUSAL "Idempotency-Key: must have 1 to 128 bytes"
+
+#define NOBODY "anonymous" /* sender's name for anonymous messages */
+
+static inline uint64_t messages_wall_ms(const struct api *api)
+{
+    return api->http.wall_us / 1000;
+}
+
+static inline void messages_follow_clock(struct api *api)
+{
+    message_clock_follow(&api->messages->clock, &api->messages->store, api->options.tag,
+                         messages_wall_ms(api), api->http.now_ms);
+}
+
+/* Makes sure that messages_on_time runs by this time on the monotonic clock. */
+static inline void messages_due(struct api *api, uint64_t at_ms)
+{
+    if (at_ms < api->messages->due_ms)
+        api->messages->due_ms = at_ms;
+}
+
+/* --- messages.c --- */
+
+/* Takes the next step for the receiver's messages: shows them in its mailbox, sends them to its
+ * home node, or lets them wait. Call this after anything about the receiver has changed. */
+void receiver_continue(struct api *, struct receiver *);
+
+/* --- message_life.c --- */
+
+/* Returns true if the peer is or was registered. Only messages to such peers are stored. */
+bool receiver_is_known(const struct api *, const struct receiver *);
+/* Answers the message's senders, if its state is settled and would survive a crash. */
+void message_tell_senders(struct api *, struct message *);
+/* Raises the state of a queued message to MESSAGE_WAITING or MESSAGE_DELIVERED. */
+void message_advance(struct api *, struct message *, enum message_state);
+/* Finishes a message, and reports this to the other nodes that have it, except to `source`. Does
+ * nothing if the message already has an outcome. */
+void message_conclude(struct api *, struct message *, enum message_outcome, uint64_t source);
+/* Answers the senders with an error, and removes the message. */
+void message_refuse(struct api *, struct message *, const struct gossip_reply *);
+/* Refuses the new messages that the disk has not taken. */
+void messages_refuse_unsaved(struct api *);
+/* Deletes the message when this access token is revoked, or at once if it has been. */
+void message_tie(struct api *, struct message *, struct span token_id);
+/* Remembers the sender if it is not registered, so that replies to it are stored until it is
+ * back. */
+void message_note_sender(struct api *, const struct letter *);
+
+/* --- transfer.c --- */
+
+/* Updates receiver->home from the view. */
+void transfer_follow(struct api *, struct receiver *);
+void transfer_continue(struct api *, struct receiver *);
+void transfer_on_reply(struct api *, struct receiver *, const struct gossip_reply *);
+
+/* --- intake.c --- */
+
+/* Accepts the letters whose messages have reached the disk. Gives up on the others if they have
+ * waited too long, or if `must_end` is true. */
+void intakes_turn(struct api *, bool must_end);
+
+/* --- mailbox.c --- */
+
+/* Returns true if the receiver is registered on this node, and has a mailbox here. */
+bool mailbox_is_listed(const struct receiver *);
+/* Wakes the mailbox's readers if it has messages for them. */
+void mailbox_continue(struct api *, struct receiver *);
+void mailbox_on_registered(struct api *, struct receiver *, const struct gossip_reply *);
+void mailbox_on_time(struct api *, struct receiver *);
+/* Call this when a peer's record has changed. Closes its mailbox if the peer has gone, has moved to
+ * another node, or has registered here itself, because it then has a connection. `record` is NULL
+ * if the peer has gone. */
+void mailbox_on_update(struct api *, struct receiver *, const struct record *);
+void mailbox_close(struct api *, struct receiver *);
+/* Answers all requests that are waiting for messages to this receiver. */
+void mailbox_answer_all(struct api *, struct receiver *);

@@ -1,0 +1,260 @@
+// SPDX-License-Identifier: Apache-2.0
+/* inquiry.c - asks other nodes what became of the messages to a receiver, and reports it to them */
+#include "node/messaging/messages/inquiry.h"
+
+#include "base/mem.h"
+#include "node/messaging/messages/delivery.h"
+#include "node/registry/api/api_command.h"
+
+struct asked {
+    uint64_t node;
+    bool has_reported;
+    bool sends, has_sent; /* it has announced messages, and its last batch has arrived */
+};
+
+struct inquiry {
+    uint64_t number;
+    uint64_t until_ms;
+    bool opens;
+    bool has_asked_old; /* nodes of version 5 only report good news, so wait until until_ms */
+    size_t count;
+    struct asked asked[];
+};
+
+void inquiry_send(struct api *api, uint64_t node, struct span text)
+{
+    (void)api_tell_core(api, &(struct gossip_command){.kind = GOSSIP_TELL_HOST,
+                                                      .note = {.node = node, .text = text}});
+}
+
+void inquiry_send_old(struct api *api, uint64_t node, uint8_t kind, struct span id)
+{
+    uint8_t text[1 + TOKEN_TEXT_BYTES] = {kind};
+
+    memcpy(text + 1, id.data, id.len);
+    inquiry_send(api, node, span_of(text, 1 + id.len));
+}
+
+/* --- Reporting --- */
+
+enum message_outcome message_outcome_of(const struct message *message)
+{
+    return !message_is_over(message)           ? MESSAGE_OUTCOME_NONE
+           : message->state == MESSAGE_READ    ? MESSAGE_OUTCOME_READ
+           : message->state == MESSAGE_DELETED ? MESSAGE_OUTCOME_DELETED
+                                               : MESSAGE_OUTCOME_HEARD;
+}
+
+static void report_send(struct api *api, struct report *report)
+{
+    if (report->node == 0)
+        return;
+    inquiry_send(api, report->node, buffer_span(&report->text));
+    buffer_free(&report->text);
+    report->node = 0;
+}
+
+void reports_send(struct api *api)
+{
+    for (size_t i = 0; i < REPORTS_OPEN_MAX; i++)
+        report_send(api, &api->messages->reports[i]);
+}
+
+static struct report *report_for(struct api *api, uint64_t node, struct span receiver)
+{
+    struct report *reports = api->messages->reports, *report = reports;
+    struct message_note note;
+
+    for (; report < reports + REPORTS_OPEN_MAX && report->node != 0; report++)
+        if (report->node == node && message_note_read(buffer_span(&report->text), &note) &&
+            span_equal(note.receiver, receiver))
+            return report;
+    if (report == reports + REPORTS_OPEN_MAX) {
+        reports_send(api);
+        report = reports;
+    }
+    report->node = node;
+    buffer_init(&report->text, SIZE_MAX);
+    message_note_begin(&report->text,
+                       &(struct message_note){.kind = NOTE_REPORT, .receiver = receiver});
+    return report;
+}
+
+void report_add(struct api *api, uint64_t node, const struct message *message)
+{
+    const struct view_member *member = view_member_find(&api->view, node);
+    enum message_outcome outcome = message_outcome_of(message);
+    struct span id = span_of_text(message->id);
+
+    /* A member that is down asks when it is back. */
+    if (member == NULL || node == api->options.tag || member->state >= MEMBER_DEAD)
+        return;
+    if (view_member_reads(member, MESSAGE_BATCH_VERSION))
+        message_note_add(&report_for(api, node, letter_to(message->letter))->text, outcome, id);
+    else if (outcome == MESSAGE_OUTCOME_READ && view_member_reads(member, MESSAGE_HEAD_VERSION))
+        inquiry_send_old(api, node, NOTE_IS_READ, id);
+}
+
+/* --- Asking --- */
+
+void inquiry_ask_old(struct api *api, uint64_t node, const struct message *message)
+{
+    inquiry_send_old(api, node, NOTE_WAS_READ, span_of_text(message->id));
+}
+
+static bool ask_old(struct api *api, uint64_t node, const struct receiver *receiver)
+{
+    const struct message *message;
+    size_t count = 0;
+
+    TAILQ_FOREACH(message, &receiver->messages, next)
+    if (message->was_passed && count++ < INQUIRY_OLD_IDS_MAX)
+        inquiry_ask_old(api, node, message);
+    return count > 0;
+}
+
+/* In a large cluster, asks only the nodes that most likely know. */
+static bool is_worth_asking(const struct api *api, const struct receiver *receiver, uint64_t node)
+{
+    const struct message *first = TAILQ_FIRST(&receiver->messages);
+
+    return api->view.member_count <= INQUIRY_MEMBERS_MAX || node == receiver->home ||
+           node == receiver->last_home || (first != NULL && node == first->origin);
+}
+
+/* Asks the node `only`, or all if it is 0. `inquiry` is NULL if nothing waits for the reports. */
+static void ask_members(struct api *api, const struct receiver *receiver, uint64_t only,
+                        struct inquiry *inquiry)
+{
+    const struct message *message;
+    struct buffer text;
+
+    buffer_init(&text, SIZE_MAX);
+    message_note_begin(&text, &(struct message_note){
+                                  .kind = NOTE_INQUIRY,
+                                  .flags = inquiry != NULL && inquiry->opens ? INQUIRY_OPENS : 0,
+                                  .number = inquiry != NULL ? inquiry->number : 0,
+                                  .receiver = receiver_name(receiver)});
+    TAILQ_FOREACH(message, &receiver->messages, next)
+    if (only != 0 ? message->is_at_home : message->was_passed)
+        message_note_add(&text, MESSAGE_OUTCOME_NONE, span_of_text(message->id));
+    for (size_t i = 0; i < api->view.member_count; i++) {
+        const struct view_member *member = api->view.members[i];
+
+        if (member->is_self || member->state != MEMBER_ALIVE ||
+            !view_member_reads(member, MESSAGE_HEAD_VERSION) ||
+            !(only != 0 ? member->tag == only : is_worth_asking(api, receiver, member->tag)))
+            continue;
+        if (view_member_reads(member, MESSAGE_BATCH_VERSION)) {
+            inquiry_send(api, member->tag, buffer_span(&text));
+            if (inquiry != NULL)
+                inquiry->asked[inquiry->count++].node = member->tag;
+        } else if (ask_old(api, member->tag, receiver) && inquiry != NULL) {
+            inquiry->has_asked_old = true;
+        }
+    }
+    buffer_free(&text);
+}
+
+void inquiry_end(struct receiver *receiver)
+{
+    mem_free(receiver->inquiry);
+    receiver->inquiry = NULL;
+}
+
+static void inquiry_extend(struct api *api, struct inquiry *inquiry, uint64_t ms)
+{
+    inquiry->until_ms = api->http.now_ms + ms;
+    messages_due(api, inquiry->until_ms);
+}
+
+static void inquiry_end_if_complete(struct receiver *receiver)
+{
+    const struct inquiry *inquiry = receiver->inquiry;
+
+    for (const struct asked *one = inquiry->asked; one < inquiry->asked + inquiry->count; one++)
+        if (!one->has_reported || (one->sends && !one->has_sent))
+            return;
+    if (!inquiry->has_asked_old)
+        inquiry_end(receiver);
+}
+
+void inquiry_begin(struct api *api, struct receiver *receiver, bool opens)
+{
+    size_t most =
+        api->view.member_count < INQUIRY_MEMBERS_MAX ? api->view.member_count : INQUIRY_MEMBERS_MAX;
+
+    inquiry_end(receiver);
+    receiver->inquiry = mem_alloc(sizeof *receiver->inquiry + most * sizeof(struct asked));
+    receiver->inquiry->number = ++api->messages->store.numbers;
+    receiver->inquiry->opens = opens;
+    receiver->must_ask = false;
+    ask_members(api, receiver, 0, receiver->inquiry);
+    inquiry_end_if_complete(receiver);
+    if (receiver->inquiry != NULL)
+        inquiry_extend(api, receiver->inquiry, INQUIRY_MS);
+}
+
+static struct asked *asked_find(const struct receiver *receiver, uint64_t node)
+{
+    for (size_t i = 0; receiver->inquiry != NULL && i < receiver->inquiry->count; i++)
+        if (receiver->inquiry->asked[i].node == node)
+            return &receiver->inquiry->asked[i];
+    return NULL;
+}
+
+void inquiry_on_batch(struct api *api, struct receiver *receiver, uint64_t source, bool has_more)
+{
+    struct asked *asked = asked_find(receiver, source);
+
+    if (asked == NULL)
+        return;
+    if (has_more)
+        inquiry_extend(api, receiver->inquiry, MAILBOX_FIRST_MS);
+    asked->has_sent |= !has_more;
+    inquiry_end_if_complete(receiver);
+}
+
+void inquiry_on_report(struct api *api, struct receiver *receiver, uint64_t node,
+                       const struct message_note *report)
+{
+    struct asked *asked = asked_find(receiver, node);
+
+    if (asked == NULL || receiver->inquiry->number != report->number)
+        return;
+    asked->has_reported = true;
+    asked->sends = receiver->inquiry->opens && (report->flags & REPORT_SENDS);
+    if (asked->sends)
+        inquiry_extend(api, receiver->inquiry, MAILBOX_FIRST_MS);
+    inquiry_end_if_complete(receiver);
+}
+
+void inquiry_schedule(struct api *api, struct receiver *receiver)
+{
+    uint64_t at_ms = api->http.now_ms + INQUIRY_PAUSE_MS;
+
+    if (receiver->ask_ms == 0 || receiver->ask_ms > at_ms)
+        receiver->ask_ms = at_ms;
+    receiver->ask_pause_ms = INQUIRY_PAUSE_MS;
+}
+
+bool inquiry_on_time(struct api *api, struct receiver *receiver, bool may_ask)
+{
+    const struct message *first = TAILQ_FIRST(&receiver->messages);
+    uint64_t now_ms = api->http.now_ms;
+
+    if (receiver->inquiry != NULL && now_ms >= receiver->inquiry->until_ms)
+        inquiry_end(receiver);
+    else if (receiver->inquiry != NULL)
+        messages_due(api, receiver->inquiry->until_ms);
+    if (first == NULL)
+        receiver->ask_ms = 0;
+    if (!may_ask || receiver->ask_ms == 0 || now_ms < receiver->ask_ms)
+        return false;
+    bool is_listed = view_peer_find(&api->view, receiver_name(receiver)) != NULL;
+    ask_members(api, receiver, is_listed && first->is_at_home ? receiver->home : 0, NULL);
+    if (receiver->ask_pause_ms < INQUIRY_PAUSE_MAX_MS)
+        receiver->ask_pause_ms *= 2;
+    receiver->ask_ms = now_ms + receiver->ask_pause_ms;
+    return true;
+}

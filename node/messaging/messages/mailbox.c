@@ -1,0 +1,390 @@
+// SPDX-License-Identifier: Apache-2.0
+/* mailbox.c - keeps a peer's messages until it has read them: by polling this node, or over a
+ * connection */
+#include <string.h>
+
+#include "base/mem.h"
+#include "node/http/http_conn.h"
+#include "node/http/http_query.h"
+#include "node/messaging/messages/delivery.h"
+#include "node/registry/api/api_command.h"
+
+/* A response whose messages count as read once it has reached the client. */
+struct response {
+    struct http_receipt receipt; /* must be first, because on_receipt casts it to this struct */
+    struct api *api;
+    uint64_t until_ms; /* when other readers stop waiting for it */
+    struct span peer_id, ids;
+    uint8_t room[];
+};
+
+struct mailbox {
+    TAILQ_HEAD(, mailbox_reader) readers;
+    struct http_stream *connection; /* set by mailbox_attach, or NULL if the peer only polls */
+    /* data from the last registration; its strings are stored in `room` */
+    struct peer_description peer;
+    uint8_t *room;
+    bool is_listed;
+    const struct response *response; /* holds back other readers until it has arrived, or NULL */
+    uint64_t seq; /* sequence number of the record that this registration has created */
+    /* Monotonic times of the first and the last read request, and of the last registration. */
+    uint64_t opened_ms, asked_ms, registered_ms;
+};
+
+/* --- Readers --- */
+
+bool mailbox_is_listed(const struct receiver *receiver)
+{
+    return receiver->mailbox != NULL && receiver->mailbox->is_listed;
+}
+
+/* Returns true while the mailbox shows nothing, because it will soon know better what to show. */
+static bool mailbox_is_held(const struct receiver *receiver)
+{
+    return receiver->inquiry != NULL || receiver->mailbox->response != NULL;
+}
+
+/* Returns this message or the next one that readers may get, or NULL. */
+static struct message *next_shown(const struct receiver *receiver, struct message *message)
+{
+    if (!mailbox_is_listed(receiver) || mailbox_is_held(receiver))
+        return NULL;
+    while (message != NULL && (message->is_taken || message->state == MESSAGE_NEW))
+        message = TAILQ_NEXT(message, next);
+    return message;
+}
+
+struct message *mailbox_next(const struct api *api, struct span peer_id, const struct message *last)
+{
+    const struct receiver *receiver = receiver_find(&api->messages->store, peer_id);
+
+    if (receiver == NULL)
+        return NULL;
+    return next_shown(receiver,
+                      last != NULL ? TAILQ_NEXT(last, next) : TAILQ_FIRST(&receiver->messages));
+}
+
+static bool has_any(const struct receiver *receiver)
+{
+    return next_shown(receiver, TAILQ_FIRST(&receiver->messages)) != NULL;
+}
+
+void mailbox_leave(struct mailbox_reader *reader)
+{
+    if (reader->mailbox != NULL)
+        TAILQ_REMOVE(&reader->mailbox->readers, reader, next);
+    reader->mailbox = NULL;
+}
+
+static void wake_all(struct api *api, struct mailbox *mailbox, enum gossip_result result)
+{
+    struct mailbox_reader *reader;
+
+    while ((reader = TAILQ_FIRST(&mailbox->readers)) != NULL) {
+        mailbox_leave(reader);
+        reader->wake(api, reader, result);
+    }
+}
+
+void mailbox_answer_all(struct api *api, struct receiver *receiver)
+{
+    wake_all(api, receiver->mailbox, RESULT_OK);
+}
+
+void mailbox_continue(struct api *api, struct receiver *receiver)
+{
+    struct mailbox *mailbox = receiver->mailbox;
+    struct mailbox_reader *reader;
+
+    if (mailbox->connection != NULL && has_any(receiver))
+        http_stream_wake(mailbox->connection);
+    while ((reader = TAILQ_FIRST(&mailbox->readers)) != NULL && has_any(receiver)) {
+        mailbox_leave(reader);
+        reader->wake(api, reader, RESULT_OK);
+    }
+}
+
+/* Waits for messages to the peer. The first request waits for at least MAILBOX_FIRST_MS, because
+ * messages that were stored on other nodes take a moment to arrive. */
+void mailbox_wait(struct api *api, struct span peer_id, struct mailbox_reader *reader,
+                  uint64_t until_ms)
+{
+    const struct receiver *receiver = receiver_get(&api->messages->store, peer_id);
+    struct mailbox *mailbox = receiver->mailbox;
+    uint64_t first_ms = mailbox->opened_ms + MAILBOX_FIRST_MS;
+
+    reader->mailbox = NULL;
+    reader->until_ms = until_ms > first_ms ? until_ms : first_ms;
+    if (has_any(receiver) || (mailbox->is_listed && !mailbox_is_held(receiver) &&
+                              api->http.now_ms >= reader->until_ms)) {
+        reader->wake(api, reader, RESULT_OK);
+        return;
+    }
+    reader->mailbox = mailbox;
+    TAILQ_INSERT_TAIL(&mailbox->readers, reader, next);
+}
+
+/* --- Acknowledgements --- */
+
+static void on_receipt(struct http_receipt *receipt, bool is_received)
+{
+    struct response *response = (struct response *)(void *)receipt;
+    struct api *api = response->api;
+    const struct receiver *receiver = receiver_find(&api->messages->store, response->peer_id);
+
+    if (receiver != NULL && receiver->mailbox != NULL && receiver->mailbox->response == response) {
+        receiver->mailbox->response = NULL;
+        if (!TAILQ_EMPTY(&receiver->mailbox->readers) || receiver->mailbox->connection != NULL)
+            messages_due(api, 0);
+    }
+    if (is_received)
+        mailbox_note_had(api, response->peer_id, response->ids);
+    mem_free(response);
+}
+
+void mailbox_read_with(struct api *api, struct http_exchange *exchange, struct span peer_id,
+                       struct span ids)
+{
+    const struct receiver *receiver = receiver_find(&api->messages->store, peer_id);
+
+    if (ids.len == 0)
+        return;
+    struct response *response = mem_alloc(sizeof *response + peer_id.len + ids.len);
+    uint8_t *room = response->room;
+    response->receipt.done = on_receipt;
+    response->api = api;
+    response->until_ms = api->http.now_ms + MAILBOX_RESPONSE_MS;
+    response->peer_id = peer_id;
+    response->ids = ids;
+    span_take(&response->peer_id, &room);
+    span_take(&response->ids, &room);
+    exchange->receipt = &response->receipt;
+    if (receiver != NULL && receiver->mailbox != NULL)
+        receiver->mailbox->response = response;
+}
+
+void mailbox_note_had(struct api *api, struct span peer_id, struct span ids)
+{
+    while (ids.len > 0) {
+        struct span id = take_until(&ids, ',');
+        struct message *message = message_find(&api->messages->store, id);
+
+        if (message == NULL && id.len > 0 && id.len < TOKEN_TEXT_BYTES)
+            early_acks_add(&api->messages->early_acks, &api->view, peer_id, id);
+        if (message == NULL || !span_equal(letter_to(message->letter), peer_id))
+            continue;
+        if (message->to != NULL)
+            recent_add(api, message);
+        message_conclude(api, message, MESSAGE_OUTCOME_READ, 0);
+    }
+}
+
+/* --- Registering the peer --- */
+
+static void mailbox_describe(struct mailbox *mailbox, const struct peer_description *peer)
+{
+    mem_free(mailbox->room);
+    mailbox->room = mem_resize(NULL, peer_description_bytes(peer) + 1);
+    mailbox->peer = *peer;
+    peer_description_copy(&mailbox->peer, mailbox->room);
+}
+
+static struct mailbox *mailbox_of(struct api *api, struct receiver *receiver)
+{
+    if (receiver->mailbox == NULL) {
+        receiver->mailbox = mem_alloc(sizeof *receiver->mailbox);
+        TAILQ_INIT(&receiver->mailbox->readers);
+        receiver->mailbox->opened_ms = api->http.now_ms;
+    }
+    return receiver->mailbox;
+}
+
+/* Call this when the peer is registered on this node. Collects its messages from other nodes. */
+static void mailbox_list(struct api *api, struct receiver *receiver)
+{
+    if (receiver->mailbox->is_listed)
+        return;
+    receiver->mailbox->is_listed = receiver->is_unsettled = true;
+    inquiry_begin(api, receiver, true);
+}
+
+void mailbox_keep_token(const struct api *api, struct gossip_registration *registration,
+                        struct span shown)
+{
+    const struct view_peer *peer = view_peer_find(&api->view, registration->peer.peer_id);
+    struct record record;
+
+    if (peer != NULL) {
+        statement_record_of(peer->record, &record);
+        registration->has_token = record.has_token;
+        memcpy(registration->token_hash, record.token_hash, sizeof record.token_hash);
+    }
+    if (shown.len > 0) {
+        registration->has_shown = true;
+        token_hash(shown, registration->shown_hash);
+    }
+}
+
+void mailbox_open(struct api *api, const struct gossip_registration *registration)
+{
+    struct receiver *receiver = receiver_get(&api->messages->store, registration->peer.peer_id);
+    struct mailbox *mailbox = mailbox_of(api, receiver);
+    uint64_t now_ms = api->http.now_ms;
+    bool is_new =
+        mailbox->room == NULL || !peer_description_is_same(&mailbox->peer, &registration->peer);
+
+    mailbox->asked_ms = now_ms;
+    if (!is_new &&
+        (receiver->registrations > 0 || now_ms < mailbox->registered_ms + MAILBOX_RENEW_MS))
+        return;
+    mailbox_describe(mailbox, &registration->peer);
+    if (api_tell_core(api, &(struct gossip_command){
+                               .request = REPLY_TO_REGISTRATION | receiver->number,
+                               .kind = GOSSIP_REGISTER,
+                               .registration = registration,
+                           }))
+        receiver->registrations++;
+}
+
+/* Takes back the messages that the peer has not acknowledged. They are then sent to the node where
+ * it registers next. */
+static void mailbox_empty(struct api *api, struct receiver *receiver)
+{
+    struct message *message;
+
+    TAILQ_FOREACH(message, &receiver->messages, next)
+    {
+        message->was_passed |= receiver->mailbox->is_listed;
+        message->is_taken = false;
+    }
+    receiver->mailbox->connection = NULL;
+    receiver->mailbox->is_listed = false;
+    receiver->must_ask = true;
+    receiver->retry_ms = 0;
+    inquiry_schedule(api, receiver);
+}
+
+void mailbox_close(struct api *api, struct receiver *receiver)
+{
+    struct mailbox *mailbox = receiver->mailbox;
+
+    if (mailbox == NULL)
+        return;
+    wake_all(api, mailbox, RESULT_UNKNOWN_PEER);
+    mailbox_empty(api, receiver);
+    receiver->mailbox = NULL;
+    mem_free(mailbox->room);
+    mem_free(mailbox);
+}
+
+/* Call this when the peer is no longer registered on this node. If it still has open read requests,
+ * these continue until they time out. If they ended now, their client would immediately repeat
+ * them, and two sessions on different nodes would keep taking the mailbox from each other. */
+static void mailbox_unlisted(struct api *api, struct receiver *receiver)
+{
+    struct mailbox *mailbox = receiver->mailbox;
+
+    if (TAILQ_EMPTY(&mailbox->readers)) {
+        mailbox_close(api, receiver);
+        return;
+    }
+    mailbox_empty(api, receiver);
+    mem_free(mailbox->room);
+    mailbox->room = NULL; /* makes the next read request register the peer again */
+}
+
+void mailbox_on_update(struct api *api, struct receiver *receiver, const struct record *record)
+{
+    struct mailbox *mailbox = receiver->mailbox;
+    bool is_here = record != NULL && record->home == api->options.tag;
+
+    if (mailbox == NULL)
+        return;
+    if (receiver->registrations > 0)
+        mailbox->seq = is_here ? record->seq : 0;
+    else if (!is_here || (record->seq != mailbox->seq && mailbox->connection == NULL))
+        mailbox_unlisted(api, receiver);
+}
+
+void mailbox_on_registered(struct api *api, struct receiver *receiver,
+                           const struct gossip_reply *reply)
+{
+    struct mailbox *mailbox = receiver->mailbox;
+
+    receiver->registrations--;
+    if (mailbox == NULL)
+        return;
+    if (reply->result == RESULT_OK) {
+        mailbox_list(api, receiver);
+        mailbox->registered_ms = api->http.now_ms;
+        return;
+    }
+    wake_all(api, mailbox, reply->result);
+    if (!mailbox->is_listed)
+        mailbox_close(api, receiver);
+}
+
+void mailbox_on_time(struct api *api, struct receiver *receiver)
+{
+    struct mailbox *mailbox = receiver->mailbox;
+    struct mailbox_reader *reader, *next;
+    uint64_t now_ms = api->http.now_ms;
+
+    if (mailbox->response != NULL && now_ms >= mailbox->response->until_ms) {
+        mailbox->response = NULL;
+        mailbox_continue(api, receiver);
+    }
+    for (reader = TAILQ_FIRST(&mailbox->readers); reader != NULL; reader = next) {
+        next = TAILQ_NEXT(reader, next);
+        mailbox->asked_ms = now_ms; /* an open request shows that the peer is still there */
+        if (now_ms < reader->until_ms || mailbox_is_held(receiver))
+            continue;
+        mailbox_leave(reader);
+        reader->wake(api, reader, RESULT_OK);
+    }
+    if (mailbox->connection == NULL && now_ms >= mailbox->asked_ms + MAILBOX_TTL_S * 1000)
+        mailbox_close(api, receiver);
+}
+
+/* --- Connections --- */
+
+void mailbox_attach(struct api *api, struct span peer_id, struct http_stream *connection)
+{
+    struct receiver *receiver = receiver_get(&api->messages->store, peer_id);
+
+    mailbox_of(api, receiver)->connection = connection;
+    mailbox_list(api, receiver);
+    receiver_continue(api, receiver);
+}
+
+bool mailbox_is_wanted(const struct api *api, struct span peer_id)
+{
+    const struct receiver *receiver =
+        api->messages->has_begun ? receiver_find(&api->messages->store, peer_id) : NULL;
+
+    return receiver != NULL && receiver->count > 0;
+}
+
+void mailbox_hand_out(struct api *api, struct message *message, bool confirms)
+{
+    if (confirms)
+        message->is_taken = true;
+    else
+        message_conclude(api, message, MESSAGE_OUTCOME_HEARD, 0);
+}
+
+struct http_stream *mailbox_connection(const struct api *api, struct span peer_id)
+{
+    const struct receiver *receiver =
+        api->messages->has_begun ? receiver_find(&api->messages->store, peer_id) : NULL;
+
+    return receiver != NULL && receiver->mailbox != NULL ? receiver->mailbox->connection : NULL;
+}
+
+void mailbox_detach(struct api *api, struct span peer_id)
+{
+    struct receiver *receiver = receiver_find(&api->messages->store, peer_id);
+
+    mailbox_unlisted(api, receiver);
+    receiver_continue(api, receiver);
+}

@@ -1,0 +1,36 @@
+// SPDX-License-Identifier: Apache-2.0
+/* message_note.h - encodes and decodes the notes in which nodes ask and report what became of the
+ * messages to one receiver (PROTOCOL.md, section 9.8) */
+#pragma once
+
+#include "jobs/note.h"
+#include "node/messaging/messages/bytes.h"
+
+enum {
+    INQUIRY_OPENS = 1, /* the receiver has just opened a mailbox on the asking node */
+    REPORT_SENDS = 1,  /* the reporting node is about to send messages to that mailbox */
+    REPORT_LACKS = 2,  /* it has never seen some of the messages that it was asked about */
+};
+
+enum message_outcome {
+    MESSAGE_OUTCOME_NONE = 0,
+    MESSAGE_OUTCOME_READ,
+    MESSAGE_OUTCOME_HEARD, /* sent over a connection that does not confirm its messages */
+    MESSAGE_OUTCOME_DELETED,
+    MESSAGE_OUTCOMES
+};
+
+struct message_note {
+    uint8_t kind, flags;
+    uint64_t number;  /* a report repeats that of its inquiry; 0 if nobody waits for it */
+    uint64_t seen_ms; /* in a report: when the receiver was last registered, or 0 if unknown */
+    struct span receiver;
+    struct bytes_reader entries;
+};
+
+void message_note_begin(struct buffer *, const struct message_note *);
+void message_note_add(struct buffer *, enum message_outcome, struct span id);
+/* Returns false if the text is neither an inquiry nor a report. */
+bool message_note_read(struct span text, struct message_note *);
+/* Returns false at the end. An outcome from a later release is returned as MESSAGE_OUTCOME_NONE. */
+bool message_note_next(struct message_note *, enum message_outcome *, struct span *id);

@@ -1,0 +1,165 @@
+// SPDX-License-Identifier: Apache-2.0
+/* messages.h - delivers messages between peers, and stores them while the receiver is offline
+ *
+ * docs/MESSAGES.md states the guarantee. The node that has accepted a message keeps it until the
+ * receiver has acknowledged it, and sends a copy to each node where the receiver registers
+ * (transfer.c). That node stores it (intake.c) in a *mailbox*, which the peer polls or has attached
+ * to its connection (mailbox.c). It then treats its copy in the same way, so that the message stays
+ * readable while the first node is off. inquiry.h explains how the other copies are removed.
+ *
+ * All of this happens on the first HTTP thread. */
+#pragma once
+
+#include "node/messaging/messages/early_acks.h"
+#include "node/messaging/messages/inquiry.h"
+#include "node/messaging/messages/message_clock.h"
+#include "node/messaging/messages/message_head.h"
+#include "node/messaging/messages/message_store.h"
+#include "node/messaging/messages/recent.h"
+#include "node/registry/api/api_answer.h"
+
+struct gossip_reply;
+struct http_stream;
+struct loop;
+
+/* The messages on this node. Only used on the first HTTP thread. */
+struct messages {
+    struct message_store store;
+    struct message_clock clock;
+    struct recent recent;
+    struct early_acks early_acks;
+    STAILQ_HEAD(, intake) intakes; /* oldest first */
+    struct report reports[REPORTS_OPEN_MAX];
+    uint64_t due_ms;   /* when messages_on_time must run at the latest, or UINT64_MAX */
+    uint64_t members;  /* checksum of the live members when it last ran */
+    bool has_begun;    /* messages_begin was called, which only happens on the first HTTP thread */
+    uint64_t saved_ms; /* when the names of departed peers were last saved */
+};
+
+void messages_init(struct api *);
+/* Loads waiting messages from the disk. Call this only on the first HTTP thread, before the first
+ * event. */
+void messages_begin(struct api *, struct loop *);
+/* Answers all requests that are waiting for messages, so that their clients continue on other
+ * nodes. */
+void messages_stop(struct api *);
+void messages_free(struct api *);
+/* Returns the stored messages and known receivers, for reading. */
+const struct message_store *messages_store(const struct api *);
+
+/* --- Writing --- */
+
+struct message_request {
+    struct span from, to;
+    struct span data; /* JSON */
+    /* Idempotency key, or empty. A request with the same sender, receiver and key as an earlier one
+     * gets that one's id and state, and queues nothing. */
+    struct span key;
+};
+
+struct message_result {
+    unsigned status;               /* HTTP status: 202 if the message waits, 200, or an error */
+    const struct message *message; /* NULL after an error */
+    enum message_state state;      /* the state to report */
+    const char *error;
+    const struct gossip_reply *refusal; /* set if the error comes from the gossip core */
+};
+
+/* Waits until a message has been delivered, stored or refused. */
+struct message_sender {
+    LIST_ENTRY(message_sender) next;
+    bool is_waiting;
+    bool is_repeat; /* an earlier request had the same idempotency key */
+    /* Called once, possibly before message_submit returns. The result is only valid during the
+     * call, which may free the sender, but must not submit or acknowledge messages. */
+    void (*done)(struct api *, struct message_sender *, const struct message_result *);
+};
+
+/* Delivers a message, or stores it until the receiver is back. Refuses it with 404 if no peer with
+ * this name has been registered in the last few days. Checks no permissions. The sender may be
+ * NULL. Returns false if the message was refused at once. */
+bool message_submit(struct api *, struct message_sender *, const struct caller *,
+                    const struct message_request *);
+/* Stops waiting for the result, if it has not come yet. The message will still be delivered. */
+void message_sender_leave(struct message_sender *);
+/* Like message_submit, but checks that the caller may write to the receiver, and answers the
+ * request with the result. */
+void message_send(struct api *, struct http_exchange *, const struct caller *,
+                  const struct message_request *);
+/* Delivers a message without an id, and never stores it. Answers with an error if the receiver is
+ * not connected. `data` is JSON. */
+void message_send_now(struct api *, struct http_exchange *, const struct caller *, struct span from,
+                      struct span to, struct span data);
+
+/* Deletes a queued message, here and on the other nodes that are known to have a copy. Returns
+ * false if it is not queued any more. */
+bool message_delete(struct api *, struct message *);
+
+/* --- Reading --- */
+
+/* A request that is waiting for the next message to a peer. */
+struct mailbox_reader {
+    TAILQ_ENTRY(mailbox_reader) next;
+    struct mailbox *mailbox;
+    uint64_t until_ms; /* when to stop waiting, by the monotonic clock */
+    /* Called once: when there are messages, when the time is up, or if the peer could not be
+     * registered. The reader has been removed before the call. */
+    void (*wake)(struct api *, struct mailbox_reader *, enum gossip_result);
+};
+
+/* Archetype of agents that use MCP, and of other peers that read messages without having
+ * registered. */
+#define AGENT_ARCHETYPE "agent"
+
+/* Copies the peer's current lease token into the registration, so that the token does not change.
+ * `shown` is the token that the client has sent, or empty. */
+void mailbox_keep_token(const struct api *, struct gossip_registration *, struct span shown);
+/* Registers the peer on this node for MAILBOX_TTL_S, so that its messages arrive here. Call this
+ * for each read request: it only registers the peer again if its description has changed, or the
+ * registration is about to expire. */
+void mailbox_open(struct api *, const struct gossip_registration *);
+/* Calls reader->wake as soon as the peer has an unread message, or at `until_ms` if there is none.
+ * Call mailbox_open first. */
+void mailbox_wait(struct api *, struct span peer_id, struct mailbox_reader *, uint64_t until_ms);
+void mailbox_leave(struct mailbox_reader *);
+/* Returns the message after `last` in the peer's mailbox, or the oldest one if `last` is NULL.
+ * Returns NULL at the end. Skips messages that a connection has got. */
+struct message *mailbox_next(const struct api *, struct span peer_id, const struct message *last);
+/* Acknowledges messages, like mailbox_note_had, once the exchange's response has reached the client
+ * (http_receipt.h). If it does not, they stay in the mailbox. Call this before answering. */
+void mailbox_read_with(struct api *, struct http_exchange *, struct span peer_id, struct span ids);
+
+/* Acknowledges messages to the peer: marks them as read, and notifies the nodes where they were
+ * written. A message that is not here yet is acknowledged when it arrives. `ids` is a
+ * comma-separated list, or empty. */
+void mailbox_note_had(struct api *, struct span peer_id, struct span ids);
+
+/* Keeps the peer's messages in a mailbox, and wakes the connection when there are new ones. */
+void mailbox_attach(struct api *, struct span peer_id, struct http_stream *connection);
+/* Returns true if this node has unacknowledged messages to the peer. */
+bool mailbox_is_wanted(const struct api *, struct span peer_id);
+/* Call this when the attached connection sends a message to its client. If the client confirms its
+ * messages, the message stays until mailbox_note_had. Otherwise it is finished. */
+void mailbox_hand_out(struct api *, struct message *, bool confirms);
+/* Returns the connection that is attached to the peer's mailbox, or NULL. */
+struct http_stream *mailbox_connection(const struct api *, struct span peer_id);
+/* Undoes mailbox_attach. Unconfirmed messages wait for the peer's next connection. */
+void mailbox_detach(struct api *, struct span peer_id);
+
+/* --- Events --- */
+
+/* Handles GOSSIP_EVENT_LETTER for receivers with a mailbox. */
+void messages_on_letter(struct api *, const struct gossip_event *);
+/* Handles events about peers that have appeared, changed or disappeared. */
+void messages_on_update(struct api *, const struct gossip_event *, const struct record *);
+/* Handles the notes in which other nodes ask and report what became of messages. */
+void messages_on_note(struct api *, uint64_t node, struct span text);
+/* Handles a reply from the gossip core. Returns false if the reply is for another module. */
+bool messages_on_reply(struct api *, const struct gossip_reply *);
+/* Call this in each loop iteration. Answers the senders of messages that have reached the disk. */
+void messages_turn(struct api *);
+/* Call this at the end of each loop iteration. Sends the reports for other nodes. Returns the time
+ * until messages_turn must be called again, or UINT64_MAX. */
+uint64_t messages_flush(struct api *);
+/* Call this twice a second. Handles timeouts and retries. */
+void messages_on_time(struct api *);

@@ -1,0 +1,13 @@
+// SPDX-License-Identifier: Apache-2.0
+/* routes.h - handlers of the message routes; their paths are in node/daemon/app/routes.h */
+#pragma once
+
+struct api;
+struct api_call;
+
+void api_v1_write_message(struct api *, const struct api_call *);
+void api_v1_read_messages(struct api *, const struct api_call *);
+void api_v1_acknowledge(struct api *, const struct api_call *);
+void api_v1_message(struct api *, const struct api_call *);
+void api_v1_delete_message(struct api *, const struct api_call *);
+void api_v1_delete_messages(struct api *, const struct api_call *);

@@ -1,0 +1,294 @@
+// SPDX-License-Identifier: Apache-2.0
+/* departures.c - remembers why peers went and what they had registered, also across restarts */
+#include "node/observability/departures.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/base64.h"
+#include "base/digits.h"
+#include "base/mem.h"
+#include "node/registry/api/limits.h"
+#include "node/storage/journal.h"
+#include "node/storage/limits.h"
+#include "node/system/unlisted.h"
+
+#define HOUR_MS 3600000
+/* Maximum size of a line: three numbers, and the home node's name and the record in base64. */
+#define LINE_MAX_BYTES (64 + BASE64_SIZE(NODE_NAME_MAX_BYTES) + BASE64_SIZE(STATEMENT_MAX_BYTES))
+
+struct departure_list {
+    TAILQ_HEAD(departure_queue, departure) all; /* oldest first */
+    size_t count;
+    struct departure *unsaved; /* the oldest departure that is not in the journal yet, or NULL */
+};
+
+struct departures {
+    uint8_t hash_key[HASH_SHORT_KEY_BYTES];
+    struct table by_id;
+    struct departure_list lists[2]; /* indexed by is_rare */
+    struct journal *journal;        /* NULL if departures are not saved */
+    size_t line_count;              /* records in the journal */
+};
+
+static struct departures *new_with_key(const uint8_t hash_key[HASH_SHORT_KEY_BYTES])
+{
+    struct departures *departures = mem_alloc(sizeof *departures);
+
+    memcpy(departures->hash_key, hash_key, sizeof departures->hash_key);
+    TAILQ_INIT(&departures->lists[false].all);
+    TAILQ_INIT(&departures->lists[true].all);
+    return departures;
+}
+
+struct departures *departures_new(const struct view *view)
+{
+    return new_with_key(view->hash_key);
+}
+
+/* --- In memory --- */
+
+static uint64_t text_hash(const struct departures *departures, struct span text)
+{
+    return hash_short(text.data, text.len, departures->hash_key);
+}
+
+static struct span id_of(const struct departure *departure)
+{
+    return statement_peer_id_of(blob_span(departure->record));
+}
+
+static struct departure *departure_of(const struct departures *departures, struct span peer_id)
+{
+    uint64_t hash = text_hash(departures, peer_id);
+    struct departure *departure;
+
+    TABLE_FOREACH(departure, &departures->by_id, hash)
+        if (span_equal(id_of(departure), peer_id))
+            break;
+    return departure;
+}
+
+const struct departure *departures_find(const struct departures *departures, struct span peer_id)
+{
+    return departure_of(departures, peer_id);
+}
+
+static void departure_forget(struct departures *departures, struct departure *departure)
+{
+    if (departure == NULL)
+        return;
+    struct departure_list *list = &departures->lists[departure->is_rare];
+
+    if (list->unsaved == departure)
+        list->unsaved = TAILQ_NEXT(departure, in_list);
+    TAILQ_REMOVE(&list->all, departure, in_list);
+    list->count--;
+    table_remove(&departures->by_id, text_hash(departures, id_of(departure)), departure);
+    blob_release(departure->record);
+    mem_free(departure);
+}
+
+/* Creates an entry for a peer's departure, and forgets the peer's previous one. The caller fills in
+ * the time and the record. */
+static struct departure *departure_new(struct departures *departures, const struct record *record,
+                                       enum peer_down_reason reason, struct span home)
+{
+    const struct peer_description *peer = &record->peer;
+    struct departure *departure = mem_alloc(sizeof *departure + home.len);
+
+    departure_forget(departures, departure_of(departures, peer->peer_id));
+    departure->reason = reason;
+    departure->kind =
+        (peer->archetype_count > 0 ? text_hash(departures, peer->archetypes[0]) : 0) + reason;
+    departure->home_bytes = home.len;
+    memcpy(departure->home, home.data, home.len);
+    return departure;
+}
+
+static void departure_insert(struct departures *departures, struct departure *departure)
+{
+    struct departure_list *list = &departures->lists[departure->is_rare];
+
+    if (list->count == (departure->is_rare ? DEPARTURES_RARE_MAX : DEPARTURES_COMMON_MAX))
+        departure_forget(departures, TAILQ_FIRST(&list->all));
+    TAILQ_INSERT_TAIL(&list->all, departure, in_list);
+    list->count++;
+    table_add(&departures->by_id, text_hash(departures, id_of(departure)), departure);
+    if (list->unsaved == NULL && !departure->is_restored)
+        list->unsaved = departure;
+}
+
+/* Returns true if the departure counts as rare, which protects it from being pushed out by a busy
+ * hour. Only the first few departures of each kind in each hour do, up to an hourly total. */
+static bool is_rare(const struct departures *departures, const struct departure *departure)
+{
+    const struct departure *earlier;
+    size_t count = 0, same_count = 0;
+
+    TAILQ_FOREACH_REVERSE(earlier, &departures->lists[true].all, departure_queue, in_list)
+    {
+        if (earlier->wall_ms / HOUR_MS != departure->wall_ms / HOUR_MS)
+            break;
+        same_count += earlier->kind == departure->kind;
+        if (++count == DEPARTURES_RARE_PER_HOUR || same_count == DEPARTURES_RARE_PER_KIND)
+            return false;
+    }
+    return true;
+}
+
+void departures_add(struct departures *departures, const struct view *view,
+                    const struct gossip_event *event)
+{
+    char room[NUMBER_HEX_SIZE];
+    struct record record;
+
+    statement_record_of(event->peer.record, &record);
+    if (is_unlisted(record.peer.archetypes, record.peer.archetype_count))
+        return;
+    struct departure *departure = departure_new(departures, &record, event->peer.reason,
+                                                view_node_name(view, event->peer.home, room));
+
+    departure->record = blob_retain(event->peer.record);
+    departure->wall_ms = view_wall_ms(view, (int64_t)event->mono_ms);
+    departure->is_rare = is_rare(departures, departure);
+    departure_insert(departures, departure);
+}
+
+/* --- Payloads in the journal: "IS_RARE WALL_MS REASON HOME RECORD", the last two in base64 --- */
+
+static struct span line_of(const struct departure *departure, char line[LINE_MAX_BYTES])
+{
+    size_t len = (size_t)snprintf(line, LINE_MAX_BYTES, "%d %" PRIu64 " %d ", departure->is_rare,
+                                  departure->wall_ms, (int)departure->reason);
+
+    len += base64_encode(BASE64_STANDARD, departure->home, departure->home_bytes, line + len,
+                         LINE_MAX_BYTES - len);
+    line[len++] = ' ';
+    len += base64_encode(BASE64_STANDARD, departure->record->bytes, departure->record->len,
+                         line + len, LINE_MAX_BYTES - len);
+    return span_of(line, len);
+}
+
+/* Removes the text up to and including the next separator from `rest`, and returns that text. */
+static struct span take_until(struct span *rest, char separator)
+{
+    const uint8_t *end = memchr(rest->data, separator, rest->len);
+    struct span taken = span_of(rest->data, end != NULL ? (size_t)(end - rest->data) : rest->len);
+    size_t len = taken.len + (end != NULL);
+
+    *rest = span_of(rest->data + len, rest->len - len);
+    return taken;
+}
+
+static bool take_base64(struct span *rest, uint8_t *room, size_t capacity, struct span *bytes)
+{
+    struct span text = take_until(rest, ' ');
+
+    bytes->data = room;
+    return base64_decode(BASE64_STANDARD, (const char *)text.data, text.len, room, capacity,
+                         &bytes->len);
+}
+
+/* Returns false if the payload makes no sense, or has a reason from a later release. */
+static bool departure_read(void *context, const struct journal_record *saved)
+{
+    struct departures *departures = context;
+    struct span line = saved->payload;
+    uint8_t home_room[NODE_NAME_MAX_BYTES], record_room[STATEMENT_MAX_BYTES];
+    uint64_t rare, wall_ms, reason;
+    struct span home, bytes;
+    struct record record;
+
+    if (!digits_read(take_until(&line, ' '), 1, &rare) ||
+        !digits_read(take_until(&line, ' '), UINT64_MAX / 1000, &wall_ms) ||
+        !digits_read(take_until(&line, ' '), PEER_DOWN_SWEPT, &reason) ||
+        reason < PEER_DOWN_EXPIRED || !take_base64(&line, home_room, sizeof home_room, &home) ||
+        !take_base64(&line, record_room, sizeof record_room, &bytes) ||
+        !statement_read_record(bytes, &record))
+        return false;
+    struct departure *departure =
+        departure_new(departures, &record, (enum peer_down_reason)reason, home);
+
+    departure->record = blob_new(bytes);
+    departure->wall_ms = wall_ms;
+    departure->is_rare = rare == 1;
+    departure->is_restored = true;
+    departure_insert(departures, departure);
+    return true;
+}
+
+/* --- The journal --- */
+
+static void departures_shorten(const void *hash_key, struct span file, struct buffer *out);
+
+static const struct journal_type file_type = {.name = "departures",
+                                              .lines = JOURNAL_LINES_ANYWHERE,
+                                              .unwritten_max_bytes = JOURNAL_UNWRITTEN_SMALL_BYTES,
+                                              .shorten = departures_shorten};
+
+/* Keeps only the records that a restart would keep. Runs on the journal's thread. */
+static void departures_shorten(const void *hash_key, struct span file, struct buffer *out)
+{
+    struct departures *kept = new_with_key(hash_key);
+    const struct departure *departure;
+    char line[LINE_MAX_BYTES];
+
+    (void)journal_parse(&file_type, file, departure_read, kept);
+    for (size_t i = 0; i < 2; i++)
+        TAILQ_FOREACH(departure, &kept->lists[i].all, in_list)
+    journal_record_put(out, line_of(departure, line));
+    departures_free(kept);
+}
+
+void departures_open(struct departures *departures, int dir, struct loop *loop)
+{
+    struct journal_report report = journal_load(&file_type, dir, departure_read, departures);
+
+    departures->line_count = report.count;
+    if (loop != NULL)
+        departures->journal = journal_open(&file_type, dir, &report, departures->hash_key, loop);
+}
+
+/* Passes up to `count_max` unsaved departures to the journal, the rare ones first. */
+static void departures_save(struct departures *departures, size_t count_max)
+{
+    char line[LINE_MAX_BYTES];
+    size_t count = 0;
+
+    for (size_t i = 2; i-- > 0;) {
+        struct departure_list *list = &departures->lists[i];
+
+        for (; list->unsaved != NULL && count < count_max; count++) {
+            (void)journal_add(departures->journal, line_of(list->unsaved, line));
+            list->unsaved = TAILQ_NEXT(list->unsaved, in_list);
+        }
+    }
+    departures->line_count += count;
+}
+
+void departures_on_time(struct departures *departures)
+{
+    /* Write nothing while the disk is failing. Unsaved departures wait in memory, in lists of
+     * limited length. */
+    if (departures->journal == NULL || journal_progress(departures->journal).is_failing)
+        return;
+    departures_save(departures, DEPARTURES_SAVED_PER_S);
+    if (departures->line_count > DEPARTURES_LINES_MAX) {
+        journal_shorten(departures->journal);
+        departures->line_count = departures->by_id.count;
+    }
+}
+
+void departures_free(struct departures *departures)
+{
+    if (departures->journal != NULL)
+        departures_save(departures, SIZE_MAX);
+    journal_close(departures->journal, JOURNAL_CLOSE_MS);
+    for (size_t i = 0; i < 2; i++)
+        while (!TAILQ_EMPTY(&departures->lists[i].all))
+            departure_forget(departures, TAILQ_FIRST(&departures->lists[i].all));
+    table_free(&departures->by_id);
+    mem_free(departures);
+}

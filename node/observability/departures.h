@@ -1,0 +1,44 @@
+// SPDX-License-Identifier: Apache-2.0
+/* departures.h - remembers why peers went and what they had registered, also across restarts
+ *
+ * Only a peer's latest departure is kept. The first few departures of each kind in each hour count
+ * as rare, and have their own list, so that a busy hour cannot push them out. Their kind is the
+ * reason together with the peer's first archetype.
+ *
+ * Every HTTP thread has its own copy. The first thread saves it in the journal `departures`. */
+#pragma once
+
+#include <stdbool.h>
+#include <stdint.h>
+#include <sys/queue.h>
+
+#include "gossip/gossip.h"
+#include "node/cluster/view/view.h"
+
+struct departures;
+struct loop;
+
+struct departure {
+    TAILQ_ENTRY(departure) in_list;
+    struct blob *record; /* the peer's last record */
+    uint64_t wall_ms;
+    uint64_t kind; /* hash of the reason and the peer's first archetype */
+    enum peer_down_reason reason;
+    bool is_rare;
+    bool is_restored; /* read from the disk, so it happened before this node last started */
+    size_t home_bytes;
+    char home[]; /* name of the peer's home node, which the view may have forgotten since */
+};
+
+struct departures *departures_new(const struct view *);
+/* Reads the journal in the data directory `dir`. Later departures are saved there, unless `loop` is
+ * NULL. */
+void departures_open(struct departures *, int dir, struct loop *);
+/* Writes any unsaved departures to the journal, and frees all memory. */
+void departures_free(struct departures *);
+/* Remembers a GOSSIP_EVENT_PEER_DOWN. */
+void departures_add(struct departures *, const struct view *, const struct gossip_event *);
+/* Passes a few new departures to the journal. Call this once a second. */
+void departures_on_time(struct departures *);
+/* Returns the peer's latest departure, or NULL. The peer may have come back since. */
+const struct departure *departures_find(const struct departures *, struct span peer_id);

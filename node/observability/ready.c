@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: Apache-2.0
+/* ready.c - GET /ready: whether load balancers may send clients to this node, and if not, why */
+#include "node/observability/ready.h"
+
+#include "node/observability/routes.h"
+#include "node/registry/api/api_answer.h"
+
+static const struct {
+    const char *name, *text;
+} words[] = {
+    [READY] = {NULL, "this node is ready"},
+    [UNREADY_STARTING] = {"starting", "this node is starting: it does not know all peers yet"},
+    [UNREADY_CUT_OFF] = {"cut-off", "this node is cut off: it hears no other node"},
+    [UNREADY_UNHEARD] = {"unheard", "no other node hears this one: are its keys those of the "
+                                    "others, and does UDP pass both ways?"},
+    [UNREADY_BEHIND] = {"behind", "this node was away, and is catching up with the others"},
+    [UNREADY_LEAVING] = {"leaving", "this node is leaving: use another one"},
+};
+
+const char *unready_name(enum unready why)
+{
+    return words[why].name;
+}
+
+const char *unready_text(enum unready why)
+{
+    return words[why].text;
+}
+
+/* Besides the gossip thread's verdict, checks this thread's view of the cluster, which completes
+ * the first sync slightly later. */
+enum unready ready_why_not(const struct api *api)
+{
+    const struct ready_sign *sign = api->options.ready;
+    enum unready why = sign != NULL ? atomic_load(&sign->why) : READY;
+
+    if (api->http.is_stopping || api->view.status.leaving)
+        return UNREADY_LEAVING;
+    return why != UNREADY_LEAVING && !api->view.status.synced ? UNREADY_STARTING : why;
+}
+
+void api_ready(struct api *api, const struct api_call *call)
+{
+    enum unready why = ready_why_not(api);
+    struct api_answer answer = {.status = 200};
+    struct json_writer json;
+
+    /* Record that a load balancer is polling this node, so that a shutdown gives it time to notice.
+     * `aurora status --wait` sends a query string and does not count. */
+    if (api->options.ready != NULL && call->request->query.len == 0)
+        atomic_store(&api->options.ready->asked_ms, api->http.now_ms);
+    api_json_begin(api, &json);
+    writer_put_bool(&json, "ready", why == READY);
+    if (why != READY) {
+        answer = (struct api_answer){.status = 503, .retry_after_s = 1};
+        writer_put_string(&json, "reason", unready_name(why));
+        writer_put_string(&json, "error", unready_text(why));
+    }
+    api_json_end(&json);
+    api_answer_scratch(api, call->exchange, answer);
+}

@@ -1,0 +1,242 @@
+// SPDX-License-Identifier: Apache-2.0
+/* timeline.c - GET /v1/events: what happened in the cluster, grouped by cause */
+#include "node/observability/timeline.h"
+
+#include <string.h>
+
+#include "base/mem.h"
+#include "node/cluster/view/down_reason.h"
+#include "node/observability/past.h"
+#include "node/observability/routes.h"
+#include "node/observability/why.h"
+#include "node/registry/api/api_answer.h"
+#include "node/system/unlisted.h"
+
+/* Peer events with the same cause are reported as one group. A group ends once it has had no new
+ * event for this long. */
+#define GROUP_QUIET_MS 60000
+/* Maximum duration of a group of events. Later events begin a new group. */
+#define GROUP_MAX_MS 3600000
+/* How often unfinished groups of events are saved. A crash loses at most this much of them. */
+#define GROUP_SAVE_MS 5000
+#define GROUPS_MAX    32 /* maximum number of open groups; to begin another one, the oldest ends */
+
+/* Peers with the same event, reason and node. They are reported as one event. */
+struct group {
+    const char *event;  /* name of the event, or NULL if this entry is unused */
+    const char *reason; /* why the peers went down, or NULL */
+    uint64_t node;      /* the peers' home node, or the previous one if they have moved */
+    uint64_t first_ms, last_ms;
+    uint64_t count;
+    uint64_t saved_count; /* `count` when the group was last saved */
+    uint64_t key;         /* key under which past_keep saves this group */
+    size_t id_bytes;
+    char id[PEER_ID_MAX_BYTES]; /* id of the latest peer */
+};
+
+struct timeline {
+    struct group groups[GROUPS_MAX];
+    uint64_t next_event; /* number of the next event to read from the ring buffer in why.h */
+    uint64_t last_key;   /* key of the newest group */
+    uint64_t save_ms;    /* earliest time to save open groups again (monotonic clock) */
+};
+
+void timeline_init(struct api *api)
+{
+    api->timeline = mem_alloc(sizeof *api->timeline);
+}
+
+/* --- Groups of peers --- */
+
+static void group_put(const struct api *api, struct json_writer *json, const struct group *group)
+{
+    char time[TIME_TEXT_ISO_BYTES], room[NUMBER_HEX_SIZE];
+
+    writer_object_open(json);
+    writer_put_string(json, "time", time_text_iso(group->first_ms * 1000, time));
+    writer_put_string(json, "until", time_text_iso(group->last_ms * 1000, time));
+    writer_put_string(json, "event", group->event);
+    if (group->reason != NULL)
+        writer_put_string(json, "reason", group->reason);
+    writer_put_text(json, "node", view_node_name(&api->view, group->node, room));
+    writer_put_number(json, "count", group->count);
+    writer_put_text(json, "peer_id", span_of(group->id, group->id_bytes));
+    writer_object_close(json);
+}
+
+static void group_save(struct api *api, struct group *group, bool is_finished)
+{
+    struct buffer text;
+    struct json_writer json;
+
+    buffer_init(&text, PAST_OBJECT_MAX_BYTES);
+    writer_begin(&json, &text);
+    group_put(api, &json, group);
+    if (is_finished)
+        past_keep(api, PAST_PEERS, group->key, buffer_span(&text));
+    else
+        past_keep_draft(api, PAST_PEERS, group->key, buffer_span(&text));
+    buffer_free(&text);
+    group->saved_count = group->count;
+}
+
+static void cause_end(struct api *api, struct group *group)
+{
+    if (group->event != NULL)
+        group_save(api, group, true);
+    group->event = NULL;
+}
+
+/* Ends the groups that are over, and saves those that have changed. */
+static void groups_on_time(struct api *api)
+{
+    uint64_t now_ms = api->http.wall_us / 1000;
+    bool may_save = api->http.now_ms >= api->timeline->save_ms;
+
+    for (size_t i = 0; i < GROUPS_MAX; i++) {
+        struct group *group = &api->timeline->groups[i];
+
+        if (now_ms - group->last_ms > GROUP_QUIET_MS || now_ms - group->first_ms > GROUP_MAX_MS)
+            cause_end(api, group);
+        if (may_save && group->count != group->saved_count) {
+            group_save(api, group, false);
+            api->timeline->save_ms = api->http.now_ms + GROUP_SAVE_MS;
+        }
+    }
+}
+
+/* Returns the group with the same event, reason and node as `cause`, or begins a new group. */
+static struct group *group_of(struct api *api, const struct group *cause)
+{
+    struct group *groups = api->timeline->groups, *oldest = &groups[0];
+
+    for (size_t i = 0; i < GROUPS_MAX; i++) {
+        struct group *group = &groups[i];
+
+        if (group->event == cause->event && group->reason == cause->reason &&
+            group->node == cause->node)
+            return group;
+        if (group->event == NULL || (oldest->event != NULL && group->first_ms < oldest->first_ms))
+            oldest = group;
+    }
+    cause_end(api, oldest);
+    *oldest = *cause;
+    oldest->first_ms = api->http.wall_us / 1000;
+    /* Keys start at the current time, so that they differ from the keys of earlier runs. */
+    if (api->timeline->last_key == 0)
+        api->timeline->last_key = api->http.wall_us;
+    oldest->key = ++api->timeline->last_key;
+    return oldest;
+}
+
+static void group_add(struct api *api, const struct gossip_event *event, const struct group *cause)
+{
+    struct span id = statement_peer_id_of(blob_span(event->peer.record));
+    struct group *group = group_of(api, cause);
+
+    group->count++;
+    group->last_ms = api->http.wall_us / 1000;
+    group->id_bytes = id.len;
+    memcpy(group->id, id.data, id.len);
+}
+
+/* Returns true for internal peers, with which nodes distribute cluster-wide commands. */
+static bool is_internal(const struct record *record)
+{
+    return is_unlisted(record->peer.archetypes, record->peer.archetype_count);
+}
+
+/* Counts a peer that another node has taken over, or that has registered there. */
+static void count_move(struct api *api, const struct gossip_event *event)
+{
+    const struct view_peer *peer =
+        view_peer_find(&api->view, statement_peer_id_of(blob_span(event->peer.record)));
+    const struct view_home *before = peer != NULL ? view_home_of(&api->view, peer) : NULL;
+
+    if (before != NULL && before->tag != event->peer.home)
+        group_add(api, event, &(struct group){.event = "peer.moved", .node = before->tag});
+}
+
+/* Ignores events until the first sync is done: peers that arrive during the sync are not new to the
+ * cluster. */
+void timeline_count(struct api *api, const struct gossip_event *event, const struct record *record)
+{
+    bool is_peer = event->kind == GOSSIP_EVENT_PEER_UP || event->kind == GOSSIP_EVENT_PEER_UPDATE ||
+                   event->kind == GOSSIP_EVENT_PEER_DOWN;
+
+    if (api->http.thread != HTTP_FIRST_THREAD || !api->view.status.synced ||
+        (is_peer && (record == NULL || is_internal(record))))
+        return;
+    switch (event->kind) {
+    case GOSSIP_EVENT_PEER_UP:
+        group_add(api, event, &(struct group){.event = "peer.up", .node = event->peer.home});
+        break;
+    case GOSSIP_EVENT_PEER_UPDATE: count_move(api, event); break;
+    case GOSSIP_EVENT_PEER_DOWN:
+        group_add(api, event,
+                  &(struct group){.event = "peer.down",
+                                  .reason = down_reason_of(event->peer.reason)->name,
+                                  .node = event->peer.home});
+        break;
+    case GOSSIP_EVENT_STATUS: groups_on_time(api); break;
+    default: break;
+    }
+}
+
+/* --- Nodes --- */
+
+/* Saves the new events about nodes. If `may_wait` is set, stops before an event that may still turn
+ * out to be false (why_is_tentative). */
+static void nodes_save(struct api *api, bool may_wait)
+{
+    uint64_t *at = &api->timeline->next_event, end = api->why->count;
+    struct json_writer json;
+    struct buffer text;
+
+    if (api->http.thread != HTTP_FIRST_THREAD)
+        return;
+    buffer_init(&text, PAST_OBJECT_MAX_BYTES);
+    for (; *at < end; ++*at) {
+        if (may_wait && why_is_tentative(api->why, *at) && end - *at < WHY_TENTATIVE_EVENTS)
+            break;
+        buffer_clear(&text);
+        writer_begin(&json, &text);
+        if (why_put_news(api->why, &api->view, *at, &json))
+            past_keep(api, PAST_NODES, 0, buffer_span(&text));
+    }
+    buffer_free(&text);
+}
+
+void timeline_keep(struct api *api, const struct gossip_event *event)
+{
+    nodes_save(api, event->kind != GOSSIP_EVENT_STATUS);
+}
+
+void timeline_free(struct api *api)
+{
+    nodes_save(api, false);
+    for (size_t i = 0; i < GROUPS_MAX; i++)
+        cause_end(api, &api->timeline->groups[i]);
+    mem_free(api->timeline);
+}
+
+/* --- GET /v1/events --- */
+
+void api_v1_events(struct api *api, const struct api_call *call)
+{
+    struct json_writer json;
+
+    nodes_save(api, false);
+    api_json_begin(api, &json);
+    writer_put_array(&json, "nodes");
+    past_put(api, PAST_NODES, &json);
+    writer_array_close(&json);
+    writer_put_array(&json, "peers");
+    past_put(api, PAST_PEERS, &json);
+    for (size_t i = 0; i < GROUPS_MAX; i++)
+        if (api->timeline->groups[i].event != NULL)
+            group_put(api, &json, &api->timeline->groups[i]);
+    writer_array_close(&json);
+    api_json_end(&json);
+    api_answer_scratch(api, call->exchange, (struct api_answer){.status = 200});
+}

@@ -1,0 +1,64 @@
+// SPDX-License-Identifier: Apache-2.0
+/* api_answer.h - writes responses with the headers common to all routes, and errors as JSON */
+#pragma once
+
+#include "node/registry/api/api.h"
+
+/* A request that the router has matched to a route. */
+struct api_call {
+    const struct http_request *request;
+    struct http_exchange *exchange;
+    struct span id; /* decoded part of the path that matches "{...}" in the route */
+    struct caller caller;
+    /* For routes with PASSES_ON: the path to forward to the worker, still percent-encoded. It is
+     * empty or begins with "/". */
+    struct span path;
+};
+
+struct api_answer {
+    unsigned status;
+    struct shared_text *body; /* NULL for an empty body; api_answer takes ownership */
+    /* True if the response is a stream of events, without a body or Content-Length. */
+    bool is_stream;
+    bool grows;       /* the body will be sent in parts; see http_answer_in_parts */
+    const char *type; /* Content-Type, or NULL for JSON */
+    /* True for responses about peers: adds X-Aurora-View and X-Aurora-Converged, so that clients
+     * can compare the answers of different nodes. */
+    bool is_about_peers;
+    bool is_cut;
+    bool is_preflight, allows_private_network;
+    unsigned retry_after_s; /* value of Retry-After, or 0 to leave it out */
+    const char *etag;       /* NULL if the response has none */
+    const char *headers;    /* additional header lines, each ending with CRLF, or NULL */
+};
+
+/* Header line of a 401 response to a request without the required lease token. */
+#define WANTS_TOKEN "WWW-Authenticate: Bearer realm=\"aurora\"\r\n"
+
+void api_answer(struct api *, struct http_exchange *, const struct api_answer *);
+/* Writes the header that says which web pages may read this response. */
+void api_put_origin(const struct api *, struct http_exchange *);
+/* Clears the scratch buffer and starts a JSON object in it. */
+void api_json_begin(struct api *, struct json_writer *);
+void api_json_end(struct json_writer *);
+/* Returns the scratch buffer's content as a body. If it is too large, or if the memory for all
+ * bodies is used up, answers with 503 and returns NULL. */
+struct shared_text *api_scratch_body(struct api *, struct http_exchange *);
+/* Answers with the scratch buffer's content as the body. */
+void api_answer_scratch(struct api *, struct http_exchange *, struct api_answer);
+/* Answers with {"error": text}. */
+void api_error(struct api *, struct http_exchange *, unsigned status, const char *text);
+/* Like api_error, but with the status and headers of `answer`. Adds "peer_id" unless it is
+ * empty. */
+void api_error_about(struct api *, struct http_exchange *, struct api_answer answer,
+                     const char *text, struct span peer_id);
+/* Returns true if the request's If-None-Match includes this ETag. */
+bool api_is_unchanged(const struct http_request *, const char *etag);
+/* Returns true if the node has finished its first sync. Otherwise answers with 503. */
+bool api_is_ready(struct api *, struct http_exchange *);
+/* Like api_is_ready, but for lists of peers. After a restart, lists are available even before the
+ * first sync, because the node has saved the peers. */
+bool api_can_list(struct api *, struct http_exchange *);
+/* Returns true if this request may be answered with a stream or another long-lived connection.
+ * Otherwise answers with 503. Only for routes that run on the first thread (ON_FIRST). */
+bool api_may_stream(struct api *, struct http_exchange *);

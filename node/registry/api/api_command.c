@@ -1,0 +1,343 @@
+// SPDX-License-Identifier: Apache-2.0
+/* api_command.c - sends commands to the gossip thread, and answers requests with its replies */
+#include "node/registry/api/api_command.h"
+
+#include <assert.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "gossip/core/letter.h"
+#include "node/cluster/view/peer_json.h"
+#include "node/registry/api/api_answer.h"
+#include "node/registry/api/presync_request.h"
+
+#define TEXT_MAX_BYTES 160
+/* After the first sync, this many of the requests waiting for it are answered per step, which takes
+ * about 1 ms. */
+#define PRESYNC_AT_ONCE 64
+
+/* --- Commands --- */
+
+static void answer_busy(struct api *api, struct http_exchange *exchange)
+{
+    api_error(api, exchange, 503,
+              "this node has too many requests under way, or is stopping; try again");
+}
+
+/* Answers with 503 if a request has waited too long for the first sync. We cannot process it yet,
+ * because the core would reject every command. */
+static void refuse_late(struct api *api)
+{
+    struct http_exchange *exchange;
+
+    while ((exchange = waiting_late(&api->waiting, api->http.now_ms)) != NULL)
+        (void)api_is_ready(api, exchange);
+}
+
+static void send_next(struct api *api, struct http_exchange *exchange)
+{
+    if (bridge_send_command(api->options.bridge, waiting_command(&api->waiting, exchange)))
+        return;
+    waiting_remove(&api->waiting, exchange);
+    answer_busy(api, exchange);
+}
+
+bool api_send_commands(struct api *api)
+{
+    struct waiting *waiting = &api->waiting;
+    struct http_exchange *exchange;
+    size_t taken_up = 0;
+
+    if (!api->view.status.synced) {
+        refuse_late(api);
+        return true; /* the queued commands are sent after the first sync */
+    }
+    if (waiting->is_sending)
+        return false; /* an outer call of this function is already sending commands */
+    waiting->is_sending = true;
+    while (taken_up < PRESYNC_AT_ONCE &&
+           (exchange = waiting_next(waiting, api->options.bridge)) != NULL) {
+        struct presync_request *presync = waiting_take_presync(waiting, exchange);
+
+        if (presync == NULL) {
+            send_next(api, exchange);
+        } else {
+            presync_request_answer(api, exchange, presync);
+            taken_up++;
+        }
+    }
+    waiting->is_sending = false;
+    return fair_queue_is_empty(&waiting->unsent);
+}
+
+void api_token_give(struct http_exchange *exchange, struct span shown,
+                    struct gossip_registration *registration)
+{
+    char *token = pending_of(exchange)->token;
+
+    if (shown.len > 0) {
+        memcpy(token, shown.data, shown.len);
+        token[shown.len] = '\0';
+        registration->has_shown = true;
+        token_hash(shown, registration->shown_hash);
+    } else {
+        token_new(token);
+    }
+    registration->has_token = true;
+    token_hash(span_of_text(token), registration->token_hash);
+}
+
+/* Returns the ID of the peer that the command is about, for the response. */
+static struct span command_subject(const struct gossip_command *command)
+{
+    switch (command->kind) {
+    case GOSSIP_REGISTER: return command->registration->peer.peer_id;
+    case GOSSIP_TELL_HOME: return command->to_home.peer_id;
+    case GOSSIP_SEND: return command->letter.to;
+    case GOSSIP_SET_GROUP:
+    case GOSSIP_PUBLISH:
+    case GOSSIP_TELL_HOST:
+    case GOSSIP_OBSERVE:
+    case GOSSIP_COUNT: break;
+    }
+    return span_of("", 0);
+}
+
+/* Copies the command and makes the exchange wait for its reply. If too many requests are waiting,
+ * answers with 503 and returns NULL. */
+static struct gossip_command *command_begin(struct api *api, struct http_exchange *exchange,
+                                            enum pending_route route, struct span name,
+                                            const struct gossip_command *command)
+{
+    struct pending *pending = pending_of(exchange);
+
+    assert(name.len <= sizeof pending->peer_id);
+    pending->route = route;
+    pending->peer_id_bytes = name.len;
+    memcpy(pending->peer_id, name.data, name.len);
+    if (!waiting_has_room(&api->waiting, command) ||
+        !waiting_add(&api->waiting, exchange, api->http.now_ms)) {
+        answer_busy(api, exchange);
+        return NULL;
+    }
+    struct gossip_command *copy = bridge_command_new(api->options.bridge, command);
+    copy->request = pending->number;
+    return copy;
+}
+
+void api_command_about(struct api *api, struct http_exchange *exchange, enum pending_route route,
+                       struct span name, const struct gossip_command *command)
+{
+    struct gossip_command *copy = command_begin(api, exchange, route, name, command);
+
+    if (copy == NULL)
+        return;
+    waiting_enqueue(&api->waiting, exchange, copy);
+    (void)api_send_commands(api);
+}
+
+void api_command(struct api *api, struct http_exchange *exchange, enum pending_route route,
+                 const struct gossip_command *command)
+{
+    api_command_about(api, exchange, route, command_subject(command), command);
+}
+
+bool api_command_now(struct api *api, struct http_exchange *exchange, enum pending_route route,
+                     struct span name, const struct gossip_command *command)
+{
+    struct gossip_command *copy = command_begin(api, exchange, route, name, command);
+
+    if (copy == NULL || bridge_send_command(api->options.bridge, copy))
+        return copy != NULL;
+    waiting_remove(&api->waiting, exchange);
+    answer_busy(api, exchange);
+    return false;
+}
+
+bool api_tell_core(struct api *api, const struct gossip_command *command)
+{
+    return bridge_send_command(api->options.bridge,
+                               bridge_command_new(api->options.bridge, command));
+}
+
+void api_tell_home(struct api *api, struct http_exchange *exchange, const struct command *command)
+{
+    api_command(api, exchange,
+                command->kind == COMMAND_HEARTBEAT ? ROUTE_HEARTBEAT : ROUTE_V1_DELETE,
+                &(struct gossip_command){.kind = GOSSIP_TELL_HOME, .to_home = *command});
+}
+
+/* --- Errors --- */
+
+struct refusal {
+    unsigned status;
+    unsigned retry_after_s;
+    const char *text;
+};
+
+/* Errors for each result of a command. Exceeded quotas give 429 (try again later), because the
+ * request may succeed after some leases have expired, or on another node. */
+static const struct refusal refusals[RESULTS] = {
+    [RESULT_NOT_READY] = {503, 1, "this node has not finished its first sync; try again"},
+    [RESULT_UNKNOWN_PEER] = {404, 0, "unknown peer"},
+    [RESULT_INVALID] = {400, 0, "malformed"},
+    [RESULT_TOO_LARGE] = {413, 0,
+                          "the registration is over 1,000 bytes in all; shorten metadata, "
+                          "archetypes or address"},
+    [RESULT_QUOTA_HOME] = {429, 30,
+                           "quota: this node holds as many peers as it may; what room is "
+                           "left is for addresses that hold few"},
+    [RESULT_QUOTA_CLUSTER] = {429, 60,
+                              "quota: the cluster holds as many peers as it may; what room "
+                              "is left is for addresses that hold few"},
+    [RESULT_BUSY] = {503, 1, "this node has too many forwarded requests under way; try again"},
+    [RESULT_WRONG_TOKEN] = {403, 0, "token: not the one of this peer's lease"},
+    [RESULT_TOKEN_NEEDED] = {401, 0,
+                             "token: this peer has a lease token; send it as "
+                             "\"Authorization: Bearer <token>\", or to /v1/connect as "
+                             "lease_token"},
+    [RESULT_UNSIGNED_KEY] = {403, 0,
+                             "signature: an ed25519: id needs its holder's valid signature and "
+                             "peer_version"},
+    [RESULT_OLD_VERSION] = {409, 0, "peer_version: must be above the known one"},
+    [RESULT_UNREACHABLE] = {503, 2, "the peer's home does not answer; try again"},
+    [RESULT_LEAVING] = {503, 1, "this node is leaving; try another"},
+    [RESULT_LATER_VERSION] = {503, 1, "this node is too old for this peer's record; try another"},
+    [RESULT_OLD_HOME] = {503, 60, "the peer's node is too old to take letters"},
+    [RESULT_AWAY] = {503, 1,
+                     "the peer is registered, but not connected; it has not got the message"},
+    [RESULT_LOST] = {504, 0, "the peer's home fell silent; the message may have arrived or not"},
+    [RESULT_OLD_MEMBER] = {503, 60, "a node of the cluster is too old to know this field"},
+};
+
+const char *api_refusal_of(enum gossip_result result, unsigned *status)
+{
+    *status = refusals[result].status;
+    return refusals[result].text;
+}
+
+static struct span peer_id_of(struct http_exchange *exchange)
+{
+    const struct pending *pending = pending_of(exchange);
+
+    return span_of(pending->peer_id, pending->peer_id_bytes);
+}
+
+static void answer_refusal(struct api *api, struct http_exchange *exchange,
+                           enum gossip_result result, const char *field)
+{
+    struct refusal refusal = refusals[result];
+    char text[TEXT_MAX_BYTES];
+
+    assert(refusal.status >= 400);
+    /* If the client sent no token, the command contained only zeros, so the node that holds the
+     * peer's lease has reported a wrong token. Say that the token is missing instead. */
+    if (result == RESULT_WRONG_TOKEN && !pending_of(exchange)->has_shown_token)
+        refusal = refusals[result = RESULT_TOKEN_NEEDED];
+    if (field != NULL) {
+        snprintf(text, sizeof text, "%.40s: %s", field, refusal.text);
+        refusal.text = text;
+    }
+    struct api_answer answer = {
+        .status = refusal.status,
+        .retry_after_s = refusal.retry_after_s,
+        .headers = result == RESULT_TOKEN_NEEDED ? WANTS_TOKEN : NULL,
+        .is_about_peers = result == RESULT_UNKNOWN_PEER,
+    };
+    bool names_peer = result == RESULT_UNKNOWN_PEER;
+    api_error_about(api, exchange, answer, refusal.text,
+                    names_peer ? peer_id_of(exchange) : span_of("", 0));
+}
+
+/* --- Successful replies --- */
+
+static void put_times(struct api *api, struct json_writer *json, const char *timestamp_key,
+                      const struct gossip_reply *reply)
+{
+    uint64_t acted_ms = reply->wall_ms != 0 ? reply->wall_ms : api->http.wall_us / 1000;
+    char time[TIME_TEXT_ISO_BYTES];
+
+    if (timestamp_key != NULL)
+        writer_put_string(json, timestamp_key, time_text_iso(acted_ms * 1000, time));
+    writer_put_string(json, "ttl_expires",
+                      time_text_iso((acted_ms + reply->expires_in_ms) * 1000, time));
+}
+
+/* Writes a newly registered peer. The event with its record always arrives before this reply. If
+ * another event has already removed the peer again, writes only its ID. */
+static void put_registered(struct api *api, struct json_writer *json,
+                           struct http_exchange *exchange)
+{
+    struct span peer_id = peer_id_of(exchange);
+    struct view_peer *peer = view_peer_find(&api->view, peer_id);
+
+    if (peer != NULL)
+        peer_json_put(&api->view, json, peer, api->http.wall_us);
+    else
+        writer_put_text(json, "peer_id", peer_id);
+    writer_put_string(json, "lease_token", pending_of(exchange)->token);
+}
+
+/* Answers with an array of struct group_at_node. This is not JSON, because only group_count_next
+ * reads the response. */
+static void answer_group_count(struct api *api, struct http_exchange *exchange, struct span nodes)
+{
+    buffer_clear(&api->scratch);
+    buffer_add_span(&api->scratch, nodes);
+    api_answer_scratch(api, exchange, (struct api_answer){.status = 200});
+}
+
+static void put_done(struct api *api, struct json_writer *json, struct http_exchange *exchange,
+                     const struct gossip_reply *reply)
+{
+    struct span peer_id = peer_id_of(exchange);
+
+    switch (pending_of(exchange)->route) {
+    case ROUTE_REGISTER:
+        writer_put_string(json, "message", "Peer registered successfully");
+        writer_put_text(json, "peer_id", peer_id);
+        put_times(api, json, NULL, reply);
+        break;
+    case ROUTE_V1_REGISTER:
+        put_registered(api, json, exchange);
+        put_times(api, json, NULL, reply);
+        break;
+    case ROUTE_V1_DELETE:
+        writer_put_string(json, "message",
+                          reply->expires_in_ms == 0 ? "Peer deregistered"
+                                                    : "Another connection keeps the peer");
+        writer_put_text(json, "peer_id", peer_id);
+        break;
+    case ROUTE_V1_ORDER: writer_put_string(json, "message", "All nodes are told"); break;
+    case ROUTE_V1_SEND: writer_put_text(json, "to", peer_id); break;
+    case ROUTE_V1_JOIN: writer_put_text(json, "group", peer_id); break;
+    case ROUTE_V1_PUBLISH:
+        writer_put_text(json, "group", peer_id);
+        writer_put_number(json, "members", reply->members);
+        break;
+    default:
+        writer_put_string(json, "message", "Heartbeat updated");
+        writer_put_text(json, "peer_id", peer_id);
+        put_times(api, json, "timestamp", reply);
+        break;
+    }
+}
+
+void api_reply(struct api *api, struct http_exchange *exchange, const struct gossip_reply *reply)
+{
+    struct json_writer json;
+
+    assert(reply->result < RESULTS);
+    if (reply->result != RESULT_OK) {
+        answer_refusal(api, exchange, reply->result, reply->field);
+        return;
+    }
+    if (pending_of(exchange)->route == ROUTE_COUNT) {
+        answer_group_count(api, exchange, letter_text(reply->nodes));
+        return;
+    }
+    api_json_begin(api, &json);
+    put_done(api, &json, exchange, reply);
+    api_json_end(&json);
+    api_answer_scratch(api, exchange, (struct api_answer){.status = 200, .is_about_peers = true});
+}

@@ -1,0 +1,484 @@
+// SPDX-License-Identifier: Apache-2.0
+/* caller.c - identifies the client of a request by its access token and address, and checks its
+ * rights */
+#include "node/registry/api/caller.h"
+
+#include <stdio.h>
+#include <string.h>
+#include <strings.h>
+
+#include "base/mem.h"
+#include "node/http/http_query.h"
+#include "node/registry/api/api_answer.h"
+#include "node/registry/api/origin.h"
+#include "node/registry/api/token.h"
+
+#define PARAMETER "access_token="
+
+static const char *const names[] = {
+    [RIGHT_READ] = "read",   [RIGHT_REGISTER] = "register", [RIGHT_SEND] = "send",
+    [RIGHT_ADMIN] = "admin", [RIGHT_SEND_SOME] = "send",
+};
+
+/* --- Finding the token --- */
+
+/* Removes every access token from the query, and returns the first. The token needs no decoding,
+ * because it contains only characters that are valid in a URL. */
+static struct span token_from_query(struct http_request *request, struct buffer *room)
+{
+    const size_t name_len = sizeof PARAMETER - 1;
+    struct span rest = request->query, found = span_of(NULL, 0);
+
+    if (memmem(rest.data, rest.len, PARAMETER, name_len) == NULL)
+        return found;
+    buffer_clear(room);
+    while (rest.len > 0) {
+        struct span one = take_until(&rest, '&');
+
+        if (one.len < name_len || memcmp(one.data, PARAMETER, name_len) != 0) {
+            buffer_add(room, "&", room->len > 0);
+            buffer_add_span(room, one);
+        } else if (found.data == NULL) {
+            found = span_of(one.data + name_len, one.len - name_len);
+        }
+    }
+    if (found.data != NULL)
+        request->query = buffer_span(room);
+    return found;
+}
+
+struct span caller_bearer(const struct http_request *request)
+{
+    static const char scheme[] = "Bearer ";
+    struct span text = request->headers[HEADER_AUTHORIZATION];
+    size_t prefix = sizeof scheme - 1;
+
+    if (text.len <= prefix || strncasecmp((const char *)text.data, scheme, prefix) != 0)
+        return span_of(NULL, 0);
+    while (prefix < text.len && text.data[prefix] == ' ')
+        prefix++;
+    return span_of(text.data + prefix, text.len - prefix);
+}
+
+static struct span token_shown(struct http_request *request, struct buffer *room)
+{
+    struct span token = request->query.len > 0 ? token_from_query(request, room) : span_of(NULL, 0);
+
+    if (request->headers[HEADER_API_KEY].len > 0)
+        token = request->headers[HEADER_API_KEY];
+    if (token.len > 0)
+        return token;
+    token = caller_bearer(request);
+    return jws_is_one((const char *)token.data, token.len) ? token : span_of(NULL, 0);
+}
+
+/* --- Verifying the token --- */
+
+void callers_free(struct callers *callers)
+{
+    for (size_t i = 0; i < CALLERS_KEPT; i++) {
+        mem_free(callers->kept[i].claims);
+        callers->kept[i].claims = NULL;
+    }
+}
+
+static struct caller caller_for(struct api *api, struct span token)
+{
+    struct access *access = api->options.access;
+    struct callers *callers = &api->callers;
+    uint64_t moment = access_version(access);
+    struct claims claims;
+    struct hash hash;
+
+    if (moment != callers->moment)
+        callers_free(callers);
+    callers->moment = moment;
+    hash_of("access-token", token.data, token.len, &hash);
+    struct claims **kept = &callers->kept[hash.bytes[0] % CALLERS_KEPT].claims;
+    struct hash *kept_hash = &callers->kept[hash.bytes[0] % CALLERS_KEPT].hash;
+    if (*kept != NULL && hash_equal(kept_hash, &hash) && (*kept)->ends_s > api_now_s(api))
+        return (struct caller){.claims = *kept};
+    const char *fault = access_check(access, token, api_now_s(api), &claims);
+    if (fault != NULL)
+        return (struct caller){.fault = fault};
+    if (*kept == NULL)
+        *kept = mem_alloc(sizeof **kept);
+    **kept = claims;
+    *kept_hash = hash;
+    return (struct caller){.claims = *kept};
+}
+
+const char *caller_token_id(const struct api *api, const struct caller *caller)
+{
+    return caller->claims != NULL && access_mode(api->options.access) != ACCESS_OPEN
+               ? caller->claims->id
+               : "";
+}
+
+/* --- Rate limits --- */
+
+static unsigned pace_wait_s(struct api *api, uint64_t who, enum rate_kind kind)
+{
+    unsigned seconds = limiter_take(api->options.pace, who, kind, api->http.now_ms);
+
+    if (seconds > 0)
+        api_count(api, paced);
+    return seconds;
+}
+
+/* Returns true if the rate limit allows this action. Otherwise answers with 429. */
+static bool pace_allows(struct api *api, struct http_exchange *exchange, enum rate_kind kind,
+                        unsigned retry_after_s)
+{
+    static const char *const texts[] = {
+        [RATE_REQUESTS] = "too many requests from one client; see --client-requests",
+        [RATE_REGISTRATIONS] = "too many registrations from one client; see --client-registrations",
+        [RATE_MESSAGES] = "too many messages from one client; see --client-messages",
+    };
+    struct api_answer answer = {.status = 429, .retry_after_s = retry_after_s};
+
+    if (retry_after_s == 0)
+        return true;
+    http_conn_pause(exchange->conn);
+    api_error_about(api, exchange, answer, texts[kind], span_of("", 0));
+    return false;
+}
+
+unsigned caller_wait_s(struct api *api, const struct caller *caller, enum rate_kind kind)
+{
+    unsigned seconds = pace_wait_s(api, caller->address, kind);
+
+    return seconds > 0 ? seconds : pace_wait_s(api, caller->token, kind);
+}
+
+bool caller_rate_ok(struct api *api, struct http_exchange *exchange, const struct caller *caller,
+                    enum rate_kind kind)
+{
+    return pace_allows(api, exchange, kind, caller_wait_s(api, caller, kind));
+}
+
+/* Returns the value for caller.is_stranger. A token makes up for a site that --cors-origin allows
+ * only by "*" or "null", but not for one that it keeps out. */
+static bool is_strangers_request(const struct api *api, const struct http_request *request,
+                                 bool has_token)
+{
+    const struct api_options *options = &api->options;
+
+    return has_token ? origin_refusal(request, options->cors_origin, &options->names) != NULL
+                     : origin_is_stranger(request, options->cors_origin, &options->names);
+}
+
+/* Identifies a request's client by its address and access token. Checks the address's rate limit
+ * first, because verifying an invalid token is slow: it may be compared with every key. */
+bool caller_identify(struct api *api, struct http_request *request, struct http_exchange *exchange,
+                     struct buffer *room, struct caller *caller)
+{
+    uint64_t address = limiter_address(api->options.pace, &request->from);
+
+    *caller = (struct caller){0};
+    if (!pace_allows(api, exchange, RATE_REQUESTS, pace_wait_s(api, address, RATE_REQUESTS)))
+        return false;
+    struct span token = token_shown(request, room);
+    if (token.len > 0)
+        *caller = caller_for(api, token);
+    caller->address = address;
+    caller->holder = http_client_number(&request->from);
+    caller->is_stranger = is_strangers_request(api, request, caller->claims != NULL);
+    if (caller->claims == NULL)
+        return true;
+    caller->token = limiter_token(api->options.pace, span_of_text(caller->claims->id));
+    caller->holder = claims_number(caller->claims);
+    return pace_allows(api, exchange, RATE_REQUESTS,
+                       pace_wait_s(api, caller->token, RATE_REQUESTS));
+}
+
+/* --- Rights --- */
+
+static bool right_is_free(const struct api *api, enum right right)
+{
+    switch (access_mode(api->options.access)) {
+    case ACCESS_OPEN: return right != RIGHT_ADMIN;
+    case ACCESS_WRITE: return right == RIGHT_READ;
+    case ACCESS_ALL: break;
+    }
+    return false;
+}
+
+/* Size of the headers that explain a refusal: WWW-Authenticate (RFC 6750, section 3), and
+ * Access-Control-Expose-Headers, which allows web pages to read it. */
+#define CHALLENGE_BYTES 160
+
+static const char *caller_challenge(const struct caller *caller, enum right right,
+                                    char out[CHALLENGE_BYTES])
+{
+    char error[64] = "";
+
+    if (caller->claims != NULL && caller->omits_scope_challenge)
+        return NULL;
+    if (caller->claims != NULL)
+        snprintf(error, sizeof error, ", error=\"insufficient_scope\", scope=\"%s\"", names[right]);
+    else if (caller->fault != NULL)
+        snprintf(error, sizeof error, ", error=\"invalid_token\"");
+    snprintf(out, CHALLENGE_BYTES,
+             "WWW-Authenticate: Bearer realm=\"aurora\"%s\r\n"
+             "Access-Control-Expose-Headers: WWW-Authenticate\r\n",
+             error);
+    return out;
+}
+
+static void caller_refuse_with(struct api *api, struct http_exchange *exchange,
+                               const struct caller *caller, enum right right, const char *text,
+                               struct span peer_id)
+{
+    char room[CHALLENGE_BYTES];
+    struct api_answer answer = {
+        .status = caller->claims != NULL ? 403 : 401,
+        .headers = caller_challenge(caller, right, room),
+    };
+
+    api_error_about(api, exchange, answer, text, peer_id);
+}
+
+static void caller_refuse(struct api *api, struct http_exchange *exchange,
+                          const struct caller *caller, enum right right)
+{
+    char text[256 + CLAIMS_SCOPE_MAX_BYTES];
+
+    if (right == RIGHT_ADMIN && !access_has_keys(api->options.access))
+        snprintf(text, sizeof text,
+                 "access token: nodes without --key-file take none; an administrator uses `aurora` "
+                 "with --data on this machine");
+    else if (caller->claims != NULL && right == RIGHT_SEND && claims_can_send_some(caller->claims))
+        snprintf(text, sizeof text,
+                 "access token: this needs the right `send` without a pattern; its rights are: %s",
+                 caller->claims->scope);
+    else if (caller->claims != NULL)
+        snprintf(text, sizeof text, "access token: it may not %s; its rights are: %s",
+                 right == RIGHT_ADMIN ? "administer" : names[right], caller->claims->scope);
+    else if (caller->fault != NULL)
+        snprintf(text, sizeof text, "access token: %s", caller->fault);
+    else
+        snprintf(text, sizeof text,
+                 "access token: missing; this needs one with the right `%s`, as \"Authorization: "
+                 "Bearer <token>\" or X-Api-Key",
+                 names[right]);
+    caller_refuse_with(api, exchange, caller, right, text, span_of("", 0));
+}
+
+bool caller_may(struct api *api, struct http_exchange *exchange, const struct caller *caller,
+                enum right right)
+{
+    if (right_is_free(api, right) ||
+        (caller->claims != NULL &&
+         (right == RIGHT_SEND_SOME ? claims_can_send_some(caller->claims)
+                                   : claims_can(caller->claims, names[right]))))
+        return true;
+    caller_refuse(api, exchange, caller, right);
+    return false;
+}
+
+bool caller_may_reach_agents(struct api *api, struct http_exchange *exchange,
+                             const struct caller *caller)
+{
+    if (caller->is_stranger)
+        api_error(api, exchange, 403, STRANGER_REFUSAL);
+    return !caller->is_stranger;
+}
+
+bool caller_may_connect(struct api *api, struct http_exchange *exchange,
+                        const struct caller *caller)
+{
+    if (right_is_free(api, RIGHT_READ) || caller->claims != NULL)
+        return true;
+    caller_refuse(api, exchange, caller, RIGHT_READ);
+    return false;
+}
+
+/* Returns true if the token allows registering this peer with all its archetypes. Otherwise sets
+ * *wrong to the first one that is not allowed. A peer without archetypes is treated as if it had an
+ * empty one. */
+static bool claims_may_have(const struct claims *claims, const struct peer_description *peer,
+                            struct span *wrong)
+{
+    *wrong = span_of("", 0);
+    if (peer->archetype_count == 0)
+        return claims_can_register(claims, *wrong, peer->peer_id);
+    for (size_t i = 0; i < peer->archetype_count; i++) {
+        *wrong = peer->archetypes[i];
+        if (!claims_can_register(claims, *wrong, peer->peer_id))
+            return false;
+    }
+    return true;
+}
+
+static bool caller_may_have(struct api *api, struct http_exchange *exchange,
+                            const struct caller *caller, const struct peer_description *peer)
+{
+    char text[256 + CLAIMS_SCOPE_MAX_BYTES + PEER_ARCHETYPE_MAX_BYTES];
+    struct span wrong;
+
+    if (claims_may_have(caller->claims, peer, &wrong))
+        return true;
+    snprintf(text, sizeof text,
+             "access token: it may not register, renew or end this peer of archetype \"%.*s\"; "
+             "its rights are: %s",
+             (int)wrong.len, (const char *)wrong.data, caller->claims->scope);
+    caller_refuse_with(api, exchange, caller, RIGHT_REGISTER, text, peer->peer_id);
+    return false;
+}
+
+bool caller_may_renew(struct api *api, struct http_exchange *exchange, const struct caller *caller,
+                      struct span peer_id)
+{
+    struct view_peer *peer = view_peer_find(&api->view, peer_id);
+    struct record record;
+
+    if (right_is_free(api, RIGHT_REGISTER))
+        return true;
+    if (!caller_may(api, exchange, caller, RIGHT_REGISTER))
+        return false;
+    return peer == NULL || !statement_read_record(blob_span(peer->record), &record) ||
+           caller_may_have(api, exchange, caller, &record.peer);
+}
+
+bool caller_may_register(struct api *api, struct http_exchange *exchange,
+                         const struct caller *caller, struct gossip_registration *registration)
+{
+    const struct peer_description *peer = &registration->peer;
+
+    registration->client = caller->holder;
+    return caller_rate_ok(api, exchange, caller, RATE_REGISTRATIONS) &&
+           (right_is_free(api, RIGHT_REGISTER) ||
+            (caller_may_renew(api, exchange, caller, peer->peer_id) &&
+             caller_may_have(api, exchange, caller, peer)));
+}
+
+/* --- Acting as a peer --- */
+
+static bool token_fits_lease(const struct api *api, struct span peer_id, struct span token)
+{
+    const struct view_peer *peer = view_peer_find(&api->view, peer_id);
+    uint8_t hash[LEASE_TOKEN_HASH_BYTES];
+    struct record record;
+
+    if (peer == NULL || !statement_read_record(blob_span(peer->record), &record) ||
+        !record.has_token)
+        return true;
+    token_hash(token, hash);
+    return memcmp(hash, record.token_hash, sizeof hash) == 0;
+}
+
+static bool caller_may_use_name(struct api *api, struct http_exchange *exchange,
+                                const struct caller *caller, struct span peer_id)
+{
+    char text[256 + CLAIMS_SCOPE_MAX_BYTES];
+
+    if (right_is_free(api, RIGHT_REGISTER))
+        return true;
+    if (!caller_may(api, exchange, caller, RIGHT_REGISTER))
+        return false;
+    if (claims_can_register(caller->claims, span_of(NULL, 0), peer_id))
+        return caller_may_renew(api, exchange, caller, peer_id);
+    snprintf(text, sizeof text,
+             "from: the access token may not register this peer; its rights are: %s",
+             caller->claims->scope);
+    caller_refuse_with(api, exchange, caller, RIGHT_REGISTER, text, peer_id);
+    return false;
+}
+
+/* `may_challenge`: answers a missing lease token with 401 instead of 403. */
+static bool caller_may_act_as(struct api *api, struct http_exchange *exchange,
+                              const struct caller *caller, struct span peer_id,
+                              struct span lease_token, bool may_challenge)
+{
+    if (!caller_may_use_name(api, exchange, caller, peer_id))
+        return false;
+    if (token_fits_lease(api, peer_id, lease_token))
+        return true;
+    if (may_challenge && lease_token.len == 0)
+        api_error_about(api, exchange, (struct api_answer){.status = 401, .headers = WANTS_TOKEN},
+                        "token: this peer is protected; send its lease token as \"Authorization: "
+                        "Bearer <token>\"",
+                        peer_id);
+    else
+        api_error_about(api, exchange, (struct api_answer){.status = 403},
+                        "from: this peer belongs to another client; show its lease token, or take "
+                        "another name",
+                        peer_id);
+    return false;
+}
+
+bool caller_may_read_as(struct api *api, struct http_exchange *exchange,
+                        const struct caller *caller, struct span peer_id, struct span lease_token)
+{
+    return caller_may_act_as(api, exchange, caller, peer_id, lease_token,
+                             !caller->omits_scope_challenge);
+}
+
+bool caller_may_be(struct api *api, struct http_exchange *exchange, const struct caller *caller,
+                   struct span peer_id, struct span lease_token)
+{
+    if (caller_token_id(api, caller)[0] != '\0' && claims_name_peer(caller->claims, peer_id))
+        return caller_may_use_name(api, exchange, caller, peer_id);
+    return caller_may_act_as(api, exchange, caller, peer_id, lease_token, false);
+}
+
+/* --- Recipients --- */
+
+static bool caller_sends_anywhere(const struct api *api, const struct caller *caller)
+{
+    return right_is_free(api, RIGHT_SEND) ||
+           (caller->claims != NULL && claims_can(caller->claims, "send"));
+}
+
+static bool caller_refuse_recipient(struct api *api, struct http_exchange *exchange,
+                                    const struct caller *caller, const char *whom,
+                                    struct span peer_id)
+{
+    char text[256 + CLAIMS_SCOPE_MAX_BYTES];
+
+    snprintf(text, sizeof text, "access token: it may not send to %s; its rights are: %s", whom,
+             caller->claims->scope);
+    caller_refuse_with(api, exchange, caller, RIGHT_SEND, text, peer_id);
+    return false;
+}
+
+bool caller_may_send_to(struct api *api, struct http_exchange *exchange,
+                        const struct caller *caller, struct span peer_id)
+{
+    struct record record;
+
+    if (caller_sends_anywhere(api, caller))
+        return true;
+    if (!caller_may(api, exchange, caller, RIGHT_SEND_SOME))
+        return false;
+    const struct view_peer *peer = view_peer_find(&api->view, peer_id);
+    if (peer == NULL || !statement_read_record(blob_span(peer->record), &record))
+        return claims_can_send_to_absent(caller->claims, peer_id) ||
+               caller_refuse_recipient(api, exchange, caller,
+                                       "a peer that is not registered, unless a right names its "
+                                       "id, as in send:ARCHETYPE/ID",
+                                       peer_id);
+    return claims_can_send(caller->claims, record.peer.archetypes, record.peer.archetype_count,
+                           peer_id) ||
+           caller_refuse_recipient(api, exchange, caller, "this peer", peer_id);
+}
+
+bool caller_may_ask(struct api *api, struct http_exchange *exchange, const struct caller *caller,
+                    struct span query)
+{
+    if (caller_sends_anywhere(api, caller))
+        return true;
+    if (query.len > 0 && query.data[0] == '=')
+        return caller_may_send_to(api, exchange, caller, span_of(query.data + 1, query.len - 1));
+    if (!caller_may(api, exchange, caller, RIGHT_SEND_SOME))
+        return false;
+    /* Not api->query, because the caller's spans may still point into that. */
+    struct query *parsed = mem_alloc(sizeof *parsed);
+    bool may = query_read(parsed, query, QUERY_ASK) &&
+               claims_can_send(caller->claims, parsed->peers.archetypes,
+                               parsed->peers.archetype_count, span_of(NULL, 0));
+    mem_free(parsed);
+    return may || caller_refuse_recipient(api, exchange, caller, "all peers that this selects",
+                                          span_of("", 0));
+}

@@ -1,0 +1,39 @@
+// SPDX-License-Identifier: Apache-2.0
+/* query.h - parses the query parameters of /discover, /v1/peers, /v1/watch and other routes */
+#pragma once
+
+#include "node/cluster/view/peer_query.h"
+#include "node/http/limits.h"
+
+#define QUERY_ERROR_BYTES 160
+
+/* Selects the parameters that a route accepts in addition to archetype, meta.KEY, exclude, health
+ * and min_reputation. Unknown parameters are ignored by /discover, and rejected by the other
+ * routes. */
+enum query_kind {
+    QUERY_DISCOVER = 1, /* /discover: parameters limit, reputation */
+    QUERY_V1,           /* /v1/peers: parameters limit, sort, cursor, contains, home */
+    QUERY_WATCH,        /* /v1/watch: parameter last_event_id */
+    QUERY_TARGETS,      /* /v1/prometheus: parameter limit */
+    QUERY_ASK,          /* choosing a worker for a job: parameter key */
+};
+
+/* A parsed query. All its spans point into `text`. */
+struct query {
+    struct peer_query peers;
+    bool with_reputation;
+    struct span last_event_id; /* only for QUERY_WATCH; data is NULL if the parameter is missing */
+    struct span key;           /* jobs with the same key go to the same peer; may be empty */
+    char error[QUERY_ERROR_BYTES];
+    /* Decoded parameters, followed by the cursor. */
+    char text[HTTP_HEAD_MAX_BYTES + PEER_ID_MAX_BYTES + 32];
+};
+
+/* Parses a query. If it is invalid, returns false and writes a message that names the parameter to
+ * `error`. */
+bool query_read(struct query *, struct span text, enum query_kind);
+
+#define PEER_CURSOR_BYTES 256
+/* Writes a NUL-terminated cursor for the page that begins after this peer. */
+void peer_cursor_write(enum peer_sort, uint64_t registered_wall_ms, struct span peer_id,
+                       char out[PEER_CURSOR_BYTES]);

@@ -1,0 +1,201 @@
+// SPDX-License-Identifier: Apache-2.0
+/* waiting.c - requests that are answered later, and the queue of commands to the gossip thread */
+#include "node/registry/api/waiting.h"
+
+#include <assert.h>
+
+#include "node/cluster/bridge/bridge.h"
+#include "node/registry/api/api.h"
+#include "node/registry/api/presync_request.h"
+
+/* How long requests wait for the first sync. After that, the client should try another node,
+ * because this one may take much longer: if no seed answers, it waits for the whole --join-wait. */
+#define PRESYNC_WAIT_MS (WAITING_TIMEOUT_MS / 2)
+/* Maximum total size of the requests that wait for the first sync. Enough for 10,000 registrations,
+ * or a few hundred maximum-size requests. */
+#define PRESYNC_MAX_BYTES (32u << 20)
+
+/* Hashes a request's number. It needs no secret key, because clients cannot choose the number. */
+static uint64_t waiting_hash(uint64_t number)
+{
+    return number * 0x9e3779b97f4a7c15u;
+}
+
+void waiting_init(struct waiting *waiting)
+{
+    *waiting = (struct waiting){0};
+    TAILQ_INIT(&waiting->by_age);
+    fair_queue_init(&waiting->unsent);
+}
+
+void waiting_free(struct waiting *waiting)
+{
+    assert(waiting->by_number.count == 0);
+    table_free(&waiting->by_number);
+}
+
+/* Called when a client disconnects before it gets the reply. The request's command is still
+ * sent. */
+static void waiting_cancel(struct api *api, struct http_exchange *exchange)
+{
+    struct gossip_command *command = waiting_command(&api->waiting, exchange);
+
+    if (command != NULL)
+        (void)bridge_send_command(api->options.bridge, command);
+    waiting_remove(&api->waiting, exchange);
+}
+
+bool waiting_has(struct http_exchange *exchange)
+{
+    return pending_of(exchange)->cancel == waiting_cancel;
+}
+
+bool waiting_add(struct waiting *waiting, struct http_exchange *exchange, uint64_t now_ms)
+{
+    struct pending *pending = pending_of(exchange);
+    struct http_client *client = http_exchange_client(exchange);
+
+    assert(exchange->state == EXCHANGE_OPEN && pending->cancel == NULL);
+    if (client->other_count + waiting->by_number.count >= WAITING_MAX)
+        return false;
+    client->other_count++;
+    pending_begin(exchange, waiting_cancel, NULL);
+    pending->number = ++waiting->next_number;
+    pending->deadline_ms = now_ms + WAITING_TIMEOUT_MS;
+    TAILQ_INSERT_TAIL(&waiting->by_age, pending, by_age);
+    table_add(&waiting->by_number, waiting_hash(pending->number), pending);
+    return true;
+}
+
+/* --- Queue of commands --- */
+
+bool waiting_has_room(const struct waiting *waiting, const struct gossip_command *command)
+{
+    return waiting->text_bytes + bridge_command_text_bytes(command) <= BRIDGE_LETTERS_BYTES_MAX;
+}
+
+void waiting_enqueue(struct waiting *waiting, struct http_exchange *exchange,
+                     struct gossip_command *command)
+{
+    struct pending *pending = pending_of(exchange);
+
+    assert(pending->cancel == waiting_cancel && pending->command == NULL);
+    pending->command = command;
+    waiting->text_bytes += bridge_command_text_bytes(command);
+    fair_queue_add(&waiting->unsent, &http_exchange_client(exchange)->others, &pending->turn);
+}
+
+struct http_exchange *waiting_next(struct waiting *waiting, const struct bridge_end *end)
+{
+    if (fair_queue_is_empty(&waiting->unsent))
+        return NULL;
+    if (waiting->room == 0) {
+        size_t count = bridge_command_count(end);
+
+        waiting->room = count < COMMANDS_SENT_MAX ? COMMANDS_SENT_MAX - count : 0;
+    }
+    if (waiting->room == 0)
+        return NULL;
+    waiting->room--;
+    struct fair_work *next = fair_queue_next(&waiting->unsent);
+    return pending_exchange(
+        (struct pending *)(void *)((char *)next - offsetof(struct pending, turn)));
+}
+
+struct gossip_command *waiting_command(struct waiting *waiting, struct http_exchange *exchange)
+{
+    struct pending *pending = pending_of(exchange);
+    struct gossip_command *command = pending->command;
+
+    fair_queue_remove(&waiting->unsent, &pending->turn);
+    if (command != NULL)
+        waiting->text_bytes -= bridge_command_text_bytes(command);
+    pending->command = NULL;
+    return command;
+}
+
+/* --- Before the first sync --- */
+
+bool waiting_add_presync(struct waiting *waiting, struct http_exchange *exchange,
+                         struct presync_request *presync, uint64_t now_ms)
+{
+    struct pending *pending = pending_of(exchange);
+    size_t bytes = presync_request_bytes(presync);
+
+    if (waiting->presync_bytes + bytes > PRESYNC_MAX_BYTES ||
+        !waiting_add(waiting, exchange, now_ms))
+        return false;
+    waiting->presync_bytes += bytes;
+    pending->state = presync;
+    fair_queue_add(&waiting->unsent, &http_exchange_client(exchange)->others, &pending->turn);
+    return true;
+}
+
+static struct presync_request *presync_request_dequeue(struct waiting *waiting,
+                                                       struct pending *pending)
+{
+    struct presync_request *presync = pending->state;
+
+    if (presync == NULL)
+        return NULL;
+    fair_queue_remove(&waiting->unsent, &pending->turn);
+    waiting->presync_bytes -= presync_request_bytes(presync);
+    pending->state = NULL;
+    return presync;
+}
+
+/* --- Replies --- */
+
+static struct http_exchange *waiting_take_out(struct waiting *waiting, struct pending *pending)
+{
+    assert(pending->cancel == waiting_cancel);
+    table_remove(&waiting->by_number, waiting_hash(pending->number), pending);
+    TAILQ_REMOVE(&waiting->by_age, pending, by_age);
+    pending->cancel = NULL;
+    if (pending->command != NULL)
+        bridge_command_free(waiting_command(waiting, pending_exchange(pending)));
+    presync_request_free(presync_request_dequeue(waiting, pending));
+    http_exchange_client(pending_exchange(pending))->other_count--;
+    return pending_exchange(pending);
+}
+
+void waiting_remove(struct waiting *waiting, struct http_exchange *exchange)
+{
+    (void)waiting_take_out(waiting, pending_of(exchange));
+}
+
+struct presync_request *waiting_take_presync(struct waiting *waiting,
+                                             struct http_exchange *exchange)
+{
+    struct presync_request *presync = presync_request_dequeue(waiting, pending_of(exchange));
+
+    if (presync != NULL)
+        (void)waiting_take_out(waiting, pending_of(exchange));
+    return presync;
+}
+
+struct http_exchange *waiting_take(struct waiting *waiting, uint64_t number)
+{
+    struct pending *pending;
+    size_t cursor = 0;
+
+    while ((pending = table_next(&waiting->by_number, waiting_hash(number), &cursor)) != NULL)
+        if (pending->number == number)
+            return waiting_take_out(waiting, pending);
+    return NULL;
+}
+
+struct http_exchange *waiting_expire(struct waiting *waiting, uint64_t now_ms)
+{
+    struct pending *oldest = TAILQ_FIRST(&waiting->by_age);
+
+    return oldest == NULL || oldest->deadline_ms > now_ms ? NULL
+                                                          : waiting_take_out(waiting, oldest);
+}
+
+/* Before the first sync, no commands are sent, so the oldest waiting request is always one that
+ * waits for the sync. */
+struct http_exchange *waiting_late(struct waiting *waiting, uint64_t now_ms)
+{
+    return waiting_expire(waiting, now_ms + WAITING_TIMEOUT_MS - PRESYNC_WAIT_MS);
+}

@@ -1,0 +1,177 @@
+// SPDX-License-Identifier: Apache-2.0
+/* ice.c - GET /v1/ice: lists the STUN and TURN servers that help browsers behind NATs reach each
+ * other
+ *
+ * The servers are peers with the archetypes "stun" and "turn", so they are registered and expire
+ * like any other peer. */
+#include <ctype.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "node/registry/api/api_answer.h"
+#include "node/registry/lists/routes.h"
+#include "node/system/net.h"
+
+#define URL_MAX_BYTES (PEER_ADDRESS_MAX_BYTES + 48)
+
+/* Writes a URL such as "turn:192.0.2.7:3478". Returns false if browsers would not accept it,
+ * because one bad URL makes them reject the whole list. */
+static bool url_write(const char *scheme, const struct view_peer *peer, char out[URL_MAX_BYTES])
+{
+    struct record record;
+    struct span host;
+
+    if (!statement_read_record(blob_span(peer->record), &record) || record.peer.port == 0)
+        return false;
+    host = record.peer.address;
+    bool is_ipv6 = memchr(host.data, ':', host.len) != NULL;
+    for (size_t i = 0; i < host.len; i++)
+        if (!isascii(host.data[i]) ||
+            (!isalnum(host.data[i]) && strchr(is_ipv6 ? ":." : "-.", host.data[i]) == NULL))
+            return false;
+    snprintf(out, URL_MAX_BYTES, "%s:%s%.*s%s:%u", scheme, is_ipv6 ? "[" : "", (int)host.len,
+             (const char *)host.data, is_ipv6 ? "]" : "", record.peer.port);
+    return true;
+}
+
+/* An iterator over the peers of one archetype, whose name is also the scheme of their URLs. */
+struct walk {
+    const char *scheme;
+    const struct view_archetype *all; /* NULL if no peer has this archetype */
+    struct peer_order_place place;
+    const struct view_peer *peer;
+    size_t looks;
+};
+
+static struct walk walk_begin(const struct api *api, const char *scheme)
+{
+    return (struct walk){
+        .scheme = scheme,
+        .all = view_archetype_find(&api->view, span_of_text(scheme)),
+    };
+}
+
+/* Writes the URL of the next peer that has a valid one. Returns false at the end. */
+static bool walk_next(struct walk *walk, char url[URL_MAX_BYTES])
+{
+    while (walk->all != NULL && walk->looks++ < ICE_LOOKS_MAX) {
+        walk->peer = peer_order_next(&walk->all->peers, &walk->place);
+        if (walk->peer == NULL)
+            return false;
+        if (url_write(walk->scheme, walk->peer, url))
+            return true;
+    }
+    return false;
+}
+
+static void put_stun(struct json_writer *json, const char *url)
+{
+    writer_object_open(json);
+    writer_put_array(json, "urls");
+    writer_string(json, url);
+    writer_array_close(json);
+    writer_object_close(json);
+}
+
+/* --- STUN --- */
+
+static bool url_is_own_stun(const struct api *api, const char *url)
+{
+    char text[NET_TEXT_BYTES];
+
+    for (size_t i = 0; i < api->options.stun_count; i++)
+        if (strcmp(url + strlen("stun:"), net_text(&api->options.stun[i], text)) == 0)
+            return true;
+    return false;
+}
+
+/* Lists this node's own STUN servers first, because the client has just reached this node. */
+static void put_own_stun(const struct api *api, struct json_writer *json)
+{
+    for (size_t i = 0; i < api->options.stun_count; i++) {
+        char text[NET_TEXT_BYTES], url[URL_MAX_BYTES];
+
+        snprintf(url, sizeof url, "stun:%s", net_text(&api->options.stun[i], text));
+        put_stun(json, url);
+    }
+}
+
+/* Lists other STUN servers. Skips those registered on a dead node: most STUN servers are part of a
+ * node, so they are probably dead as well. */
+static void put_stun_peers(const struct api *api, struct json_writer *json)
+{
+    struct walk walk = walk_begin(api, "stun");
+    size_t count = api->options.stun_count;
+    char url[URL_MAX_BYTES];
+
+    while (count < ICE_STUN_MAX && walk_next(&walk, url)) {
+        if (view_peer_is_orphaned(&api->view, walk.peer) || url_is_own_stun(api, url))
+            continue;
+        put_stun(json, url);
+        count++;
+    }
+}
+
+/* --- TURN --- */
+
+/* Credentials for a TURN server. The username is "expiry time:client", so that coturn can enforce
+ * its `user-quota` for each client. */
+struct credentials {
+    char username[48], password[TURN_PASSWORD_SIZE];
+};
+
+static void put_turn(struct json_writer *json, const char *url,
+                     const struct credentials *credentials)
+{
+    char over_tcp[URL_MAX_BYTES + 16];
+
+    snprintf(over_tcp, sizeof over_tcp, "%s?transport=tcp", url);
+    writer_object_open(json);
+    writer_put_array(json, "urls");
+    writer_string(json, url);
+    writer_string(json, over_tcp);
+    writer_array_close(json);
+    writer_put_string(json, "username", credentials->username);
+    writer_put_string(json, "credential", credentials->password);
+    writer_object_close(json);
+}
+
+/* Lists the TURN servers with new credentials. Returns NULL, or the reason why there are none. */
+static const char *put_turn_peers(const struct api *api, const struct caller *caller,
+                                  struct json_writer *json)
+{
+    struct walk walk = walk_begin(api, "turn");
+    uint64_t until_s = api_now_s(api) + ICE_CREDENTIALS_S;
+    struct credentials credentials;
+    char url[URL_MAX_BYTES];
+    size_t count = 0;
+
+    snprintf(credentials.username, sizeof credentials.username, "%" PRIu64 ":%" PRIx64, until_s,
+             caller->holder);
+    if (!turn_secret_password(api->options.turn_secret, credentials.username, credentials.password))
+        return "this node has no --turn-secret-file";
+    for (; count < ICE_TURN_MAX && walk_next(&walk, url); count++)
+        put_turn(json, url, &credentials);
+    return count > 0 ? NULL : "no peer of the archetype turn has an address and a port";
+}
+
+void api_v1_ice(struct api *api, const struct api_call *call)
+{
+    struct json_writer json;
+
+    if (!api_can_list(api, call->exchange))
+        return;
+    api_json_begin(api, &json);
+    writer_put_array(&json, "ice_servers");
+    put_own_stun(api, &json);
+    put_stun_peers(api, &json);
+    const char *why_none = put_turn_peers(api, &call->caller, &json);
+    writer_array_close(&json);
+    if (why_none == NULL)
+        writer_put_number(&json, "expires_in", ICE_CREDENTIALS_S);
+    else
+        writer_put_string(&json, "no_turn_because", why_none);
+    api_json_end(&json);
+    api_answer_scratch(api, call->exchange, (struct api_answer){.status = 200});
+}

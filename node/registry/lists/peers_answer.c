@@ -1,0 +1,181 @@
+// SPDX-License-Identifier: Apache-2.0
+/* peers_answer.c - answers GET /discover and other requests for lists of peers, from the cache if
+ * possible */
+#include <string.h>
+
+#include "crypto/hash.h"
+#include "crypto/hex.h"
+#include "node/registry/api/api_answer.h"
+#include "node/registry/lists/routes.h"
+#include "node/registry/lists/search.h"
+
+/* Returns an archetype that all peers in the answer have in common, or an empty span. If there is
+ * one, the answer stays valid until a peer of this archetype changes. */
+static struct span common_archetype(const struct peer_query *query)
+{
+    return query->archetype_count > 0 ? query->archetypes[0] : span_of(NULL, 0);
+}
+
+static void digest_update(struct hash_state *state, const struct view *view, struct span archetype)
+{
+    static const uint64_t nobody[2];
+    const struct view_archetype *known = view_archetype_find(view, archetype);
+    const uint64_t *digest = known != NULL ? known->digest : nobody;
+
+    hash_update(state, archetype.len == 0 ? view->digest : digest, sizeof view->digest);
+}
+
+/* Writes an ETag. It is weak because last_seen, timestamp and expires_in may change without a new
+ * ETag. It covers the peers' records and, for /v1, also the state of their home nodes, because /v1
+ * shows it. */
+static void etag_write(const struct api *api, enum query_kind kind, struct span query,
+                       char out[ANSWER_ETAG_BYTES])
+{
+    struct hash_state state;
+    struct hash hash;
+    uint8_t head = (uint8_t)kind;
+
+    hash_begin(&state, "etag");
+    hash_update(&state, &head, 1);
+    digest_update(&state, &api->view, common_archetype(&api->query.peers));
+    for (size_t i = 0; kind == QUERY_V1 && i < api->view.home_count; i++) {
+        const struct view_home *home = api->view.homes[i];
+        uint64_t presence[3] = {home->tag, home->epoch, home->presence};
+
+        if (home->peer_count > 0 && home->presence != HOME_PRESENT)
+            hash_update(&state, presence, sizeof presence);
+    }
+    hash_update(&state, query.data, query.len);
+    hash_end(&state, &hash);
+    memcpy(out, "W/\"", 3);
+    hex_encode(hash.bytes, 16, out + 3, HEX_SIZE(16));
+    memcpy(out + 3 + 32, "\"", 2);
+}
+
+static void answer_with(struct api *api, struct http_exchange *exchange,
+                        const struct cached_answer *cached)
+{
+    struct api_answer answer = {
+        .status = 200,
+        .is_about_peers = true,
+        .is_cut = cached->is_cut,
+        .etag = cached->etag[0] != '\0' ? cached->etag : NULL,
+        .body = shared_text_retain(cached->body),
+    };
+
+    api_answer(api, exchange, &answer);
+}
+
+/* If the client already has the current list, answers with 304 and returns true. */
+static bool answer_unchanged(struct api *api, const struct http_request *request,
+                             struct http_exchange *exchange, const char *etag)
+{
+    struct api_answer answer = {.status = 304, .is_about_peers = true, .etag = etag};
+
+    if (!api_is_unchanged(request, etag))
+        return false;
+    api_answer(api, exchange, &answer);
+    return true;
+}
+
+/* Returns the cached answer, or NULL if there is no valid one. */
+static const struct cached_answer *cached_answer(struct api *api, enum query_kind kind,
+                                                 struct span asked)
+{
+    const struct cached_answer *cached =
+        answer_cache_find(api->cache, kind, asked, api->http.now_ms);
+    /* A response can only be reused within the same second, because its stored headers contain the
+     * date (answer_file.h). */
+    bool holds = cached != NULL && cached->date_s == api->http.date_s &&
+                 view_is_unchanged(&api->view, cached->moment);
+
+    if (!holds) {
+        api_count(api, cache_misses);
+        return NULL;
+    }
+    api_count(api, cache_hits);
+    return cached;
+}
+
+/* Prepares an answer that is based on the current view. Call query_read first. */
+static struct cached_answer answer_of_now(const struct api *api, enum query_kind kind,
+                                          struct span asked)
+{
+    struct cached_answer made = {.kind = kind, .made_ms = api->http.now_ms};
+
+    made.moment = view_stamp_of(&api->view, common_archetype(&api->query.peers));
+    etag_write(api, kind, asked, made.etag);
+    return made;
+}
+
+static void peers_answer(struct api *api, enum query_kind kind, const struct api_call *call)
+{
+    const struct http_request *request = call->request;
+    const struct cached_answer *cached = cached_answer(api, kind, request->query);
+
+    if (cached != NULL) {
+        if (!answer_unchanged(api, request, call->exchange, cached->etag))
+            answer_with(api, call->exchange, cached);
+        return;
+    }
+    if (!api_can_list(api, call->exchange))
+        return;
+    if (!query_read(&api->query, request->query, kind)) {
+        api_error(api, call->exchange, 400, api->query.error);
+        return;
+    }
+    struct cached_answer made = answer_of_now(api, kind, request->query);
+    if (!answer_unchanged(api, request, call->exchange, made.etag))
+        search_begin(api, call->exchange, request->query, &made);
+}
+
+void api_legacy_discover(struct api *api, const struct api_call *call)
+{
+    peers_answer(api, QUERY_DISCOVER, call);
+}
+
+void api_v1_peers(struct api *api, const struct api_call *call)
+{
+    peers_answer(api, QUERY_V1, call);
+}
+
+void api_targets(struct api *api, const struct api_call *call)
+{
+    /* Return the list only if it is complete, because Prometheus would drop all targets that are
+     * not in it. After an error, it keeps its old list. */
+    if (api->view.status.converged)
+        peers_answer(api, QUERY_TARGETS, call);
+    else
+        api_error(api, call->exchange, 503, "this node's view is not whole yet; try again");
+}
+
+/* Starts a queued search. Checks the cache first, because another client may have asked for the
+ * same list in the meantime. */
+void peers_answer_begin(struct api *api, struct http_exchange *exchange, enum query_kind kind,
+                        struct span asked)
+{
+    const struct cached_answer *cached = cached_answer(api, kind, asked);
+
+    if (cached != NULL) {
+        answer_with(api, exchange, cached);
+        return;
+    }
+    struct cached_answer made = answer_of_now(api, kind, asked);
+    search_begin(api, exchange, asked, &made);
+}
+
+void peers_answer_found(struct api *api, struct http_exchange *exchange, struct span asked,
+                        struct cached_answer *made)
+{
+    made->body = api_scratch_body(api, exchange);
+    if (made->body == NULL)
+        return;
+    made->date_s = api->http.date_s;
+    api->listed_ms = api->http.now_ms;
+    if (view_is_unchanged(&api->view, made->moment))
+        answer_cache_put(api->cache, made, asked);
+    else
+        made->etag[0] = '\0'; /* no ETag: the view changed during the search */
+    answer_with(api, exchange, made);
+    shared_text_release(made->body);
+}

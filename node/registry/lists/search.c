@@ -1,0 +1,307 @@
+// SPDX-License-Identifier: Apache-2.0
+/* search.c - searches for the peers that match a query, and lists them */
+#include "node/registry/lists/search.h"
+
+#include <assert.h>
+#include <string.h>
+
+#include "base/mem.h"
+#include "node/cluster/view/ranking.h"
+#include "node/cluster/view/selection.h"
+#include "node/registry/api/api_answer.h"
+
+#define LOOKS_PER_TIME 64 /* number of peers to check before checking the time again */
+
+struct search {
+    TAILQ_ENTRY(search) all;
+    struct http_exchange *exchange;
+    struct cached_answer made;
+    struct listing listing;
+    bool has_begun; /* false until the first step */
+    bool is_found;  /* all peers have been checked; only sorting and writing may be left */
+    /* matching peers, if they must be sorted by time before they can be written */
+    struct ranking ranking;
+    size_t ranked; /* number of peers in `ranking` that have been written */
+    size_t looks;
+    /* the unfinished list between two steps, when other requests use the scratch buffer */
+    struct buffer text;
+    size_t asked_len;
+    char asked[];
+};
+
+/* --- One step --- */
+
+static void search_put(struct api *api, struct search *search, struct view_peer *peer)
+{
+    switch (search->made.kind) {
+    case QUERY_V1: api_v1_list(api, &search->listing, peer); break;
+    case QUERY_TARGETS: api_target_list(api, &search->listing, peer); break;
+    default: api_legacy_list(api, &search->listing, peer); break;
+    }
+    search->listing.count++;
+}
+
+static bool search_step_is_over(const struct api *api, struct search *search)
+{
+    return ++search->looks % LOOKS_PER_TIME == 0 && http_step_is_over(&api->http);
+}
+
+/* Remembers the peer after which the next step or the next page starts. Does nothing if `record` is
+ * NULL. */
+static void listing_go_on_after(struct listing *listing, struct blob *record)
+{
+    if (record == NULL)
+        return;
+    blob_retain(record);
+    blob_release(listing->last);
+    listing->last = record;
+}
+
+static struct span search_place(const struct peer_query *query, const struct listing *listing)
+{
+    if (listing->last != NULL)
+        return statement_peer_id_of(blob_span(listing->last));
+    return query->has_cursor && query->sort == SORT_PEER_ID ? query->cursor_id : span_of(NULL, 0);
+}
+
+/* Checks peers until all are done or the page is full. Returns false if time runs out before
+ * that. */
+static bool search_look(struct api *api, struct search *search)
+{
+    const struct peer_query *query = &api->query.peers;
+    struct listing *listing = &search->listing;
+    /* record of the last peer that was checked, where the next page continues */
+    struct blob *done = NULL;
+    struct selection selection;
+    struct view_peer *peer;
+
+    selection_begin(&selection, &api->view, query, search_place(query, listing));
+    while ((peer = selection_next(&selection)) != NULL && !api->scratch.is_full) {
+        bool is_match = selection_takes(&selection, peer);
+
+        if (is_match && query->sort != SORT_PEER_ID) {
+            ranking_add(&search->ranking, query, peer);
+        } else if (is_match && listing->count == query->limit) {
+            listing->is_cut = true;
+            listing_go_on_after(listing, done);
+            return true;
+        } else if (is_match) {
+            search_put(api, search, peer);
+        }
+        done = peer->record;
+        if (search_step_is_over(api, search)) {
+            listing_go_on_after(listing, done);
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Sorts the matching peers. Returns false if time runs out first. */
+static bool search_rank(struct api *api, struct search *search)
+{
+    const struct peer_query *query = &api->query.peers;
+
+    while (ranking_sort(&search->ranking, query))
+        if (search_step_is_over(api, search))
+            return false;
+    if (ranking_cut(&search->ranking, query)) {
+        search->listing.is_cut = true;
+        listing_go_on_after(&search->listing,
+                            search->ranking.all[search->ranking.count - 1].record);
+    }
+    return true;
+}
+
+/* Writes the sorted peers, except those that have since disappeared or no longer match. Returns
+ * false if time runs out first. */
+static bool search_list_ranked(struct api *api, struct search *search)
+{
+    while (search->ranked < search->ranking.count && !api->scratch.is_full) {
+        const struct blob *record = search->ranking.all[search->ranked++].record;
+        struct view_peer *peer =
+            view_peer_find(&api->view, statement_peer_id_of(blob_span(record)));
+
+        if (peer != NULL && selection_matches(&api->view, &api->query.peers, peer))
+            search_put(api, search, peer);
+        if (search_step_is_over(api, search))
+            return false;
+    }
+    return true;
+}
+
+/* Continues the search. Returns true when the list is complete. */
+static bool search_advance(struct api *api, struct search *search)
+{
+    time_text_iso(api->http.wall_us, api->now_text);
+    if (!search->is_found) {
+        if (!search_look(api, search))
+            return false;
+        search->is_found = true;
+    }
+    return search_rank(api, search) && search_list_ranked(api, search);
+}
+
+static void search_clear(struct search *search)
+{
+    ranking_free(&search->ranking);
+    blob_release(search->listing.last);
+    buffer_free(&search->text);
+}
+
+/* Starts the list: a plain array for Prometheus targets, otherwise an object with the array in
+ * it. */
+static void list_begin(struct api *api, struct json_writer *json, enum query_kind kind)
+{
+    buffer_clear(&api->scratch);
+    writer_begin(json, &api->scratch);
+    if (kind != QUERY_TARGETS) {
+        writer_object_open(json);
+        writer_key(json, "peers");
+    }
+    writer_array_open(json);
+}
+
+static void list_end(struct api *api, struct listing *listing, enum query_kind kind)
+{
+    writer_array_close(&listing->json);
+    if (kind != QUERY_TARGETS) {
+        writer_put_number(&listing->json, "count", listing->count);
+        if (kind == QUERY_V1)
+            api_v1_list_end(api, listing);
+        else
+            api_legacy_list_end(api, listing);
+        writer_object_close(&listing->json);
+    }
+    writer_end(&listing->json);
+}
+
+static void search_finish(struct api *api, struct search *search, struct span asked)
+{
+    list_end(api, &search->listing, search->made.kind);
+    search->made.is_cut = search->listing.is_cut;
+    peers_answer_found(api, search->exchange, asked, &search->made);
+    search_clear(search);
+}
+
+/* --- Searches that take several steps --- */
+
+static pending_function search_step, search_cancel;
+
+static void search_enqueue(struct api *api, struct search *search)
+{
+    pending_begin(search->exchange, search_cancel, search);
+    pending_of(search->exchange)->step = search_step;
+    TAILQ_INSERT_TAIL(&api->searches->all, search, all);
+    api->searches->count++;
+    http_exchange_defer(search->exchange);
+}
+
+/* Sets the unfinished list aside until the next step, because other requests need the scratch
+ * buffer. Counts it towards the memory budget for responses. */
+static void search_leave(struct api *api, struct search *search)
+{
+    search->text = api->scratch;
+    buffer_init(&api->scratch, api->scratch.max);
+    api->http.bodies.bytes += search->text.len;
+    search_enqueue(api, search);
+}
+
+static void search_take_out(struct api *api, struct search *search)
+{
+    TAILQ_REMOVE(&api->searches->all, search, all);
+    api->searches->count--;
+    api->http.bodies.bytes -= search->text.len;
+    pending_end(search->exchange);
+}
+
+/* Copies a search from the stack to the heap, so that it can continue in later steps. */
+static struct search *search_new(const struct search *begun, struct span asked)
+{
+    struct search *search = mem_alloc(sizeof *search + asked.len);
+
+    *search = *begun;
+    search->asked_len = asked.len;
+    if (asked.len > 0)
+        memcpy(search->asked, asked.data, asked.len);
+    return search;
+}
+
+void search_init(struct api *api)
+{
+    api->searches = mem_alloc(sizeof *api->searches);
+    TAILQ_INIT(&api->searches->all);
+}
+
+void search_free(struct api *api)
+{
+    mem_free(api->searches);
+}
+
+void search_begin(struct api *api, struct http_exchange *exchange, struct span asked,
+                  const struct cached_answer *made)
+{
+    struct search search = {.exchange = exchange, .made = *made, .has_begun = true};
+
+    list_begin(api, &search.listing.json, made->kind);
+    if (search_advance(api, &search)) {
+        search_finish(api, &search, asked);
+    } else if (http_exchange_is_early(exchange)) {
+        /* The client has other long requests in progress. To save memory, this one drops its
+         * results, and starts again later. */
+        search_clear(&search);
+        search = (struct search){.exchange = exchange, .made = {.kind = made->kind}};
+        search_enqueue(api, search_new(&search, asked));
+    } else {
+        search_leave(api, search_new(&search, asked));
+    }
+}
+
+static void search_go_on(struct api *api, struct search *search, struct span asked)
+{
+    buffer_free(&api->scratch);
+    api->scratch = search->text;
+    buffer_init(&search->text, 0);
+    if (!search_advance(api, search)) {
+        search_leave(api, search);
+        return;
+    }
+    search_finish(api, search, asked);
+    mem_free(search);
+}
+
+static void search_step(struct api *api, struct http_exchange *exchange)
+{
+    struct search *search = pending_of(exchange)->state;
+    struct span asked = span_of(search->asked, search->asked_len);
+
+    search_take_out(api, search);
+    /* cannot fail, because the same query was read successfully before */
+    (void)query_read(&api->query, asked, search->made.kind);
+    if (search->has_begun) {
+        search_go_on(api, search, asked);
+        return;
+    }
+    peers_answer_begin(api, exchange, search->made.kind, asked);
+    mem_free(search);
+}
+
+static void search_cancel(struct api *api, struct http_exchange *exchange)
+{
+    struct search *search = pending_of(exchange)->state;
+
+    assert(search->exchange == exchange);
+    search_take_out(api, search);
+    search_clear(search);
+    mem_free(search);
+}
+
+void search_refuse_all(struct api *api, unsigned status, const char *text)
+{
+    while (api->searches->count > 0) {
+        struct http_exchange *exchange = TAILQ_FIRST(&api->searches->all)->exchange;
+
+        search_cancel(api, exchange);
+        api_error(api, exchange, status, text);
+    }
+}

@@ -1,0 +1,40 @@
+// SPDX-License-Identifier: Apache-2.0
+/* api_legacy.c - the original service's /register, /heartbeat and /health. Existing clients depend
+ * on the exact responses, so these must not change. */
+#include "node/registry/api/api_answer.h"
+#include "node/registry/api/presync_request.h"
+#include "node/registry/peers/lease.h"
+#include "node/registry/peers/registration_body.h"
+#include "node/registry/peers/routes.h"
+
+void api_legacy_health(struct api *api, const struct api_call *call)
+{
+    struct json_writer json;
+
+    api_json_begin(api, &json);
+    writer_put_string(&json, "status", "healthy");
+    api_json_end(&json);
+    api_answer_scratch(api, call->exchange, (struct api_answer){.status = 200});
+}
+
+void api_legacy_register(struct api *api, const struct api_call *call)
+{
+    struct registration_body body;
+
+    if (presync_request_wait(api, call, api_legacy_register))
+        return;
+    if (!registration_body_read(&body, call->request->body, api->options.ttl_s,
+                                http_request_client(call->request)))
+        api_error(api, call->exchange, body.status, body.error);
+    else if (caller_may_register(api, call->exchange, &call->caller, &body.registration))
+        api_register(api, call->exchange, ROUTE_REGISTER, &body.registration);
+    registration_body_free(&body);
+}
+
+void api_legacy_heartbeat(struct api *api, const struct api_call *call)
+{
+    struct command command = {.kind = COMMAND_HEARTBEAT};
+
+    if (!presync_request_wait(api, call, api_legacy_heartbeat))
+        api_heartbeat(api, call->exchange, &call->caller, call->request->body, &command);
+}

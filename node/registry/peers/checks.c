@@ -1,0 +1,431 @@
+// SPDX-License-Identifier: Apache-2.0
+/* checks.c - health checks of the peers registered on this node */
+#include "node/registry/peers/checks.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#include "base/mem.h"
+#include "crypto/hash.h"
+#include "node/http/http_capacity.h"
+#include "node/http/http_team.h"
+#include "node/registry/api/api_command.h"
+#include "node/registry/peers/check_answer.h"
+#include "node/system/clock.h"
+#include "node/system/net.h"
+
+struct check {
+    struct timer due;
+    struct check_entry turn;
+    struct blob *record;
+    struct visit *visit; /* the connection of the running check, or NULL */
+};
+
+struct visit {
+    TAILQ_ENTRY(visit) next; /* link in checks.under_way, which is sorted by until_ms */
+    struct api *api;
+    struct check *check;
+    struct addr at;
+    struct loop_fd socket;
+    int fd;
+    uint64_t until_ms;
+    unsigned sight; /* result so far (enum health_result) */
+    struct check_answer answer;
+    size_t read_bytes;
+};
+
+/* --- Reporting results --- */
+
+static struct record check_record(const struct check *check, struct health *health)
+{
+    struct record record;
+
+    statement_record_of(check->record, &record);
+    (void)health_read(&record, health);
+    return record;
+}
+
+bool health_tell(struct api *api, const struct record *record, struct health *health,
+                 unsigned sight)
+{
+    uint64_t now_ms = clock_wall_ms();
+    uint8_t room[OBSERVED_MAX_BYTES];
+
+    if (health->sight != SEEN_NOTHING && now_ms - health->since_ms < HEALTH_KEEP_MS)
+        return false;
+    health->by = api->view.own_tag;
+    health->sight = sight;
+    health->since_ms = now_ms;
+    struct gossip_command command = {
+        .kind = GOSSIP_OBSERVE,
+        .seen = {record->peer.peer_id, health_write(health, room), record->version},
+    };
+    return api_tell_core(api, &command);
+}
+
+/* Renews the lease if the check has passed, and reports the result if it differs from the recorded
+ * one. Errors are ignored: the next check tries again. */
+static void check_tell(struct api *api, const struct check *check, unsigned sight)
+{
+    struct health health;
+    struct record record = check_record(check, &health);
+    bool is_healthy = health_state_of(sight) == HEALTH_HEALTHY;
+    struct gossip_command command = {
+        .kind = GOSSIP_TELL_HOME,
+        .to_home = {.kind = COMMAND_HEARTBEAT, .peer_id = record.peer.peer_id},
+    };
+
+    if (is_healthy)
+        (void)api_tell_core(api, &command);
+    bool is_known =
+        is_healthy ? health_state_of(health.sight) == HEALTH_HEALTHY || health.sight == SEEN_FAILING
+                   : health.sight == sight;
+    if (!is_known)
+        (void)health_tell(api, &record, &health, sight);
+}
+
+/* Returns the check interval, which is at most a third of the TTL. So if one check fails, there is
+ * time for two more to renew the lease. */
+static uint64_t check_every_ms(const struct check *check)
+{
+    uint64_t third_ms = statement_order_of(blob_span(check->record)).ttl_s * 1000ull / 3;
+
+    return third_ms < CHECK_EVERY_MS ? third_ms : CHECK_EVERY_MS;
+}
+
+/* --- Running a check --- */
+
+static void check_wait(struct api *api, struct check *check, uint64_t ms)
+{
+    timer_set(&api->checks->timers, &check->due, (enum timer_kind)1, clock_mono_ms() + ms);
+}
+
+/* Schedules checks_go_on, which starts the next checks, for the next iteration of the event loop.
+ * It then runs only once, even if many checks start or end in this iteration. */
+static void checks_go_on_soon(struct api *api)
+{
+    loop_timer_start(&api->checks->timer, 0);
+}
+
+static void visit_free(struct visit *visit)
+{
+    struct checks *checks = visit->api->checks;
+
+    TAILQ_REMOVE(&checks->under_way, visit, next);
+    check_schedule_done(&checks->turns, &visit->check->turn);
+    visit->check->visit = NULL;
+    loop_fd_stop(&visit->socket);
+    close(visit->fd);
+    mem_free(visit);
+}
+
+static void visit_end(struct visit *visit)
+{
+    struct check *check = visit->check;
+    struct api *api = visit->api;
+    unsigned sight = visit->sight;
+
+    visit_free(visit);
+    check_tell(api, check, sight);
+    check_wait(api, check, check_every_ms(check));
+    checks_go_on_soon(api);
+}
+
+static void visit_ask(const struct visit *visit, struct span path)
+{
+    char text[512], address[NET_TEXT_BYTES];
+    int len = snprintf(text, sizeof text,
+                       "GET %.*s HTTP/1.1\r\nHost: %s\r\nUser-Agent: aurora-node\r\n"
+                       "Accept: */*\r\nConnection: close\r\n\r\n",
+                       (int)path.len, (const char *)path.data, net_text(&visit->at, address));
+
+    /* Ignore errors: this fails if the server has already responded and closed the connection, but
+     * its response can still be read. */
+    (void)send(visit->fd, text, (size_t)len, MSG_NOSIGNAL);
+}
+
+/* Handles a new connection. Returns true if the check is complete, or false if it still needs an
+ * HTTP response. */
+static bool visit_connected(struct visit *visit)
+{
+    struct health health;
+    int error = 0;
+    socklen_t len = sizeof error;
+
+    (void)check_record(visit->check, &health);
+    visit->sight = SEEN_CLOSED;
+    if (getsockopt(visit->fd, SOL_SOCKET, SO_ERROR, &error, &len) != 0 || error != 0)
+        return true;
+    if (health.path.len == 0) {
+        visit->sight = SEEN_OPEN;
+        return true;
+    }
+    visit->sight = SEEN_SILENT;
+    loop_fd_watch(&visit->socket, LOOP_READ);
+    visit_ask(visit, health.path);
+    return false;
+}
+
+/* Returns true if the check is complete. Reads the whole response, even though only the status
+ * matters, so that the server can finish sending. */
+static bool visit_read(struct visit *visit)
+{
+    char bytes[4096];
+    ssize_t len = recv(visit->fd, bytes, sizeof bytes, 0);
+
+    if (len < 0 && (errno == EAGAIN || errno == EINTR))
+        return false;
+    if (len > 0) {
+        visit->sight = check_answer_read(&visit->answer, bytes, (size_t)len);
+        visit->read_bytes += (size_t)len;
+    }
+    if (len > 0 && visit->read_bytes < CHECK_ANSWER_MAX_BYTES)
+        return false;
+    if (visit->sight == SEEN_SILENT)
+        visit->sight = SEEN_STRANGE;
+    return true;
+}
+
+static void on_visit_ready(void *context, unsigned ready)
+{
+    struct visit *visit = context;
+
+    if ((ready & LOOP_READ) == 0 ? visit_connected(visit) : visit_read(visit))
+        visit_end(visit);
+}
+
+/* Starts connecting to the peer. Returns false if no file descriptor is free. */
+static bool visit_begin(struct api *api, struct check *check)
+{
+    struct checks *checks = api->checks;
+    struct sockaddr_storage system;
+    struct health health;
+
+    (void)check_record(check, &health);
+    socklen_t len = net_to_system(&health.at, &system);
+    int fd = socket(system.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    if (fd < 0)
+        return false;
+    struct visit *visit = mem_alloc(sizeof *visit);
+    *visit = (struct visit){.api = api,
+                            .check = check,
+                            .at = health.at,
+                            .fd = fd,
+                            .until_ms = clock_mono_ms() + CHECK_MS,
+                            .sight = SEEN_SILENT};
+    check->visit = visit;
+    TAILQ_INSERT_TAIL(&checks->under_way, visit, next);
+    loop_fd_init(&visit->socket, checks->loop, fd, on_visit_ready, visit);
+    if (connect(fd, (struct sockaddr *)&system, len) == 0 || errno == EINPROGRESS) {
+        loop_fd_watch(&visit->socket, LOOP_WRITE);
+        return true;
+    }
+    visit->sight = SEEN_CLOSED;
+    visit_end(visit);
+    return true;
+}
+
+/* --- Scheduling --- */
+
+/* Starts as many waiting checks as the limits allow. Returns when to call this again. */
+static uint64_t checks_begin_next(struct api *api, uint64_t now_ms)
+{
+    struct check_schedule *turns = &api->checks->turns;
+    struct check_entry *turn;
+    uint64_t again_ms;
+
+    for (int i = 0; i < CHECKS_IN_A_TURN; i++) {
+        if ((turn = check_schedule_next(turns, now_ms, &again_ms)) == NULL)
+            return again_ms;
+        struct check *check = (struct check *)(void *)((char *)turn - offsetof(struct check, turn));
+        if (!visit_begin(api, check)) { /* no file descriptor is free, so put the check back */
+            check_schedule_done(turns, turn);
+            check_schedule_wait(turns, turn);
+            return now_ms + CHECK_AGAIN_MS;
+        }
+    }
+    return now_ms;
+}
+
+static uint64_t sooner(uint64_t a, uint64_t b)
+{
+    return a < b ? a : b;
+}
+
+static void checks_go_on(struct api *api)
+{
+    struct checks *checks = api->checks;
+    uint64_t now_ms = clock_mono_ms();
+    struct visit *visit;
+    struct timer *timer;
+
+    while ((visit = TAILQ_FIRST(&checks->under_way)) != NULL && visit->until_ms <= now_ms)
+        visit_end(visit);
+    for (int i = 0;
+         i < CHECKS_DUE_IN_A_TURN && (timer = timers_pop(&checks->timers, now_ms)) != NULL; i++)
+        check_schedule_wait(&checks->turns, &TIMER_OWNER(timer, struct check, due)->turn);
+    uint64_t next_ms = checks_begin_next(api, now_ms);
+    next_ms = sooner(next_ms, timers_next_ms(&checks->timers));
+    if ((visit = TAILQ_FIRST(&checks->under_way)) != NULL)
+        next_ms = sooner(next_ms, visit->until_ms);
+    if (next_ms != UINT64_MAX)
+        loop_timer_start(&checks->timer, next_ms > now_ms ? next_ms - now_ms : 0);
+}
+
+static void on_checks_time(void *context)
+{
+    checks_go_on(context);
+}
+
+static struct check *check_find(const struct api *api, struct span peer_id)
+{
+    struct check *check;
+
+    TABLE_FOREACH(check, &api->checks->by_id, view_hash(&api->view, peer_id))
+        if (span_equal(statement_peer_id_of(blob_span(check->record)), peer_id))
+            break;
+    return check;
+}
+
+static void check_free(struct api *api, struct check *check)
+{
+    struct span peer_id = statement_peer_id_of(blob_span(check->record));
+
+    if (check->visit != NULL)
+        visit_free(check->visit);
+    timer_cancel(&api->checks->timers, &check->due);
+    check_schedule_remove(&api->checks->turns, &check->turn);
+    table_remove(&api->checks->by_id, view_hash(&api->view, peer_id), check);
+    blob_release(check->record);
+    mem_free(check);
+}
+
+/* Returns true if this node is the peer's home node and the peer's record asks for health
+ * checks. */
+static bool event_has_check(const struct api *api, const struct gossip_event *event,
+                            const struct record *record, struct health *health)
+{
+    return event->kind != GOSSIP_EVENT_PEER_DOWN && event->peer.home == api->view.own_tag &&
+           event->peer.expires_in_ms > 0 && health_read(record, health) &&
+           health->at.family != ADDR_NONE;
+}
+
+static bool is_same_check(const struct health *a, const struct health *b)
+{
+    return addr_equal(&a->at, &b->at) && span_equal(a->path, b->path);
+}
+
+/* Adds or updates the peer's health check. A new or changed check runs immediately. */
+static void check_take(struct api *api, struct check *check, struct blob *record,
+                       const struct health *wanted)
+{
+    struct health known = {0};
+
+    if (check == NULL) {
+        check = mem_alloc(sizeof *check);
+        table_add(&api->checks->by_id,
+                  view_hash(&api->view, statement_peer_id_of(blob_span(record))), check);
+    } else {
+        (void)check_record(check, &known);
+    }
+    bool is_same = is_same_check(&known, wanted);
+    blob_retain(record);
+    blob_release(check->record);
+    check->record = record;
+    if (is_same)
+        return;
+    if (check->visit != NULL)
+        visit_free(check->visit);
+    timer_cancel(&api->checks->timers, &check->due);
+    if (check->turn.client != NULL)
+        check_schedule_remove(&api->checks->turns, &check->turn);
+    check_schedule_add(&api->checks->turns, &check->turn, &wanted->at);
+    check_schedule_wait(&api->checks->turns, &check->turn);
+    checks_go_on_soon(api);
+}
+
+void checks_on_update(struct api *api, const struct gossip_event *event,
+                      const struct record *record)
+{
+    struct health wanted;
+
+    if (event->kind == GOSSIP_EVENT_PEER_DOWN)
+        ended_peers_add(&api->checks->ended, event->peer.record);
+    if (api->checks->loop == NULL)
+        return;
+    struct check *check =
+        api->checks->by_id.count == 0 ? NULL : check_find(api, record->peer.peer_id);
+    if (event_has_check(api, event, record, &wanted))
+        check_take(api, check, event->peer.record, &wanted);
+    else if (check != NULL)
+        check_free(api, check);
+}
+
+/* --- Start, end and registrations --- */
+
+void checks_init(struct api *api)
+{
+    api->checks = mem_alloc(sizeof *api->checks);
+    ended_peers_load(&api->checks->ended, api->options.store);
+}
+
+void checks_begin(struct api *api, struct loop *loop)
+{
+    api->checks->loop = loop;
+    check_schedule_init(&api->checks->turns, http_team_capacity(api->http.team)->checks);
+    TAILQ_INIT(&api->checks->under_way);
+    loop_timer_init(&api->checks->timer, loop, on_checks_time, api);
+    ended_peers_save(&api->checks->ended, api->options.store, loop);
+}
+
+bool checks_run_here(const struct api *api)
+{
+    return api->checks->loop != NULL;
+}
+
+void checks_free(struct api *api)
+{
+    struct checks *checks = api->checks;
+
+    for (size_t i = 0; i < checks->by_id.capacity; i++)
+        while (checks->by_id.slots[i].item != NULL)
+            check_free(api, checks->by_id.slots[i].item);
+    if (checks->loop != NULL)
+        loop_timer_stop(&checks->timer);
+    ended_peers_free(&checks->ended);
+    timers_free(&checks->timers);
+    check_schedule_free(&checks->turns);
+    table_free(&checks->by_id);
+    mem_free(checks);
+}
+
+bool checks_enter(struct api *api, struct gossip_registration *registration,
+                  uint8_t room[OBSERVED_MAX_BYTES])
+{
+    const struct view_peer *peer = view_peer_find(&api->view, registration->peer.peer_id);
+    struct health wanted = {0}, known = {0};
+    struct record record = {0};
+
+    (void)health_of_seen(registration->seen, 0, &wanted);
+    bool is_known = peer != NULL && statement_read_record(blob_span(peer->record), &record) &&
+                    health_read(&record, &known) && record.home == api->view.own_tag &&
+                    is_same_check(&known, &wanted);
+    if (is_known && known.sight != SEEN_FAILING) {
+        wanted.since_ms = known.since_ms;
+        wanted.sight = known.sight;
+    } else if (wanted.at.family != ADDR_NONE) {
+        if (!is_known && !api->options.knows_proxies && !net_is_own(&wanted.at))
+            return false;
+        wanted.since_ms = clock_wall_ms();
+    }
+    /* Keep the reputation only if a lease token or a signature proves that it is the same peer. */
+    if (peer == NULL)
+        wanted.reputation = ended_peers_find(&api->checks->ended, registration);
+    else if (record.has_token || record.peer.is_signed)
+        wanted.reputation = known.reputation;
+    reputation_fade(&wanted.reputation, (int64_t)(api->http.wall_us / 1000));
+    wanted.by = api->view.own_tag;
+    registration->seen = health_write(&wanted, room);
+    return true;
+}

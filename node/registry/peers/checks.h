@@ -1,0 +1,54 @@
+// SPDX-License-Identifier: Apache-2.0
+/* checks.h - health checks of the peers registered on this node
+ *
+ * A health check is an HTTP request or a TCP connection to the address from which the peer was
+ * registered. No other address is allowed, so that clients cannot make the node contact third
+ * parties. A passed check renews the peer's lease. A changed result is written into the peer's
+ * record (node/cluster/view/health.h). */
+#pragma once
+
+#include <stddef.h>
+#include <sys/queue.h>
+
+#include "base/table.h"
+#include "base/timers.h"
+#include "node/cluster/view/health.h"
+#include "node/registry/peers/check_schedule.h"
+#include "node/registry/peers/ended_peers.h"
+#include "node/system/loop.h"
+
+struct api;
+struct visit;
+
+struct checks {
+    struct loop *loop; /* NULL if another thread runs the checks */
+    struct loop_timer timer;
+    struct table by_id;          /* struct check by peer ID */
+    struct timers timers;        /* checks that are not due yet */
+    struct check_schedule turns; /* checks that are due or running */
+    TAILQ_HEAD(, visit) under_way;
+    struct ended_peers ended;
+};
+
+void checks_init(struct api *);
+/* Starts health checks on this thread. Call it on only one thread per node. */
+void checks_begin(struct api *, struct loop *);
+bool checks_run_here(const struct api *);
+void checks_free(struct api *);
+/* Updates the health checks after a peer has appeared, changed or disappeared in the view. */
+void checks_on_update(struct api *, const struct gossip_event *, const struct record *);
+
+/* Writes the peer's new health into its record, which all nodes receive. To avoid flapping, keeps
+ * the previous state for at least HEALTH_KEEP_MS. Returns false if the caller must try again
+ * later. */
+bool health_tell(struct api *, const struct record *, struct health *, unsigned sight);
+
+/* Adds the peer's health to its registration. Keeps the last result if the peer asks for the same
+ * check as before. If the peer was failing its jobs, starts afresh, because the peer may have been
+ * fixed since. `room` must live as long as the registration.
+ *
+ * Returns false if the node refuses to run this check. Load balancers, NATs and container port
+ * mappings replace the client's address with their own, so the client could make the node probe any
+ * port there. Unless the operator has named the proxies (--trust-proxy), the node therefore only
+ * checks programs on its own host, and peers whose record already has this check. */
+bool checks_enter(struct api *, struct gossip_registration *, uint8_t room[OBSERVED_MAX_BYTES]);

@@ -1,0 +1,72 @@
+// SPDX-License-Identifier: Apache-2.0
+/* lease.c - registers peers on this node, and sends heartbeats to the peers' home nodes */
+#include "node/registry/peers/lease.h"
+
+#include <stdio.h>
+
+#include "base/input.h"
+#include "base/json_scan.h"
+#include "node/registry/api/api_answer.h"
+#include "node/registry/peers/checks.h"
+#include "node/registry/peers/registration_body.h"
+
+#define TEXT_MAX_BYTES 160
+
+/* Reads the optional numbers in a heartbeat, such as the peer's load. If one is invalid, answers
+ * with 400 and returns false. */
+static bool heartbeat_read(struct api *api, struct http_exchange *exchange, struct span said,
+                           struct heartbeat *heartbeat)
+{
+    for (int i = 0; i < HEARTBEAT_SAYS; i++) {
+        const struct heartbeat_number *kept = &heartbeat_numbers[i];
+        struct span value = json_scan_member(said, kept->name);
+        char error[TEXT_MAX_BYTES];
+        uint64_t number;
+
+        if (value.len == 0)
+            continue;
+        if (!input_number(value, kept->most, &number)) {
+            snprintf(error, sizeof error, "%s: must be a whole number from 0 to %u", kept->name,
+                     kept->most);
+            api_error(api, exchange, 400, error);
+            return false;
+        }
+        heartbeat->numbers[i] = (uint32_t)number + 1;
+    }
+    return true;
+}
+
+void api_heartbeat(struct api *api, struct http_exchange *exchange, const struct caller *caller,
+                   struct span said, struct command *command)
+{
+    struct registration_body body = {0};
+
+    if (!heartbeat_read(api, exchange, said, &command->heartbeat))
+        return;
+    if (command->peer_id.len > 0) {
+        api_tell_home(api, exchange, command);
+    } else if (!heartbeat_body_read(&body, said)) {
+        api_error(api, exchange, body.status, body.error);
+    } else if (caller_may_renew(api, exchange, caller, body.peer_id)) {
+        command->peer_id = body.peer_id;
+        api_tell_home(api, exchange, command);
+    }
+    registration_body_free(&body);
+}
+
+void api_register(struct api *api, struct http_exchange *exchange, enum pending_route route,
+                  struct gossip_registration *registration)
+{
+    uint8_t seen[OBSERVED_MAX_BYTES];
+
+    if (!checks_enter(api, registration, seen)) {
+        api_error(api, exchange, 400,
+                  "check: this node does not know whether the request came from the peer's host or "
+                  "from a proxy; start it with --trust-proxy, which also takes `none`");
+        return;
+    }
+    if (registration->client == 0)
+        registration->client = http_client_number(&http_exchange_client(exchange)->key);
+    api_command(api, exchange, route,
+                &(struct gossip_command){.kind = GOSSIP_REGISTER, .registration = registration});
+}

@@ -1,0 +1,13 @@
+// SPDX-License-Identifier: Apache-2.0
+/* lease.h - registers peers on this node, and sends heartbeats to the peers' home nodes */
+#pragma once
+
+#include "node/registry/api/api_command.h"
+
+/* Registers the peer on this node, and sets up the health check that it asks for. */
+void api_register(struct api *, struct http_exchange *, enum pending_route,
+                  struct gossip_registration *);
+/* Sends a heartbeat to the peer's home node. `said` is the client's JSON object. If `command` has
+ * no peer_id, takes it from that object and checks that the caller may renew the peer. */
+void api_heartbeat(struct api *, struct http_exchange *, const struct caller *, struct span said,
+                   struct command *);

@@ -1,0 +1,118 @@
+// SPDX-License-Identifier: Apache-2.0
+/* metadata_check.c - refuses metadata that JSON parsers disagree on */
+#include "node/registry/peers/metadata_check.h"
+
+#include <assert.h>
+#include <math.h>
+#include <stdlib.h>
+
+#include "base/json_scan.h"
+#include "gossip/base/limits.h"
+
+/* Maximum number of members in an object of the maximum size. The shortest possible member,
+ * `"":0,`, takes 5 bytes. */
+#define KEYS_MAX (PEER_METADATA_MAX_BYTES / 5 + 1)
+/* Numbers that are shorter than this and have no exponent always fit in a double. */
+#define NUMBER_SAFE_BYTES 300
+
+/* A stack of the member names seen so far in each open object, innermost object last. */
+struct names {
+    struct span keys[KEYS_MAX];
+    size_t count;
+};
+
+/* Decodes a string. Refuses unpaired surrogates, because many languages cannot encode them. */
+static const char *text_check(struct span string, uint8_t room[PEER_METADATA_MAX_BYTES],
+                              struct span *text)
+{
+    assert(string.len <= PEER_METADATA_MAX_BYTES);
+    return json_scan_text(string, room, text) ? NULL : "a string holds half a surrogate pair";
+}
+
+static const char *member_name_check(struct names *names, size_t from, struct span key)
+{
+    uint8_t room[PEER_METADATA_MAX_BYTES];
+    struct span name;
+    const char *fault = text_check(key, room, &name);
+
+    if (fault != NULL)
+        return fault;
+    if (name.len > 0 && memchr(name.data, '\0', name.len) != NULL)
+        return "a member's name holds U+0000";
+    for (size_t i = from; i < names->count; i++)
+        if (json_scan_equals(names->keys[i], name))
+            return "a member is given twice";
+    assert(names->count < KEYS_MAX);
+    names->keys[names->count++] = key;
+    return NULL;
+}
+
+static const char *number_check(struct span number)
+{
+    char text[PEER_METADATA_MAX_BYTES + 1];
+
+    if (number.len < NUMBER_SAFE_BYTES && memchr(number.data, 'e', number.len) == NULL &&
+        memchr(number.data, 'E', number.len) == NULL)
+        return NULL;
+    memcpy(text, number.data, number.len);
+    text[number.len] = '\0';
+    return isinf(strtod(text, NULL)) ? "a number is out of range" : NULL;
+}
+
+static const char *check(struct names *names, struct span value);
+
+static const char *object_check(struct names *names, struct span object)
+{
+    struct json_members members;
+    struct json_member member;
+    const char *fault = NULL;
+    size_t from = names->count;
+
+    json_scan_members_begin(&members, object);
+    while (fault == NULL && json_scan_members_next(&members, &member)) {
+        fault = member_name_check(names, from, member.key);
+        if (fault == NULL)
+            fault = check(names, member.value);
+    }
+    names->count = from;
+    return fault;
+}
+
+static const char *array_check(struct names *names, struct span array)
+{
+    struct json_members elements;
+    struct span value;
+    const char *fault = NULL;
+
+    json_scan_elements_begin(&elements, array);
+    while (fault == NULL && json_scan_elements_next(&elements, &value))
+        fault = check(names, value);
+    return fault;
+}
+
+/* Recursion is safe here, because json_scan has already limited the nesting depth. */
+static const char *check(struct names *names, struct span value)
+{
+    uint8_t room[PEER_METADATA_MAX_BYTES];
+    struct span text;
+
+    assert(value.len > 0);
+    switch (value.data[0]) {
+    case '{': return object_check(names, value);
+    case '[': return array_check(names, value);
+    case '"': return text_check(value, room, &text);
+    case 't':
+    case 'f':
+    case 'n': return NULL;
+    default: return number_check(value);
+    }
+}
+
+const char *metadata_check(struct span metadata)
+{
+    struct names names;
+
+    assert(metadata.len <= PEER_METADATA_MAX_BYTES);
+    names.count = 0;
+    return check(&names, metadata);
+}

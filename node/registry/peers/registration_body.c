@@ -1,0 +1,416 @@
+// SPDX-License-Identifier: Apache-2.0
+/* registration_body.c - parses the JSON bodies of registrations and heartbeats */
+#include "node/registry/peers/registration_body.h"
+
+#include <assert.h>
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/input.h"
+#include "base/json_scan.h"
+#include "base/mem.h"
+#include "crypto/hex.h"
+#include "node/cluster/view/health.h"
+#include "node/registry/peers/metadata_check.h"
+#include "node/registry/peers/peer_address.h"
+
+static const char *field_name(enum body_field field)
+{
+    static const char *const others[BODY_FIELDS - BODY_IP] = {
+        "ip",         "port",         "archetypes", "ttl_seconds",
+        "public_key", "peer_version", "signature",  "check"};
+
+    return field < BODY_IP ? peer_texts[field].name : others[field - BODY_IP];
+}
+
+#define KEY_ID_PREFIX "ed25519:"
+
+__attribute__((format(printf, 3, 4))) static bool refuse(struct registration_body *body,
+                                                         unsigned status, const char *format, ...)
+{
+    va_list arguments;
+
+    va_start(arguments, format);
+    vsnprintf(body->error, sizeof body->error, format, arguments);
+    va_end(arguments);
+    body->status = status;
+    return false;
+}
+
+/* --- Members of the JSON object --- */
+
+/* enough for any member name that registrations use, even if it is escaped */
+#define KEY_MAX_BYTES 128
+
+/* Returns the field with this name, or BODY_FIELDS if there is no such field. */
+static enum body_field field_of(struct span key)
+{
+    enum body_field field = 0;
+    uint8_t room[KEY_MAX_BYTES];
+    struct span name;
+
+    if (key.len > sizeof room || !json_scan_text(key, room, &name))
+        return BODY_FIELDS;
+    while (field < BODY_FIELDS && !span_equal(name, span_of_text(field_name(field))))
+        field++;
+    return field;
+}
+
+static bool is_absent(const struct registration_body *body, enum body_field field)
+{
+    return body->values[field].len == 0;
+}
+
+/* Reports a JSON syntax error. Names the member that contains the error, if possible. */
+static bool refuse_text(struct registration_body *body)
+{
+    struct span key;
+    size_t fault_at;
+
+    if (json_scan_is_valid(body->text, &fault_at))
+        return refuse(body, 400, "body: must be a JSON object");
+    enum body_field field = json_scan_fault_key(body->text, &key) ? field_of(key) : BODY_FIELDS;
+    return refuse(body, 400, "%s: not valid JSON in UTF-8 at byte %zu, or nested over %d deep",
+                  field == BODY_FIELDS ? "body" : field_name(field), fault_at, JSON_DEPTH_MAX);
+}
+
+static bool members_read(struct registration_body *body)
+{
+    bool is_seen[BODY_FIELDS] = {false};
+    struct json_members members;
+    struct json_member member;
+
+    if (body->text.len == 0)
+        return refuse(body, 400, "body: missing; it must be a JSON object");
+    if (!json_scan_members_begin(&members, body->text))
+        return refuse_text(body);
+    while (json_scan_members_next(&members, &member)) {
+        enum body_field field = field_of(member.key);
+
+        if (field == BODY_FIELDS)
+            continue;
+        if (is_seen[field])
+            return refuse(body, 400, "%s: given twice", field_name(field));
+        is_seen[field] = true;
+        if (!span_equal(member.value, span_of("null", 4)))
+            body->values[field] = member.value;
+    }
+    return json_scan_members_ended(&members) || refuse_text(body);
+}
+
+/* --- Fields of the registration --- */
+
+/* Decodes a JSON string. Strings with escapes are decoded into body->room, which has space for all
+ * of them, because decoding never makes a string longer. */
+static bool string_read(struct registration_body *body, struct span value, struct span *out)
+{
+    if (value.len > 0 && memchr(value.data, '\\', value.len) != NULL && body->room == NULL)
+        body->room = mem_alloc(body->text.len);
+    uint8_t *room = body->room == NULL ? NULL : body->room + body->room_used;
+    if (!json_scan_text(value, room, out))
+        return false;
+    if (room != NULL && out->data == room)
+        body->room_used += out->len;
+    assert(body->room_used <= body->text.len);
+    return true;
+}
+
+/* Reads a string field. An absent field yields an empty string. */
+static bool text_read(struct registration_body *body, enum body_field field, struct span *out)
+{
+    *out = span_of("", 0);
+    if (is_absent(body, field) || string_read(body, body->values[field], out))
+        return true;
+    return refuse(body, 400, "%s: must be a string", field_name(field));
+}
+
+bool peer_id_is_fine(struct span peer_id)
+{
+    const struct peer_description peer = {
+        .peer_id = peer_id,
+        .address = span_of("-", 1),
+        .ttl_s = PEER_TTL_MIN_S,
+    };
+
+    return statement_peer_check(&peer) == NULL;
+}
+
+static bool peer_id_read(struct registration_body *body)
+{
+    if (is_absent(body, BODY_PEER_ID))
+        return refuse(body, 400, "peer_id: missing");
+    if (!text_read(body, BODY_PEER_ID, &body->peer_id))
+        return false;
+    if (!peer_id_is_fine(body->peer_id))
+        return refuse(body, 400,
+                      "peer_id: must be 1 to %d bytes of UTF-8 without control characters, and a "
+                      "valid key if it begins with " KEY_ID_PREFIX,
+                      PEER_ID_MAX_BYTES);
+    return true;
+}
+
+/* Reads a number. Also accepts a string such as "8080", because forms, shells and spreadsheets can
+ * only send strings. */
+static bool number_read(struct registration_body *body, enum body_field field, uint64_t max,
+                        uint64_t *out)
+{
+    struct span value = body->values[field];
+
+    if (value.len > 0 && value.data[0] == '"' && !string_read(body, value, &value))
+        return false;
+    return input_number(value, max, out);
+}
+
+static bool port_read(struct registration_body *body, uint16_t *out)
+{
+    uint64_t port;
+
+    if (is_absent(body, BODY_PORT))
+        return refuse(body, 400, "port: missing");
+    if (!number_read(body, BODY_PORT, UINT16_MAX, &port))
+        return refuse(body, 400, "port: must be a whole number from 0 to 65535");
+    *out = (uint16_t)port;
+    return true;
+}
+
+static bool archetypes_read(struct registration_body *body, struct peer_description *peer)
+{
+    struct json_members elements;
+    struct span value;
+
+    if (is_absent(body, BODY_ARCHETYPES))
+        return true;
+    if (!json_scan_elements_begin(&elements, body->values[BODY_ARCHETYPES]))
+        return refuse(body, 400, "archetypes: must be an array of strings");
+    while (json_scan_elements_next(&elements, &value)) {
+        if (peer->archetype_count == PEER_ARCHETYPES_MAX)
+            return refuse(body, 400, "archetypes: at most %d", PEER_ARCHETYPES_MAX);
+        struct span *name = &peer->archetypes[peer->archetype_count++];
+        if (!string_read(body, value, name))
+            return refuse(body, 400, "archetypes: must be an array of strings");
+        if (is_absent(body, BODY_SIGNATURE)) /* trimming would break a signature */
+            *name = input_trim(*name);
+    }
+    return true;
+}
+
+static bool metadata_read(struct registration_body *body, struct peer_description *peer)
+{
+    struct span metadata = body->values[BODY_METADATA];
+
+    if (metadata.len == 0)
+        return true;
+    if (metadata.data[0] != '{')
+        return refuse(body, 400, "metadata: must be an object");
+    if (metadata.len > PEER_METADATA_MAX_BYTES)
+        return refuse(body, 413, "metadata: at most %d bytes of JSON, not %zu",
+                      PEER_METADATA_MAX_BYTES, metadata.len);
+    const char *fault = metadata_check(metadata);
+    if (fault != NULL)
+        return refuse(body, 400, "metadata: %s", fault);
+    peer->metadata = metadata;
+    return true;
+}
+
+/* Returns a number's digits, without surrounding spaces or a trailing ".0". */
+static struct span number_digits(struct span text)
+{
+    text = input_trim(text);
+    if (text.len > 2 && memcmp(text.data + text.len - 2, ".0", 2) == 0)
+        text.len -= 2;
+    return text;
+}
+
+static bool optional_read(struct registration_body *body, struct peer_description *peer)
+{
+    for (size_t i = PEER_OPTIONAL; i < PEER_TEXTS; i++) {
+        const struct peer_text *kept = &peer_texts[i];
+        struct span value = body->values[i];
+        bool is_number = kept->kind == PEER_NUMBER;
+
+        if (value.len == 0)
+            continue;
+        if ((!is_number || value.data[0] == '"') && !string_read(body, value, &value))
+            return refuse(body, 400, "%s: must be a string", kept->name);
+        peer->texts[i] = is_number ? number_digits(value) : value;
+        if (!peer_text_is_fine(kept, peer->texts[i]))
+            return refuse(body, 400,
+                          is_number ? "%s: must be a whole number of at most %" PRIu64
+                                    : "%s: must be at most %" PRIu64
+                                      " bytes of UTF-8 without control characters",
+                          kept->name, kept->most);
+    }
+    return true;
+}
+
+/* --- Health check --- */
+
+/* Reads a member of the `check` object. If it is absent or null, yields an empty string. */
+static bool check_text(struct registration_body *body, const char *key, struct span *out)
+{
+    *out = json_scan_member(body->values[BODY_CHECK], key);
+    if (span_equal(*out, span_of("null", 4)))
+        out->len = 0;
+    return out->len == 0 || out->data[0] != '"' || string_read(body, *out, out);
+}
+
+static bool check_read(struct registration_body *body, const struct addr *from)
+{
+    struct health health = {0};
+    uint64_t port = body->registration.peer.port;
+    struct span text;
+
+    if (is_absent(body, BODY_CHECK))
+        return true;
+    if (body->values[BODY_CHECK].data[0] != '{')
+        return refuse(body, 400, "check: must be an object with a port, and a path for HTTP");
+    if (from == NULL)
+        return refuse(body, 400,
+                      "check: the request came through a proxy, so this node does not know where "
+                      "the peer is; have it trust the proxy: --trust-proxy");
+    if (!check_text(body, "port", &text) ||
+        (text.len > 0 && !input_number(text, UINT16_MAX, &port)) || port == 0)
+        return refuse(body, 400, "check.port: must be a whole number from 1 to 65535");
+    if (!check_text(body, "path", &health.path) || !health_path_is_fine(health.path))
+        return refuse(body, 400,
+                      "check.path: must begin with /, without blanks, and have at most %d bytes of "
+                      "ASCII",
+                      HEALTH_PATH_MAX_BYTES);
+    health.at = *from;
+    health.at.port = (uint16_t)port;
+    body->registration.seen = health_write(&health, body->seen);
+    return true;
+}
+
+static bool ttl_read(struct registration_body *body, uint32_t default_ttl_s, uint32_t *out)
+{
+    uint64_t ttl_s = default_ttl_s;
+
+    if (!is_absent(body, BODY_TTL_SECONDS) &&
+        (!number_read(body, BODY_TTL_SECONDS, PEER_TTL_MAX_S, &ttl_s) || ttl_s < PEER_TTL_MIN_S))
+        return refuse(body, 400, "ttl_seconds: must be a whole number from %d to %d",
+                      PEER_TTL_MIN_S, PEER_TTL_MAX_S);
+    *out = (uint32_t)ttl_s;
+    return true;
+}
+
+/* Fills in a missing address with the one that the client connects from. Behind a proxy, that is
+ * unknown, so a peer with a port is refused. A peer without a port, such as a web page, cannot be
+ * contacted by address anyway, and gets a name that never resolves (RFC 2606). */
+static bool address_find(struct registration_body *body, const struct addr *from, uint16_t port,
+                         struct span *out)
+{
+    if (from == NULL && port > 0)
+        return refuse(
+            body, 400,
+            "address: missing, and the request came through a proxy; name the address at "
+            "which others reach the peer, or have the node trust the proxy: --trust-proxy");
+    *out = span_of_text(from != NULL ? net_host_text(from, body->from) : "unreachable.invalid");
+    return true;
+}
+
+/* Reads the address. Call this after reading the port: behind a proxy, only peers without a port
+ * may leave out the address. */
+static bool peer_address_read(struct registration_body *body, const struct addr *from,
+                              struct peer_description *peer)
+{
+    enum body_field field = BODY_ADDRESS;
+    struct span given, clean;
+
+    if (!text_read(body, BODY_IP, &clean) || !text_read(body, BODY_ADDRESS, &given))
+        return false;
+    if (given.len == 0 && clean.len > 0) {
+        field = BODY_IP;
+        given = clean;
+    }
+    clean = given;
+    const char *fault = peer_address_clean(&clean);
+    if (fault != NULL)
+        return refuse(body, 400, "%s: %s", field_name(field), fault);
+    if (!is_absent(body, BODY_SIGNATURE) && !span_equal(clean, given))
+        return refuse(body, 400,
+                      "%s: must be signed without blanks or brackets, and not be 0.0.0.0",
+                      field_name(field));
+    peer->address = clean;
+    return clean.len > 0 || address_find(body, from, peer->port, &peer->address);
+}
+
+/* --- Peers with a key of their own --- */
+
+static bool public_key_read(struct registration_body *body)
+{
+    struct span key;
+    size_t prefix = strlen(KEY_ID_PREFIX);
+
+    if (!text_read(body, BODY_PUBLIC_KEY, &key))
+        return false;
+    if (key.len == 0)
+        return true;
+    struct span id = body->peer_id;
+    if (id.len < prefix || memcmp(id.data, KEY_ID_PREFIX, prefix) != 0 ||
+        !span_equal(key, span_of(id.data + prefix, id.len - prefix)))
+        return refuse(body, 400, "public_key: must be the key in peer_id, " KEY_ID_PREFIX "<key>");
+    return true;
+}
+
+static bool signature_read(struct registration_body *body, struct peer_description *peer)
+{
+    struct span version = body->values[BODY_PEER_VERSION];
+    struct span signature;
+
+    if (!public_key_read(body) || !text_read(body, BODY_SIGNATURE, &signature))
+        return false;
+    if (version.len == 0 && signature.len == 0)
+        return true;
+    if (!number_read(body, BODY_PEER_VERSION, INT64_MAX, &peer->peer_version) ||
+        peer->peer_version < 1)
+        return refuse(body, 400, "peer_version: must be a whole number of at least 1");
+    if (signature.len != 2 * (size_t)SIGN_BYTES ||
+        !hex_decode((const char *)signature.data, signature.len, peer->peer_signature, SIGN_BYTES))
+        return refuse(body, 400, "signature: must be %d hexadecimal digits", 2 * SIGN_BYTES);
+    peer->is_signed = true;
+    return true;
+}
+
+/* --- The two kinds of bodies --- */
+
+static bool description_is_whole(struct registration_body *body,
+                                 const struct peer_description *peer)
+{
+    const char *field = statement_peer_check(peer);
+
+    if (field == NULL)
+        return true;
+    if (strcmp(field, "peer_id") == 0)
+        return refuse(body, 400, "peer_id: only a key's id may carry a signature");
+    return refuse(body, 400, "%s: too long, empty, or with control characters", field);
+}
+
+bool registration_body_read(struct registration_body *body, struct span text,
+                            uint32_t default_ttl_s, const struct addr *from)
+{
+    *body = (struct registration_body){.text = input_trim(text)};
+    struct peer_description *peer = &body->registration.peer;
+
+    if (!members_read(body) || !peer_id_read(body) || !port_read(body, &peer->port) ||
+        !peer_address_read(body, from, peer) || !archetypes_read(body, peer) ||
+        !metadata_read(body, peer) || !ttl_read(body, default_ttl_s, &peer->ttl_s) ||
+        !optional_read(body, peer) || !signature_read(body, peer) || !check_read(body, from))
+        return false;
+    peer->peer_id = body->peer_id;
+    return description_is_whole(body, peer);
+}
+
+bool heartbeat_body_read(struct registration_body *body, struct span text)
+{
+    *body = (struct registration_body){.text = input_trim(text)};
+    return members_read(body) && peer_id_read(body);
+}
+
+void registration_body_free(struct registration_body *body)
+{
+    mem_free(body->room);
+    body->room = NULL;
+}

@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: Apache-2.0
+/* registration_body.h - parses the JSON bodies of registrations and heartbeats
+ *
+ * Each error names the field. Parsing takes up a third of the time of an unsigned registration, so
+ * the JSON is read in place, without building a tree. Values with only one possible meaning are
+ * accepted, such as "port": "80". Anything ambiguous is refused: duplicate members, numbers out of
+ * range and unpaired surrogates. Unknown members are ignored, because newer clients may send
+ * more. */
+#pragma once
+
+#include <stdbool.h>
+
+#include "gossip/gossip.h"
+#include "node/system/net.h"
+
+#define BODY_ERROR_MAX_BYTES 200
+
+enum body_field {
+    /* The fields before BODY_IP must be in the order of peer_texts (statement.h), which contains
+     * their names. */
+    BODY_PEER_ID = 0,
+    BODY_ADDRESS,
+    BODY_METADATA,
+    BODY_IP = PEER_TEXTS, /* the address, as older clients name it */
+    BODY_PORT,
+    BODY_ARCHETYPES,
+    BODY_TTL_SECONDS,
+    BODY_PUBLIC_KEY,
+    BODY_PEER_VERSION,
+    BODY_SIGNATURE,
+    BODY_CHECK,
+    BODY_FIELDS
+};
+
+struct registration_body {
+    struct gossip_registration registration; /* spans point into `text` and `room` */
+    struct span peer_id;
+    struct span text; /* the request body; belongs to the caller */
+    /* Each field's JSON value, which points into `text`. Empty if the field is absent or null. */
+    struct span values[BODY_FIELDS];
+    uint8_t *room; /* memory for decoded strings, or NULL if none has escapes */
+    size_t room_used;
+    char from[NET_TEXT_BYTES];
+    uint8_t seen[OBSERVED_MAX_BYTES]; /* the health check that the peer asks for, encoded for its
+                                         record */
+    unsigned status; /* HTTP status of the error: 400, or 413 if something is too large */
+    char error[BODY_ERROR_MAX_BYTES];
+};
+
+/* Parses the body of POST /register or /v1/peers. If it has no TTL or address, uses `default_ttl_s`
+ * and the client's address `from`, which is NULL if the request came through a proxy. `text` must
+ * outlive `out`. Returns false and sets `status` and `error` if the body is invalid. Always call
+ * registration_body_free afterwards. */
+bool registration_body_read(struct registration_body *out, struct span text, uint32_t default_ttl_s,
+                            const struct addr *from);
+/* Parses the body of POST /heartbeat. Uses only its peer_id. */
+bool heartbeat_body_read(struct registration_body *out, struct span text);
+void registration_body_free(struct registration_body *);
+
+/* Returns true if a peer can be registered with this id. */
+bool peer_id_is_fine(struct span peer_id);

@@ -1,0 +1,98 @@
+// SPDX-License-Identifier: Apache-2.0
+/* directory.c - creates the data directory if necessary, and locks it so that only one node uses
+ * it */
+#include "node/storage/directory.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+/* Returns true if the error means that the disk is full or read-only, which may be temporary. */
+static bool is_for_now(int error)
+{
+    return error == ENOSPC || error == EDQUOT || error == EROFS;
+}
+
+static bool say_in_use(const struct directory *directory, const char *path, char *error)
+{
+    char holder[32] = "";
+    ssize_t len = read(directory->lock, holder, sizeof holder - 1);
+
+    holder[len > 0 ? strcspn(holder, "\n") : 0] = '\0';
+    snprintf(error, ERROR_MAX_BYTES,
+             "--data: %.300s is in use by another node%s%s: every node needs its own directory",
+             path, holder[0] ? ", process " : "", holder);
+    return false;
+}
+
+/* Locks the directory and, if possible, also a file in it. Locking the directory works even on a
+ * full disk, where the file cannot be created. */
+static bool take_lock(struct directory *directory, const char *path, char *error)
+{
+    directory->lock = openat(directory->fd, "lock", O_RDWR | O_CREAT | O_CLOEXEC, 0644);
+    if (directory->lock < 0 && is_for_now(errno))
+        directory->lock = openat(directory->fd, "lock", O_RDONLY | O_CLOEXEC);
+    else if (directory->lock < 0) {
+        snprintf(error, ERROR_MAX_BYTES, "--data: cannot write in %.300s: %s", path,
+                 strerror(errno));
+        return false;
+    }
+    bool is_taken = flock(directory->fd, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK;
+    if (directory->lock >= 0 && flock(directory->lock, LOCK_EX | LOCK_NB) != 0)
+        is_taken = true;
+    if (is_taken)
+        return say_in_use(directory, path, error);
+    if (directory->lock >= 0) {
+        char holder[32];
+        int len = snprintf(holder, sizeof holder, "%ld\n", (long)getpid());
+        /* The process id only improves an error message, so ignore a failure to write it. */
+        if (ftruncate(directory->lock, 0) == 0 &&
+            write(directory->lock, holder, (size_t)len) != len)
+            errno = 0;
+    }
+    return true;
+}
+
+static bool make_all(const char *path)
+{
+    char parent[1024];
+    size_t len = strlen(path);
+
+    if (len >= sizeof parent) {
+        errno = ENAMETOOLONG;
+        return false;
+    }
+    memcpy(parent, path, len + 1);
+    for (char *slash = strchr(parent + 1, '/'); slash != NULL; slash = strchr(slash + 1, '/')) {
+        *slash = '\0';
+        if (mkdir(parent, 0755) != 0 && errno != EEXIST)
+            return false;
+        *slash = '/';
+    }
+    return mkdir(parent, 0700) == 0 || errno == EEXIST;
+}
+
+bool directory_open(struct directory *directory, const char *path, char error[ERROR_MAX_BYTES])
+{
+    *directory = (struct directory){-1, -1};
+    if (make_all(path))
+        directory->fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (directory->fd >= 0)
+        return take_lock(directory, path, error);
+    snprintf(error, ERROR_MAX_BYTES, "--data: cannot use the directory %.300s: %s", path,
+             strerror(errno));
+    return false;
+}
+
+void directory_close(struct directory *directory)
+{
+    if (directory->lock >= 0)
+        close(directory->lock);
+    if (directory->fd >= 0)
+        close(directory->fd);
+    *directory = (struct directory){-1, -1};
+}

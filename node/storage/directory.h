@@ -1,0 +1,19 @@
+// SPDX-License-Identifier: Apache-2.0
+/* directory.h - creates the data directory if necessary, and locks it so that only one node uses
+ * it */
+#pragma once
+
+#include <stdbool.h>
+
+#include "node/system/limits.h"
+
+/* File descriptors, or -1 if not open. */
+struct directory {
+    int fd;
+    /* the file `lock`, which is locked as long as it is open; -1 if it could not be created */
+    int lock;
+};
+
+/* Returns false and sets `error` on failure. Call directory_close in either case. */
+bool directory_open(struct directory *, const char *path, char error[ERROR_MAX_BYTES]);
+void directory_close(struct directory *);

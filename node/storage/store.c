@@ -1,0 +1,521 @@
+// SPDX-License-Identifier: Apache-2.0
+/* store.c - manages the data directory: identity, epoch, and a snapshot of leases and members */
+#include "node/storage/store.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <pthread.h>
+#include <stdatomic.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "base/mem.h"
+#include "node/storage/directory.h"
+#include "node/storage/identity.h"
+#include "node/storage/input.h"
+#include "node/storage/output.h"
+#include "node/storage/unread.h"
+#include "node/system/clock.h"
+#include "node/system/counters.h"
+#include "node/system/file.h"
+#include "node/system/huge_pages.h"
+#include "node/system/log.h"
+#include "node/system/thread.h"
+
+/* The file is rewritten once its length exceeds twice that of a new file plus this value, which
+ * keeps small files from being rewritten all the time. */
+#define SLACK_BYTES (256u << 10)
+
+struct store {
+    struct directory directory;
+    struct key_pair identity;
+    uint64_t epoch;
+    struct unread unread; /* entries of later releases; constant once the file has been read */
+
+    pthread_mutex_t mutex; /* protects the fields up to the next empty line */
+    pthread_cond_t changed;
+    struct mirror *mirror;
+    uint64_t epoch_wanted, epoch_written;
+    store_save *save; /* saves other files, such as DATA/tokens; NULL if they are unchanged */
+    void *save_context;
+    bool is_stopping, is_writing, has_thread;
+    bool is_idle; /* the writing thread is waiting for a change */
+
+    atomic_bool is_failing; /* the last attempt to write has failed */
+
+    /* Used only by the writing thread. */
+    struct output output;
+    bool must_rewrite; /* there is no file yet, or its end may be damaged */
+    pthread_t thread;
+};
+
+/* --- Identity and epoch --- */
+
+static bool write_self(struct store *store)
+{
+    pthread_mutex_lock(&store->mutex);
+    uint64_t wanted = store->epoch_wanted;
+    bool is_written = wanted == store->epoch_written;
+    pthread_mutex_unlock(&store->mutex);
+    if (is_written)
+        return true;
+    if (!identity_save(store->directory.fd, &store->identity) ||
+        !identity_write_epoch(store->directory.fd, wanted))
+        return false;
+    pthread_mutex_lock(&store->mutex);
+    store->epoch_written = wanted;
+    pthread_mutex_unlock(&store->mutex);
+    return true;
+}
+
+/* --- Opening --- */
+
+static void say_outcome(bool is_done, bool was_failing)
+{
+    static struct log_limit limit;
+    uint64_t repeated;
+    int error = errno;
+
+    if (is_done && was_failing)
+        log_say(LOG_LEVEL_INFO, "store.recovered", "the data directory can be written again");
+    if (is_done)
+        return;
+    counter_add(store_errors, 1);
+    if (!was_failing)
+        atomic_store(&limit.next_ms, 0);
+    if (log_limit_pass(&limit, clock_mono_ms(), &repeated))
+        log_say(LOG_LEVEL_ERROR, "store.write_failed",
+                "cannot write the data directory; trying again each second, and until it succeeds "
+                "a crash would lose the changes since",
+                log_text("error", strerror(error)), log_number("repeated", repeated));
+}
+
+/* Renames a damaged snapshot to keep it for inspection. The entries before the damage have been
+ * loaded, because they form a valid older state. */
+static void set_aside(struct store *store, size_t good_bytes, size_t bytes)
+{
+    renameat(store->directory.fd, "snapshot", store->directory.fd, "snapshot.damaged");
+    log_say(LOG_LEVEL_WARNING, "store.snapshot_damaged",
+            "the snapshot is damaged (a crash while it was written?); it was set aside, and what "
+            "stands before the damage is used",
+            log_text("kept_as", "snapshot.damaged"), log_number("good_bytes", good_bytes),
+            log_number("bytes", bytes), log_number("leases", mirror_lease_count(store->mirror)));
+}
+
+static void load_entries(struct store *store, struct input *input)
+{
+    struct snapshot_entry entry;
+    uint64_t lost = 0;
+
+    while (input_next(input, &entry))
+        lost += !mirror_load(store->mirror, &entry) && !unread_add(&store->unread, &entry);
+    if (input->error != 0)
+        return;
+    if (!input_is_good(input))
+        set_aside(store, input->reader.offset, input->bytes);
+    uint64_t kept = store->unread.count;
+    if (kept > 0)
+        log_say(LOG_LEVEL_WARNING, "store.unread",
+                "a later release wrote entries into the snapshot that this one cannot read; they "
+                "are kept for it",
+                log_number("entries", kept), log_number("bytes", store->unread.bytes.len));
+    if (lost > 0)
+        log_say(LOG_LEVEL_WARNING, "store.unread_lost",
+                "there are more such entries than this release keeps; the rest of them is lost",
+                log_number("entries", lost));
+}
+
+static bool load_snapshot(struct store *store, uint64_t wall_ms, char *error)
+{
+    struct input input;
+    int why = 0;
+
+    if (input_open(&input, store->directory.fd, "snapshot", STORE_SNAPSHOT_MAX_BYTES)) {
+        void *rest = huge_pages_expect(input.bytes + input.bytes / 4);
+        load_entries(store, &input);
+        free(rest);
+        why = input.error;
+        input_close(&input);
+        mirror_expire(store->mirror, wall_ms);
+    } else if (errno != ENOENT) {
+        why = errno;
+    }
+    if (why != 0)
+        snprintf(error, ERROR_MAX_BYTES, "--data: cannot read the file `snapshot`: %s",
+                 strerror(why));
+    return why == 0;
+}
+
+static bool open_contents(struct store *store, uint64_t wall_ms, char *error)
+{
+    char why[ERROR_MAX_BYTES];
+
+    if (!identity_load(store->directory.fd, &store->identity, why)) {
+        snprintf(error, ERROR_MAX_BYTES, "--data: %.400s", why);
+        return false;
+    }
+    store->epoch = store->epoch_wanted = identity_next_epoch(store->directory.fd, wall_ms);
+    /* Save the identity and the epoch before other nodes learn of them. If that fails, log it and
+     * continue, because the writing thread will retry. */
+    bool is_saved = write_self(store);
+    say_outcome(is_saved, false);
+    atomic_store(&store->is_failing, !is_saved);
+    return load_snapshot(store, wall_ms, error);
+}
+
+static void store_free(struct store *store)
+{
+    output_end(&store->output);
+    directory_close(&store->directory);
+    mirror_free(store->mirror);
+    unread_free(&store->unread);
+    pthread_cond_destroy(&store->changed);
+    pthread_mutex_destroy(&store->mutex);
+    key_wipe(&store->identity, sizeof store->identity);
+    mem_free(store);
+}
+
+struct store *store_open(const char *dir, uint64_t wall_ms, char error[ERROR_MAX_BYTES])
+{
+    struct store *store = mem_alloc(sizeof *store);
+    pthread_condattr_t monotonic;
+
+    store->output.fd = -1;
+    /* makes the first write create a new file without outdated entries */
+    store->must_rewrite = true;
+    store->mirror = mirror_new();
+    unread_init(&store->unread);
+    pthread_mutex_init(&store->mutex, NULL);
+    pthread_condattr_init(&monotonic);
+    pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC);
+    pthread_cond_init(&store->changed, &monotonic);
+    pthread_condattr_destroy(&monotonic);
+    if (directory_open(&store->directory, dir, error) && open_contents(store, wall_ms, error))
+        return store;
+    store_free(store);
+    return NULL;
+}
+
+const struct key_pair *store_identity(const struct store *store)
+{
+    return &store->identity;
+}
+
+uint64_t store_epoch(const struct store *store)
+{
+    return store->epoch;
+}
+
+bool store_is_failing(const struct store *store)
+{
+    return atomic_load(&store->is_failing);
+}
+
+int store_directory(const struct store *store)
+{
+    return store->directory.fd;
+}
+
+struct mirror *store_mirror(struct store *store)
+{
+    assert(!store->has_thread);
+    return store->mirror;
+}
+
+struct blob *store_expired_at(const struct store *store, size_t index)
+{
+    return mirror_expired_at(store->mirror, index);
+}
+
+/* --- Called by the gossip thread --- */
+
+/* Locks the store for a change; call end_change afterwards. Returns false if there is no store. */
+static bool begin_change(struct store *store)
+{
+    if (store != NULL)
+        pthread_mutex_lock(&store->mutex);
+    return store != NULL;
+}
+
+/* Unlocks the store after a change. Wakes the writing thread only if it is idle: after the first
+ * change, it waits a moment anyway to collect more. */
+static void end_change(struct store *store, bool is_change)
+{
+    bool must_wake = is_change && store->is_idle;
+
+    pthread_mutex_unlock(&store->mutex);
+    if (must_wake)
+        pthread_cond_signal(&store->changed);
+}
+
+void store_lease(struct store *store, struct blob *record, uint64_t wall_ms)
+{
+    if (begin_change(store))
+        end_change(store, mirror_lease(store->mirror, record, wall_ms));
+}
+
+void store_heartbeat(struct store *store, struct blob *record, uint64_t wall_ms)
+{
+    if (begin_change(store))
+        end_change(store, mirror_heartbeat(store->mirror, record, wall_ms));
+}
+
+void store_clock_set(struct store *store, int64_t by_ms)
+{
+    if (!begin_change(store))
+        return;
+    mirror_clock_set(store->mirror, by_ms);
+    end_change(store, mirror_is_dirty(store->mirror));
+}
+
+void store_lease_end(struct store *store, struct blob *record)
+{
+    if (begin_change(store))
+        end_change(store, mirror_lease_end(store->mirror, record));
+}
+
+void store_member(struct store *store, struct blob *alive)
+{
+    if (begin_change(store))
+        end_change(store, mirror_member(store->mirror, alive));
+}
+
+void store_member_end(struct store *store, uint64_t tag)
+{
+    if (begin_change(store))
+        end_change(store, mirror_member_end(store->mirror, tag));
+}
+
+void store_set_epoch(struct store *store, uint64_t epoch)
+{
+    if (!begin_change(store))
+        return;
+    bool is_change = epoch > store->epoch_wanted;
+    if (is_change)
+        store->epoch_wanted = epoch;
+    end_change(store, is_change);
+}
+
+void store_save_also(struct store *store, store_save *save, void *context)
+{
+    if (!begin_change(store))
+        return;
+    store->save = save;
+    store->save_context = context;
+    end_change(store, true);
+}
+
+static bool is_clean(const struct store *store)
+{
+    return !mirror_is_dirty(store->mirror) && !store->is_writing && store->save == NULL &&
+           store->epoch_wanted == store->epoch_written;
+}
+
+bool store_is_clean(struct store *store)
+{
+    pthread_mutex_lock(&store->mutex);
+    bool answer = is_clean(store);
+    pthread_mutex_unlock(&store->mutex);
+    return answer;
+}
+
+/* --- The writing thread --- */
+
+/* Saves files other than the snapshot, such as DATA/tokens, if they have changed. Returns false on
+ * failure. */
+static bool save_others(struct store *store)
+{
+    pthread_mutex_lock(&store->mutex);
+    store_save *save = store->save;
+    void *context = store->save_context;
+    store->save = NULL;
+    pthread_mutex_unlock(&store->mutex);
+    if (save == NULL || save(context, store->directory.fd))
+        return true;
+    pthread_mutex_lock(&store->mutex);
+    store->save = save;
+    pthread_mutex_unlock(&store->mutex);
+    return false;
+}
+
+/* Appends all unwritten changes to the current file. If `next` is not NULL, also appends them to
+ * that file, which is about to replace the current one. */
+static bool write_changes(struct store *store, struct output *next)
+{
+    struct mirror_entry entries[OUTPUT_BATCH_MAX];
+    bool is_done = true;
+
+    for (;;) {
+        pthread_mutex_lock(&store->mutex);
+        size_t count = mirror_take(store->mirror, entries, OUTPUT_BATCH_MAX);
+        pthread_mutex_unlock(&store->mutex);
+        if (count == 0)
+            break;
+        if (store->output.fd >= 0)
+            is_done = output_append(&store->output, entries, count) && is_done;
+        if (next != NULL)
+            is_done = output_append(next, entries, count) && is_done;
+        mirror_entries_release(entries, count);
+    }
+    if (store->output.fd >= 0 && is_done)
+        is_done = fdatasync(store->output.fd) == 0;
+    return is_done;
+}
+
+/* Writes a complete snapshot to `next`. At intervals, also writes new changes to the current file,
+ * so that they are safe even if this takes a long time. */
+static bool write_everything(struct store *store, struct output *next)
+{
+    struct mirror_entry entries[OUTPUT_BATCH_MAX];
+    uint64_t flushed_ms = clock_mono_ms();
+    size_t count;
+
+    pthread_mutex_lock(&store->mutex);
+    mirror_walk_begin(store->mirror);
+    pthread_mutex_unlock(&store->mutex);
+    do {
+        pthread_mutex_lock(&store->mutex);
+        count = mirror_walk_next(store->mirror, entries, OUTPUT_BATCH_MAX);
+        pthread_mutex_unlock(&store->mutex);
+        bool is_done = output_append(next, entries, count);
+        mirror_entries_release(entries, count);
+        if (!is_done)
+            return false;
+        if (clock_mono_ms() - flushed_ms > STORE_DELAY_MS) {
+            flushed_ms = clock_mono_ms();
+            (void)save_others(store); /* if this fails, the next write retries */
+            if (!write_changes(store, next))
+                return false;
+        }
+    } while (count > 0);
+    return write_changes(store, next) && output_append_unread(next, &store->unread) &&
+           write_changes(store, next);
+}
+
+static bool rewrite(struct store *store)
+{
+    struct output next;
+
+    if (store->must_rewrite)
+        output_end(&store->output); /* never append to a file whose end may be damaged */
+    store->must_rewrite = true;
+    if (!output_begin(&next, store->directory.fd, "snapshot.tmp") ||
+        !write_everything(store, &next) ||
+        !file_commit(store->directory.fd, next.fd, "snapshot.tmp", "snapshot")) {
+        int error = errno;
+
+        output_end(&next);
+        unlinkat(store->directory.fd, "snapshot.tmp", 0);
+        errno = error;
+        return false;
+    }
+    output_end(&store->output);
+    store->output = next;
+    store->must_rewrite = false;
+    counter_add(store_compactions, 1);
+    return true;
+}
+
+static bool store_write(struct store *store)
+{
+    pthread_mutex_lock(&store->mutex);
+    size_t needed_bytes = mirror_bytes(store->mirror) + store->unread.bytes.len;
+    pthread_mutex_unlock(&store->mutex);
+    if (!write_self(store))
+        return false;
+    if (store->must_rewrite || store->output.bytes > 2 * needed_bytes + SLACK_BYTES)
+        return rewrite(store);
+    counter_add(store_writes, 1);
+    store->must_rewrite = !write_changes(store, NULL);
+    return !store->must_rewrite;
+}
+
+/* Rewrites the file if necessary, so that the entries of later releases are at its end. Release
+ * 0.1.0 may use this directory next, and it stops reading at the first entry that it does not
+ * know. */
+static void put_unread_last(struct store *store)
+{
+    if (store->unread.count > 0 &&
+        (store->must_rewrite || store->output.bytes > store->output.unread_end))
+        rewrite(store); /* on failure, the old file remains, which has the same content */
+}
+
+/* Waits for `ms`, or until the store is being closed. The caller holds the mutex. */
+static void wait_for(struct store *store, uint64_t ms)
+{
+    struct timespec until;
+
+    clock_gettime(CLOCK_MONOTONIC, &until);
+    until.tv_sec += (time_t)(ms / 1000);
+    until.tv_nsec += (long)(ms % 1000) * 1000000;
+    if (until.tv_nsec >= 1000000000) {
+        until.tv_sec++;
+        until.tv_nsec -= 1000000000;
+    }
+    while (!store->is_stopping &&
+           pthread_cond_timedwait(&store->changed, &store->mutex, &until) == 0)
+        continue;
+}
+
+static void *store_run(void *context)
+{
+    struct store *store = context;
+    bool is_failing = false;
+
+    pthread_mutex_lock(&store->mutex);
+    while (!store->is_stopping || (!is_clean(store) && !is_failing)) {
+        store->is_idle = true;
+        while (!store->is_stopping && is_clean(store) && !store->must_rewrite)
+            pthread_cond_wait(&store->changed, &store->mutex);
+        store->is_idle = false;
+        wait_for(store, is_failing ? STORE_RETRY_MS : STORE_DELAY_MS);
+        store->is_writing = true;
+        pthread_mutex_unlock(&store->mutex);
+
+        bool is_done = save_others(store);
+        is_done = store_write(store) && is_done;
+        say_outcome(is_done, store_is_failing(store));
+        is_failing = !is_done;
+        atomic_store(&store->is_failing, is_failing);
+
+        pthread_mutex_lock(&store->mutex);
+        /* after a failure, changes that were taken from the mirror still have to be written */
+        store->is_writing = is_failing;
+    }
+    pthread_mutex_unlock(&store->mutex);
+    if (!is_failing)
+        put_unread_last(store);
+    return NULL;
+}
+
+bool store_start(struct store *store)
+{
+    assert(!store->has_thread);
+    mirror_forget_expired(store->mirror);
+    store->has_thread = thread_start(&store->thread, "aurora-store", store_run, store);
+    return store->has_thread;
+}
+
+bool store_close(struct store *store, uint64_t wait_ms)
+{
+    struct timespec until;
+
+    if (store == NULL)
+        return true;
+    if (store->has_thread) {
+        pthread_mutex_lock(&store->mutex);
+        store->is_stopping = true;
+        pthread_cond_signal(&store->changed);
+        pthread_mutex_unlock(&store->mutex);
+        clock_gettime(CLOCK_REALTIME, &until);
+        until.tv_sec += (time_t)(wait_ms / 1000) + 1;
+        if (pthread_timedjoin_np(store->thread, NULL, &until) != 0)
+            /* let the thread run: the process will end soon, which also unlocks the directory */
+            return false;
+    }
+    store_free(store);
+    return true;
+}

@@ -1,0 +1,72 @@
+// SPDX-License-Identifier: Apache-2.0
+/* store.h - manages the data directory: identity, epoch, and a snapshot of leases and members
+ *
+ *  DIR/lock       locked while a node runs, so that no second one uses the directory
+ *  DIR/identity   the key pair (mode 0600)
+ *  DIR/epoch      epoch of the last start
+ *  DIR/snapshot   see snapshot.h; a damaged file is kept as snapshot.damaged
+ *  DIR/ports.json, DIR/control.sock, and files saved by store_save_also
+ *
+ * The gossip thread reports changes. The store's own thread writes them within STORE_DELAY_MS, and
+ * retries after errors. The two threads share the mirror under a mutex, which is never held during
+ * I/O. */
+#pragma once
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "crypto/key.h"
+#include "gossip/wire/blob.h"
+#include "node/storage/mirror.h"
+#include "node/system/limits.h"
+
+/* How long to collect changes before writing them. The documentation promises that changes are
+ * saved within a second. */
+#define STORE_DELAY_MS 100
+#define STORE_RETRY_MS 1000
+/* Enough for a million leases of maximum size. A larger file cannot be a valid snapshot. */
+#define STORE_SNAPSHOT_MAX_BYTES (2ull << 30)
+
+struct store;
+
+/* Creates and locks the directory, reads or creates the identity, chooses a new epoch, and reads
+ * the snapshot. A full or read-only disk is not an error. Returns NULL and sets `error` on
+ * failure. */
+struct store *store_open(const char *dir, uint64_t wall_ms, char error[ERROR_MAX_BYTES]);
+/* Keeps writing changes for up to `wait_ms`, then drops the rest. Returns false if the writing
+ * thread is still blocked by the disk; it then runs until the process ends. NULL is allowed. */
+bool store_close(struct store *, uint64_t wait_ms);
+
+const struct key_pair *store_identity(const struct store *);
+uint64_t store_epoch(const struct store *); /* the epoch of this run */
+/* Returns true while changes cannot be written to the disk. Any thread may call this. */
+bool store_is_failing(const struct store *);
+/* Returns a descriptor of the directory, for creating other files in it. */
+int store_directory(const struct store *);
+/* Returns the content of the snapshot, to be read with mirror_walk_begin and mirror_walk_next. Call
+ * this only before store_start. */
+struct mirror *store_mirror(struct store *);
+/* Returns the record at `index` among the leases that expired while the node was not running, or
+ * NULL if `index` is past the last one. After store_start, there are none. */
+struct blob *store_expired_at(const struct store *, size_t index);
+/* Starts the writing thread. Returns false if the system cannot create one. */
+bool store_start(struct store *);
+
+/* The gossip thread reports changes with the next functions; mirror.h explains the changes. They
+ * never wait for the disk, take their own references to the blobs, and do nothing if the store is
+ * NULL. */
+void store_lease(struct store *, struct blob *record, uint64_t wall_ms);
+void store_clock_set(struct store *, int64_t by_ms);
+void store_heartbeat(struct store *, struct blob *record, uint64_t wall_ms);
+void store_lease_end(struct store *, struct blob *record);
+void store_member(struct store *, struct blob *alive);
+void store_member_end(struct store *, uint64_t tag);
+void store_set_epoch(struct store *, uint64_t epoch);
+/* A function that saves files other than the snapshot, such as DATA/tokens. After store_save_also,
+ * the writing thread calls it until it returns true. Only one function can be set at a time. */
+typedef bool store_save(void *context, int dir);
+void store_save_also(struct store *, store_save *, void *context);
+
+/* For tests: returns true if all changes have been written. */
+bool store_is_clean(struct store *);

@@ -1,0 +1,118 @@
+// SPDX-License-Identifier: Apache-2.0
+/* file.c - reads small files, and replaces them atomically */
+#include "node/system/file.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/mem.h"
+
+#define NAME_MAX_BYTES 64
+
+static void close_keeping_errno(int fd)
+{
+    int error = errno;
+
+    close(fd);
+    errno = error;
+}
+
+static ssize_t read_all(int fd, void *out, size_t capacity)
+{
+    size_t len = 0;
+
+    while (len < capacity) {
+        ssize_t got = read(fd, (char *)out + len, capacity - len);
+
+        if (got < 0 && errno == EINTR)
+            continue;
+        if (got < 0)
+            return -1;
+        if (got == 0)
+            break;
+        len += (size_t)got;
+    }
+    return (ssize_t)len;
+}
+
+ssize_t file_read(int dir, const char *name, void *out, size_t capacity)
+{
+    int fd = openat(dir, name, O_RDONLY | O_CLOEXEC);
+
+    if (fd < 0)
+        return -1;
+    ssize_t len = read_all(fd, out, capacity);
+    close_keeping_errno(fd);
+    return len;
+}
+
+/* Allocates no more memory than the file needs. If megabytes were allocated and freed here, glibc
+ * would raise its threshold for using mmap(), and the node's large tables would later be allocated
+ * on the heap, where all their pages are touched. */
+struct span file_take(int dir, const char *name, size_t max)
+{
+    struct stat about;
+
+    if (fstatat(dir, name, &about, 0) != 0 || about.st_size <= 0)
+        return span_of(NULL, 0);
+    if ((size_t)about.st_size < max)
+        max = (size_t)about.st_size;
+    void *text = mem_alloc(max);
+    ssize_t len = file_read(dir, name, text, max);
+    if (len > 0)
+        return span_of(mem_resize(text, (size_t)len), (size_t)len);
+    mem_free(text);
+    return span_of(NULL, 0);
+}
+
+bool file_write_all(int fd, const void *bytes, size_t len)
+{
+    const char *at = bytes;
+
+    while (len > 0) {
+        ssize_t written = write(fd, at, len);
+
+        if (written < 0 && errno == EINTR)
+            continue;
+        if (written <= 0)
+            return false;
+        at += written;
+        len -= (size_t)written;
+    }
+    return true;
+}
+
+bool file_commit(int dir, int fd, const char *temporary, const char *name)
+{
+    /* Sync the content before renaming the file. If the new name reached the disk first, a crash
+     * could leave an empty file. */
+    return fsync(fd) == 0 && renameat(dir, temporary, dir, name) == 0 && fsync(dir) == 0;
+}
+
+bool file_replace(int dir, const char *name, const void *bytes, size_t len, mode_t mode)
+{
+    char temporary[NAME_MAX_BYTES];
+
+    assert(strlen(name) + sizeof ".tmp" <= sizeof temporary);
+    snprintf(temporary, sizeof temporary, "%s.tmp", name);
+    /* Do not reuse a temporary file left by a crash: it may have other permissions, or still be
+     * open in another process. */
+    unlinkat(dir, temporary, 0);
+    int fd = openat(dir, temporary, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, mode);
+    if (fd < 0)
+        return false;
+    bool is_done = file_write_all(fd, bytes, len) && file_commit(dir, fd, temporary, name);
+    if (!is_done) {
+        int error = errno;
+
+        unlinkat(dir, temporary, 0); /* frees the space if the disk is full */
+        errno = error;
+    }
+    close_keeping_errno(fd);
+    return is_done;
+}

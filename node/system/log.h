@@ -1,0 +1,79 @@
+// SPDX-License-Identifier: Apache-2.0
+/* log.h - writes log lines to standard error, as text or JSON
+ *
+ * A line consists of an event name, a sentence, and fields:
+ *
+ *     log_say(LOG_LEVEL_INFO, "member.up", "a member is alive", log_text("name", name));
+ *
+ * Any thread may log. After log_writer_start, logging never blocks, because a separate thread
+ * writes the lines. If nobody reads them fast enough, some are dropped and counted. */
+#pragma once
+
+#include <stdatomic.h>
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "node/system/limits.h"
+
+struct addr;
+
+enum log_level { LOG_LEVEL_DEBUG = 0, LOG_LEVEL_INFO, LOG_LEVEL_WARNING, LOG_LEVEL_ERROR };
+enum log_format { LOG_FORMAT_TEXT = 0, LOG_FORMAT_JSON };
+
+struct log_field {
+    const char *key;  /* NULL marks the end of the list */
+    const char *text; /* NULL if the value is a number or an address */
+    uint64_t number;
+    const struct addr *addr;
+};
+
+static inline struct log_field log_text(const char *key, const char *text)
+{
+    return (struct log_field){.key = key, .text = text ? text : ""};
+}
+
+static inline struct log_field log_number(const char *key, uint64_t number)
+{
+    return (struct log_field){.key = key, .number = number};
+}
+
+static inline struct log_field log_addr(const char *key, const struct addr *addr)
+{
+    return (struct log_field){.key = key, .addr = addr};
+}
+
+void log_configure(enum log_level, enum log_format);
+bool log_is_on(enum log_level);
+/* Sets the file descriptor to write to. The default is standard error. */
+void log_to(int fd);
+/* Starts the thread that writes the lines. If this fails, returns false, and each thread continues
+ * to write its own lines. */
+bool log_writer_start(void);
+/* Waits up to a second for the remaining lines to be written, then ends the thread. */
+void log_writer_stop(void);
+
+void log_line(enum log_level, const char *event, const char *message, const struct log_field *);
+
+/* Logs an event. The fields at the end are optional. */
+#define log_say(level, event, ...)                                       \
+    do {                                                                 \
+        if (log_is_on(level))                                            \
+            log_line_(level, event, __VA_ARGS__, (struct log_field){0}); \
+    } while (0)
+#define log_line_(level, event, message, ...) \
+    log_line(level, event, message, (const struct log_field[]){__VA_ARGS__})
+
+/* Rate limit for log lines about events that strangers can cause. The first line is written
+ * immediately, and then one per minute, with the number of lines left out ("repeated"). Define a
+ * static variable for each kind of line, next to where it is logged. */
+struct log_limit {
+    atomic_uint_fast64_t next_ms;
+    atomic_uint_fast64_t repeated;
+};
+/* Returns true if a line may be written now, and sets *repeated to the number of lines that have
+ * been left out since the last one. */
+bool log_limit_pass(struct log_limit *, uint64_t now_ms, uint64_t *repeated);
+
+const char *log_level_name(enum log_level);
+bool log_level_parse(const char *, enum log_level *);

@@ -1,9 +1,0 @@
-// SPDX-License-Identifier: Apache-2.0
-/* routes.h - handlers for /at and /to; their paths are in node/app/routes.h */
-#pragma once
-
-struct api;
-struct api_call;
-
-void api_at(struct api *, const struct api_call *);
-void api_to(struct api *, const struct api_call *);

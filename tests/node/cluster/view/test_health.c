@@ -1,0 +1,125 @@
+// SPDX-License-Identifier: Apache-2.0
+/* test_health.c - the health check results in a peer's record, which its home node writes */
+#include "node/cluster/view/health.h"
+
+#include <criterion/criterion.h>
+
+static struct health sample(unsigned sight)
+{
+    return (struct health){
+        .by = 7,
+        .since_ms = 1795348800123,
+        .sight = sight,
+        .at = {.family = ADDR_IPV6, .ip = {0x20, 1, 0xd, 0xb8, [15] = 7}, .port = 8080},
+        .path = span_of_text("/health"),
+    };
+}
+
+Test(health, every_node_can_tell_the_reason)
+{
+    uint8_t room[OBSERVED_MAX_BYTES];
+    struct health written = sample(503), read;
+    char text[HEALTH_TEXT_BYTES];
+
+    /* This format must not change, because later releases have to read it. */
+    static const char bytes[] = "\0\0\0\0\0\0\0\7\0\0\1\xa2\3\x20\xa2\x7b\1\xf7\x1f\x90\6"
+                                "\x20\1\x0d\xb8\0\0\0\0\0\0\0\0\0\0\0\7/health";
+
+    struct span seen = health_write(&written, room);
+    cr_assert(span_equal(seen, span_of(bytes, sizeof bytes - 1)));
+    cr_assert(health_of_seen(seen, 7, &read));
+    cr_assert_eq(read.since_ms, written.since_ms);
+    cr_assert_str_eq(health_text(&read, text),
+                     "is unhealthy: its check of http://[2001:db8::7]:8080/health answered 503");
+}
+
+Test(health, only_a_connection_and_a_2xx_are_healthy)
+{
+    static const unsigned unhealthy[] = {SEEN_CLOSED, SEEN_SILENT, SEEN_STRANGE, 101, 301, 500};
+
+    cr_assert_eq(health_state_of(SEEN_NOTHING), HEALTH_UNKNOWN);
+    cr_assert_eq(health_state_of(SEEN_OPEN), HEALTH_HEALTHY);
+    cr_assert_eq(health_state_of(299), HEALTH_HEALTHY);
+    for (size_t i = 0; i < sizeof unhealthy / sizeof unhealthy[0]; i++)
+        cr_assert_eq(health_state_of(unhealthy[i]), HEALTH_UNHEALTHY, "%u", unhealthy[i]);
+}
+
+/* A health result counts only if the peer's current home wrote it. Nodes that run other releases
+ * may just copy an old result, or use another format. */
+Test(health, what_this_home_did_not_write_is_ignored)
+{
+    uint8_t room[OBSERVED_MAX_BYTES];
+    struct health written = sample(200), read;
+    struct span seen = health_write(&written, room);
+
+    cr_assert_not(health_of_seen(seen, 8, &read));
+    for (size_t len = 0; len < 37; len++)
+        cr_assert_not(health_of_seen(span_of(seen.data, len), 7, &read), "%zu", len);
+}
+
+/* Invalid paths must be ignored, because other nodes can send any bytes, and the path is shown to
+ * users. */
+Test(health, a_path_that_no_request_can_have_is_ignored)
+{
+    static const char *const paths[] = {"health", "/a b", "/\r\nX: y", "/\x1b[2J", "/\xff"};
+    uint8_t room[OBSERVED_MAX_BYTES];
+    struct health written = sample(200), read;
+
+    for (size_t i = 0; i < sizeof paths / sizeof paths[0]; i++) {
+        written.path = span_of_text(paths[i]);
+        cr_assert_not(health_of_seen(health_write(&written, room), 7, &read), "%zu", i);
+    }
+}
+
+static const struct reputation done = {
+    .jobs = 100,
+    .answered = 98,
+    .share = 98,
+    .usual = 70,
+    .askers = 0x8003,
+    .last = OUTCOME_LATE,
+    .last_ms = 1795348800000,
+};
+
+/* Release 1.2.0 must still find the result of the health check. It skips an address of an unknown
+ * type, and ignores the whole field if it does not begin with the home node's tag. */
+Test(health, earlier_releases_read_it_beside_a_reputation)
+{
+    uint8_t room[OBSERVED_MAX_BYTES];
+    struct health written = sample(503), read;
+
+    written.reputation = done;
+    struct span seen = health_write(&written, room);
+    cr_assert(seen.data[7] == 7 && seen.data[16] == 503 >> 8 && seen.data[17] == (503 & 0xff));
+    cr_assert(seen.data[20] != ADDR_IPV4 && seen.data[20] != ADDR_IPV6);
+    cr_assert(health_of_seen(seen, 7, &read));
+    cr_assert(addr_equal(&read.at, &written.at) && span_equal(read.path, written.path));
+    cr_assert(read.reputation.answered == 98 && read.reputation.last_ms == done.last_ms);
+    seen = health_write(&(struct health){.by = 7, .reputation = done}, room);
+    cr_assert_neq(seen.data[7], 7);
+    cr_assert_not(health_of_seen(seen, 7, &read));
+    cr_assert(read.reputation.jobs == 100 && read.reputation.askers == 0x8003 &&
+              read.reputation.last == OUTCOME_LATE && read.reputation.usual == 70);
+}
+
+Test(health, a_reputation_that_cannot_be_is_ignored)
+{
+    uint8_t room[OBSERVED_MAX_BYTES];
+    struct span seen = health_write(&(struct health){.by = 7, .reputation = done}, room);
+    struct health read;
+
+    for (size_t at = 8; at < 11; at++) {
+        uint8_t before = room[at];
+        room[at] = 101;
+        (void)health_of_seen(seen, 7, &read);
+        cr_assert_eq(read.reputation.jobs, 0, "%zu", at);
+        room[at] = before;
+    }
+    for (size_t len = 0; len < seen.len; len++) {
+        (void)health_of_seen(span_of(seen.data, len), 7, &read);
+        cr_assert_eq(read.reputation.jobs, 0, "%zu", len);
+    }
+    room[12] |= 0x80;
+    (void)health_of_seen(seen, 7, &read);
+    cr_assert_eq(read.reputation.jobs, 0, "idle for more days than it takes to fade");
+}

@@ -1,0 +1,76 @@
+// SPDX-License-Identifier: Apache-2.0
+/* test_ready.c - GET /ready tells load balancers whether the node is ready, and if not, why */
+#include "node/observability/ready.h"
+
+#include <criterion/criterion.h>
+
+#include "tests/node/asking.h"
+
+static struct ready_sign sign;
+
+static void begin(void)
+{
+    stage_begin();
+    sign = (struct ready_sign){0};
+    stage->api.options.ready = &sign;
+}
+
+TestSuite(ready, .init = begin, .fini = stage_end);
+
+Test(ready, it_is_200_when_clients_may_come)
+{
+    cr_assert(answers("GET", "/ready", NULL, 200, "\r\n\r\n{\"ready\":true}"));
+    cr_assert(answers("HEAD", "/ready", NULL, 200, "Content-Length: 14\r\n"));
+}
+
+Test(ready, it_is_503_with_the_reason_when_they_may_not)
+{
+    static const char *const reasons[] = {
+        [UNREADY_STARTING] = "starting", [UNREADY_CUT_OFF] = "cut-off",
+        [UNREADY_UNHEARD] = "unheard",   [UNREADY_BEHIND] = "behind",
+        [UNREADY_LEAVING] = "leaving",
+    };
+
+    for (int why = UNREADY_STARTING; why <= UNREADY_LEAVING; why++) {
+        sign.why = (enum unready)why;
+        json_t *answer = json_in(answer_to("GET", "/ready", NULL));
+        cr_assert_str_eq(json_string_value(json_object_get(answer, "reason")), reasons[why]);
+        cr_assert(json_is_false(json_object_get(answer, "ready")));
+        cr_assert(answers("GET", "/ready", NULL, 503, "\"error\":\""));
+        cr_assert(json_has(ask_json("GET", "/v1/status", NULL), "{\"ready\": false}"));
+    }
+}
+
+Test(ready, a_balancer_that_asks_for_options_is_told_the_same)
+{
+    cr_assert(answers("OPTIONS", "/ready", NULL, 200, "{\"ready\":true}"));
+    sign.why = UNREADY_CUT_OFF;
+    cr_assert(answers("OPTIONS", "/ready", NULL, 503, "cut-off"));
+    cr_assert(answers_to("Origin: https://a.example\r\nAccess-Control-Request-Method: GET\r\n",
+                         "OPTIONS", "/ready", NULL, 200, "Access-Control-Allow-Methods: "));
+}
+
+/* The gossip thread has completed the first sync, but this HTTP thread has not processed all events
+ * yet. */
+Test(ready, a_thread_whose_view_is_not_whole_yet_is_starting)
+{
+    stage_status(stage, false, false);
+    cr_assert(answers("GET", "/ready", NULL, 503, "\"reason\":\"starting\""));
+    cr_assert(answers("GET", "/health", NULL, 200, "healthy"));
+}
+
+Test(ready, nobody_needs_a_token_for_it)
+{
+    access_free(stage->access);
+    stage->access = stage->api.options.access = access_new("aurora", ACCESS_ALL);
+    cr_assert(answers("GET", "/v1/status", NULL, 401, "token"));
+    cr_assert(answers("GET", "/ready", NULL, 200, "true"));
+}
+
+Test(ready, who_asks_is_remembered_for_when_the_node_leaves)
+{
+    cr_assert(answers("GET", "/ready?once", NULL, 200, "true"));
+    cr_assert_eq(sign.asked_ms, 0);
+    cr_assert(answers("GET", "/ready", NULL, 200, "true"));
+    cr_assert_eq(sign.asked_ms, STAGE_MONO_MS);
+}

@@ -1,0 +1,173 @@
+// SPDX-License-Identifier: Apache-2.0
+/* test_ended_peers.c - the reputation of peers that have ended survives a restart of the node */
+#include "node/registry/peers/ended_peers.h"
+
+#include <criterion/criterion.h>
+
+#include "crypto/hex.h"
+#include "node/cluster/view/health.h"
+#include "node/storage/ended_file.h"
+#include "node/storage/journal.h"
+#include "node/storage/store.h"
+#include "node/system/file.h"
+#include "node/system/log.h"
+#include "node/system/loop.h"
+#include "tests/gossip/samples.h"
+#include "tests/support/folder.h"
+
+#define WALL_MS     UINT64_C(1764000000000)
+#define TTL_S       10
+#define PATIENCE_MS 100000
+
+static struct ended_peers ended;
+static struct store *store;
+static struct loop *loop;
+
+static void node_start(uint64_t wall_ms)
+{
+    char error[ERROR_MAX_BYTES];
+
+    store = store_open(folder, wall_ms, error);
+    cr_assert_not_null(store, "%s", error);
+    ended = (struct ended_peers){0};
+    ended_peers_load(&ended, store);
+    ended_peers_save(&ended, store, loop);
+    cr_assert(store_start(store));
+}
+
+/* Writes all that is waiting for the disk, however slow that is. */
+static void journal_finish(void)
+{
+    journal_close(ended.journal, PATIENCE_MS);
+    ended.journal = NULL;
+}
+
+static void node_stop(void)
+{
+    journal_finish();
+    ended_peers_free(&ended);
+    cr_assert(store_close(store, PATIENCE_MS));
+}
+
+static void node_restart(uint64_t wall_ms)
+{
+    node_stop();
+    node_start(wall_ms);
+}
+
+static void begin(void)
+{
+    log_configure(LOG_LEVEL_ERROR, LOG_FORMAT_TEXT);
+    folder_begin();
+    loop = loop_new();
+    (void)sample_pair(7); /* initialises the library that the store needs for its identity */
+    node_start(WALL_MS);
+}
+
+static void end(void)
+{
+    node_stop();
+    loop_free(loop);
+    folder_end();
+}
+
+TestSuite(ended_peers, .init = begin, .fini = end, .timeout = 300);
+
+/* Returns the record of a protected peer that has answered this many jobs. */
+static struct blob *record_of(const char *id, uint8_t jobs)
+{
+    const struct key_pair home = sample_pair(7);
+    const struct sign_scope scope = sample_scope();
+    struct record record = {
+        .home = node_tag(&home.public),
+        .epoch = 1,
+        .version = 1,
+        .seq = 1,
+        .peer = {.peer_id = span_of_text(id), .address = span_of_text("192.0.2.7"), .ttl_s = TTL_S},
+        .has_token = true,
+    };
+    const struct health health = {
+        .by = record.home,
+        .reputation = {.jobs = jobs, .answered = jobs, .share = 100, .askers = 1},
+    };
+    uint8_t room[OBSERVED_MAX_BYTES], tail[OBSERVED_MAX_BYTES + OBSERVED_HEADER_BYTES];
+
+    statement_observe(&record, health_write(&health, room), tail, sizeof tail);
+    return statement_of_record(&record, &home, &scope);
+}
+
+static void peer_ends(const char *id, uint8_t jobs)
+{
+    struct blob *record = record_of(id, jobs);
+
+    ended_peers_add(&ended, record);
+    blob_release(record);
+}
+
+static unsigned jobs_of(const char *id)
+{
+    const struct gossip_registration again = {.peer.peer_id = span_of_text(id), .has_token = true};
+
+    return ended_peers_find(&ended, &again).jobs;
+}
+
+Test(ended_peers, the_latest_reputation_survives_restarts)
+{
+    cr_assert_eq(jobs_of("bob"), 0U);
+    peer_ends("bob", 3);
+    peer_ends("eve", 5);
+    peer_ends("bob", 12);
+    for (int i = 0; i < 2; i++) {
+        node_restart(WALL_MS);
+        cr_assert(jobs_of("bob") == 12 && jobs_of("eve") == 5);
+    }
+}
+
+Test(ended_peers, a_lease_that_expired_while_the_node_was_down_counts_as_ended)
+{
+    struct blob *record = record_of("bob", 12);
+
+    peer_ends("bob", 3);
+    store_lease(store, record, WALL_MS);
+    blob_release(record);
+    for (int i = 0; i < 2; i++) {
+        node_restart(WALL_MS + 2000 * TTL_S);
+        cr_assert_eq(jobs_of("bob"), 12U);
+    }
+}
+
+Test(ended_peers, damaged_and_unknown_lines_are_skipped)
+{
+    struct blob *record = record_of("bob", 12);
+    char text[HEX_SIZE(STATEMENT_MAX_BYTES)];
+    struct buffer lines;
+
+    journal_finish();
+    buffer_init(&lines, 10000);
+    buffer_add_text(&lines, "\n00\n{\"from\":\"a later release\"}\n");
+    hex_encode(record->bytes, record->len, text, sizeof text);
+    journal_record_put(&lines, span_of_text(text));
+    journal_record_put(&lines, span_of_text(text));
+    cr_assert(
+        file_replace(store_directory(store), ENDED_FILE_NAME, lines.data, lines.len - 9, 0600));
+    buffer_free(&lines);
+    blob_release(record);
+    node_restart(WALL_MS);
+    peer_ends("eve", 5);
+    node_restart(WALL_MS);
+    cr_assert(ended.count == 2 && jobs_of("bob") == 12 && jobs_of("eve") == 5);
+}
+
+Test(ended_peers, the_file_does_not_grow_for_ever)
+{
+    struct blob *record = record_of("eve", 5);
+
+    peer_ends("old", 1);
+    for (size_t i = 0; i < 5 * ENDED_PEERS_MAX; i++)
+        ended_peers_add(&ended, record);
+    blob_release(record);
+    peer_ends("bob", 12);
+    node_restart(WALL_MS);
+    cr_assert_leq(ended.count, 2U * ENDED_PEERS_MAX);
+    cr_assert(jobs_of("old") == 0 && jobs_of("bob") == 12);
+}

@@ -1,0 +1,142 @@
+// SPDX-License-Identifier: Apache-2.0
+/* test_journal.c - what a journal writes when the disk fails */
+#include "node/storage/journal.h"
+
+#include <criterion/criterion.h>
+#include <sched.h>
+#include <signal.h>
+#include <stdatomic.h>
+#include <sys/resource.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "node/system/log.h"
+#include "tests/support/folder.h"
+
+#define PATIENCE_MS 60000
+
+static struct loop *loop;
+static struct journal *journal;
+static atomic_uint directory_syncs;
+
+/* Replaces the C library's function. */
+int fsync(int fd)
+{
+    directory_syncs += fd == folder_at;
+    return 0;
+}
+
+static bool copy_record(void *out, const struct journal_record *record)
+{
+    journal_record_put(out, record->payload);
+    return true;
+}
+
+static void copy_all(const void *context, struct span file, struct buffer *out);
+
+static const struct journal_type type = {
+    .name = "file", .unwritten_max_bytes = 4096, .shorten = copy_all};
+
+static void copy_all(const void *context, struct span file, struct buffer *out)
+{
+    (void)context;
+    (void)journal_parse(&type, file, copy_record, out);
+}
+
+static bool list_record(void *list, const struct journal_record *record)
+{
+    buffer_add_span(list, record->payload);
+    buffer_add_text(list, record->kind == JOURNAL_RECORD ? "," : ";");
+    return true;
+}
+
+/* Opens the journal. Returns its payloads; a comma follows each record, a semicolon each line. */
+static const char *reopen(void)
+{
+    static char text[4096];
+    struct buffer list;
+
+    journal_close(journal, PATIENCE_MS);
+    buffer_init_in(&list, text, sizeof text);
+    struct journal_report report = journal_load(&type, folder_at, list_record, &list);
+    journal = journal_open(&type, folder_at, &report, NULL, loop);
+    buffer_add(&list, "", 1);
+    return text;
+}
+
+static void begin(void)
+{
+    log_configure(LOG_LEVEL_ERROR, LOG_FORMAT_TEXT);
+    folder_begin();
+    loop = loop_new();
+}
+
+static void end(void)
+{
+    journal_close(journal, PATIENCE_MS);
+    loop_free(loop);
+    folder_end();
+}
+
+TestSuite(journal, .init = begin, .fini = end, .timeout = 120);
+
+static void wait_written(uint64_t number)
+{
+    cr_assert_neq(number, 0U);
+    while (journal_progress(journal).written < number)
+        sched_yield();
+}
+
+static void limit_files(rlim_t bytes)
+{
+    struct rlimit limit;
+
+    (void)signal(SIGXFSZ, SIG_IGN);
+    cr_assert_eq(getrlimit(RLIMIT_FSIZE, &limit), 0);
+    limit.rlim_cur = bytes < limit.rlim_max ? bytes : limit.rlim_max;
+    cr_assert_eq(setrlimit(RLIMIT_FSIZE, &limit), 0);
+}
+
+Test(journal, the_directory_is_synced_before_a_new_file_counts_as_written)
+{
+    (void)reopen();
+    wait_written(journal_add(journal, span_of_text("a")));
+    cr_assert_eq(directory_syncs, 1U);
+}
+
+Test(journal, bare_lines_are_converted)
+{
+    folder_put("file", "a\nb\n", 4);
+    cr_assert_str_eq(reopen(), "a;b;");
+    cr_assert_str_eq(reopen(), "a,b,");
+}
+
+Test(journal, a_failed_rewrite_does_not_stop_appends)
+{
+    cr_assert_eq(mkdirat(folder_at, "file.tmp", 0700), 0);
+    folder_put("file", "a\nb\n", 4);
+    (void)reopen();
+    wait_written(journal_add(journal, span_of_text("c")));
+    journal_shorten(journal);
+    wait_written(journal_add(journal, span_of_text("d")));
+    cr_assert_str_eq(reopen(), "a;b;c,d,");
+}
+
+Test(journal, a_failed_offer_is_never_written_but_other_records_are)
+{
+    (void)reopen();
+    uint64_t first = journal_offer(journal, span_of_text("a"));
+    wait_written(first);
+    limit_files(folder_size("file") + JOURNAL_HEADER_BYTES + 1);
+    cr_assert_neq(journal_offer(journal, span_of_text("refused")), 0U);
+    uint64_t kept = journal_add(journal, span_of_text("kept"));
+    while (!journal_progress(journal).has_dropped)
+        sched_yield();
+    limit_files(RLIM_INFINITY);
+    cr_assert_eq(journal_offer(journal, span_of_text("too early")), 0U);
+    cr_assert_eq(journal_progress(journal).written, first);
+    journal_resume(journal);
+    wait_written(kept);
+    wait_written(journal_offer(journal, span_of_text("b")));
+    cr_assert_str_eq(reopen(), "a,kept,b,");
+}

@@ -1,0 +1,77 @@
+// SPDX-License-Identifier: Apache-2.0
+/* admin.c - the access token that commands send to nodes with --access */
+#include "tools/client/admin.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "tools/client/control.h"
+#include "tools/client/json_text.h"
+#include "tools/client/output.h"
+
+/* A refused token is replaced only if it is at least this old. A newer one cannot have expired, so
+ * replacing it would not help. */
+#define RENEW_LEAST_MS 10000
+
+static const char *node_data;
+static long node_timeout_ms;
+static char *made;  /* the token that the local node created */
+static char *fault; /* why the local node could not create a token */
+static long made_ms;
+
+void admin_ask_node(const char *data, long timeout_ms)
+{
+    node_data = data;
+    node_timeout_ms = timeout_ms;
+}
+
+bool admin_has_token(void)
+{
+    const char *token = getenv(CLIENT_API_KEY);
+    return token != NULL && token[0] != '\0';
+}
+
+const char *admin_token(void)
+{
+    return admin_has_token() ? getenv(CLIENT_API_KEY) : made;
+}
+
+bool admin_renew_token(enum admin_need need)
+{
+    static const char *const commands[] = {
+        [ADMIN_ONCE] = "{\"command\":\"token\",\"grant\":{\"can\":[\"admin\"],\"for_seconds\":60}}",
+        [ADMIN_STREAM] = "{\"command\":\"token\",\"grant\":"
+                         "{\"can\":[\"read\",\"register\",\"send\"],\"for_seconds\":86400}}",
+    };
+    bool is_fresh = made != NULL && client_now_ms() - made_ms < RENEW_LEAST_MS;
+    char *said;
+    if (admin_has_token() || node_data == NULL || is_fresh)
+        return false;
+    free(made);
+    free(fault);
+    made = fault = NULL;
+    if (control_ask(node_data, node_timeout_ms, commands[need], &said) != EXIT_DONE) {
+        fault = said;
+        return false;
+    }
+    json_auto_t *answer = json_text_read(said, 0);
+    const char *token = json_text_of(answer, "token");
+    made = token == NULL ? NULL : strdup(token);
+    made_ms = client_now_ms();
+    free(said);
+    return made != NULL;
+}
+
+bool admin_is_refused(long http, const char *error)
+{
+    return http == 401 && error != NULL && strncmp(error, "access token", 12) == 0;
+}
+
+void admin_explain(void)
+{
+    if (fault != NULL)
+        output_say("%s", fault);
+    output_say("give a token with --api-key or " CLIENT_API_KEY
+               "; `aurora help token` says how to get it");
+}

@@ -1,0 +1,303 @@
+// SPDX-License-Identifier: Apache-2.0
+/* client.c - client for the nodes' HTTP API */
+#include "tools/client/client.h"
+
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "tools/client/admin.h"
+#include "tools/client/json_text.h"
+#include "tools/client/local.h"
+#include "tools/client/memory.h"
+#include "tools/client/output.h"
+#include "tools/client/trust.h"
+
+/* Maximum size of a response. The largest valid one, with 10,000 peers of up to 2 KB each, is much
+ * smaller. */
+#define ANSWER_MAX_BYTES (64u << 20)
+
+static size_t client_on_body(char *data, size_t size, size_t count, void *context)
+{
+    FILE *received = context;
+    bool fits = size * count <= ANSWER_MAX_BYTES - (size_t)ftell(received);
+    return fits ? size * fwrite(data, size, count, received) : 0;
+}
+
+void client_collect(CURL *curl, FILE *received)
+{
+    curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, client_on_body);
+    curl_easy_setopt(curl, CURLOPT_WRITEDATA, received);
+}
+
+const char *client_key_header(char line[CLIENT_KEY_BYTES], const char *end)
+{
+    const char *key = admin_token();
+    size_t len = key != NULL ? strcspn(key, "\r\n") : 0, most = CLIENT_KEY_BYTES - 32;
+    line[0] = '\0';
+    if (key != NULL) /* truncates a key that is too long; the node will refuse it */
+        snprintf(line, CLIENT_KEY_BYTES, "X-Api-Key: %.*s%s", (int)(len < most ? len : most), key,
+                 end);
+    return line;
+}
+
+static struct curl_slist *headers_for(const struct client *client, bool has_body)
+{
+    char key[CLIENT_KEY_BYTES];
+    struct curl_slist *headers = curl_slist_append(NULL, "Accept: application/json");
+    if (has_body)
+        headers = curl_slist_append(headers, "Content-Type: application/json");
+    if (client_key_header(key, "")[0] != '\0')
+        headers = curl_slist_append(headers, key);
+    if (client->token != NULL) {
+        char line[256];
+        snprintf(line, sizeof line, "Authorization: Bearer %s", client->token);
+        headers = curl_slist_append(headers, line);
+    }
+    return headers;
+}
+
+/* Never uses a proxy for localhost, since the proxy would look for the node on its own machine. */
+static void bypass_proxy(CURL *curl)
+{
+    static const char here[] = "localhost,.localhost,127.0.0.0/8,0.0.0.0,::1,::";
+    const char *others = getenv("no_proxy") != NULL ? getenv("no_proxy") : getenv("NO_PROXY");
+    auto_free char *all = NULL;
+    if (others != NULL && strcmp(others, "*") == 0)
+        return;
+    if (asprintf(&all, "%s,%s", here, others != NULL ? others : "") < 0)
+        abort();
+    curl_easy_setopt(curl, CURLOPT_NOPROXY, all);
+}
+
+/* Keeps child processes from inheriting the connection. Otherwise a command started by `aurora
+ * serve` that outlives this program would hold it open, and the node would not notice that we are
+ * gone. */
+static int keep_from_children(void *context, curl_socket_t socket, curlsocktype purpose)
+{
+    (void)context;
+    (void)purpose;
+    return fcntl(socket, F_SETFD, FD_CLOEXEC) == 0 ? CURL_SOCKOPT_OK : CURL_SOCKOPT_ERROR;
+}
+
+CURL *client_handle(const char *url, const char *path)
+{
+    auto_free char *whole = NULL;
+    CURL *curl = curl_easy_init();
+    const char *found = local_url(url);
+    if (curl == NULL ||
+        asprintf(&whole, "%s%s", found != NULL ? found : "http://localhost", path) < 0)
+        abort();
+    curl_easy_setopt(curl, CURLOPT_URL, whole);
+    curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);
+    curl_easy_setopt(curl, CURLOPT_SOCKOPTFUNCTION, keep_from_children);
+    curl_easy_setopt(curl, CURLOPT_PROTOCOLS_STR, "http,https");
+    if (getenv(CLIENT_CA_FILE) != NULL)
+        curl_easy_setopt(curl, CURLOPT_CAINFO, getenv(CLIENT_CA_FILE));
+    bypass_proxy(curl);
+    if (strncasecmp(whole, "https:", 6) != 0)
+        trust_guard(curl);
+    if (found != NULL)
+        local_reach(curl, found);
+    /* The local node is not running. Use a socket that cannot exist, so that curl reports the usual
+     * connection error. */
+    else
+        curl_easy_setopt(curl, CURLOPT_UNIX_SOCKET_PATH, "/dev/null/none");
+    return curl;
+}
+
+const char *client_fault(const char *url, CURLcode code, const char *fault)
+{
+    if (code == CURLE_COULDNT_CONNECT && local_url(url) == NULL)
+        return "it does not run";
+    if ((code == CURLE_COULDNT_CONNECT || code == CURLE_ABORTED_BY_CALLBACK) &&
+        trust_fault() != NULL)
+        return trust_fault();
+    return fault[0] != '\0' ? fault : curl_easy_strerror(code);
+}
+
+/* Returns a hint on how to fix the error, or "" if none is needed. */
+static const char *advice(CURLcode code)
+{
+    switch (code) {
+    case CURLE_PEER_FAILED_VERIFICATION:
+        return "; if it is your own authority's, name that with --ca-file or " CLIENT_CA_FILE;
+    case CURLE_SSL_PINNEDPUBKEYNOTMATCH:
+        return "; the certificate there is not the one in the node's file: its log says whether it "
+               "could take that";
+    case CURLE_SSL_CONNECT_ERROR: return "; does the node speak HTTPS there, or http://?";
+    default: return "";
+    }
+}
+
+void client_ask(const struct client *client, const char *url, const char *method, const char *path,
+                const char *body, struct client_said *said)
+{
+    size_t text_len;
+    long sent_bytes = 0;
+    CURL *curl = client_handle(url, path);
+    struct curl_slist *headers = headers_for(client, body != NULL);
+    FILE *received = memory_own(open_memstream(&said->text, &text_len));
+    said->http = 0;
+    said->fault[0] = '\0';
+    curl_easy_setopt(curl, CURLOPT_ERRORBUFFER, said->fault);
+    curl_easy_setopt(curl, CURLOPT_CUSTOMREQUEST, method);
+    curl_easy_setopt(curl, CURLOPT_HTTPHEADER, headers);
+    curl_easy_setopt(curl, CURLOPT_TIMEOUT_MS, client->timeout_ms);
+    client_collect(curl, received);
+    if (body != NULL)
+        curl_easy_setopt(curl, CURLOPT_POSTFIELDS, body);
+    said->code = curl_easy_perform(curl);
+    curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &said->http);
+    curl_easy_getinfo(curl, CURLINFO_REQUEST_SIZE, &sent_bytes);
+    said->was_sent = sent_bytes > 0;
+    curl_slist_free_all(headers);
+    curl_easy_cleanup(curl);
+    fclose(received);
+}
+
+/* Returns true if a refused request might succeed with an administrator's token, for example to
+ * remove a peer whose lease token is lost. */
+static bool wants_admin(const struct client *client, const char *method,
+                        const struct client_said *said)
+{
+    if (said->code != CURLE_OK || said->http != 401)
+        return false;
+    json_auto_t *answer = json_text_read(said->text, 0);
+    const char *error = json_text_of(answer, "error");
+    return admin_is_refused(said->http, error) ||
+           (strcmp(method, "DELETE") == 0 && client->token == NULL);
+}
+
+static void ask_as_admin(const struct client *client, const char *url, const char *method,
+                         const char *path, const char *body, struct client_said *said)
+{
+    client_ask(client, url, method, path, body, said);
+    if (!wants_admin(client, method, said) || !admin_renew_token(ADMIN_ONCE))
+        return;
+    free(said->text);
+    client_ask(client, url, method, path, body, said);
+}
+
+enum exit_status client_status(long http)
+{
+    if (http >= 200 && http < 300)
+        return EXIT_DONE;
+    if (http == 404)
+        return EXIT_NOT_FOUND;
+    if (http == 429 || http >= 500)
+        return EXIT_NOT_READY;
+    return http >= 400 ? EXIT_REFUSED : EXIT_NO_NODE;
+}
+
+static void client_explain(const char *url, long http, const json_t *answer)
+{
+    const char *error = json_text_of(answer, "error");
+    output_say("%s answered %ld: %s", url, http,
+               error != NULL ? error : "no reason given; is this an Aurora node?");
+    if (admin_is_refused(http, error))
+        admin_explain();
+    else if (http == 401)
+        output_say("give the token that `aurora register` printed with --token or "
+                   "AURORA_TOKEN");
+}
+
+/* Returns true if a failed request may have had its effect. With 503, a node has done nothing. 502
+ * and 504 can come from a proxy that has lost the node's response. */
+static bool is_uncertain(const struct client_said *said)
+{
+    if (said->code != CURLE_OK)
+        return said->was_sent;
+    return said->http >= 500 && said->http != 503;
+}
+
+struct call {
+    const char *method, *path, *body;
+    bool returns_400;
+    size_t node; /* index of the node that is tried */
+};
+
+static enum exit_status call_one(const struct client *client, const struct call *call, char **text,
+                                 json_t **answer)
+{
+    const char *url = client->nodes.urls[call->node];
+    struct client_said said;
+    ask_as_admin(client, url, call->method, call->path, call->body, &said);
+    bool is_answer = said.code == CURLE_OK;
+    enum exit_status status = is_answer ? client_status(said.http) : EXIT_NO_NODE;
+    *text = said.text;
+    *answer = is_answer ? json_text_read(said.text, JSON_DECODE_ANY) : NULL;
+    if (is_answer && said.http == 204 && *answer == NULL)
+        *answer = json_null();
+    if (*answer != NULL && (status == EXIT_DONE || (call->returns_400 && said.http == 400)))
+        return status;
+    if (!is_answer)
+        output_say("no node answers at %s: %s%s", url, client_fault(url, said.code, said.fault),
+                   advice(said.code));
+    else /* a successful response without JSON cannot come from an Aurora node */
+        client_explain(url, status == EXIT_DONE ? 0 : said.http, *answer);
+    json_decref(*answer);
+    free(*text);
+    *answer = NULL;
+    *text = NULL;
+    if (client->is_once && is_uncertain(&said)) {
+        output_say("the request may have been carried out, so it is not repeated");
+        return EXIT_LOST;
+    }
+    return status == EXIT_DONE ? EXIT_NO_NODE : status;
+}
+
+static enum exit_status call_each(const struct client *client, struct call *call, char **text,
+                                  json_t **answer)
+{
+    const struct nodes *nodes = &client->nodes;
+    enum exit_status status = EXIT_NO_NODE;
+    for (call->node = nodes->last; call->node < nodes->count; call->node++) {
+        status = call_one(client, call, text, answer);
+        if (status != EXIT_NO_NODE && status != EXIT_NOT_READY)
+            return status;
+    }
+    if (status == EXIT_NOT_READY)
+        output_say("try again in a moment");
+    else
+        nodes_advise(nodes);
+    return status;
+}
+
+enum exit_status client_call(const struct client *client, const char *method, const char *path,
+                             const char *body, char **text, json_t **answer)
+{
+    struct call call = {.method = method, .path = path, .body = body};
+    return call_each(client, &call, text, answer);
+}
+
+enum exit_status client_call_next(struct client *client, const char *method, const char *path,
+                                  const char *body, char **text, json_t **answer)
+{
+    struct call call = {.method = method, .path = path, .body = body, .returns_400 = true};
+    enum exit_status status = call_each(client, &call, text, answer);
+    if (call.node < client->nodes.count)
+        client->nodes.last = call.node;
+    return status;
+}
+
+json_t *client_look(const struct client *client, const char *url, const char *path)
+{
+    struct client_said said;
+    ask_as_admin(client, url, "GET", path, NULL, &said);
+    json_t *answer =
+        said.code == CURLE_OK && said.http == 200 ? json_text_read(said.text, 0) : NULL;
+    free(said.text);
+    return answer;
+}
+
+char *client_escape(const char *text)
+{
+    char *encoded = curl_easy_escape(NULL, text, 0);
+    char *own = encoded == NULL ? NULL : strdup(encoded);
+    curl_free(encoded);
+    if (own == NULL)
+        abort();
+    return own;
+}

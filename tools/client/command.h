@@ -1,0 +1,115 @@
+// SPDX-License-Identifier: Apache-2.0
+/* command.h - the subcommands of `aurora`, and the functions that they share */
+#pragma once
+
+#include <stdbool.h>
+#include <stddef.h>
+
+#include "gossip/base/limits.h"
+#include "tools/client/client.h"
+#include "tools/client/output.h"
+
+#define ARGUMENTS_MAX 64
+
+/* A parsed command line: the options that all commands share, and the command's own arguments. */
+struct request {
+    struct client client;
+    bool wants_json;
+    const char *data; /* --data: the node's data directory, which contains its control socket */
+    const struct command *command;
+    const char *words[ARGUMENTS_MAX]; /* positional arguments */
+    size_t word_count;
+    struct {
+        const char *name; /* without dashes */
+        const char *value;
+    } options[ARGUMENTS_MAX]; /* options of this command, in the order given */
+    size_t option_count;
+};
+
+struct command {
+    const char *name;
+    const char *arguments; /* positional arguments, as shown in the usage line */
+    const char *summary;
+    const char *help;    /* description of the options, and an example */
+    const char *options; /* names of options that take a value, each followed by a space */
+    const char *flags;   /* names of options without a value, each followed by a space, or NULL */
+    size_t words_min, words_max;
+    enum exit_status (*run)(const struct request *);
+};
+
+/* Returns the last value of an option, or NULL if it is not given. */
+const char *request_option(const struct request *, const char *name);
+/* Joins the positional arguments from index `from` on with spaces. The caller frees the text. */
+char *request_text(const struct request *, size_t from);
+/* Returns what the user wants to send: the positional arguments from index `from` on, an empty
+ * line, and the content of --file or standard input. Either part may be missing, see PIPED_HELP.
+ * Stops reading soon after 1 MiB, the limit for messages. The caller frees the result. On failure,
+ * prints an error and returns NULL. */
+char *request_content(const struct request *, size_t from, size_t *len);
+#define PIPED_HELP                                                                                 \
+    "With TEXT, what this command gets by `|` or `<` follows after an empty line. An input that\n" \
+    "it only shares, as in a loop or script, is left alone. So is one that is open but silent, "   \
+    "as\n"                                                                                         \
+    "under ssh or cron. --file - reads any input to its end.\n"
+/* Prints what is wrong with the command line, and how to get help. */
+enum exit_status request_refuse(const struct request *, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
+/* Returns true if the value is valid UTF-8. Otherwise prints an error about `what`. */
+bool request_is_text(const struct request *, const char *what, const char *value);
+/* Parses an option as an integer. Leaves *out unchanged if the option is not given. Prints an error
+ * and returns false if it is invalid. */
+bool request_number(const struct request *, const char *name, long least, long most, long *out);
+
+#define REQUEST_PATH_BYTES 1800
+/* Appends the options that filter peers (--archetype, --meta, --exclude and so on) to `path`, a
+ * buffer of REQUEST_PATH_BYTES, as a query string. Prints an error and returns false if one of them
+ * is invalid. */
+bool request_query(const struct request *, char *path);
+
+/* The option and help text of an optional field that describes a peer, for all commands that
+ * register one. */
+#define OPTION_OF_TEXT(name, ...)     #name " "
+#define HELP_OF_TEXT(name, kind, ...) "  --" #name " " #kind "\n"
+#define REGISTRATION_OPTIONS \
+    "archetype about address port metadata ttl " PEER_OPTIONAL_TEXTS(OPTION_OF_TEXT)
+#define REGISTRATION_HELP                                                                     \
+    "  --archetype A    what the peer is; may be repeated\n"                                  \
+    "  --about TEXT     a sentence for people who choose a peer, of at most 200 bytes\n"      \
+    "  --address HOST   where it is (default: the address of this machine)\n"                 \
+    "  --port N         0 to 65535 (default: 0, it takes no connections)\n"                   \
+    "  --metadata JSON  an object of at most 512 bytes, which is given back as it was sent\n" \
+    "  --ttl S          the peer is gone after this many seconds without a heartbeat,\n"      \
+    "                   10 to 86400\n" PEER_OPTIONAL_TEXTS(HELP_OF_TEXT)
+/* Converts the options that describe a peer to the body of POST /v1/peers, which the caller frees.
+ * If one is invalid, prints an error and returns NULL. `ttl_s` is the default for --ttl, or 0 to
+ * let the node choose. `jobs` is the number of jobs that the peer runs in parallel, or 0 if it
+ * takes none. */
+char *request_registration(const struct request *, const char *peer_id, long ttl_s, long jobs);
+/* Like request_number, but adds the number to `body`. */
+bool request_add_number(const struct request *request, json_t *body, const char *option,
+                        const char *key, long least, long most);
+
+/* Sends a request. With --json, prints the response and sets *answer to NULL. Otherwise, the caller
+ * prints and releases *answer, which is NULL on failure. */
+enum exit_status request_ask(const struct request *, const char *method, const char *path,
+                             const char *body, json_t **answer);
+/* Changes one item: sends a request to the path `place` + "/" + `id` + `suffix`. On success, prints
+ * the id followed by `done`, such as "printer is gone". */
+enum exit_status request_change(const struct request *, const char *method, const char *place,
+                                const char *id, const char *suffix, const char *body,
+                                const char *done);
+/* Requests `path`, and prints the list under `key` as a table, or the whole response as JSON. */
+enum exit_status request_list(const struct request *, const char *path, const char *key,
+                              const struct column *columns, size_t count);
+
+/* Sends a line of JSON to the control socket of the local node (control.h). On failure, prints an
+ * error and sets *said to NULL. */
+enum exit_status request_tell(const struct request *, const char *command, char **said);
+/* With --json, prints the answer as JSON. Otherwise, prints the text `done`. Frees the answer. */
+void request_conclude(const struct request *, char *said, const char *done);
+
+extern const struct command command_members, command_peers, command_register, command_heartbeat,
+    command_deregister, command_listen, command_send, command_read, command_publish, command_ask,
+    command_serve, command_status, command_watch, command_why, command_key, command_token,
+    command_mcp, command_invite, command_accept, command_join, command_leave, command_drain,
+    command_forget;

@@ -1,0 +1,95 @@
+// SPDX-License-Identifier: Apache-2.0
+/* listener.c - finds out which user's process listens on a TCP port of this machine */
+#include "tools/client/listener.h"
+
+#include <arpa/inet.h>
+#include <netinet/tcp.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* All addresses are compared as IPv6. These are ::ffff:0.0.0.0 and ::ffff:127.0.0.1. */
+static const struct in6_addr any_ipv4 = {.s6_addr = {[10] = 0xff, 0xff}};
+static const struct in6_addr loopback_ipv4 = {.s6_addr = {[10] = 0xff, 0xff, 127, 0, 0, 1}};
+
+/* Parses the address, and replaces a wildcard with loopback, as connect(2) does. */
+static bool address_read(const char *text, struct in6_addr *address)
+{
+    *address = any_ipv4;
+    if (inet_pton(AF_INET, text, address->s6_addr + 12) != 1 &&
+        inet_pton(AF_INET6, text, address) != 1)
+        return false;
+    if (IN6_ARE_ADDR_EQUAL(address, &any_ipv4))
+        *address = loopback_ipv4;
+    else if (IN6_IS_ADDR_UNSPECIFIED(address))
+        *address = in6addr_loopback;
+    return true;
+}
+
+bool listener_is_loopback(const char *text)
+{
+    struct in6_addr address;
+    return address_read(text, &address) &&
+           (IN6_IS_ADDR_LOOPBACK(&address) ||
+            (IN6_IS_ADDR_V4MAPPED(&address) && address.s6_addr[12] == 127));
+}
+
+/* Parses an address of /proc/net/tcp or tcp6: one or four 32-bit words in the host's byte order. */
+static struct in6_addr table_address(const char *digits)
+{
+    struct in6_addr address = any_ipv4;
+    size_t count = strlen(digits) / 8;
+    for (size_t i = 0; i < count; i++) {
+        char word[9] = "";
+        memcpy(word, digits + 8 * i, 8);
+        address.s6_addr32[4 - count + i] = (uint32_t)strtoul(word, NULL, 16);
+    }
+    return address;
+}
+
+/* Returns how specifically a socket's address matches, or 0 if it does not. The kernel hands a
+ * connection to the most specific socket. */
+static int match_rank(const struct in6_addr *bound, const struct in6_addr *wanted)
+{
+    if (IN6_ARE_ADDR_EQUAL(bound, wanted))
+        return 3;
+    if (IN6_ARE_ADDR_EQUAL(bound, &any_ipv4))
+        return IN6_IS_ADDR_V4MAPPED(wanted) ? 2 : 0;
+    return IN6_IS_ADDR_UNSPECIFIED(bound) ? 1 : 0;
+}
+
+/* Stops at the first socket that does not listen: the kernel lists listening sockets first, and a
+ * busy machine has thousands of others. */
+static void table_search(const char *path, const struct in6_addr *wanted, unsigned port, int *best,
+                         uid_t *user)
+{
+    char line[256], digits[33], port_text[5], state[3], owner[11];
+    FILE *table = fopen(path, "re");
+    while (table != NULL && fgets(line, sizeof line, table) != NULL) {
+        if (sscanf(line, "%*s %32[0-9A-F]:%4s %*s %2s %*s %*s %*s %10s", digits, port_text, state,
+                   owner) != 4)
+            continue;
+        if (strtoul(state, NULL, 16) != TCP_LISTEN)
+            break;
+        struct in6_addr bound = table_address(digits);
+        int rank = strtoul(port_text, NULL, 16) == port ? match_rank(&bound, wanted) : 0;
+        if (rank > *best) {
+            *best = rank;
+            *user = (uid_t)strtoul(owner, NULL, 10);
+        }
+    }
+    if (table != NULL)
+        fclose(table);
+}
+
+bool listener_user(const char *address, unsigned port, uid_t *user)
+{
+    struct in6_addr wanted;
+    int best = 0;
+    if (!address_read(address, &wanted))
+        return false;
+    table_search("/proc/net/tcp", &wanted, port, &best, user);
+    if (best < 3)
+        table_search("/proc/net/tcp6", &wanted, port, &best, user);
+    return best > 0;
+}

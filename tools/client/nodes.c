@@ -1,0 +1,145 @@
+// SPDX-License-Identifier: Apache-2.0
+/* nodes.c - selects the nodes that commands connect to */
+#include "tools/client/nodes.h"
+
+#include <errno.h>
+#include <glob.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "tools/client/local.h"
+#include "tools/client/memory.h"
+#include "tools/client/output.h"
+#include "tools/client/trust.h"
+
+#define DEFAULT_ADDRESS "127.0.0.1:4780"
+
+static void add_one(struct nodes *nodes, const char *text, size_t len)
+{
+    char *url;
+    bool has_scheme = memmem(text, len, "://", 3) != NULL;
+    while (len > 0 && text[len - 1] == '/')
+        len--;
+    if (len == 0 || nodes->count == NODES_MAX)
+        return;
+    if (asprintf(&url, "%s%.*s", has_scheme ? "" : "http://", (int)len, text) < 0)
+        abort();
+    nodes->urls[nodes->count++] = url;
+}
+
+void nodes_add(struct nodes *nodes, const char *text)
+{
+    nodes->last = nodes->count < NODES_MAX ? nodes->count : 0;
+    for (;;) {
+        text += strspn(text, ", ");
+        if (*text == '\0')
+            return;
+        size_t len = strcspn(text, ", ");
+        add_one(nodes, text, len);
+        text += len;
+    }
+}
+
+static bool find_one(struct nodes *nodes, const char *folder)
+{
+    const char *url = local_find(folder);
+    if (url != NULL)
+        add_one(nodes, url, strlen(url));
+    return url != NULL;
+}
+
+bool nodes_find(struct nodes *nodes, const char *folder)
+{
+    char pattern[PATH_MAX];
+    glob_t found;
+    size_t before = nodes->count;
+    if (find_one(nodes, folder))
+        return true;
+    int why = errno, len = snprintf(pattern, sizeof pattern, "%s/*/ports.json", folder);
+    if (len > 0 && (size_t)len < sizeof pattern && glob(pattern, 0, NULL, &found) == 0) {
+        for (size_t i = 0; i < found.gl_pathc; i++) {
+            *strrchr(found.gl_pathv[i], '/') = '\0';
+            (void)find_one(nodes, found.gl_pathv[i]);
+        }
+        globfree(&found);
+    }
+    errno = why;
+    return nodes->count > before;
+}
+
+/* Finds the nodes started by tools/demo.sh, which creates a link named "demo" next to the
+ * programs. */
+static bool find_demo(struct nodes *nodes)
+{
+    char path[PATH_MAX];
+    ssize_t len = readlink("/proc/self/exe", path, sizeof path - sizeof "demo");
+    if (len <= 0)
+        return false;
+    path[len] = '\0';
+    char *name = strrchr(path, '/') + 1;
+    memcpy(name, "demo", sizeof "demo");
+    return nodes_find(nodes, path);
+}
+
+static bool is_named(const struct nodes *nodes, const char *folder)
+{
+    bool is_so = false;
+    if (local_find(folder) != NULL)
+        for (size_t i = 0; i < nodes->count; i++)
+            is_so = is_so || local_is(nodes->urls[i]);
+    return is_so;
+}
+
+void nodes_choose(struct nodes *nodes, const char **data)
+{
+    const char *given = getenv("AURORA_NODE");
+    bool is_meant = *data != NULL;
+    if (nodes->count == 0 && given != NULL)
+        nodes_add(nodes, given);
+    if (nodes->count > 0) {
+        /* Always call is_named(), which also loads the certificate of the local node. If the user
+         * selected the packaged node by its URL, use its data directory, unless --data is given. */
+        if (is_named(nodes, is_meant ? *data : LOCAL_PACKAGED) && !is_meant)
+            *data = LOCAL_PACKAGED;
+        return;
+    }
+    if (!is_meant && find_demo(nodes))
+        return;
+    if (!is_meant && access(LOCAL_PACKAGED, F_OK) == 0)
+        *data = LOCAL_PACKAGED;
+    if (*data != NULL && nodes_find(nodes, *data))
+        return;
+    nodes->is_locked = *data != NULL && errno == EACCES;
+    nodes->missed = is_meant && !nodes->is_locked ? NULL : *data;
+    if (is_meant && !nodes->is_locked) {
+        nodes->urls[nodes->count++] = memory_own(strdup(*data));
+        return;
+    }
+    nodes_add(nodes, DEFAULT_ADDRESS);
+    if (*data != NULL)
+        trust_expect(DEFAULT_ADDRESS, *data);
+}
+
+void nodes_advise(const struct nodes *nodes)
+{
+    if (nodes->is_locked)
+        output_say("only root and the node's own user may read in %s where the node on this "
+                   "machine listens: try sudo",
+                   nodes->missed);
+    else if (nodes->missed != NULL)
+        output_say("the node of this machine does not run, for there is no %s/ports.json; "
+                   "`systemctl status aurora` says more",
+                   nodes->missed);
+    output_say("give a node's HTTP address with --node URL or AURORA_NODE, or those "
+               "of several with commas between them");
+}
+
+void nodes_free(struct nodes *nodes)
+{
+    for (size_t i = 0; i < nodes->count; i++)
+        free(nodes->urls[i]);
+    nodes->count = 0;
+}

@@ -1,0 +1,62 @@
+// SPDX-License-Identifier: Apache-2.0
+/* ready.c - waits until a node is ready for clients */
+#include "tools/client/ready.h"
+
+#include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "tools/client/json_text.h"
+
+#define LOOK_AGAIN_MS 100
+#define REASON_BYTES  300
+/* `?once` tells the node that this request is not from a load balancer. Otherwise, the node would
+ * delay its next shutdown, to give the load balancer time to notice. */
+#define QUESTION "/ready?once"
+
+/* Returns the HTTP status, or 0 if there is no response. Unless the node is ready (200), sets `why`
+ * to the reason. */
+static long ready_ask(const struct request *request, const char *url, char why[REASON_BYTES])
+{
+    struct client_said said;
+    client_ask(&request->client, url, "GET", QUESTION, NULL, &said);
+    json_auto_t *answer = json_text_read(said.text, 0);
+    const char *error = json_text_of(answer, "error");
+    /* Omit curl's message for failed connections: it includes the elapsed time, so it would look
+     * like a new reason each time. */
+    bool has_more = said.fault[0] != '\0' && said.code != CURLE_COULDNT_CONNECT;
+    if (said.code != CURLE_OK)
+        snprintf(why, REASON_BYTES, "no node answers: %s",
+                 has_more ? said.fault : curl_easy_strerror(said.code));
+    else if (error != NULL)
+        snprintf(why, REASON_BYTES, "%s", error);
+    else
+        snprintf(why, REASON_BYTES, "it answers %ld; is this an Aurora node?", said.http);
+    free(said.text);
+    return said.code == CURLE_OK ? said.http : 0;
+}
+
+static enum exit_status give_up(const char *url, long status, const char *why)
+{
+    output_say("given up: %s is not ready: %s", url, why);
+    return status == 0 ? EXIT_NO_NODE : client_status(status);
+}
+
+enum exit_status ready_wait(const struct request *request)
+{
+    const struct nodes *nodes = &request->client.nodes;
+    const char *url = nodes->urls[nodes->last];
+    long end_ms = client_now_ms() + request->client.timeout_ms, status;
+    char why[REASON_BYTES], before[REASON_BYTES] = "";
+    while ((status = ready_ask(request, url, why)) != 200) {
+        bool is_for_ever = status != 0 && client_status(status) != EXIT_NOT_READY;
+        if (is_for_ever || client_now_ms() >= end_ms)
+            return give_up(url, status, why);
+        if (strcmp(why, before) != 0)
+            output_say("waiting for %s: %s", url, why);
+        memcpy(before, why, sizeof before);
+        poll(NULL, 0, LOOK_AGAIN_MS);
+    }
+    return EXIT_DONE;
+}

@@ -1,0 +1,136 @@
+// SPDX-License-Identifier: Apache-2.0
+/* registration.c - converts the options that describe a peer to the body of a registration */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "gossip/base/limits.h"
+#include "tools/client/command.h"
+#include "tools/client/json_text.h"
+#include "tools/client/memory.h"
+
+#define ABOUT_MAX_BYTES   200
+#define JOBS_MEMBER_BYTES (sizeof "\"jobs\":1024,")
+
+bool request_add_number(const struct request *request, json_t *body, const char *option,
+                        const char *key, long least, long most)
+{
+    long value = 0;
+    if (request_option(request, option) == NULL)
+        return true;
+    if (!request_number(request, option, least, most, &value))
+        return false;
+    json_object_set_new(body, key, json_integer(value));
+    return true;
+}
+
+static void add_text(const struct request *request, json_t *body, const char *name)
+{
+    if (request_option(request, name) != NULL)
+        json_object_set_new(body, name, json_string(request_option(request, name)));
+}
+
+static void add_check(const struct request *request, json_t *body)
+{
+    const char *path = request_option(request, "check");
+    if (path == NULL)
+        return;
+    json_t *check = json_object();
+    if (strcmp(path, "tcp") != 0)
+        json_object_set_new(check, "path", json_string(path));
+    json_object_set_new(body, "check", check);
+}
+
+/* --- Metadata --- */
+
+/* Returns a copy of a JSON object with the member inserted at the front. Frees the original. */
+static char *put_first(const char *name, const json_t *value, char *object)
+{
+    auto_free char *text = memory_own(json_dumps(value, JSON_COMPACT | JSON_ENCODE_ANY));
+    const char *rest = object + strspn(object, JSON_TEXT_BLANKS) + 1;
+    bool is_empty = rest[strspn(rest, JSON_TEXT_BLANKS)] == '}';
+    char *all;
+    if (asprintf(&all, "{\"%s\":%s%s%s", name, text, is_empty ? "" : ",", rest) < 0)
+        abort();
+    free(object);
+    return all;
+}
+
+/* Returns the metadata for the registration, or prints an error and returns NULL. Copies the text
+ * of --metadata unchanged, to keep all digits of its numbers. Adds the number of jobs only if there
+ * is space left. */
+static char *metadata_text(const struct request *request, long jobs)
+{
+    const char *given = request_option(request, "metadata");
+    const char *about = request_option(request, "about");
+    char *text = memory_own(strdup(given != NULL ? given : "{}"));
+    json_auto_t *metadata = json_text_read(text, JSON_REJECT_DUPLICATES);
+    json_auto_t *sentence = json_string(about != NULL ? about : "");
+    const char *fault = NULL;
+    if (!json_is_object(metadata))
+        fault = "--metadata: it is not valid; expected a JSON object";
+    else if (sentence == NULL || strlen(about != NULL ? about : "") > ABOUT_MAX_BYTES)
+        fault = "--about: expected text in UTF-8, of at most 200 bytes";
+    else if (about != NULL && json_object_get(metadata, "about") != NULL)
+        fault = "--about: --metadata has `about`, too";
+    if (fault != NULL) {
+        free(text);
+        return request_refuse(request, "%s", fault), NULL;
+    }
+    if (about != NULL)
+        text = put_first("about", sentence, text);
+    if (jobs > 0 && json_object_get(metadata, "jobs") == NULL &&
+        strlen(text) + JOBS_MEMBER_BYTES <= PEER_METADATA_MAX_BYTES) {
+        json_auto_t *number = json_integer(jobs);
+        text = put_first("jobs", number, text);
+    }
+    return text;
+}
+
+/* --- Registration --- */
+
+/* Returns the registration as JSON text, including the metadata if there is any. */
+static char *body_text(const json_t *body, const char *metadata)
+{
+    char *text, *described = json_dumps(body, JSON_COMPACT);
+    size_t text_len;
+    FILE *out = open_memstream(&text, &text_len);
+    if (described == NULL || out == NULL)
+        abort();
+    fwrite(described, 1, strlen(described) - 1, out);
+    if (strcmp(metadata, "{}") != 0) {
+        fputs(",\"metadata\":", out);
+        json_text_write(out, metadata, false);
+    }
+    fputc('}', out);
+    fclose(out);
+    free(described);
+    return text;
+}
+
+char *request_registration(const struct request *request, const char *peer_id, long ttl_s,
+                           long jobs)
+{
+    auto_free char *metadata = metadata_text(request, jobs);
+    char *text = NULL;
+    if (metadata == NULL)
+        return NULL;
+    json_auto_t *body = json_object();
+    json_t *archetypes = json_array();
+    json_object_set_new(body, "peer_id", json_string(peer_id));
+    json_object_set_new(body, "archetypes", archetypes);
+    for (size_t i = 0; i < request->option_count; i++)
+        if (strcmp(request->options[i].name, "archetype") == 0)
+            json_array_append_new(archetypes, json_string(request->options[i].value));
+    add_text(request, body, "address");
+    add_check(request, body);
+    json_object_set_new(body, "port", json_integer(0));
+    if (ttl_s != 0)
+        json_object_set_new(body, "ttl_seconds", json_integer(ttl_s));
+#define ADD_TEXT(name, ...) add_text(request, body, #name);
+    PEER_OPTIONAL_TEXTS(ADD_TEXT)
+    if (request_add_number(request, body, "port", "port", 0, 65535) &&
+        request_add_number(request, body, "ttl", "ttl_seconds", 10, 86400))
+        text = body_text(body, metadata);
+    return text;
+}

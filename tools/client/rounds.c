@@ -1,0 +1,38 @@
+// SPDX-License-Identifier: Apache-2.0
+/* rounds.c - node failover for long-running commands */
+#include "tools/client/rounds.h"
+
+#include "tools/client/stop.h"
+
+#define PATIENCE_LEAST_MS 250   /* delay before trying the next node */
+#define PATIENCE_MOST_MS  30000 /* the delay doubles up to this value while all nodes fail */
+
+const char *rounds_url(const struct rounds *rounds)
+{
+    return rounds->nodes->urls[rounds->node];
+}
+
+void rounds_end(struct rounds *rounds, bool was_heard)
+{
+    rounds->in_vain = was_heard ? 1 : rounds->in_vain + 1;
+    rounds->was_ever_heard |= was_heard;
+    if (was_heard || rounds->patience_ms == 0)
+        rounds->patience_ms = PATIENCE_LEAST_MS;
+}
+
+bool rounds_are_vain(const struct rounds *rounds)
+{
+    return rounds->in_vain >= rounds->nodes->count && (!rounds->was_ever_heard || rounds->is_hasty);
+}
+
+bool rounds_next(struct rounds *rounds, long least_ms)
+{
+    bool is_round = rounds->in_vain % rounds->nodes->count == 0;
+    long pause_ms = PATIENCE_LEAST_MS;
+    rounds->node = (rounds->node + 1) % rounds->nodes->count;
+    if (is_round) {
+        pause_ms = rounds->patience_ms > least_ms ? rounds->patience_ms : least_ms;
+        rounds->patience_ms = 2 * pause_ms < PATIENCE_MOST_MS ? 2 * pause_ms : PATIENCE_MOST_MS;
+    }
+    return stop_wait(pause_ms);
+}

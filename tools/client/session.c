@@ -1,0 +1,361 @@
+// SPDX-License-Identifier: Apache-2.0
+/* session.c - registers a peer over GET /v1/connect for as long as a command runs */
+#include "tools/client/session.h"
+
+#include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "crypto/hex.h"
+#include "crypto/key.h"
+#include "tools/client/admin.h"
+#include "tools/client/json_text.h"
+#include "tools/client/lease_key.h"
+#include "tools/client/memory.h"
+#include "tools/client/stop.h"
+#include "tools/client/websocket.h"
+
+/* Nodes send a ping every 20 s, so a node that is silent for this long is dead. */
+#define SILENCE_MS 45000
+#define GOODBYE_MS 2000
+
+void session_name(char name[SESSION_NAME_SIZE])
+{
+    uint8_t random[4];
+    char digits[2 * sizeof random + 1];
+    if (!key_library_init())
+        abort();
+    key_random(random, sizeof random);
+    hex_encode(random, sizeof random, digits, sizeof digits);
+    snprintf(name, SESSION_NAME_SIZE, "cli-%s", digits);
+}
+
+void session_take_token(struct session *session, const char *peer_id)
+{
+    const char *given = session->request->client.token;
+    if (given != NULL)
+        session->token = memory_own(strdup(given));
+    else if (peer_id != NULL)
+        session->token = lease_key_token(peer_id, true);
+}
+
+void session_recall(struct session *session, const char *peer_id)
+{
+    if (peer_id != NULL)
+        handled_open(&session->handled, peer_id);
+}
+
+/* --- Sending --- */
+
+void session_send(struct session *session, const char *text)
+{
+    session->asked_ms = client_now_ms();
+    websocket_send(session->websocket, text);
+}
+
+void session_send_bytes(struct session *session, const char *text, const char *bytes, size_t len)
+{
+    session->asked_ms = client_now_ms();
+    websocket_send_bytes(session->websocket, text, bytes, len);
+}
+
+void session_confirm(struct session *session, const char *id)
+{
+    if (id == NULL || !session->takes_messages)
+        return;
+    if (!handled_has(&session->handled, id))
+        handled_add(&session->handled, id);
+    if (session->websocket == NULL)
+        return;
+    json_auto_t *said = json_pack("{s:s, s:s}", "type", "confirm", "message", id);
+    auto_free char *text = memory_own(json_dumps(said, JSON_COMPACT));
+    websocket_send(session->websocket, text);
+}
+
+void session_end(struct session *session, enum exit_status status)
+{
+    if (session->is_ending)
+        return;
+    session->status = status;
+    session->is_ending = true;
+    session->is_over = !session->is_ready || session->registration == NULL;
+    if (!session->is_over)
+        session_send(session, "{\"type\":\"goodbye\"}");
+}
+
+void session_pass(struct session *session, enum exit_status status)
+{
+    session->status = status;
+    session->is_over = true;
+    session->was_ready = false;
+}
+
+static void say_register(struct session *session)
+{
+    /* `ends_with_connection` makes the node remove the peer if this program is killed. */
+    json_auto_t *head =
+        json_pack("{s:s, s:b, s:b, s:b}", "type", "register", "ends_with_connection", 1, "confirms",
+                  session->takes_messages, "listens", session->takes_messages);
+    if (session->is_agent)
+        json_object_set_new(head, "agent", json_true());
+    if (session->token != NULL)
+        json_object_set_new(head, "lease_token", json_string(session->token));
+    auto_free char *text = NULL, *begin = json_dumps(head, JSON_COMPACT);
+    if (begin == NULL ||
+        asprintf(&text, "%.*s,%s", (int)strlen(begin) - 1, begin, session->registration + 1) < 0)
+        abort();
+    session->is_ready = false;
+    session_send(session, text);
+}
+
+void session_register(struct session *session, char *registration)
+{
+    free(session->registration);
+    session->registration = registration;
+    say_register(session);
+}
+
+/* --- Receiving --- */
+
+static void on_registered(struct session *session, const char *text, const json_t *registered)
+{
+    const char *token = json_text_of(registered, "lease_token");
+    free(session->token);
+    session->token = token != NULL ? memory_own(strdup(token)) : NULL;
+    session->is_ready = session->was_ready = true;
+    session->functions->ready(session, text, registered);
+}
+
+/* Returns true if the node refused our access token and we have a new one. If so, the session must
+ * reconnect, because a connection's access rights never change. */
+static bool comes_again(struct session *session, long status, const char *error)
+{
+    session->has_new_token = admin_is_refused(status, error) && admin_renew_token(ADMIN_STREAM);
+    return session->has_new_token;
+}
+
+bool session_renew_token(struct session *session, const json_t *answer)
+{
+    long status = (long)json_integer_value(json_object_get(answer, "status"));
+    session->is_over |= comes_again(session, status, json_text_of(answer, "error"));
+    return session->has_new_token;
+}
+
+static void say_taken(void)
+{
+    if (lease_key_holder() != 0)
+        output_say("another program of yours is this peer, process %ld; end it, or take another "
+                   "name",
+                   lease_key_holder());
+    else
+        output_say("somebody else is this peer; take another name, or show its lease token with "
+                   "--token");
+}
+
+/* Handles a refused registration. Tries another node only if this one is full or not ready, since
+ * any other reason would apply to all nodes. */
+static void on_refused(struct session *session, const json_t *answer)
+{
+    long status = (long)json_integer_value(json_object_get(answer, "status"));
+    const char *error = json_text_of(answer, "error");
+    session->is_over = true;
+    if (session_renew_token(session, answer))
+        return;
+    auto_free char *why = output_cell(json_object_get(answer, "error"));
+    bool wants_token = admin_is_refused(status, error);
+    bool is_wrong = status == 403 && error != NULL && strncmp(error, "token:", 6) == 0;
+    if (is_wrong || (status == 401 && !wants_token))
+        say_taken();
+    else
+        output_say("%s has not registered the peer: %s", session->url, why);
+    if (wants_token)
+        admin_explain();
+    session->status = client_status(status);
+    session->is_ending = session->status != EXIT_NOT_READY;
+}
+
+static bool is_queued(struct session *session, const char *id)
+{
+    return session->functions->has_queued != NULL && session->functions->has_queued(session, id);
+}
+
+/* Passes on a message from another peer that has an id, unless it is a duplicate. Once the session
+ * is ending, leaves messages queued for the next run. */
+static void on_message(struct session *session, const char *text, const json_t *said)
+{
+    const char *id = json_text_of(said, "message");
+    if (session->is_ending || is_queued(session, id))
+        return;
+    if (!handled_has(&session->handled, id))
+        session->functions->hear(session, text, said);
+    if (!session->is_ending && !is_queued(session, id))
+        session_confirm(session, id);
+}
+
+static void on_text(void *context, const char *text)
+{
+    struct session *session = context;
+    json_auto_t *said = json_text_read(text, 0);
+    const char *type = json_text_of(said, "type");
+    const char *of = json_text_of(said, "of");
+    if (type == NULL || session->is_over)
+        ;
+    else if (strcmp(type, "registered") == 0)
+        on_registered(session, text, said);
+    else if (strcmp(type, "ended") == 0 || (of != NULL && strcmp(of, "goodbye") == 0))
+        session->is_over = true;
+    else if (of != NULL && strcmp(of, "register") == 0)
+        on_refused(session, said);
+    else if (of != NULL && strcmp(of, "renewal") == 0)
+        say_register(session);
+    else if (strcmp(type, "message") == 0 && json_text_of(said, "message") != NULL)
+        on_message(session, text, said);
+    else
+        session->functions->hear(session, text, said);
+}
+
+/* --- Connection to one node --- */
+
+static void session_begin(struct session *session)
+{
+    if (session->registration != NULL) {
+        say_register(session);
+        return;
+    }
+    session->is_ready = session->was_ready = true;
+    session->functions->ready(session, "", NULL);
+}
+
+static void on_stop(struct session *session)
+{
+    if (session->functions->stop == NULL || session->functions->stop(session))
+        session_end(session, session->status);
+}
+
+/* Returns how many more milliseconds of silence to accept before the node counts as dead. */
+static long patience_ms(const struct session *session)
+{
+    long heard_ms = websocket_heard_ms(session->websocket);
+    long since_ms = heard_ms > session->asked_ms ? heard_ms : session->asked_ms;
+    bool awaits = session->awaits || !session->is_ready;
+    long most_ms = session->is_ending ? GOODBYE_MS
+                   : awaits           ? session->request->client.timeout_ms
+                                      : SILENCE_MS;
+    return since_ms + most_ms - client_now_ms();
+}
+
+static void converse(struct session *session)
+{
+    struct websocket *websocket = session->websocket;
+    bool is_there;
+    session_begin(session);
+    while ((is_there = websocket_transfer(websocket, on_text, session)) && !session->is_over) {
+        bool may_read =
+            session->functions->input != NULL && session->is_ready && !session->is_ending;
+        struct pollfd fds[] = {
+            {.fd = websocket_fd(websocket), .events = websocket_events(websocket)},
+            {.fd = session->is_ending ? -1 : stop_fd(), .events = POLLIN},
+            {.fd = may_read ? session->functions->input(session) : -1, .events = POLLIN},
+        };
+        long left_ms = patience_ms(session);
+        if (left_ms <= 0) {
+            output_say("%s has fallen silent", session->url);
+            return;
+        }
+        if (poll(fds, 3, (int)left_ms) <= 0)
+            continue;
+        if (fds[1].revents != 0)
+            on_stop(session);
+        else if (fds[2].revents != 0 && (fds[0].revents & ~POLLOUT) == 0)
+            /* Read input only after the node's messages: if the node has closed the connection,
+             * anything that we send is lost. */
+            session->functions->read(session);
+    }
+    if (is_there || session->is_ending)
+        return;
+    const char *reason = websocket_close_reason(websocket);
+    output_say("%s has ended the connection%s%s", session->url, reason[0] != '\0' ? ": " : "",
+               reason);
+}
+
+/* Prints why the connection failed. Returns true if other nodes would also refuse it. */
+static bool session_say_fault(struct session *session, const struct websocket_fault *fault)
+{
+    session->status = fault->status == 0 ? EXIT_NO_NODE : client_status(fault->status);
+    if (fault->status == 0)
+        output_say("no node answers at %s: %s", session->url, fault->text);
+    else
+        output_say("%s answered %ld: %s", session->url, fault->status, fault->text);
+    if (admin_is_refused(fault->status, fault->text))
+        admin_explain();
+    return session->status != EXIT_NO_NODE && session->status != EXIT_NOT_READY;
+}
+
+/* Connects to the current node, and exchanges messages until the connection ends. Returns true if
+ * the session is over. */
+static bool stay(struct session *session)
+{
+    struct websocket_fault fault;
+    session->url = rounds_url(&session->rounds);
+    session->was_ready = session->is_ready = session->is_over = false;
+    const struct client *client = &session->request->client;
+    session->websocket = websocket_open(client, session->url, "/v1/connect", &fault);
+    if (session->websocket == NULL && comes_again(session, fault.status, fault.text))
+        session->websocket = websocket_open(client, session->url, "/v1/connect", &fault);
+    session->has_new_token = false;
+    if (session->websocket == NULL)
+        return stop_wait(0) || session_say_fault(session, &fault);
+    session->status = EXIT_DONE;
+    converse(session);
+    if (session->functions->lost != NULL)
+        session->functions->lost(session);
+    websocket_close(session->websocket);
+    session->websocket = NULL;
+    if (session->has_new_token)
+        return stay(session);
+    if (!session->is_ending && session->status == EXIT_DONE)
+        session->status = EXIT_NO_NODE;
+    return session->is_ending;
+}
+
+/* Returns true if there is no point in retrying, because no node is reachable. Nodes that are
+ * merely not ready are worth another try. */
+static bool must_give_up(const struct session *session)
+{
+    bool is_gone = session->status == EXIT_NO_NODE;
+    if (!rounds_are_vain(&session->rounds) || (!is_gone && !session->rounds.is_hasty))
+        return false;
+    if (is_gone)
+        nodes_advise(session->rounds.nodes);
+    return true;
+}
+
+/* Stays connected until the session ends. If a node fails, switches to the next one. */
+static void live(struct session *session)
+{
+    while (!stay(session)) {
+        rounds_end(&session->rounds, session->was_ready);
+        if (must_give_up(session))
+            return;
+        if (rounds_next(&session->rounds, 0)) {
+            session->status = EXIT_DONE;
+            return;
+        }
+    }
+}
+
+enum exit_status session_run(struct session *session)
+{
+    session->rounds.nodes = &session->request->client.nodes;
+    if (stop_catch())
+        live(session);
+    else
+        session->status = EXIT_REFUSED;
+    if (session->functions->over != NULL)
+        session->functions->over(session);
+    free(session->registration);
+    free(session->token);
+    handled_close(&session->handled);
+    return session->status;
+}

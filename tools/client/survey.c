@@ -1,0 +1,243 @@
+// SPDX-License-Identifier: Apache-2.0
+/* survey.c - queries all nodes in parallel about themselves and the other members */
+#include "tools/client/survey.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+#include "tools/client/admin.h"
+#include "tools/client/json_text.h"
+#include "tools/client/memory.h"
+
+/* Timeout for connecting. Only hosts that are down or unreachable take this long. */
+#define CONNECT_MS   3000
+#define AT_ONCE      64
+#define CLOCK_METRIC "\naurora_time_seconds "
+
+/* The requests to each node, in order. Not every node has the routes marked `may_lack`. */
+static const struct question {
+    const char *path, *name;
+    bool may_lack;
+} questions[] = {
+    {"/v1/status", "status", false},
+    {"/v1/members", "members", false},
+    {"/v1/keys", "keys", true},
+    {"/metrics?deprecated=no", "ahead_s", true},
+};
+#define QUESTIONS (sizeof questions / sizeof *questions)
+
+struct asked {
+    json_t *node;
+    const char *url;
+    const struct question *question;
+    CURL *curl;
+    struct curl_slist *headers;
+    char *text;
+    size_t text_len;
+    FILE *received;
+    char fault[CURL_ERROR_SIZE];
+};
+
+/* --- Clocks --- */
+
+/* Returns how many seconds the node's clock is ahead of ours. Assumes that the node read its clock
+ * halfway between the end of our request and the start of its response. */
+static json_t *ahead_of(const struct asked *asked, double ended_s)
+{
+    curl_off_t sent_us = 0, heard_us = 0, whole_us = 0;
+    const char *line = strstr(asked->text, CLOCK_METRIC);
+    if (line == NULL)
+        return json_null();
+    curl_easy_getinfo(asked->curl, CURLINFO_PRETRANSFER_TIME_T, &sent_us);
+    curl_easy_getinfo(asked->curl, CURLINFO_STARTTRANSFER_TIME_T, &heard_us);
+    curl_easy_getinfo(asked->curl, CURLINFO_TOTAL_TIME_T, &whole_us);
+    double middle_s = ended_s - ((double)whole_us - (double)(sent_us + heard_us) / 2) / 1e6;
+    return json_real(strtod(line + strlen(CLOCK_METRIC), NULL) - middle_s);
+}
+
+/* --- Sending a request and handling its answer --- */
+
+static void begin(struct asked *asked, CURLM *multi, const struct client *client)
+{
+    char key[CLIENT_KEY_BYTES];
+    asked->curl = client_handle(asked->url, asked->question->path);
+    asked->received = memory_own(open_memstream(&asked->text, &asked->text_len));
+    asked->headers = client_key_header(key, "")[0] != '\0' ? curl_slist_append(NULL, key) : NULL;
+    asked->fault[0] = '\0';
+    curl_easy_setopt(asked->curl, CURLOPT_PRIVATE, asked);
+    curl_easy_setopt(asked->curl, CURLOPT_HTTPHEADER, asked->headers);
+    curl_easy_setopt(asked->curl, CURLOPT_ERRORBUFFER, asked->fault);
+    curl_easy_setopt(asked->curl, CURLOPT_CONNECTTIMEOUT_MS,
+                     client->timeout_ms < CONNECT_MS ? client->timeout_ms : (long)CONNECT_MS);
+    curl_easy_setopt(asked->curl, CURLOPT_TIMEOUT_MS, client->timeout_ms);
+    client_collect(asked->curl, asked->received);
+    curl_multi_add_handle(multi, asked->curl);
+}
+
+static json_t *fault_of(struct asked *asked, CURLcode code)
+{
+    long error = 0;
+    curl_easy_getinfo(asked->curl, CURLINFO_OS_ERRNO, &error);
+    const char *why = code == CURLE_COULDNT_CONNECT && error != 0
+                          ? strerror((int)error)
+                          : client_fault(asked->url, code, asked->fault);
+    return json_sprintf("%s: %s", asked->url, why);
+}
+
+static void set_problem(struct asked *asked, CURLcode code, long http, const json_t *answer)
+{
+    const char *error = json_text_of(answer, "error");
+    json_t *problem = code != CURLE_OK ? fault_of(asked, code)
+                      : error != NULL
+                          ? json_string(error)
+                          : json_sprintf("it answers %ld; is this an Aurora node?", http);
+    json_object_set_new(asked->node, "problem", problem);
+}
+
+/* Returns true if the wrong node has answered. This happens if nodes advertise a loopback address
+ * as their URL, which leads every client to its own machine. */
+static bool is_another(struct asked *asked, const json_t *status)
+{
+    const char *id = json_text_of(status, "id");
+    const char *name = json_text_of(status, "name");
+    if (id == NULL || strcmp(id, json_text_of(asked->node, "id")) == 0)
+        return false;
+    json_object_set_new(asked->node, "problem",
+                        json_sprintf("%s leads to %s from here: see its --http and --http-url",
+                                     asked->url, name != NULL ? name : "another node"));
+    return true;
+}
+
+/* Stores a response. Returns true if it was valid, so that the next request can be sent. */
+static bool take(struct asked *asked, CURLcode code, double ended_s)
+{
+    const struct question *question = asked->question;
+    long http = 0;
+    curl_easy_getinfo(asked->curl, CURLINFO_RESPONSE_CODE, &http);
+    bool is_told = code == CURLE_OK && http == 200;
+    bool is_clock = strcmp(question->name, "ahead_s") == 0;
+    json_auto_t *answer = is_clock || code != CURLE_OK ? NULL : json_text_read(asked->text, 0);
+    bool is_good = question->may_lack || (is_told && json_is_object(answer));
+    if (!is_good)
+        set_problem(asked, code, http, answer);
+    else if (strcmp(question->name, "status") == 0 && is_another(asked, answer))
+        is_good = false;
+    else
+        json_object_set_new(asked->node, question->name,
+                            !is_told         ? json_null()
+                            : is_clock       ? ahead_of(asked, ended_s)
+                            : answer != NULL ? json_incref(answer)
+                                             : json_null());
+    return is_good;
+}
+
+/* Returns true if the request should be repeated with an access token. Not all nodes require one,
+ * so the token is requested only now. */
+static bool needs_token(const struct asked *asked)
+{
+    long http = 0;
+    curl_easy_getinfo(asked->curl, CURLINFO_RESPONSE_CODE, &http);
+    return http == 401 && asked->headers == NULL &&
+           (admin_token() != NULL || admin_renew_token(ADMIN_ONCE));
+}
+
+/* --- Querying all nodes --- */
+
+/* Handles completed requests, and starts the next ones. Returns the number of nodes that are
+ * done. */
+static size_t hear(const struct client *client, CURLM *multi)
+{
+    CURLMsg *message;
+    size_t ended = 0;
+    int left;
+    while ((message = curl_multi_info_read(multi, &left)) != NULL) {
+        struct asked *asked;
+        struct timespec now;
+        clock_gettime(CLOCK_REALTIME, &now);
+        double ended_s = (double)now.tv_sec + (double)now.tv_nsec / 1e9;
+        if (message->msg != CURLMSG_DONE)
+            continue;
+        curl_easy_getinfo(message->easy_handle, CURLINFO_PRIVATE, (char **)&asked);
+        fflush(asked->received);
+        bool must_repeat = needs_token(asked);
+        bool is_good = must_repeat || take(asked, message->data.result, ended_s);
+        curl_multi_remove_handle(multi, asked->curl);
+        curl_easy_cleanup(asked->curl);
+        curl_slist_free_all(asked->headers);
+        fclose(asked->received);
+        free(asked->text);
+        if (must_repeat || (is_good && ++asked->question < questions + QUESTIONS))
+            begin(asked, multi, client);
+        else
+            ended++;
+    }
+    return ended;
+}
+
+/* Sends the first request to each node whose URL is known, beginning with node number `first`.
+ * Returns the number of requests. */
+static size_t begin_all(struct asked *asked, CURLM *multi, const struct client *client,
+                        const json_t *nodes, size_t first)
+{
+    size_t count = 0;
+    for (size_t i = first; i < json_array_size(nodes); i++) {
+        json_t *node = json_array_get(nodes, i);
+        const char *url = json_text_in(node, "http");
+        if (url[0] == '\0') {
+            json_object_set_new(node, "problem", json_string("nobody knows its address"));
+            continue;
+        }
+        asked[count] = (struct asked){.node = node, .url = url, .question = questions};
+        begin(&asked[count++], multi, client);
+    }
+    return count;
+}
+
+void survey_ask(const struct client *client, json_t *nodes, size_t first)
+{
+    struct asked *asked = calloc(json_array_size(nodes) + 1, sizeof *asked);
+    CURLM *multi = curl_multi_init();
+    int running;
+    if (asked == NULL || multi == NULL)
+        abort();
+    curl_multi_setopt(multi, CURLMOPT_MAX_TOTAL_CONNECTIONS, (long)AT_ONCE);
+    size_t open = begin_all(asked, multi, client, nodes, first);
+    while (open > 0) {
+        curl_multi_perform(multi, &running);
+        open -= hear(client, multi);
+        if (open > 0)
+            curl_multi_poll(multi, NULL, 0, 1000, NULL);
+    }
+    curl_multi_cleanup(multi);
+    free(asked);
+}
+
+/* --- Listing nodes --- */
+
+void survey_add(json_t *nodes, const char *url, const json_t *answer)
+{
+    json_auto_t *by_id = json_object();
+    size_t index;
+    json_t *node, *member;
+    json_array_foreach(nodes, index, node)
+    {
+        json_object_set(by_id, json_text_in(node, "id"), node);
+    }
+    json_array_foreach(json_object_get(answer, "members"), index, member)
+    {
+        const char *id = json_text_of(member, "id"), *name = json_text_of(member, "name");
+        bool is_self = json_is_true(json_object_get(member, "self"));
+        const char *http = is_self ? url : json_text_in(member, "http");
+        if (id == NULL || name == NULL)
+            continue;
+        node = json_object_get(by_id, id);
+        if (node == NULL)
+            json_array_append_new(nodes,
+                                  json_pack("{s:s, s:s, s:s, s:s}", "name", name, "id", id, "state",
+                                            json_text_in(member, "state"), "http", http));
+        else if (is_self && strcmp(json_text_in(node, "http"), url) != 0)
+            json_object_set_new(node, "http", json_string(url));
+    }
+}

@@ -1,0 +1,142 @@
+// SPDX-License-Identifier: Apache-2.0
+/* forget.c - aurora forget: removes a node that is gone for good from the cluster's list */
+#include <string.h>
+
+#include "tools/client/command.h"
+#include "tools/client/json_text.h"
+#include "tools/client/memory.h"
+
+#define PLACE "/v1/members"
+#define DONE  "is forgotten"
+
+static bool is_called(const json_t *member, const char *key, const char *word)
+{
+    const char *text = json_text_of(member, key);
+    return text != NULL && strcmp(text, word) == 0;
+}
+
+/* Returns true if this member is not alive, and `word` is its name or id. */
+static bool is_gone(const json_t *member, const char *word)
+{
+    return (is_called(member, "name", word) || is_called(member, "id", word)) &&
+           (is_called(member, "state", "unreachable") || is_called(member, "state", "dead") ||
+            is_called(member, "state", "left"));
+}
+
+/* Forgets every dead member with this name. There may be many, because a node without --data gets a
+ * new identity at each start. */
+static enum exit_status forget_each(const struct request *request, json_t *members)
+{
+    enum exit_status worst = EXIT_DONE;
+    const json_t *member;
+    size_t i;
+    json_array_foreach(members, i, member)
+    {
+        const char *id = json_text_of(member, "id");
+        if (id == NULL || !is_gone(member, request->words[0]))
+            continue;
+        enum exit_status status = request_change(request, "DELETE", PLACE, id, "", NULL, DONE);
+        worst = status > worst ? status : worst;
+    }
+    return worst;
+}
+
+static size_t count_gone(json_t *members, const char *name)
+{
+    const json_t *member;
+    size_t i, count = 0;
+    json_array_foreach(members, i, member) count += is_gone(member, name);
+    return count;
+}
+
+/* --- Clusters without a key --- */
+
+static bool has_no_key(const struct request *request)
+{
+    const struct nodes *nodes = &request->client.nodes;
+    bool has_none = false, has_answer = false;
+    for (size_t i = 0; i < nodes->count && !has_answer; i++) {
+        json_auto_t *answer = client_look(&request->client, nodes->urls[i], "/v1/keys");
+        has_answer = answer != NULL;
+        has_none = json_is_false(json_object_get(answer, "has_keys"));
+    }
+    return has_none;
+}
+
+static enum exit_status tell_here(const struct request *request, const json_t *member)
+{
+    json_auto_t *command =
+        json_pack("{s:s, s:O, s:O}", "command", "forget", "node", json_object_get(member, "id"),
+                  "epoch", json_object_get(member, "epoch"));
+    auto_free char *line = json_dumps(command, JSON_COMPACT), *said = NULL;
+    enum exit_status status = request_tell(request, line, &said);
+    if (status == EXIT_DONE && request->wants_json)
+        output_json(said);
+    return status;
+}
+
+/* Makes only the local node forget the member. In a cluster without a key, nodes cannot verify
+ * commands from other nodes. */
+static enum exit_status forget_here(const struct request *request, json_t *members)
+{
+    const char *name = request->words[0];
+    enum exit_status worst = EXIT_DONE;
+    const json_t *member;
+    size_t i;
+    if (request->data == NULL)
+        return request_refuse(request, "--data DIR is missing: in a cluster without a key, each "
+                                       "node takes this command only on its own machine");
+    if (count_gone(members, name) == 0) {
+        output_say("no node %s is gone; see `aurora members`", name);
+        return EXIT_REFUSED;
+    }
+    json_array_foreach(members, i, member)
+    {
+        enum exit_status status = is_gone(member, name) ? tell_here(request, member) : EXIT_DONE;
+        worst = status > worst ? status : worst;
+    }
+    if (worst == EXIT_DONE && !request->wants_json)
+        output_tell("%s " DONE " by this node; in a cluster without a key, tell each other node on "
+                    "its own machine",
+                    name);
+    return worst;
+}
+
+/* --- The command --- */
+
+static enum exit_status run_forget(const struct request *request)
+{
+    struct request quiet = *request;
+    json_auto_t *answer = NULL;
+    quiet.wants_json = false;
+    enum exit_status status = request_ask(&quiet, "GET", PLACE, NULL, &answer);
+    if (answer == NULL)
+        return status;
+    json_t *members = json_object_get(answer, "members");
+    if (has_no_key(request))
+        status = forget_here(request, members);
+    else if (count_gone(members, request->words[0]) > 1)
+        status = forget_each(request, members);
+    else
+        status = request_change(request, "DELETE", PLACE, request->words[0], "", NULL, DONE);
+    return status;
+}
+
+const struct command command_forget = {
+    .name = "forget",
+    .arguments = "NODE",
+    .summary = "Make all nodes forget one that is gone for good",
+    .help = "Otherwise they do so a day after its end. Takes its name or id. If a node that runs\n"
+            "has the same name, the one that is gone is meant; if several are gone, all of them.\n"
+            "Its peers are shown for as long as they would be anyway, and their clients find\n"
+            "another node. An administrator's command: see `aurora help token`.\n"
+            "\n"
+            "In a cluster without a key, only the node in --data forgets it: give the command on\n"
+            "the machine of each node.\n"
+            "\n"
+            "example: aurora forget eu-3 --data /var/lib/aurora",
+    .options = "",
+    .words_min = 1,
+    .words_max = 1,
+    .run = run_forget,
+};

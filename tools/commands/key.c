@@ -1,0 +1,196 @@
+// SPDX-License-Identifier: Apache-2.0
+/* key.c - aurora key: creates a cluster key, and shows which node has which keys */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "crypto/hex.h"
+#include "crypto/key.h"
+#include "crypto/seal.h"
+#include "tools/client/admin.h"
+#include "tools/client/command.h"
+#include "tools/client/json_text.h"
+#include "tools/client/memory.h"
+#include "tools/client/survey.h"
+#include "tools/commands/key_plan.h"
+
+/* Request timeout. It is short because one unreachable node delays the whole list. */
+#define LOOK_MS 3000
+
+/* --- aurora key new --- */
+
+static enum exit_status key_run_new(const struct request *request)
+{
+    uint8_t key[SEAL_KEY_BYTES];
+    char text[2 * SEAL_KEY_BYTES + 1];
+    if (!key_library_init()) {
+        output_say("the system has no usable randomness");
+        return EXIT_REFUSED;
+    }
+    key_random(key, sizeof key);
+    hex_encode(key, sizeof key, text, sizeof text);
+    key_wipe(key, sizeof key);
+    if (request->wants_json)
+        printf("{\"key\": \"%s\"}\n", text);
+    else
+        puts(text);
+    key_wipe(text, sizeof text);
+    return EXIT_DONE;
+}
+
+/* --- aurora key status --- */
+
+/* Adds a node given with --node, even if it refuses GET /v1/members for lack of an access token. */
+static void find_named(const struct client *client, const char *url, json_t *nodes)
+{
+    json_auto_t *members = client_look(client, url, "/v1/members");
+    survey_add(nodes, url, members);
+    for (size_t i = 0; i < json_array_size(nodes); i++)
+        if (strcmp(json_text_in(json_array_get(nodes, i), "http"), url) == 0)
+            return;
+    json_auto_t *about = client_look(client, url, "/v1"); /* needs no access token */
+    const char *name = json_text_of(about, "node");
+    json_array_append_new(nodes, json_pack("{s:s, s:s, s:n, s:s}", "id", url, "name",
+                                           name != NULL ? name : url, "state", "http", url));
+}
+
+/* Returns why a node does not report its keys. */
+static json_t *problem_of(const json_t *node)
+{
+    const char *problem = json_text_of(node, "problem");
+    if (problem == NULL)
+        return json_sprintf("release %s does not tell its keys: look at its key file",
+                            json_text_in(json_object_get(node, "status"), "version"));
+    if (admin_is_refused(401, problem))
+        return json_string("it refuses the access token: perhaps it has other keys");
+    if (strcmp(json_text_in(node, "state"), "left") == 0)
+        return json_string("it was stopped: give it the key file before it starts");
+    return json_sprintf("it does not answer: %s", problem);
+}
+
+/* Queries all nodes for their keys. Starts with the selected ones, and adds every node that they
+ * know. */
+static json_t *keys_ask(const struct client *client)
+{
+    json_t *nodes = json_array();
+    size_t asked = 0;
+    for (size_t i = 0; i < client->nodes.count; i++)
+        find_named(client, client->nodes.urls[i], nodes);
+    while (asked < json_array_size(nodes)) {
+        size_t count = json_array_size(nodes);
+        survey_ask(client, nodes, asked);
+        for (; asked < count; asked++) { /* add members that only this node knows */
+            const json_t *node = json_array_get(nodes, asked);
+            survey_add(nodes, json_text_in(node, "http"), json_object_get(node, "members"));
+        }
+    }
+    return nodes;
+}
+
+/* Returns {"id", "name", "state", "http", "keys" or "problem"} for a node. */
+static json_t *keys_row(const json_t *node)
+{
+    json_t *keys = json_object_get(json_object_get(node, "keys"), "keys");
+    bool is_known = json_is_array(keys);
+    return json_pack("{s:O, s:O, s:O, s:O, s:o}", "id", json_object_get(node, "id"), "name",
+                     json_object_get(node, "name"), "state", json_object_get(node, "state"), "http",
+                     json_object_get(node, "http"), is_known ? "keys" : "problem",
+                     is_known ? json_incref(keys) : problem_of(node));
+}
+
+/* Returns a node's keys in key file order, such as "4e1a2b3c, 9f0e1d2c (new)", or why they are
+ * unknown. */
+static json_t *keys_shown(const json_t *node, const char *newest)
+{
+    const json_t *keys = json_object_get(node, "keys");
+    auto_free char *text = NULL;
+    size_t len;
+    FILE *out = memory_own(open_memstream(&text, &len));
+    for (size_t i = 0; i < json_array_size(keys); i++) {
+        const char *name = json_text_of(json_array_get(keys, i), "fingerprint");
+        bool is_new = name != NULL && newest != NULL && strcmp(name, newest) == 0;
+        fprintf(out, "%s%s%s", i > 0 ? ", " : "", name != NULL ? name : "?",
+                is_new ? " (new)" : "");
+    }
+    if (keys == NULL)
+        fputs(json_text_in(node, "problem"), out);
+    else if (json_array_size(keys) == 0)
+        fputs("no key file", out);
+    fclose(out);
+    return json_string(text);
+}
+
+static void keys_show(const struct request *request, json_t *nodes)
+{
+    static const struct column columns[] = {
+        {"NODE", "name"}, {"STATE", "state"}, {"KEYS, THE FIRST IN USE", "shown"}};
+    const char *newest = key_plan_newest(nodes);
+    auto_free char *next = key_plan_next(nodes);
+    size_t index;
+    json_t *node;
+    if (request->wants_json) {
+        json_auto_t *all =
+            json_pack("{s:O, s:s?, s:s}", "nodes", nodes, "newest", newest, "next", next);
+        auto_free char *text = json_dumps(all, JSON_COMPACT);
+        output_json(text);
+    } else {
+        json_array_foreach(nodes, index, node)
+        {
+            json_object_set_new(node, "shown", keys_shown(node, newest));
+        }
+        output_table(nodes, columns, sizeof columns / sizeof *columns);
+        puts("");
+        output_tell("%s", next);
+    }
+}
+
+static enum exit_status key_run_status(const struct request *request)
+{
+    struct client client = request->client;
+    json_auto_t *answer = NULL;
+    auto_free char *text = NULL;
+    /* client_call() prints an error if no node answers or an access token is needed. */
+    enum exit_status status = client_call(&client, "GET", "/v1/members", NULL, &text, &answer);
+    if (status != EXIT_DONE)
+        return status;
+    if (client.timeout_ms > LOOK_MS)
+        client.timeout_ms = LOOK_MS;
+    json_auto_t *nodes = keys_ask(&client), *told = json_array();
+    for (size_t i = 0; i < json_array_size(nodes); i++)
+        json_array_append_new(told, keys_row(json_array_get(nodes, i)));
+    keys_show(request, told);
+    return EXIT_DONE;
+}
+
+/* --- aurora key --- */
+
+static enum exit_status key_run(const struct request *request)
+{
+    if (strcmp(request->words[0], "new") == 0)
+        return key_run_new(request);
+    if (strcmp(request->words[0], "status") == 0)
+        return key_run_status(request);
+    return request_refuse(request, "\"%s\" is not valid; expected new or status",
+                          request->words[0]);
+}
+
+const struct command command_key = {
+    .name = "key",
+    .arguments = "new | status",
+    .summary = "Print a new cluster key, or show which node has which keys",
+    .help = "A key file has one key on each line. The first key seals packets, each of them opens\n"
+            "packets. Nodes take a changed file by themselves. To change the key while they run:\n"
+            "\n"
+            "  1. add the new key as the second line on every node\n"
+            "  2. move it to the first line on every node\n"
+            "  3. remove the old one on every node\n"
+            "\n"
+            "`aurora key status` asks every node, and says what is next. It shows keys by their\n"
+            "fingerprints, never the keys.\n"
+            "\n"
+            "example: (umask 077; aurora key new > cluster.key)",
+    .options = "",
+    .words_min = 1,
+    .words_max = 1,
+    .run = key_run,
+};

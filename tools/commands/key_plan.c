@@ -1,0 +1,198 @@
+// SPDX-License-Identifier: Apache-2.0
+/* key_plan.c - determines the next step of a key rotation from the keys that each node reports */
+#include "tools/commands/key_plan.h"
+#include "tools/client/json_text.h"
+#include "tools/client/memory.h"
+
+#include <stdbool.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* --- The keys of one node --- */
+
+/* Returns the key's position in the node's key file, counted from 0, or -1 if it is not there. */
+static int line_of(const json_t *node, const char *key)
+{
+    const json_t *keys = json_object_get(node, "keys");
+    for (size_t i = 0; i < json_array_size(keys); i++)
+        if (strcmp(json_text_in(json_array_get(keys, i), "fingerprint"), key) == 0)
+            return (int)i;
+    return -1;
+}
+
+static bool is_unknown(const json_t *node, const char *key)
+{
+    (void)key;
+    return !json_is_array(json_object_get(node, "keys"));
+}
+
+static bool is_open(const json_t *node, const char *key)
+{
+    return !is_unknown(node, key) && json_array_size(json_object_get(node, "keys")) == 0;
+}
+
+static bool lacks(const json_t *node, const char *key)
+{
+    return !is_unknown(node, key) && line_of(node, key) < 0;
+}
+
+static bool has_first(const json_t *node, const char *key)
+{
+    return line_of(node, key) == 0;
+}
+
+static bool has_later(const json_t *node, const char *key)
+{
+    return line_of(node, key) > 0;
+}
+
+static bool has_others(const json_t *node, const char *key)
+{
+    return json_array_size(json_object_get(node, "keys")) > (line_of(node, key) >= 0 ? 1 : 0);
+}
+
+/* Returns the names of all nodes for which `holds` returns true, or NULL if there are none. The
+ * caller frees the text. */
+static char *names_of(const json_t *nodes, bool (*holds)(const json_t *node, const char *key),
+                      const char *key)
+{
+    char *names = NULL;
+    size_t index, len;
+    json_t *node;
+    FILE *out = memory_own(open_memstream(&names, &len));
+    json_array_foreach(nodes, index, node)
+    {
+        if (holds(node, key))
+            fprintf(out, "%s%s", ftell(out) > 0 ? ", " : "", json_text_in(node, "name"));
+    }
+    fclose(out);
+    if (len > 0)
+        return names;
+    free(names);
+    return NULL;
+}
+
+/* --- The newest key --- */
+
+/* Returns when the first node got this key, or "" if no node has it. */
+static const char *first_seen(const json_t *nodes, const char *key)
+{
+    const char *first = "";
+    size_t index;
+    json_t *node;
+    json_array_foreach(nodes, index, node)
+    {
+        int line = line_of(node, key);
+        const json_t *keys = json_object_get(node, "keys");
+        const char *since =
+            line < 0 ? "" : json_text_in(json_array_get(keys, (size_t)line), "since");
+        if (*since != '\0' && (*first == '\0' || strcmp(since, first) < 0))
+            first = since;
+    }
+    return first;
+}
+
+/* Returns the number of different keys, and sets *newest to the one that was added last. */
+static size_t keys_count(const json_t *nodes, const char **newest)
+{
+    const char *found[64], *latest = "";
+    size_t index, place, count = 0;
+    json_t *node, *key;
+    *newest = NULL;
+    json_array_foreach(nodes, index, node)
+    {
+        json_array_foreach(json_object_get(node, "keys"), place, key)
+        {
+            const char *name = json_text_in(key, "fingerprint"), *since = first_seen(nodes, name);
+            size_t known = 0;
+            while (known < count && strcmp(found[known], name) != 0)
+                known++;
+            if (known < count || count == sizeof found / sizeof *found)
+                continue;
+            found[count++] = name;
+            int order = strcmp(since, latest);
+            *newest = order > 0 ? name : order == 0 ? NULL : *newest;
+            latest = order > 0 ? since : latest;
+        }
+    }
+    return count;
+}
+
+const char *key_plan_newest(const json_t *nodes)
+{
+    const char *newest;
+    return keys_count(nodes, &newest) > 1 ? newest : NULL;
+}
+
+/* --- The next step --- */
+
+/* Writes the next step of the key rotation: the first one that is not complete on all nodes. */
+static void say_step(FILE *out, const json_t *nodes, const char *new)
+{
+    auto_free char *first = names_of(nodes, has_first, new),
+                   *later = names_of(nodes, has_later, new);
+    auto_free char *without = names_of(nodes, lacks, new), *old = names_of(nodes, has_others, new);
+    if (without != NULL && first == NULL)
+        fprintf(out, "Next: add the new key, %s, as the second line on %s.", new, without);
+    else if (without != NULL)
+        fprintf(out,
+                "Next: the new key, %s, is in use, and these nodes lack it: %s. Give them the key "
+                "file of %.*s. One that is not yours any more is forgotten by `aurora forget`.",
+                new, without, (int)strcspn(first, ","), first);
+    else if (later != NULL && first == NULL)
+        fprintf(out,
+                "Next: every node has both keys: move the new one, %s, to the first line "
+                "everywhere.",
+                new);
+    else if (later != NULL)
+        fprintf(out, "Next: move the new key, %s, to the first line on %s.", new, later);
+    else if (old != NULL)
+        fprintf(out,
+                "Next: every node uses the new key, %s: remove the old one on %s. Before that look "
+                "at `aurora token list`: tokens that are not \"good\" end with the old key.",
+                new, old);
+}
+
+/* Writes `before`, the names of all nodes for which `holds` returns true, and `behind`. If there
+ * are no such nodes, writes nothing and returns false. */
+static bool say_of(FILE *out, const json_t *nodes, bool (*holds)(const json_t *, const char *),
+                   const char *before, const char *behind)
+{
+    auto_free char *names = names_of(nodes, holds, "");
+    bool is_said = names != NULL;
+    if (is_said)
+        fprintf(out, "%s%s%s", before, names, behind);
+    return is_said;
+}
+
+char *key_plan_next(const json_t *nodes)
+{
+    char *text = NULL;
+    size_t len;
+    const char *new;
+    FILE *out = memory_own(open_memstream(&text, &len));
+    size_t count = keys_count(nodes, &new);
+    auto_free char *without = new != NULL ? names_of(nodes, lacks, new) : NULL;
+    if (count == 0)
+        fprintf(out, "No node has a key: the cluster is open to everybody who reaches it.");
+    else if (say_of(out, nodes, is_open, "Next: give a key file to ", ".") ||
+             /* While some nodes' keys are unknown, only adding the new key is safe. */
+             (without == NULL &&
+              say_of(out, nodes, is_unknown, "Next: look after ",
+                     ": nobody knows which keys are there. A node that is gone for good is "
+                     "forgotten by `aurora forget`.")))
+        ;
+    else if (count == 1)
+        fprintf(out, "Every node has the same key. To change it, add the one that `aurora key new` "
+                     "prints as the second line on every node.");
+    else if (new == NULL)
+        fprintf(out,
+                "Nobody can tell which key is the new one, because the nodes got them at once. "
+                "Next: make sure that every node has it, then move it to the first line "
+                "everywhere, and then remove the others.");
+    else
+        say_step(out, nodes, new);
+    fclose(out);
+    return text;
+}

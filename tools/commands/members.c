@@ -1,0 +1,176 @@
+// SPDX-License-Identifier: Apache-2.0
+/* members.c - aurora members: lists the cluster's nodes, or checks that they all report the same
+ * state */
+#include <math.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "tools/client/command.h"
+#include "tools/client/json_text.h"
+#include "tools/client/memory.h"
+#include "tools/client/survey.h"
+#include "tools/commands/agreement.h"
+
+#define CLOCK_OFF_S 1.0
+
+/* --- aurora members --- */
+
+/* Shortens the ids to the prefix that logs show and `aurora forget` accepts. */
+static void shorten_ids(json_t *members)
+{
+    size_t index;
+    json_t *member;
+    json_array_foreach(members, index, member)
+    {
+        const char *id = json_text_of(member, "id");
+        if (id != NULL)
+            json_object_set_new(member, "id", json_sprintf("%.16s", id));
+    }
+}
+
+/* Prints why members are unreachable, as far as the node knows, and whose disk is full. */
+static void say_causes(const json_t *members)
+{
+    size_t index;
+    json_t *member;
+    fflush(stdout);
+    json_array_foreach(members, index, member)
+    {
+        const char *cause = json_text_of(member, "cause");
+        if (cause != NULL)
+            output_say("%s: %s", json_text_in(member, "name"), cause);
+        if (strcmp(json_text_in(member, "storage"), "failing") == 0)
+            output_say("%s: it cannot write to its disk", json_text_in(member, "name"));
+    }
+}
+
+static enum exit_status list(const struct request *request)
+{
+    /* Add new columns at the end, since scripts rely on their positions. */
+    static const struct column columns[] = {
+        {"NAME", "name"},       {"STATE", "state"}, {"GOSSIP", "gossip"}, {"HTTP", "http"},
+        {"ZONE", "zone"},       {"EPOCH", "epoch"}, {"RTT MS", "rtt_ms"}, {"SELF", "self"},
+        {"RELEASE", "release"}, {"ID", "id"},
+    };
+    json_auto_t *answer = NULL;
+    enum exit_status status = request_ask(request, "GET", "/v1/members", NULL, &answer);
+    json_t *members = json_object_get(answer, "members");
+    shorten_ids(members);
+    if (answer != NULL)
+        output_table(members, columns, sizeof columns / sizeof *columns);
+    say_causes(members);
+    output_trouble(answer);
+    return status;
+}
+
+/* --- aurora members --all --- */
+
+/* Returns the list of members from the first node that answers, and sets *url to that node. On
+ * failure, prints an error and returns NULL. */
+static json_t *find_members(const struct request *request, const char **url,
+                            enum exit_status *status)
+{
+    const struct nodes *nodes = &request->client.nodes;
+    json_t *answer = NULL;
+    for (size_t i = nodes->last; answer == NULL && i < nodes->count; i++)
+        answer = client_look(&request->client, *url = nodes->urls[i], "/v1/members");
+    if (answer == NULL) {
+        struct request plain = *request;
+        plain.wants_json = false;
+        *status = request_ask(&plain, "GET", "/v1/members", NULL, &answer);
+    }
+    return answer;
+}
+
+static void show_same(const json_t *agreement, size_t count)
+{
+    const json_t *same = json_object_get(agreement, "same");
+    long long answers = json_integer_value(json_object_get(agreement, "answers"));
+    if (count == 1 && answers == 1)
+        printf("1 node answers: ");
+    else if (json_is_true(json_object_get(agreement, "agree")))
+        printf("All %zu nodes agree: ", count);
+    else
+        printf("%lld of %zu nodes answer. Alike: ", answers, count);
+    for (size_t i = 0; i < json_array_size(same); i++) {
+        const json_t *one = json_array_get(same, i);
+        auto_free char *what = output_cell(json_object_get(one, "what"));
+        auto_free char *value = output_cell(json_object_get(one, "value"));
+        printf("%s%s %s", i == 0 ? "" : ", ", what, value);
+    }
+    puts(json_array_size(same) == 0 ? "nothing." : ".");
+}
+
+static void agreement_show(const json_t *agreement, size_t count)
+{
+    static const struct column columns[] = {
+        {"NODE", "node"}, {"DIFFERS IN", "what"}, {"HERE", "here"}, {"ELSEWHERE", "elsewhere"}};
+    const json_t *differences = json_object_get(agreement, "differences");
+    double ahead = json_number_value(json_object_get(agreement, "clock_here_ahead_s"));
+    show_same(agreement, count);
+    if (json_array_size(differences) > 0) {
+        puts("");
+        output_table(differences, columns, sizeof columns / sizeof *columns);
+    }
+    fflush(stdout);
+    if (fabs(ahead) > CLOCK_OFF_S)
+        output_say("the clock of this machine is %.1f s %s theirs", fabs(ahead),
+                   ahead > 0 ? "ahead of" : "behind");
+}
+
+static enum exit_status ask_all(const struct request *request)
+{
+    enum exit_status status = EXIT_NO_NODE;
+    const char *url = NULL;
+    json_auto_t *answer = find_members(request, &url, &status);
+    if (answer == NULL)
+        return status;
+    json_auto_t *nodes = json_array();
+    survey_add(nodes, url, answer);
+    for (size_t i = json_array_size(nodes); i-- > 0;)
+        if (strcmp(json_text_in(json_array_get(nodes, i), "state"), "left") == 0)
+            json_array_remove(nodes, i);
+    survey_ask(&request->client, nodes, 0);
+    json_auto_t *agreement = agreement_of(nodes);
+    if (request->wants_json) {
+        json_object_set(agreement, "nodes", nodes);
+        auto_free char *text = json_dumps(agreement, JSON_COMPACT);
+        output_json(text);
+    } else {
+        agreement_show(agreement, json_array_size(nodes));
+    }
+    status = json_is_true(json_object_get(agreement, "agree")) ? EXIT_DONE : EXIT_DIFFERENT;
+    return status;
+}
+
+/* --- The command --- */
+
+static enum exit_status members_run(const struct request *request)
+{
+    return request_option(request, "all") != NULL ? ask_all(request) : list(request);
+}
+
+const struct command command_members = {
+    .name = "members",
+    .arguments = "[--all]",
+    .summary = "List the nodes of the cluster, as this node sees them",
+    .help = "  --all            ask every node, and show what differs: whom it sees, its release, "
+            "keys,\n"
+            "                   disk and clock, and whether it has all peers. Status 7: something\n"
+            "                   does, or a node does not answer\n"
+            "\n"
+            "The state of a node:\n"
+            "  alive        it answers\n"
+            "  suspect      it does not answer somebody, and has a few seconds to object\n"
+            "  unreachable  it does not answer this node; too few others say the same\n"
+            "  dead         enough nodes say that it does not answer\n"
+            "  left         it was stopped\n"
+            "Below the table stands why, where this node can tell.\n"
+            "\n"
+            "Its release is that of its program; 0.1.0 does not say it. Where two nodes have one\n"
+            "name, their ids tell them apart, also to `aurora forget`.",
+    .options = "",
+    .flags = "all ",
+    .run = members_run,
+};

@@ -1,0 +1,142 @@
+// SPDX-License-Identifier: Apache-2.0
+/* peers.c - aurora peers: lists peers */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/ioctl.h>
+#include <unistd.h>
+
+#include "tools/client/command.h"
+#include "tools/client/json_text.h"
+#include "tools/client/memory.h"
+
+#define TERMINAL_COLUMNS 80
+
+/* --- Readable table --- */
+
+/* Returns the peer's address if it accepts connections, or else the name of its node. */
+static json_t *where_of(const json_t *peer)
+{
+    long port = (long)json_integer_value(json_object_get(peer, "port"));
+    const char *address = json_text_in(peer, "address"), *home = json_text_in(peer, "home");
+    if (port == 0)
+        return json_sprintf("node %s", home);
+    return json_sprintf(strchr(address, ':') != NULL ? "[%s]:%ld" : "%s:%ld", address, port);
+}
+
+/* Returns any problems with the peer, followed by what the peer says about itself. */
+static json_t *about_of(const json_t *peer)
+{
+    const json_t *metadata = json_object_get(peer, "metadata");
+    const char *about = json_text_in(metadata, "about"), *doing = json_text_in(metadata, "doing");
+    const char *status = json_text_in(peer, "status"), *health = json_text_in(peer, "health");
+    const char *done = json_text_in(json_object_get(peer, "reputation_hint"), "note");
+    const char *const texts[][2] = {
+        {strcmp(status, "live") != 0 ? status : "", ""},
+        {strcmp(health, "unhealthy") == 0 ? health : "", ""},
+        {doing, "now: "},
+        {about, ""},
+        {done, ""},
+    };
+    char *all;
+    size_t len;
+    FILE *out = memory_own(open_memstream(&all, &len));
+    for (size_t i = 0; i < sizeof texts / sizeof *texts; i++)
+        if (texts[i][0][0] != '\0')
+            fprintf(out, "%s%s%s", ftell(out) > 0 ? "; " : "", texts[i][1], texts[i][0]);
+    fclose(out);
+    json_t *text = json_string(all);
+    free(all);
+    return text;
+}
+
+static void show_peers(const json_t *peers)
+{
+    static const struct column columns[] = {{"PEER", "peer_id"},
+                                            {"CAN DO", "archetypes"},
+                                            {"JOBS", "metadata.jobs"},
+                                            {"WHERE", "where"},
+                                            {"ABOUT", "about"}};
+    struct winsize size;
+    size_t index;
+    json_t *peer;
+    bool is_known = ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) == 0 && size.ws_col > 0;
+    json_array_foreach(peers, index, peer)
+    {
+        json_object_set_new(peer, "where", where_of(peer));
+        json_object_set_new(peer, "about", about_of(peer));
+    }
+    output_narrow_table(peers, columns, sizeof columns / sizeof *columns,
+                        is_known ? size.ws_col : TERMINAL_COLUMNS);
+}
+
+/* --- Table for scripts --- */
+
+/* Returns what the peer says about itself, beginning with what it is doing. */
+static json_t *own_words_of(const json_t *peer)
+{
+    const json_t *metadata = json_object_get(peer, "metadata");
+    const char *about = json_text_in(metadata, "about"), *doing = json_text_in(metadata, "doing");
+    if (doing[0] == '\0')
+        return json_incref(json_object_get(metadata, "about"));
+    return json_sprintf("now: %s%s%s", doing, about[0] != '\0' ? "; " : "", about);
+}
+
+/* Add new columns at the end, since scripts rely on their positions. */
+static void print_peers(const json_t *peers)
+{
+    static const struct column columns[] = {
+        {"PEER", "peer_id"},
+        {"ADDRESS", "address"},
+        {"PORT", "port"},
+        {"ARCHETYPES", "archetypes"},
+        {"HOME", "home"},
+        {"STATUS", "status"},
+        {"ISSUED BY", "issued_by"},
+        {"HEALTH", "health"},
+        {"JOBS", "metadata.jobs"},
+        {"ABOUT", "about"},
+        {"REPUTATION", "reputation_hint.note"},
+    };
+    size_t index;
+    json_t *peer;
+    json_array_foreach(peers, index, peer) json_object_set_new(peer, "about", own_words_of(peer));
+    output_table(peers, columns, sizeof columns / sizeof *columns);
+}
+
+static enum exit_status peers_run(const struct request *request)
+{
+    char path[REQUEST_PATH_BYTES] = "/v1/peers";
+    json_auto_t *answer = NULL;
+    if (!request_query(request, path))
+        return EXIT_USAGE;
+    enum exit_status status = request_ask(request, "GET", path, NULL, &answer);
+    if (answer != NULL)
+        (isatty(STDOUT_FILENO) ? show_peers : print_peers)(json_object_get(answer, "peers"));
+    if (json_is_string(json_object_get(answer, "cursor")))
+        output_say("there are more peers; add --cursor %s to see them",
+                   json_text_of(answer, "cursor"));
+    return status;
+}
+
+const struct command command_peers = {
+    .name = "peers",
+    .arguments = "[OPTION]...",
+    .summary = "List peers: what each can do, where it is, and what it is doing",
+    .help =
+        "JOBS is how many jobs the peer does at once, as far as it says so. On a terminal, long\n"
+        "texts are cut. A pipe or file gets them whole, in more columns.\n"
+        "\n"
+        "  --archetype A        peers of this archetype; repeat it for peers that have them all\n"
+        "  --meta KEY=VALUE     peers whose metadata has this value; may be repeated\n"
+        "  --exclude ID         all peers but this one; may be repeated\n"
+        "  --health H           healthy, unhealthy or unknown; repeat it for peers of both kinds\n"
+        "  --min-reputation R   0 to 1; peers with a better one answer more of their jobs\n"
+        "  --limit N            at most this many\n"
+        "  --cursor C           go on after the last answer, which named C\n"
+        "  --sort FIELD         by peer_id, registered_at, or -registered_at: the latest first\n"
+        "\n"
+        "example: aurora peers --archetype printer --json",
+    .options = "archetype meta exclude health min-reputation limit cursor sort ",
+    .run = peers_run,
+};

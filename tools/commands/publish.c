@@ -1,0 +1,60 @@
+// SPDX-License-Identifier: Apache-2.0
+/* publish.c - aurora publish: sends messages to all members of a group */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "tools/client/command.h"
+#include "tools/client/memory.h"
+
+static enum exit_status text_publish(const struct request *request, const char *path,
+                                     const char *text, json_int_t *members)
+{
+    json_auto_t *answer = NULL;
+    struct request once = *request;
+    once.client.is_once = true; /* group messages have no id by which members could drop a copy */
+    enum exit_status status = request_ask(&once, "POST", path, text, &answer);
+    *members = json_integer_value(json_object_get(answer, "members"));
+    return status;
+}
+
+static enum exit_status publish_run(const struct request *request)
+{
+    auto_free char *name = memory_own(client_escape(request->words[0])), *text = NULL, *path = NULL;
+    enum exit_status status = EXIT_DONE;
+    json_int_t members = 0;
+    size_t room = 0;
+    ssize_t len;
+    if (asprintf(&path, "/v1/groups/%s", name) < 0)
+        abort();
+    if (request->word_count > 1) {
+        text = request_text(request, 1);
+        status = text_publish(request, path, text, &members);
+        if (status == EXIT_DONE && !request->wants_json)
+            output_tell("published; members of %s: %lld", request->words[0], (long long)members);
+    } else {
+        while (status == EXIT_DONE && (len = getline(&text, &room, stdin)) >= 0) {
+            text[strcspn(text, "\n")] = '\0';
+            status = text_publish(request, path, text, &members);
+        }
+    }
+    return status;
+}
+
+const struct command command_publish = {
+    .name = "publish",
+    .arguments = "GROUP [TEXT]...",
+    .summary = "Send a message to everybody in a group, at whatever nodes",
+    .help = "Sends TEXT; without it, each line of standard input as a message. What is JSON is "
+            "sent as\n"
+            "JSON, anything else as a string. A group is there while somebody is in it: with\n"
+            "`aurora listen --group`, in a browser or in Python.\n"
+            "If a node fails before it responds, the message is not sent again: exit status 6.\n"
+            "\n"
+            "example: aurora publish room-7 'Hello, all!'\n"
+            "example: tail -f app.log | aurora publish logs",
+    .options = "",
+    .words_min = 1,
+    .words_max = ARGUMENTS_MAX,
+    .run = publish_run,
+};

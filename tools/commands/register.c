@@ -1,0 +1,91 @@
+// SPDX-License-Identifier: Apache-2.0
+/* register.c - aurora register, heartbeat and deregister: manage a peer's lease */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "gossip/base/limits.h"
+#include "tools/client/command.h"
+#include "tools/client/json_text.h"
+#include "tools/client/memory.h"
+
+static enum exit_status run_register(const struct request *request)
+{
+    static const struct column columns[] = {
+        {"peer", "peer_id"},
+        {"address", "address"},
+        {"port", "port"},
+        {"archetypes", "archetypes"},
+        {"home", "home"},
+        {"expires in s", "expires_in"},
+        {"lease token", "lease_token"},
+    };
+    json_auto_t *answer = NULL;
+    auto_free char *body = request_registration(request, request->words[0], 0, 0);
+    if (body == NULL)
+        return EXIT_USAGE;
+    enum exit_status status = request_ask(request, "POST", "/v1/peers", body, &answer);
+    if (answer != NULL)
+        output_fields(answer, columns, sizeof columns / sizeof *columns);
+    return status;
+}
+
+#define HEARTBEAT_ADD(name, most)    &&request_add_number(request, said, #name, #name, 0, most)
+#define HEARTBEAT_OPTION(name, most) #name " "
+#define HEARTBEAT_HELP(name, most)   "  --" #name " N  0 to " #most "\n"
+
+static enum exit_status run_heartbeat(const struct request *request)
+{
+    enum exit_status status = EXIT_USAGE;
+    json_auto_t *said = json_object();
+    if (true HEARTBEAT_NUMBERS(HEARTBEAT_ADD)) {
+        auto_free char *body = json_object_size(said) > 0 ? json_dumps(said, JSON_COMPACT) : NULL;
+        status = request_change(request, "POST", "/v1/peers", request->words[0], "/heartbeat", body,
+                                "is renewed");
+    }
+    return status;
+}
+
+static enum exit_status run_deregister(const struct request *request)
+{
+    return request_change(request, "DELETE", "/v1/peers", request->words[0], "", NULL, "is gone");
+}
+
+const struct command command_register = {
+    .name = "register",
+    .arguments = "ID [OPTION]...",
+    .summary = "Register a peer; every node will find it",
+    .help = REGISTRATION_HELP
+    "  --check PATH     its home asks this machine for PATH at that port, and the peer needs no\n"
+    "                   heartbeats while the answer is 2xx; tcp: while the port is open\n"
+    "\n"
+    "Prints a lease token. Keep it: `aurora heartbeat` and `aurora deregister` need it.\n"
+    "\n"
+    "example: aurora register printer-1 --archetype printer --port 9100 --ttl 60",
+    .options = "check " REGISTRATION_OPTIONS,
+    .words_min = 1,
+    .words_max = 1,
+    .run = run_register,
+};
+
+const struct command command_heartbeat = {
+    .name = "heartbeat",
+    .arguments = "ID --token TOKEN",
+    .summary = "Keep a peer registered; any node will do",
+    .help = HEARTBEAT_NUMBERS(HEARTBEAT_HELP) "example: aurora heartbeat printer-1 --token TOKEN",
+    .options = "" HEARTBEAT_NUMBERS(HEARTBEAT_OPTION),
+    .words_min = 1,
+    .words_max = 1,
+    .run = run_heartbeat,
+};
+
+const struct command command_deregister = {
+    .name = "deregister",
+    .arguments = "ID --token TOKEN",
+    .summary = "Remove a peer; any node will do",
+    .help = "example: aurora deregister printer-1 --token TOKEN",
+    .options = "",
+    .words_min = 1,
+    .words_max = 1,
+    .run = run_deregister,
+};

@@ -1,0 +1,251 @@
+// SPDX-License-Identifier: Apache-2.0
+/* token.c - aurora token: creates, lists, shows and revokes access tokens */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+#include "crypto/jws.h"
+#include "tools/client/admin.h"
+#include "tools/client/command.h"
+#include "tools/client/json_text.h"
+#include "tools/client/memory.h"
+
+/* --- aurora token new --- */
+
+/* Converts --for, a duration such as "30d", "12h", "90m", "60s" or "60", to the token's lifetime.
+ * Prints an error and returns false if it is invalid. */
+static bool read_duration(const struct request *request, json_t *grant)
+{
+    static const struct {
+        char unit;
+        long seconds;
+    } units[] = {{'s', 1}, {'m', 60}, {'h', 3600}, {'d', 86400}, {'\0', 1}};
+    const char *text = request_option(request, "for");
+    char *end;
+    if (text == NULL)
+        return true;
+    long number = strtol(text, &end, 10);
+    for (size_t i = 0; i < sizeof units / sizeof *units; i++) {
+        if (*end != units[i].unit || (*end != '\0' && end[1] != '\0') || end == text ||
+            number <= 0 || number > 34560000)
+            continue;
+        json_object_set_new(grant, "for_seconds", json_integer(number * units[i].seconds));
+        return true;
+    }
+    request_refuse(request, "--for: \"%s\" is not valid; expected a time such as 30d, 12h or 90m",
+                   text);
+    return false;
+}
+
+static json_t *read_grant(const struct request *request)
+{
+    json_t *grant = json_object(), *can = json_array();
+    json_object_set_new(grant, "can", can);
+    for (size_t i = 0; i < request->option_count; i++)
+        if (strcmp(request->options[i].name, "can") == 0)
+            json_array_append_new(can, json_string(request->options[i].value));
+    if (request_option(request, "name") != NULL)
+        json_object_set_new(grant, "name", json_string(request_option(request, "name")));
+    if (json_array_size(can) > 0 && read_duration(request, grant))
+        return grant;
+    if (json_array_size(can) == 0)
+        request_refuse(request, "--can is missing: what the token is good for");
+    json_decref(grant);
+    return NULL;
+}
+
+/* Requests a new token: from any node if the user has an administrator's token, or else from the
+ * local node. */
+static enum exit_status ask_for_token(const struct request *request, json_t *grant, char **text)
+{
+    auto_free char *line = NULL;
+    json_auto_t *answer = NULL, *command = NULL;
+    enum exit_status status;
+    if (!admin_has_token() && request->data != NULL) {
+        command = json_pack("{s:s, s:O}", "command", "token", "grant", grant);
+        line = json_dumps(command, JSON_COMPACT);
+        status = request_tell(request, line, text);
+    } else {
+        line = json_dumps(grant, JSON_COMPACT);
+        status = client_call(&request->client, "POST", "/v1/tokens", line, text, &answer);
+    }
+    return status;
+}
+
+static enum exit_status token_run_new(const struct request *request)
+{
+    auto_free char *text = NULL;
+    json_auto_t *grant = read_grant(request);
+    if (grant == NULL)
+        return EXIT_USAGE;
+    enum exit_status status = ask_for_token(request, grant, &text);
+    if (status != EXIT_DONE)
+        return status;
+    json_auto_t *answer = json_text_read(text, 0);
+    const char *token = json_text_of(answer, "token");
+    if (token == NULL) {
+        output_say("the node's answer has no token");
+        return EXIT_NO_NODE;
+    }
+    if (request->wants_json)
+        output_json(text);
+    else
+        output_tell("%s", token);
+    return EXIT_DONE;
+}
+
+/* --- aurora token show --- */
+
+/* Decodes a token's claims, without verifying it. Returns NULL if the text is not a token. */
+static json_t *claims_of(const char *token)
+{
+    char payload[JWS_PAYLOAD_MAX_BYTES + 1];
+    size_t len;
+    if (!jws_read(token, strlen(token), payload, &len))
+        return NULL;
+    payload[len] = '\0';
+    json_t *claims = json_text_read(payload, 0);
+    if (json_is_string(json_object_get(claims, "jti")))
+        return claims;
+    json_decref(claims);
+    return NULL;
+}
+
+static void set_time(json_t *shown, const char *key, const json_t *claims, const char *claim)
+{
+    char text[64] = "";
+    time_t time = (time_t)json_integer_value(json_object_get(claims, claim));
+    struct tm parts;
+    if (gmtime_r(&time, &parts) != NULL)
+        strftime(text, sizeof text, "%Y-%m-%d %H:%M:%S UTC", &parts);
+    json_object_set_new(shown, key, json_string(text));
+}
+
+static enum exit_status run_show(const struct request *request)
+{
+    static const struct column columns[] = {
+        {"name", "name"}, {"cluster", "cluster"}, {"rights", "rights"}, {"made", "made"},
+        {"ends", "ends"}, {"is over", "is_over"}, {"id", "id"},
+    };
+    json_auto_t *claims = claims_of(request->words[1]), *shown = json_object();
+    if (claims == NULL) {
+        return request_refuse(request, "this is no access token");
+    }
+    json_object_set(shown, "name", json_object_get(claims, "sub"));
+    json_object_set(shown, "cluster", json_object_get(claims, "aud"));
+    json_object_set(shown, "rights", json_object_get(claims, "scope"));
+    json_object_set(shown, "id", json_object_get(claims, "jti"));
+    set_time(shown, "made", claims, "iat");
+    set_time(shown, "ends", claims, "exp");
+    json_object_set_new(
+        shown, "is_over",
+        json_boolean(json_integer_value(json_object_get(claims, "exp")) <= time(NULL)));
+    auto_free char *text = json_dumps(shown, JSON_COMPACT);
+    if (request->wants_json)
+        output_json(text);
+    else
+        output_fields(shown, columns, sizeof columns / sizeof *columns);
+    return EXIT_DONE;
+}
+
+/* --- aurora token list --- */
+
+/* Shortens a time to minutes, and drops the time zone, which the column's title shows. */
+static void set_minute(json_t *token, const char *key)
+{
+    const char *time = json_string_value(json_object_get(token, key));
+    if (time != NULL && strlen(time) >= 16)
+        json_object_set_new(token, key, json_sprintf("%.10s %.5s", time, time + 11));
+}
+
+static const char *state_of(const json_t *token)
+{
+    if (json_is_true(json_object_get(token, "revoked")))
+        return "revoked";
+    return json_is_true(json_object_get(token, "outlives_key")) ? "good" : "ends with its key";
+}
+
+static enum exit_status run_list(const struct request *request)
+{
+    static const struct column columns[] = {
+        {"NAME", "name"},       {"STATE", "state"}, {"MADE (UTC)", "made"},
+        {"ENDS (UTC)", "ends"}, {"ID", "id"},       {"RIGHTS", "rights"},
+    };
+    json_t *answer, *token;
+    size_t index;
+    enum exit_status status = request_ask(request, "GET", "/v1/tokens", NULL, &answer);
+    json_array_foreach(json_object_get(answer, "tokens"), index, token)
+    {
+        json_object_set_new(token, "state", json_string(state_of(token)));
+        set_minute(token, "made");
+        set_minute(token, "ends");
+    }
+    if (answer != NULL)
+        output_table(json_object_get(answer, "tokens"), columns, sizeof columns / sizeof *columns);
+    json_decref(answer);
+    return status;
+}
+
+/* --- aurora token --- */
+
+static enum exit_status run_revoke(const struct request *request)
+{
+    json_auto_t *claims = claims_of(request->words[1]);
+    const char *id = json_text_of(claims, "jti");
+    return request_change(request, "DELETE", "/v1/tokens", id != NULL ? id : request->words[1], "",
+                          NULL, "is not good any more");
+}
+
+static enum exit_status run_token(const struct request *request)
+{
+    const char *what = request->words[0];
+    if (strcmp(what, "new") == 0 && request->word_count == 1)
+        return token_run_new(request);
+    if (strcmp(what, "show") == 0 && request->word_count == 2)
+        return run_show(request);
+    if (strcmp(what, "revoke") == 0 && request->word_count == 2)
+        return run_revoke(request);
+    if (strcmp(what, "list") == 0 && request->word_count == 1)
+        return run_list(request);
+    return request_refuse(request,
+                          "expected new, list, show TOKEN, or revoke with a TOKEN or its id");
+}
+
+const struct command command_token = {
+    .name = "token",
+    .arguments = "new --can RIGHT... | list | show TOKEN | revoke TOKEN",
+    .summary = "Make, list, explain or revoke access tokens, for nodes with --access",
+    .help =
+        "  --can RIGHT      what it is good for; may be repeated:\n"
+        "                     read                    all that can be asked\n"
+        "                     register                peers, and renewing and ending them\n"
+        "                     register:ARCHETYPE      only such peers; * stands for anything\n"
+        "                     register:ARCHETYPE/ID   and only with such ids\n"
+        "                     register:turn, register:stun\n"
+        "                                             servers that browsers are told to use: "
+        "neither\n"
+        "                                             register nor a * is enough for these\n"
+        "                     send                    messages and jobs, to all peers and groups\n"
+        "                     send:ARCHETYPE          only to peers that have this archetype\n"
+        "                     send:ARCHETYPE/ID       and such an id; send:*/kai is kai alone\n"
+        "                     admin                   everything, and making and revoking tokens\n"
+        "  --for TIME       it ends after this time, such as 30d, 12h or 90m (default: 30d)\n"
+        "  --name NAME      whose it is: for people, and for the list\n"
+        "\n"
+        "Any node of the cluster knows a token by its signature. A new one is made by the node in\n"
+        "--data (or AURORA_DATA) on this machine, or by any node for who has a token with the\n"
+        "right admin in AURORA_API_KEY. A revoked one is refused by all nodes at once.\n"
+        "\n"
+        "`aurora token list` shows all that were made, at any node, until they end. It never\n"
+        "shows a token itself: revoke one by its id. A good one outlives a change of the\n"
+        "cluster's key (`aurora help key`).\n"
+        "\n"
+        "example: aurora token new --data /var/lib/aurora --can read --can 'register:agent*'\n"
+        "example: aurora token new --can send:gpu       (the API key of a program that uses "
+        "models)",
+    .options = "can for name ",
+    .words_min = 1,
+    .words_max = 2,
+    .run = run_token,
+};

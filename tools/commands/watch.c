@@ -1,0 +1,259 @@
+// SPDX-License-Identifier: Apache-2.0
+/* watch.c - aurora watch: prints changes to peers as they happen */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "tools/client/admin.h"
+#include "tools/client/command.h"
+#include "tools/client/json_text.h"
+#include "tools/client/rounds.h"
+#include "tools/client/sse.h"
+#include "tools/client/stop.h"
+#include "tools/commands/watch_show.h"
+
+/* Nodes send something every 15 s, so a stream that is silent for this long is broken. */
+#define SILENCE_S       35
+#define ERROR_MAX_BYTES 4096
+
+enum outcome { STREAM_OPEN = 0, STREAM_ENDED, STREAM_SILENT, STREAM_NONSENSE, STREAM_REFUSED };
+
+struct watching {
+    const struct request *request;
+    char path[REQUEST_PATH_BYTES];
+    struct rounds rounds;
+    const char *url;
+    struct sse sse;
+    struct show *show;
+    CURL *curl;
+    enum outcome outcome;
+    long status;   /* HTTP status of the current response, or 0 if none has arrived */
+    bool is_heard; /* at least one event has arrived */
+    char error[ERROR_MAX_BYTES];
+    size_t error_len;
+};
+
+/* --- Receiving events --- */
+
+static void keep_error(struct watching *watching, const char *bytes, size_t len)
+{
+    size_t room = sizeof watching->error - 1 - watching->error_len;
+    len = len < room ? len : room;
+    memcpy(watching->error + watching->error_len, bytes, len);
+    watching->error_len += len;
+    watching->error[watching->error_len] = '\0';
+}
+
+static size_t on_bytes(char *bytes, size_t size, size_t count, void *context)
+{
+    struct watching *watching = context;
+    const char *at = bytes;
+    size_t len = size * count;
+    enum sse_result result = SSE_MORE;
+    curl_easy_getinfo(watching->curl, CURLINFO_RESPONSE_CODE, &watching->status);
+    if (watching->status != 200) {
+        keep_error(watching, bytes, len);
+        return len;
+    }
+    while (watching->outcome == STREAM_OPEN &&
+           (result = sse_feed(&watching->sse, &at, &len)) == SSE_EVENT) {
+        struct sse *sse = &watching->sse;
+        watching->is_heard = true;
+        if (watching->request->wants_json)
+            show_json(sse);
+        else if (!show_event(watching->show, sse, watching->url))
+            watching->outcome = STREAM_NONSENSE;
+        fflush(stdout);
+    }
+    if (result == SSE_TOO_LARGE)
+        watching->outcome = STREAM_NONSENSE;
+    return watching->outcome == STREAM_OPEN ? size * count : 0;
+}
+
+/* --- Reading one event stream --- */
+
+static struct curl_slist *headers_of(const struct watching *watching)
+{
+    struct curl_slist *headers = curl_slist_append(NULL, "Accept: text/event-stream");
+    char line[SSE_ID_MAX_BYTES + 32], key[CLIENT_KEY_BYTES];
+    if (client_key_header(key, "")[0] != '\0')
+        headers = curl_slist_append(headers, key);
+    if (watching->sse.id[0] == '\0')
+        return headers;
+    snprintf(line, sizeof line, "Last-Event-ID: %s", watching->sse.id);
+    return curl_slist_append(headers, line);
+}
+
+static CURL *prepare(struct watching *watching, struct curl_slist *headers)
+{
+    CURL *curl = client_handle(watching->url, watching->path);
+    curl_easy_setopt(curl, CURLOPT_HTTPHEADER, headers);
+    curl_easy_setopt(curl, CURLOPT_CONNECTTIMEOUT_MS, watching->request->client.timeout_ms);
+    curl_easy_setopt(curl, CURLOPT_LOW_SPEED_LIMIT, 1L);
+    curl_easy_setopt(curl, CURLOPT_LOW_SPEED_TIME, (long)SILENCE_S);
+    curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, on_bytes);
+    curl_easy_setopt(curl, CURLOPT_WRITEDATA, watching);
+    return curl;
+}
+
+static void watching_conclude(struct watching *watching, CURLcode code)
+{
+    if (watching->outcome != STREAM_OPEN)
+        return;
+    if (watching->status != 0 && watching->status != 200)
+        watching->outcome = STREAM_REFUSED;
+    else if (code == CURLE_OPERATION_TIMEDOUT)
+        watching->outcome = STREAM_SILENT;
+    else
+        watching->outcome = STREAM_ENDED;
+    if (watching->status == 0 && code != CURLE_OK)
+        snprintf(watching->error, sizeof watching->error, "%s",
+                 client_fault(watching->url, code, ""));
+}
+
+/* Opens an event stream, and reads until it ends. Returns true if the user stopped the program. */
+static bool listen_to(struct watching *watching)
+{
+    struct curl_waitfd stop = {.fd = stop_fd(), .events = CURL_WAIT_POLLIN};
+    struct curl_slist *headers = headers_of(watching);
+    CURLM *multi = curl_multi_init();
+    CURLMsg *message;
+    int running = 1, left;
+    bool must_stop = false;
+    watching->outcome = STREAM_OPEN;
+    watching->status = 0;
+    watching->is_heard = false;
+    watching->error[0] = '\0';
+    watching->error_len = 0;
+    sse_begin(&watching->sse);
+    watching->curl = prepare(watching, headers);
+    curl_multi_add_handle(multi, watching->curl);
+    while (running > 0 && !must_stop) {
+        curl_multi_perform(multi, &running);
+        if (running > 0)
+            curl_multi_poll(multi, &stop, 1, 1000, NULL);
+        must_stop = stop_wait(0);
+    }
+    message = curl_multi_info_read(multi, &left);
+    watching_conclude(watching, message != NULL ? message->data.result : CURLE_OK);
+    curl_multi_remove_handle(multi, watching->curl);
+    curl_easy_cleanup(watching->curl);
+    curl_multi_cleanup(multi);
+    curl_slist_free_all(headers);
+    return must_stop;
+}
+
+/* --- Failover between nodes --- */
+
+static void watching_say_why(const struct watching *watching)
+{
+    json_auto_t *body = json_loads(watching->error, 0, NULL);
+    const char *error = json_text_of(body, "error");
+    switch (watching->outcome) {
+    case STREAM_REFUSED:
+        output_say("%s answered %ld: %s", watching->url, watching->status,
+                   error != NULL ? error : "no reason given; is this an Aurora node?");
+        if (admin_is_refused(watching->status, error))
+            admin_explain();
+        break;
+    case STREAM_SILENT: output_say("%s has said nothing for %d s", watching->url, SILENCE_S); break;
+    case STREAM_NONSENSE:
+        output_say("what %s sends is no stream of an Aurora node", watching->url);
+        break;
+    default:
+        if (watching->is_heard)
+            output_say("the stream from %s has ended", watching->url);
+        else
+            output_say("no node answers at %s: %s", watching->url,
+                       watching->error[0] != '\0' ? watching->error : "it hung up");
+        break;
+    }
+}
+
+/* Returns true if the node refused our access token and we have a new one to try. */
+static bool has_new_token(const struct watching *watching)
+{
+    json_auto_t *body = json_loads(watching->error, 0, NULL);
+    const char *error = json_text_of(body, "error");
+    bool is_wanted =
+        watching->outcome == STREAM_REFUSED && admin_is_refused(watching->status, error);
+    return is_wanted && admin_renew_token(ADMIN_STREAM);
+}
+
+/* Returns true if the request itself was rejected, so that other nodes would also reject it. */
+static bool is_refused(const struct watching *watching)
+{
+    return watching->outcome == STREAM_REFUSED && watching->status >= 400 &&
+           watching->status < 500 && watching->status != 429;
+}
+
+static enum exit_status watch_on(struct watching *watching)
+{
+    struct rounds *rounds = &watching->rounds;
+    for (;;) {
+        watching->url = rounds_url(rounds);
+        if (listen_to(watching) || (has_new_token(watching) && listen_to(watching)))
+            return EXIT_DONE;
+        watching_say_why(watching);
+        rounds_end(rounds, watching->is_heard);
+        if (is_refused(watching))
+            return watching->status == 404 ? EXIT_NOT_FOUND : EXIT_REFUSED;
+        if (watching->outcome != STREAM_REFUSED && rounds_are_vain(rounds)) {
+            nodes_advise(rounds->nodes);
+            return EXIT_NO_NODE;
+        }
+        if (rounds_next(rounds, watching->sse.retry_ms))
+            return EXIT_DONE;
+    }
+}
+
+static enum exit_status watch_run(const struct request *request)
+{
+    struct watching watching = {
+        .request = request, .path = "/v1/watch", .rounds = {.nodes = &request->client.nodes}};
+    if (!request_query(request, watching.path))
+        return EXIT_USAGE;
+    if (!stop_catch())
+        return EXIT_REFUSED;
+    watching.show = show_new();
+    enum exit_status status = watch_on(&watching);
+    show_free(watching.show);
+    sse_free(&watching.sse);
+    return status;
+}
+
+const struct command command_watch = {
+    .name = "watch",
+    .arguments = "[OPTION]...",
+    .summary = "Show peers as they come, change and go",
+    .help =
+        "  --archetype A     peers of this archetype; repeat it for peers that have them all\n"
+        "  --meta KEY=VALUE  peers whose metadata has this value; may be repeated\n"
+        "  --exclude ID      all peers but this one; may be repeated\n"
+        "  --min-reputation R  0 to 1; peers that answer enough of their jobs\n"
+        "  --node URL        repeat it, and the next node is asked when one does not answer\n"
+        "  --json            print each event as one line of JSON\n"
+        "\n"
+        "Each line has the time, a sign, the peer, its home, and more:\n"
+        "  =  the peer was there when the watch began\n"
+        "  +  it has come\n"
+        "  ~  it has changed, or has another home\n"
+        "  -  it has gone, and why:\n"
+        "     left       its client removed it\n"
+        "     expired    no heartbeat came in time\n"
+        "     home-dead  its home is gone, and no heartbeat came to another node\n"
+        "     moved      it is at another home\n"
+        "     swept      its home no longer has it\n"
+        "     filter     it has changed, and is no longer one of those asked for\n"
+        "     away       it went while no node answered\n"
+        "  !  a home is gone, or is back\n"
+        "\n"
+        "Runs until Ctrl-C. If the stream breaks, it goes on with the next node and shows only\n"
+        "what differs; standard error says so.\n"
+        "\n"
+        "example: aurora --node http://10.0.0.1:4780 --node http://10.0.0.2:4780 watch \\\n"
+        "             --archetype printer\n"
+        "example: aurora watch --json | jq -r 'select(.event == \"down\").peer_id'",
+    .options = "archetype meta exclude min-reputation ",
+    .run = watch_run,
+};

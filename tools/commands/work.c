@@ -1,0 +1,62 @@
+// SPDX-License-Identifier: Apache-2.0
+/* work.c - a job or message for `aurora serve`, and the command that handles it */
+#include "tools/commands/work.h"
+
+#include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "tools/client/json_text.h"
+#include "tools/client/memory.h"
+#include "tools/client/payload.h"
+
+struct work *work_new(const char *text, const json_t *said, bool is_message)
+{
+    struct work *work = memory_own(calloc(1, sizeof *work));
+    work->is_message = is_message;
+    work->job = json_integer_value(json_object_get(said, "job"));
+    work->from = json_text_copy(said, "from");
+    work->message = json_text_copy(said, "message");
+    work->context = json_text_copy(json_object_get(said, "headers"), "a2a-context-id");
+    work->input = payload_read_job(text, said, &work->input_len);
+    return work;
+}
+
+void work_free(struct work *work)
+{
+    free(work->from);
+    free(work->message);
+    free(work->context);
+    free(work->input);
+    free(work->output.bytes);
+    free(work->error);
+    free(work->ticket);
+    free(work);
+}
+
+bool work_has_ended(const struct work *work, long wait_ms)
+{
+    struct pollfd ended = {.fd = work->child.process, .events = POLLIN};
+    return work_is_running(work) && poll(&ended, 1, wait_ms > 0 ? (int)wait_ms : 0) == 1;
+}
+
+/* Returns "name=value" for the command's environment. The caller frees it. */
+static char *variable(const char *name, const char *value)
+{
+    char *text;
+    if (asprintf(&text, "%s=%s", name, value != NULL ? value : "") < 0)
+        abort();
+    return text;
+}
+
+bool work_run(struct work *work, const char *const *words, const char *name)
+{
+    auto_free char *id = variable("AURORA_ID", name);
+    auto_free char *from = variable("AURORA_FROM", work->from);
+    auto_free char *message = variable("AURORA_MESSAGE", work->message);
+    auto_free char *context = variable("AURORA_CONTEXT", work->context);
+    const char *const variables[] = {id, from, message, context, NULL};
+    auto_free char *input = work->input;
+    work->input = NULL;
+    return child_start(&work->child, words, variables, input, work->input_len);
+}

@@ -1,0 +1,47 @@
+// SPDX-License-Identifier: Apache-2.0
+/* work.h - a job or message for `aurora serve`, and the command that handles it */
+#pragma once
+
+#include <jansson.h>
+#include <stdbool.h>
+#include <stddef.h>
+#include <sys/queue.h>
+
+#include "tools/client/result.h"
+#include "tools/commands/child.h"
+
+struct work {
+    TAILQ_ENTRY(work) next;
+    bool is_message;
+    json_int_t job;       /* number that the node assigned to the job */
+    char *from, *message; /* the sender, and the message's id, or NULL */
+    char *context;        /* the contextId of an A2A message, or NULL */
+    char *input;          /* the command's input, or NULL once it has started */
+    size_t input_len;
+    struct child child;
+    struct output output; /* the command's output, set when it ends */
+    char *error;          /* for a message: why its command failed, or NULL */
+    bool is_unwanted;     /* the requester has given up, so drop the result */
+    bool is_lost;         /* the node that sent the job is gone */
+    char *ticket;         /* ticket for resuming the job on the next node, or NULL */
+    bool owes_part;       /* send the answer's next part once the job has moved to the new node */
+};
+
+/* Creates a job or message from the node's message. `said` is the parsed `text`. */
+struct work *work_new(const char *text, const json_t *said, bool is_message);
+void work_free(struct work *);
+/* Starts the command, with the peer's name, unless it is NULL, in the environment variable
+ * AURORA_ID. Returns false and sets errno on failure. */
+bool work_run(struct work *, const char *const *words, const char *name);
+/* Returns true if the command has exited, and child_end has not been called yet. Waits for that for
+ * up to `wait_ms`. */
+bool work_has_ended(const struct work *, long wait_ms);
+/* Returns true for a message whose command has not ended, and which the node still keeps. */
+static inline bool work_is_kept(const struct work *work)
+{
+    return work->message != NULL && work->output.bytes == NULL;
+}
+static inline bool work_is_running(const struct work *work)
+{
+    return work->input == NULL && work->output.bytes == NULL;
+}

@@ -1,0 +1,7 @@
+// SPDX-License-Identifier: Apache-2.0
+/* serve_http.h - aurora serve --http URL: a peer that forwards requests to an HTTP server */
+#pragma once
+
+#include "tools/client/command.h"
+
+enum exit_status serve_http(const struct request *);
