@@ -189,7 +189,7 @@ $(FUZZERS:=.o): private OPTIMISE += -fsanitize=fuzzer-no-link
 endif
 # Checking Criterion's macros for undefined behaviour would make compiling take half as long again.
 $(UNIT:=.o) $(SCENARIO:=.o): private OPTIMISE += -fno-sanitize=undefined
-PYTEST   := $(if $(wildcard tests/integration/test_*.py),--pytest tests/integration)
+PYTEST   := $(if $(wildcard tests/integration/*/test_*.py),--pytest tests/integration)
 RUN      := AURORA_BUILD=$(call quoted,$(abspath $(BUILD))) tests/run
 
 test: all $(UNIT) $(SCENARIO)
@@ -242,10 +242,11 @@ sim-grid: all # takes hours; continues where it was interrupted
 	$(Q)tests/sim/grid --program $(BUILD)/aurora-sim
 sim-determinism: packages
 	+$(Q)tests/sim/determinism $(BUILD)
+BROWSER := tests/integration/console/browser
 screenshots: packages # of a running cluster: `make run`, or NODES="URL..."
-	$(Q)mkdir -p $(BUILD)/browser docs/images && cp tests/browser/package*.json $(BUILD)/browser
+	$(Q)mkdir -p $(BUILD)/browser docs/images && cp $(BROWSER)/package*.json $(BUILD)/browser
 	$(Q)cd $(BUILD)/browser && npm ci --ignore-scripts --no-audit --no-fund
-	$(Q)node tests/browser/screenshots.mjs $(call quoted,$(abspath $(BUILD)/browser)) \
+	$(Q)node $(BROWSER)/screenshots.mjs $(call quoted,$(abspath $(BUILD)/browser)) \
 	    $$(command -v chromium) docs/images \
 	    $(or $(NODES),$(foreach port,4780 4781 4782,http://127.0.0.1:$(port)))
 # Benchmark programs. BENCH_LOADS are load generators, which do not use our libraries. BENCH_CORES

@@ -10,7 +10,7 @@ import sys
 import pytest
 
 HERE = pathlib.Path(__file__).resolve().parent
-sys.path.append(str(HERE.parent / "integration"))
+sys.path += [str(HERE.parent / "integration" / name) for name in ("support", "agents")]
 
 
 @pytest.fixture(scope="session")

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Measures how many loads of the applications in tests/apps connect, and how soon: through three
+"""Measures how many loads of the tests' web applications connect, and how soon: through three
 nodes, and through the library's own server, in turn.
 
 The clock runs from opening the last page until all users see what they should.

@@ -6,15 +6,21 @@ import asyncio
 import collections
 import inspect
 import os
+import pathlib
 import socket
 import subprocess
+import sys
 
 import pytest
 
-import harness
-import python_stage
-from certificates import Authority
-from drivers import Driver
+# Tests import helpers by their bare names: from support/, and sometimes from another subject.
+sys.path[:0] = [str(folder) for folder in sorted(pathlib.Path(__file__).resolve().parent.iterdir())
+                if folder.is_dir()]
+
+import harness  # noqa: E402
+import python_stage  # noqa: E402
+from certificates import Authority  # noqa: E402
+from drivers import Driver  # noqa: E402
 
 
 def pytest_configure(config):

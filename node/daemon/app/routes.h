@@ -2,8 +2,8 @@
 /* routes.h - the list of all routes
  *
  * To add a route, add a line here, write its function, and declare the function in its module's
- * routes.h. tests/integration/test_routes.py reports what is missing from docs/openapi.yaml and
- * docs/HTTP.md. */
+ * routes.h. tests/integration/docs/test_routes.py reports what is missing from docs/openapi.yaml
+ * and docs/HTTP.md. */
 #pragma once
 
 #include "node/adapters/connect/routes.h"

@@ -1,0 +1,61 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Installs the clients as users do, from the repository's URL and from built archives, and uses
+them outside of the checkout."""
+
+import json
+import os
+import pathlib
+
+import pytest
+
+from harness import run
+
+ROOT = pathlib.Path(__file__).resolve().parents[3]
+SYSTEM_PYTHON = "/usr/bin/python3"
+URL = f"git+file://{ROOT}"
+REGISTERS = """
+import { DiscoveryClient } from 'aurora-p2p';
+const client = await DiscoveryClient.create({ endpoints: [process.argv[2]], peerId: 'node' });
+await client.register();
+console.log(JSON.stringify((await client.discover()).map((peer) => peer.peer_id)));
+await client.deregister();
+client.close();
+"""
+WORKS = """
+import sys
+from aurora_p2p import AuroraP2PClient
+with AuroraP2PClient(sys.argv[1], "python", archetypes=["script"]) as client:
+    print([peer.peer_id for peer in client.discover("script", include_self=True)])
+"""
+
+
+needs_git = pytest.mark.skipif(not (ROOT / ".git").exists(), reason="no checkout of git")
+
+
+@pytest.mark.parametrize("source", [pytest.param("url", marks=needs_git), "archive"])
+def test_the_npm_package(node, tmp_path, source):
+    what = URL
+    if source == "archive":
+        packed = run("npm", "pack", "--json", "--silent", "--pack-destination", tmp_path,
+                     ROOT / "clients" / "web", cwd=tmp_path)
+        what = tmp_path / json.loads(packed)[0]["filename"]
+    (tmp_path / "package.json").write_text('{"type": "module"}')
+    run("npm", "install", "--no-audit", "--no-fund", "--ignore-scripts", what, cwd=tmp_path)
+    installed = tmp_path / "node_modules" / "aurora-p2p"
+    assert "Apache License" in (installed / "LICENSE").read_text()
+    assert "msgpack-c" in (installed / "NOTICE").read_text()
+    (tmp_path / "main.js").write_text(REGISTERS)
+    assert json.loads(run("node", "main.js", node.url(""), cwd=tmp_path)) == ["node"]
+
+
+@needs_git
+def test_the_python_package(node, tmp_path):
+    """Pip builds a wheel from the repository and installs that."""
+    run(SYSTEM_PYTHON, "-m", "pip", "--disable-pip-version-check", "--quiet", "install",
+        "--no-deps", "--no-build-isolation", "--no-index", "--target", tmp_path / "packages",
+        f"{URL}#subdirectory=clients/python", cwd=tmp_path)
+    (metadata,) = (tmp_path / "packages").glob("*.dist-info")
+    assert {"LICENSE", "NOTICE"} <= {file.name for file in metadata.rglob("*")}
+    environment = {**os.environ, "PYTHONPATH": str(tmp_path / "packages")}
+    said = run(SYSTEM_PYTHON, "-c", WORKS, node.url(""), cwd=tmp_path, env=environment)
+    assert said.strip() == "['python']"

@@ -1,0 +1,177 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Runs the web client's own tests (tests/web/*.test.mjs) in Node.js against real nodes, and checks
+its npm package. The tests can stop nodes through a control server."""
+
+import http.server
+import json
+import os
+import pathlib
+import re
+import shutil
+import subprocess
+import threading
+
+import pytest
+
+from harness import BUILD, run
+
+ROOT = pathlib.Path(__file__).resolve().parents[3]
+TESTS = ROOT / "tests" / "web"
+PACKAGE = BUILD / "web"
+TIMEOUT_S = 120
+
+
+class Control:
+    """An HTTP server for the tests: POST /NODE/ACTION starts, stops, kills, freezes or thaws a
+    node. The answer has the URLs of all nodes."""
+
+    def __init__(self, cluster):
+        self.nodes = {node.name: node for node in cluster.nodes}
+        control = self
+
+        class Handler(http.server.BaseHTTPRequestHandler):
+            def do_POST(self):
+                name, what = self.path.strip("/").split("/")
+                try:
+                    control.order(name, what)
+                    status, body = 200, json.dumps(control.urls())
+                except Exception as error:  # the test gets this error, and fails
+                    status, body = 500, repr(error)
+                self.send_response(status)
+                self.send_header("Content-Length", str(len(body)))
+                self.end_headers()
+                self.wfile.write(body.encode())
+
+            def log_message(self, *_):
+                pass
+
+        self.server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler)
+        threading.Thread(target=self.server.serve_forever, daemon=True).start()
+
+    def order(self, name, what):
+        node = self.nodes[name]
+        if what == "start":
+            others = [other for other in self.nodes.values() if other.is_running()]
+            node.start(others[:1])
+        else:
+            {"kill": node.kill, "stop": node.stop, "freeze": node.freeze, "thaw": node.thaw}[what]()
+
+    def urls(self):
+        return {name: f"http://{node.http}" for name, node in self.nodes.items()}
+
+    @property
+    def url(self):
+        return f"http://127.0.0.1:{self.server.server_port}"
+
+    def close(self):
+        self.server.shutdown()
+        self.server.server_close()
+
+
+def websocket_option():
+    """Returns the option with which Node.js has a built-in WebSocket, or None if it has none."""
+    for option in ("", "--experimental-websocket"):
+        command = ["node", *option.split(), "-p", "typeof WebSocket"]
+        done = subprocess.run(command, capture_output=True, timeout=TIMEOUT_S, check=False)
+        if done.stdout == b"function\n":
+            return option
+    return None
+
+
+def node_tests(name, cluster=None, nodes=0, options=""):
+    """Runs one test file, with this many nodes."""
+    environment = {**os.environ, "AURORA_BUILD": str(BUILD), "NODE_OPTIONS": options}
+    control = None
+    if nodes:
+        cluster.start(nodes)
+        control = Control(cluster)
+        environment |= {
+            "AURORA_CONTROL": control.url,
+            "AURORA_NODES": json.dumps(control.urls()),
+        }
+    try:
+        output = run("node", TESTS / f"{name}.test.mjs", env=environment, cwd=ROOT)
+    finally:
+        if control:
+            control.close()
+    counts = dict(re.findall(r"^\S+ (pass|fail|cancelled|skipped) (\d+)$", output, re.M))
+    assert int(counts.pop("pass")) > 0 and set(counts.values()) == {"0"}, output
+
+
+# --- Tests of the JavaScript module ---
+
+
+@pytest.mark.parametrize("name", ["vectors", "errors", "nodes", "stream"])
+def test_without_nodes(name):
+    node_tests(name)
+
+
+@pytest.mark.parametrize(
+    "name", ["addresses", "functions", "client", "connect", "jobs", "life", "program"]
+)
+def test_with_three_nodes(cluster, name):
+    node_tests(name, cluster, 3)
+
+
+def test_over_the_websocket_of_nodejs(cluster):
+    """Tests the client with Node.js's built-in WebSocket. Other tests cover the package's own
+    implementation, which versions of Node.js without one use."""
+    option = websocket_option()
+    if option is None:
+        pytest.skip("this Node.js has no WebSocket")
+    node_tests("connect", cluster, 3, option)
+
+
+# --- Declarations and the npm package ---
+
+
+def test_everything_exported_is_declared():
+    exported = run(
+        "node",
+        "--input-type=module",
+        "--eval",
+        f"import * as a from '{(PACKAGE / 'aurora.js').as_uri()}'; "
+        "console.log(JSON.stringify(Object.keys(a)))",
+    )
+    declared = (PACKAGE / "aurora.d.ts").read_text()
+    for name in json.loads(exported):
+        assert re.search(rf"^export (class|function) {name}\b", declared, re.M), name
+
+
+@pytest.fixture
+def npm(tmp_path):
+    """Runs npm offline, with its own home folder."""
+    if shutil.which("npm") is None:
+        pytest.skip("no npm here")
+    environment = {**os.environ, "HOME": str(tmp_path), "npm_config_update_notifier": "false"}
+
+    def call(*words, cwd):
+        return run("npm", "--offline", "--no-audit", "--no-fund", *words, cwd=cwd, env=environment)
+
+    return call
+
+
+def test_the_package_is_packed_installed_and_imported(npm, tmp_path):
+    packed = json.loads(npm("pack", "--json", "--silent", "--pack-destination", tmp_path,
+                            cwd=PACKAGE))[0]
+    names = {entry["path"] for entry in packed["files"]}
+    assert {"aurora.js", "aurora.wasm", "aurora.d.ts", "README.md"} <= names
+    sources = {path.name for path in PACKAGE.glob("*.js")}
+    assert sources <= names
+    assert not any(name.startswith("pages") for name in names)
+
+    app = tmp_path / "app"
+    app.mkdir()
+    (app / "package.json").write_text('{"private": true, "type": "module"}')
+    npm("install", tmp_path / packed["filename"], cwd=app)
+    (app / "main.js").write_text(
+        "import { Core, DiscoveryClient } from 'aurora-p2p';\n"
+        "const core = await Core.load();\n"
+        "core.check({ peerId: 'p', address: 'h', port: 1, ttlSeconds: 60 });\n"
+        "console.log(new DiscoveryClient({ endpoints: 'http://h' }).peerId);\n"
+    )
+    assert run("node", "main.js", cwd=app).startswith("peer-")
+
+
+def test_a_page_remembers_its_handled_messages():
+    node_tests("handled")

@@ -1,0 +1,234 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Runs the examples of docs/TUTORIAL.md, docs/CLIENTS.md and the console exactly as printed,
+against the nodes of `make run`."""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import pathlib
+import re
+import shutil
+import signal
+import subprocess
+import sys
+from typing import Any, Callable, Dict, Iterator, List, Tuple
+
+import pytest
+
+import harness
+import npm
+import pages
+from dialogue import LINE_TIMEOUT_S, Program
+from own_network import own_loopback
+from python_stage import CLIENT
+from test_web_module import websocket_option
+
+ROOT = pathlib.Path(__file__).resolve().parents[3]
+BROWSER = pathlib.Path(__file__).resolve().parents[1] / "console" / "browser"
+TUTORIAL = ROOT / "docs" / "TUTORIAL.md"
+HELLO = ROOT / "clients" / "examples"
+PARTS = re.compile(r"^#+ ([^\n]+)$|^```(\w+)\n(.*?)^```$", re.M | re.S)
+TRIED = re.compile(r'<pre data-language="(\w+)">\n(.*?)</pre>', re.S)
+BLOCKS = re.compile(r"(?:^    .*\n)+", re.M)
+
+# Expected output of the examples in each section of CLIENTS.md, as patterns in any order. `*`
+# marks examples that run until they are stopped.
+PRINTS = {
+    "Command line": [r"printer-2 +127\.0\.0\.1", "became visible"],
+    "A command that answers": ["^6$"],
+    "Register and find": [
+        r"^printer-1 198.51.100.22 9100 \['printer'\]",
+        "^PeerInfo.peer_id='agent-1'",
+    ],
+    "Watch": ["^up PeerInfo.peer_id='printer-1'", r"^there are \d$", "*"],
+    "asyncio, and WebRTC": ["^hello$"],
+    "Jobs": ["^PYTHON$", "^javascript$", "*"],
+    "Your own reputation": ["^counter-1 ask True$"],
+    "Messages to a group": [
+        "^Python got hello from None$",
+        r"^JavaScript got \{ temperature: 21.5 \} from null$",
+        "^published; members of room-7: ",
+        "*",
+    ],
+    "Peers that sign for themselves": ["^ed25519:[0-9a-f]{64}$"],
+    "Browser and Node.js": ["peer_id: 'agent-1'", "^here: printer-1 { paper: 'A4' }", "*"],
+    "Connect two browsers": ["window 0: .* says hello", "window 1: .* says hello", "*"],
+}
+
+
+def examples(page: pathlib.Path) -> Dict[str, List[Tuple[str, str]]]:
+    """Returns {heading: [(language, text), ...]} for all sections with examples."""
+    found: Dict[str, List[Tuple[str, str]]] = {}
+    heading = ""
+    for title, language, text in PARTS.findall(page.read_text(encoding="utf-8")):
+        heading = title or heading
+        if language:
+            found.setdefault(heading, []).append((language, text))
+    return found
+
+
+def commands(word: str) -> str:
+    """Returns the tutorial's only code block that contains this word."""
+    blocks = BLOCKS.findall(TUTORIAL.read_text(encoding="utf-8"))
+    (block,) = [block for block in blocks if word in block]
+    return str(block)
+
+
+EXAMPLES = examples(ROOT / "docs" / "CLIENTS.md")
+
+
+class Programs:
+    """The programs of one section, and their output."""
+
+    def __init__(self, folder: pathlib.Path) -> None:
+        self.folder = folder
+        self.all: List[Program] = []
+
+    def start(self, *command: Any, cwd: Any = None, **variables: str) -> Program:
+        path = os.pathsep.join([str(harness.BUILD), os.path.dirname(sys.executable), "/usr/bin"])
+        path += os.pathsep + os.environ["PATH"]
+        environment = {**os.environ, "PATH": path, "HOME": str(self.folder), **variables}
+        environment["PYTHONUNBUFFERED"] = "1"
+        self.all.append(Program(*command, cwd=cwd or self.folder, env=environment))
+        return self.all[-1]
+
+    def lines(self) -> List[str]:
+        return [line for program in self.all for line in program.lines]
+
+    def print_all(self, patterns: List[str]) -> None:
+        def have_printed() -> bool:
+            return all(any(re.search(one, line) for line in self.lines()) for one in patterns)
+
+        harness.wait_until(have_printed, LINE_TIMEOUT_S, (patterns, self.lines()))
+
+    def end(self, are_endless: bool) -> None:
+        """Checks that all programs succeed. Endless ones are stopped with Ctrl-C."""
+        assert not [line for line in self.lines() if "Error" in line], self.lines()
+        for program in self.all:
+            if are_endless and program.process.poll() is None:
+                program.ends(signal.SIGINT)
+            else:
+                assert program.process.wait(LINE_TIMEOUT_S) == 0, self.lines()
+
+
+@pytest.fixture
+def programs(tmp_path: pathlib.Path) -> Iterator[Programs]:
+    made = Programs(tmp_path)
+    yield made
+    for program in made.all:
+        program.close()
+
+
+@pytest.fixture(scope="module")
+def demo(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
+    """Runs `make run` in a network namespace where its ports are free. All examples share this
+    cluster, as they would for a reader who tries one after the other."""
+    folder = tmp_path_factory.mktemp("demo")
+    for program in (harness.NODE, harness.AURORA):
+        (folder / program.name).symlink_to(program)
+    with contextlib.ExitStack() as stack:
+        try:
+            stack.enter_context(own_loopback())
+        except PermissionError as error:
+            pytest.skip(f"no network namespaces here: {error}")
+        add_a_card()
+        environment = {**os.environ, "BUILD": str(folder), "TMPDIR": str(folder)}
+        script = Program(str(ROOT / "tools" / "demo.sh"), env=environment)
+        stack.enter_context(script).says("^Ctrl-C stops")
+        assert not [line for line in script.lines if "in use" in line]
+        yield
+        script.ends(signal.SIGTERM)
+
+
+def add_a_card() -> None:
+    """Adds a network interface with the default route, since WebRTC between browsers uses that
+    one."""
+    for words in ("link add lan type veth peer name wire", "link set wire up", "link set lan up",
+                  "address add 198.51.100.1/24 dev lan",
+                  "route add default via 198.51.100.2"):  # fmt: skip
+        subprocess.run(["ip", *words.split()], check=True)
+
+
+def run_python(programs: Programs, text: str) -> None:
+    (programs.folder / "example.py").write_text(text)
+    programs.start(sys.executable, "example.py", PYTHONPATH=str(CLIENT))
+
+
+def run_sh(programs: Programs, text: str) -> None:
+    programs.start("sh", "-ec", text)
+
+
+def run_js(programs: Programs, text: str) -> None:
+    shutil.copytree(harness.BUILD / "web", programs.folder / "node_modules" / "aurora-p2p")
+    (programs.folder / "example.mjs").write_text(text)
+    programs.start("node", "example.mjs", NODE_OPTIONS=websocket_option() or "")
+
+
+def open_file(programs: Programs, page: pathlib.Path, windows: int) -> None:
+    """Opens an HTML file as a click in the file manager does."""
+    show = [BROWSER / "windows.mjs", npm.installed(BROWSER), pages.headless_chromium()]
+    programs.start("node", *map(str, show), page.as_uri(), str(windows))
+
+
+def run_html(programs: Programs, text: str) -> None:
+    page = programs.folder / "talk.html"
+    page.write_text(text)
+    open_file(programs, page, windows=2)
+
+
+RUN: Dict[str, Callable[[Programs, str], None]] = {
+    "python": run_python,
+    "sh": run_sh,
+    "js": run_js,
+    "html": run_html,
+}
+
+
+def test_every_example_is_run() -> None:
+    assert EXAMPLES.keys() == PRINTS.keys()
+
+
+@pytest.mark.parametrize("section", PRINTS)
+def test_an_example_works_as_it_is_printed(demo: None, programs: Programs, section: str) -> None:
+    for language, text in EXAMPLES[section]:
+        RUN[language](programs, text)
+    programs.print_all([pattern for pattern in PRINTS[section] if pattern != "*"])
+    programs.end("*" in PRINTS[section])
+
+
+def test_the_tutorial_prints_the_two_programs_that_it_starts() -> None:
+    (programs,) = examples(TUTORIAL).values()
+    (_, script), (_, page) = programs
+    assert script == (HELLO / "hello.py").read_text(encoding="utf-8")
+    assert page == (HELLO / "hello.html").read_text(encoding="utf-8")
+
+
+@pytest.mark.parametrize("first", ["script", "page"])
+def test_a_page_asks_and_a_script_answers(demo: None, programs: Programs, first: str) -> None:
+    def start_script() -> Program:
+        script = programs.start("sh", "-ec", commands("hello.py"), cwd=ROOT, PYTHONPATH="")
+        script.says("^Press Enter")
+        return script
+
+    if first == "script":
+        script = start_script()
+        open_file(programs, HELLO / "hello.html", windows=1)
+    else:
+        open_file(programs, HELLO / "hello.html", windows=1)
+        script = start_script()
+    programs.print_all(["^asked to shout hello$", "^window 0: HELLO!$"])
+    assert programs.start("sh", "-ec", commands("/v1/ask")).says("HELLO!")
+    script.tell("")
+    assert script.ends() == 0, script.lines
+
+
+def test_the_console_shows_how_to_try_the_same_without_it(demo: None, programs: Programs) -> None:
+    page = ROOT / "clients" / "web" / "console" / "console.html"
+    worker = programs.start("aurora", "serve", "--archetype", "shout", "--", "tr", "a-z", "A-Z")
+    for language, text in TRIED.findall(page.read_text(encoding="utf-8")):
+        RUN[language](programs, text.replace("curl ", "curl -fsSw '\\n' "))
+    programs.print_all(['"data":"hello"', "^python-1 hello$", "^{ from: 'js-1', data: 'hello' }"])
+    harness.wait_until(lambda: programs.lines().count("HELLO") == 3, LINE_TIMEOUT_S, "3 answers")
+    worker.ends(signal.SIGINT)
+    programs.end(are_endless=False)

@@ -1,0 +1,109 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Runs the README's commands as printed, and compares their output with the README's."""
+
+import os
+import pathlib
+import re
+import shutil
+import signal
+import subprocess
+
+import pytest
+
+import harness
+from dialogue import LINE_TIMEOUT_S, Program
+from own_network import own_network  # noqa: F401
+from test_documented_examples import examples
+
+ROOT = pathlib.Path(__file__).resolve().parents[3]
+SECTIONS = examples(ROOT / "README.md")
+END = "exit status of the block: "
+# Values that differ between runs: timestamps, node ids, and epochs with round-trip times.
+VARYING = re.compile(r"\d{4}-\d\d-\d\dT[\d:.]+|\b[0-9a-f]{16}\b|\b\d{10} +[\d.]+")
+
+
+def matches(printed, output):
+    """Compares without white space and varying values. In `printed`, a line `...` is any text."""
+
+    def normalised(text):
+        return re.sub(r"\s+", "", VARYING.sub("*", text))
+
+    parts = re.split(r"^\.\.\.$", printed, flags=re.M)
+    pattern = ".*".join(re.escape(normalised(part)) for part in parts)
+    return re.fullmatch(pattern, normalised(output)) is not None
+
+
+@pytest.fixture
+def checkout(tmp_path):
+    """A directory with only the built programs, so that the commands leave nothing behind."""
+    (tmp_path / "build").mkdir()
+    for name in ("aurora", "aurora-node", "aurora-sim"):
+        shutil.copy(harness.BUILD / name, tmp_path / "build")
+    return tmp_path
+
+
+def run_block(shell, commands):
+    """Types the commands into the shell. Returns their output, or None if they failed."""
+    start = len(shell.lines)
+    shell.tell(f'{commands}printf "\\n{END}%s\\n" $?')
+    status = shell.says(f"^{END}(\\d+)$")
+    return "\n".join(shell.lines[start:-1]) if status == "0" else None
+
+
+def follow(checkout, *headings):
+    """Runs the sections' commands in one shell, as a reader would."""
+    blocks = [block for heading in headings for block in SECTIONS[heading]] + [("sh", "")]
+    environment = {"PATH": os.environ["PATH"], "HOME": str(checkout)}
+    with Program("bash", cwd=checkout, env=environment, stderr=subprocess.DEVNULL) as shell:
+        try:
+            for (language, commands), (following, printed) in zip(blocks, blocks[1:]):
+                if language == "sh" and following == "sh":
+                    assert run_block(shell, commands) is not None, commands
+                elif language == "sh":
+                    # A reader is slower than the nodes; this test is not, so it repeats a command.
+                    harness.wait_until(
+                        lambda c=commands, p=printed: matches(p, run_block(shell, c) or ""),
+                        LINE_TIMEOUT_S,
+                        (commands, printed, shell.lines),
+                    )
+        except BaseException:
+            run_block(shell, "kill $(jobs -p)\n")
+            raise
+        assert run_block(shell, "wait\n") is not None, "the nodes have stopped"
+
+
+def test_comparison_ignores_only_varying_values():
+    assert matches("...\na  2026-12-26T07:38:49.7\n", "title\na 2027-01-01T00:00:00.1")
+    assert not matches('{"count":1}', '{"count":0}')
+    assert not matches("a alive\nb alive\n", "a alive")
+
+
+def test_every_section_with_commands_is_tested():
+    assert list(SECTIONS) == [
+        "Quick start",
+        "Start a cluster with a seed list",
+        "Register a service and discover it",
+        "Run the simulator",
+    ]
+
+
+def test_quick_start_runs_the_demo(own_network, checkout):  # noqa: F811
+    ((_, block),) = SECTIONS["Quick start"]
+    _, run, test = [line.split("#")[0].split() for line in block.splitlines()]
+    assert " ".join(test) in (ROOT / ".ci" / "run").read_text(encoding="utf-8")
+    # `-o all` keeps make from rebuilding the programs while other tests use them.
+    command = [*run, "-o", "all", "-o", "packages", f"BUILD={checkout / 'build'}"]
+    environment = {"PATH": os.environ["PATH"], "TMPDIR": str(checkout)}
+    with Program(*command, cwd=ROOT, env=environment, start_new_session=True) as make:
+        make.says("http://127.0.0.1:4780/")
+        make.says("^Ctrl-C stops")
+        os.killpg(make.process.pid, signal.SIGINT)
+        make.says("^Stopping the three nodes")
+
+
+def test_cluster_with_a_seed_list_discovers_a_service(own_network, checkout):  # noqa: F811
+    follow(checkout, "Start a cluster with a seed list", "Register a service and discover it")
+
+
+def test_simulator_prints_the_documented_table(checkout):
+    follow(checkout, "Run the simulator")

@@ -1,0 +1,172 @@
+# SPDX-License-Identifier: Apache-2.0
+# alerts.yml - each alert of monitoring/aurora-alerts.yml, when it must come and when not
+rule_files: [../../../../monitoring/aurora-alerts.yml]
+evaluation_interval: 1m
+tests:
+  - interval: 1m
+    input_series:
+      - {series: 'up{job="aurora",instance="a"}', values: '1x9 0x20'}
+      - {series: 'up{job="aurora",instance="b"}', values: '1x30'}
+      - {series: 'aurora_members{job="aurora",instance="b",state="dead"}', values: '0x20 2x10'}
+      - {series: 'aurora_converged{job="aurora",instance="b"}', values: '1 0 1 1 1 1 0x30'}
+      - {series: 'aurora_store_errors_total{job="aurora",instance="b"}', values: '7x4 8x5 68+60x5 368x20'}
+      - {series: 'aurora_logs{job="aurora",instance="b",state="diverged"}', values: '0x15 1x15'}
+    alert_rule_test:
+      - {eval_time: 9m, alertname: AuroraNodeGone, exp_alerts: []}
+      - eval_time: 14m
+        alertname: AuroraNodeGone
+        exp_alerts:
+          - exp_labels: {severity: critical, job: aurora, instance: a}
+            exp_annotations:
+              summary: "Node a gives Prometheus no metrics: it is off, cannot be reached, or refuses"
+              runbook_url: docs/OPERATIONS.md#a-node-is-gone
+      - {eval_time: 20m, alertname: AuroraMemberDead, exp_alerts: []}
+      - eval_time: 28m
+        alertname: AuroraMemberDead
+        exp_alerts:
+          - exp_labels: {severity: warning, job: aurora}
+            exp_annotations:
+              summary: 2 nodes are dead, and neither back nor forgotten
+              runbook_url: docs/OPERATIONS.md#a-node-is-gone
+      - {eval_time: 5m, alertname: AuroraNotConverged, exp_alerts: []}
+      - eval_time: 12m
+        alertname: AuroraNotConverged
+        exp_alerts:
+          - exp_labels: {severity: warning, job: aurora, instance: b}
+            exp_annotations:
+              summary: Node b may not see all peers
+              runbook_url: docs/OPERATIONS.md#views-do-not-converge
+      - {eval_time: 6m, alertname: AuroraDiskFails, exp_alerts: []}
+      - {eval_time: 20m, alertname: AuroraDiskFails, exp_alerts: []}
+      - eval_time: 12m
+        alertname: AuroraDiskFails
+        exp_alerts:
+          - exp_labels: {severity: critical, job: aurora, instance: b}
+            exp_annotations:
+              summary: Node b cannot write to its data directory
+              runbook_url: docs/OPERATIONS.md#the-disk-is-full-or-read-only
+      - {eval_time: 14m, alertname: AuroraLogDiverged, exp_alerts: []}
+      - eval_time: 25m
+        alertname: AuroraLogDiverged
+        exp_alerts:
+          - exp_labels: {severity: critical, job: aurora, instance: b, state: diverged}
+            exp_annotations:
+              summary: Node b holds a wrong copy of a home's log
+              runbook_url: docs/OPERATIONS.md#views-do-not-converge
+  - interval: 1m
+    input_series:
+      - {series: 'aurora_http_responses_total{instance="a",status="200"}', values: '0+900x20'}
+      - {series: 'aurora_http_responses_total{instance="a",status="429"}', values: '0+60x20'}
+      - {series: 'aurora_http_responses_total{instance="b",status="429"}', values: '3x20'}
+      - {series: 'aurora_http_responses_total{instance="c",status="503"}', values: '0x9 900x20'}
+      - {series: 'aurora_members{instance="a",state="unreachable"}', values: '0x5 1x15'}
+      - {series: 'aurora_drops_total{instance="a",reason="unknown_key"}', values: '0x5 1+6x8 49x30'}
+      - {series: 'aurora_drops_total{instance="b",reason="unknown_key"}', values: '0x8 40x30'}
+      - {series: 'aurora_drops_total{instance="a",reason="replayed"}', values: '0+9x40'}
+    alert_rule_test:
+      - eval_time: 12m
+        alertname: AuroraRegistrationsRefused
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a, status: "429"}
+            exp_annotations:
+              summary: Node a refuses clients with 429
+              runbook_url: docs/OPERATIONS.md#clients-are-refused
+      - eval_time: 15m
+        alertname: AuroraUnreachableMember
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a, state: unreachable}
+            exp_annotations:
+              summary: Node a alone cannot reach a member
+              runbook_url: docs/OPERATIONS.md#a-node-is-gone
+      - {eval_time: 18m, alertname: AuroraWrongKey, exp_alerts: []}
+      - eval_time: 11m
+        alertname: AuroraWrongKey
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a, reason: unknown_key}
+            exp_annotations:
+              summary: Somebody with another key sends to node a
+              runbook_url: docs/OPERATIONS.md#keys
+  - interval: 1m # the first sample is at the second 0
+    input_series:
+      - {series: 'aurora_time_seconds{instance="a"}', values: '0+60x20'}
+      - {series: 'aurora_time_seconds{instance="b"}', values: '30+60x20'}
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: AuroraClocksApart
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: b}
+            exp_annotations:
+              summary: The clock of node b is 30s off
+              runbook_url: docs/OPERATIONS.md#clocks-are-apart
+  - interval: 1h # a and b are made for 90 days, c for one; d says only when it ends
+    input_series:
+      - {series: 'aurora_http_certificate_begin_seconds{instance="a"}', values: '-6048000x9'}
+      - {series: 'aurora_http_certificate_end_seconds{instance="a"}', values: '1728000x9'}
+      - {series: 'aurora_http_certificate_begin_seconds{instance="b"}', values: '-6912000x9'}
+      - {series: 'aurora_http_certificate_end_seconds{instance="b"}', values: '864000x9'}
+      - {series: 'aurora_http_certificate_begin_seconds{instance="c"}', values: '-57600x9'}
+      - {series: 'aurora_http_certificate_end_seconds{instance="c"}', values: '28800x9'}
+      - {series: 'aurora_http_certificate_end_seconds{instance="d"}', values: '864000x9'}
+    alert_rule_test:
+      - eval_time: 3h
+        alertname: AuroraCertificateEnds
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: b}
+            exp_annotations:
+              summary: The certificate of node b ends in 9d 21h 0m 0s
+              runbook_url: docs/OPERATIONS.md#https
+          - exp_labels: {severity: warning, instance: d}
+            exp_annotations:
+              summary: The certificate of node d ends in 9d 21h 0m 0s
+              runbook_url: docs/OPERATIONS.md#https
+      - eval_time: 5h
+        alertname: AuroraCertificateEnds
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: b}
+            exp_annotations:
+              summary: The certificate of node b ends in 9d 19h 0m 0s
+              runbook_url: docs/OPERATIONS.md#https
+          - exp_labels: {severity: warning, instance: c}
+            exp_annotations:
+              summary: The certificate of node c ends in 3h 0m 0s
+              runbook_url: docs/OPERATIONS.md#https
+          - exp_labels: {severity: warning, instance: d}
+            exp_annotations:
+              summary: The certificate of node d ends in 9d 19h 0m 0s
+              runbook_url: docs/OPERATIONS.md#https
+      - eval_time: 9h
+        alertname: AuroraCertificateEnds
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: b}
+            exp_annotations:
+              summary: The certificate of node b ends in 9d 15h 0m 0s
+              runbook_url: docs/OPERATIONS.md#https
+          - exp_labels: {severity: warning, instance: c}
+            exp_annotations:
+              summary: The certificate of node c has ended
+              runbook_url: docs/OPERATIONS.md#https
+          - exp_labels: {severity: warning, instance: d}
+            exp_annotations:
+              summary: The certificate of node d ends in 9d 15h 0m 0s
+              runbook_url: docs/OPERATIONS.md#https
+  - interval: 4m
+    input_series:
+      - {series: 'aurora_mixed{job="aurora",instance="a"}', values: '1x1250'}
+      - {series: 'aurora_compatible{job="aurora",instance="a"}', values: '1x10 0x1240'}
+    alert_rule_test:
+      - {eval_time: 30m, alertname: AuroraIncompatible, exp_alerts: []}
+      - eval_time: 1h
+        alertname: AuroraIncompatible
+        exp_alerts:
+          - exp_labels: {severity: warning, job: aurora}
+            exp_annotations:
+              summary: "A node cannot read all that another one writes: their releases are too far apart"
+              runbook_url: docs/OPERATIONS.md#upgrading
+      - {eval_time: 2d, alertname: AuroraUpgradeUnfinished, exp_alerts: []}
+      - eval_time: 80h
+        alertname: AuroraUpgradeUnfinished
+        exp_alerts:
+          - exp_labels: {severity: warning, job: aurora}
+            exp_annotations:
+              summary: The nodes run different releases for days
+              runbook_url: docs/OPERATIONS.md#upgrading

@@ -1,0 +1,218 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Installs, upgrades, removes and purges the Debian packages in a minimal system, and checks the
+restrictions of the systemd service."""
+
+import os
+import pathlib
+import re
+import shutil
+import subprocess
+
+import pytest
+import requests
+
+from harness import BUILD, aurora, free_port, run, wait_until
+from hosts import connected_hosts
+
+ROOT = pathlib.Path(__file__).resolve().parents[3]
+UNIT = "aurora.service"
+
+
+@pytest.fixture(scope="module")
+def packages():
+    """Builds the packages. Returns {name: file}."""
+    quickly = {"DPKG_DEB_COMPRESSOR_LEVEL": "1", "DEB_BUILD_OPTIONS": "noautodbgsym"}
+    run("make", "-C", ROOT, f"BUILD={BUILD}", "deb", env={**os.environ, **quickly})
+    files = {file.name.split("_")[0]: file for file in (BUILD / "deb").glob("*.deb")}
+    return {name: files[name] for name in ("aurora", "aurora-node")}
+
+
+class System:
+    """A minimal Debian in a folder, with the dependencies of the packages."""
+
+    def __init__(self, folder, packages):
+        self.folder = folder
+        needs = set()
+        for file in packages.values():
+            listed = run("dpkg-deb", "--field", file, "Depends", "Pre-Depends")
+            listed = listed.replace("Pre-Depends:", ",").replace("Depends:", "")
+            needs |= {one.split("|")[0].split("(")[0].strip() for one in listed.split(",")}
+        needs -= {"", "aurora"}
+        include = f"--include={','.join(sorted(needs))}"
+        run("mmdebstrap", "--variant=apt", include, "bookworm", folder)
+
+    def run(self, *words):
+        return run("chroot", self.folder, *words)
+
+    def install(self, *files):
+        for file in files:
+            shutil.copy(file, self.folder / "tmp")
+        names = [f"/tmp/{file.name}" for file in files]
+        return self.run("env", "DEBIAN_FRONTEND=noninteractive", "dpkg", "--install", *names)
+
+    def path(self, name):
+        return self.folder / name.lstrip("/")
+
+
+@pytest.fixture(scope="module")
+def system(packages, tmp_path_factory):
+    return System(tmp_path_factory.mktemp("debian") / "root", packages)
+
+
+def calls_in(group):
+    """Returns the system calls in a systemd filter group, including nested groups."""
+    found = set()
+    for line in run("systemd-analyze", "syscall-filter", group).splitlines()[1:]:
+        name = line.partition("#")[0].strip()
+        found |= calls_in(name) if name.startswith("@") else {name} - {""}
+    return found
+
+
+def test_a_node_makes_no_system_call_that_its_unit_forbids(cluster, tmp_path):
+    unit = (ROOT / "debian" / "aurora-node.aurora.service").read_text(encoding="utf-8")
+    allowed = set()
+    for words in re.findall("^SystemCallFilter=(.*)", unit, re.M):
+        groups = set().union(*map(calls_in, words.strip("~").split()))
+        allowed = allowed - groups if words.startswith("~") else allowed | groups
+    trace = tmp_path / "trace"
+    node = cluster.add("n0", ["--stun", "127.0.0.1:0", "--http-threads", "2"],
+                       prefix=["strace", "--follow-forks", "-qq", "-o", trace])
+    node.register("p")
+    assert node.peers() and node.get("/").ok
+    aurora("leave", "--data", node.data)
+    assert node.process.wait(20) == 0
+    made = set(re.findall(r"^\d+ +(?:<\.\.\. )?([a-z]\w+)[ (]", trace.read_text(), re.M))
+    assert {"openat", "recvmmsg", "epoll_wait"} <= made and made <= allowed, made - allowed
+
+
+def older(file, folder):
+    """Repacks the package as version 0.9, which had a conffile."""
+    tree = folder / "tree"
+    run("dpkg-deb", "--raw-extract", file, tree)
+    control = tree / "DEBIAN" / "control"
+    text = control.read_text(encoding="utf-8")
+    version = re.search(r"^Version: (.*)", text, re.M)[1]
+    control.write_text(text.replace(version, "0.9"), encoding="utf-8")
+    if file.name.startswith("aurora-node_"):
+        config = tree / "etc" / "aurora" / "node.conf"
+        config.parent.mkdir(parents=True)
+        config.write_text("# as version 0.9 explained it\n", encoding="utf-8")
+        (tree / "DEBIAN" / "conffiles").write_text("/etc/aurora/node.conf\n", encoding="utf-8")
+    run("dpkg-deb", "-Znone", "--build", tree, folder / f"older-{file.name}")
+    shutil.rmtree(tree)
+    return folder / f"older-{file.name}"
+
+
+def test_lintian_finds_no_error(packages):
+    said = run("lintian", "--allow-root", "--fail-on", "error", *packages.values())
+    assert "E: " not in said
+
+
+def test_the_simulator_is_a_package_of_its_own_with_plans_to_begin_with(packages):
+    (file,) = (BUILD / "deb").glob("aurora-sim_*.deb")
+    assert "E: " not in run("lintian", "--allow-root", "--fail-on", "error", file)
+    listed = run("dpkg-deb", "--contents", file)
+    for path in ("/usr/bin/aurora-sim", "/man1/aurora-sim.1.gz", "/plans/three-regions.plan"):
+        assert f"{path}\n" in listed
+    assert len(packages) == 2, "no node needs it"
+
+
+def test_the_service_may_do_little(packages, system):
+    system.install(*packages.values())
+    run("systemd-analyze", f"--root={system.folder}", "--man=no", "verify", UNIT)
+    said = run("systemd-analyze", f"--root={system.folder}", "--offline=true", "--threshold=20",
+               "security", UNIT)
+    assert "Overall exposure level" in said
+    wanted = system.path(f"/etc/systemd/system/multi-user.target.wants/{UNIT}")
+    assert wanted.is_symlink(), "it starts with the machine"
+
+
+def test_a_node_runs_as_its_user_without_any_right(packages, system):
+    system.install(*packages.values())
+    keys = system.path("/etc/aurora/keys")
+    assert keys.stat().st_mode & 0o777 == 0o600 and len(keys.read_text()) == 65
+    user = re.search(r"^aurora:x:(\d+):(\d+):", system.path("/etc/passwd").read_text(), re.M)
+    data, secret = system.path("/var/lib/aurora"), system.path("/run/keys")
+    data.mkdir(mode=0o700, exist_ok=True)
+    shutil.copy(keys, secret)  # like systemd, which gives the service a copy of the key file
+    for path in (data, secret):
+        shutil.chown(path, int(user[1]), int(user[2]))
+    port = free_port()
+    command = ["setpriv", f"--reuid={user[1]}", f"--regid={user[2]}", "--clear-groups",
+               "--no-new-privs", "--bounding-set=-all", "--inh-caps=-all",
+               "aurora-node", "--config", "/etc/aurora/node.conf", "--data", "/var/lib/aurora",
+               "--key-file", "/run/keys", "--bind", "127.0.0.1:0", "--http", f"127.0.0.1:{port}"]
+    assert "is fine" in system.run(*command, "--check")
+    with subprocess.Popen(["chroot", str(system.folder), *command]) as node:
+        try:
+            wait_until(lambda: requests.get(f"http://127.0.0.1:{port}/health", timeout=5).ok, 10,
+                       "it answers")
+        finally:
+            node.terminate()
+    assert (data / "identity").exists()
+
+
+@pytest.fixture(name="bare")
+def bare_root(tmp_path):
+    """A root directory with a shell and wget, and little else."""
+    folder = tmp_path / "bare"
+    run("mmdebstrap", "--variant=extract", "--include=busybox-static", "bookworm", folder)
+    run("chroot", folder, "/bin/busybox", "--install", "-s", "/bin")
+    return folder
+
+
+def test_a_machine_without_aurora_gets_it_from_the_package(packages, system, bare, tmp_path):
+    system.install(*packages.values())
+    with connected_hosts(tmp_path, 2) as (first, second):
+        first.programs = system.path("/usr/bin")
+        etc = first.folder / "etc" / "aurora"
+        shutil.copytree(system.path("/etc/aurora"), etc, dirs_exist_ok=True)
+        first.do("systemctl", "restart", "aurora")
+        line = first.do("aurora", "invite", "--bind", "10.0.0.1").strip()
+        second.do("chroot", bare, "sh", "-c", f"cd /tmp; HOME=/root; ({line}) >/tmp/log 2>&1 &")
+        wait_until(lambda: first.do("aurora", "members").count("alive") == 2, 10, "both are there")
+
+
+def test_upgraded_removed_and_purged(packages, system, tmp_path):
+    system.run("dpkg", "--purge", "aurora-node", "aurora")
+    system.install(*(older(file, tmp_path) for file in packages.values()))
+    keys, config = system.path("/etc/aurora/keys"), system.path("/etc/aurora/node.conf")
+    before = keys.read_text()
+    config.write_text(config.read_text() + "name = mine\n")
+    data = system.path("/var/lib/aurora")
+    data.mkdir(exist_ok=True)
+    (data / "snapshot").write_text("leases")
+    system.install(*packages.values())
+    assert keys.read_text() == before and config.read_text().endswith("name = mine\n")
+    system.run("dpkg", "--remove", "aurora-node")
+    assert not system.path("/usr/bin/aurora-node").exists()
+    assert keys.exists() and (data / "snapshot").exists(), "who installs it again goes on"
+    system.run("dpkg", "--purge", "aurora-node", "aurora")
+    assert not data.exists() and not system.path("/etc/aurora").exists()
+
+
+def test_man_pages_and_completions_are_where_their_programs_look(packages, system):
+    system.install(*packages.values())
+    share = system.path("/usr/share")
+    assert "aurora token" in run("man", "--local-file", share / "man" / "man1" / "aurora.1.gz")
+    for path in ("bash-completion/completions/{}", "fish/vendor_completions.d/{}.fish"):
+        for program in ("aurora", "aurora-node"):
+            assert "--help" in (share / path.format(program)).read_text()
+    assert (share / "zsh" / "vendor-completions" / "_aurora").exists()
+
+
+@pytest.mark.skipif(not (BUILD / "static").exists(), reason="made by `make static`")
+def test_without_packages_a_script_makes_the_same_service(packages, system):
+    """Must be the last test here: the files that it installs take precedence over those of the
+    packages."""
+    system.install(*packages.values())
+    system.run("dpkg", "--purge", "aurora-node", "aurora")
+    shutil.copytree(BUILD / "static", system.path("/opt/static"))
+    system.run("/opt/static/install")
+    assert system.path("/etc/aurora/keys").stat().st_mode & 0o777 == 0o600
+    assert system.path(f"/etc/systemd/system/multi-user.target.wants/{UNIT}").is_symlink()
+    run("systemd-analyze", f"--root={system.folder}", "--man=no", "verify", UNIT)
+    # systemd-analyze checks only the first command of each kind.
+    unit = system.path(f"/etc/systemd/system/{UNIT}").read_text()
+    for program in re.findall(r"^Exec\w+=[-+]*(\S+)", unit, re.M):
+        system.run("test", "-x", program)

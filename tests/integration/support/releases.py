@@ -1,0 +1,82 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Lists the releases, and builds the aurora-node of each from the git history."""
+
+from __future__ import annotations
+
+import os
+import pathlib
+import shutil
+import subprocess
+import tempfile
+from typing import List, NamedTuple
+
+import pytest
+
+from harness import BUILD, NODE, alone_in
+
+ROOT = pathlib.Path(__file__).resolve().parents[3]
+
+
+class Release(NamedTuple):
+    version: str
+    commit: str
+
+
+# Sorted from old to new. Add new releases at the end.
+RELEASES = [
+    Release("0.1.0", "5a7336c7d71e39ed923d7184f95c4154acd2a431"),
+    Release("1.1.0", "ff5b2804a96c0eb64192f35afa3a448a6370f1b9"),
+    Release("1.2.0", "5bdb24ed8da9c4853cda3c6592555cf2ad6fb3d3"),
+    Release("1.3.0", "1f08ed76d61a94f418e48bbfee4187bf6fb2dce4"),
+]
+TODAY = Release("today", "")
+
+
+def run(words: List[str], folder: pathlib.Path, when_not: str, **more: str) -> None:
+    done = subprocess.run(
+        words, cwd=folder, env={**os.environ, **more}, capture_output=True, text=True
+    )
+    if done.returncode != 0:
+        pytest.fail(f"{when_not}\n{done.stdout[-3000:]}{done.stderr[-3000:]}", pytrace=False)
+
+
+def unpack(release: Release, folder: pathlib.Path) -> None:
+    archive = folder / "source.tar"
+    run(
+        ["git", "archive", "-o", str(archive), release.commit],
+        ROOT,
+        f"Release {release.version} is not in the git history here. If this clone is shallow, say "
+        f"`git fetch --unshallow`, or `git fetch origin {release.commit}`.",
+    )
+    shutil.unpack_archive(archive, folder)
+
+
+def build(release: Release, kept: pathlib.Path) -> None:
+    """Builds a release's aurora-node. Uses a temporary folder, because our own `make` would read
+    any dependency files under BUILD. Clears MAKEFLAGS, which a `make` that runs these tests
+    sets."""
+    with tempfile.TemporaryDirectory(prefix="aurora-release-") as name:
+        folder = pathlib.Path(name)
+        unpack(release, folder)
+        quick = ["OPTIMISE=-O0", "HARDEN="]  # saves build time, because other tests are waiting
+        words = ["make", *quick, "BUILD=build", "build/aurora-node"]
+        why = f"Release {release.version} cannot be built:"
+        run(words, folder, why, MAKEFLAGS="", MAKELEVEL="0")
+        shutil.copy(folder / "build" / "aurora-node", kept.with_suffix(".new"))
+    kept.with_suffix(".new").rename(kept)
+
+
+def program(release: Release) -> pathlib.Path:
+    """Returns the release's aurora-node. `make test` skips the tests that need it, as building all
+    releases takes minutes; benchmarks and tests/releases/make always build it."""
+    if release == TODAY:
+        return NODE
+    if "PYTEST_CURRENT_TEST" in os.environ and "AURORA_TEST_ALL" not in os.environ:
+        pytest.skip("older releases take part in .ci/run, or if AURORA_TEST_ALL is set")
+    if not (ROOT / ".git").exists():
+        pytest.skip("releases are built from the git history, and this tree has none")
+    kept = BUILD / "releases" / release.commit / "aurora-node"
+    with alone_in(kept.parent):
+        if not kept.exists():
+            build(release, kept)
+    return kept

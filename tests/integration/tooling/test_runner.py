@@ -1,0 +1,158 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Tests tests/run on small test suites with known outcomes."""
+
+from __future__ import annotations
+
+import pathlib
+import shutil
+from typing import List, Tuple
+
+import pytest
+
+from harness import ended, environment, run
+
+HERE = pathlib.Path(__file__).resolve().parent
+
+PRELUDE = """
+import os, pathlib, pytest
+
+def is_first_run(name):
+    mark = pathlib.Path(f"ran-{name}")
+    is_first = not mark.exists()
+    mark.touch()
+    return is_first
+
+def test_passes():
+    pass
+"""
+FLAKY = """
+@pytest.mark.parametrize("name", %r)
+def test_flaky(name):
+    assert not is_first_run(name)
+"""
+CRITERION = """
+#include <criterion/criterion.h>
+#include <stdio.h>
+#include <stdlib.h>
+Test(suite, passes) { cr_assert(1); }
+Test(suite, skips) { cr_skip_test("no huge pages"); }
+Test(suite, disabled, .disabled = true) { cr_assert(0); }
+Test(suite, fails) { cr_assert(getenv("FAIL") == NULL); }
+Test(suite, crashes) { if (getenv("FAIL") != NULL) abort(); }
+Test(suite, leaks) { if (getenv("LEAK") != NULL) fputs("LeakSanitizer: leaks\\n", stderr); }
+"""
+
+
+def runner(folder: pathlib.Path, *words: object, **variables: str) -> Tuple[int, List[str]]:
+    """Returns the exit status of tests/run and the lines that it has printed."""
+    inherited = {name: text for name, text in environment().items() if "PYTEST" not in name}
+    inherited["PYTEST_ADDOPTS"] = "--maxprocesses=1"  # each worker costs half a second of CPU
+    done = ended(HERE.parents[1] / "run", "--jobs", 1, *words, cwd=folder, timeout=300,
+                 env={**inherited, **variables})  # fmt: skip
+    print(done.stdout, done.stderr)
+    return done.returncode, done.stdout.splitlines()
+
+
+def run_suite(folder: pathlib.Path, source: str, **more_files: str) -> Tuple[int, List[str]]:
+    (folder / "suite").mkdir()
+    for name, text in {"test_a": PRELUDE + source, **more_files}.items():
+        (folder / "suite" / f"{name}.py").write_text(text)
+    return runner(folder, "--pytest", "suite")
+
+
+def test_three_retries_and_all_skips_are_named(tmp_path: pathlib.Path) -> None:
+    source = FLAKY % ["a", "b@c", "d.e"] + """
+def test_skips():
+    pytest.skip("needs root")
+
+@pytest.mark.xfail(reason="known bug")
+def test_known():
+    assert False
+"""
+    absent = 'import pytest\npytest.importorskip("absent", reason="absent is not installed")\n'
+    status, lines = run_suite(tmp_path, source, test_b=absent)
+    assert status == 0
+    assert sorted(lines[-8:-2]) == [
+        "retried: suite/test_a.py::test_flaky[a]: flaky, passed",
+        "retried: suite/test_a.py::test_flaky[b@c]: flaky, passed",
+        "retried: suite/test_a.py::test_flaky[d.e]: flaky, passed",
+        "skipped 1: expected to fail: known bug (suite/test_a.py::test_known)",
+        "skipped 1: needs root (suite/test_a.py::test_skips)",
+        "skipped 1: whole file: absent is not installed (suite/test_b.py)",
+    ]
+    assert lines[-2:] == ["retries: 3 (at most 3)", "4 passed, 0 failed, 3 skipped"]
+
+
+def test_four_failures_are_not_retried(tmp_path: pathlib.Path) -> None:
+    status, lines = run_suite(tmp_path, FLAKY % list("abcd"))
+    assert status == 1
+    assert lines[-2:] == ["retries: 0 (at most 3)", "1 passed, 4 failed, 0 skipped"]
+
+
+def test_a_retry_that_fails_or_skips_counts_as_one_failure(tmp_path: pathlib.Path) -> None:
+    status, lines = run_suite(tmp_path, """
+@pytest.fixture
+def broken_teardown():
+    yield
+    assert False
+
+def test_fails(broken_teardown):
+    assert False
+
+def test_skips_later():
+    assert not is_first_run("later")
+    pytest.skip("gone")
+""")
+    assert status == 1
+    assert "retried: suite/test_a.py::test_skips_later: failed again" in lines
+    assert lines[-2:] == ["retries: 2 (at most 3)", "1 passed, 2 failed, 0 skipped"]
+
+
+def test_a_file_that_cannot_be_imported_fails_without_a_retry(tmp_path: pathlib.Path) -> None:
+    status, lines = run_suite(tmp_path, "", test_b="import absent\n")
+    assert status == 1
+    assert "failed: suite/test_b.py" in lines
+    assert lines[-2] == "retries: 0 (at most 3)"
+
+
+def test_an_interrupted_run_fails_although_its_failed_test_is_flaky(tmp_path: pathlib.Path) -> None:
+    interrupts = """
+def pytest_sessionfinish(session):
+    if session.exitstatus == 1:
+        session.exitstatus = 2
+"""
+    status, lines = run_suite(tmp_path, FLAKY % ["a"], conftest=interrupts)
+    assert status == 1
+    assert "failed: pytest: exit code 2" in lines
+
+
+@pytest.fixture(scope="module")
+def program(tmp_path_factory: pytest.TempPathFactory) -> pathlib.Path:
+    folder = tmp_path_factory.mktemp("criterion") / "area"
+    folder.mkdir()
+    (folder / "test_x.c").write_text(CRITERION)
+    run("cc", "-o", folder / "test_x", folder / "test_x.c", "-lcriterion")
+    return folder / "test_x"
+
+
+def test_criterion_skips_are_counted(tmp_path: pathlib.Path, program: pathlib.Path) -> None:
+    status, lines = runner(tmp_path, program)
+    assert status == 0
+    assert "skipped 1: no huge pages (area/test_x suite::skips)" in lines
+    assert lines[-2:] == ["retries: 0 (at most 3)", "4 passed, 0 failed, 2 skipped"]
+
+
+def test_criterion_failures_and_crashes_are_named(
+    tmp_path: pathlib.Path, program: pathlib.Path
+) -> None:
+    status, lines = runner(tmp_path, program, FAIL="1")
+    assert status == 1
+    assert lines[-4:] == ["failed: area/test_x suite::crashes", "failed: area/test_x suite::fails",
+                          "retries: 0 (at most 3)", "2 passed, 2 failed, 2 skipped"]  # fmt: skip
+
+
+def test_a_sanitizer_report_or_a_missing_summary_fails(
+    tmp_path: pathlib.Path, program: pathlib.Path
+) -> None:
+    status, lines = runner(tmp_path, program, shutil.which("true"), LEAK="1")
+    assert (status, lines[-1]) == (1, "4 passed, 2 failed, 2 skipped")

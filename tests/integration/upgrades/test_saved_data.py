@@ -1,0 +1,225 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Nodes can use the data directories that earlier releases left (tests/releases/)."""
+
+from __future__ import annotations
+
+import json
+import os
+import pathlib
+import shutil
+import sys
+import time
+import urllib.parse
+from typing import Any, Dict, Iterator, List
+
+import pytest
+
+from harness import Cluster, Node, run, secret_file, wait_until
+
+RELEASES = pathlib.Path(__file__).resolve().parents[2] / "releases"
+sys.path.append(str(RELEASES))
+
+import snapshot  # noqa: E402  (needs the path above)
+from journals import peer_path  # noqa: E402
+from snapshot import Entry  # noqa: E402
+
+# Responses of a node that ran the old release, recorded just before it was stopped.
+Said = Dict[str, Any]
+
+
+def entries_of(node: Node) -> List[Entry]:
+    return snapshot.read((node.data / "snapshot").read_bytes())
+
+
+def put_entries(node: Node, entries: List[Entry]) -> None:
+    (node.data / "snapshot").write_bytes(snapshot.write(entries))
+
+
+def without_members(entries: List[Entry]) -> List[Entry]:
+    """Removes the members, whose ports may belong to other programs by now."""
+    return [entry for entry in entries if entry.kind not in (snapshot.MEMBER, snapshot.MEMBER_END)]
+
+
+@pytest.fixture(scope="module")
+def set_clock(tmp_path_factory: pytest.TempPathFactory) -> pathlib.Path:
+    library = tmp_path_factory.mktemp("clock") / "set_clock.so"
+    run("cc", "-D_GNU_SOURCE", "-shared", "-fPIC", "-o", library, RELEASES / "set_clock.c")
+    return library
+
+
+@pytest.fixture(params=sorted(path.parent.name for path in RELEASES.glob("*/said.json")))
+def release(request: pytest.FixtureRequest) -> pathlib.Path:
+    return RELEASES / str(request.param)
+
+
+@pytest.fixture
+def said(release: pathlib.Path) -> Said:
+    found: Said = json.loads((release / "said.json").read_text(encoding="utf-8"))
+    return found
+
+
+@pytest.fixture
+def node(cluster: Cluster, release: pathlib.Path, said: Said, set_clock: pathlib.Path) -> Node:
+    """Returns a node that is not started yet, with a copy of the release's data directory. Its
+    clock shows a time just after the release stopped."""
+    made = Node("saved", cluster.folder, ["--join-wait", "0.1"])
+    cluster.nodes.append(made)
+    shutil.copytree(release, made.data, ignore=shutil.ignore_patterns("said.json"))
+    entries = entries_of(made)
+    put_entries(made, without_members(entries))
+    stopped_s = max(entry.wall_ms for entry in entries) // 1000
+    if "journals" in said:
+        stopped_s = said["journals"]["stopped_s"]
+        key = secret_file(cluster.folder / "key", said["journals"]["key"] + "\n")
+        made.options += ["--key-file", key]
+    sanitizer = os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"
+    made.prefix = ["env", f"LD_PRELOAD={set_clock}", f"ASAN_OPTIONS={sanitizer}",
+                   f"CLOCK_BACK_S={int(time.time()) - stopped_s - 2}"]  # fmt: skip
+    return made
+
+
+def difference(node: Node, said: Said) -> str:
+    """Returns the first difference between the node's peers and those of the old release, or ""."""
+    found = {peer["peer_id"]: peer for peer in node.get("/v1/peers").json()["peers"]}
+    for peer in said["peers"]:
+        for field, value in peer.items():
+            now = found.get(peer["peer_id"], {}).get(field)
+            if now != value:
+                return f"{peer['peer_id']}: {field} was {value!r} and is {now!r}"
+    more = found.keys() - {peer["peer_id"] for peer in said["peers"]}
+    return f"these had gone: {more}" if more else ""
+
+
+def start(node: Node, said: Said) -> None:
+    node.start()
+    try:
+        wait_until(lambda: difference(node, said) == "", 10, "all peers are as they were")
+    except AssertionError:
+        pytest.fail(difference(node, said))
+
+
+def test_every_peer_and_the_node_are_who_they_were(node: Node, said: Said) -> None:
+    start(node, said)
+    status = node.status()
+    assert status["id"] == said["id"]
+    assert status["epoch"] > said["epoch"]
+    assert "store." not in node.log(), "nothing was damaged or unknown"
+
+
+def test_each_lease_goes_on_and_its_token_still_counts(node: Node, said: Said) -> None:
+    start(node, said)
+    for peer in said["peers"]:
+        path = f"/v1/peers/{urllib.parse.quote(peer['peer_id'], safe='')}/heartbeat"
+        token = said["tokens"].get(peer["peer_id"])
+        if token is not None:
+            wrong = {"Authorization": f"Bearer {token[::-1]}"}
+            assert node.post(path, None, headers=wrong).status_code == 403
+        right = {"Authorization": f"Bearer {token}"} if token is not None else {}
+        assert node.post(path, None, headers=right).status_code == 200, peer["peer_id"]
+    assert difference(node, said) == "", "a heartbeat changes nothing else"
+
+
+def test_what_a_later_release_adds_to_the_snapshot_stays_for_it(node: Node, said: Said) -> None:
+    later = [Entry(77, 1, b"news"), Entry(snapshot.LEASE, 2, bytes(100)), Entry(78, 3, bytes(5000))]
+    known = entries_of(node)
+    put_entries(node, [later[0], *known[:5], later[1], *known[5:], later[2]])
+    for life in (1, 2):
+        start(node, said)
+        node.register("new").raise_for_status()
+        node.wait_saved("new")
+        node.session.delete(node.url("/v1/peers/new"), timeout=5).raise_for_status()
+        assert node.stop() == 0
+        assert entries_of(node)[-3:] == later, "behind all that the first release can read"
+        assert node.log().count("store.unread") == life, "said once at each start"
+    assert not (node.data / "snapshot.damaged").exists()
+
+
+# --- The files that 1.3.0 added ---
+
+WITH_JOURNALS = sorted(path.parent for path in RELEASES.glob("*/messages"))
+with_journals = pytest.mark.parametrize("release", WITH_JOURNALS, ids=lambda path: path.name)
+
+
+def two_starts(node: Node, said: Said) -> Iterator[Said]:
+    """Starts the node on the release's files, and then on the files that it has written itself."""
+    for _ in range(2):
+        start(node, said)
+        yield said["journals"]
+        assert node.stop() == 0
+
+
+def contains(now: Any, saved: Any) -> bool:
+    """Returns whether `now` equals `saved`, apart from additional fields and reworded texts."""
+    if isinstance(saved, dict) and isinstance(now, dict):
+        return all(key in now and (key == "text" or contains(now[key], value))
+                   for key, value in saved.items())  # fmt: skip
+    return bool(now == saved)
+
+
+def missing(now: List[Any], saved: List[Any]) -> List[Any]:
+    assert saved
+    return [each for each in saved if not any(contains(other, each) for other in now)]
+
+
+@with_journals
+def test_access_tokens_stay_valid_listed_and_revoked(node: Node, said: Said) -> None:
+    node.options += ["--access", "all"]
+    secrets = said["journals"]["access"]["secrets"]
+    node.session.headers["X-Api-Key"] = secrets["admin"]
+    for saved in two_starts(node, said):
+        assert missing(node.get("/v1/tokens").json()["tokens"], saved["access"]["listed"]) == []
+        statuses = {name: node.get("/discover", headers={"X-Api-Key": token}).status_code
+                    for name, token in secrets.items()}  # fmt: skip
+        assert statuses == {"admin": 200, "Büro": 200, "revoked": 401}
+
+
+@with_journals
+def test_events_samples_and_departures_are_restored(node: Node, said: Said) -> None:
+    for saved in two_starts(node, said):
+        events = node.get("/v1/events").json()
+        for kind in ("nodes", "peers"):
+            assert missing(events[kind], saved["events"][kind]) == []
+        [sample] = saved["history"]["samples"]
+        counts = {name: sample[name] for name in ("came", "went", "deaths", "jobs")}
+        assert missing(node.get("/v1/history").json()["samples"], [counts]) == []
+        for name, why in saved["departed"].items():
+            now = node.get(f"/v1/why/{name}").json()
+            assert contains(now["last"], why["last"]), now
+            departure = {key: why["events"][-1][key] for key in ("event", "reason", "time")}
+            assert missing(now["events"], [departure]) == []
+
+
+@with_journals
+def test_a_peer_that_ended_gets_its_reputation_back(node: Node, said: Said) -> None:
+    for saved in two_starts(node, said):
+        token = {"Authorization": f"Bearer {saved['veteran']}"}
+        node.post("/v1/peers", {"peer_id": "veteran", "port": 0}, headers=token).raise_for_status()
+        hint = node.get("/v1/peers/veteran").json()["reputation_hint"]
+        assert (hint["jobs"], hint["answered"]) == (3, 3)
+        url = node.url("/v1/peers/veteran")
+        node.session.delete(url, headers=token, timeout=5).raise_for_status()
+
+
+@with_journals
+def test_queued_messages_are_delivered_once_and_in_order(node: Node, said: Said) -> None:
+    for saved in two_starts(node, said):
+        queued, read = saved["messages"]["queued"], saved["messages"]["read"]
+        ids = [each["message"] for each in queued] + read
+        states = [node.get(f"/v1/messages/{each}").json().get("state") for each in ids]
+        assert states == ["waiting"] * len(queued) + ["read"] * len(read)
+        assert node.get("/v1/messages/forged").status_code == 404
+    start(node, said)
+    assert node.post("/v1/peers/no%20messages/messages?from=mia", 1).status_code == 202
+    for recipient in ("lee", *{each["to"] for each in queued}):
+        wanted = [each for each in queued if each["to"] == recipient]
+        received: List[Said] = []
+
+        def has_all() -> bool:
+            received.extend(node.get(peer_path(recipient) + "/messages").json()["messages"])
+            return len(received) >= len(wanted)
+
+        wait_until(has_all, 10, f"{recipient} has received all messages")
+        fields = ("message", "from", "data")
+        assert [[each[name] for name in fields] for each in received] == [
+            [each[name] for name in fields] for each in wanted
+        ]
