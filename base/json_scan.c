@@ -350,7 +350,7 @@ static bool scan_key(struct scan *scan)
  * means an object. We use this instead of recursion because HTTP threads have small stacks. */
 struct nesting {
     unsigned depth;
-    uint64_t objects[JSON_DEPTH_MAX / 64];
+    uint64_t objects[(JSON_DEPTH_MAX + JSON_ENVELOPE_DEPTH) / 64];
 };
 
 static bool nesting_is_object(const struct nesting *nesting)
@@ -360,7 +360,7 @@ static bool nesting_is_object(const struct nesting *nesting)
     return (nesting->objects[last / 64] >> last % 64 & 1) != 0;
 }
 
-/* Enters an object or array. The depth must be below JSON_DEPTH_MAX. */
+/* Enters an object or array. There must be room for its bit. */
 static void nesting_enter(struct nesting *nesting, bool is_object)
 {
     uint64_t *bits = &nesting->objects[nesting->depth / 64];
@@ -400,9 +400,8 @@ static bool scan_leave(struct scan *scan, struct nesting *nesting, bool *is_vali
     return *is_valid;
 }
 
-/* Reads a value and any whitespace around it. `depth` is the number of objects and arrays that
- * surround the value. */
-static bool scan_value(struct scan *scan, unsigned depth)
+/* Reads a value and any whitespace around it. `depth_max` limits its nesting. */
+static bool scan_value(struct scan *scan, unsigned depth_max)
 {
     struct nesting nesting;
     bool is_valid = true, is_list;
@@ -417,7 +416,7 @@ static bool scan_value(struct scan *scan, unsigned depth)
             continue;
         }
         scan->at++;
-        if (nesting.depth + depth >= JSON_DEPTH_MAX)
+        if (nesting.depth >= depth_max)
             return false;
         nesting_enter(&nesting, is_object);
         scan_blanks(scan);
@@ -430,12 +429,20 @@ static bool scan_value(struct scan *scan, unsigned depth)
 bool json_scan_is_valid(struct span text, size_t *fault_at)
 {
     struct scan scan = {.text = text};
-    bool is_valid = scan_value(&scan, 0) && scan.at == text.len;
+    bool is_valid = scan_value(&scan, JSON_DEPTH_MAX) && scan.at == text.len;
 
     assert(scan.at <= text.len);
     if (fault_at != NULL)
         *fault_at = scan.at;
     return is_valid;
+}
+
+size_t json_scan_token(struct span text)
+{
+    struct scan scan = {.text = text};
+
+    (void)scan_scalar(&scan);
+    return scan.at > 0 ? scan.at : 1;
 }
 
 bool json_scan_fault_key(struct span text, struct span *key)
@@ -455,7 +462,7 @@ bool json_scan_fault_key(struct span text, struct span *key)
         scan_blanks(&scan);
         if (!scan_take(&scan, ':'))
             return false;
-        if (!scan_value(&scan, 1))
+        if (!scan_value(&scan, JSON_DEPTH_MAX - 1))
             return true;
     } while (scan_take(&scan, ','));
     return false;
@@ -523,7 +530,7 @@ static bool take_value(struct json_members *members, struct scan *scan, struct s
     scan_blanks(scan);
     size_t start = scan->at;
 
-    if (!scan_value(scan, 1))
+    if (!scan_value(scan, JSON_DEPTH_MAX - 1 + (members->is_envelope ? JSON_ENVELOPE_DEPTH : 0)))
         return false;
     *value = trimmed(span_of(scan->text.data + start, scan->at - start));
     members->at = scan->at;

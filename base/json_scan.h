@@ -12,6 +12,8 @@
 
 /* Maximum nesting depth of objects and arrays; the same as in Python. Must be a multiple of 64. */
 #define JSON_DEPTH_MAX 1024
+/* Further levels for a response that wraps values of that depth. Also a multiple of 64. */
+#define JSON_ENVELOPE_DEPTH 64
 
 /* Returns true if the text is a single valid JSON value. Otherwise sets *fault_at, unless it is
  * NULL, to the position of the error. */
@@ -19,12 +21,16 @@ bool json_scan_is_valid(struct span text, size_t *fault_at);
 /* Finds the member of an invalid object that contains the error. Sets *key to its key, including
  * quotes. Returns false if the error is not inside a member's value. */
 bool json_scan_fault_key(struct span text, struct span *key);
+/* Returns the length of the string, number or literal at the start of a text, up to any error in
+ * it. Returns 1 for anything else. */
+size_t json_scan_token(struct span text);
 
 /* State for iterating over the members of an object or the elements of an array. */
 struct json_members {
     struct span text;
     size_t at;
     bool has_begun, has_ended;
+    bool is_envelope; /* set this after the start to allow JSON_ENVELOPE_DEPTH more levels */
 };
 
 struct json_member {

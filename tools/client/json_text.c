@@ -7,22 +7,15 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/json_scan.h"
 #include "crypto/hex.h"
 #include "tools/client/memory.h"
 
 #define DIGITS "+-.0123456789eE"
 
-/* Returns the length of the next token: a string, number, literal or punctuation mark. */
-static size_t token_len(const char *token)
+static size_t token_len(const char *token, const char *end)
 {
-    size_t len = 1;
-    if (*token != '"') {
-        len = strcspn(token, JSON_TEXT_BLANKS "{}[]:,\"");
-        return len > 0 ? len : 1;
-    }
-    while (token[len] != '"' && token[len] != '\0')
-        len += token[len] == '\\' && token[len + 1] != '\0' ? 2 : 1;
-    return len + (token[len] == '"');
+    return json_scan_token(span_of(token, (size_t)(end - token)));
 }
 
 static bool is_too_large(const char *token, size_t len)
@@ -67,9 +60,10 @@ static void write_string(FILE *out, const char *string, size_t len, bool is_name
 /* Returns true if jansson can parse the text as it is. */
 static bool is_readable(const char *text)
 {
+    const char *end = strchr(text, '\0');
     size_t len;
     for (; *text != '\0'; text += len) {
-        len = token_len(text);
+        len = token_len(text, end);
         if (*text == '"' ? memmem(text, len, "\\u", 2) != NULL : is_too_large(text, len))
             return false;
     }
@@ -81,10 +75,11 @@ json_t *json_text_read(const char *text, size_t flags)
     if (is_readable(text))
         return json_loads(text, flags | JSON_ALLOW_NUL, NULL);
     auto_free char *readable = NULL;
+    const char *end = strchr(text, '\0');
     size_t readable_len, len;
     FILE *out = memory_own(open_memstream(&readable, &readable_len));
     for (; *text != '\0'; text += len) {
-        len = token_len(text);
+        len = token_len(text, end);
         const char *quote = is_too_large(text, len) ? "\"" : "";
         fputs(quote, out);
         if (*text == '"' && memmem(text, len, "\\u", 2) != NULL)
@@ -99,44 +94,18 @@ json_t *json_text_read(const char *text, size_t flags)
 
 char *json_text_member(const char *object, const char *name)
 {
-    const char *value = NULL, *found = NULL, *last = "";
-    size_t len, found_len = 0, last_len = 0, name_len = strlen(name);
-    int depth = 0;
-    for (const char *at = object + strspn(object, JSON_TEXT_BLANKS); *at != '\0';
-         at += len + strspn(at + len, JSON_TEXT_BLANKS)) {
-        len = token_len(at);
-        if (depth == 1 && value != NULL && (*at == ',' || *at == '}')) {
-            found = value;
-            found_len = (size_t)(at - value);
-            value = NULL;
+    struct json_members members;
+    struct json_member member;
+    const char *value = NULL, *end = NULL;
+    if (!json_scan_members_begin(&members, span_of_text(object)))
+        return NULL;
+    members.is_envelope = true;
+    while (json_scan_members_next(&members, &member))
+        if (json_scan_equals(member.key, span_of_text(name))) {
+            value = strchr((const char *)member.key.data + member.key.len, ':') + 1;
+            end = object + members.at;
         }
-        if (depth == 1 && *at == ':' && last_len == name_len + 2 &&
-            strncmp(last + 1, name, name_len) == 0)
-            value = at + 1;
-        depth += (*at == '{' || *at == '[') - (*at == '}' || *at == ']');
-        last = at;
-        last_len = len;
-    }
-    return found == NULL ? NULL : memory_own(strndup(found, found_len));
-}
-
-char *json_text_item(const char *array, size_t index)
-{
-    const char *item = NULL;
-    size_t len;
-    int depth = 0;
-    for (const char *at = array + strspn(array, JSON_TEXT_BLANKS); *at != '\0';
-         at += len + strspn(at + len, JSON_TEXT_BLANKS)) {
-        len = token_len(at);
-        if (depth == 1 && *at == ']' && item + strspn(item, JSON_TEXT_BLANKS) == at)
-            return NULL; /* the array is empty */
-        if (depth == 1 && (*at == ',' || *at == ']') && index-- == 0)
-            return memory_own(strndup(item, (size_t)(at - item)));
-        depth += (*at == '{' || *at == '[') - (*at == '}' || *at == ']');
-        if (depth == 1 && (*at == ',' || *at == '['))
-            item = at + 1;
-    }
-    return NULL;
+    return value == NULL ? NULL : memory_own(strndup(value, (size_t)(end - value)));
 }
 
 char *json_text_string(const char *text, size_t len)
@@ -163,13 +132,14 @@ static void new_line(FILE *out, int depth, bool is_indented)
 
 void json_text_write(FILE *out, const char *text, bool is_indented)
 {
+    const char *end = strchr(text, '\0');
     int depth = 0;
     size_t len;
     for (text += strspn(text, JSON_TEXT_BLANKS); *text != '\0';
          text += len + strspn(text + len, JSON_TEXT_BLANKS)) {
         bool opens = *text == '{' || *text == '[', closes = *text == '}' || *text == ']';
         const char *next = text + 1 + strspn(text + 1, JSON_TEXT_BLANKS);
-        len = token_len(text);
+        len = token_len(text, end);
         /* keep empty objects and arrays on one line */
         if (opens && (*next == '}' || *next == ']')) {
             fprintf(out, "%c%c", *text, *next);

@@ -23,9 +23,6 @@ void json_text_write(FILE *, const char *text, bool is_indented);
  * such member. If the name occurs more than once, the last one counts. The caller frees the
  * text. */
 char *json_text_member(const char *object, const char *name);
-/* Returns the text of an array's element, or NULL if the array is too short. The caller frees
- * it. */
-char *json_text_item(const char *array, size_t index);
 /* Converts text to a JSON string, which the caller frees. Returns NULL if it is not UTF-8. */
 char *json_text_string(const char *text, size_t len);
 /* Returns the text unchanged if it is valid JSON, or else as a JSON string. */

@@ -8,6 +8,7 @@
 #include <string.h>
 #include <sysexits.h>
 
+#include "base/text.h"
 #include "tools/client/json_text.h"
 #include "tools/client/memory.h"
 #include "tools/client/payload.h"
@@ -97,15 +98,6 @@ char *result_next(long long job, struct output *output)
 
 /* --- Replies and progress reports --- */
 
-/* Returns the length of the UTF-8 character at the start of `bytes`, or 0 if it is invalid. */
-static size_t character_len(const char *bytes, size_t left)
-{
-    unsigned char first = (unsigned char)bytes[0];
-    size_t len = first < 0x80 ? 1 : first < 0xe0 ? 2 : first < 0xf0 ? 3 : 4;
-    json_auto_t *string = len > 1 && len <= left ? json_stringn(bytes, len) : NULL;
-    return len == 1 || string != NULL ? len : 0;
-}
-
 /* Converts bytes to a JSON string. Replaces each byte that is not valid UTF-8 with '?'. */
 static json_t *any_string(const char *bytes, size_t len)
 {
@@ -114,12 +106,11 @@ static json_t *any_string(const char *bytes, size_t len)
         return string;
     auto_free char *valid = memory_own(malloc(len));
     memcpy(valid, bytes, len);
-    for (size_t at = 0; at < len;) {
-        size_t step = character_len(valid + at, len - at);
-        if (step == 0)
+    for (size_t at = 0, next = 0; at < len; at = next)
+        if (text_next(span_of(bytes, len), &next) == TEXT_NO_CHARACTER) {
             valid[at] = '?';
-        at += step;
-    }
+            next = at + 1;
+        }
     return json_stringn(valid, len);
 }
 

@@ -6,6 +6,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/json_scan.h"
 #include "tools/client/command.h"
 #include "tools/client/handled.h"
 #include "tools/client/json_text.h"
@@ -70,18 +71,6 @@ static void show_element(const struct reading *reading, const char *text)
     }
 }
 
-/* Returns the first element of the array at *at, and turns the comma after it into the start of
- * the remaining array. Asking for each element by its index would take quadratic time. */
-static char *take_item(char **at)
-{
-    char *item = *at != NULL ? json_text_item(*at, 0) : NULL;
-    if (item == NULL)
-        return NULL;
-    *at += strspn(*at, JSON_TEXT_BLANKS) + 1 + strlen(item);
-    **at = '[';
-    return item;
-}
-
 /* Returns false if the output could not be written. */
 static bool show_message(struct reading *reading, const char *text, const json_t *message)
 {
@@ -102,13 +91,19 @@ static void show_response(struct reading *reading, const char *text, const json_
                           json_t *ids, struct page *page)
 {
     auto_free char *list = json_text_member(text, "messages");
-    char *at = list;
+    struct json_members items;
+    struct span next;
     const json_t *message;
     size_t i;
+    if (list == NULL || !json_scan_elements_begin(&items, span_of_text(list)))
+        return;
+    items.is_envelope = true;
     json_array_foreach(json_object_get(answer, "messages"), i, message)
     {
         const char *id = json_text_in(message, "message");
-        auto_free char *item = take_item(&at);
+        auto_free char *item = json_scan_elements_next(&items, &next)
+                                   ? strndup((const char *)next.data, next.len)
+                                   : NULL;
         bool is_handled = handled_has(&reading->handled, id);
         if (!is_handled && !handled_has(&reading->shown, id)) {
             if (item == NULL || !show_message(reading, item, message))

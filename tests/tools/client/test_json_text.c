@@ -6,6 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/json_scan.h"
+
 static const char *const numbers[] = {
     "0",     "-1",     "9100",       "9223372036854775807",  "9223372036854775808",
     "0.1",   "1e2",    "1.50",       "18446744073709551617", "-99999999999999999999999",
@@ -101,17 +103,15 @@ Test(json_text, a_member_is_copied_as_it_stands_there)
     free(last);
 }
 
-Test(json_text, an_item_is_copied_as_it_stands_there)
+Test(json_text, a_member_may_wrap_the_deepest_value_that_nodes_accept)
 {
-    static const char text[] = " [{\"a\":[1,2]}, 1.10 ,\"],\"] ";
-    static const char *const items[] = {"{\"a\":[1,2]}", " 1.10 ", "\"],\""};
-    for (size_t i = 0; i < 3; i++) {
-        char *item = json_text_item(text, i);
-        cr_expect_str_eq(item, items[i]);
-        free(item);
-    }
-    cr_expect_null(json_text_item(text, 3));
-    cr_expect_null(json_text_item("[ ]", 0));
+    char deep[2 * JSON_DEPTH_MAX + 1] = "", text[sizeof deep + 40];
+    memset(deep, '[', JSON_DEPTH_MAX);
+    memset(deep + JSON_DEPTH_MAX, ']', JSON_DEPTH_MAX);
+    snprintf(text, sizeof text, "{\"messages\":[{\"data\":%s}]}", deep);
+    auto_free char *list = json_text_member(text, "messages");
+    cr_assert_not_null(list);
+    cr_expect_not_null(strstr(list, deep));
 }
 
 Test(json_text, anything_is_a_value)
