@@ -5,6 +5,8 @@
 #include <assert.h>
 #include <string.h>
 
+#include "base/digits.h"
+
 #define EACH_BYTE(value) (UINT64_C(0x0101010101010101) * (value))
 
 /* Returns true if all eight bytes are printable ASCII, from ' ' to '~'. A carry into the next byte
@@ -98,13 +100,6 @@ bool text_is_object(struct span text, size_t max_bytes)
 
 bool text_is_number(struct span text, uint64_t max)
 {
-    uint64_t number = 0;
-    for (size_t i = 0; i < text.len; i++) {
-        /* For a character below '0', the subtraction wraps around to a huge number. */
-        uint64_t digit = (uint64_t)text.data[i] - '0';
-        if (digit > 9 || digit > max || number > (max - digit) / 10)
-            return false;
-        number = number * 10 + digit;
-    }
-    return text.len == 1 || (text.len > 1 && text.data[0] != '0');
+    uint64_t number;
+    return digits_read(text, max, &number) && (text.len == 1 || text.data[0] != '0');
 }

@@ -4,6 +4,7 @@
 
 #include <stdint.h>
 
+#include "base/big_endian.h"
 #include "crypto/hex.h"
 
 #define NUMBER_BYTES    8
@@ -11,17 +12,12 @@
 
 static inline void number_to_bytes(uint64_t number, uint8_t out[NUMBER_BYTES])
 {
-    for (int i = 0; i < NUMBER_BYTES; i++)
-        out[i] = (uint8_t)(number >> (56 - 8 * i));
+    big_endian_put(out, number, NUMBER_BYTES);
 }
 
 static inline uint64_t number_from_bytes(const uint8_t bytes[NUMBER_BYTES])
 {
-    uint64_t number = 0;
-
-    for (int i = 0; i < NUMBER_BYTES; i++)
-        number = number << 8 | bytes[i];
-    return number;
+    return big_endian_get(bytes, NUMBER_BYTES);
 }
 
 /* Writes the number with all 16 digits, including leading zeros, and returns `out`. */

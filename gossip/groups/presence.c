@@ -8,6 +8,7 @@
 
 #include <assert.h>
 
+#include "base/big_endian.h"
 #include "base/mem.h"
 #include "gossip/core/core.h"
 #include "gossip/core/letter.h"
@@ -30,17 +31,6 @@ struct joining {
     uint64_t version;
     uint64_t until_ms;
 };
-
-static void put_u32(uint8_t *at, uint32_t value)
-{
-    for (int i = 0; i < 4; i++)
-        at[i] = (uint8_t)(value >> (24 - 8 * i));
-}
-
-static uint32_t read_u32(const uint8_t *at)
-{
-    return (uint32_t)at[0] << 24 | (uint32_t)at[1] << 16 | (uint32_t)at[2] << 8 | at[3];
-}
 
 /* --- Other nodes --- */
 
@@ -87,8 +77,8 @@ static uint8_t *entry_put(uint8_t *at, const struct group_name *name, uint32_t m
                           uint32_t marked)
 {
     memcpy(at, name->bytes, GROUP_NAME_BYTES);
-    put_u32(at + GROUP_NAME_BYTES, members);
-    put_u32(at + GROUP_NAME_BYTES + 4, marked);
+    big_endian_put(at + GROUP_NAME_BYTES, members, 4);
+    big_endian_put(at + GROUP_NAME_BYTES + 4, marked, 4);
     return at + ENTRY_BYTES;
 }
 
@@ -296,7 +286,7 @@ static void on_entry(struct gossip *g, struct neighbour *from, const uint8_t *en
 {
     struct group_name name;
     memcpy(name.bytes, entry, GROUP_NAME_BYTES);
-    uint32_t members = read_u32(entry + GROUP_NAME_BYTES);
+    uint32_t members = (uint32_t)big_endian_get(entry + GROUP_NAME_BYTES, 4);
     struct group *group = members == 0 ? group_find(g, &name) : group_of(g, &name);
     if (group == NULL)
         return;
@@ -305,7 +295,7 @@ static void on_entry(struct gossip *g, struct neighbour *from, const uint8_t *en
         group_unreach(g, group, reach);
     } else if (reach != NULL) {
         reach->members = members;
-        reach->marked = read_u32(entry + GROUP_NAME_BYTES + 4);
+        reach->marked = (uint32_t)big_endian_get(entry + GROUP_NAME_BYTES + 4, 4);
         reach->list = from->lists;
     } else if (members > 0) {
         drop_count(g, DROP_LIMIT);

@@ -9,26 +9,13 @@
  *     kind 1 | fate 1 | number 8 */
 #include "gossip/letters/run.h"
 
+#include "base/big_endian.h"
 #include "base/text.h"
 #include "gossip/core/letter.h"
 #include "gossip/stream/stream.h"
 
 #define LETTER_HEAD_BYTES 31
 #define FATE_BYTES        10
-
-static void uint_put(uint8_t *at, uint64_t value, size_t bytes)
-{
-    for (size_t i = 0; i < bytes; i++)
-        at[i] = (uint8_t)(value >> 8 * (bytes - 1 - i));
-}
-
-static uint64_t uint_read(const uint8_t *at, size_t bytes)
-{
-    uint64_t value = 0;
-    for (size_t i = 0; i < bytes; i++)
-        value = value << 8 | at[i];
-    return value;
-}
 
 /* Returns the lane (message queue) for letters from one peer to another. Using the same lane every
  * time keeps the letters and their outcomes in order. */
@@ -47,10 +34,10 @@ bool run_send(struct gossip *g, struct member *home, const struct hash *pair,
         .head_len = LETTER_HEAD_BYTES,
         .head = {BODY_LETTER, (uint8_t)letter->from_len, (uint8_t)letter->to_len},
     };
-    uint_put(body.head + 3, step->number, 8);
-    uint_put(body.head + 11, step->after, 8);
-    uint_put(body.head + 19, step->seq, 8);
-    uint_put(body.head + 27, step->left_ms, 4);
+    big_endian_put(body.head + 3, step->number, 8);
+    big_endian_put(body.head + 11, step->after, 8);
+    big_endian_put(body.head + 19, step->seq, 8);
+    big_endian_put(body.head + 27, step->left_ms, 4);
     if (!stream_send(g, home, &body))
         return false;
     letter_retain(letter);
@@ -66,10 +53,10 @@ struct letter *run_read(struct span body, struct run_step *step)
     struct span to = span_of(from.data + from.len, body.data[2]);
     struct span text = span_of(to.data + to.len, body.len - LETTER_HEAD_BYTES - from.len - to.len);
     *step = (struct run_step){
-        .number = uint_read(body.data + 3, 8),
-        .after = uint_read(body.data + 11, 8),
-        .seq = uint_read(body.data + 19, 8),
-        .left_ms = uint_read(body.data + 27, 4),
+        .number = big_endian_get(body.data + 3, 8),
+        .after = big_endian_get(body.data + 11, 8),
+        .seq = big_endian_get(body.data + 19, 8),
+        .left_ms = big_endian_get(body.data + 27, 4),
     };
     if (step->number == 0 || text.len > LETTER_MAX_BYTES ||
         !text_is_clean(from, 1, PEER_ID_MAX_BYTES) || !text_is_clean(to, 1, PEER_ID_MAX_BYTES))
@@ -82,7 +69,7 @@ void run_send_fate(struct gossip *g, struct member *origin, const struct hash *p
 {
     struct body body = {
         .lane = pair_lane(pair), .head_len = FATE_BYTES, .head = {BODY_LETTER_FATE, (uint8_t)fate}};
-    uint_put(body.head + 2, number, 8);
+    big_endian_put(body.head + 2, number, 8);
     stream_send(g, origin, &body); /* if this fails, the sending node will abandon the letter */
 }
 
@@ -91,6 +78,6 @@ bool run_read_fate(struct span body, uint64_t *number, enum letter_fate *fate)
     if (body.len < FATE_BYTES || body.data[1] >= LETTER_FATES)
         return false;
     *fate = (enum letter_fate)body.data[1];
-    *number = uint_read(body.data + 2, 8);
+    *number = big_endian_get(body.data + 2, 8);
     return true;
 }

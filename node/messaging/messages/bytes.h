@@ -6,6 +6,7 @@
 
 #include <stdint.h>
 
+#include "base/big_endian.h"
 #include "base/buffer.h"
 
 struct bytes_reader {
@@ -39,11 +40,8 @@ static inline struct span bytes_take(struct bytes_reader *reader, uint64_t len)
 static inline uint64_t bytes_take_number(struct bytes_reader *reader, unsigned size)
 {
     struct span field = bytes_take(reader, size);
-    uint64_t number = 0;
 
-    for (size_t i = 0; i < field.len; i++)
-        number = number << 8 | field.data[i];
-    return number;
+    return big_endian_get(field.data, field.len);
 }
 
 static inline struct span bytes_take_text(struct bytes_reader *reader, unsigned length_size)
