@@ -12,7 +12,7 @@
  * Every release since 0.1.0 reads this file, and operators may go back to any of them. So never add
  * a new kind of entry, or a statement that 0.1.0 rejects, because 0.1.0 would lose everything after
  * it. (It ignores new elements at the end of a statement.) Store new data in a separate file
- * instead: docs/ARCHITECTURE.md, "Store something new".
+ * instead: CONTRIBUTING.md, "Store something new".
  *
  * If a later release breaks this rule anyway, this one skips the entries that it cannot read,
  * and keeps them (unread.h). */

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Optional fields of peers reach every node, from each client. See "Add a field to a peer" in
-docs/ARCHITECTURE.md. If there are none, pytest skips this test."""
+CONTRIBUTING.md. If there are none, pytest skips this test."""
 
 import json
 
