@@ -235,7 +235,7 @@ static size_t decode_special(struct scan *scan, uint8_t *out)
         scan->at += 2;
         return 1;
     }
-    return scan_character(scan, &code) && code != TEXT_NO_CHARACTER ? utf8_encode(code, out) : 0;
+    return scan_character(scan, &code) && code != TEXT_NO_CHARACTER ? utf8_put_code(code, out) : 0;
 }
 
 /* Copies plain characters, eight at a time if possible. Returns the number of characters. */
@@ -302,7 +302,7 @@ bool json_scan_equals(struct span string, struct span text)
     while (!scan_take(&scan, '"')) {
         if (!scan_character(&scan, &code) || code == TEXT_NO_CHARACTER)
             return false;
-        size_t len = utf8_encode(code, bytes);
+        size_t len = utf8_put_code(code, bytes);
         if (len > text.len - at || memcmp(text.data + at, bytes, len) != 0)
             return false;
         at += len;

@@ -6,7 +6,7 @@
 
 #include "base/text.h"
 
-size_t utf8_encode(uint32_t code, uint8_t out[4])
+size_t utf8_put_code(uint32_t code, uint8_t out[4])
 {
     static const uint8_t first[] = {0, 0, 0xc0, 0xe0, 0xf0};
 

@@ -26,4 +26,4 @@ static inline size_t utf8_short_length(const uint8_t *at, size_t left)
 bool utf8_is_valid(struct span text);
 /* Encodes a character as 1 to 4 bytes and returns how many. `code` must be at most U+10FFFF, and
  * not a surrogate. */
-size_t utf8_encode(uint32_t code, uint8_t out[4]);
+size_t utf8_put_code(uint32_t code, uint8_t out[4]);
