@@ -204,6 +204,7 @@ enum exit_status request_list(const struct request *request, const char *path, c
 
 enum exit_status request_tell(const struct request *request, const char *command, char **said)
 {
+    *said = NULL;
     if (request->data == NULL)
         return request_refuse(request, "--data DIR is missing: the data directory of a node on "
                                        "this machine");

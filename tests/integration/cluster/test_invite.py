@@ -259,3 +259,8 @@ def test_machines_with_the_same_name_get_different_nodes(installed: List[Host]) 
         name = f"raspberrypi-{number}"
         assert f"the new node is called {name}," in host.do(*command)
         wait_until(lambda name=name: name in first.do("aurora", "members"), 10, f"{name} is there")
+
+
+@pytest.mark.parametrize("words", [(), ("--bind", "127.0.0.1")])
+def test_invite_without_a_node_is_a_usage_error(words: tuple[str, ...]) -> None:
+    assert "--data DIR is missing" in aurora("invite", *words, status=1)
