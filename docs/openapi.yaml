@@ -1546,7 +1546,7 @@ components:
         open_to:
           type: string
           nullable: true
-          description: "Who can send jobs without a token: `machine` or `network`. Null with --access"
+          description: "Who can send jobs without a token: `machine` or `network`. Null if this node has --access and no member is known to be open"
         gossip: {type: array, items: {type: string}}
         started_at: {$ref: "#/components/schemas/Time"}
         converged: {type: boolean}

@@ -66,6 +66,8 @@ struct gossip_config {
     size_t seed_count;
     enum gossip_detector detector;
     enum relay_mode relay;
+    /* Clients on a network need no token at this node. Only announced, for warnings. */
+    bool is_open;
     /* Cache of verified statements. The simulator shares it between all nodes in a thread, so that
      * each signature is verified only once. May be NULL. */
     struct blob_store *store;

@@ -27,6 +27,7 @@ static struct life *own_sign(struct gossip *g, uint64_t incarnation, uint64_t ol
         .whole_at = g->members->own_whole_at,
         .relay = g->config.relay,
         .disk = g->members->own_disk,
+        .is_open = g->config.is_open,
     };
     for (size_t i = 0; i < alive.address_count; i++)
         alive.addresses[i] = g->config.addresses[i];

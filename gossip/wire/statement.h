@@ -91,6 +91,7 @@ struct alive {
     uint64_t whole_at;
     uint64_t relay; /* an enum relay_mode, or a higher number from a later version */
     uint64_t disk;  /* an enum disk_state, or a higher number from a later version */
+    bool is_open;   /* see gossip_config.is_open; always false before protocol version 6 */
 };
 
 /* A statement that a node is leaving the cluster. Encoded as [2, tag, epoch, incarnation]. */

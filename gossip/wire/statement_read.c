@@ -163,13 +163,15 @@ static void read_versions(struct body *body, struct alive *alive)
         return;
     body->unknown--;
     alive->whole_at = body_number(body, 0, STATEMENT_NUMBER_MAX);
-    /* `relay` and `disk` are optional numbers. A later version may put other types here, so read
+    /* The next three are optional numbers. A later version may put other types here, so read
      * them with a copy of the cursor, and leave the elements for the caller to skip. */
     struct cursor next = body->cursor;
     uint64_t relay = body->unknown > 0 ? cursor_uint(&next) : 0;
     alive->relay = next.is_bad ? 0 : relay;
     uint64_t disk = body->unknown > 1 ? cursor_uint(&next) : 0;
     alive->disk = next.is_bad ? 0 : disk;
+    uint64_t open = body->unknown > 2 ? cursor_uint(&next) : 0;
+    alive->is_open = !next.is_bad && open == 1;
 }
 
 bool statement_read_alive(struct span bytes, struct alive *alive)

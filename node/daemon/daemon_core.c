@@ -9,6 +9,7 @@
 #include "node/daemon/daemon_parts.h"
 #include "node/daemon/notify.h"
 #include "node/system/log.h"
+#include "node/system/net.h"
 #include "version.h"
 
 static void configure_gossip(struct daemon *daemon, struct gossip_config *out)
@@ -28,6 +29,8 @@ static void configure_gossip(struct daemon *daemon, struct gossip_config *out)
     key_random(out->seed, sizeof out->seed);
     out->epoch = daemon->epoch;
     out->relay = config->relay;
+    for (size_t i = 0; i < config->http_count && config->access == ACCESS_OPEN; i++)
+        out->is_open |= !net_is_loopback(&config->http[i]);
     out->seed_count = seeds_addresses(&daemon->joining.seeds, out->seeds);
     out->orphan_grace_ms = config->orphan_grace_ms;
     out->probe_interval_ms = config->probe_interval_ms;

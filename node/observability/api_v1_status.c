@@ -326,14 +326,18 @@ static void put_flags(struct api *api, struct json_writer *json)
     writer_put_string(json, "storage", storage_of(api->options.store));
 }
 
-/* Returns who can give jobs without any credential, or NULL if nobody can. Assumes that the other
- * members have this node's --access, because nodes do not publish theirs. */
+/* Returns who can give jobs without any credential, or NULL if nobody can. Members before 1.4.0 do
+ * not announce whether they are open, and no member knows about a proxy in front of it. So if this
+ * node needs no token, any member with a public URL counts as open. */
 static const char *node_open_to(const struct api *api)
 {
     const struct api_options *options = &api->options;
     bool is_exposed =
         options->names.port == 0 || !origin_url_is_loopback(span_of_text(options->http_url));
 
+    for (size_t i = 0; i < api->view.member_count; i++)
+        if (api->view.members[i]->state < MEMBER_DEAD && api->view.members[i]->alive.is_open)
+            return "network";
     if (access_mode(options->access) != ACCESS_OPEN)
         return NULL;
     for (size_t i = 0; i < options->gossip_count && !access_has_keys(options->access); i++)

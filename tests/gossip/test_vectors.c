@@ -115,6 +115,8 @@ static struct alive alive_from(const json_t *fields)
         alive.relay = NUMBER("relay");
     if (json_object_get(fields, "disk") != NULL)
         alive.disk = NUMBER("disk");
+    if (json_object_get(fields, "open") != NULL)
+        alive.is_open = NUMBER("open") == 1;
     bytes_of(fields, "id", alive.id.bytes, sizeof alive.id.bytes);
     json_array_foreach(get(fields, "addresses"), i, address)
     {

@@ -54,7 +54,7 @@ static void invitation_show(const struct request *request, const json_t *answer)
         output_tell("aurora accept %s%s%s", quote, invitation, quote);
 }
 
-/* Warns if the node needs no token, because the new member will inherit that. */
+/* Warns if a node needs no token. The new member inherits this node's --access. */
 static void say_if_open(const struct request *request)
 {
     struct client_said said;
@@ -62,9 +62,9 @@ static void say_if_open(const struct request *request)
     json_auto_t *status = said.http == 200 ? json_text_read(said.text, 0) : NULL;
     free(said.text);
     if (strcmp(json_text_in(status, "open_to"), "network") == 0)
-        output_say("WARNING: anyone who can reach this node can change everything and give jobs "
-                   "to its peers, and the new node will be just as open. Set `access = write` "
-                   "(--access write) and restart this node first");
+        output_say("WARNING: anyone who can reach this cluster can change everything and give jobs "
+                   "to its peers, also to those at the new node. First set `access = write` "
+                   "(--access write) on every node, and restart them");
 }
 
 static void say_closed(const json_t *answer, const char *closed)
