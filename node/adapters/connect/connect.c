@@ -225,6 +225,22 @@ static void put_for_client(struct api *api, struct span from, const struct messa
     api_json_end(&json);
 }
 
+/* Tells the client about a deleted message that it has got, so that it can skip it. */
+static struct span say_withdrawn(struct connect *connect)
+{
+    struct api *api = connect->conn.api;
+    char id[TOKEN_TEXT_BYTES];
+    struct json_writer json;
+
+    if (!has_mailbox(connect) || !mailbox_next_withdrawn(api, connect->heartbeat.peer_id, id))
+        return nothing;
+    api_json_begin(api, &json);
+    writer_put_string(&json, "type", "withdrawn");
+    writer_put_string(&json, "message", id);
+    api_json_end(&json);
+    return buffer_span(&api->scratch);
+}
+
 /* Returns the next message in the peer's mailbox that the client has not been sent yet. */
 static struct span say_mail(struct connect *connect)
 {
@@ -351,6 +367,8 @@ static struct span connect_speak(struct websocket *websocket)
     }
     if (text.data == NULL)
         text = client_conn_next_text(&connect->conn);
+    if (text.data == NULL)
+        text = say_withdrawn(connect);
     if (text.data == NULL)
         text = say_mail(connect);
     return text.data != NULL ? text : say_event(connect);

@@ -12,8 +12,6 @@
 
 #define MESSAGE_KEY_REFUSAL "Idempotency-Key: must have 1 to 128 bytes"
 
-#define NOBODY "anonymous" /* sender's name for anonymous messages */
-
 static inline uint64_t messages_wall_ms(const struct api *api)
 {
     return api->http.wall_us / 1000;
@@ -53,7 +51,8 @@ void message_conclude(struct api *, struct message *, enum message_outcome, uint
 void message_refuse(struct api *, struct message *, const struct gossip_reply *);
 /* Refuses the new messages that the disk has not taken. */
 void messages_refuse_unsaved(struct api *);
-/* Deletes the message when this access token is revoked, or at once if it has been. */
+/* Deletes the message when this access token is revoked, or at once if it has been. Charges the
+ * message to the token, if it has no holder yet. */
 void message_tie(struct api *, struct message *, struct span token_id);
 /* Remembers the sender if it is not registered, so that replies to it are stored until it is
  * back. */

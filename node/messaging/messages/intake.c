@@ -67,7 +67,12 @@ static bool intake_add(struct api *api, struct receiver *receiver, struct intake
         message = NULL;
     }
     if (message == NULL) {
-        if (!message_has_room(store, receiver, 0, head->from.len + receiver->name_len + data.len))
+        size_t bytes = head->from.len + receiver->name_len + data.len;
+        uint64_t holder = claims_id_number(head->token_id);
+
+        /* The shares apply here too, or a client could fill the mailbox through several nodes. */
+        if (!message_has_room(store, receiver, holder, bytes) ||
+            (source != 0 && !message_fits_share(receiver, head->from, holder, bytes)))
             return false;
         message = message_arrive(api, receiver, head, data);
     }

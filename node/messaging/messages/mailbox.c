@@ -257,6 +257,7 @@ static void mailbox_empty(struct api *api, struct receiver *receiver)
         message->was_passed |= receiver->mailbox->is_listed;
         message->is_taken = false;
     }
+    withdrawals_clear(&receiver->withdrawals);
     receiver->mailbox->connection = NULL;
     receiver->mailbox->is_listed = false;
     receiver->must_ask = true;
@@ -353,6 +354,7 @@ void mailbox_attach(struct api *api, struct span peer_id, struct http_stream *co
     struct receiver *receiver = receiver_get(&api->messages->store, peer_id);
 
     mailbox_of(api, receiver)->connection = connection;
+    receiver->withdrawals.connection = connection;
     mailbox_list(api, receiver);
     receiver_continue(api, receiver);
 }
@@ -371,6 +373,11 @@ void mailbox_hand_out(struct api *api, struct message *message, bool confirms)
         message->is_taken = true;
     else
         message_conclude(api, message, MESSAGE_OUTCOME_HEARD, 0);
+}
+
+bool mailbox_next_withdrawn(struct api *api, struct span peer_id, char id[TOKEN_TEXT_BYTES])
+{
+    return withdrawals_take(&receiver_find(&api->messages->store, peer_id)->withdrawals, id);
 }
 
 struct http_stream *mailbox_connection(const struct api *api, struct span peer_id)

@@ -92,6 +92,8 @@ void message_conclude(struct api *api, struct message *message, enum message_out
 
     if (message_is_over(message))
         return;
+    if (outcome == MESSAGE_OUTCOME_DELETED && message->is_taken && message->to != NULL)
+        withdrawals_add(&message->to->withdrawals, message->id);
     message->is_heard = outcome == MESSAGE_OUTCOME_HEARD;
     message_end(store, message, states[outcome], messages_wall_ms(api));
     if (!has_record)
@@ -121,6 +123,8 @@ void message_tie(struct api *api, struct message *message, struct span token_id)
     if (token_id.len == 0)
         return;
     memmove(message->token_id, token_id.data, token_id.len);
+    if (message->holder == 0)
+        message_charge(&api->messages->store, message, claims_id_number(token_id));
     message->hold = mem_alloc(sizeof *message->hold);
     message->hold->message = message;
     if (!hold_until_revoked(api, &message->hold->hold, message->token_id, on_revoked))

@@ -12,6 +12,7 @@
 #include "base/table.h"
 #include "gossip/base/limits.h"
 #include "gossip/core/letter.h"
+#include "node/messaging/messages/withdrawals.h"
 #include "node/registry/api/hold.h"
 #include "node/registry/api/limits.h"
 #include "node/registry/api/token.h"
@@ -101,6 +102,7 @@ struct receiver {
     unsigned failures;
     uint64_t retry_ms;       /* after a failed delivery: when to try again */
     struct mailbox *mailbox; /* NULL if the peer does not poll this node for messages */
+    struct withdrawals withdrawals;
     /* registrations for the mailbox that the gossip core has not answered yet */
     unsigned registrations;
 };

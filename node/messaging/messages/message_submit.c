@@ -41,6 +41,14 @@ static bool sender_refuse(struct api *api, struct message_sender *sender, unsign
     return false;
 }
 
+static const char *no_room_text(const struct receiver *receiver, size_t bytes)
+{
+    if (receiver->count >= MESSAGES_PER_PEER_MAX ||
+        receiver->bytes + bytes > MESSAGES_PER_PEER_MAX_BYTES)
+        return "too many messages wait for this peer; try again when it has read some";
+    return "too many messages wait at this node, in all or of yours; try another node";
+}
+
 static bool message_accept(struct api *api, struct message_sender *sender,
                            const struct caller *caller, const struct message_request *request,
                            struct span id)
@@ -51,10 +59,12 @@ static bool message_accept(struct api *api, struct message_sender *sender,
     size_t bytes = request->from.len + request->to.len + request->data.len;
     uint64_t now_ms = messages_wall_ms(api);
 
-    if (!message_has_room(store, receiver, caller->holder, bytes) ||
-        !message_fits_share(receiver, request->from, caller->holder, bytes))
+    if (!message_fits_share(receiver, request->from, caller->holder, bytes))
         return sender_refuse(api, sender, 429,
-                             "too many messages wait for this peer, or too many of yours");
+                             "too many messages of yours wait for this peer; try again when it "
+                             "has read some");
+    if (!message_has_room(store, receiver, caller->holder, bytes))
+        return sender_refuse(api, sender, 429, no_room_text(receiver, bytes));
     messages_follow_clock(api);
     /* Even if the clock was set back, this message must not be sorted before earlier ones. */
     struct message *message = message_add(

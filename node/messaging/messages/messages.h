@@ -49,6 +49,8 @@ const struct message_store *messages_store(const struct api *);
 
 /* --- Writing --- */
 
+#define NOBODY "anonymous" /* sender's name for anonymous messages */
+
 struct message_request {
     struct span from, to;
     struct span data; /* JSON */
@@ -141,6 +143,9 @@ bool mailbox_is_wanted(const struct api *, struct span peer_id);
 /* Call this when the attached connection sends a message to its client. If the client confirms its
  * messages, the message stays until mailbox_note_had. Otherwise it is finished. */
 void mailbox_hand_out(struct api *, struct message *, bool confirms);
+/* For the attached connection: gets the id of a message that was deleted after the client got it,
+ * and before it confirmed it. Returns false if there is none. Call this before mailbox_next. */
+bool mailbox_next_withdrawn(struct api *, struct span peer_id, char id[TOKEN_TEXT_BYTES]);
 /* Returns the connection that is attached to the peer's mailbox, or NULL. */
 struct http_stream *mailbox_connection(const struct api *, struct span peer_id);
 /* Undoes mailbox_attach. Unconfirmed messages wait for the peer's next connection. */

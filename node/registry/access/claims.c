@@ -55,12 +55,19 @@ char *claims_who(const struct claims *claims, char out[CLAIMS_WHO_SIZE])
     return out;
 }
 
-uint64_t claims_number(const struct claims *claims)
+uint64_t claims_id_number(struct span id)
 {
     uint8_t bytes[ID_TIME_DIGITS / 2 + ID_RANDOM_BYTES] = {0};
 
-    (void)hex_decode(claims->id, CLAIMS_ID_SIZE - 1, bytes, sizeof bytes);
+    if (id.len == 0)
+        return 0;
+    (void)hex_decode((const char *)id.data, id.len, bytes, sizeof bytes);
     return number_from_bytes(bytes + ID_TIME_DIGITS / 2) | 1;
+}
+
+uint64_t claims_number(const struct claims *claims)
+{
+    return claims_id_number(span_of(claims->id, CLAIMS_ID_SIZE - 1));
 }
 
 void claims_new_nonce(char nonce[CLAIMS_NONCE_SIZE])

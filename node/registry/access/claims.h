@@ -71,6 +71,8 @@ char *claims_who(const struct claims *, char out[CLAIMS_WHO_SIZE]);
 /* Returns a number that identifies the token on all nodes. It is derived from the token's ID, and
  * is never 0. */
 uint64_t claims_number(const struct claims *);
+/* Like claims_number, for the token with this id. Returns 0 if the id is empty. */
+uint64_t claims_id_number(struct span id);
 
 void claims_new_nonce(char nonce[CLAIMS_NONCE_SIZE]);
 

@@ -316,6 +316,37 @@ def test_revocation_deletes_queued_messages_after_a_restart(
     assert [one["message"] for one in left] == [sent[1]["message"]]
 
 
+@pytest.mark.parametrize("order", [1, -1], ids=["far node first", "home first"])
+def test_one_token_cannot_fill_a_mailbox_through_two_nodes(cluster, start, order):  # noqa: F811
+    far, home = start("write", 2)
+    cluster.wait_all_alive()
+    greedy, honest = (token_of(home, "send", "register") for _ in range(2))
+    assert ask(home, "GET", MAILBOX + "?recent=true", honest) == 200
+    wait_until(lambda: "kai" in far.peers(), 10, "kai is listed")
+    large = "x" * 1040000
+    first, second = (far, home)[::order]
+    for number in range(20):
+        assert send(first, large, sender=f"s{number}", **shown(greedy)).status_code in (200, 202)
+    if second is home:
+        assert send(home, large, sender="more", **shown(greedy)).status_code == 429
+    else:
+        assert send(far, large, sender="more", **shown(greedy)).json()["state"] == "waiting"
+    assert send(home, large, sender="honest", **shown(honest)).status_code == 200
+
+
+async def test_connection_is_told_about_deleted_messages(cluster, start):  # noqa: F811
+    origin, home = start("open", 2)
+    cluster.wait_all_alive()
+    kai = await connect(home)
+    await kai.say("register", peer_id="kai", port=0, confirms=True)
+    wait_until(lambda: "kai" in origin.peers(), 10, "kai is listed")
+    ids = send_all(origin, range(2))
+    assert [(await kai.until("message"))["message"] for _ in ids] == ids
+    for node, message in zip((origin, home), ids):
+        assert ask(node, "DELETE", f"/v1/messages/{message}", token_of(node, "admin")) == 200
+        assert await kai.until("withdrawn") == {"type": "withdrawn", "message": message}
+
+
 # --- Older releases ---
 
 
