@@ -8,7 +8,9 @@
 
 #include "crypto/hash.h"
 #include "crypto/hex.h"
+#include "crypto/jws.h"
 #include "crypto/key.h"
+#include "tools/client/admin.h"
 #include "tools/client/json_text.h"
 #include "tools/client/memory.h"
 #include "tools/client/own_name.h"
@@ -244,6 +246,34 @@ static char *registration_of(struct sending *sending, const char *name)
     return memory_own(json_dumps(body, JSON_COMPACT));
 }
 
+/* Returns true if the user's access token has no right to register. Does not verify the token. */
+static bool token_cannot_register(void)
+{
+    char payload[JWS_PAYLOAD_MAX_BYTES + 1];
+    size_t len;
+    if (!admin_has_token() || !jws_read(admin_token(), strlen(admin_token()), payload, &len))
+        return false;
+    payload[len] = '\0';
+    json_auto_t *claims = json_text_read(payload, 0);
+    for (const char *right = json_text_in(claims, "scope"); *right != '\0';) {
+        if (strncmp(right, "register", 8) == 0 || strncmp(right, "admin", 5) == 0)
+            return false;
+        right += strcspn(right, " ");
+        right += strspn(right, " ");
+    }
+    return true;
+}
+
+/* Asks for the state of a message that does not exist, which needs only the right to send. */
+static bool knows_messages(const struct session *session)
+{
+    struct client_said said;
+    client_ask(&session->request->client, session->url, "GET", "/v1/messages/none", NULL, &said);
+    bool knows = said.http == 404 && strstr(said.text, "unknown message") != NULL;
+    free(said.text);
+    return knows;
+}
+
 /* Returns true if the node accepts messages from senders that have not registered a peer. All nodes
  * with the route /v1/messages/ do. */
 static bool takes_names(const struct session *session)
@@ -256,7 +286,7 @@ static bool takes_names(const struct session *session)
         if (json_is_string(route) && strstr(json_string_value(route), "/v1/messages/") != NULL)
             return true;
     }
-    return false;
+    return about == NULL && knows_messages(session); /* the token may lack the right to read */
 }
 
 /* Sets the sender to the user's name. Avoids registering a peer with that name, since it would
@@ -382,6 +412,8 @@ static enum exit_status send_run(const struct request *request)
     else if (request_is_text(request, "PEER", sending->to) && take_key(request, sending) &&
              take_message(request, sending) && own_name_find(request, &sending->name)) {
         sending->members = memory_own(strdup(""));
+        if (sending->name == NULL && token_cannot_register())
+            sending->name = memory_own(strdup("anonymous"));
         if (sending->name == NULL)
             sending->session.registration = registration_of(sending, NULL);
         status = session_run(&sending->session);

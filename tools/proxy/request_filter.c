@@ -3,6 +3,7 @@
 #include "tools/proxy/request_filter.h"
 
 #include <string.h>
+#include <strings.h>
 
 #include "tools/client/json_text.h"
 #include "tools/client/memory.h"
@@ -23,6 +24,8 @@ static const char *const posting[] = {
     "/audio/transcriptions",
     "/audio/translations",
     "/images/generations",
+    "/images/edits",
+    "/images/variations",
     "/messages",
     "/messages/count_tokens",
     "/api/chat",
@@ -49,15 +52,26 @@ static bool path_is_among(const char *path, size_t len, const char *const *paths
     return false;
 }
 
-/* Returns true for /models/NAME, if no server could take the name for more than one segment. */
+/* Returns true for /models/NAME. A name such as "org/model" has several segments, of which none may
+ * be empty or begin with a dot, so that the path cannot lead elsewhere. */
 static bool path_is_one_model(const char *path, size_t len)
 {
     static const char start[] = "/models/";
     static const char plain[] =
-        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.:_-";
-    const size_t start_len = sizeof start - 1;
-    return len > start_len && memcmp(path, start, start_len) == 0 && path[start_len] != '.' &&
-           strspn(path + start_len, plain) == len - start_len;
+        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.:_-@+";
+    if (strncmp(path, start, sizeof start - 1) != 0)
+        return false;
+    for (const char *at = path + sizeof start - 1;;) {
+        size_t segment_len = strspn(at, plain);
+        if (segment_len == 0 || at[0] == '.')
+            return false;
+        at += segment_len;
+        if (at == path + len)
+            return true;
+        if (at[0] != '/' && strncasecmp(at, "%2f", 3) != 0)
+            return false;
+        at += at[0] == '/' ? 1 : 3;
+    }
 }
 
 static bool is_inference(const char *method, const char *target)

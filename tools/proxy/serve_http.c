@@ -455,9 +455,9 @@ enum exit_status serve_http(const struct request *request)
         return request_refuse(request, "--http: then there is no command to run");
     if ((proxy.server.base = upstream_base(url)) == NULL)
         return request_refuse(request,
-                              "--http: \"%s\" is no address of a server, such as "
-                              "http://127.0.0.1:11434",
-                              strchr(url, '@') != NULL ? "*" : url);
+                              "--http: \"%s\" is no address of a server; expected http:// or "
+                              "https:// and a host, such as http://127.0.0.1:11434",
+                              strchr(url, '@') != NULL ? "(hidden: it has a password)" : url);
     proxy.server.is_inference_only = request_option(request, "inference-only") != NULL;
     session_name(name);
     proxy.id = id != NULL ? id : name;

@@ -286,6 +286,10 @@ static void ask_send(struct connect *connect, struct http_exchange *exchange,
         !connect_value(connect, exchange, message, "wait", &wait) ||
         !connect_text(connect, exchange, message, "key", &key, key_room, sizeof key_room) ||
         !connect_value(connect, exchange, message, "data", &data) ||
+        !connect_text(connect, exchange, message, "from", &from, from_room, sizeof from_room))
+        return;
+    /* As over HTTP, an anonymous message needs only the right to send. */
+    if (!span_equal(from, span_of_text(NOBODY)) &&
         !connect_read_from(connect, exchange, &caller, message, &from, from_room))
         return;
     if (data.data == NULL)

@@ -52,9 +52,7 @@ static struct span url_target(struct buffer *out, const struct api_call *call)
     if (call->path.len == 0)
         buffer_add_text(out, "/");
     buffer_add_span(out, call->path);
-    if (call->request->query.len > 0)
-        buffer_add_text(out, "?");
-    buffer_add_span(out, call->request->query);
+    url_request_query(out, call->request);
     return buffer_span(out);
 }
 
@@ -215,7 +213,9 @@ void api_to(struct api *api, const struct api_call *call)
     char query_room[JOB_QUERY_MAX_BYTES];
     struct buffer query;
 
-    if (!url_is_ready(api, call))
+    /* Checked first, because the agent card and the errors below describe the peer. */
+    if (!url_is_ready(api, call) ||
+        !caller_may_send_to(api, call->exchange, &call->caller, call->id))
         return;
     if (a2a_begin(api, call))
         return;

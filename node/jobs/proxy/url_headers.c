@@ -172,6 +172,27 @@ static struct span request_token(const struct http_request *request)
                                                                             : span_of("", 0);
 }
 
+void url_request_query(struct buffer *target, const struct http_request *request)
+{
+    struct span token = request_token(request), rest = request->query;
+    const char *separator = "?";
+
+    if (rest.len > 0 && !text_has(rest, token)) {
+        buffer_add_text(target, separator);
+        buffer_add_span(target, rest);
+        return;
+    }
+    while (rest.len > 0) {
+        struct span parameter = take_until(&rest, '&');
+
+        if (text_has(parameter, token))
+            continue;
+        buffer_add_text(target, separator);
+        buffer_add_span(target, parameter);
+        separator = "&";
+    }
+}
+
 bool url_request_headers(struct buffer *lines, const struct http_request *request,
                          const char *own_url, struct span prefix)
 {

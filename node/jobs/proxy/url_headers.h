@@ -22,3 +22,7 @@ bool url_request_headers(struct buffer *lines, const struct http_request *, cons
 
 /* Returns true if this header from a worker's answer may be forwarded to the client. */
 bool url_answer_header_passes(struct span name);
+
+/* Appends "?" and the request's query, if it has one. Leaves out parameters that repeat the access
+ * token of the headers, such as the `key` of some SDKs. */
+void url_request_query(struct buffer *target, const struct http_request *);

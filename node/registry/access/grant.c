@@ -20,6 +20,22 @@ static bool grant_refuse(char error[ERROR_MAX_BYTES], const char *text)
     return false;
 }
 
+/* Returns why a `send:` pattern is a mistake, or NULL. `register:` patterns are not checked, since
+ * earlier releases accept all of them. */
+static const char *send_pattern_fault(const char *right)
+{
+    static const char prefix[] = "send:";
+
+    if (strncmp(right, prefix, sizeof prefix - 1) != 0)
+        return NULL;
+    const char *pattern = right + sizeof prefix - 1, *slash = strchr(pattern, '/');
+    if (strchr(pattern, ',') != NULL)
+        return "has a comma; give one right for each archetype or peer";
+    if (slash != NULL && (slash == pattern || slash[1] == '\0'))
+        return "has an empty archetype or id; * stands for any, as in send:*/ID";
+    return NULL;
+}
+
 static bool scope_add(struct claims *claims, struct span value, char error[ERROR_MAX_BYTES])
 {
     uint8_t room[CLAIMS_SCOPE_MAX_BYTES * 6 + 2];
@@ -37,6 +53,10 @@ static bool scope_add(struct claims *claims, struct span value, char error[ERROR
                  "can: \"%.100s\" is no right; there are read, register, register:ARCHETYPE, "
                  "register:ARCHETYPE/ID, send, send:ARCHETYPE, send:ARCHETYPE/ID and admin",
                  right);
+        return false;
+    }
+    if (send_pattern_fault(right) != NULL) {
+        snprintf(error, ERROR_MAX_BYTES, "can: \"%.100s\" %s", right, send_pattern_fault(right));
         return false;
     }
     if (used + 1 + text.len > CLAIMS_SCOPE_MAX_BYTES)

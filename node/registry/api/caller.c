@@ -319,10 +319,11 @@ static bool caller_may_have(struct api *api, struct http_exchange *exchange,
 
     if (claims_may_have(caller->claims, peer, &wrong))
         return true;
-    snprintf(text, sizeof text,
-             "access token: it may not register, renew or end this peer of archetype \"%.*s\"; "
-             "its rights are: %s",
-             (int)wrong.len, (const char *)wrong.data, caller->claims->scope);
+    snprintf(
+        text, sizeof text,
+        "access token: it may not register, renew or end this peer %s%.*s%s; its rights are: %s",
+        wrong.len > 0 ? "of archetype \"" : "without an archetype", (int)wrong.len,
+        (const char *)wrong.data, wrong.len > 0 ? "\"" : "", caller->claims->scope);
     caller_refuse_with(api, exchange, caller, RIGHT_REGISTER, text, peer->peer_id);
     return false;
 }
@@ -386,24 +387,25 @@ static bool caller_may_use_name(struct api *api, struct http_exchange *exchange,
     return false;
 }
 
-/* `may_challenge`: answers a missing lease token with 401 instead of 403. */
+#define TAKEN "this peer belongs to another client; show its lease token, or take another name"
+
+/* `is_reader` is false if the name comes from the field `from`. */
 static bool caller_may_act_as(struct api *api, struct http_exchange *exchange,
                               const struct caller *caller, struct span peer_id,
-                              struct span lease_token, bool may_challenge)
+                              struct span lease_token, bool is_reader)
 {
     if (!caller_may_use_name(api, exchange, caller, peer_id))
         return false;
     if (token_fits_lease(api, peer_id, lease_token))
         return true;
-    if (may_challenge && lease_token.len == 0)
+    if (is_reader && !caller->omits_scope_challenge && lease_token.len == 0)
         api_error_about(api, exchange, (struct api_answer){.status = 401, .headers = WANTS_TOKEN},
                         "token: this peer is protected; send its lease token as \"Authorization: "
                         "Bearer <token>\"",
                         peer_id);
     else
         api_error_about(api, exchange, (struct api_answer){.status = 403},
-                        "from: this peer belongs to another client; show its lease token, or take "
-                        "another name",
+                        is_reader && caller->omits_scope_challenge ? TAKEN : "from: " TAKEN,
                         peer_id);
     return false;
 }
@@ -411,8 +413,7 @@ static bool caller_may_act_as(struct api *api, struct http_exchange *exchange,
 bool caller_may_read_as(struct api *api, struct http_exchange *exchange,
                         const struct caller *caller, struct span peer_id, struct span lease_token)
 {
-    return caller_may_act_as(api, exchange, caller, peer_id, lease_token,
-                             !caller->omits_scope_challenge);
+    return caller_may_act_as(api, exchange, caller, peer_id, lease_token, true);
 }
 
 bool caller_may_be(struct api *api, struct http_exchange *exchange, const struct caller *caller,
@@ -456,8 +457,8 @@ bool caller_may_send_to(struct api *api, struct http_exchange *exchange,
     if (peer == NULL || !statement_read_record(blob_span(peer->record), &record))
         return claims_can_send_to_absent(caller->claims, peer_id) ||
                caller_refuse_recipient(api, exchange, caller,
-                                       "a peer that is not registered, unless a right names its "
-                                       "id, as in send:ARCHETYPE/ID",
+                                       "a peer that is offline or unknown, unless a right names "
+                                       "its id, as in send:*/ID",
                                        peer_id);
     return claims_can_send(caller->claims, record.peer.archetypes, record.peer.archetype_count,
                            peer_id) ||
@@ -479,6 +480,8 @@ bool caller_may_ask(struct api *api, struct http_exchange *exchange, const struc
                claims_can_send(caller->claims, parsed->peers.archetypes,
                                parsed->peers.archetype_count, span_of(NULL, 0));
     mem_free(parsed);
-    return may || caller_refuse_recipient(api, exchange, caller, "all peers that this selects",
+    return may || caller_refuse_recipient(api, exchange, caller,
+                                          "this selection, which must have an archetype that a "
+                                          "right names, without an id (check the spelling)",
                                           span_of("", 0));
 }

@@ -3,7 +3,7 @@
 
 import pytest
 
-from harness import aurora, secret_file
+from harness import AURORA, aurora, ended, secret_file
 from model_server import model_server, shown
 from running import Running
 
@@ -55,3 +55,24 @@ def test_no_copy_of_the_token_reaches_the_server(wiki):
     assert (shown(response)["path"], shown(response)["headers"]["x-other"]) == ("/x?a=1", "stays")
     response = node.get("/to/wiki/x", headers={"X-Api-Key": token, "Api-Key": token})
     assert response.status_code == 200 and token not in response.text
+    response = node.get(f"/to/wiki/x?key={token}&a=1&api_key={token}", headers={"X-Api-Key": token})
+    assert shown(response)["path"] == "/x?a=1" and token not in response.text
+
+
+def test_a_send_pattern_is_enough_to_send_and_reveals_no_other_peer(wiki):
+    node, _ = wiki
+    with Running([], "--data", str(node.data), "serve", "--id", "boss", "cat") as worker:
+        worker.wait_line("boss serves", of="err")
+        for right, statuses in (("send:*/wiki", [403, 403]), ("send:*/boss", [200, 405])):
+            token = aurora("token", "new", "--data", node.data, "--can", right)
+            paths = ("/to/boss/.well-known/agent-card.json", "/to/boss/")
+            responses = [node.get(path, headers={"X-Api-Key": token}) for path in paths]
+            assert [response.status_code for response in responses] == statuses
+        aurora("send", "boss", "hi", "--node", node.url(""), AURORA_API_KEY=token)
+
+
+def test_mistaken_send_patterns_are_refused(wiki):
+    node, _ = wiki
+    for right, why in (("send:a,b", "comma"), ("send:/kai", "empty"), ("send:*/", "empty")):
+        result = ended(AURORA, "token", "new", "--data", node.data, "--can", right)
+        assert result.returncode != 0 and why in result.stderr, right

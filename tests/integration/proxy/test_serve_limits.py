@@ -10,7 +10,7 @@ import tempfile
 import pytest
 
 from dialogue import Program
-from harness import AURORA, aurora, ended, secret_file
+from harness import AURORA, aurora, ended, secret_file, wait_until
 from model_server import Handler, model_server, serving
 from own_network import own_network  # noqa: F401  (a fixture)
 from running import Running
@@ -44,6 +44,9 @@ def test_inference_only_keeps_the_management_api_closed(node, seen):
         ("POST", "/v1/messages?beta=true"),
         ("GET", "/v1/models"),
         ("GET", "/v1/models/llama3.2:1b"),
+        ("GET", "/v1/models/org/name"),
+        ("GET", "/v1/models/org%2Fname?x=1"),
+        ("POST", "/v1/images/edits"),
         ("GET", "/api/tags"),
         ("HEAD", "/"),
     ]
@@ -64,6 +67,8 @@ def test_inference_only_keeps_the_management_api_closed(node, seen):
         ("POST", "//api/generate"),
         ("POST", "/api/%70ull"),
         ("GET", "/v1/models/.."),
+        ("GET", "/v1/models/x/%2e%2e/%2e%2e/%2e%2e/slots"),
+        ("GET", "/v1/models/x//"),
         ("GET", "/v1/models/x%2f..%2f..%2fslots"),
         ("GET", "/v1/models/x/../../../slots"),
     ]
@@ -140,6 +145,8 @@ def test_serve_warns_if_strangers_can_use_it(cluster, own_network):  # noqa: F81
     assert is_warned(joinable), "without a key file, anyone can become a member"
     closed = cluster.add("closed", [*keys, "--http", "0.0.0.0:0", "--access", "write"], [])
     assert not is_warned(closed)
+    guarded = cluster.add("guarded", [*keys, "--access", "all"], [exposed])
+    wait_until(lambda: is_warned(guarded), 15, "the warning names what another node allows")
 
 
 @pytest.mark.skipif(os.geteuid() != 0, reason="needs root")
