@@ -449,10 +449,12 @@ export class DiscoveryClient extends Emitter<ClientEvents> {
   /**
    * Iterates over messages as they arrive, until close(): `for await (const { from, data } of
    * client.messages())`. A queued message is acknowledged when this loop, or after `break` a new
-   * one, requests the next. To stop after a message, call close() in the loop's body. The messages
-   * that the loop has not reached stay queued.
+   * one, requests the next. To stop after a message, call acknowledge() before `break`. The
+   * messages that the loop has not reached stay queued.
    */
   messages(): AsyncGenerator<ClientEvents['message'], void, void>;
+  /** Acknowledges a queued message now, so that it is not delivered again. Ignores others. */
+  acknowledge(message: ClientEvents['message']): void;
   /** Iterates over changes of `state` as they happen, until close(). */
   states(): AsyncGenerator<ClientEvents['state'], void, void>;
   /**

@@ -23,6 +23,8 @@ export class DiscoveryClient extends Working {
   /** @type {Map<string, Call>} WebRTC connections by peer id */
   #calls = new Map();
   #inbox;
+  /** The lease token at close(). @type {string | null | undefined} */
+  #lastToken;
   #turns = new Turns(); /* to handle each peer's WebRTC messages in order */
   /* After a network change, look for new paths to all connected peers. */
   #forget = whenOnline(() => this.#calls.forEach((call) => call.restart()));
@@ -33,7 +35,7 @@ export class DiscoveryClient extends Working {
       /* A peer with a random id is never restarted, and needs to store nothing. */
       if (options.peerId !== undefined || this.identity)
         await handled.open(this.peerId, options.tokenStorage);
-    });
+    }, (id) => this.#acknowledgeLate(id));
     this.nodes.on('message', ({ socket, said }) => {
       const isSignal = typeof said.data?.rtc?.session === 'string';
       if (said.message !== undefined && isSignal) socket.say('confirm', { message: said.message });
@@ -70,12 +72,29 @@ export class DiscoveryClient extends Working {
     for (const call of [...this.#calls.values()]) call.end();
     this.#inbox.close();
     if (this.#inbox.busy.size > 0) await within(ACKNOWLEDGE_MS, Promise.all(this.#inbox.busy));
+    this.#inbox.isDetached = true;
+    this.#lastToken ??= this.leaseToken;
     await super.end(stays);
     this.#inbox.endLoops();
   }
 
   messages() {
     return this.#inbox.loop();
+  }
+
+  acknowledge(message) {
+    if (typeof message !== 'object' || message === null)
+      throw invalid('message', 'the event that a listener or a loop has received');
+    this.#inbox.acknowledge(message.message);
+  }
+
+  /** Acknowledges a message whose handler has outlasted close(). @param {string} id */
+  #acknowledgeLate(id) {
+    return this.nodes.ask({
+      method: 'POST', path: `/v1/peers/${encodeURIComponent(this.peerId)}/messages/ack`,
+      body: { messages: [id] }, mayBeEmpty: true, signal: undefined, /* close() has aborted ours */
+      headers: this.#lastToken ? { Authorization: `Bearer ${this.#lastToken}` } : {},
+    });
   }
 
   async send(peerId, data, options = {}) {

@@ -5,6 +5,7 @@
  * inbox.py follows the same rules. */
 import { Queue, reported } from './events.js';
 import { Handled } from './handled.js';
+import { isNode } from './host.js';
 
 /**
  * @typedef {import('./aurora.js').ClientEvents['message']} Message
@@ -18,10 +19,13 @@ import { Handled } from './handled.js';
  * @property {Set<Outcome>} outcomes
  */
 
+const EXITS = ['beforeExit', 'exit'];
+
 /** The unacknowledged messages of a client. */
 export class Inbox {
   #client;
   #open;
+  #late;
   #handled = new Handled();
   #isOpening = false;
   #isOpen = false;
@@ -32,16 +36,22 @@ export class Inbox {
   #loops = new Map();
   /** @type {Entry[]} the last messages of loops that the program has left */
   #left = [];
+  /** Acknowledgements that are being sent after close(). @type {Promise<unknown>} */
+  #sending = Promise.resolve();
   /** @type {Set<Promise<void>>} async listeners that are running */
   busy = new Set();
+  /** True once close() has begun to remove the peer from its connection. */
+  isDetached = false;
 
   /**
    * @param {import('./events.js').Emitter} client
    * @param {(handled: Handled) => Promise<void>} open is called before the first message
+   * @param {(id: string) => Promise<unknown>} late acknowledges a message after close()
    */
-  constructor(client, open) {
+  constructor(client, open, late) {
     this.#client = client;
     this.#open = open;
+    this.#late = late;
   }
 
   /** Takes a message from the node. A duplicate only replaces the way to acknowledge it, since the
@@ -106,11 +116,30 @@ export class Inbox {
     entry.outcomes.add(outcome);
     if (--entry.turnCount > 0 || entry.outcomes.has('failed')) return;
     entry.isOut = entry.outcomes.has('handled');
-    if (!entry.isOut) return;
-    if (!this.#handled.has(entry.id)) this.#handled.add(entry.id);
-    this.#entries.delete(entry.id);
-    entry.socket.say('confirm', { message: entry.id });
+    if (entry.isOut) this.acknowledge(entry.id);
   }
+
+  /** Records a message as handled, and tells the node. Does nothing the second time. If the node
+   * does not hear of it, the next start acknowledges the message as a duplicate.
+   * @param {string} id */
+  acknowledge(id) {
+    const entry = this.#entries.get(id);
+    if (!entry) return;
+    if (!this.#handled.has(id)) this.#handled.add(id);
+    this.#entries.delete(id);
+    if (this.isDetached) this.#sending = Promise.allSettled([this.#sending, this.#late(id)]);
+    else entry.socket.say('confirm', { message: id });
+  }
+
+  /** Acknowledges the last messages of the loops that the program has left. */
+  #moveOn() {
+    if (isNode) for (const event of EXITS) process.off(event, this.#onExit);
+    for (const entry of this.#left.splice(0)) this.#settle(entry, 'handled');
+  }
+
+  #onExit = (/** @type {number} */ status) => {
+    if (Number(status) === 0) this.#moveOn();
+  };
 
   /** Returns an iterator over all future messages, queued or not.
    * @returns {AsyncGenerator<Message, void, void>} */
@@ -128,11 +157,12 @@ export class Inbox {
   }
 
   /** A generator cannot tell `break` from an exception in the loop's body. So the message at which
-   * the program has left a loop counts as handled only when another loop begins.
+   * the program has left a loop counts as handled only when another loop begins, or when the
+   * process exits with status 0.
    * @param {Queue} queue @param {() => void} left
    * @returns {AsyncGenerator<Message, void, void>} */
   async *#follow(queue, left) {
-    for (const entry of this.#left.splice(0)) this.#settle(entry, 'handled');
+    this.#moveOn();
     /** @type {Entry | undefined} */
     let inHand;
     try {
@@ -144,8 +174,10 @@ export class Inbox {
         inHand = undefined;
         if (entry) this.#settle(entry, 'handled');
       }
+      await this.#sending;
     } finally {
-      if (inHand) this.#left.push(inHand);
+      if (inHand && this.#left.push(inHand) === 1 && isNode)
+        for (const event of EXITS) process.on(event, this.#onExit);
     }
   }
 

@@ -203,13 +203,16 @@ export async function responseOf(endpoint, deadline, request) {
 /**
  * Sends a request and returns the response, a JSON object.
  * @param {string} endpoint
- * @param {Parameters<typeof responseOf>[2] & {timeoutMs?: number, signal?: AbortSignal}} what
+ * @param {Parameters<typeof responseOf>[2] & {timeoutMs?: number, signal?: AbortSignal,
+ *   mayBeEmpty?: boolean}} what
  * @returns {Promise<Record<string, any>>}
  */
 export async function request(endpoint, what) {
   const deadline = new Deadline(endpoint, what.timeoutMs ?? TIMEOUT_MS, what.signal);
   try {
-    return await objectIn(await responseOf(endpoint, deadline, what), deadline, what.maxBytes);
+    const response = await responseOf(endpoint, deadline, what);
+    if (what.mayBeEmpty && response.status === 204) return {};
+    return await objectIn(response, deadline, what.maxBytes);
   } catch (error) {
     throw deadline.failureOf(error);
   } finally {

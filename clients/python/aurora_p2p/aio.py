@@ -11,7 +11,6 @@ import contextlib
 import functools
 import inspect
 import socket
-import sys
 import weakref
 from dataclasses import dataclass
 from typing import Any, AsyncGenerator, AsyncIterator, Awaitable, Callable, Coroutine, Hashable
@@ -76,6 +75,10 @@ class AsyncAuroraP2PClient(Hearer):
     def message_id(self) -> str | None:
         """See AuroraP2PClient.message_id."""
         return current_id.get()
+
+    def acknowledge(self) -> None:
+        """See AuroraP2PClient.acknowledge()."""
+        self.sync.acknowledge()
 
     async def _run(self, work: Callable[[], Awaitable[T]]) -> T:
         self._loop = asyncio.get_running_loop()
@@ -213,8 +216,7 @@ class AsyncAuroraP2PClient(Hearer):
 
     async def _end(self, leaves: bool) -> None:
         fault: BaseException | None = None
-        if sys.exc_info()[0] is None:  # see AuroraP2PClient._finish
-            self.sync._inbox.move_on(asyncio.current_task())
+        self.sync._inbox.finish()
         try:
             # Wait for running jobs, since they may still use this client.
             with contextlib.suppress(AuroraStopped):

@@ -4,13 +4,12 @@
 from __future__ import annotations
 
 import asyncio
+import atexit
 import collections
 import contextlib
 import functools
 import os
 import socket
-import sys
-import threading
 import urllib.parse
 import weakref
 from typing import Any, Callable, Mapping, Optional, Sequence, TypeVar
@@ -25,7 +24,7 @@ from .identity import PORTS, TTLS_S, check
 from .inbox import Entry, Inbox, Outcome, current_id
 from .life import Life, State
 from .links import Handler, Listener, now_text, open_link
-from .loop import Loop, blocking, join, part_of, within
+from .loop import Loop, aside, blocking, join, part_of, within
 from .nodes import Message, Nodes, urls_of
 from .peer import PeerInfo
 from .registration import Registration
@@ -40,6 +39,7 @@ TIMEOUT_S = 5.0
 # for an answer from the receiver's node.
 SEND_TIMEOUT_S = 15.0
 ACKNOWLEDGE_S = 0.5  # how long close() lets a callback finish before the connection ends
+LATE_ACKNOWLEDGE_S = 2.0  # timeout for an acknowledgement after close()
 READ_BYTES = 4096
 DEFAULT_PORT = 9000
 
@@ -147,7 +147,10 @@ class AuroraP2PClient(Asker):
         self._is_listening_later = False
         self._listener: Listener | None = None
         self._mailbox = Mailbox(weakly(self._deliver))
-        self._inbox = Inbox(Handled(weakly(self._lasting_id)), self._loop.soon, weakly(self._wake))
+        self._inbox = Inbox(
+            Handled(weakly(self._lasting_id)), self._loop.soon, weakly(self._wake),
+            weakly(self._acknowledge_late),
+        )
         self._states = Line()
         worker = Worker(
             self._registration, weakly(self._work), self._loop, self._nodes.knows_others
@@ -325,6 +328,28 @@ class AuroraP2PClient(Asker):
         if it is delivered again. None for a message that was sent without `wait`."""
         return current_id.get()
 
+    def acknowledge(self) -> None:
+        """Acknowledges the queued message that this callback or loop is handling, so that it is not
+        delivered again, whatever happens next. Does nothing if there is none."""
+        message_id = current_id.get()
+        if message_id is not None:
+            self._inbox.acknowledge(message_id)
+
+    def _acknowledge_late(self, message_id: str) -> None:
+        """Acknowledges a message whose handler has outlasted close(). If that fails, the next start
+        acknowledges it as a duplicate."""
+        nodes, token = self._nodes.fresh(), self._registration.token
+        path = f"/v1/peers/{urllib.parse.quote(self.peer_id, safe='')}/messages/ack"
+
+        async def post() -> None:
+            with contextlib.closing(nodes):
+                asking = nodes.ask("POST", path, {"messages": [message_id]}, token=token)
+                await within(LATE_ACKNOWLEDGE_S, asking, lambda: "no response")
+
+        # RuntimeError: no thread can start while the interpreter exits.
+        with contextlib.suppress(AuroraError, RuntimeError):
+            aside(lambda: asyncio.run(post())).result()
+
     async def _ask(
         self, timeout: float, kind: str, members: Message, is_safe: bool = False
     ) -> Message:
@@ -478,9 +503,9 @@ class AuroraP2PClient(Asker):
         """Iterates over messages as they arrive: `for sender, data in client.messages()`. The loop
         ends when the iterator or the client is closed.
 
-        A queued message is acknowledged when the loop requests the next one. After `break`, it is
-        acknowledged by the next loop, or by close() unless an exception is being handled. The
-        messages that the loop has not reached stay queued."""
+        A queued message is acknowledged when the loop requests the next one. After `break` or
+        `return`, the next loop or close() acknowledges it. After an exception, close() leaves it
+        queued, like the messages that the loop has not reached. See also acknowledge()."""
         return Events(self, "on_message", self._inbox)
 
     def states(self) -> Events[tuple[State, str]]:
@@ -508,9 +533,7 @@ class AuroraP2PClient(Asker):
         self._finish(leaves=True)
 
     def _finish(self, leaves: bool) -> None:
-        # An iterator cannot tell `break` from an exception in the loop's body, but here we can.
-        if sys.exc_info()[0] is None:
-            self._inbox.move_on(threading.current_thread())
+        self._inbox.finish()
         try:
             with contextlib.suppress(AuroraStopped):
                 self._loop.run(self._life.worker.finish, is_new=False)
@@ -527,6 +550,7 @@ class AuroraP2PClient(Asker):
             self._inbox.clear()
             if self._inbox:
                 join(threads[-1], timeout=ACKNOWLEDGE_S)
+            self._inbox.is_closed = True
             listener, self._listener = self._listener, None
             self._callbacks.of_groups.clear()
             self._loop.soon(self._life.worker.forget)
@@ -556,7 +580,7 @@ class AuroraP2PClient(Asker):
 def _signal_of(data: Any) -> dict[str, Any] | None:
     """Returns the WebRTC signal in a message's data, or None if it is for the program."""
     signal = data.get("rtc") if isinstance(data, dict) else None
-    return signal if isinstance(signal, dict) else None
+    return signal if isinstance(signal, dict) and "session" in signal else None
 
 
 def _abandon(loop: Loop, life: Life, watches: weakref.WeakSet[Watch], *lines: Line) -> None:
@@ -573,6 +597,12 @@ def _abandon(loop: Loop, life: Life, watches: weakref.WeakSet[Watch], *lines: Li
     for line in lines:
         line.close()
     loop.end(finish, is_needed=False)
+
+
+@atexit.register
+def _at_exit() -> None:
+    for one in list(_clients):
+        one._inbox.finish()
 
 
 def _in_child() -> None:

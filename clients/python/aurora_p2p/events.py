@@ -6,9 +6,11 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import functools
+import inspect
 import queue
 import threading
 import weakref
+from types import FrameType
 from typing import Any, Callable, Generic, Iterator, TypeVar, overload
 
 from .errors import AuroraArgumentError, log
@@ -289,6 +291,14 @@ def _call(event: str, callback: Callback, arguments: tuple[Any, ...]) -> None:
         log.exception("a callback for %s raised", event)
 
 
+def _caller(depth: int) -> FrameType | None:
+    """Returns the frame that is `depth` calls above the function that calls this one."""
+    frame = inspect.currentframe()
+    for _ in range(depth + 1):
+        frame = frame and frame.f_back
+    return frame
+
+
 class Told(Generic[T]):
     """Collects the arguments of each occurrence of an event as a tuple, until this object or the
     client is closed. None marks the end. Loops over messages have an `inbox`."""
@@ -296,6 +306,7 @@ class Told(Generic[T]):
     def __init__(self, client: Hearer, event: str, arrived: Any, inbox: Inbox | None) -> None:
         callbacks = client._callbacks
         self._arrived, self._inbox = arrived, inbox
+        self._last: Turn | None = None
         self._collector = Collector(arrived)
         self._end = functools.partial(callbacks.call, event, arrived.put_nowait, (None,))
         self._hear_no_more = functools.partial(callbacks.remove, event, self._collector)
@@ -306,6 +317,7 @@ class Told(Generic[T]):
         """Call this when a thread or task requests the next event."""
         if self._inbox is not None:
             current_id.set(None)
+            self._last = None
             self._inbox.move_on(asker, self)
 
     def _accept(self, told: Any, asker: object) -> Any:
@@ -314,7 +326,8 @@ class Told(Generic[T]):
             return told
         if not (self._collector.claim(told) and told.begin()):
             return None
-        told.inbox.lend(told, asker, self)
+        told.inbox.lend(told, asker, self, _caller(2))
+        self._last = told
         return tuple(told)
 
     def close(self) -> None:
@@ -324,6 +337,8 @@ class Told(Generic[T]):
         self._end()
 
     def __del__(self) -> None:
+        if self._last is not None:
+            self._last.inbox.note_dropped(self._last, _caller(1))
         self._hear_no_more()
         self._collector.close()
 

@@ -9,11 +9,15 @@ from __future__ import annotations
 
 import asyncio
 import contextvars
+import dis
+import sys
 import threading
 import weakref
 from dataclasses import dataclass, field
+from types import CodeType, FrameType
 from typing import Any, Callable, Literal, Optional, Tuple
 
+from .errors import log
 from .handled import Handled
 
 # `skipped`: a loop has ended before it got to the message.
@@ -40,6 +44,8 @@ class Turn(Tuple[str, Any]):
 
     inbox: Inbox
     entry: Entry
+    taken_at: tuple[CodeType, int] | None = None  # the instruction that took it from a loop
+    is_left: bool = False  # the program has left the loop without an exception
 
     def begin(self) -> bool:
         """Returns False, and ends the turn, if another program has handled the message
@@ -62,15 +68,39 @@ def _has_moved_on(owner: object, asker: object) -> bool:
     return owner.done() and not owner.cancelled() and owner.exception() is None
 
 
+def _is_left_normally(turn: Turn, frame: FrameType) -> bool:
+    """Returns True if `frame`, which is dropping the turn's iterator, does so for `break`, `return`
+    or `next(client.messages())`. Python does not tell an iterator why its loop ends. But these pop
+    it off the stack with an instruction that never raises, or drop it in the call that used it."""
+    if turn.taken_at is None or turn.taken_at[0] is not frame.f_code:
+        return False
+    instruction = dis.opname[frame.f_code.co_code[frame.f_lasti]]
+    return instruction in ("POP_TOP", "POP_ITER") or frame.f_lasti == turn.taken_at[1]
+
+
+def _has_exited(turn: Turn, error: BaseException | None) -> bool:
+    """Returns True if the function with the turn's loop has itself called sys.exit(0). A signal
+    handler, which may have interrupted the loop's body, is another function."""
+    if not isinstance(error, SystemExit) or error.code or turn.taken_at is None:
+        return False
+    last = error.__traceback__
+    while last is not None and last.tb_next is not None:
+        last = last.tb_next
+    return last is not None and last.tb_frame.f_code is turn.taken_at[0]
+
+
 class Inbox:
     """The unacknowledged messages of a client. May be used from any thread. soon(function) calls a
-    function in the client's event loop, and wake() has the client deliver what is unread."""
+    function in the client's event loop, and wake() has the client deliver what is unread.
+    late(id) acknowledges a message after the client was closed."""
 
     def __init__(
-        self, handled: Handled, soon: Callable[[Callable[[], Any]], Any], wake: Callable[[], Any]
+        self, handled: Handled, soon: Callable[[Callable[[], Any]], Any], wake: Callable[[], Any],
+        late: Callable[[str], Any],
     ) -> None:
         self.handled = handled
-        self._soon, self._wake = soon, wake
+        self.is_closed = False  # the client has closed the connection that brought the messages
+        self._soon, self._wake, self._late = soon, wake, late
         # Must be reentrant, because the garbage collector may end a loop at any time.
         self._lock = threading.RLock()
         self._entries: dict[str, Entry] = {}  # oldest first
@@ -84,6 +114,7 @@ class Inbox:
         """Takes a message from the node. A duplicate only replaces the way to acknowledge it, since
         the connection that brought the first copy is gone."""
         message_id, confirm = str(message["message"]), message.pop("confirm")
+        self.is_closed = False
         with self._lock:
             if message_id in self._entries:
                 self._entries[message_id].confirm = confirm
@@ -118,17 +149,41 @@ class Inbox:
             if entry.turn_count > 0 or "failed" in entry.outcomes:
                 return
             entry.is_out = "handled" in entry.outcomes
-            if entry.is_out:
-                self.handled.add(entry.id)
-                self._entries.pop(entry.id, None)
         if entry.is_out:
-            self._soon(entry.confirm)
+            self.acknowledge(entry.id)
         else:
             self._wake()
 
-    def lend(self, turn: Turn, owner: object, loop: object) -> None:
+    def acknowledge(self, message_id: str) -> None:
+        """Records a message as handled, and tells the node. Does nothing the second time."""
+        with self._lock:
+            entry = self._entries.pop(message_id, None)
+            if entry is None:
+                return
+            self.handled.add(message_id)
+        if self.is_closed:
+            self._late(message_id)
+        else:
+            self._soon(entry.confirm)
+
+    def lend(self, turn: Turn, owner: object, loop: object, frame: FrameType | None) -> None:
         """Notes that a loop's body is handling a message, in the thread or task `owner`."""
+        turn.taken_at = None if frame is None else (frame.f_code, frame.f_lasti)
         self._in_hand[id(turn)] = turn, owner, weakref.ref(loop)
+
+    def note_dropped(self, turn: Turn, frame: FrameType | None) -> None:
+        """Call this when `frame` drops the iterator whose last message was `turn`."""
+        turn.is_left = frame is not None and _is_left_normally(turn, frame)
+
+    def finish(self) -> None:
+        """Call this when the program closes the client or ends. Acknowledges the messages at which
+        it has deliberately left a loop. Closing alone proves nothing: it also follows errors."""
+        error = sys.exc_info()[1] or getattr(sys, "last_value", None)
+        is_clean = error is None or (isinstance(error, SystemExit) and not error.code)
+        for key, (turn, _, _) in list(self._in_hand.items()):
+            if (turn.is_left and is_clean) or _has_exited(turn, error):
+                if self._in_hand.pop(key, None) is not None:
+                    turn.end("handled")
 
     def move_on(self, asker: object, loop: object = None) -> None:
         """Call this when a thread or task requests the next message from `loop`. It has then
@@ -143,6 +198,8 @@ class Inbox:
         with self._lock:
             for key, (turn, _, source) in list(self._in_hand.items()):
                 if source() is None and self._in_hand.pop(key, None) is not None:
+                    if turn.entry.id in self._entries:
+                        log.warning("message %s stays queued: see acknowledge()", turn.entry.id)
                     turn.end("failed")
             for entry in list(self._entries.values()):
                 if entry.turn_count == 0:

@@ -9,6 +9,7 @@ from __future__ import annotations
 import asyncio
 import base64
 import contextlib
+import copy
 import functools
 import http.client
 import io
@@ -150,6 +151,8 @@ class Reply:
         self._is_chunked = self.headers.get("Transfer-Encoding", "").lower() == "chunked"
         length = self.headers.get("Content-Length")
         self._left = int(length) if length is not None and not self._is_chunked else -1
+        if self.status == 204:
+            self._left = 0
         is_last = line.group(1) == b"0" or self.headers.get("Connection", "").lower() == "close"
         self.may_follow = not is_last and (self._is_chunked or self._left >= 0)
 
@@ -242,6 +245,12 @@ class Nodes:
         """True if jobs can go on at another node when theirs stops."""
         return len(self.urls) > 1
 
+    def fresh(self) -> Nodes:
+        """Returns a copy without connections, for use in another event loop."""
+        other = copy.copy(self)
+        other.urls, other._idle = list(self.urls), {url: [] for url in self._idle}
+        return other
+
     def failed(self, url: str) -> None:
         """Moves a node to the end of the list."""
         if url in self.urls:
@@ -289,6 +298,8 @@ class Nodes:
             whole_url = url + path + query
             answering = self._exchange(self._idle[url], method, whole_url, headers, data)
             reply, text = await _in_time(url, self.timeout, answering)
+            if reply.status == 204 and path.endswith("/ack"):
+                return {}
             if reply.status != 200:
                 raise _refusal(reply.status, text, whole_url)
             return read(parsed(text, whole_url), reply.headers)
