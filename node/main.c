@@ -10,6 +10,7 @@
 #include "node/daemon/daemon.h"
 #include "node/daemon/notify.h"
 #include "node/system/heap.h"
+#include "standard_streams.h"
 #include "version.h"
 
 /* Raises the limit on file descriptors to its maximum, because each connection needs one. The
@@ -29,6 +30,7 @@ int main(int argc, char **argv)
     static struct node_config config;
     char error[ERROR_MAX_BYTES];
 
+    standard_streams_reserve();
     switch (config_parse(&config, argc, argv, error)) {
     case CONFIG_SHOWN: return EXIT_SUCCESS;
     case CONFIG_CHECK: return key_library_init() && dry_run(&config) ? EXIT_SUCCESS : DAEMON_FAILED;

@@ -5,6 +5,7 @@
 #include "sim/cli.h"
 
 #include "sim/scenarios/scenario.h"
+#include "standard_streams.h"
 #include "version.h"
 
 #include <stdio.h>
@@ -61,6 +62,7 @@ int main(int argc, char **argv)
 {
     struct cli cli;
 
+    standard_streams_reserve();
     begin_with_large_pages(argv);
     if (!cli_read(&cli, argc, argv))
         return EXIT_USAGE;

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "standard_streams.h"
 #include "tools/client/admin.h"
 #include "tools/client/command.h"
 #include "tools/client/secrets.h"
@@ -240,6 +241,7 @@ static const char *or_default(const char *value, const char *otherwise)
 
 int main(int argc, char **argv)
 {
+    standard_streams_reserve();
     secrets_take_all();
     struct request request = {
         .client = {.token = or_default(getenv(CLIENT_TOKEN), NULL),

@@ -154,16 +154,48 @@ static bool append_id(char *path, const char *id)
     return is_written;
 }
 
+/* Returns the path of the file for a message's reply, or NULL if it can have none. */
+static char *reply_path(const struct handled *handled, const char *id)
+{
+    char *path;
+    if (handled->path == NULL || !id_is_valid(id) || strchr(id, '/') != NULL)
+        return NULL;
+    if (asprintf(&path, "%s.%s.reply", handled->path, id) < 0)
+        abort();
+    return path;
+}
+
 void handled_add(struct handled *handled, const char *id)
 {
+    auto_free char *reply = reply_path(handled, id);
     if (!id_is_valid(id))
         return;
     handled_note(handled, id);
-    if (handled->path == NULL || append_id(handled->path, id) || handled->has_warned)
-        return;
-    handled->has_warned = true;
-    output_say("cannot write %s: %s; after a restart, a message may be handled twice",
-               handled->path, strerror(errno));
+    if (handled->path != NULL && !append_id(handled->path, id) && !handled->has_warned) {
+        handled->has_warned = true;
+        output_say("cannot write %s: %s; after a restart, a message may be handled twice",
+                   handled->path, strerror(errno));
+    }
+    if (reply != NULL)
+        unlink(reply);
+}
+
+bool handled_save_reply(const struct handled *handled, const char *id, const char *reply)
+{
+    auto_free char *path = reply_path(handled, id);
+    return path != NULL && user_file_write(path, reply, false);
+}
+
+char *handled_load_reply(const struct handled *handled, const char *id)
+{
+    auto_free char *path = reply_path(handled, id), *line = NULL;
+    FILE *file = path != NULL ? fopen(path, "re") : NULL;
+    size_t size = 0;
+    if (file == NULL)
+        return NULL;
+    bool is_read = getline(&line, &size, file) > 0;
+    fclose(file);
+    return is_read ? memory_own(strdup(line)) : NULL;
 }
 
 int handled_lock(struct handled *handled)

@@ -31,6 +31,11 @@ bool handled_has(const struct handled *, const char *id);
 /* Call this after handling a message, and before acknowledging it. If the file cannot be written,
  * prints one warning, and remembers the id in memory. */
 void handled_add(struct handled *, const char *id);
+/* Saves one line of text as the reply to a message, until handled_add is called for it. Returns
+ * false if the peer has no file, or the reply cannot be written. */
+bool handled_save_reply(const struct handled *, const char *id, const char *reply);
+/* Returns the saved reply to a message, or NULL. The caller frees it. */
+char *handled_load_reply(const struct handled *, const char *id);
 /* Waits until no other process holds the peer's lock, and loads the ids that others have added.
  * Returns a file descriptor to close for unlocking, or -1 if locks are not available. */
 int handled_lock(struct handled *);

@@ -133,8 +133,9 @@ char *result_reply(const char *to, const char *message, const struct output *out
     else if (len < output->len)
         json_object_set_new(data, "error", json_string("the rest is too long for a message"));
     json_auto_t *said = memory_own(json_pack("{s:s, s:s, s:s, s:b, s:o}", "type", "send", "id",
-                                             "reply", "to", to, "wait", 1, "data", data));
-    /* If the command runs again after a crash, the sender still gets only one reply. */
+                                             message != NULL ? message : "reply", "to", to, "wait",
+                                             1, "data", data));
+    /* The sender gets only one reply, however often it is sent. */
     if (message != NULL)
         json_object_set_new(said, "key", json_sprintf("re/%s", message));
     return memory_own(json_dumps(said, JSON_COMPACT));

@@ -5,6 +5,7 @@
  * switches to the next node if one does not answer. It never sends a request again that a node may
  * have received, unless that request has no effect. */
 #include <errno.h>
+#include <fcntl.h>
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -79,6 +80,15 @@ static void say_line(const char *text)
     fputs(text, stdout);
     putchar('\n');
     fflush(stdout);
+}
+
+/* Returns false if nobody can receive our output, so that a request would consume messages in
+ * vain. */
+static bool output_is_open(void)
+{
+    struct pollfd output = {.fd = STDOUT_FILENO};
+    return !ferror(stdout) && (fcntl(STDOUT_FILENO, F_GETFL) & O_ACCMODE) != O_RDONLY &&
+           poll(&output, 1, 0) <= 0;
 }
 
 static void say_result(json_t *id, json_t *result)
@@ -432,20 +442,21 @@ static void run(struct session *session)
 {
     struct curl_waitfd waits[] = {{.fd = STDIN_FILENO, .events = CURL_WAIT_POLLIN},
                                   {.fd = stop_fd(), .events = CURL_WAIT_POLLIN}};
-    while (!session->has_input_ended && !stop_wait(0)) {
+    while (!session->has_input_ended && !stop_wait(0) && output_is_open()) {
         stay_listed(session);
         hear_nodes(session);
         on_time(session);
         curl_multi_poll(session->multi, waits, 2, LIST_EMPTY(&session->all) ? 1000 : RETRY_MS,
                         NULL);
         struct pollfd input = {.fd = STDIN_FILENO, .events = POLLIN};
-        if (poll(&input, 1, 0) > 0)
+        if (poll(&input, 1, 0) > 0 && output_is_open())
             session->has_input_ended = !hear_client(session);
     }
     /* A script may close our input right after its last request, so give the responses a moment to
      * arrive. */
     long until_ms = client_now_ms() + LAST_MS;
-    while (!LIST_EMPTY(&session->all) && client_now_ms() < until_ms && !stop_wait(0)) {
+    while (!LIST_EMPTY(&session->all) && client_now_ms() < until_ms && !stop_wait(0) &&
+           output_is_open()) {
         on_time(session);
         curl_multi_poll(session->multi, waits + 1, 1, 100, NULL);
         hear_nodes(session);

@@ -65,6 +65,18 @@ static void show_reply(const json_t *answer)
         printf(" (failed: %s)", error);
 }
 
+static bool is_text_or_null(const json_t *value)
+{
+    return json_is_string(value) || json_is_null(value);
+}
+
+bool message_is_reply(const json_t *data)
+{
+    const json_t *error = json_object_get(data, "error");
+    return is_text_or_null(json_object_get(data, "re")) && json_text_of(data, "text") != NULL &&
+           json_object_size(data) == (is_text_or_null(error) ? 3 : 2);
+}
+
 void message_show(const char *text, const json_t *message)
 {
     const json_t *data = json_object_get(message, "data");
@@ -77,7 +89,7 @@ void message_show(const char *text, const json_t *message)
     printf("%s: ", from);
     if (json_is_string(data)) {
         show_lines(data);
-    } else if (json_object_get(data, "re") != NULL && json_text_of(data, "text") != NULL) {
+    } else if (message_is_reply(data)) {
         show_reply(data);
     } else {
         auto_free char *value = json_text_member(text, "data");

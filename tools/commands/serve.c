@@ -16,16 +16,13 @@
 #include "tools/client/session.h"
 #include "tools/client/stop.h"
 #include "tools/commands/child.h"
+#include "tools/commands/reply.h"
 #include "tools/commands/serve_help.h"
 #include "tools/commands/work.h"
 #include "tools/proxy/serve_http.h"
 #include "tools/proxy/serve_warning.h"
 
 #define SERVE_JOBS_MAX 1024
-/* Limit on the total size of queued messages, including WORK_BYTES for each one. The node limits
- * only the number of jobs, so messages can pile up here. */
-#define QUEUE_MAX_BYTES (64u << 20)
-#define WORK_BYTES      1024
 /* How often to report a job's progress, which is what its command writes to standard error. */
 #define NEWS_MS 200
 /* How long the commands of messages may run on if we must stop while there is no connection. */
@@ -35,10 +32,10 @@ struct serving {
     struct session session; /* must be first: serving_of() casts the pointer */
     const char *const *words;
     long slots;
-    int events;               /* epoll descriptor that watches all running commands */
-    int timer;                /* timerfd that triggers the next progress reports */
-    TAILQ_HEAD(, work) works; /* oldest first */
-    bool takes_progress;      /* the node accepts progress reports */
+    int events;          /* epoll descriptor that watches all running commands */
+    int timer;           /* timerfd that triggers progress reports and retries */
+    struct works works;  /* oldest first */
+    bool takes_progress; /* the node accepts progress reports */
     bool is_moving; /* our jobs are moving to another node; hold back results until it has them */
     bool is_leaving, has_left; /* we have stopped taking jobs; the node has confirmed the stop */
     bool is_forced;            /* a second signal has told us to stop at once */
@@ -80,9 +77,14 @@ static void say_slots(struct serving *serving)
     say_work(serving, json_array());
 }
 
+/* Does not wait for saved replies once the node has refused one: the next start sends them. */
 static void leave_if_done(struct serving *serving)
 {
-    if (serving->has_left && TAILQ_EMPTY(&serving->works))
+    const struct work *work;
+    TAILQ_FOREACH(work, &serving->works, next)
+    if (!work->is_reply_saved || work->is_reply_sent)
+        return;
+    if (serving->has_left)
         session_end(&serving->session, EXIT_DONE);
 }
 
@@ -113,16 +115,37 @@ static void job_answer(struct serving *serving, struct work *work)
         work_forget(serving, work);
 }
 
-/* Replies to a message with its command's output or error, if there is any, and acknowledges it.
- * While disconnected, keeps the reply for the next node. */
+static void timer_start(struct serving *serving)
+{
+    static const struct itimerspec often = {{0, NEWS_MS * 1000000L}, {0, NEWS_MS * 1000000L}};
+    timerfd_settime(serving->timer, 0, &often, NULL);
+}
+
+static void message_finish(struct serving *serving, struct work *work)
+{
+    session_confirm(&serving->session, work->message);
+    /* Send the next reply first, because we may leave as soon as no receipt is pending. */
+    free(work->reply);
+    work->reply = NULL;
+    reply_send_due(&serving->session, &serving->works);
+    work_forget(serving, work);
+}
+
+/* Replies to a message with its command's output or error, if there is any. A queued message is
+ * acknowledged only when a node has stored the reply. While disconnected, keeps the reply for the
+ * next node. */
 static void message_answer(struct serving *serving, struct work *work)
 {
-    bool is_ready = serving->session.is_ready;
-    if (is_ready && work->from != NULL && (work->output.len > 0 || work->error != NULL))
-        say(serving, result_reply(work->from, work->message, &work->output, work->error));
-    session_confirm(&serving->session, work->message);
-    if (is_ready)
+    if (work->from == NULL || (work->output.len == 0 && work->error == NULL)) {
+        message_finish(serving, work);
+    } else if (work_is_kept(work)) {
+        reply_prepare(&serving->session, work);
+        reply_send_due(&serving->session, &serving->works);
+        say_slots(serving);
+    } else if (serving->session.is_ready) {
+        say(serving, result_reply(work->from, NULL, &work->output, work->error));
         work_forget(serving, work);
+    }
 }
 
 static void say_progress(struct serving *serving, struct work *work, bool has_ended)
@@ -169,11 +192,10 @@ static void work_end(struct serving *serving, struct work *work)
 
 static void work_start(struct serving *serving, struct work *work)
 {
-    static const struct itimerspec often = {{0, NEWS_MS * 1000000L}, {0, NEWS_MS * 1000000L}};
     struct epoll_event ended = {.events = EPOLLIN, .data.ptr = work};
     const char *name = request_option(serving->session.request, "id");
     if (work_run(work, serving->words, name)) {
-        timerfd_settime(serving->timer, 0, &often, NULL);
+        timer_start(serving);
         if (epoll_ctl(serving->events, EPOLL_CTL_ADD, work->child.process, &ended) != 0)
             abort();
         return;
@@ -215,6 +237,7 @@ static void say_all_progress(struct serving *serving)
     bool is_idle = read(serving->timer, &count, sizeof count) > 0;
     TAILQ_FOREACH(work, &serving->works, next)
     {
+        is_idle &= work->reply == NULL;
         if (!work_is_running(work))
             continue;
         is_idle = false;
@@ -231,35 +254,32 @@ static void work_take(struct serving *serving, const char *text, const json_t *s
 {
     struct work *work = work_new(text, said, is_message);
     TAILQ_INSERT_TAIL(&serving->works, work, next);
+    if (work_is_kept(work))
+        reply_restore(&serving->session, work);
+    if (work->reply != NULL)
+        reply_send_due(&serving->session, &serving->works);
     if (is_message)
         say_slots(serving);
     start_next(serving);
 }
 
+/* Once we are leaving, all further messages stay at the node for the next start. */
 static bool serving_has_queued(struct session *session, const char *id)
 {
     const struct work *work;
+    if (serving_of(session)->is_leaving)
+        return true;
     TAILQ_FOREACH(work, &serving_of(session)->works, next)
     if (work_is_kept(work) && strcmp(work->message, id) == 0)
         return true;
     return false;
 }
 
-static bool queue_has_room(const struct serving *serving)
-{
-    const struct work *work;
-    size_t bytes = 0;
-    TAILQ_FOREACH(work, &serving->works, next)
-    bytes += work->input != NULL ? work->input_len + WORK_BYTES : 0;
-    return bytes < QUEUE_MAX_BYTES;
-}
-
-static void refuse_message(struct serving *serving, const char *from, const char *message,
-                           const char *why)
+static void refuse_message(struct serving *serving, const char *from, const char *why)
 {
     static const struct output nothing = {.bytes = ""};
     if (from != NULL && serving->session.is_ready)
-        say(serving, result_reply(from, message, &nothing, why));
+        say(serving, result_reply(from, NULL, &nothing, why));
 }
 
 /* Handles a message from another peer. Never runs a command for a reply, because two agents could
@@ -267,17 +287,16 @@ static void refuse_message(struct serving *serving, const char *from, const char
 static void hear_message(struct serving *serving, const char *text, const json_t *said)
 {
     const json_t *data = json_object_get(said, "data");
-    if (json_object_get(data, "re") != NULL && json_object_get(data, "text") != NULL) {
+    if (reply_is_in(data)) {
         auto_free char *from = output_cell(json_object_get(said, "from"));
         auto_free char *answer = output_cell(json_object_get(data, "text"));
         output_say("%s has answered: %s", from, answer);
-    } else if (json_object_get(data, "rtc") != NULL) {
+    } else if (json_text_of(json_object_get(data, "rtc"), "session") != NULL) {
         ; /* ignore WebRTC calls, which we do not support */
-    } else if (queue_has_room(serving)) {
-        work_take(serving, text, said, true);
+    } else if (json_text_of(said, "message") != NULL || works_have_room(&serving->works)) {
+        work_take(serving, text, said, true); /* the node limits those that it keeps */
     } else {
-        refuse_message(serving, json_text_of(said, "from"), json_text_of(said, "message"),
-                       "too many messages wait here already");
+        refuse_message(serving, json_text_of(said, "from"), "too many messages wait here already");
     }
 }
 
@@ -291,16 +310,6 @@ static void work_stop(struct serving *serving, struct work *work)
     if (!work->is_lost)
         say(serving, result_nothing(work->job));
     work_forget(serving, work);
-}
-
-static struct work *work_of(const struct serving *serving, const json_t *said)
-{
-    json_int_t job = json_integer_value(json_object_get(said, "job"));
-    struct work *work;
-    TAILQ_FOREACH(work, &serving->works, next)
-    if (work->job == job && !work->is_lost && !work->is_message)
-        break;
-    return work;
 }
 
 /* --- Moving to another node, because ours is stopping --- */
@@ -355,9 +364,12 @@ static void serving_on_ready(struct session *session, const char *text, const js
     say_tickets(serving);
     for (work = TAILQ_FIRST(&serving->works); work != NULL; work = next) {
         next = TAILQ_NEXT(work, next);
-        if (work->is_message && work->output.bytes != NULL)
+        work->is_reply_sent = false;
+        work->reply_due_ms = 0;
+        if (work->is_message && work->output.bytes != NULL && work->reply == NULL)
             message_answer(serving, work);
     }
+    reply_send_due(&serving->session, &serving->works);
 }
 
 /* Handles the node's `working` message. Only now tells the user that we serve: a request sent any
@@ -379,10 +391,14 @@ static void hear_error(struct serving *serving, const json_t *said)
 {
     const char *of = json_text_in(said, "of");
     auto_free char *why = output_cell(json_object_get(said, "error"));
-    if (strcmp(of, "send") == 0)
-        output_say("an answer was not delivered: %s", why);
-    else
+    struct work *work = reply_find(&serving->works, said);
+    if (strcmp(of, "send") != 0)
         output_say("%s: %s", serving->session.url, why);
+    else if (reply_retry(work, said))
+        timer_start(serving);
+    else if (work != NULL)
+        message_finish(serving, work);
+    leave_if_done(serving);
     if (strcmp(of, "work") == 0)
         session_end(&serving->session,
                     client_status((long)json_integer_value(json_object_get(said, "status"))));
@@ -392,11 +408,13 @@ static void serving_on_hear(struct session *session, const char *text, const jso
 {
     struct serving *serving = serving_of(session);
     const char *type = json_text_in(said, "type");
-    struct work *work = work_of(serving, said);
+    struct work *work = works_find_job(&serving->works, said);
     if (strcmp(type, "job") == 0) {
         work_take(serving, text, said, false);
     } else if (strcmp(type, "message") == 0) {
         hear_message(serving, text, said);
+    } else if (strcmp(type, "sent") == 0 && reply_find(&serving->works, said) != NULL) {
+        message_finish(serving, reply_find(&serving->works, said));
     } else if (strcmp(type, "stop") == 0 && work != NULL) {
         work_stop(serving, work);
     } else if (strcmp(type, "read") == 0 && work != NULL && work->output.bytes != NULL) {
@@ -451,6 +469,7 @@ static void read_ended(struct session *session)
         return;
     if (ended.data.ptr == NULL) {
         say_all_progress(serving_of(session));
+        reply_send_due(session, &serving_of(session)->works);
         return;
     }
     work_end(serving_of(session), ended.data.ptr);
@@ -467,7 +486,7 @@ static void abandon_messages(struct serving *serving)
         if (work->is_message && work_has_ended(work, 0))
             work_end(serving, work);
         else if (work->is_message && !work_is_kept(work))
-            refuse_message(serving, work->from, work->message, "it was stopped");
+            refuse_message(serving, work->from, "it was stopped");
     }
 }
 
@@ -481,22 +500,26 @@ static bool serving_on_stop(struct session *session)
     }
     stop_defer();
     serving->is_leaving = true;
+    works_drop_backlog(&serving->works);
     say_slots(serving);
     if (!TAILQ_EMPTY(&serving->works))
         output_say("takes no more jobs, and ends when those that run are done");
     return false;
 }
 
-/* Commands are not watched while there is no connection. Records the messages of those that have
+/* Commands are not watched while there is no connection. Saves the results of those that have
  * ended meanwhile, or are about to, so that they do not run again at the next start. */
 static void serving_on_over(struct session *session)
 {
     struct serving *serving = serving_of(session);
     long ends_ms = client_now_ms() + (serving->is_forced ? 0 : GRACE_MS);
-    const struct work *work;
-    TAILQ_FOREACH(work, &serving->works, next)
-    if (work->message != NULL && work_has_ended(work, ends_ms - client_now_ms()))
-        session_confirm(session, work->message);
+    struct work *work, *next;
+    for (work = TAILQ_FIRST(&serving->works); work != NULL; work = next) {
+        next = TAILQ_NEXT(work, next);
+        if (work_is_kept(work) && work_has_ended(work, ends_ms - client_now_ms()))
+            work_end(serving, work);
+    }
+    reply_report_unsent(&serving->works);
 }
 
 /* --- The command line --- */

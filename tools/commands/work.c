@@ -10,6 +10,11 @@
 #include "tools/client/memory.h"
 #include "tools/client/payload.h"
 
+/* Limit on the total size of queued messages, including WORK_BYTES for each one. The node limits
+ * only the number of jobs, so messages can pile up here. */
+#define QUEUE_MAX_BYTES (64u << 20)
+#define WORK_BYTES      1024
+
 struct work *work_new(const char *text, const json_t *said, bool is_message)
 {
     struct work *work = memory_own(calloc(1, sizeof *work));
@@ -30,6 +35,7 @@ void work_free(struct work *work)
     free(work->input);
     free(work->output.bytes);
     free(work->error);
+    free(work->reply);
     free(work->ticket);
     free(work);
 }
@@ -59,4 +65,35 @@ bool work_run(struct work *work, const char *const *words, const char *name)
     auto_free char *input = work->input;
     work->input = NULL;
     return child_start(&work->child, words, variables, input, work->input_len);
+}
+
+bool works_have_room(const struct works *works)
+{
+    const struct work *work;
+    size_t bytes = 0;
+    TAILQ_FOREACH(work, works, next)
+    bytes += work->input != NULL ? work->input_len + WORK_BYTES : 0;
+    return bytes < QUEUE_MAX_BYTES;
+}
+
+struct work *works_find_job(const struct works *works, const json_t *said)
+{
+    json_int_t job = json_integer_value(json_object_get(said, "job"));
+    struct work *work;
+    TAILQ_FOREACH(work, works, next)
+    if (work->job == job && !work->is_lost && !work->is_message)
+        break;
+    return work;
+}
+
+void works_drop_backlog(struct works *works)
+{
+    struct work *next;
+    for (struct work *work = TAILQ_FIRST(works); work != NULL; work = next) {
+        next = TAILQ_NEXT(work, next);
+        if (!work_is_kept(work) || work->input == NULL)
+            continue;
+        TAILQ_REMOVE(works, work, next);
+        work_free(work);
+    }
 }

@@ -21,6 +21,10 @@ struct work {
     struct child child;
     struct output output; /* the command's output, set when it ends */
     char *error;          /* for a message: why its command failed, or NULL */
+    char *reply;          /* the `send` request with a queued message's reply, or NULL */
+    long reply_due_ms;    /* when to send it next */
+    bool is_reply_sent;   /* the node's receipt is pending */
+    bool is_reply_saved;  /* the next start will find the reply */
     bool is_unwanted;     /* the requester has given up, so drop the result */
     bool is_lost;         /* the node that sent the job is gone */
     char *ticket;         /* ticket for resuming the job on the next node, or NULL */
@@ -36,12 +40,21 @@ bool work_run(struct work *, const char *const *words, const char *name);
 /* Returns true if the command has exited, and child_end has not been called yet. Waits for that for
  * up to `wait_ms`. */
 bool work_has_ended(const struct work *, long wait_ms);
-/* Returns true for a message whose command has not ended, and which the node still keeps. */
+/* Returns true for a message that the node keeps until we acknowledge it. */
 static inline bool work_is_kept(const struct work *work)
 {
-    return work->message != NULL && work->output.bytes == NULL;
+    return work->message != NULL;
 }
 static inline bool work_is_running(const struct work *work)
 {
     return work->input == NULL && work->output.bytes == NULL;
 }
+
+TAILQ_HEAD(works, work);
+
+/* Returns true if more messages may wait for their commands. */
+bool works_have_room(const struct works *works);
+/* Returns the job that the node's message is about, or NULL. */
+struct work *works_find_job(const struct works *works, const json_t *said);
+/* Leaves the messages whose commands have not started at the node, for the next start. */
+void works_drop_backlog(struct works *works);

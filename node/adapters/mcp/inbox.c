@@ -65,8 +65,8 @@ static bool is_string(struct span json)
     return json.len >= 2 && json.data[0] == '"' && json.data[json.len - 1] == '"';
 }
 
-/* If the data is a reply ({"re": ..., "text": ..., "error": ...}), describes it and returns its
- * text. Otherwise returns the data. */
+/* If the data is a reply ({"re": ..., "text": ..., "error": ...} and nothing else), describes it
+ * and returns its text. Otherwise returns the data. */
 static struct span put_reply(struct buffer *text, struct span data)
 {
     uint8_t room[ERROR_SHOWN_MAX];
@@ -77,7 +77,8 @@ static struct span put_reply(struct buffer *text, struct span data)
         return data;
     struct span re = json_object_member(&reply, "re"), said = json_object_member(&reply, "text");
     struct span error = json_object_member(&reply, "error");
-    if (re.len == 0 || re.len > RE_MAX_BYTES || error.len > ERROR_SHOWN_MAX)
+    size_t known = 1 + (size_t)(said.len > 0) + (size_t)(error.len > 0);
+    if (reply.count > known || re.len == 0 || re.len > RE_MAX_BYTES || error.len > ERROR_SHOWN_MAX)
         return data;
     if (re.len > 2 && json_scan_text(re, room, &decoded)) {
         buffer_add_text(text, ", the answer to ");

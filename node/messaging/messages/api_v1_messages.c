@@ -15,7 +15,7 @@
 #include "node/registry/peers/registration_body.h"
 #include "node/system/time_text.h"
 
-#define UNKNOWN_MESSAGE "unknown message: the node where it was written knows it, for 7 days"
+#define UNKNOWN_MESSAGE "unknown message: only the node that accepts one knows it, for 7 days"
 
 /* --- Writing --- */
 

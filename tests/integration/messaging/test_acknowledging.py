@@ -9,6 +9,7 @@ import os
 import signal
 import socket
 import subprocess
+import sys
 import threading
 
 import pytest
@@ -24,6 +25,9 @@ from running import Running
 LIBRARIES = [(kind, style) for kind, styles in STYLES.items() for style in styles]
 LOOPS = [one for one in LIBRARIES if one[1].endswith("loop")]
 CALLBACKS = [one for one in LIBRARIES if one not in LOOPS]
+READ_MESSAGES = (
+    '{"jsonrpc":"2.0","id":1,"method":"tools/call","params":{"name":"read_messages"}}\n'
+)
 
 
 def queue(node, *values, to="kai"):
@@ -86,12 +90,65 @@ def test_loop_that_ends_leaves_the_rest_queued(node, kind, style, trap, rest):
     assert read(node) == rest
 
 
+PYTHON = """
+import asyncio, atexit, signal, sys
+from aurora_p2p import AsyncAuroraP2PClient, AuroraP2PClient
+c = AuroraP2PClient(sys.argv[1], "kai", port=0, protect=True, auto_register=False)
+a = AsyncAuroraP2PClient(sys.argv[1], "kai", port=0)
+"""
+LOOP = "c.register()\nfor _ in c.messages():\n "
+TRY = "c.register()\ntry:\n for _ in c.messages(): "
+ASYNC = "async def f():\n async with a:\n  try:\n   async for _ in a.messages(): {}\n" \
+    "  except ZeroDivisionError: pass\nasyncio.run(f())"
+WITH = "c.register()\nwith c:\n for _ in c.messages(): "
+WEB = """const { DiscoveryClient } = await import(process.env.MODULE);
+const c = await DiscoveryClient.create({ endpoints: process.argv[1], peerId: 'kai' });
+await c.startHeartbeat();
+"""
+FOR = "for await (const m of c.messages()) "
+# How a program ends at its first message, and whether that is then `queued`, `read`, or `handled`:
+# known to be a duplicate at the next start.
+ENDINGS = [
+    (TRY + "signal.raise_signal(2)\nexcept KeyboardInterrupt: pass\nfinally: c.close()", "queued"),
+    (TRY + "1/0\nexcept Exception: pass\nc.close()", "queued"),
+    ("atexit.register(c.close)\n" + LOOP + "1/0", "queued"),
+    ("signal.signal(15, lambda *_: sys.exit(0))\n" + WITH + "signal.raise_signal(15)", "queued"),
+    (WITH + "sys.exit(1)", "queued"),
+    (ASYNC.format("1/0"), "queued"),
+    (WITH + "sys.exit(0)", "read"),
+    (WITH + "c.acknowledge(); 1/0", "read"),
+    (LOOP + "c.close()", "read"),
+    (LOOP + "break", "handled"),
+    (ASYNC.format("await a.close()"), "read"),
+    (FOR + "await c.close();", "read"),
+    (FOR + "break; await c.close();", "read"),
+    (FOR + "break; process.exit(0);", "handled"),
+    (FOR + "{ c.acknowledge(m); break; } await c.close(); process.exit(1);", "read"),
+    ("try { " + FOR + "throw new Error(); } finally { await c.close(); }", "queued"),
+    ("c.on('message', () => c.close());", "read"),
+]
+
+
+@pytest.mark.parametrize("code, outcome", ENDINGS, ids=range(len(ENDINGS)))
+def test_ending_acknowledges_only_a_handled_message(node, code, outcome):
+    ids = queue(node, 1)
+    web = [PEERS["web"][0], "--input-type=module", "-e", WEB + code]
+    words = web if code.endswith((";", "}")) else [sys.executable, "-c", PYTHON + code]
+    done = ended(*words, f"http://{node.http}", env=peer_environment())
+    if outcome == "read":
+        wait_read(node, ids)
+    assert states(node, ids) != ["waiting"], done.stderr
+    assert (ids[0] in handled.Handled(lambda: "kai")) == (outcome != "queued"), done.stderr
+    assert outcome != "queued" or read(node) == [1]
+
+
 def test_next_loop_continues_where_the_last_one_stopped(node, made):
     ids = queue(node, 1, 2, 3)
     kai = made([node], "kai")
     kai.register()
     for number, message in enumerate(ids, 1):
-        assert next(kai.messages()) == ("mia", number)
+        got = next(kai.messages())  # within `assert`, pytest would keep the iterator alive
+        assert got == ("mia", number)
         assert kai.message_id == message
         assert states(node, [message]) != ["read"]
     kai.close()
@@ -252,6 +309,92 @@ def test_command_that_ends_while_serve_has_no_node_does_not_run_again(node, tmp_
     assert states(node, [first]) != ["read"]
     assert read(node) == [2]
     wait_read(node, ids)
+
+
+@pytest.mark.parametrize("command", ["read kai", "listen kai", "mcp --name kai"])
+def test_closed_output_consumes_nothing(node, command):
+    queue(node, 1)
+    ended("sh", "-c", f"{AURORA} --node {node.http} {command} >&-", input=READ_MESSAGES,
+          env=environment())  # fmt: skip
+    assert read(node) == [1]
+
+
+def test_mcp_consumes_nothing_for_a_client_that_has_gone(node):
+    queue(node, 1)
+    output, gone = os.pipe()
+    os.close(output)
+    ended(AURORA, "--node", node.http, "mcp", "--name", "kai", input=READ_MESSAGES, stdout=gone,
+          env=environment())  # fmt: skip
+    os.close(gone)
+    assert read(node) == [1]
+
+
+def replies(node):
+    return [one["data"] for one in node.get("/v1/peers/mia/messages?wait=4").json()["messages"]]
+
+
+def test_reply_survives_a_restart_of_serve_without_its_node(node, tmp_path):
+    node.replace(node.program).wait_converged()  # fixes its ports
+    ids = queue(node, 1)
+    gate, runs = tmp_path / "gate", tmp_path / "runs"
+    os.mkfifo(gate)
+    serve = ["serve", "--id", "kai", "--", "sh", "-c"]
+    with Running([node], *serve, f"cat {gate}; >{runs}") as kai:
+        with open(gate, "w") as output:  # returns when the command runs
+            node.kill()
+            kai.wait_line("no node answers", of="err")
+            output.write("first")
+        wait_until(runs.exists, 15, "the command has ended")
+        kai.stop()
+    node.start().wait_converged()
+    with Running([node], *serve, "echo second"):
+        wait_read(node, ids)
+    assert replies(node) == [{"re": ids[0], "text": "first"}]
+    assert not list(handled.path_of("kai").parent.glob("*.reply"))
+
+
+def test_refused_replies_are_retried_in_order(node):
+    ids = queue(node, 1, 2)
+    # Fill kai's share of mia's mailbox.
+    for size in (1 << power for power in range(19, -1, -1)):
+        while (full := node.post("/v1/peers/mia/messages?from=kai", "x" * size)).ok:
+            pass
+    assert full.status_code == 429
+    with Running([node], "serve", "--id", "kai", "--", "cat") as kai:
+        kai.wait_line("will be sent again", of="err")
+        assert "read" not in states(node, ids)
+        got = []
+        wait_until(lambda: got.extend(replies(node)) or got[-1:] == [{"re": ids[1], "text": "2"}],
+                   30, "the last reply has arrived")  # fmt: skip
+        wait_read(node, ids)
+    assert [one["text"] for one in got if isinstance(one, dict)] == ["1", "2"]
+
+
+def test_serve_leaves_its_backlog_queued_when_it_stops(node, tmp_path):
+    queue(node, 1, 2, 3)
+    gate = tmp_path / "gate"
+    os.mkfifo(gate)
+    with Running([node], "serve", "--id", "kai", "--", "cat", str(gate)) as kai:
+        with open(gate, "w") as output:
+            kai.process.terminate()
+            kai.wait_line("takes no more jobs", of="err")
+            assert node.post("/v1/peers/kai/messages?from=mia", 4).ok
+            output.write("done")
+        assert kai.process.wait(15) == 0
+    assert read(node) == [2, 3, 4]
+    assert [one["text"] for one in replies(node)] == ["done"]
+
+
+def test_data_that_resembles_a_reply_or_a_call_arrives_whole(node):
+    invoice = {"re": "Invoice 7", "text": "pay", "amount": 5}
+    for words in (["read", "kai"], ["mcp", "--name", "kai"]):
+        queue(node, invoice)
+        done = ended(AURORA, "--node", node.http, *words, input=READ_MESSAGES, env=environment())
+        assert "amount" in done.stdout
+    ids = queue(node, invoice, {"rtc": "12:00"})
+    with Running([node], "serve", "--id", "kai", "--", "cat"):
+        wait_read(node, ids)
+    assert [json.loads(one["text"]) for one in replies(node)] == [invoice, {"rtc": "12:00"}]
 
 
 def test_one_read_prints_the_whole_backlog_from_other_nodes(cluster):

@@ -1,0 +1,23 @@
+// SPDX-License-Identifier: Apache-2.0
+/* reply.h - keeps and resends the replies of `aurora serve` until a node has stored them */
+#pragma once
+
+#include "tools/client/session.h"
+#include "tools/commands/work.h"
+
+/* Creates the reply to a queued message whose command has ended, and saves it for the next run. */
+void reply_prepare(struct session *session, struct work *work);
+/* Sends the replies that are due. Each peer's go one at a time, so that a retry keeps the order. */
+void reply_send_due(struct session *session, struct works *works);
+/* Takes over the reply that an earlier run has saved for this message, if there is one. */
+void reply_restore(struct session *session, struct work *work);
+/* Returns the message whose reply a receipt or an error refers to, or NULL. */
+struct work *reply_find(const struct works *works, const json_t *said);
+/* Returns true if a message's data is a reply. One that names a message's id may have further
+ * members. */
+bool reply_is_in(const json_t *data);
+/* Handles the node's refusal of a reply; `work` is NULL if we do not keep that one. Schedules a
+ * retry, or returns false if the reply can never be accepted. */
+bool reply_retry(struct work *work, const json_t *error);
+/* Call this at the end. Tells the user about the replies that no node has confirmed. */
+void reply_report_unsent(const struct works *works);
