@@ -111,7 +111,7 @@ $(BUILD)/node/registry/catalogue/meaning.o: node/registry/catalogue/meanings.bin
 # git checkout; --git-dir keeps git from searching parent directories for one. --no-optional-locks
 # prevents conflicts with other git commands.
 GIT := git --git-dir=.git --no-optional-locks
-$(BUILD)/version.o: private DEFINES += -DAURORA_COMMIT='"$(shell cat $(BUILD)/commit)"'
+$(BUILD)/version.o: private DEFINES += -DAURORA_COMMIT='"$(shell cat $(BUILD)/commit 2>/dev/null)"'
 $(BUILD)/version.o: $(BUILD)/commit
 $(BUILD)/commit: FORCE | packages
 	@mkdir -p $(@D); id=$$($(GIT) rev-parse --short=7 HEAD 2>/dev/null) && \

@@ -27,14 +27,16 @@ $(call $(1),644,$(UNITDIR),$(wildcard packaging/systemd/aurora*))
 $(call $(1),644,$(SYSUSERSDIR),packaging/systemd/sysusers.conf:aurora.conf)
 $(call $(1),644,$(DATADIR)/aurora/plans,$(wildcard packaging/plans/*.plan))
 $(call $(1),644,$(DATADIR)/aurora,packaging/node.conf $(wildcard monitoring/aurora-*))
-$(call $(1),644,$(DOCDIR),LICENSE NOTICE docs/OPERATIONS.md docs/REFERENCE.md docs/TURN.md)
+$(call $(1),644,$(DOCDIR),LICENSE NOTICE $(wildcard docs/*.md) docs/openapi.yaml)
 $(call $(1),644,$(DATADIR)/bash-completion/completions,\
     $(addprefix $(COMPLETIONS)/aurora:,$(notdir $(PROGRAMS))))
 $(call $(1),644,$(DATADIR)/fish/vendor_completions.d,\
     $(addprefix $(COMPLETIONS)/aurora.fish:,$(notdir $(PROGRAMS:=.fish))))
 $(call $(1),644,$(DATADIR)/zsh/site-functions,$(COMPLETIONS)/_aurora)
 endef
-staged       = $(call quoted,$(DESTDIR)$(1))
+# Most shells leave the tilde in PREFIX=~/.local alone, and quoting would make it a folder's name.
+expanded     = $(if $(filter ~ ~/%,$(firstword $(1))),$(HOME)$(subst ^~,,^$(1)),$(1))
+staged       = $(call quoted,$(call expanded,$(DESTDIR))$(call expanded,$(1)))
 target_of    = $(call staged,$(1)/$(notdir $(lastword $(subst :, ,$(2)))))
 copy_files   = $(Q)$(foreach f,$(3),\
     install -D -m $(1) $(firstword $(subst :, ,$(f))) $(call target_of,$(2),$(f)) &&) true
@@ -43,7 +45,7 @@ remove_files = $(Q)rm -f $(foreach f,$(3),$(call target_of,$(2),$(f)))
 install: all man
 	$(call each_installed,copy_files)
 	$(Q)packaging/relocate $(call staged,$(UNITDIR)/aurora.service) \
-	    $(call quoted,$(BINDIR)) $(call quoted,$(DOCDIR))
+	    $(call quoted,$(call expanded,$(BINDIR))) $(call quoted,$(call expanded,$(DOCDIR)))
 	@echo Installed in $(call staged,$(PREFIX)). To run a node as a service, see docs/INSTALL.md.
 
 # Leaves configuration, keys and data alone, and folders that other programs may use.

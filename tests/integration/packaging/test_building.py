@@ -116,6 +116,14 @@ def test_uninstall_removes_what_install_installed(tree, tmp_path, prefix):
     assert not list(stage.rglob("aurora*"))
 
 
+def test_a_tilde_in_the_prefix_is_the_home_directory(tree, tmp_path):
+    program = tmp_path / ".local/bin/aurora"
+    program.parent.mkdir(parents=True)
+    program.touch()
+    make(tree, "uninstall", "PREFIX=~/.local", f"HOME={tmp_path}")
+    assert not program.exists()
+
+
 @pytest.mark.skipif(not (BUILD / "static").exists(), reason="made by `make static`")
 def test_static_programs_contain_the_notices_of_their_libraries():
     notice = (BUILD / "static/NOTICE").read_bytes()
