@@ -180,7 +180,11 @@ static bool squeeze_file(struct journal *journal, struct buffer *kept)
     size_t count = list.len / sizeof *parts;
     for (; in_file < count && parts[in_file].end <= file.len; in_file++)
         needed_bytes += parts[in_file].end - parts[in_file].at;
-    bool can_shrink = file.len - needed_bytes > JOURNAL_HEADER_BYTES + 1;
+    /* Unless the waiting records fit afterwards, a crash would lose both them and what they
+     * replace. */
+    for (size_t i = in_file; i < count; i++)
+        needed_bytes += parts[i].end - parts[i].at;
+    bool can_shrink = file.len > needed_bytes + JOURNAL_HEADER_BYTES + 1;
     bool is_done =
         !can_shrink || journal_squeeze(journal->fd, span_of(both.data, file.len), parts, in_file);
     if (is_done) {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* test_journal.c - what a journal writes when the disk fails */
 #include "node/storage/journal.h"
+#include "node/storage/journal_squeeze.h"
 
 #include <criterion/criterion.h>
 #include <sched.h>
@@ -139,4 +140,34 @@ Test(journal, a_failed_offer_is_never_written_but_other_records_are)
     wait_written(kept);
     wait_written(journal_offer(journal, span_of_text("b")));
     cr_assert_str_eq(reopen(), "a,kept,b,");
+}
+
+static bool note_part(void *parts, const struct journal_record *record)
+{
+    buffer_clear(parts);
+    buffer_add(parts, &(struct journal_part){record->at, record->end}, sizeof(struct journal_part));
+    return true;
+}
+
+static void keep_last(const void *context, struct span file, struct buffer *parts)
+{
+    (void)context;
+    (void)journal_parse(&type, file, note_part, parts);
+}
+
+Test(journal, a_record_stays_while_its_replacement_does_not_fit)
+{
+    static const struct journal_type sifted = {
+        .name = "file", .unwritten_max_bytes = 4096, .shorten = copy_all, .sift = keep_last};
+    char large[1000];
+
+    memset(large, 'x', sizeof large);
+    journal = journal_open(&sifted, folder_at, &(struct journal_report){0}, NULL, loop);
+    wait_written(journal_add(journal, span_of_text("old")));
+    limit_files(sizeof large / 2);
+    cr_assert_neq(journal_add(journal, span_of(large, sizeof large)), 0U);
+    journal_close(journal, 0);
+    journal = NULL;
+    limit_files(RLIM_INFINITY);
+    cr_assert_str_eq(reopen(), "old,");
 }
