@@ -36,6 +36,8 @@ export class DiscoveryClient extends Working {
       if (options.peerId !== undefined || this.identity)
         await handled.open(this.peerId, options.tokenStorage);
     }, (id) => this.#acknowledgeLate(id));
+    /* A deleted message counts as handled, so that no further listener or loop gets it. */
+    this.nodes.on('withdrawn', ({ message }) => this.#inbox.acknowledge(message));
     this.nodes.on('message', ({ socket, said }) => {
       const isSignal = typeof said.data?.rtc?.session === 'string';
       if (said.message !== undefined && isSignal) socket.say('confirm', { message: said.message });

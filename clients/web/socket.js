@@ -87,9 +87,9 @@ function checked(text, type) {
 /**
  * A WebSocket to a node. It calls `tell` with these events: `renewed` (the peer's lease was
  * renewed), `lost` ({socket, error}: this node no longer holds the peer), `message` ({socket, said:
- * {from, data}}), `group` ({type: 'message' or 'missed', group, ...}), `work` ({socket, said:
- * {type: 'job', 'read', 'stop', 'return', 'move', 'moved' or 'working', ...}}), and `closed`
- * ({socket, error}; no error if the client closed it).
+ * {from, data}}), `withdrawn` ({message: its id}), `group` ({type: 'message' or 'missed', group,
+ * ...}), `work` ({socket, said: {type: 'job', 'read', 'stop', 'return', 'move', 'moved' or
+ * 'working', ...}}), and `closed` ({socket, error}; no error if the client closed it).
  */
 export class Socket {
   /** What the socket is currently used for: `peer`, `groups`, `watch`, or single jobs, each at most
@@ -270,6 +270,7 @@ export class Socket {
     else if (type === 'moved') this.#moved(said);
     else if (said.group !== undefined) this.#tell('group', { type, ...said });
     else if (type === 'message') this.#tell('message', { socket: this, said });
+    else if (type === 'withdrawn') this.#tell('withdrawn', said);
     else this.#watched?.push({ type, id: said.id, data: said });
   }
 

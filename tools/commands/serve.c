@@ -266,13 +266,7 @@ static void work_take(struct serving *serving, const char *text, const json_t *s
 /* Once we are leaving, all further messages stay at the node for the next start. */
 static bool serving_has_queued(struct session *session, const char *id)
 {
-    const struct work *work;
-    if (serving_of(session)->is_leaving)
-        return true;
-    TAILQ_FOREACH(work, &serving_of(session)->works, next)
-    if (work_is_kept(work) && strcmp(work->message, id) == 0)
-        return true;
-    return false;
+    return serving_of(session)->is_leaving || works_have_message(&serving_of(session)->works, id);
 }
 
 static void refuse_message(struct serving *serving, const char *from, const char *why)
@@ -413,6 +407,9 @@ static void serving_on_hear(struct session *session, const char *text, const jso
         work_take(serving, text, said, false);
     } else if (strcmp(type, "message") == 0) {
         hear_message(serving, text, said);
+    } else if (strcmp(type, "withdrawn") == 0) {
+        works_drop_backlog(&serving->works, json_text_in(said, "message"));
+        say_slots(serving);
     } else if (strcmp(type, "sent") == 0 && reply_find(&serving->works, said) != NULL) {
         message_finish(serving, reply_find(&serving->works, said));
     } else if (strcmp(type, "stop") == 0 && work != NULL) {
@@ -443,6 +440,7 @@ static void serving_on_lost(struct session *session)
     struct work *next;
     bool has_jobs = false;
     session->is_ready = false;
+    works_drop_backlog(&serving->works, NULL); /* we would not hear of deletions */
     for (struct work *work = TAILQ_FIRST(&serving->works); work != NULL; work = next) {
         next = TAILQ_NEXT(work, next);
         if (work->is_message)
@@ -500,7 +498,7 @@ static bool serving_on_stop(struct session *session)
     }
     stop_defer();
     serving->is_leaving = true;
-    works_drop_backlog(&serving->works);
+    works_drop_backlog(&serving->works, NULL);
     say_slots(serving);
     if (!TAILQ_EMPTY(&serving->works))
         output_say("takes no more jobs, and ends when those that run are done");

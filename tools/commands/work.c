@@ -86,12 +86,22 @@ struct work *works_find_job(const struct works *works, const json_t *said)
     return work;
 }
 
-void works_drop_backlog(struct works *works)
+bool works_have_message(const struct works *works, const char *id)
+{
+    const struct work *work;
+    TAILQ_FOREACH(work, works, next)
+    if (work_is_kept(work) && strcmp(work->message, id) == 0)
+        return true;
+    return false;
+}
+
+void works_drop_backlog(struct works *works, const char *id)
 {
     struct work *next;
     for (struct work *work = TAILQ_FIRST(works); work != NULL; work = next) {
         next = TAILQ_NEXT(work, next);
-        if (!work_is_kept(work) || work->input == NULL)
+        if (!work_is_kept(work) || work->input == NULL ||
+            (id != NULL && strcmp(work->message, id) != 0))
             continue;
         TAILQ_REMOVE(works, work, next);
         work_free(work);

@@ -54,7 +54,9 @@ TAILQ_HEAD(works, work);
 
 /* Returns true if more messages may wait for their commands. */
 bool works_have_room(const struct works *works);
+bool works_have_message(const struct works *works, const char *id);
 /* Returns the job that the node's message is about, or NULL. */
 struct work *works_find_job(const struct works *works, const json_t *said);
-/* Leaves the messages whose commands have not started at the node, for the next start. */
-void works_drop_backlog(struct works *works);
+/* Forgets a queued message, or all of them if `id` is NULL, unless its command has started. The
+ * node delivers it again if it has not been deleted. */
+void works_drop_backlog(struct works *works, const char *id);

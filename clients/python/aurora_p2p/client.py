@@ -158,7 +158,7 @@ class AuroraP2PClient(Asker):
         told = weakly(self._tell_state)
         self._life = Life(
             self._nodes, self._registration, worker, told, self._mailbox.take,
-            self._mailbox.has_room,
+            self._mailbox.has_room, self._inbox.withdraw,
         )
         self._life.listens = bool(self._callbacks.listed["on_message"])
         self._watches = weakref.WeakSet()

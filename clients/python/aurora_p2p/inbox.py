@@ -166,6 +166,12 @@ class Inbox:
         else:
             self._soon(entry.confirm)
 
+    def withdraw(self, message_id: str) -> None:
+        """Skips a message that the node has deleted, wherever its handling has not begun."""
+        with self._lock:
+            self._entries.pop(message_id, None)
+            self.handled.add(message_id)
+
     def lend(self, turn: Turn, owner: object, loop: object, frame: FrameType | None) -> None:
         """Notes that a loop's body is handling a message, in the thread or task `owner`."""
         turn.taken_at = None if frame is None else (frame.f_code, frame.f_lasti)

@@ -52,6 +52,7 @@ class Life:
     _told: Callable[[State, str], Any]
     _heard: Callable[[Message], Awaitable[Any]]
     has_room: Callable[[], Awaitable[bool]]
+    withdraw: Callable[[str], Any]  # called at once with the id of a deleted message
     state: State = "ended"
     why: str = "it was never registered"
     is_made: bool = False  # the peer was registered by this client
@@ -444,6 +445,8 @@ class Life:
                 await self._heard({"type": "missed", "group": message["group"], "count": 1})
         elif message.get("type") in ("message", "missed"):
             await self._heard(message)
+        elif message.get("type") == "withdrawn":
+            self.withdraw(str(message.get("message")))
         elif message.get("type") in ("job", "read", "stop", "move", "moved", "working"):
             self.worker.hear(message)
         elif message.get("of") in ("renewal", "heartbeat") and self._over is not None:
