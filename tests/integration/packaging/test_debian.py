@@ -22,7 +22,9 @@ UNIT = "aurora.service"
 def packages():
     """Builds the packages. Returns {name: file}."""
     quickly = {"DPKG_DEB_COMPRESSOR_LEVEL": "1", "DEB_BUILD_OPTIONS": "noautodbgsym"}
-    run("make", "-C", ROOT, f"BUILD={BUILD}", "deb", env={**os.environ, **quickly})
+    # Another spelling of the build folder would relink the programs while other tests run them.
+    build = os.path.relpath(BUILD, ROOT)
+    run("make", "-C", ROOT, f"BUILD={build}", "deb", env={**os.environ, **quickly})
     files = {file.name.split("_")[0]: file for file in (BUILD / "deb").glob("*.deb")}
     return {name: files[name] for name in ("aurora", "aurora-node")}
 

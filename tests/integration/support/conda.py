@@ -20,7 +20,7 @@ def program(
         if not path.exists():
             if shutil.which("micromamba") is None:
                 return None
-            run("micromamba", "create", "-y", "-q", "-p", folder, "-c", "conda-forge",
+            run("micromamba", "create", "-y", "-p", folder, "-c", "conda-forge",
                 f"{package or name}={version}")
     return path
 
