@@ -17,7 +17,7 @@
 #define WORLDS  120
 #define STEPS   200
 #define NUMBERS STEPS
-#define NOBODY  2
+#define NOWHERE 2
 
 #define REGISTER "{\"type\":\"register\",\"peer_id\":\"kai\",\"port\":0,\"protect\":false"
 
@@ -25,7 +25,7 @@ TestSuite(messages_random, .timeout = 300);
 
 static struct prng dice;
 static struct http_stage *nodes[2];
-static unsigned home; /* the node where the receiver "kai" is registered, or NOBODY */
+static unsigned home; /* the node where the receiver "kai" is registered, or NOWHERE */
 static struct http_conn *kai;
 static bool is_connected, is_reading, confirms;
 static unsigned count;
@@ -46,9 +46,9 @@ static unsigned roll(unsigned sides)
 static void kai_is_at(unsigned node)
 {
     for (unsigned i = 0; i < 2; i++)
-        if (node == NOBODY && home != NOBODY)
+        if (node == NOWHERE && home != NOWHERE)
             stage_peer_gone(nodes[i], "kai", PEER_DOWN_DEREGISTERED);
-        else if (node != NOBODY)
+        else if (node != NOWHERE)
             stage_peer(nodes[i], i == node ? STAGE_OWN : STAGE_OTHER, "kai", "", "{}");
     home = node;
 }
@@ -90,7 +90,7 @@ static enum gossip_result deliver(unsigned source, const struct gossip_letter *l
     struct buffer text;
     uint64_t number;
 
-    if (home == NOBODY)
+    if (home == NOWHERE)
         return RESULT_UNKNOWN_PEER;
     buffer_init(&text, SIZE_MAX);
     if (home == source)
@@ -271,7 +271,7 @@ static void play(unsigned seed)
     latest[0] = latest[1] = -1;
     memset(late, 0, sizeof late);
     count = 0;
-    home = NOBODY;
+    home = NOWHERE;
     come(0, true, seed); /* connect once, so that both nodes know the receiver's name */
     for (unsigned step = 0; step < STEPS; step++)
         switch (roll(8)) {
@@ -279,7 +279,7 @@ static void play(unsigned seed)
         case 1: come(roll(2), false, seed); break;
         case 2:
             leave(seed);
-            kai_is_at(NOBODY);
+            kai_is_at(NOWHERE);
             break;
         case 3: pass_time(roll(3) == 0 ? 70000 : 500); break;
         case 4: hear(seed); break;
