@@ -55,7 +55,7 @@ Test(departures, a_departure_survives_a_crash)
 {
     comes_and_goes("lamp", "light", PEER_DOWN_SWEPT);
     restarts_run(1);
-    restarts_after_crash("departures", "\n");
+    restarts_after_crash("departures", "\n1 "); /* the start of a rare departure */
     cr_assert(lamp_is_explained("\"swept\""));
 }
 
