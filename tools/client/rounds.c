@@ -25,7 +25,7 @@ bool rounds_are_vain(const struct rounds *rounds)
     return rounds->in_vain >= rounds->nodes->count && (!rounds->was_ever_heard || rounds->is_hasty);
 }
 
-bool rounds_next(struct rounds *rounds, long least_ms)
+long rounds_advance(struct rounds *rounds, long least_ms)
 {
     bool is_round = rounds->in_vain % rounds->nodes->count == 0;
     long pause_ms = PATIENCE_LEAST_MS;
@@ -34,5 +34,10 @@ bool rounds_next(struct rounds *rounds, long least_ms)
         pause_ms = rounds->patience_ms > least_ms ? rounds->patience_ms : least_ms;
         rounds->patience_ms = 2 * pause_ms < PATIENCE_MOST_MS ? 2 * pause_ms : PATIENCE_MOST_MS;
     }
-    return stop_wait(pause_ms);
+    return pause_ms;
+}
+
+bool rounds_next(struct rounds *rounds, long least_ms)
+{
+    return stop_wait(rounds_advance(rounds, least_ms));
 }

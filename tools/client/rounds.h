@@ -28,3 +28,5 @@ bool rounds_are_vain(const struct rounds *);
 /* Waits, and switches to the next node. The delay is at least `least_ms`, and grows each time all
  * nodes have failed. Returns true if the user stopped the program. */
 bool rounds_next(struct rounds *, long least_ms);
+/* Like rounds_next, but returns the delay in milliseconds instead of waiting. */
+long rounds_advance(struct rounds *, long least_ms);

@@ -19,6 +19,7 @@
 /* Nodes send a ping every 20 s, so a node that is silent for this long is dead. */
 #define SILENCE_MS 45000
 #define GOODBYE_MS 2000
+#define OFFLINE_MS 50 /* interval of the `offline` callback */
 
 void session_name(char name[SESSION_NAME_SIZE])
 {
@@ -331,6 +332,20 @@ static bool must_give_up(const struct session *session)
     return true;
 }
 
+/* Waits, and switches to the next node. Returns true if the user stopped the program. */
+static bool wait_for_next(struct session *session)
+{
+    if (session->functions->offline == NULL)
+        return rounds_next(&session->rounds, 0);
+    long ends_ms = client_now_ms() + rounds_advance(&session->rounds, 0);
+    while (!stop_wait(OFFLINE_MS)) {
+        session->functions->offline(session);
+        if (client_now_ms() >= ends_ms)
+            return false;
+    }
+    return true;
+}
+
 /* Stays connected until the session ends. If a node fails, switches to the next one. */
 static void live(struct session *session)
 {
@@ -338,7 +353,7 @@ static void live(struct session *session)
         rounds_end(&session->rounds, session->was_ready);
         if (must_give_up(session))
             return;
-        if (rounds_next(&session->rounds, 0)) {
+        if (wait_for_next(session)) {
             session->status = EXIT_DONE;
             return;
         }

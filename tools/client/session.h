@@ -36,6 +36,8 @@ struct session_functions {
     /* Called on Ctrl-C and SIGTERM. Returns true to stop now, or false to continue until
      * session_end() or the next signal. */
     bool (*stop)(struct session *);
+    /* Called often while the session waits to reconnect. It may call session_confirm. */
+    void (*offline)(struct session *);
     /* Called last, without a connection, however the session has ended. It may still call
      * session_confirm. */
     void (*over)(struct session *);

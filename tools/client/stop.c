@@ -12,6 +12,8 @@
 /* The signal handler writes a byte to this pipe, so that poll() wakes up. */
 static int stop_pipe[2] = {-1, -1};
 
+static bool stops_on_hangup;
+
 static void on_signal(int number)
 {
     ssize_t ignored = write(stop_pipe[1], "", 1);
@@ -19,12 +21,19 @@ static void on_signal(int number)
     (void)ignored;
 }
 
+void stop_include_hangup(void)
+{
+    struct sigaction before;
+    stops_on_hangup = sigaction(SIGHUP, NULL, &before) == 0 && before.sa_handler != SIG_IGN;
+}
+
 bool stop_catch(void)
 {
     struct sigaction action = {.sa_handler = on_signal};
     sigemptyset(&action.sa_mask);
     if (pipe2(stop_pipe, O_CLOEXEC | O_NONBLOCK) == 0 && sigaction(SIGINT, &action, NULL) == 0 &&
-        sigaction(SIGTERM, &action, NULL) == 0)
+        sigaction(SIGTERM, &action, NULL) == 0 &&
+        (!stops_on_hangup || sigaction(SIGHUP, &action, NULL) == 0))
         return true;
     perror("aurora: Ctrl-C could not be caught");
     return false;

@@ -6,6 +6,8 @@
 
 /* Installs the signal handlers. Call this first. On failure, prints an error and returns false. */
 bool stop_catch(void);
+/* Makes a later stop_catch handle SIGHUP, too, unless it is ignored, as under nohup. */
+void stop_include_hangup(void);
 /* Returns a file descriptor that is readable once a signal has arrived. */
 int stop_fd(void);
 /* Waits for up to `ms`. Returns true if a signal has arrived. */

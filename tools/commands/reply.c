@@ -87,6 +87,22 @@ bool reply_retry(struct work *work, const json_t *error)
     return true;
 }
 
+void reply_print(const json_t *message)
+{
+    auto_free char *from = output_cell(json_object_get(message, "from"));
+    auto_free char *text = output_cell(json_object_get(json_object_get(message, "data"), "text"));
+    output_say("%s has answered: %s", from, text);
+}
+
+void reply_refuse(struct session *session, const char *to, const char *why)
+{
+    static const struct output nothing = {.bytes = ""};
+    if (to == NULL || !session->is_ready)
+        return;
+    auto_free char *text = result_reply(to, NULL, &nothing, why);
+    session_send(session, text);
+}
+
 void reply_report_unsent(const struct works *works)
 {
     const struct work *work;

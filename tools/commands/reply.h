@@ -21,3 +21,7 @@ bool reply_is_in(const json_t *data);
 bool reply_retry(struct work *work, const json_t *error);
 /* Call this at the end. Tells the user about the replies that no node has confirmed. */
 void reply_report_unsent(const struct works *works);
+/* Prints another peer's reply on standard error. */
+void reply_print(const json_t *message);
+/* Tells a sender why its message is not handled. Does nothing if `to` is NULL, or while offline. */
+void reply_refuse(struct session *, const char *to, const char *why);

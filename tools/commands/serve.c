@@ -269,28 +269,20 @@ static bool serving_has_queued(struct session *session, const char *id)
     return serving_of(session)->is_leaving || works_have_message(&serving_of(session)->works, id);
 }
 
-static void refuse_message(struct serving *serving, const char *from, const char *why)
-{
-    static const struct output nothing = {.bytes = ""};
-    if (from != NULL && serving->session.is_ready)
-        say(serving, result_reply(from, NULL, &nothing, why));
-}
-
 /* Handles a message from another peer. Never runs a command for a reply, because two agents could
  * otherwise answer each other forever. */
 static void hear_message(struct serving *serving, const char *text, const json_t *said)
 {
     const json_t *data = json_object_get(said, "data");
     if (reply_is_in(data)) {
-        auto_free char *from = output_cell(json_object_get(said, "from"));
-        auto_free char *answer = output_cell(json_object_get(data, "text"));
-        output_say("%s has answered: %s", from, answer);
+        reply_print(said);
     } else if (json_text_of(json_object_get(data, "rtc"), "session") != NULL) {
         ; /* ignore WebRTC calls, which we do not support */
     } else if (json_text_of(said, "message") != NULL || works_have_room(&serving->works)) {
         work_take(serving, text, said, true); /* the node limits those that it keeps */
     } else {
-        refuse_message(serving, json_text_of(said, "from"), "too many messages wait here already");
+        reply_refuse(&serving->session, json_text_of(said, "from"),
+                     "too many messages wait here already");
     }
 }
 
@@ -377,6 +369,7 @@ static void hear_working(struct serving *serving, const json_t *said)
     serving->new_id = NULL;
     serving->takes_progress = json_is_true(json_object_get(said, "progress"));
     works_continue(serving, json_object_get(said, "continues"));
+    start_next(serving); /* a command may have ended while we were offline */
     serving->has_left = serving->is_leaving;
     leave_if_done(serving);
 }
@@ -484,7 +477,7 @@ static void abandon_messages(struct serving *serving)
         if (work->is_message && work_has_ended(work, 0))
             work_end(serving, work);
         else if (work->is_message && !work_is_kept(work))
-            refuse_message(serving, work->from, "it was stopped");
+            reply_refuse(&serving->session, work->from, "it was stopped");
     }
 }
 
@@ -505,19 +498,28 @@ static bool serving_on_stop(struct session *session)
     return false;
 }
 
-/* Commands are not watched while there is no connection. Saves the results of those that have
- * ended meanwhile, or are about to, so that they do not run again at the next start. */
-static void serving_on_over(struct session *session)
+/* Saves the results of queued messages whose commands end within `wait_ms`, so that they do not run
+ * again at the next start. Needs no connection. */
+static void save_ended(struct serving *serving, long wait_ms)
 {
-    struct serving *serving = serving_of(session);
-    long ends_ms = client_now_ms() + (serving->is_forced ? 0 : GRACE_MS);
+    long ends_ms = client_now_ms() + wait_ms;
     struct work *work, *next;
     for (work = TAILQ_FIRST(&serving->works); work != NULL; work = next) {
         next = TAILQ_NEXT(work, next);
         if (work_is_kept(work) && work_has_ended(work, ends_ms - client_now_ms()))
             work_end(serving, work);
     }
-    reply_report_unsent(&serving->works);
+}
+
+static void serving_on_offline(struct session *session)
+{
+    save_ended(serving_of(session), 0);
+}
+
+static void serving_on_over(struct session *session)
+{
+    save_ended(serving_of(session), serving_of(session)->is_forced ? 0 : GRACE_MS);
+    reply_report_unsent(&serving_of(session)->works);
 }
 
 /* --- The command line --- */
@@ -540,6 +542,7 @@ static enum exit_status serve_run(const struct request *request)
                                                        .input = ended_input,
                                                        .read = read_ended,
                                                        .stop = serving_on_stop,
+                                                       .offline = serving_on_offline,
                                                        .over = serving_on_over,
                                                        .has_queued = serving_has_queued};
     char name[SESSION_NAME_SIZE];
@@ -571,6 +574,7 @@ static enum exit_status serve_run(const struct request *request)
     session_take_token(&serving.session, id);
     session_recall(&serving.session, request_option(request, "id"));
     watch_commands(&serving);
+    stop_include_hangup();
     enum exit_status status = session_run(&serving.session);
     for (struct work *work; (work = TAILQ_FIRST(&serving.works)) != NULL; work_free(work)) {
         TAILQ_REMOVE(&serving.works, work, next);
