@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* send.c - aurora send: sends messages to a peer, and reports whether they were delivered */
 #include <errno.h>
+#include <fnmatch.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -246,7 +247,17 @@ static char *registration_of(struct sending *sending, const char *name)
     return memory_own(json_dumps(body, JSON_COMPACT));
 }
 
-/* Returns true if the user's access token has no right to register. Does not verify the token. */
+/* Returns true if a right covers a temporary peer, which has a random name and no archetype. */
+static bool allows_temporary_peer(const char *right)
+{
+    static const char by_id[] = "register:*/";
+    if (strncmp(right, by_id, sizeof by_id - 1) == 0)
+        return fnmatch(right + sizeof by_id - 1, "cli-00000000", 0) == 0;
+    return strcmp(right, "register") == 0 || strcmp(right, "register:*") == 0 ||
+           strcmp(right, "admin") == 0;
+}
+
+/* Returns true if the user's access token cannot register a temporary peer. Does not verify it. */
 static bool token_cannot_register(void)
 {
     char payload[JWS_PAYLOAD_MAX_BYTES + 1];
@@ -256,7 +267,8 @@ static bool token_cannot_register(void)
     payload[len] = '\0';
     json_auto_t *claims = json_text_read(payload, 0);
     for (const char *right = json_text_in(claims, "scope"); *right != '\0';) {
-        if (strncmp(right, "register", 8) == 0 || strncmp(right, "admin", 5) == 0)
+        auto_free char *word = memory_own(strndup(right, strcspn(right, " ")));
+        if (allows_temporary_peer(word))
             return false;
         right += strcspn(right, " ");
         right += strspn(right, " ");

@@ -8,7 +8,7 @@ import threading
 import pytest
 import requests
 
-from harness import AURORA, ended, wait_until
+from harness import AURORA, aurora, ended, wait_until
 from releases import RELEASES, TODAY, program
 from test_access import ask, id_of, shown, start, token_of  # noqa: F401  (start is a fixture)
 from test_connect import connect
@@ -294,6 +294,17 @@ def test_administrator_deletes_messages_and_their_copies(cluster, start):  # noq
     for message in ids:
         wait_state(origin, message, "deleted")
     assert ask(origin, "DELETE", "/v1/messages/unknown", admin) == 404
+
+
+def test_send_needs_no_name_whatever_the_token_may_register(start):  # noqa: F811
+    (node,) = start("all", 1)
+    admin = token_of(node, "admin")
+    assert ask(node, "GET", MAILBOX + "?recent=true", admin) == 200
+    for right in ("register:agent/mia", "register:agent", "register:*/mia", "register:*/cli-*"):
+        token = token_of(node, right, "send:*/kai")
+        aurora("--node", node.http, "send", "kai", "hi", AURORA_API_KEY=token)
+    got = requests.get(node.url(MAILBOX), timeout=20, **shown(admin)).json()["messages"]
+    assert [one["from"][:4] for one in got] == ["anon", "anon", "anon", "cli-"]
 
 
 def test_revocation_deletes_queued_messages_after_a_restart(
