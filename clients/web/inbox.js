@@ -131,10 +131,12 @@ export class Inbox {
     else entry.socket.say('confirm', { message: id });
   }
 
-  /** Acknowledges the last messages of the loops that the program has left. */
+  /** Acknowledges the last messages of the loops that the program has left, unless it has set
+   * an exit code that reports a failure. */
   #moveOn() {
+    const outcome = isNode && Number(process.exitCode ?? 0) !== 0 ? 'failed' : 'handled';
     if (isNode) for (const event of EXITS) process.off(event, this.#onExit);
-    for (const entry of this.#left.splice(0)) this.#settle(entry, 'handled');
+    for (const entry of this.#left.splice(0)) this.#settle(entry, outcome);
   }
 
   #onExit = (/** @type {number} */ status) => {

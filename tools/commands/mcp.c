@@ -119,6 +119,10 @@ static void say_answer(struct session *session, const char *text)
     say_line(text);
     if (ids == NULL)
         return;
+    if (ferror(stdout))
+        output_say("the agent did not get messages that now count as read; within an hour, "
+                   "`aurora read %s --recent` at the same node shows them",
+                   session->name);
     for (ids += sizeof member - 1; *ids != '\0' && *ids != ']' && len < HAD_MAX_BYTES - 1; ids++)
         if (*ids != '"')
             session->had[len++] = *ids;

@@ -10,6 +10,7 @@ from __future__ import annotations
 import asyncio
 import contextvars
 import dis
+import inspect
 import sys
 import threading
 import weakref
@@ -25,6 +26,9 @@ Outcome = Literal["handled", "failed", "skipped"]
 
 # The id of the message that this thread or task is handling.
 current_id: contextvars.ContextVar[Optional[str]] = contextvars.ContextVar("id", default=None)
+
+# Instructions that drop an iterator which was kept in a variable.
+_RELEASING = ("RETURN", "DELETE", "STORE_FAST", "STORE_NAME", "STORE_GLOBAL", "STORE_DEREF")
 
 
 @dataclass(eq=False)
@@ -46,6 +50,7 @@ class Turn(Tuple[str, Any]):
     entry: Entry
     taken_at: tuple[CodeType, int] | None = None  # the instruction that took it from a loop
     is_left: bool = False  # the program has left the loop without an exception
+    has_raised: bool = False  # an exception has ended the loop
 
     def begin(self) -> bool:
         """Returns False, and ends the turn, if another program has handled the message
@@ -76,6 +81,18 @@ def _is_left_normally(turn: Turn, frame: FrameType) -> bool:
         return False
     instruction = dis.opname[frame.f_code.co_code[frame.f_lasti]]
     return instruction in ("POP_TOP", "POP_ITER") or frame.f_lasti == turn.taken_at[1]
+
+
+def _is_unwinding(turn: Turn, frame: FrameType) -> bool:
+    """Returns True if `frame`, which has not left the turn's loop normally, drops the iterator
+    because of an exception. It may instead be releasing a variable, or closing a generator."""
+    code = frame.f_code
+    if turn.taken_at is None or turn.taken_at[0] is not code:
+        return False
+    instruction = dis.opname[code.co_code[frame.f_lasti]]
+    if instruction.startswith(("YIELD", "RESUME")):
+        return bool(code.co_flags & inspect.CO_COROUTINE)
+    return not instruction.startswith(_RELEASING)
 
 
 def _has_exited(turn: Turn, error: BaseException | None) -> bool:
@@ -180,6 +197,7 @@ class Inbox:
     def note_dropped(self, turn: Turn, frame: FrameType | None) -> None:
         """Call this when `frame` drops the iterator whose last message was `turn`."""
         turn.is_left = frame is not None and _is_left_normally(turn, frame)
+        turn.has_raised = frame is not None and not turn.is_left and _is_unwinding(turn, frame)
 
     def finish(self) -> None:
         """Call this when the program closes the client or ends. Acknowledges the messages at which
@@ -193,11 +211,11 @@ class Inbox:
 
     def move_on(self, asker: object, loop: object = None) -> None:
         """Call this when a thread or task requests the next message from `loop`. It has then
-        handled the last one of this loop, and of any loop that it has left."""
+        handled the last one of this loop, and of any loop that it has left without an exception."""
         for key, (turn, owner, source) in list(self._in_hand.items()):
             if source() in (loop, None) and _has_moved_on(owner, asker):
                 if self._in_hand.pop(key, None) is not None:
-                    turn.end("handled")
+                    turn.end("failed" if turn.has_raised else "handled")
 
     def clear(self) -> None:
         """Forgets all messages that nobody is handling. The node delivers them again."""

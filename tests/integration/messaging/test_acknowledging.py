@@ -142,6 +142,26 @@ def test_ending_acknowledges_only_a_handled_message(node, code, outcome):
     assert outcome != "queued" or read(node) == [1]
 
 
+RETRY = "for _ in 1, 2:\n  try:\n   {}for m in {}.messages(): {}\n  except Exception: pass\n"
+
+
+@pytest.mark.parametrize("code, rest", [
+    ("c.register()\nwith c:\n " + RETRY.format("", "c", "1/0"), [1, 2]),
+    ("async def f():\n await a.register()\n " + RETRY.format("async ", "a", "1/0")
+     + " await a.close()\nasyncio.run(f())", [1, 2]),
+    ("c.register()\nwith c:\n for _ in 1, 2:\n  it = c.messages(); next(it); del it", [2]),
+    ("for (const _ of [1, 2]) try { " + FOR + "throw new Error(); } "
+     "catch { process.exitCode = 1; } await c.close();", [1, 2]),
+], ids=range(4))  # fmt: skip
+def test_new_loop_does_not_acknowledge_a_failed_message(node, code, rest):
+    queue(node, 1, 2)
+    web = [PEERS["web"][0], "--input-type=module", "-e", WEB + code]
+    words = web if code.endswith(";") else [sys.executable, "-c", PYTHON + code]
+    done = ended(*words, f"http://{node.http}", env=peer_environment())
+    assert "Error" not in done.stderr
+    assert read(node) == rest
+
+
 def test_next_loop_continues_where_the_last_one_stopped(node, made):
     ids = queue(node, 1, 2, 3)
     kai = made([node], "kai")
@@ -329,11 +349,21 @@ def test_mcp_consumes_nothing_for_a_client_that_has_gone(node):
     assert read(node) == [1]
 
 
+def test_mcp_says_how_to_recover_messages_that_it_cannot_write(node):
+    queue(node, 1)
+    with open("/dev/full", "wb") as full:
+        done = ended(AURORA, "--node", node.http, "mcp", "--name", "kai", input=READ_MESSAGES,
+                     stdout=full, env=environment())  # fmt: skip
+    assert done.returncode == 3 and "aurora read kai --recent" in done.stderr
+    assert read(node, "--recent") == [1]
+
+
 def replies(node):
     return [one["data"] for one in node.get("/v1/peers/mia/messages?wait=4").json()["messages"]]
 
 
-def test_reply_survives_a_restart_of_serve_without_its_node(node, tmp_path):
+@pytest.mark.parametrize("how", [signal.SIGINT, signal.SIGKILL])
+def test_reply_survives_a_restart_of_serve_without_its_node(node, tmp_path, how):
     node.replace(node.program).wait_converged()  # fixes its ports
     ids = queue(node, 1)
     gate, runs = tmp_path / "gate", tmp_path / "runs"
@@ -345,7 +375,9 @@ def test_reply_survives_a_restart_of_serve_without_its_node(node, tmp_path):
             kai.wait_line("no node answers", of="err")
             output.write("first")
         wait_until(runs.exists, 15, "the command has ended")
-        kai.stop()
+        if how == signal.SIGKILL:
+            wait_until(lambda: list(handled.path_of("kai").parent.glob("*.reply")), 15, "saved")
+        kai.ends(how, 5)
     node.start().wait_converged()
     with Running([node], *serve, "echo second"):
         wait_read(node, ids)
@@ -370,13 +402,22 @@ def test_refused_replies_are_retried_in_order(node):
     assert [one["text"] for one in got if isinstance(one, dict)] == ["1", "2"]
 
 
-def test_serve_leaves_its_backlog_queued_when_it_stops(node, tmp_path):
+@pytest.fixture
+def hangup_is_fatal():
+    """Programs inherit an ignored SIGHUP if the tests run under nohup."""
+    before = signal.signal(signal.SIGHUP, signal.SIG_DFL)
+    yield
+    signal.signal(signal.SIGHUP, before)
+
+
+@pytest.mark.parametrize("how", [signal.SIGTERM, signal.SIGHUP])
+def test_serve_leaves_its_backlog_queued_when_it_stops(node, tmp_path, how, hangup_is_fatal):
     queue(node, 1, 2, 3)
     gate = tmp_path / "gate"
     os.mkfifo(gate)
     with Running([node], "serve", "--id", "kai", "--", "cat", str(gate)) as kai:
         with open(gate, "w") as output:
-            kai.process.terminate()
+            kai.process.send_signal(how)
             kai.wait_line("takes no more jobs", of="err")
             assert node.post("/v1/peers/kai/messages?from=mia", 4).ok
             output.write("done")
