@@ -44,7 +44,8 @@ def impostor(address, user=None, host="127.0.0.1"):
         with contextlib.suppress(BlockingIOError):
             while True:
                 with server.accept()[0] as connection:
-                    assert (received := connection.recv(4096)) == b"", received
+                    received = connection.recv(4096)
+                    assert received == b"", received
 
 
 def wait_retries(worker, words):

@@ -153,6 +153,7 @@ def test_with_one_name(browser, cluster, tmp_path):
     cluster.folder = tmp_path / "other"
     cluster.folder.mkdir()
     cluster.add("same", seeds=[first])
+    harness.wait_until(lambda: len(first.get("/v1/members").json()["members"]) == 2, 10, "joined")
     browser.run("the_console_names_two_nodes_with_one_name", cluster)
 
 

@@ -13,7 +13,7 @@ import urllib.request
 from collections.abc import Iterator
 from pathlib import Path
 
-from harness import AURORA, Node, aurora, wait_until
+from harness import AURORA, Node, aurora, free_port, wait_until
 from releases import RELEASES, program
 from running import Running
 
@@ -66,7 +66,7 @@ def test_a_command_answers_at_another_node(cluster):
 
 
 def test_answers_come_in_packets_if_another_program_has_the_tcp_port(cluster):
-    [node] = cluster.start(1)
+    node = cluster.add("n0", ["--bind", f"127.0.0.1:{free_port()}"])  # its TCP port is free, too
     with socket.create_server(("127.0.0.1", 0)) as other:
         asker = cluster.add("asker", ["--bind", f"127.0.0.1:{other.getsockname()[1]}"])
         with serving(node, "--archetype", "shout", "--", "tr", "a-z", "A-Z"):
