@@ -161,10 +161,13 @@ static bool text_begins_with(struct span text, const char *start)
  * User-Agent tells, which a page cannot change without sending Origin. */
 static bool host_hides_site(const struct http_request *request, const struct origin_names *names)
 {
+    /* This runs for every GET, and parsing the address would cost a third of a small lookup. */
+    if (!names->is_local || text_begins_with(request->headers[HEADER_HOST], "127.0.0.1:"))
+        return false;
     const struct site called = site_of(request->headers[HEADER_HOST], 80);
     const struct span host = called.host;
 
-    if (!names->is_local || called.port != names->port || host.len == 0)
+    if (called.port != names->port || host.len == 0)
         return false;
     if (host_is_ip(host) && host_is_loopback(host))
         return !text_begins_with(host, "127.") && !text_is_same(host, span_of_text("[::1]"));
