@@ -36,7 +36,7 @@ export class Inbox {
   #loops = new Map();
   /** @type {Entry[]} the last messages of loops that the program has left */
   #left = [];
-  /** Acknowledgements that are being sent after close(). @type {Promise<unknown>} */
+  /** @type {Promise<unknown>} acknowledgements that are being sent after close() */
   #sending = Promise.resolve();
   /** @type {Set<Promise<void>>} async listeners that are running */
   busy = new Set();

@@ -236,7 +236,10 @@ class Forgetful:
             async for said in connection:
                 said = json.loads(said)
                 if said["type"] in answers:
-                    await connection.send(json.dumps({"type": answers[said["type"]]}))
+                    # Without the lease, the web client would reject the response and reconnect.
+                    lease = {"peer_id": "kai", "lease_token": said.get("lease_token", "token"),
+                             "ttl_seconds": 300, "ttl_expires": "2100-01-01T00:00:00"}
+                    await connection.send(json.dumps({"type": answers[said["type"]], **lease}))
                 if said["type"] == "confirm":
                     self.confirmed.append(said["message"])
                 for one in self.ids if said["type"] == "register" and said["listens"] else []:
