@@ -50,6 +50,7 @@ void gossip_config_defaults(struct gossip_config *config)
     config->records_per_home_max = RECORDS_PER_HOME_MAX;
     config->egress_bytes_per_s = EGRESS_BYTES_PER_S;
     config->relay = RELAY_ON;
+    config->is_open = false;
 }
 
 static const char *keep_text(char *own, size_t size, const char *text)
