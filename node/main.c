@@ -42,7 +42,11 @@ int main(int argc, char **argv)
 
     standard_streams_reserve();
     int is_report = argc > 1 && strcmp(argv[1], "--settings") == 0;
-    enum config_outcome outcome = config_parse(&config, argc - is_report, argv + is_report, error);
+    int is_test_run = argc > 1 && strcmp(argv[1], "--test-run") == 0;
+    argc -= is_report + is_test_run;
+    argv += is_report + is_test_run;
+    enum config_outcome outcome = config_parse(&config, argc, argv, error);
+    config.is_test_run = is_test_run;
     if (is_report && outcome == CONFIG_RUN) {
         settings_report_print(&config);
         return EXIT_SUCCESS;

@@ -310,7 +310,10 @@ static bool daemon_start(struct daemon *daemon)
     secrets_follow(&daemon->secrets, daemon->driver);
     orders_start(&daemon->orders, daemon->loop, daemon->driver, daemon->secrets.access,
                  daemon->store);
-    daemon_open_control(daemon);
+    if (daemon->config->is_test_run)
+        daemon_test_run(daemon);
+    else
+        daemon_open_control(daemon);
     readiness_start(&daemon->readiness, daemon->loop, daemon->driver, daemon->udp,
                     &daemon->ready_sign, &daemon->joining.seeds, daemon->config->cluster);
     drain_start(&daemon->drain, daemon->loop, daemon->driver, &daemon->readiness, daemon->team,
@@ -383,6 +386,8 @@ enum daemon_exit daemon_run(const struct node_config *config, int argc, char **a
         loop_run(daemon->loop);
         outcome =
             driver_ended(daemon->driver) == DRIVER_CONFLICT ? DAEMON_CONFLICT : DAEMON_STOPPED;
+        if (config->is_test_run && !daemon->has_passed_test)
+            outcome = DAEMON_FAILED;
     }
     daemon_stop(daemon);
     mem_free(daemon);

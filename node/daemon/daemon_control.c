@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 /* daemon_control.c - executes the commands that arrive on the control socket */
 #include <errno.h>
+#include <signal.h>
 #include <string.h>
+#include <sys/prctl.h>
 #include <unistd.h>
 
 #include "base/json_writer.h"
@@ -14,6 +16,8 @@
 #include "node/system/clock.h"
 #include "node/system/log.h"
 #include "node/system/net.h"
+
+#define TEST_RUN_LOOK_MS 50
 
 void daemon_leave(struct daemon *daemon, const char *why, uint64_t notice_ms, uint64_t jobs_ms)
 {
@@ -216,4 +220,25 @@ void daemon_open_control(struct daemon *daemon)
     loop_timer_init(&daemon->control_timer, daemon->loop, on_control_timer, daemon);
     if (!open_control(daemon, true))
         loop_timer_start(&daemon->control_timer, STORE_RETRY_MS);
+}
+
+static void on_test_run_timer(void *context)
+{
+    struct daemon *daemon = context;
+    struct gossip_status status;
+
+    driver_status(daemon->driver, &status);
+    daemon->has_passed_test = status.members_alive > 1;
+    if (!daemon->has_passed_test)
+        loop_timer_start(&daemon->control_timer, TEST_RUN_LOOK_MS);
+    else if (!daemon->is_leaving)
+        daemon_leave(daemon, "the test run has joined", 0, HAND_OVER_MS);
+}
+
+void daemon_test_run(struct daemon *daemon)
+{
+    /* `aurora leave` cannot reach this node, so it must not outlive the command that started it. */
+    (void)prctl(PR_SET_PDEATHSIG, SIGTERM);
+    loop_timer_init(&daemon->control_timer, daemon->loop, on_test_run_timer, daemon);
+    loop_timer_start(&daemon->control_timer, TEST_RUN_LOOK_MS);
 }

@@ -57,9 +57,10 @@ struct daemon {
     struct control *control;
     struct command_tokens command_tokens;
     bool has_ports;                  /* ports.json has been written */
-    struct loop_timer control_timer; /* retries creating the control socket and ports.json */
+    struct loop_timer control_timer; /* retries daemon_open_control, or checks on a test run */
     struct loop_signal signals[3];
     bool is_leaving;
+    bool has_passed_test; /* the test run has joined the cluster */
 };
 
 /* In daemon_core.c: starts the gossip core with the state saved by the previous run, then the DNS
@@ -77,6 +78,10 @@ void daemon_invite(struct daemon *, const struct control_request *, struct buffe
 /* In daemon_control.c: opens the socket for commands such as `aurora join`, and writes the node's
  * addresses to ports.json. Retries until both succeed. */
 void daemon_open_control(struct daemon *);
+/* Replaces daemon_open_control for `aurora-node --test-run OPTION...`, with which `aurora accept`
+ * proves that a new node can join. The node stops as soon as it has joined, and exits with 0 only
+ * then. Local clients cannot find it, because they would take it for the real node. */
+void daemon_test_run(struct daemon *);
 /* Drains the node: sends its clients to other nodes, tells the cluster, then stops. Load balancers
  * first get `notice_ms` to notice, and running jobs another `jobs_ms` to finish. If the node is
  * already sending its clients away, it stops immediately. */

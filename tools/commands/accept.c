@@ -148,6 +148,17 @@ static json_t *welcome_fetch(const struct client *client, struct exchange *excha
 /* --- aurora accept --- */
 
 /* `welcome` is NULL if an earlier run has configured the node. */
+static void join_report_failure(bool runs, const json_t *welcome)
+{
+    auto_free char *seeds = output_cell(json_object_get(welcome, "seeds"));
+    if (runs)
+        output_say("the node has not joined: no response over UDP from %s. Open or forward that "
+                   "UDP port",
+                   welcome != NULL ? seeds : "its seeds");
+    else
+        output_say("the node has not joined, because it is not running");
+}
+
 static bool join_await(const struct request *request, const char *data, const json_t *welcome)
 {
     long end_ms = client_now_ms() + request->client.timeout_ms;
@@ -159,14 +170,27 @@ static bool join_await(const struct request *request, const char *data, const js
         runs = status != NULL;
         usleep(LOOK_AGAIN_US);
     } while (client_now_ms() < end_ms && !program_is_interrupted());
-    auto_free char *seeds = output_cell(json_object_get(welcome, "seeds"));
-    if (runs)
-        output_say("the node has not joined: no response over UDP from %s. Open or forward that "
-                   "UDP port",
-                   welcome != NULL ? seeds : "its seeds");
-    else
-        output_say("the node has not joined, because it is not running");
+    join_report_failure(runs, welcome);
     return false;
+}
+
+/* Returns true if the node has joined in a test run. It has stopped again in any case. */
+static bool join_try(const struct request *request, const struct new_node *node,
+                     const json_t *welcome)
+{
+    long end_ms = client_now_ms() + request->client.timeout_ms;
+    int status = -1;
+    pid_t trial = new_node_try(node), ended;
+    if (trial < 0)
+        return false;
+    while ((ended = waitpid(trial, &status, WNOHANG)) == 0 && client_now_ms() < end_ms &&
+           !program_is_interrupted())
+        usleep(LOOK_AGAIN_US);
+    if (ended == 0 && kill(trial, SIGTERM) == 0)
+        waitpid(trial, &status, 0);
+    if (status != 0)
+        join_report_failure(ended == 0, welcome);
+    return status == 0;
 }
 
 /* Keeps the configuration on failure: the invitation is used up, and the node joins by itself once
@@ -188,10 +212,8 @@ static enum exit_status join_own(const struct request *request, const struct new
 {
     json_auto_t *running = control_look(node->folder, "status");
     program_hold_signals(true);
-    pid_t trial = running == NULL ? new_node_try(node) : 0;
-    bool has_joined = trial >= 0 && join_await(request, node->folder, welcome);
-    if (trial > 0 && kill(trial, SIGTERM) == 0)
-        waitpid(trial, NULL, 0);
+    bool has_joined = running != NULL ? join_await(request, node->folder, welcome)
+                                      : join_try(request, node, welcome);
     program_hold_signals(false);
     if (has_joined && running != NULL)
         puts("The node is running, and has joined the cluster.");

@@ -32,5 +32,6 @@ void new_node_free(struct new_node *);
  * (welcome.h), and restarts the service. On failure, prints an error. */
 enum exit_status new_node_configure(const struct new_node *, const json_t *welcome);
 /* Starts a separate node for a moment, to prove that it can join. It uses free ports and a name of
- * its own. Returns its process ID, or prints an error and returns -1. */
+ * its own, is hidden from local clients, and exits with 0 once it has joined. Returns its process
+ * ID, or prints an error and returns -1. */
 pid_t new_node_try(const struct new_node *);

@@ -64,6 +64,7 @@ struct node_config {
     char file[CONFIG_PATH_MAX_BYTES];     /* path from --config */
     enum access_mode access;              /* which requests need an access token */
     bool is_check;                        /* --check was given */
+    bool is_test_run;                     /* started by `aurora accept`; see daemon_test_run */
     struct rate_limits limits;            /* rate limits for each client */
     struct network trusted[NETWORKS_MAX]; /* proxies whose forwarding headers are trusted */
     size_t trusted_count;

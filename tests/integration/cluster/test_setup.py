@@ -222,6 +222,20 @@ def test_accept_fails_until_a_users_own_node_can_join(hosts):
     second.sh("aurora status --data own", OWNER, status=2)
 
 
+def test_local_clients_do_not_find_the_test_run(hosts):
+    """A script that waits for the node would otherwise continue just before the node stops."""
+    first, second, _ = hosts
+    line = invite(first, "--bind 10.0.0.1")
+    first.sh("ip rule add ipproto 17 sport 4747 blackhole")  # makes the test run last
+    responses = second.sh(
+        f"({line} --data own --timeout 2 2>error; touch ended) & until [ -e ended ]; do "
+        "aurora status --data own; aurora invite --data own; sleep 0.05; done",
+        OWNER,
+    )
+    assert "no response over UDP" in second.sh("cat error", OWNER)
+    assert responses == ""
+
+
 def test_an_interrupted_accept_can_be_repeated(hosts):
     first, second, _ = hosts
     line = invite(first, "--bind 10.0.0.1")
