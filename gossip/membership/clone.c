@@ -57,14 +57,17 @@ bool clone_ask(struct gossip *g)
     return true;
 }
 
-/* Handles an ACK to a PING from clone_ask(). It proves that another process uses our key, so this
- * node stops. A relayed ACK contains the address of the other process. */
+/* Handles an ACK to a PING from clone_ask(), or to our JOIN. It proves that another process uses
+ * our key, so this node stops. A relayed ACK contains the address of the other process. */
 static bool clone_on_ack(struct gossip *g, const struct addr *from,
                          const struct wire_message *message)
 {
     const struct join *join = g->join;
     struct addr addr = *from;
-    if (join->phase != JOIN_CHECKING_KEY || (message->probe.random | 1) != (join->key_random | 1))
+    bool is_for_ping =
+        join->phase == JOIN_CHECKING_KEY && (message->probe.random | 1) == (join->key_random | 1);
+    bool is_for_join = join->phase == JOIN_ASKING && message->probe.random == join->request;
+    if (!is_for_ping && !is_for_join)
         return false;
     if (message->type == WIRE_ACK_MOVED)
         wire_address_read(message->probe.address, &addr);
@@ -84,12 +87,29 @@ static bool clone_on_own_question(struct gossip *g, uint64_t random)
     return true;
 }
 
+/* Tells another process that its key is in use, unless we are still joining ourselves. In that
+ * case, what the other members remember decides which process may stay. */
+static bool clone_answer(struct gossip *g, const struct addr *to, uint64_t random)
+{
+    struct wire_message ack = {.type = WIRE_ACK, .probe = {.random = random}};
+    if (g->join->phase != JOIN_DONE && !g->join->is_alone)
+        return false;
+    outbox_send_to(g, to, g->tag, PRIORITY_PROBE, &ack);
+    return true;
+}
+
 bool clone_on_packet(struct gossip *g, const struct wire_header *header, const struct addr *from,
                      struct wire_reader *reader)
 {
     const struct join *join = g->join;
     struct wire_message message;
-    if (header->receiver != g->tag || wire_read_next(reader, &message) != WIRE_NEXT_MESSAGE)
+    if (wire_read_next(reader, &message) != WIRE_NEXT_MESSAGE)
+        return false;
+    /* A copy may have no seed but its original, and then nobody else can report the conflict. A
+     * JOIN with our own request number is ours: one of our seeds is this node itself. */
+    if (header->receiver == 0 && message.type == WIRE_JOIN)
+        return message.join.request != join->request && clone_answer(g, from, message.join.request);
+    if (header->receiver != g->tag)
         return false;
     if (message.type == WIRE_ACK || message.type == WIRE_ACK_MOVED)
         return clone_on_ack(g, from, &message);
@@ -97,13 +117,7 @@ bool clone_on_packet(struct gossip *g, const struct wire_header *header, const s
         return false;
     if ((message.probe.random | 1) == (join->key_random | 1))
         return clone_on_own_question(g, message.probe.random);
-    if (join->phase != JOIN_DONE && !join->is_alone)
-        /* Another process asks whether our key is in use, but we are still joining ourselves, so do
-         * not answer. What the other members remember decides which process may stay. */
-        return false;
-    struct wire_message ack = {.type = WIRE_ACK, .probe = {.random = message.probe.random}};
-    outbox_send_to(g, from, g->tag, PRIORITY_PROBE, &ack);
-    return true;
+    return clone_answer(g, from, message.probe.random);
 }
 
 /* --- Relaying for others --- */

@@ -18,8 +18,8 @@ struct wire_reader;
 void clone_seek(struct gossip *, const struct addr *, const struct addr *via);
 bool clone_ask(struct gossip *);
 /* Handles a packet that names our own key as its sender. If another process is asking whether its
- * key is in use, answers it. If the packet is an ACK to our own question, the key is in use, and
- * this node stops. Returns false for any other packet. */
+ * key is in use, or wants to join through us, answers it. If the packet is an ACK to our own
+ * question, the key is in use, and this node stops. Returns false for any other packet. */
 bool clone_on_packet(struct gossip *, const struct wire_header *, const struct addr *from,
                      struct wire_reader *);
 /* Relays a PING or ACK between two processes that use the same key and cannot reach each other

@@ -224,6 +224,21 @@ Test(join, a_key_that_still_answers_elsewhere_stops_us)
     cr_assert(addr_equal(&event->conflict.addr, &elsewhere));
 }
 
+Test(join, only_the_join_of_another_process_with_our_key_is_acknowledged)
+{
+    struct cast *cast = joining(1, 0);
+    cast_run(cast, 250);
+    struct wire_header header = {cast->core->tag, CAST_EPOCH, 0, 0};
+    struct wire_message ack, join = {.type = WIRE_JOIN};
+    join.join.statement = blob_span(cast->core->members->self->life->statement);
+    join.join.request = cast->core->join->request;
+    cr_assert_eq(cast_say_as(cast, &header, &elsewhere, &join), DROP_OWN, "our own has come back");
+    join.join.request++;
+    cr_assert_eq(cast_say_as(cast, &header, &elsewhere, &join), DROP_NONE);
+    cr_assert(cast_heard_at(cast, &elsewhere, WIRE_ACK, 0, &ack));
+    cr_assert_eq(ack.probe.random, join.join.request);
+}
+
 Test(join, a_key_that_does_not_answer_elsewhere_is_ours)
 {
     struct cast *cast = joining(2, 1);

@@ -155,6 +155,21 @@ def test_a_copied_identity_ends_with_a_status_of_its_own(cluster, tmp_path):
     assert other.is_running()
 
 
+def test_a_copy_of_its_own_seed_reports_the_conflict(cluster, tmp_path):
+    """This happens when the first machine is cloned to make a second one."""
+    first = cluster.add("n0")
+    copy = tmp_path / "copy"
+    copy.mkdir()
+    (copy / "identity").write_bytes((first.data / "identity").read_bytes())
+    status, output = run(
+        *["--name", "copy", "--data", str(copy), "--seed", first.gossip],
+        *["--bind", "127.0.0.1:0", "--http", "127.0.0.1:0"],
+    )
+    assert status == 3
+    assert "conflict.key_in_use" in output and first.gossip in output
+    assert first.is_running()
+
+
 def test_a_disk_that_refuses_changes_stops_no_start_and_is_used_when_it_takes_them(cluster):
     """Directories block the files that the node wants to write, which has the effect of a full
     disk."""
