@@ -78,6 +78,29 @@ static void forget(struct sending *sending, size_t i)
     sending->session.awaits = sending->waiting_count > 0;
 }
 
+/* Returns true if the recipient is `aurora serve --http`, whose messages stay queued although it is
+ * online. Returns false if the user's access token may not read the registry. */
+static bool is_http_server(const struct sending *sending)
+{
+    const struct session *session = &sending->session;
+    auto_free char *id = client_escape(sending->to), *path = memory_format("/v1/peers/%s", id);
+    json_auto_t *peer = client_look(&session->request->client, session->url, path);
+    return json_is_true(json_object_get(json_object_get(peer, "metadata"), "http"));
+}
+
+/* Reports that messages are queued, and why. `what` names them. */
+static void say_queued(const struct sending *sending, const char *what)
+{
+    if (!is_http_server(sending)) {
+        output_tell("%s is offline: %s queued for up to 7 days", sending->to, what);
+        return;
+    }
+    auto_free char *id = client_escape(sending->to);
+    output_tell("%s does not read messages: %s queued for up to 7 days", sending->to, what);
+    output_say("%s shares an HTTP server; send it requests at %s/to/%s/PATH", sending->to,
+               sending->session.url, id);
+}
+
 /* Handles a receipt: the message was delivered, or is stored until the receiver reconnects. Nodes
  * of release 1.2.0 cannot store messages, and their receipts have no message id. */
 static void take_sent(struct sending *sending, const json_t *receipt)
@@ -88,8 +111,9 @@ static void take_sent(struct sending *sending, const json_t *receipt)
     sending->away += is_away;
     if (sending->value == NULL || sending->session.request->wants_json)
         return;
+    auto_free char *what = memory_format("message %s is", message);
     if (is_away)
-        output_tell("%s is offline: message %s is queued for up to 7 days", sending->to, message);
+        say_queued(sending, what);
     else if (json_object_get(receipt, "message") != NULL)
         output_tell("%s received message %s", sending->to, message);
     else
@@ -399,8 +423,9 @@ static void sending_conclude(const struct sending *sending)
     bool has_lines = sending->value == NULL;
     if (!sending->session.request->wants_json && has_lines)
         output_tell("%s received %zu of %zu messages", sending->to, sending->sent, sending->count);
+    auto_free char *queued = memory_format("%zu", sending->away);
     if (!sending->session.request->wants_json && has_lines && sending->away > 0)
-        output_tell("%s is offline: %zu queued for up to 7 days", sending->to, sending->away);
+        say_queued(sending, queued);
     if (sending->status == EXIT_LOST)
         output_say("to retry without creating duplicates, add --key %s (requires nodes of version "
                    "1.4.0 or later)",

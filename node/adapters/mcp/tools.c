@@ -12,6 +12,7 @@
 #include "node/adapters/mcp/excerpt.h"
 #include "node/adapters/mcp/mcp.h"
 #include "node/adapters/mcp/peer_lines.h"
+#include "node/jobs/job_peers.h"
 
 /* --- Arguments --- */
 
@@ -196,6 +197,15 @@ static void explain_unknown(struct mcp_call *call)
     buffer_free(&names);
 }
 
+static const char *why_queued(const struct mcp_call *call)
+{
+    const struct view_peer *peer = view_peer_find(&call->api->view, span_of_text(call->whom));
+
+    if (peer != NULL && job_peer_server(peer) != PEER_SERVER_NONE)
+        return "is an HTTP server and does not read messages, so this one stays queued";
+    return "is offline, so the message is queued for up to 7 days";
+}
+
 /* Tells the agent the id of its message, because replies and later reports refer to it. */
 static void on_sent(struct api *api, struct message_sender *sender,
                     const struct message_result *result)
@@ -218,9 +228,7 @@ static void on_sent(struct api *api, struct message_sender *sender,
         memcpy(sent->id, result->message->id, sizeof sent->id);
         sent->told = waits ? MESSAGE_WAITING : MESSAGE_DELIVERED;
         mcp_return_format(call, false, "%s %s. The message ID is \"%s\".", call->whom,
-                          waits ? "is offline, so the message is queued for up to 7 days"
-                                : "has received the message",
-                          sent->id);
+                          waits ? why_queued(call) : "has received the message", sent->id);
     }
 }
 

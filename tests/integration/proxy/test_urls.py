@@ -352,6 +352,21 @@ def test_a_message_to_a_server_is_not_delivered(far: Node, server: Models) -> No
     assert (answer.status_code, answer.json()["state"]) == (202, "waiting")
 
 
+def test_senders_learn_that_a_server_reads_no_messages(far: Node) -> None:
+    send = (AURORA, "--node", far.http, "send", "pc", "--from")
+    call = {"name": "send_message", "arguments": {"to": "pc", "text": "Hello"}}
+    rpc = {"jsonrpc": "2.0", "id": 1, "method": "tools/call", "params": call}
+    with concurrent.futures.ThreadPoolExecutor() as pool:  # each takes 5 s
+        commands = [pool.submit(ended, *send, "mia", "Hello", input=""),
+                    pool.submit(ended, *send, "noor", input="Hello\n")]  # fmt: skip
+        response = requests.post(far.url("/mcp/lee"), json=rpc, timeout=30,
+                                 headers={"Accept": "application/json"})  # fmt: skip
+    assert "does not read messages" in response.json()["result"]["content"][0]["text"]
+    for done in (command.result() for command in commands):
+        assert done.returncode == 0 and done.stdout.count("pc does not read messages") == 1
+        assert far.url("/to/pc/") in done.stderr
+
+
 async def test_a_worker_attaches_the_bytes_of_its_answer(far: Node) -> None:
     """The bytes may have any value, and be so many that another thread reads the message."""
     client = await connect(far)
