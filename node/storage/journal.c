@@ -166,7 +166,7 @@ static bool squeeze_file(struct journal *journal, struct buffer *kept)
 {
     struct span file = file_take(journal->dir, journal->type->name, SIZE_MAX);
     struct buffer both, list;
-    size_t in_file = 0, needed_bytes = 0;
+    size_t in_file = 0, needed_bytes = 0, waiting_bytes = 0;
 
     if (file.len == 0)
         return false;
@@ -183,10 +183,11 @@ static bool squeeze_file(struct journal *journal, struct buffer *kept)
     /* Unless the waiting records fit afterwards, a crash would lose both them and what they
      * replace. */
     for (size_t i = in_file; i < count; i++)
-        needed_bytes += parts[i].end - parts[i].at;
-    bool can_shrink = file.len > needed_bytes + JOURNAL_HEADER_BYTES + 1;
-    bool is_done =
-        !can_shrink || journal_squeeze(journal->fd, span_of(both.data, file.len), parts, in_file);
+        waiting_bytes += parts[i].end - parts[i].at;
+    file = span_of(both.data, file.len);
+    bool can_shrink = file.len > needed_bytes + waiting_bytes + JOURNAL_HEADER_BYTES + 1 &&
+                      journal_squeeze_gain(file, parts, in_file) >= waiting_bytes;
+    bool is_done = !can_shrink || journal_squeeze(journal->fd, file, parts, in_file);
     if (is_done) {
         buffer_clear(kept);
         for (size_t i = in_file; i < count; i++)
@@ -217,8 +218,14 @@ static bool save(struct journal *journal, struct span queued, struct buffer *kep
     int error = errno;
     if ((error == ENOSPC || error == EDQUOT || error == EFBIG) && journal->type->sift != NULL &&
         journal->may_gain && journal->fd >= 0 && journal->cut_at < 0 &&
-        squeeze_file(journal, kept) && append(journal, has_offers ? queued : buffer_span(kept)))
-        return true;
+        squeeze_file(journal, kept)) {
+        if (append(journal, has_offers ? queued : buffer_span(kept)))
+            return true;
+        /* What `kept` replaces is gone, so write it now. By the next attempt, more records or
+         * another file may need the room. */
+        if (has_offers && append(journal, buffer_span(kept)))
+            buffer_clear(kept);
+    }
     if (log_limit_pass(&journal->failures, steady_ms(), &repeated))
         log_say(LOG_LEVEL_WARNING, "journal.not_saved", "cannot write this file; trying again",
                 log_text("file", journal->type->name), log_text("error", strerror(error)));

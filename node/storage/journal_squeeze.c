@@ -14,13 +14,15 @@
 #include "node/storage/limits.h"
 #include "node/system/file.h"
 
+#define BLOCK_BYTES 4096 /* the usual unit in which file systems allocate space */
+
 struct squeeze {
     int fd; /* -1 if the steps are only counted */
     struct span file;
     const struct journal_part *parts;
     size_t count;
     size_t gap_min_bytes; /* nothing is moved into a smaller gap */
-    size_t step_count;
+    size_t step_count, freed_bytes;
 };
 
 static bool write_at(int fd, size_t at, const void *bytes, size_t len)
@@ -59,6 +61,14 @@ static bool gap_leave(int fd, size_t at, size_t end)
     return write_line_breaks(fd, at, end);
 }
 
+/* Returns how many bytes gap_leave can return to the file system. */
+static size_t gap_freed_bytes(size_t at, size_t end)
+{
+    size_t first = (at + JOURNAL_HEADER_BYTES + BLOCK_BYTES - 1) / BLOCK_BYTES * BLOCK_BYTES;
+
+    return end > first ? (end - 1 - first) / BLOCK_BYTES * BLOCK_BYTES : 0;
+}
+
 /* Copies the parts from `first` up to `last`, exclusive, to the position `at`, and syncs them. */
 static bool parts_copy(const struct squeeze *squeeze, size_t first, size_t last, size_t at)
 {
@@ -82,7 +92,7 @@ static bool squeeze_run(struct squeeze *squeeze)
     bool is_real = squeeze->fd >= 0;
     size_t at = 0;
 
-    squeeze->step_count = 0;
+    squeeze->step_count = squeeze->freed_bytes = 0;
     for (size_t first = 0; first < squeeze->count;) {
         size_t gap = parts[first].at - at, last = first, len = 0;
 
@@ -98,19 +108,33 @@ static bool squeeze_run(struct squeeze *squeeze)
         }
         if (is_real && !gap_leave(squeeze->fd, at, parts[first].at))
             return false;
+        squeeze->freed_bytes += gap_freed_bytes(at, parts[first].at);
         at = parts[first++].end;
     }
+    squeeze->freed_bytes += squeeze->file.len - at;
     return !is_real || (fdatasync(squeeze->fd) == 0 && ftruncate(squeeze->fd, (off_t)at) == 0 &&
                         fdatasync(squeeze->fd) == 0);
 }
 
-bool journal_squeeze(int fd, struct span file, const struct journal_part *parts, size_t count)
+static struct squeeze squeeze_plan(struct span file, const struct journal_part *parts, size_t count)
 {
     struct squeeze squeeze = {
         .fd = -1, .file = file, .parts = parts, .count = count, .gap_min_bytes = 1};
 
     while (squeeze_run(&squeeze) && squeeze.step_count > JOURNAL_SQUEEZE_STEPS_MAX)
         squeeze.gap_min_bytes *= 4;
+    return squeeze;
+}
+
+size_t journal_squeeze_gain(struct span file, const struct journal_part *parts, size_t count)
+{
+    return squeeze_plan(file, parts, count).freed_bytes;
+}
+
+bool journal_squeeze(int fd, struct span file, const struct journal_part *parts, size_t count)
+{
+    struct squeeze squeeze = squeeze_plan(file, parts, count);
+
     squeeze.fd = fd;
     return squeeze_run(&squeeze);
 }

@@ -171,3 +171,77 @@ Test(journal, a_record_stays_while_its_replacement_does_not_fit)
     limit_files(RLIM_INFINITY);
     cr_assert_str_eq(reopen(), "old,");
 }
+
+static bool note_unless_old(void *parts, const struct journal_record *record)
+{
+    if (record->payload.len > 0 && record->payload.data[0] != 'o')
+        buffer_add(parts, &(struct journal_part){record->at, record->end},
+                   sizeof(struct journal_part));
+    return true;
+}
+
+static void drop_old(const void *context, struct span file, struct buffer *parts)
+{
+    (void)context;
+    (void)journal_parse(&type, file, note_unless_old, parts);
+}
+
+/* Runs on the journal's thread, so that both records are written together. */
+static void copy_and_queue(const void *context, struct span file, struct buffer *out)
+{
+    static const char large[2000];
+
+    copy_all(context, file, out);
+    (void)journal_offer(journal, span_of(large, sizeof large));
+    (void)journal_add(journal, span_of_text("new"));
+}
+
+static const struct journal_type replacing = {
+    .name = "file", .unwritten_max_bytes = 4096, .shorten = copy_and_queue, .sift = drop_old};
+
+/* Writes a record with this many copies of the letter, and lets the file grow no further. */
+static void fill_with(char letter, size_t len)
+{
+    char text[200];
+    struct stat about;
+
+    memset(text, letter, len);
+    limit_files(RLIM_INFINITY);
+    wait_written(journal_add(journal, span_of(text, len)));
+    cr_assert_eq(fstatat(folder_at, "file", &about, 0), 0);
+    limit_files((rlim_t)about.st_size);
+}
+
+/* Returns what a restart would find if the node crashed now. */
+static const char *after_crash(void)
+{
+    static char text[4096];
+    struct buffer list;
+
+    limit_files(RLIM_INFINITY);
+    buffer_init_in(&list, text, sizeof text);
+    (void)journal_load(&type, folder_at, list_record, &list);
+    buffer_add(&list, "", 1);
+    return text;
+}
+
+Test(journal, a_replacement_is_written_at_once_even_if_an_offer_does_not_fit)
+{
+    journal = journal_open(&replacing, folder_at, &(struct journal_report){0}, NULL, loop);
+    fill_with('o', 100);
+    journal_shorten(journal);
+    while (!journal_progress(journal).has_dropped)
+        sched_yield();
+    cr_assert_str_eq(after_crash(), "new,");
+}
+
+Test(journal, a_record_stays_if_removing_it_would_only_leave_a_gap)
+{
+    journal = journal_open(&replacing, folder_at, &(struct journal_report){0}, NULL, loop);
+    fill_with('o', 100);
+    fill_with('x', 200); /* too large to move into the first one's place */
+    cr_assert_neq(journal_add(journal, span_of_text("new")), 0U);
+    while (!journal_progress(journal).is_failing)
+        sched_yield();
+    cr_assert_eq(after_crash()[0], 'o');
+}
