@@ -1,52 +1,56 @@
 # SPDX-License-Identifier: Apache-2.0
-"""AuroraP2PClient: registers a peer, finds others, and exchanges messages with them."""
+"""AuroraP2PClient: creates and closes a client, and keeps its peer registered. Its base classes
+find peers, and exchange jobs, messages and TCP connections with them."""
 
 from __future__ import annotations
 
-import asyncio
 import atexit
 import collections
 import contextlib
 import functools
 import os
-import socket
 import urllib.parse
 import weakref
-from typing import Any, Callable, Mapping, Optional, Sequence, TypeVar
+from typing import Any, Callable, Mapping, Sequence, TypeVar
 
 from . import arguments
 from .arguments import IdentityLike, Texts
 from .asking import Asker
-from .errors import AuroraArgumentError, AuroraError, AuroraRefused, AuroraStopped, log
+from .errors import AuroraArgumentError, AuroraRefused, AuroraStopped
 from .events import Callbacks, Events, Line, Mailbox, weakly
 from .handled import Handled
 from .identity import PORTS, TTLS_S, check as check_range
-from .inbox import Entry, Inbox, Outcome, current_id
+from .inbox import Inbox
 from .life import Life, State
-from .links import Handler, Listener, now_text, open_link
-from .loop import Loop, aside, blocking, join, part_of, within
-from .nodes import Message, Nodes, urls_of
-from .peer import PeerInfo
+from .linking import Linker
+from .links import Listener
+from .loop import Loop, blocking, join, part_of, within
+from .messaging import Messenger
+from .nodes import Nodes, urls_of
 from .registration import Registration
 from .watch import Watch
 from .working import Worker
 
+# Programs can also import these names from here.
+from .errors import AuroraError, log  # noqa: F401
+from .inbox import Entry, Outcome, current_id  # noqa: F401
+from .linking import READ_BYTES  # noqa: F401
+from .links import Handler, now_text, open_link  # noqa: F401
+from .loop import aside  # noqa: F401
+from .messaging import LATE_ACKNOWLEDGE_S, SEND_TIMEOUT_S, Hearer  # noqa: F401
+from .nodes import Message  # noqa: F401
+from .peer import PeerInfo  # noqa: F401
+
 Me = TypeVar("Me", bound="AuroraP2PClient")
-Hearer = Callable[[Optional[str], Any], Any]
 
 TIMEOUT_S = 5.0
-# Must exceed 10 s: a node may wait 5 s for a disconnected receiver to reconnect, and another 5 s
-# for an answer from the receiver's node.
-SEND_TIMEOUT_S = 15.0
 ACKNOWLEDGE_S = 0.5  # how long close() lets a callback finish before the connection ends
-LATE_ACKNOWLEDGE_S = 2.0  # timeout for an acknowledgement after close()
-READ_BYTES = 4096
 DEFAULT_PORT = 9000
 
 _clients: weakref.WeakSet[AuroraP2PClient] = weakref.WeakSet()
 
 
-class AuroraP2PClient(Asker):
+class AuroraP2PClient(Asker, Messenger, Linker):
     """Registers a peer with an Aurora network, finds other peers, and communicates with them.
 
     All methods may be called from any thread. All failures raise AuroraError. Times are in seconds.
@@ -317,198 +321,6 @@ class AuroraP2PClient(Asker):
         seconds = None if timeout is None else arguments.seconds("timeout", timeout)
         await within(seconds, waiting, lambda: f"{self.state}, not {state}: {self._life.why}")
 
-    # --- Messages to individual peers ---
-
-    @blocking
-    async def send(
-        self, peer_id: str, data: Any, timeout: float = SEND_TIMEOUT_S, *, wait: bool = False,
-        key: str | None = None,
-    ) -> dict[str, Any] | None:
-        """Sends any JSON value of up to 1 MiB to another peer, at any node. Returns None when the
-        message has been written to that peer's connection. Starts the heartbeats if necessary.
-
-        wait: the node keeps the message until the recipient has acknowledged it, for up to 7 days,
-            so the recipient may be offline. Returns {"message": its id, "state": ...}.
-        key: an idempotency key of 1 to 128 bytes, which implies `wait`. If you send the same peer
-            this key again, it gets only the first message. Default: random.
-
-        Raises AuroraRefused with the node's reason and `status`: 404 if the peer does not exist;
-        503 if it has not received the message, so that it is safe to send it again; 504 if the
-        outcome is unknown. Raises AuroraUnavailable if there is no connection or no receipt within
-        `timeout` seconds. Without a receipt, the message may still have arrived, so repeat it only
-        with the same `key`.
-        """
-        if not self.is_registered:
-            raise AuroraError("send: call register() first; the recipient needs your ID")
-        if not wait and key is None:
-            await self._ask(timeout, "send", {"to": peer_id, "data": data})
-            return None
-        queued = {"to": peer_id, "wait": True, "key": arguments.key_of(key), "data": data}
-        receipt = await self._ask(timeout, "send", queued)
-        # Nodes older than 1.3.0 have no queue, and their receipts have no id or state.
-        return {"message": receipt.get("message"), "state": receipt.get("state", "delivered")}
-
-    @property
-    def message_id(self) -> str | None:
-        """The id of the queued message that this callback or loop is handling, which is the same
-        if it is delivered again. None for a message that was sent without `wait`."""
-        return current_id.get()
-
-    def acknowledge(self) -> None:
-        """Acknowledges the queued message that this callback or loop is handling, so that it is not
-        delivered again, whatever happens next. Does nothing if there is none."""
-        message_id = current_id.get()
-        if message_id is not None:
-            self._inbox.acknowledge(message_id)
-
-    def _acknowledge_late(self, message_id: str) -> None:
-        """Acknowledges a message whose handler has outlasted close(). If that fails, the next start
-        acknowledges it as a duplicate."""
-        nodes, token = self._nodes.fresh(), self._registration.token
-        path = f"/v1/peers/{urllib.parse.quote(self.peer_id, safe='')}/messages/ack"
-
-        async def post() -> None:
-            with contextlib.closing(nodes):
-                asking = nodes.ask("POST", path, {"messages": [message_id]}, token=token)
-                await within(LATE_ACKNOWLEDGE_S, asking, lambda: "no response")
-
-        # RuntimeError: no thread can start while the interpreter exits.
-        with contextlib.suppress(AuroraError, RuntimeError):
-            aside(lambda: asyncio.run(post())).result()
-
-    async def _ask(
-        self, timeout: float, kind: str, members: Message, is_safe: bool = False
-    ) -> Message:
-        seconds = arguments.seconds("timeout", timeout)
-        return await within(seconds, self._life.ask(kind, members, is_safe), self._life.why_not)
-
-    def _deliver(self, message: Message) -> None:
-        """Passes a message to the program's callback. Runs in the mailbox's thread."""
-        sender, data, group = message.get("from"), message.get("data"), message.get("group")
-        signal = _signal_of(data)
-        if group is not None and group not in self._callbacks.of_groups:
-            return  # the program has just left the group
-        if "confirm" in message:
-            self._inbox.add(message)
-            self._deliver_unread()
-        elif message.get("type") == "missed":
-            self._callbacks.fire("on_missed", group, message.get("count"))
-        elif group is not None:
-            self._callbacks.call(group, self._callbacks.of_groups[group], (sender, data))
-        elif signal is not None:
-            (self._signalled or self._decline)(str(sender), signal)
-        else:
-            self._callbacks.fire("on_message", str(sender), data)
-
-    def _deliver_unread(self) -> None:
-        """Passes on the queued messages, as long as the program has a callback for them. Runs in
-        the mailbox's thread."""
-        while self._callbacks.listed["on_message"] and (entry := self._inbox.take()) is not None:
-            try:
-                self._deliver_entry(entry)
-            except SystemExit:  # must not hold up the other messages
-                log.exception("a callback raised an exception")
-
-    def _deliver_entry(self, entry: Entry) -> None:
-        is_signal = _signal_of(entry.message.get("data")) is not None
-        outcome: Outcome = "handled" if is_signal else "skipped"
-        try:
-            if is_signal:
-                self._deliver(entry.message)
-            else:
-                self._callbacks.fire("on_message", turn=lambda: self._inbox.turn(entry))
-        finally:
-            self._inbox.settle(entry, outcome)
-
-    def _wake(self) -> None:
-        """Has the mailbox's thread deliver the unread messages."""
-        if self._inbox and self._callbacks.listed["on_message"] and not self._loop.is_closed:
-            self._loop.soon(functools.partial(self._mailbox.put, weakly(self._deliver_unread)))
-
-    def _decline(self, sender: str, signal: dict[str, Any]) -> None:
-        """Refuses a WebRTC connection, since only AsyncAuroraP2PClient can accept them."""
-        if "description" in signal:
-            end = {"session": signal.get("session"), "end": "not accepting connections"}
-            with contextlib.suppress(AuroraError):
-                self.send(sender, {"rtc": end}, self.timeout)
-
-    # --- Messages to groups ---
-
-    @blocking
-    async def join(self, group: str, on_message: Hearer, timeout: float = SEND_TIMEOUT_S) -> None:
-        """Joins a group. Once this returns, on_message(sender, data) is called for everything that
-        others publish to the group, at any node. `sender` is a peer's ID, or None for a client
-        without a peer. Registration is not required. A group name is 1 to 128 bytes long. If you
-        join a group again, the new callback replaces the old one.
-
-        If the connection breaks, the client rejoins through the next node. `on_missed(group,
-        count)` reports lost messages. Like send(), this starts heartbeats for a registered peer.
-        Lasts until leave(), stop() or close(). Raises AuroraError.
-        """
-        if not callable(on_message):
-            raise AuroraArgumentError(f"on_message: {on_message!r} is not callable")
-        await self._ask(timeout, "join", {"group": group}, is_safe=True)
-        self._life.groups.add(group)
-        self._callbacks.of_groups[group] = on_message
-
-    @blocking
-    async def leave(self, group: str) -> None:
-        """Leaves a group. Removes the callback even if this raises AuroraError."""
-        callback = self._callbacks.of_groups.pop(group, None)
-        self._life.groups.discard(group)
-        connection = self._life.keeper.connection
-        if callback is not None and connection is not None:
-            leaving = connection.ask("leave", {"group": group})
-            await within(self.timeout, leaving, self._life.why_not)
-
-    @blocking
-    async def publish(self, group: str, data: Any, timeout: float = SEND_TIMEOUT_S) -> int:
-        """Sends any JSON value of up to 1 MiB to all other members of a group, and returns their
-        number. Raises AuroraError: AuroraUnavailable if it is unknown whether the message was
-        delivered."""
-        answer = await self._ask(timeout, "publish", {"group": group, "data": data})
-        return int(answer.get("members") or 0)
-
-    # --- Direct TCP connections ---
-
-    @blocking
-    async def connect_to_peer(self, peer: PeerInfo, timeout: float = 10) -> socket.socket:
-        """Opens a TCP connection to another peer, and sends it this peer's id and archetypes. Calls
-        `on_peer_connected(peer, socket)`, and `on_peer_disconnected(peer)` when the program closes
-        the socket. Raises AuroraLinkError within `timeout` seconds."""
-        hello = {"peer_id": self.peer_id, "archetypes": self.archetypes, "timestamp": now_text()}
-        closed = functools.partial(self._callbacks.fire, "on_peer_disconnected", peer)
-        sock = await open_link(peer, hello, timeout, closed)
-        await self._tell("on_peer_connected", [(peer, sock)])
-        return sock
-
-    @blocking
-    async def start_listener(self, handler: Handler | None = None) -> None:
-        """Accepts TCP connections from other peers on `port`, on all addresses. With port 0, the
-        system chooses a free port, which is then registered.
-
-        handler(socket, info) runs in a separate thread for each connection. `info` contains the
-        other peer's `peer_id`, `archetypes` and `timestamp`. Without a handler, the client calls
-        `on_data_received(bytes, info)`, and echoes all data. Raises AuroraLinkError.
-        """
-        if self._listener is not None:
-            log.warning("already listening on port %d", self._listener.port)
-            return
-        ended = functools.partial(weakly(self._callbacks.fire), "on_peer_disconnected")
-        self._listener = listener = Listener(self.port, handler or weakly(self._echo), ended)
-        asyncio.ensure_future(listener.accept())
-        is_new, self.port = self.port != listener.port, listener.port
-        if is_new and self.is_registered:
-            await self._life.register()
-
-    def _echo(self, sock: socket.socket, hello: dict[str, Any]) -> None:
-        while True:
-            data = sock.recv(READ_BYTES)
-            if not data:
-                return
-            self._callbacks.fire("on_data_received", data, hello)
-            sock.sendall(data)
-
     # --- Events: callbacks and iterators ---
 
     def _hears(self, event: str) -> None:
@@ -524,15 +336,6 @@ class AuroraP2PClient(Asker):
         self._is_listening_later = not self.is_registered
         if self.is_registered:
             self._loop.submit(self._life.keep)
-
-    def messages(self) -> Events[tuple[str, Any]]:
-        """Iterates over messages as they arrive: `for sender, data in client.messages()`. The loop
-        ends when the iterator or the client is closed.
-
-        A queued message is acknowledged when the loop requests the next one. After `break` or
-        `return`, the next loop or close() acknowledges it. After an exception, close() leaves it
-        queued, like the messages that the loop has not reached. See also acknowledge()."""
-        return Events(self, "on_message", self._inbox)
 
     def states(self) -> Events[tuple[State, str]]:
         """Iterates over this peer's changes of state: `for state, reason in client.states()`."""
@@ -601,12 +404,6 @@ class AuroraP2PClient(Asker):
     def __exit__(self, *_exception: object) -> None:
         """Calls close()."""
         self.close()
-
-
-def _signal_of(data: Any) -> dict[str, Any] | None:
-    """Returns the WebRTC signal in a message's data, or None if it is for the program."""
-    signal = data.get("rtc") if isinstance(data, dict) else None
-    return signal if isinstance(signal, dict) and "session" in signal else None
 
 
 def _abandon(loop: Loop, life: Life, watches: weakref.WeakSet[Watch], *lines: Line) -> None:

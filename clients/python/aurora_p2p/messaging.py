@@ -1,0 +1,203 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Sends messages to other peers and to groups, and passes incoming ones to the program."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import functools
+import urllib.parse
+from typing import Any, Callable, Optional
+
+from . import arguments
+from .errors import AuroraArgumentError, AuroraError, log
+from .events import Events, Mailbox, weakly
+from .finding import Finder
+from .inbox import Entry, Inbox, Outcome, current_id
+from .loop import aside, blocking, within
+from .nodes import Message
+from .registration import Registration
+
+Hearer = Callable[[Optional[str], Any], Any]
+
+# Must exceed 10 s: a node may wait 5 s for a disconnected receiver to reconnect, and another 5 s
+# for an answer from the receiver's node.
+SEND_TIMEOUT_S = 15.0
+LATE_ACKNOWLEDGE_S = 2.0  # timeout for an acknowledgement after close()
+
+
+def _signal_of(data: Any) -> dict[str, Any] | None:
+    """Returns the WebRTC signal in a message's data, or None if it is for the program."""
+    signal = data.get("rtc") if isinstance(data, dict) else None
+    return signal if isinstance(signal, dict) and "session" in signal else None
+
+
+class Messenger(Finder):
+    """The part of a client that sends and receives messages."""
+
+    is_registered: bool
+    _registration: Registration
+    _mailbox: Mailbox
+    _inbox: Inbox
+    _signalled: Callable[[str, dict[str, Any]], Any] | None
+
+    # --- Messages to individual peers ---
+
+    @blocking
+    async def send(
+        self, peer_id: str, data: Any, timeout: float = SEND_TIMEOUT_S, *, wait: bool = False,
+        key: str | None = None,
+    ) -> dict[str, Any] | None:
+        """Sends any JSON value of up to 1 MiB to another peer, at any node. Returns None when the
+        message has been written to that peer's connection. Starts the heartbeats if necessary.
+
+        wait: the node keeps the message until the recipient has acknowledged it, for up to 7 days,
+            so the recipient may be offline. Returns {"message": its id, "state": ...}.
+        key: an idempotency key of 1 to 128 bytes, which implies `wait`. If you send the same peer
+            this key again, it gets only the first message. Default: random.
+
+        Raises AuroraRefused with the node's reason and `status`: 404 if the peer does not exist;
+        503 if it has not received the message, so that it is safe to send it again; 504 if the
+        outcome is unknown. Raises AuroraUnavailable if there is no connection or no receipt within
+        `timeout` seconds. Without a receipt, the message may still have arrived, so repeat it only
+        with the same `key`.
+        """
+        if not self.is_registered:
+            raise AuroraError("send: call register() first; the recipient needs your ID")
+        if not wait and key is None:
+            await self._ask(timeout, "send", {"to": peer_id, "data": data})
+            return None
+        queued = {"to": peer_id, "wait": True, "key": arguments.key_of(key), "data": data}
+        receipt = await self._ask(timeout, "send", queued)
+        # Nodes older than 1.3.0 have no queue, and their receipts have no id or state.
+        return {"message": receipt.get("message"), "state": receipt.get("state", "delivered")}
+
+    def messages(self) -> Events[tuple[str, Any]]:
+        """Iterates over messages as they arrive: `for sender, data in client.messages()`. The loop
+        ends when the iterator or the client is closed.
+
+        A queued message is acknowledged when the loop requests the next one. After `break` or
+        `return`, the next loop or close() acknowledges it. After an exception, close() leaves it
+        queued, like the messages that the loop has not reached. See also acknowledge()."""
+        return Events(self, "on_message", self._inbox)
+
+    @property
+    def message_id(self) -> str | None:
+        """The id of the queued message that this callback or loop is handling, which is the same
+        if it is delivered again. None for a message that was sent without `wait`."""
+        return current_id.get()
+
+    def acknowledge(self) -> None:
+        """Acknowledges the queued message that this callback or loop is handling, so that it is not
+        delivered again, whatever happens next. Does nothing if there is none."""
+        message_id = current_id.get()
+        if message_id is not None:
+            self._inbox.acknowledge(message_id)
+
+    def _acknowledge_late(self, message_id: str) -> None:
+        """Acknowledges a message whose handler has outlasted close(). If that fails, the next start
+        acknowledges it as a duplicate."""
+        nodes, token = self._nodes.fresh(), self._registration.token
+        path = f"/v1/peers/{urllib.parse.quote(self.peer_id, safe='')}/messages/ack"
+
+        async def post() -> None:
+            with contextlib.closing(nodes):
+                asking = nodes.ask("POST", path, {"messages": [message_id]}, token=token)
+                await within(LATE_ACKNOWLEDGE_S, asking, lambda: "no response")
+
+        # RuntimeError: no thread can start while the interpreter exits.
+        with contextlib.suppress(AuroraError, RuntimeError):
+            aside(lambda: asyncio.run(post())).result()
+
+    async def _ask(
+        self, timeout: float, kind: str, members: Message, is_safe: bool = False
+    ) -> Message:
+        seconds = arguments.seconds("timeout", timeout)
+        return await within(seconds, self._life.ask(kind, members, is_safe), self._life.why_not)
+
+    def _deliver(self, message: Message) -> None:
+        """Passes a message to the program's callback. Runs in the mailbox's thread."""
+        sender, data, group = message.get("from"), message.get("data"), message.get("group")
+        signal = _signal_of(data)
+        if group is not None and group not in self._callbacks.of_groups:
+            return  # the program has just left the group
+        if "confirm" in message:
+            self._inbox.add(message)
+            self._deliver_unread()
+        elif message.get("type") == "missed":
+            self._callbacks.fire("on_missed", group, message.get("count"))
+        elif group is not None:
+            self._callbacks.call(group, self._callbacks.of_groups[group], (sender, data))
+        elif signal is not None:
+            (self._signalled or self._decline)(str(sender), signal)
+        else:
+            self._callbacks.fire("on_message", str(sender), data)
+
+    def _deliver_unread(self) -> None:
+        """Passes on the queued messages, as long as the program has a callback for them. Runs in
+        the mailbox's thread."""
+        while self._callbacks.listed["on_message"] and (entry := self._inbox.take()) is not None:
+            try:
+                self._deliver_entry(entry)
+            except SystemExit:  # must not hold up the other messages
+                log.exception("a callback raised an exception")
+
+    def _deliver_entry(self, entry: Entry) -> None:
+        is_signal = _signal_of(entry.message.get("data")) is not None
+        outcome: Outcome = "handled" if is_signal else "skipped"
+        try:
+            if is_signal:
+                self._deliver(entry.message)
+            else:
+                self._callbacks.fire("on_message", turn=lambda: self._inbox.turn(entry))
+        finally:
+            self._inbox.settle(entry, outcome)
+
+    def _wake(self) -> None:
+        """Has the mailbox's thread deliver the unread messages."""
+        if self._inbox and self._callbacks.listed["on_message"] and not self._loop.is_closed:
+            self._loop.soon(functools.partial(self._mailbox.put, weakly(self._deliver_unread)))
+
+    def _decline(self, sender: str, signal: dict[str, Any]) -> None:
+        """Refuses a WebRTC connection, since only AsyncAuroraP2PClient can accept them."""
+        if "description" in signal:
+            end = {"session": signal.get("session"), "end": "not accepting connections"}
+            with contextlib.suppress(AuroraError):
+                self.send(sender, {"rtc": end}, self._nodes.timeout)
+
+    # --- Messages to groups ---
+
+    @blocking
+    async def join(self, group: str, on_message: Hearer, timeout: float = SEND_TIMEOUT_S) -> None:
+        """Joins a group. Once this returns, on_message(sender, data) is called for everything that
+        others publish to the group, at any node. `sender` is a peer's ID, or None for a client
+        without a peer. Registration is not required. A group name is 1 to 128 bytes long. If you
+        join a group again, the new callback replaces the old one.
+
+        If the connection breaks, the client rejoins through the next node. `on_missed(group,
+        count)` reports lost messages. Like send(), this starts heartbeats for a registered peer.
+        Lasts until leave(), stop() or close(). Raises AuroraError.
+        """
+        if not callable(on_message):
+            raise AuroraArgumentError(f"on_message: {on_message!r} is not callable")
+        await self._ask(timeout, "join", {"group": group}, is_safe=True)
+        self._life.groups.add(group)
+        self._callbacks.of_groups[group] = on_message
+
+    @blocking
+    async def leave(self, group: str) -> None:
+        """Leaves a group. Removes the callback even if this raises AuroraError."""
+        callback = self._callbacks.of_groups.pop(group, None)
+        self._life.groups.discard(group)
+        connection = self._life.keeper.connection
+        if callback is not None and connection is not None:
+            leaving = connection.ask("leave", {"group": group})
+            await within(self._nodes.timeout, leaving, self._life.why_not)
+
+    @blocking
+    async def publish(self, group: str, data: Any, timeout: float = SEND_TIMEOUT_S) -> int:
+        """Sends any JSON value of up to 1 MiB to all other members of a group, and returns their
+        number. Raises AuroraError: AuroraUnavailable if it is unknown whether the message was
+        delivered."""
+        answer = await self._ask(timeout, "publish", {"group": group, "data": data})
+        return int(answer.get("members") or 0)
