@@ -97,11 +97,10 @@ class Stage:
                 if method == "POST" or "{path}" in route:
                     yield from (("POST", path + query, "", body) for body in bodies("bob"))
 
-    async def begin(self, token, probe, padding=0):
+    async def begin(self, token, probe):
         """Sends a request. Returns a task whose result is all bytes that the node sends."""
         method, target, headers, body = probe
-        padded = {**body, "padding": "x" * padding} if padding else body
-        data = b"" if body is None else json.dumps(padded).encode()
+        data = json.dumps(body).encode() if isinstance(body, dict) else body or b""
         head = f"{method} {target} HTTP/1.1\r\nHost: localhost\r\nX-Api-Key: {token}\r\n"
         head += (headers or "Connection: close\r\n") + f"Content-Length: {len(data)}\r\n"
         reader, writer = await asyncio.open_connection(*self.node.http.split(":"))
@@ -190,28 +189,43 @@ async def test_nothing_that_a_route_keeps_outlives_a_revoked_token(cluster):
         assert [message["data"] for message in messages] == ["of another token"]
 
 
-async def test_no_route_keeps_more_than_its_clients_share(cluster):
-    async with Stage(cluster) as stage:
-        token = stage.token("read", "send", "register")
-        probes = [one for one in [*stage.probes("bob"), *stage.probes("mia")] if one[3] is not None]
-        begun = await stage.run(token, probes)
-        waiting = {
-            (probe[1].partition("?")[0], str(probe[3].get("params"))): probe
-            for probe, task in begun
-            if not task.done()
-        }
-        assert {path for path, _ in waiting} >= {"/mcp/mia", "/v1/ask", "/to/bob/"}
-        count = SHARE_BYTES // PADDING_BYTES + EXCESS
-        for probe in waiting.values():
-            aurora("token", "revoke", token, "--data", stage.node.data)  # frees the whole share
+async def waiting_probes(stage, token):
+    """Returns one probe for each kind of request with a body that the node keeps open."""
+    probes = [one for one in [*stage.probes("bob"), *stage.probes("mia")] if one[3] is not None]
+    waiting = {
+        (probe[1].partition("?")[0], str(probe[3].get("params"))): probe
+        for probe, task in await stage.run(token, probes)
+        if not task.done()
+    }
+    assert {path for path, _ in waiting} >= {"/mcp/mia", "/v1/ask", "/to/bob/"}
+    return waiting.values()
+
+
+async def exceed_share(stage, token, probe):
+    count = SHARE_BYTES // PADDING_BYTES + EXCESS
+    padded = *probe[:3], json.dumps({**probe[3], "padding": "x" * PADDING_BYTES}).encode()
+    tasks = [await stage.begin(token, padded) for _ in range(count)]
+    refused = asyncio.as_completed(tasks, timeout=15)
+    with contextlib.suppress(asyncio.TimeoutError):
+        for _ in range(EXCESS):
+            await next(refused)
+    assert sum(task.done() for task in tasks) >= EXCESS, probe
+    stage.received.clear()
+
+
+def test_no_route_keeps_more_than_its_clients_share(cluster):
+    """Each probe has its own time limit. Together they send 700 MB, which takes a busy machine
+    longer than the minute that an async test gets."""
+
+    async def run():
+        async with Stage(cluster) as stage:
             token = stage.token("read", "send", "register")
-            tasks = [await stage.begin(token, probe, PADDING_BYTES) for _ in range(count)]
-            refused = asyncio.as_completed(tasks, timeout=15)
-            with contextlib.suppress(asyncio.TimeoutError):
-                for _ in range(EXCESS):
-                    await next(refused)
-            assert sum(task.done() for task in tasks) >= EXCESS, probe
-            stage.received.clear()
+            for probe in await asyncio.wait_for(waiting_probes(stage, token), 60):
+                aurora("token", "revoke", token, "--data", stage.node.data)  # frees the whole share
+                token = stage.token("read", "send", "register")
+                await asyncio.wait_for(exceed_share(stage, token, probe), 60)
+
+    asyncio.run(run())
 
 
 @pytest.mark.parametrize("right", ["send:other", "send:*/mia", "send:echo/mia"])
