@@ -14,7 +14,7 @@ import npm
 SOURCES = pathlib.Path(__file__).resolve().parent / "apps"
 BUNDLE_TIMEOUT_S = 60
 START_TIMEOUT_S = 60
-USE_TIMEOUT_S = 120
+USE_TIMEOUT_S = 480  # two of the longest steps of apps/driver.mjs
 # The signalling protocol that each application uses. guests.url_of() turns it into a URL.
 APPS = {
     "video-chat": "peerjs",

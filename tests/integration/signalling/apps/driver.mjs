@@ -12,7 +12,8 @@ import { createInterface } from 'node:readline';
 import { chromium } from 'playwright-core';
 import { users } from './users.mjs';
 
-/* Timeout for each step. Generous, because it only has to stop a test that hangs. */
+/* Timeout for each step, per pair of pages: all pages share one thread, so they slow each other
+ * down. Generous, because it only has to stop a test that hangs. */
 const WITHIN_MS = 60000;
 
 /** The browser pages that a test has opened for one application. */
@@ -47,7 +48,7 @@ export class Stage {
     const opening = this.#window.newPage();
     const site = `http://page-${this.#pages.push(opening)}.localhost:${this.#port}`;
     const page = await opening;
-    page.setDefaultTimeout(WITHIN_MS);
+    page.setDefaultTimeout(WITHIN_MS * Math.ceil(this.#pages.length / 2));
     page.on('console', (message) => this.#said.push(message.text()));
     page.on('pageerror', (error) => this.#said.push(error.stack));
     await page.goto(`${site}/${app}?${query}`);
