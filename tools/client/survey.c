@@ -35,6 +35,7 @@ struct asked {
     const char *url;
     const struct question *question; /* NULL while the node is queried through the cluster */
     json_t *cluster_problem;         /* why that has failed, or NULL */
+    bool is_denied;                  /* a request was rejected with 401 or 403 */
     CURL *curl;
     struct curl_slist *headers;
     char *text;
@@ -105,6 +106,7 @@ static json_t *fault_of(struct asked *asked, CURLcode code)
 static json_t *failure_of(struct asked *asked, CURLcode code, long http, const json_t *answer)
 {
     const char *error = json_text_of(answer, "error");
+    asked->is_denied |= code == CURLE_OK && (http == 401 || http == 403);
     return code != CURLE_OK ? fault_of(asked, code)
            : error != NULL
                ? json_string(error)
@@ -120,6 +122,8 @@ static void set_problem(struct asked *asked, json_t *problem)
                         before == NULL || admin_is_refused(401, text)
                             ? json_incref(http)
                             : json_sprintf("%s, and %s", before, text));
+    if (asked->is_denied)
+        json_object_set_new(asked->node, "denied", json_true());
 }
 
 /* Stores a report that was fetched through the cluster. Returns false if there is none. */

@@ -16,5 +16,6 @@ void survey_add(json_t *nodes, const char *url, const json_t *answer);
  * responses from these routes, or null if a node lacks one,
  *   "ahead_s": how far its clock is ahead of this machine's, or null if unknown}
  * Queries each node through the cluster, by way of the node at "via", and if that fails, at its own
- * HTTP port. A node that does not answer gets "problem", an error message, instead. */
+ * HTTP port. A node that does not answer gets "problem", an error message, instead, and
+ * "denied": true if the access token is the reason. */
 void survey_ask(const struct client *, json_t *nodes, size_t first);

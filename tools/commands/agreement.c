@@ -238,8 +238,9 @@ static json_t *answering(json_t *agreement, const json_t *nodes)
     for (size_t i = 0; i < json_array_size(nodes); i++) {
         json_t *node = json_array_get(nodes, i);
         const char *problem = json_text_of(node, "problem");
+        const char *what = json_object_get(node, "denied") != NULL ? "access denied" : "no answer";
         if (problem != NULL)
-            add_difference(agreement, node, "no answer", problem, json_text_in(node, "state"));
+            add_difference(agreement, node, what, problem, json_text_in(node, "state"));
         else
             json_array_append(left, node);
     }

@@ -7,6 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "tools/client/admin.h"
 #include "tools/client/command.h"
 #include "tools/client/json_text.h"
 #include "tools/client/memory.h"
@@ -84,6 +85,15 @@ static json_t *find_members(const struct request *request, const char **url,
     return answer;
 }
 
+static bool is_any_denied(const json_t *agreement)
+{
+    const json_t *differences = json_object_get(agreement, "differences");
+    for (size_t i = 0; i < json_array_size(differences); i++)
+        if (strcmp(json_text_in(json_array_get(differences, i), "what"), "access denied") == 0)
+            return true;
+    return false;
+}
+
 static void show_same(const json_t *agreement, size_t count)
 {
     const json_t *same = json_object_get(agreement, "same");
@@ -93,7 +103,8 @@ static void show_same(const json_t *agreement, size_t count)
     else if (json_is_true(json_object_get(agreement, "agree")))
         printf("All %zu nodes agree: ", count);
     else
-        printf("%lld of %zu nodes responded. They agree on: ", answers, count);
+        printf("%lld of %zu nodes %s. They agree on: ", answers, count,
+               is_any_denied(agreement) ? "could be queried" : "responded");
     for (size_t i = 0; i < json_array_size(same); i++) {
         const json_t *one = json_array_get(same, i);
         auto_free char *what = output_cell(json_object_get(one, "what"));
@@ -103,7 +114,8 @@ static void show_same(const json_t *agreement, size_t count)
     puts(json_array_size(same) == 0 ? "nothing." : ".");
 }
 
-/* For a terminal: prints a sentence for each node that did not respond, and a table of the rest. */
+/* For a terminal: prints a sentence for each node that could not be queried, and a table of the
+ * rest. */
 static void differences_show(const json_t *differences)
 {
     static const struct column columns[] = {{"NODE", "node"},
@@ -116,6 +128,9 @@ static void differences_show(const json_t *differences)
         if (strcmp(json_text_in(row, "what"), "no answer") == 0)
             output_tell("%s (%s) did not respond: %s", json_text_in(row, "node"),
                         json_text_in(row, "elsewhere"), json_text_in(row, "here"));
+        else if (strcmp(json_text_in(row, "what"), "access denied") == 0)
+            output_tell("%s denied access: %s", json_text_in(row, "node"),
+                        json_text_in(row, "here"));
         else
             json_array_append(rows, row);
     }
@@ -138,6 +153,8 @@ static void agreement_show(const json_t *agreement, size_t count)
             output_table(differences, columns, sizeof columns / sizeof *columns);
     }
     fflush(stdout);
+    if (is_any_denied(agreement))
+        admin_explain();
     if (fabs(ahead) > CLOCK_OFF_S)
         output_say("this machine's clock is %.1f s %s the cluster's", fabs(ahead),
                    ahead > 0 ? "ahead of" : "behind");

@@ -84,6 +84,20 @@ def test_a_node_that_alone_wants_a_token_gets_one(cluster: Any) -> None:
     assert "Every node has the same key" in harness.aurora("key", "status", "--data", first.data)
 
 
+def test_a_node_that_rejects_the_request_is_not_called_silent(cluster: Any) -> None:
+    keys = harness.secret_file(cluster.folder / "keys", harness.aurora("key", "new"))
+    first = cluster.add("n0", ["--key-file", keys]).wait_converged()
+    cluster.add("n1", ["--key-file", keys, "--access", "all"])
+    invited(cluster, "n2", "--key-file", keys, "--access", "all")
+    harness.wait_until(lambda: first.sees_alive(["n1", "n2"]), 10, "they have joined")
+    words = ["--node", first.http, "members", "--all"]
+    done = harness.ended(harness.AURORA, *words, env=harness.environment())
+    assert done.returncode == 7 and "no answer" not in done.stdout
+    assert done.stdout.count("access denied") == 2 and done.stderr.count("--api-key") == 1
+    text = shown(*words, until=b"--api-key")
+    assert "n1 denied access: access token: " in text and "respond" not in text
+
+
 def test_who_does_not_answer_is_listed_with_the_reason(cluster: Any) -> None:
     nodes = cluster.start(3)
     nodes[1].kill()
