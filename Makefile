@@ -293,8 +293,16 @@ deb: packages
 
 packages:
 	@$(WITH_SETTINGS) .ci/packages $(MAKECMDGOALS)
+# Another BUILD could be any folder, so delete only those that a build has marked with its flags.
 clean:
+ifeq ($(BUILD),build)
 	rm -rf build build-*
+else
+	@for d in $(call quoted,$(BUILD)) $(call quoted,$(BUILD))-*; do \
+	    if [ -f "$$d/flags" ] && [ ! -e "$$d/Makefile" ]; then echo "rm -rf $$d"; rm -rf "$$d"; \
+	    elif [ "$$d" = $(call quoted,$(BUILD)) ] && [ -e "$$d" ]; then \
+	        echo "not deleting $$d, which is not a separate build directory" >&2; exit 1; fi; done
+endif
 help:
 	@echo 'all (default)   build the programs in $(BUILD)/'
 	@echo 'run [ONCE=1]    start a demo cluster of three nodes'
@@ -303,7 +311,7 @@ help:
 	@echo 'static          build static programs and their installer in $(BUILD)/static/'
 	@echo 'static-arm64    build them for 64-bit ARM in $(BUILD)-arm64/static/'
 	@echo 'web             build the package for browsers and Node.js in $(BUILD)/web/'
-	@echo 'clean           delete all build directories'
+	@echo 'clean           delete the build directories $(BUILD)/ and $(BUILD)-*/'
 	@echo 'test            run the unit, scenario and integration tests (each is also a target);'
 	@echo '                set AURORA_TEST_ALL=1 to include the slow ones'
 	@echo 'test-agents     run the tests that use real coding agents'

@@ -116,6 +116,19 @@ def test_uninstall_removes_what_install_installed(tree, tmp_path, prefix):
     assert not list(stage.rglob("aurora*"))
 
 
+def test_clean_deletes_the_chosen_build_directory_and_nothing_else(tree, tmp_path):
+    for build in ("build", tmp_path / "out", tmp_path / "out-asan", "."):
+        make(tree, f"BUILD={build}", f"{build}/flags")
+    (tmp_path / "out-notes").mkdir()
+    make(tree, "clean", f"BUILD={tmp_path}/out")
+    assert [folder.name for folder in tmp_path.glob("out*")] == ["out-notes"]
+    for wrong in (".", "docs"):
+        assert "not deleting" in run("make", "-C", tree, "clean", f"BUILD={wrong}", status=2)
+    assert (tree / "docs").exists() and (tree / "build").exists()
+    make(tree, "clean")
+    assert not (tree / "build").exists()
+
+
 def test_a_tilde_in_the_prefix_is_the_home_directory(tree, tmp_path):
     program = tmp_path / ".local/bin/aurora"
     program.parent.mkdir(parents=True)
