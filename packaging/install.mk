@@ -8,11 +8,12 @@ DOCDIR      ?= $(DATADIR)/doc/aurora
 UNITDIR     ?= $(PREFIX)/lib/systemd/system
 SYSUSERSDIR ?= $(PREFIX)/lib/sysusers.d
 
-MANUALS := $(PROGRAMS:$(BUILD)/%=$(BUILD)/man/%.1)
+MANUALS := $(patsubst $(BUILD)/%,$(BUILD)/man/%.1,$(PROGRAMS) $(SCRIPTS))
 man: $(MANUALS)
 $(BUILD)/man/aurora.1: ABOUT := command-line client for Aurora service discovery
 $(BUILD)/man/aurora-node.1: ABOUT := node of an Aurora service discovery cluster
 $(BUILD)/man/aurora-sim.1: ABOUT := deterministic simulator for Aurora clusters
+$(BUILD)/man/aurora-wake.1: ABOUT := wakes a coding agent when it has unread Aurora messages
 $(BUILD)/man/%.1: $(BUILD)/% packaging/manual
 	$(call say,MAN)
 	$(Q)mkdir -p $(@D) && packaging/manual $< "$(ABOUT)" > $@.new && mv -f $@.new $@

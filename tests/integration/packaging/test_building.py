@@ -102,6 +102,7 @@ def test_uninstall_removes_what_install_installed(tree, tmp_path, prefix):
     top = stage / prefix[1:]
     for name in ("aurora", "aurora-node", "aurora-sim"):
         assert run(top / "bin" / name, "--version") == run(BUILD / name, "--version")
+    for name in os.listdir(top / "bin"):
         assert (top / f"share/man/man1/{name}.1").read_text().startswith(f".TH {name.upper()} 1")
     assert (top / "share/doc/aurora/NOTICE").exists()
     assert (top / "lib/sysusers.d/aurora.conf").exists()

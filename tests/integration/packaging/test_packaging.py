@@ -24,14 +24,14 @@ SIM = BUILD / "aurora-sim"
 # --- The man pages ---
 
 
-@pytest.mark.parametrize("program", [NODE, AURORA, SIM])
+@pytest.mark.parametrize("program", [NODE, AURORA, SIM, BUILD / "aurora-wake"])
 def test_a_man_page_has_each_line_of_the_help_as_it_is(program: pathlib.Path) -> None:
     page = run(PACKAGING / "manual", program, "a summary")
     variables = {**os.environ, "LC_ALL": "C.UTF-8", "MANWIDTH": "120"}
     shown = run("man", "--warnings", "--local-file", "-P", "cat", "-", input=page, env=variables)
     help_text = run(program, "--help").split("\n", 2)[2]
     commands = re.findall(r"^  ([a-z]+)  +[A-Z]", help_text, re.M)
-    assert bool(commands) == (program != NODE)
+    assert bool(commands) == (program in (AURORA, SIM))
     for text in (help_text, *(run(program, "help", command) for command in commands)):
         assert text.strip() in shown
 
