@@ -50,10 +50,23 @@ static bool reaches_models(const struct api *api, const struct api_call *call, s
     return caller_can_send_to_all(api, &call->caller) && (!has_own || call_runs_model(call, name));
 }
 
+/* Returns NULL for an archetype that the caller may neither use nor read about. Its request then
+ * gets the same response as if that did not exist. */
+static const struct view_archetype *visible_archetype(const struct api *api,
+                                                      const struct api_call *call, struct span name)
+{
+    const struct view_archetype *known = view_archetype_find(&api->view, name);
+
+    return known != NULL && (caller_can_read(api, &call->caller) ||
+                             caller_can_send_to_archetype(api, &call->caller, name))
+               ? known
+               : NULL;
+}
+
 static void url_pool_add(struct url_pool *pool, const struct api *api, const struct api_call *call,
                          struct span name)
 {
-    const struct view_archetype *known = view_archetype_find(&api->view, name);
+    const struct view_archetype *known = visible_archetype(api, call, name);
 
     if (name.len == 0 || name.len > PEER_ARCHETYPE_MAX_BYTES)
         return;
@@ -93,7 +106,7 @@ void url_pool_read(struct url_pool *pool, const struct api *api, const struct ap
 
     *pool = (struct url_pool){.first = names};
     /* The name of a single archetype may contain commas. */
-    if (view_archetype_find(&api->view, names) != NULL) {
+    if (visible_archetype(api, call, names) != NULL) {
         url_pool_add(pool, api, call, names);
         return;
     }

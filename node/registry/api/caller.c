@@ -283,6 +283,12 @@ bool caller_may(struct api *api, struct http_exchange *exchange, const struct ca
     return false;
 }
 
+bool caller_can_read(const struct api *api, const struct caller *caller)
+{
+    return right_is_free(api, RIGHT_READ) ||
+           (caller->claims != NULL && claims_can(caller->claims, names[RIGHT_READ]));
+}
+
 bool caller_may_reach_agents(struct api *api, struct http_exchange *exchange,
                              const struct caller *caller)
 {
@@ -460,14 +466,15 @@ bool caller_may_send_to(struct api *api, struct http_exchange *exchange,
     if (!caller_may(api, exchange, caller, RIGHT_SEND_SOME))
         return false;
     const struct view_peer *peer = view_peer_find(&api->view, peer_id);
-    if (peer == NULL || !statement_read_record(blob_span(peer->record), &record))
-        return claims_can_send_to_absent(caller->claims, peer_id) ||
-               caller_refuse_recipient(api, exchange, caller,
-                                       "an offline or unknown peer; this requires a permission for "
-                                       "its ID, such as send:*/ID",
-                                       peer_id);
-    return caller_can_send_to_record(api, caller, peer->record) ||
-           caller_refuse_recipient(api, exchange, caller, "this peer", peer_id);
+    bool is_listed = peer != NULL && statement_read_record(blob_span(peer->record), &record);
+    if (is_listed ? caller_can_send_to_record(api, caller, peer->record)
+                  : claims_can_send_to_absent(caller->claims, peer_id))
+        return true;
+    /* The same text in both cases, so that it does not reveal whether the peer is registered. */
+    return caller_refuse_recipient(api, exchange, caller,
+                                   "this peer; an offline or unknown peer requires a permission "
+                                   "for its ID, such as send:*/ID",
+                                   peer_id);
 }
 
 bool caller_can_send_to_archetype(const struct api *api, const struct caller *caller,

@@ -119,6 +119,8 @@ bool caller_may_read_as(struct api *, struct http_exchange *, const struct calle
 /* Returns true if the caller may send messages and jobs to this peer (`send:PATTERN`). */
 bool caller_may_send_to(struct api *, struct http_exchange *, const struct caller *,
                         struct span peer_id);
+/* Returns true if the caller may know which peers and archetypes exist. Never answers. */
+bool caller_can_read(const struct api *, const struct caller *);
 /* Returns true if the caller may send to all peers with this archetype. Never answers. */
 bool caller_can_send_to_archetype(const struct api *, const struct caller *, struct span archetype);
 struct blob;

@@ -59,6 +59,30 @@ def test_a_permission_for_a_model_grants_nothing(nodes):
             assert node.post(f"/v1/ask?{query}", {}, headers=headers).status_code == 404
 
 
+def test_a_token_without_read_cannot_tell_which_names_exist(cluster):
+    keys = secret_file(cluster.folder / "keys", aurora("key", "new"))
+    node = cluster.add("n0", ["--key-file", keys, "--access", "all"])
+    node.session.headers.update(client(node, "admin"))
+    node.wait_converged()
+
+    def responses(headers):
+        paths = ("/at/secret/x", "/at/idle,secret/x", "/at/secret,idle/x", "/at/idle,other/x",
+                 "/at/secret/v1/models", "/to/boss/", "/v1/ask?archetype=secret",
+                 "/v1/peers/boss/ask", "/v1/peers/boss/messages")  # fmt: skip
+        sent = {(method, path): node.session.request(method, node.url(path), headers=headers,
+                                                     json={}, timeout=10)
+                for path in paths for method in ("GET", "POST")}  # fmt: skip
+        return {request: (one.status_code, one.text) for request, one in sent.items()}
+
+    with model_server("llama") as server, worker([node], "pc", "--http", server.url):
+        clients = [client(node, "send:idle"), client(node, "send:*/pc")]
+        before = [responses(headers) for headers in clients]
+        peer = {"peer_id": "boss", "port": 0, "archetypes": ["secret", "idle,other"]}
+        assert node.post("/v1/peers", peer).ok
+        wait_until(lambda: "boss" in node.peers(), 5, "it is listed")
+        assert [responses(headers) for headers in clients] == before
+
+
 def test_a_permission_for_the_worker_reaches_its_models_by_name(nodes):
     for right in ("send", "send:private", "send:*/pc"):
         headers = client(nodes[0], right)
