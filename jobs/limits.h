@@ -24,6 +24,9 @@
 #define JOBS_MAX_BYTES            (64u << 20)
 /* How many jobs may wait for this node's workers or run on them. Each takes 200 bytes. */
 #define JOB_OFFERS_MAX 65536
+/* How many waiting jobs of other requesters a new job may overtake. This bounds the time to queue
+ * it, and is enough for eight requesters that each have JOBS_PER_CLIENT_MAX jobs. */
+#define JOB_OVERTAKEN_MAX 2048
 /* How many different queries this node's waiting and running jobs may have. */
 #define JOB_KINDS_MAX 4096
 /* How many queries to keep in memory, including those without jobs, so that the next job with the

@@ -93,7 +93,7 @@ uint64_t offer_bring(struct jobs *jobs, struct worker *worker, const struct job_
 
     if (kind == NULL || offer_find(&jobs->offers, ticket->owner, ticket->job) != NULL)
         return 0;
-    struct offer *offer = offer_new(jobs, ticket->owner, ticket->job, kind);
+    struct offer *offer = offer_new(jobs, ticket->owner, ticket->job, kind, 0);
     offer_take(jobs, offer, worker);
     offer->state = OFFER_RUNS;
     offer->begun_ms = jobs->now_ms;

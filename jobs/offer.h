@@ -31,6 +31,7 @@ struct offer {
     struct kind *kind;
     struct worker *worker;
     uint64_t node, job, run;
+    uint64_t round; /* position in kind->waiting (offer_queue.h) */
     enum offer_state state;
     uint32_t claim;
     uint32_t asker;        /* hash that identifies the requester */
@@ -67,8 +68,9 @@ static inline enum job_outcome offer_outcome(const struct offer *offer, enum job
 
 struct offer *offer_find(const struct offers *, uint64_t node, uint64_t job);
 /* Creates an offer for a job from a client of `node`, and queues it with other jobs that have the
- * same query. */
-struct offer *offer_new(struct jobs *, uint64_t node, uint64_t job, struct kind *);
+ * same query. `asker` is 0 if the requester is unknown, as with release 1.2.0. All such clients of
+ * a node count as one requester. */
+struct offer *offer_new(struct jobs *, uint64_t node, uint64_t job, struct kind *, uint32_t asker);
 /* Takes an offer from the queue, and assigns it to a worker. */
 void offer_take(struct jobs *, struct offer *, struct worker *);
 /* Records that the job's client has moved to `node`, where the job's number is `job`. */

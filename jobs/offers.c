@@ -9,6 +9,7 @@
 #include "jobs/limits.h"
 #include "jobs/note.h"
 #include "jobs/offer.h"
+#include "jobs/offer_queue.h"
 
 /* --- One offer --- */
 
@@ -27,12 +28,8 @@ struct offer *offer_find(const struct offers *offers, uint64_t node, uint64_t jo
     return offer;
 }
 
-bool offer_is_older(const struct offer *offer, const struct offer *other)
-{
-    return offer->run < other->run;
-}
-
-struct offer *offer_new(struct jobs *jobs, uint64_t node, uint64_t job, struct kind *kind)
+struct offer *offer_new(struct jobs *jobs, uint64_t node, uint64_t job, struct kind *kind,
+                        uint32_t asker)
 {
     struct offer *offer = mem_alloc(sizeof *offer);
 
@@ -40,11 +37,11 @@ struct offer *offer_new(struct jobs *jobs, uint64_t node, uint64_t job, struct k
                             .job = job,
                             .run = ++jobs->offers.runs,
                             .kind = kind,
-                            .asker = (uint32_t)node};
+                            .asker = asker != 0 ? asker : (uint32_t)node};
     table_add(&jobs->offers.by_job, job_hash(node, job), offer);
     table_add(&jobs->offers.by_run, offer->run, offer);
     LIST_INSERT_HEAD(&jobs->offers.all, offer, beside);
-    TAILQ_INSERT_TAIL(&kind->waiting, offer, next);
+    offer_queue_add(&jobs->offers, offer);
     kind->offer_count++;
     jobs->count.waiting++;
     return offer;
@@ -53,7 +50,7 @@ struct offer *offer_new(struct jobs *jobs, uint64_t node, uint64_t job, struct k
 void offer_take(struct jobs *jobs, struct offer *offer, struct worker *worker)
 {
     assert(offer->state == OFFER_WAITS);
-    TAILQ_REMOVE(&offer->kind->waiting, offer, next);
+    offer_queue_take(&jobs->offers, offer);
     jobs->count.waiting--;
     offer->worker = worker;
     worker->busy++;
@@ -75,17 +72,10 @@ static void offer_leave_worker(struct jobs *jobs, struct offer *offer)
 /* Puts an offer back in the queue, in its old position. */
 static void offer_return(struct jobs *jobs, struct offer *offer)
 {
-    struct offer *other;
-
     offer_leave_worker(jobs, offer);
     offer->state = OFFER_WAITS;
     jobs->count.waiting++;
-    TAILQ_FOREACH(other, &offer->kind->waiting, next)
-    if (offer_is_older(offer, other)) {
-        TAILQ_INSERT_BEFORE(other, offer, next);
-        return;
-    }
-    TAILQ_INSERT_TAIL(&offer->kind->waiting, offer, next);
+    offer_queue_return(offer);
 }
 
 /* Returns the job's content, or NULL if this node does not have it. The caller must release it. */
@@ -222,11 +212,8 @@ void offer_enter(struct jobs *jobs, uint64_t node, const struct note *note)
         return;
     }
     offer_stop_choosing(jobs, TAILQ_FIRST(&kind->waiting));
-    struct offer *offer = offer_new(jobs, node, note->job, kind);
-    /* Release 1.2.0 sends 0. All clients of such a node count as one requester. */
-    if (note->number != 0)
-        offer->asker = note->number;
-    /* Start the new job only if no older one is waiting for the same workers. */
+    struct offer *offer = offer_new(jobs, node, note->job, kind, note->number);
+    /* Start the new job only if no other one is ahead of it for the same workers. */
     struct worker *worker =
         TAILQ_FIRST(&kind->waiting) == offer ? kind_free_worker(jobs, kind) : NULL;
     if (worker != NULL && (note->flag & OFFER_IS_ONLY) == 0 &&

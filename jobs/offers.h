@@ -21,11 +21,11 @@ struct offers {
     struct table by_job, by_run;
     LIST_HEAD(, offer) all;
     uint64_t runs;     /* number given to the latest job (offer.run); never reused */
+    uint64_t turns;    /* latest kind.turn_number */
     size_t kept_bytes; /* total size of the content and answers that are kept in memory */
 };
 
 void offers_free(struct jobs *);
-bool offer_is_older(const struct offer *, const struct offer *);
 
 /* --- Messages from the owner --- */
 
@@ -40,7 +40,7 @@ void offers_node_gone(struct jobs *, uint64_t node);
 
 /* --- Workers --- */
 
-/* Assigns waiting jobs to the worker, oldest first, until it is busy. */
+/* Assigns waiting jobs to the worker until it is busy. */
 void offers_serve(struct jobs *, struct worker *);
 /* A run is a job that was sent to a worker. The next three functions ignore a `run` that does not
  * belong to this worker. */

@@ -8,6 +8,7 @@
 #include "crypto/hash.h"
 #include "jobs/core.h"
 #include "jobs/limits.h"
+#include "jobs/offer_queue.h"
 
 /* --- Links between queries and workers --- */
 
@@ -335,8 +336,7 @@ struct kind *worker_next_kind(const struct jobs *jobs, const struct worker *work
         struct kind *kind = worker->kinds[i].kind;
         if (!TAILQ_EMPTY(&kind->waiting) &&
             worker_may_take(jobs, &kind->workers[worker->kinds[i].at], kind) &&
-            (next == NULL ||
-             offer_is_older(TAILQ_FIRST(&kind->waiting), TAILQ_FIRST(&next->waiting))))
+            (next == NULL || offer_queue_is_before(kind, next)))
             next = kind;
     }
     return next;

@@ -38,7 +38,10 @@ struct worker_kind {
 struct kind {
     LIST_ENTRY(kind) beside;
     struct letter *query; /* selects suitable workers; reference-counted */
-    TAILQ_HEAD(, offer) waiting;
+    TAILQ_HEAD(offer_list, offer) waiting;
+    uint64_t round; /* latest round from which a job got a worker (offer_queue.h) */
+    /* Tells since when the first job has been first. The lowest number has waited longest. */
+    uint64_t turn_number;
     size_t offer_count;  /* number of waiting and running jobs */
     unsigned more_slots; /* how far these jobs may exceed a worker's slots */
     struct kind_worker *workers;
@@ -108,8 +111,7 @@ void worker_answers(struct worker *, uint64_t took_ms);
 bool worker_timed_out(struct jobs *, struct worker *, uint32_t asker, uint64_t took_ms);
 void worker_on_timer(struct jobs *, struct timer *);
 bool worker_is_paused(const struct worker *, uint64_t now_ms);
-/* Returns the query that has the oldest waiting job for this worker, or NULL if no job is waiting
- * for it. */
+/* Returns the query whose turn it is at this worker, or NULL if no job is waiting for it. */
 struct kind *worker_next_kind(const struct jobs *, const struct worker *);
 
 /* Returns the entry for this query, which lists the matching workers, and creates it if necessary.

@@ -496,6 +496,8 @@ void market_fire(size_t worker)
     drain(workers[worker].node);
 }
 
+uint64_t market_client = 1;
+
 static struct market_job *ask(size_t node, struct job_ask ask, uint64_t patience_ms, bool is_loyal)
 {
     size_t index = job_count++;
@@ -504,7 +506,7 @@ static struct market_job *ask(size_t node, struct job_ask ask, uint64_t patience
     cr_assert(index < MARKET_JOBS);
     *job = (struct market_job){
         .node = node, .asked_ms = market_now_ms, .repeats = ask.repeats, .is_loyal = is_loyal};
-    ask.client = 1;
+    ask.client = market_client;
     ask.expires_ms = patience_ms;
     job->ask = ask;
     ask.text = letter_of_text(span_of(&index, sizeof index));

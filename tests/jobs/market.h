@@ -49,6 +49,8 @@ extern uint64_t market_late_ms;
 extern uint64_t market_some_take_ms;
 bool market_is_busy(size_t worker);
 
+/* The client that submits the next jobs. */
+extern uint64_t market_client;
 struct market_job *market_ask(size_t node, const char *kind, uint64_t patience_ms, bool waits,
                               bool repeats);
 /* Like market_ask, but `patience_ms` limits only the wait for a free worker, not the job. */
