@@ -35,6 +35,10 @@ struct http_client {
      * of its requests in progress. */
     struct fair_owner others;
     size_t other_count;
+    /* For the application: the number of this client's lease commands in the gossip thread, and how
+     * many it has sent beyond its window in the millisecond `excess_ms` (waiting.h). */
+    uint32_t sent_count, excess_count;
+    uint64_t excess_ms;
     struct fair_owner job_searches[2]; /* queued searches for workers (node/jobs/job_nodes.h) */
     /* Size of this client's unread messages and its jobs (http_budget.h). */
     size_t unread_bytes;

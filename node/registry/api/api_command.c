@@ -55,7 +55,7 @@ bool api_send_commands(struct api *api)
         return false; /* an outer call of this function is already sending commands */
     waiting->is_sending = true;
     while (taken_up < PRESYNC_AT_ONCE &&
-           (exchange = waiting_next(waiting, api->options.bridge)) != NULL) {
+           (exchange = waiting_next(waiting, api->options.bridge, api->http.now_ms)) != NULL) {
         struct presync_request *presync = waiting_take_presync(waiting, exchange);
 
         if (presync == NULL) {

@@ -35,6 +35,12 @@
  * come, first served, so all other commands wait in a separate queue that alternates between
  * clients (waiting.h). */
 #define COMMANDS_SENT_MAX 256
+/* How many registrations, heartbeats and deregistrations of one client the gossip thread may have
+ * at once. They queue up behind flow control or at the peer's home node, where other clients cannot
+ * overtake them. The client may exceed this window at a low rate, so that commands to a distant or
+ * dead node do not block its other ones. */
+#define COMMANDS_WINDOW        256
+#define COMMANDS_EXCESS_PER_MS 2
 /* Timeout for requests that wait for the gossip thread. It must be longer than the core's own
  * timeouts: 3 s for a command to another node, and 6 s for a message to a peer. */
 #define WAITING_TIMEOUT_MS 7000

@@ -60,6 +60,7 @@ bool waiting_add(struct waiting *waiting, struct http_exchange *exchange, uint64
         return false;
     client->other_count++;
     pending_begin(exchange, waiting_cancel, NULL);
+    pending->is_in_window = false;
     pending->number = ++waiting->next_number;
     pending->deadline_ms = now_ms + WAITING_TIMEOUT_MS;
     TAILQ_INSERT_TAIL(&waiting->by_age, pending, by_age);
@@ -85,7 +86,52 @@ void waiting_enqueue(struct waiting *waiting, struct http_exchange *exchange,
     fair_queue_add(&waiting->unsent, &http_exchange_client(exchange)->others, &pending->turn);
 }
 
-struct http_exchange *waiting_next(struct waiting *waiting, const struct bridge_end *end)
+/* Counts the command towards its client's window (COMMANDS_WINDOW). Returns false if it must wait.
+ */
+static bool window_admit(struct pending *pending, uint64_t now_ms)
+{
+    struct http_client *client = http_exchange_client(pending_exchange(pending));
+    const struct gossip_command *command = pending->command;
+
+    if (command == NULL || (command->kind != GOSSIP_REGISTER && command->kind != GOSSIP_TELL_HOME))
+        return true;
+    if (client->excess_ms != now_ms) {
+        client->excess_ms = now_ms;
+        client->excess_count = 0;
+    }
+    if (client->sent_count >= COMMANDS_WINDOW) {
+        if (client->excess_count == COMMANDS_EXCESS_PER_MS)
+            return false;
+        client->excess_count++;
+    }
+    client->sent_count++;
+    pending->is_in_window = true;
+    return true;
+}
+
+/* Takes the first command of the next client that may send one. Returns NULL if none may. */
+static struct pending *unsent_next(struct waiting *waiting, uint64_t now_ms)
+{
+    const struct fair_work *first = NULL;
+
+    for (;;) {
+        struct fair_work *next = fair_queue_next(&waiting->unsent);
+        struct pending *pending =
+            (struct pending *)(void *)((char *)next - offsetof(struct pending, turn));
+
+        if (window_admit(pending, now_ms))
+            return pending;
+        fair_queue_add_behind(&waiting->unsent,
+                              &http_exchange_client(pending_exchange(pending))->others, next, 0);
+        if (next == first)
+            return NULL;
+        if (first == NULL)
+            first = next;
+    }
+}
+
+struct http_exchange *waiting_next(struct waiting *waiting, const struct bridge_end *end,
+                                   uint64_t now_ms)
 {
     if (fair_queue_is_empty(&waiting->unsent))
         return NULL;
@@ -94,12 +140,11 @@ struct http_exchange *waiting_next(struct waiting *waiting, const struct bridge_
 
         waiting->room = count < COMMANDS_SENT_MAX ? COMMANDS_SENT_MAX - count : 0;
     }
-    if (waiting->room == 0)
+    struct pending *pending = waiting->room == 0 ? NULL : unsent_next(waiting, now_ms);
+    if (pending == NULL)
         return NULL;
     waiting->room--;
-    struct fair_work *next = fair_queue_next(&waiting->unsent);
-    return pending_exchange(
-        (struct pending *)(void *)((char *)next - offsetof(struct pending, turn)));
+    return pending_exchange(pending);
 }
 
 struct gossip_command *waiting_command(struct waiting *waiting, struct http_exchange *exchange)
@@ -156,6 +201,7 @@ static struct http_exchange *waiting_take_out(struct waiting *waiting, struct pe
         bridge_command_free(waiting_command(waiting, pending_exchange(pending)));
     presync_request_free(presync_request_dequeue(waiting, pending));
     http_exchange_client(pending_exchange(pending))->other_count--;
+    http_exchange_client(pending_exchange(pending))->sent_count -= pending->is_in_window;
     return pending_exchange(pending);
 }
 

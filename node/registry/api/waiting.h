@@ -62,6 +62,7 @@ struct pending {
     size_t peer_id_bytes;
     char peer_id[PEER_ID_MAX_BYTES];
     bool has_shown_token;
+    bool is_in_window; /* counted in http_client.sent_count */
     /* The lease token to return to the client; only for ROUTE_V1_REGISTER. */
     char token[TOKEN_MAX_BYTES + 1];
 };
@@ -125,7 +126,7 @@ bool waiting_add_presync(struct waiting *, struct http_exchange *, struct presyn
 struct http_exchange *waiting_late(struct waiting *, uint64_t now_ms);
 /* Returns the next request whose command can be sent now, or NULL. The caller must then call
  * waiting_command or waiting_take_presync. */
-struct http_exchange *waiting_next(struct waiting *, const struct bridge_end *);
+struct http_exchange *waiting_next(struct waiting *, const struct bridge_end *, uint64_t now_ms);
 /* Removes this request's command from the queue and returns it, or NULL if there is none. */
 struct gossip_command *waiting_command(struct waiting *, struct http_exchange *);
 /* If this request was waiting for the first sync, removes it from the queue and returns the copy of

@@ -452,6 +452,43 @@ Test(api_legacy, a_heartbeat_does_not_wait_for_all_commands_of_another_client)
     bridge_command_free(command);
 }
 
+/* Returns how many heartbeats for this peer reach the gossip core, which replies to none. */
+static size_t unanswered_heartbeats(char peer)
+{
+    struct gossip_command *command;
+    size_t count = 0;
+
+    api_send_commands(&stage->api);
+    while ((command = stage_command(stage)) != NULL) {
+        count += command->to_home.peer_id.data[0] == peer;
+        bridge_command_free(command);
+        api_send_commands(&stage->api);
+    }
+    return count;
+}
+
+Test(api_legacy, unanswered_commands_slow_down_only_their_own_client)
+{
+    struct http_conn *other = stage_connect_from(stage, 2);
+
+    flood();
+    cr_assert_eq(unanswered_heartbeats('p'), COMMANDS_WINDOW + COMMANDS_EXCESS_PER_MS);
+    beat(other, 'q');
+    cr_assert_eq(unanswered_heartbeats('q'), 1U);
+    stage_wait(stage, 1);
+    cr_assert_eq(unanswered_heartbeats('p'), COMMANDS_EXCESS_PER_MS);
+}
+
+Test(api_legacy, replies_free_the_window_of_a_client)
+{
+    flood();
+    for (size_t i = 0; i < WAITING_MAX / COMMANDS_SENT_MAX; i++) {
+        stage_obey(stage);
+        api_send_commands(&stage->api);
+    }
+    cr_assert_eq(stage->api.waiting.by_number.count, 0U);
+}
+
 static uint64_t client_of_registration(uint8_t client)
 {
     struct http_conn *conn = stage_connect_from(stage, client);
