@@ -310,11 +310,16 @@ static void job_search_enqueue(struct api *api, struct job_search *search)
 }
 
 /* Starts a search, and runs its first step immediately, which is enough for most searches. A
- * repeated search for the same job is less urgent, so it is queued instead. */
+ * repeated search for the same job is less urgent, so it is queued instead. If the client
+ * has unfinished searches, the first step is as short as possible, because hundreds of its searches
+ * may start in one loop iteration. */
 static void job_search_begin(struct api *api, struct job_search *search)
 {
+    bool has_others = fair_owner_has_work(&search->client->job_searches[false]);
+
     search->slot->search = search;
-    if (!search->is_again && job_search_step(api, search, clock_mono_us() + JOB_SEARCH_STEP_US))
+    if (!search->is_again &&
+        job_search_step(api, search, has_others ? 0 : clock_mono_us() + JOB_SEARCH_STEP_US))
         job_search_end(api, search);
     else
         job_search_enqueue(api, search);
