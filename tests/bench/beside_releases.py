@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Compares this build with earlier releases: the response times of a single client, the memory of
-an idle node, a million peers, and many nodes that start together.
+"""Compares this build with earlier releases: the memory of an idle node, a million peers, and many
+nodes that start together.
 
 The releases are built from the git history, with optimisation."""
 
@@ -9,7 +9,6 @@ import time
 from functools import partial
 
 import crowd
-from beside_consul import Aurora, Connection
 from harness import NODE
 from joining import Homes, join
 from measure import column, in_turns, median, memory_bytes, progress
@@ -18,8 +17,6 @@ from releases import RELEASES, program
 from table import row
 
 SMALLEST, PREVIOUS = RELEASES[2], RELEASES[3]  # 1.2.0 had the smallest idle nodes
-REQUESTS = 100
-MAILBOX = "/v1/peers/reader/messages"
 IDLE_NODES = 30
 IDLE_S = 20
 MILLION = 1000000
@@ -35,42 +32,6 @@ def programs(release):
 def compared(what, seen, key, release, demand=""):
     of = f"release {release.version}"
     return row(what, column(seen, "here", key), column(seen, "old", key), of, demand)
-
-
-def response_times(folder, path):
-    """Returns the median milliseconds of each kind of request, when one client sends them back to
-    back. A timer on a request's path shows as a result of several milliseconds."""
-    names = [f"peer-{number}" for number in range(2 * REQUESTS)]
-    with cluster_in(folder, LASTING) as cluster, contextlib.ExitStack() as stack:
-        cluster.program = path
-        nodes = cluster.start(3)
-        home, other = (stack.enter_context(contextlib.closing(Connection(node.http)))
-                       for node in nodes[:2])  # fmt: skip
-
-        def timed(client, requests):
-            return median([client.request_ms(*request) for request in requests])
-
-        seen = {"registration": timed(home, [Aurora.registration(name, "a") for name in names])}
-        home.request_ms("GET", MAILBOX)
-        cluster.wait_everywhere(lambda node: "reader" in node.peers(), CATCH_UP_S, "all peers")
-        first, second = names[:REQUESTS], names[REQUESTS:]
-        for what, client, requests in (
-            ("update", home, [Aurora.registration(name, "a", 1) for name in first]),
-            ("forwarded heartbeat", other, [("POST", "/heartbeat", {"peer_id": n}) for n in first]),
-            ("deregistration", home, map(Aurora.deregistration, first)),
-            ("forwarded deregistration", other, map(Aurora.deregistration, second)),
-            ("message to another node", other, [("POST", MAILBOX, 1)] * REQUESTS),
-            ("queued message", other, [("POST", f"/v1/peers/{n}/messages", 1) for n in first]),
-        ):
-            seen[what] = timed(client, requests)
-    return seen
-
-
-def single_client(folder, _seconds):
-    paths = programs(PREVIOUS)
-    seen = in_turns({name: partial(response_times, folder, paths[name]) for name in paths}, 3)
-    for what in seen["here"][0]:
-        yield compared(f"sequential requests: {what} (ms)", seen, what, PREVIOUS)
 
 
 def idle(folder, seconds):
