@@ -349,7 +349,7 @@ void gossip_command(struct gossip *g, struct gossip_time now,
         case GOSSIP_SET_GROUP: presence_set(g, command->request, &command->attendance); break;
         case GOSSIP_PUBLISH: publish(g, command->request, &command->publication); break;
         case GOSSIP_COUNT: publish_count(g, command->request, &command->group); break;
-        case GOSSIP_TELL_HOST: host_note_send(g, &command->note); break;
+        case GOSSIP_TELL_HOST: host_note_send(g, command->request, &command->note); break;
         case GOSSIP_OBSERVE: lease_observe(g, &command->seen); break;
         }
         effects_run(g);

@@ -14,19 +14,30 @@ static void tell_host(struct gossip *g, uint64_t node, struct letter *letter)
     event_push(g, (struct gossip_event){.kind = GOSSIP_EVENT_NOTE, .note = {letter, node}});
 }
 
-void host_note_send(struct gossip *g, const struct gossip_note *note)
+static void note_end(struct gossip *g, uint64_t node, uint64_t request, bool is_delivered)
+{
+    if (!is_delivered)
+        tell_host(g, node, NULL);
+    if (request != 0)
+        event_reply(g, (struct gossip_reply){.request = request,
+                                             .result = is_delivered ? RESULT_OK : RESULT_LOST});
+}
+
+void host_note_send(struct gossip *g, uint64_t request, const struct gossip_note *note)
 {
     struct member *member = members_find(g, note->node);
     struct body body = {
         .letter = letter_of_text(note->text),
+        .ticket = request,
         .lane = (uint8_t)(1 + note->order % GOSSIP_NOTE_QUEUES),
+        .uses_reserve = true,
         .head_len = 1,
         .head = {BODY_NOTE},
     };
     if (member != NULL && stream_send(g, member, &body))
         return;
     letter_release(body.letter);
-    tell_host(g, note->node, NULL);
+    note_end(g, note->node, request, false);
 }
 
 void host_note_on_body(struct gossip *g, struct member *from, struct span body)
@@ -37,6 +48,5 @@ void host_note_on_body(struct gossip *g, struct member *from, struct span body)
 
 void host_note_on_end(struct gossip *g, uint64_t tag, const struct body *body)
 {
-    if (body->fate != BODY_TAKEN)
-        tell_host(g, tag, NULL);
+    note_end(g, tag, body->ticket, body->fate == BODY_TAKEN);
 }

@@ -15,6 +15,7 @@ struct gossip;
 struct gossip_note;
 struct member;
 
-void host_note_send(struct gossip *, const struct gossip_note *);
+/* Unless `request` is 0, replies once the note has been delivered or abandoned. */
+void host_note_send(struct gossip *, uint64_t request, const struct gossip_note *);
 void host_note_on_body(struct gossip *, struct member *from, struct span body);
 void host_note_on_end(struct gossip *, uint64_t tag, const struct body *);

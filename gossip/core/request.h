@@ -115,8 +115,8 @@ enum gossip_command_kind {
     GOSSIP_SET_GROUP, /* sets how many members a group has here */
     GOSSIP_PUBLISH,   /* sends a message to all members of a group */
     GOSSIP_COUNT,     /* asks which nodes have members of a group */
-    /* Sends a message to another node's host program. There is no reply, but GOSSIP_EVENT_NOTE
-     * reports losses. */
+    /* Sends a message to another node's host program. GOSSIP_EVENT_NOTE reports losses. If
+     * `request` is not 0, a reply follows once the message has been delivered or abandoned. */
     GOSSIP_TELL_HOST,
     GOSSIP_OBSERVE, /* adds a health check's result to a peer's record; there is no reply */
 };

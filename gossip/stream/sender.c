@@ -56,6 +56,11 @@ size_t body_size(const struct body *body)
     return body->head_len + (body->letter == NULL ? 0 : letter_size(body->letter));
 }
 
+size_t body_limit(const struct body *body, size_t limit)
+{
+    return body->uses_reserve ? limit + limit / 2 : limit;
+}
+
 /* --- Ring buffers --- */
 
 static struct body *lane_body(const struct sending_lane *lane, uint32_t index)
@@ -156,7 +161,8 @@ bool sender_add(struct sender *sender, const struct body *body, uint64_t now_ms)
     struct sending_lane *lane = lane_of(sender, body->lane);
     size_t size = body_size(body);
     assert(sender->session != 0 && size > 0 && size <= STREAM_BODY_MAX_BYTES);
-    if (lane->bytes + size > STREAM_LANE_MAX_BYTES || lane->end - lane->first >= STREAM_LANE_MAX)
+    if (lane->bytes + size > body_limit(body, STREAM_LANE_MAX_BYTES) ||
+        lane->end - lane->first >= body_limit(body, STREAM_LANE_MAX))
         return false;
     bodies_reserve(lane);
     *lane_body(lane, lane->end) = *body;

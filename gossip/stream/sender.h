@@ -30,11 +30,16 @@ struct body {
     uint64_t ticket;
     uint8_t lane;
     uint8_t fate; /* an enum body_fate */
+    /* The body may exceed the usual limits of the queues by half. For notes: if other traffic left
+     * no room for one, all jobs between the two nodes would be lost. */
+    bool uses_reserve;
     uint8_t head_len;
     uint8_t head[STREAM_HEAD_MAX_BYTES];
 };
 
 size_t body_size(const struct body *);
+/* Returns how much of a queue with this limit the body may fill. */
+size_t body_limit(const struct body *, size_t limit);
 
 struct sending_lane; /* state of one lane, an independent queue of messages (sender.c) */
 

@@ -188,7 +188,7 @@ bool stream_send(struct gossip *g, struct member *to, const struct body *body)
     struct streams *streams = g->streams;
     size_t size = added_bytes(body);
     if (!stream_reaches(g, to) || body_size(body) > STREAM_BODY_MAX_BYTES ||
-        streams->waiting_bytes + size > STREAM_WAITING_MAX_BYTES)
+        streams->waiting_bytes + size > body_limit(body, STREAM_WAITING_MAX_BYTES))
         return false;
     struct stream_peer *peer = peer_of(g, to);
     if (peer->out.session == 0)

@@ -14,10 +14,6 @@
 #include "node/registry/api/api_answer.h"
 #include "node/system/clock.h"
 
-/* How long to wait before retrying to send another node a note about a job, if the gossip core's
- * queue was full. */
-#define STUCK_MS 5
-
 static struct connected_worker *connected_worker_find(const struct work *work, uint64_t number)
 {
     struct connected_worker *worker;
@@ -52,11 +48,6 @@ static bool node_lets_move(void *host, uint64_t node)
 }
 
 /* --- Carrying out decisions of jobs/ --- */
-
-static bool tell(struct api *api, const struct job_action *act)
-{
-    return work_tell(api, act->node, act->job >> 8, letter_text(act->text));
-}
 
 static void connected_worker_send(struct api *api, struct connected_worker *worker,
                                   const struct job_action *act)
@@ -102,11 +93,8 @@ static void work_do(struct api *api, struct job_action *act)
     switch (act->kind) {
     case JOB_LOOK: job_requests_find_nodes(api, act); break;
     case JOB_TELL:
-        api->work->is_stuck = job_note_translate(api, act) && !tell(api, act);
-        if (api->work->is_stuck) {
-            api->work->stuck = *act;
-            return;
-        }
+        if (job_note_translate(api, act))
+            note_queue_send(api, act->node, act->job >> 8, act->text);
         break;
     case JOB_START:
     case JOB_READ:
@@ -159,19 +147,13 @@ static bool work_drain(struct api *api)
     struct work *work = api->work;
     bool is_large = false;
 
-    if (work->is_stuck) {
-        if (!tell(api, &work->stuck))
-            return false;
-        letter_release(work->stuck.text);
-        work->is_stuck = false;
-    }
     if (work->writing.is_running)
         return false;
     size_t before = jobs_held_bytes(work->jobs);
-    while (!work->is_stuck && !is_large && !has_copied(api, before))
+    while (!is_large && !has_copied(api, before))
         if (!work_do_next(api, &is_large))
             return false;
-    return !work->is_stuck;
+    return true;
 }
 
 /* Counts job texts towards the memory budget for unread messages. */
@@ -196,16 +178,17 @@ uint64_t work_turn(struct api *api)
     if (jobs_deadline_ms(work->jobs) <= now_ms)
         jobs_tick(work->jobs, now_ms);
     bool has_more = work_drain(api);
-    count_held_bytes(api, jobs_held_bytes(work->jobs) + channels_unsent_bytes(api));
+    uint64_t notes_ms = note_queue_turn(api);
+    count_held_bytes(api,
+                     jobs_held_bytes(work->jobs) + work->notes.bytes + channels_unsent_bytes(api));
     due_ms = jobs_deadline_ms(work->jobs);
     uint64_t polls_ms = worker_polls_turn(api); /* again, for the polls that have just begun */
     due_ms = polls_ms < due_ms ? polls_ms : due_ms;
-    if (work->is_stuck)
-        return STUCK_MS;
     if (has_more)
         return 0;
     uint64_t search_ms = job_nodes_wait_ms(api);
     uint64_t wait_ms = due_ms == UINT64_MAX ? UINT64_MAX : due_ms > now_ms ? due_ms - now_ms : 1;
+    wait_ms = notes_ms < wait_ms ? notes_ms : wait_ms;
     return search_ms < wait_ms ? search_ms : wait_ms;
 }
 
@@ -238,8 +221,7 @@ void work_free(struct api *api)
     struct work *work = api->work;
 
     assert(work->requests.by_job.count == 0 && work->workers.count == 0);
-    if (work->is_stuck)
-        letter_release(work->stuck.text);
+    note_queue_free(&work->notes);
     job_writing_free(&work->writing);
     count_held_bytes(api, 0);
     jobs_free(work->jobs);
@@ -281,7 +263,12 @@ void work_lose_node(struct api *api, uint64_t node)
 
 bool work_is_stuck(const struct api *api)
 {
-    return api->work->is_stuck;
+    return api->work->notes.bytes >= NOTES_WAITING_MAX_BYTES;
+}
+
+bool work_has_room(const struct api *api, size_t bytes)
+{
+    return api->work->notes.bytes + NOTE_RESERVE_FACTOR * bytes <= NOTES_WAITING_MAX_BYTES;
 }
 
 void work_stop(struct api *api)

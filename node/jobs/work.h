@@ -17,6 +17,7 @@
 #include "node/jobs/job_runs.h"
 #include "node/jobs/job_writing.h"
 #include "node/jobs/model_servers.h"
+#include "node/jobs/note_queue.h"
 #include "node/jobs/worker_poll.h"
 
 struct api;
@@ -102,10 +103,7 @@ struct work {
      * workers, so the search is spread over several iterations. */
     uint64_t until_us;
     struct query *query; /* allocated once, because it is too large for the stack */
-    /* A note about a job that must be sent to another node again, because the gossip core had no
-     * room for it. */
-    struct job_action stuck;
-    bool is_stuck;
+    struct note_queue notes;
     struct job_writing writing;
     struct job_runs runs;
     /* value of jobs_held_bytes that was last counted towards the memory budget */
@@ -122,6 +120,8 @@ void work_stop(struct api *);
 void work_expire_all(struct api *);
 /* Returns true while other nodes cannot accept more parts of answers. */
 bool work_is_stuck(const struct api *);
+/* Returns true if a part of an answer with this size can wait to be sent to another node. */
+bool work_has_room(const struct api *, size_t bytes);
 /* In api_v1_jobs.c: these update the gauges of /metrics, and write the latest jobs for /v1/usage.
  */
 void work_publish(struct api *);

@@ -5,6 +5,8 @@
 #include <criterion/criterion.h>
 
 #include "gossip/core/letter.h"
+#include "gossip/membership/members.h"
+#include "gossip/stream/stream.h"
 #include "tests/gossip/stage.h"
 
 TestSuite(host_note, .fini = cast_end);
@@ -114,4 +116,43 @@ Test(host_note, one_that_no_stream_carries_is_said_to_be_lost)
     cr_assert_eq(stage->event_count, 1U);
     cr_assert_eq(stage->events[0].kind, GOSSIP_EVENT_NOTE);
     cr_assert_null(stage->events[0].note.letter);
+}
+
+static void tell_host_with_reply(struct cast *stage, size_t bytes)
+{
+    static uint8_t text[STREAM_BODY_MAX_BYTES];
+    struct gossip_command note = {
+        .kind = GOSSIP_TELL_HOST,
+        .request = 7,
+        .note = {.node = stage->actors[0].tag, .text = span_of(text, bytes)}};
+    cast_forget(stage);
+    gossip_command(stage->core, stage->now, &(struct gossip_command *){&note}, 1);
+    cast_drain(stage);
+}
+
+Test(host_note, reply_follows_the_acknowledgement_or_the_loss)
+{
+    struct cast *stage = stage_new(true);
+    tell_host_with_reply(stage, 10);
+    cr_assert_eq(cast_event_count(stage, GOSSIP_EVENT_REPLY), 0U);
+    struct wire_message ack = {.type = WIRE_STREAM_ACK,
+                               .stream_ack = {.lane = 1, .session = 1, .upto = 1, .room = 8}};
+    cast_say(stage, 0, &ack);
+    cast_drain(stage);
+    cr_assert_eq(cast_event_count(stage, GOSSIP_EVENT_REPLY), 1U);
+    tell_host_with_reply(stage, STREAM_BODY_MAX_BYTES);
+    cr_assert_eq(cast_event_count(stage, GOSSIP_EVENT_REPLY), 1U);
+}
+
+Test(host_note, lane_that_is_full_of_group_messages_still_accepts_notes)
+{
+    static uint8_t text[STREAM_LANE_MAX_BYTES / 8];
+    struct cast *stage = stage_new(true);
+    struct member *member = members_find(stage->core, stage->actors[0].tag);
+    struct body body = {.letter = letter_of_text(span_of(text, sizeof text)), .lane = 1};
+    while (stream_send(stage->core, member, &body))
+        letter_retain(body.letter);
+    letter_release(body.letter);
+    tell_host_with_reply(stage, STREAM_TEXT_MAX_BYTES);
+    cr_assert_eq(cast_event_count(stage, GOSSIP_EVENT_NOTE), 0U, "no loss is reported");
 }

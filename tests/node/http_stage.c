@@ -466,6 +466,9 @@ static bool hand_on_note(struct http_stage *stage, const struct gossip_command *
         return false;
     if (stage->other == NULL && answer_inquiry(stage, command->note.text))
         return true;
+    if (command->request != 0)
+        stage_event(stage, (struct gossip_event){.kind = GOSSIP_EVENT_REPLY,
+                                                 .reply = {.request = command->request}});
     if (stage->on_note != NULL)
         stage->on_note(command->note.text);
     else if (stage->other != NULL)

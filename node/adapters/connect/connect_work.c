@@ -501,17 +501,6 @@ static size_t counted_bytes(struct connect *connect, const struct json_object *m
     return bytes + connect->conn.websocket.attached.len;
 }
 
-/* Returns true if an answer to another node fits into the client's memory budget. While the gossip
- * core has no room for more notes to other nodes, answers wait here and count towards the
- * budget. */
-static bool answer_has_room(struct connect *connect, size_t bytes)
-{
-    const struct api *api = connect->conn.api;
-
-    return !work_is_stuck(api) || bytes <= OUTBOX_FREE_BYTES ||
-           http_budget_has(&api->http, http_stream_client(&connect->conn.websocket.stream), bytes);
-}
-
 static void say_result(struct connect *connect, uint64_t run, enum job_part part,
                        struct job_content *content, size_t bytes)
 {
@@ -521,7 +510,7 @@ static void say_result(struct connect *connect, uint64_t run, enum job_part part
 
     if (part == PART_PROGRESS && work_is_stuck(api))
         return;
-    if (!answer_has_room(connect, content->body.len)) {
+    if (content->body.len > OUTBOX_FREE_BYTES && !work_has_room(api, content->body.len)) {
         content->body = span_of("", 0);
         content->error = span_of(text, sizeof text - 1);
         content->status = 503;

@@ -203,3 +203,8 @@ size_t channels_unsent_bytes(const struct api *api)
 {
     return outgoing_unsent_bytes(api->channels);
 }
+
+size_t channels_unsent_bytes_to(const struct api *api, uint64_t node)
+{
+    return outgoing_unsent_bytes_to(api->channels, node);
+}

@@ -65,3 +65,4 @@ bool channels_turn(struct api *);
 void channels_flush(struct api *);
 /* Returns the size of all notes that were not sent yet. */
 size_t channels_unsent_bytes(const struct api *);
+size_t channels_unsent_bytes_to(const struct api *, uint64_t node);

@@ -65,6 +65,7 @@ void outgoing_renew(struct channels *, uint64_t node);
 /* Forgets all notes to this node, which is dead, or all notes if `node` is 0. */
 void outgoing_drop(struct channels *, uint64_t node);
 size_t outgoing_unsent_bytes(const struct channels *);
+size_t outgoing_unsent_bytes_to(const struct channels *, uint64_t node);
 /* Returns the number of channels that carry notes. */
 size_t outgoing_open_count(const struct channels *);
 

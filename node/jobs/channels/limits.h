@@ -2,10 +2,13 @@
 /* limits.h - all limits of connections between nodes, and the reasons for them */
 #pragma once
 
-/* Maximum amount of data that is queued for a slow node. A single job's share of it is limited by
- * JOB_UNREAD_MAX_BYTES. */
+/* Maximum amount of data that is queued for a slow node. Notes about jobs take much less
+ * (NOTE_WINDOW_BYTES). */
 #define CHANNEL_UNSENT_MAX_BYTES (32u << 20)
 #define CHANNEL_KEPT_BYTES       (256u << 10) /* larger buffers are freed once they are empty */
+/* Maximum amount of unsent data in a channel's socket. By default, the kernel would queue
+ * megabytes, which no short note could overtake. */
+#define CHANNEL_SOCKET_UNSENT_BYTES (256 << 10)
 /* Size of a read, and number of writes, per channel and loop iteration. Each takes less than a
  * millisecond, including the work that the notes cause. */
 #define CHANNEL_READ_BYTES (128u << 10)

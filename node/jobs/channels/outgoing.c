@@ -166,13 +166,14 @@ static int connect_to(const struct addr *addr)
 {
     struct sockaddr_storage name;
     socklen_t len = net_to_system(addr, &name);
-    const int on = 1;
+    const int on = 1, unsent_bytes = CHANNEL_SOCKET_UNSENT_BYTES;
     const unsigned silence_ms = CHANNEL_SILENCE_MS;
     int number = socket(name.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
 
     if (number < 0)
         return -1;
     setsockopt(number, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
+    setsockopt(number, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &unsent_bytes, sizeof unsent_bytes);
     setsockopt(number, IPPROTO_TCP, TCP_USER_TIMEOUT, &silence_ms, sizeof silence_ms);
     if (connect(number, (struct sockaddr *)&name, len) == 0 || errno == EINPROGRESS)
         return number;
@@ -275,6 +276,13 @@ size_t outgoing_unsent_bytes(const struct channels *all)
     LIST_FOREACH(to, &all->outgoing, next)
     bytes += to->channel.out.len - to->channel.sent;
     return bytes;
+}
+
+size_t outgoing_unsent_bytes_to(const struct channels *all, uint64_t node)
+{
+    const struct outgoing *to = outgoing_find(all, node);
+
+    return to == NULL || to->state != OUTGOING_OPEN ? 0 : to->channel.out.len - to->channel.sent;
 }
 
 size_t outgoing_open_count(const struct channels *all)

@@ -145,6 +145,23 @@
 #define JOB_SEARCH_AGAIN_MS 2
 /* Time limit per loop iteration for matching this node's workers with the queries of new jobs. */
 #define WORK_STEP_US 300
+/* No further note is passed to a channel or the gossip core while it holds this much for the same
+ * node (note_queue.h). A channel counts only what it has not sent. The core also counts what is
+ * unacknowledged, which can be STREAM_WINDOW_MAX_BYTES. */
+#define NOTE_WINDOW_BYTES      (512u << 10)
+#define NOTE_CORE_WINDOW_BYTES (NOTE_WINDOW_BYTES + STREAM_WINDOW_MAX_BYTES)
+/* Notes up to this size overtake the longer ones of other jobs. */
+#define NOTE_SHORT_BYTES (16u << 10)
+/* In the gossip core, smaller notes do not count towards the window, because tracking a note costs
+ * an event. */
+#define NOTE_TRACKED_BYTES 2048
+/* How soon to retry notes if no event reports that there is room for them. */
+#define NOTE_RETRY_MS 5
+/* Maximum size of the notes that wait for their links. It leaves an eighth of
+ * HTTP_MESSAGES_MAX_BYTES for other messages. An answer is accepted only if this many of its size
+ * would fit, so that the largest answers are refused first and leave room for smaller ones. */
+#define NOTES_WAITING_MAX_BYTES (56u << 20)
+#define NOTE_RESERVE_FACTOR     4
 /* How long a job waits for a free worker if its requester has set no timeout. */
 #define JOB_PATIENCE_MS 30000
 /* Larger jobs are sent to the worker in pieces of this size, each when the worker asks for it. */
