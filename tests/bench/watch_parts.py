@@ -15,7 +15,8 @@ from table import row
 
 WATCHERS = 10000
 RATE = 100
-SECONDS = 10
+SECONDS = 4
+ROUNDS = 3
 OLD = RELEASES[3]
 
 
@@ -96,14 +97,22 @@ def of_bare_sender(event_bytes, seconds):
 
 
 def watch(folder, seconds):
+    """The three senders take turns, because the delay of a single run varies by half."""
     seconds = int(seconds or SECONDS)
-    ours = of_node(folder, NODE, seconds)
-    old = of_node(folder, program(OLD, is_optimised=True), seconds)
-    bare = of_bare_sender(ours["bytes"] // ours["delivered"], seconds)
+    runs = []
+    for _ in range(ROUNDS):
+        one = of_node(folder, NODE, seconds)
+        other = of_node(folder, program(OLD, is_optimised=True), seconds)
+        runs.append((one, other, of_bare_sender(one["bytes"] // one["delivered"], seconds)))
+    ours, old, bare = ({key: [run[key] for run in each] for key in each[0]} for each in zip(*runs))
     what = f"{WATCHERS:,} watchers, {RATE} changes per second"
 
     def compared(title, key, demand=""):
         return row(f"{what}: {title}", ours[key], old[key], f"release {OLD.version}", demand)
+
+    def never(title, key):
+        of = f"release {OLD.version}"
+        return row(f"{what}: {title}", max(ours[key]), max(old[key]), of, "value <= 0")
 
     return [
         compared("median delay (ms)", "p50_ms", "ratio <= 0.5"),
@@ -117,8 +126,9 @@ def watch(folder, seconds):
         compared("memory per idle watcher (PSS, bytes)", "idle_bytes"),
         compared("memory per busy watcher (PSS, bytes)", "busy_bytes"),
         compared("slowest registration (ms)", "answer_worst_ms"),
-        row(f"{what}: events delivered", ours["delivered"], ours["changes"] * WATCHERS, "all"),
-        compared("watchers that lost their stream", "gone", "value <= 0"),
-        compared("accusations made", "accusations", "value <= 0"),
-        compared("peak number of members not seen as alive", "worst_states", "value <= 0"),
+        row(f"{what}: events delivered", sum(ours["delivered"]), sum(ours["changes"]) * WATCHERS,
+            "all"),
+        never("watchers that lost their stream", "gone"),
+        never("accusations made", "accusations"),
+        never("peak number of members not seen as alive", "worst_states"),
     ]
