@@ -6,6 +6,7 @@
 #include <fcntl.h>
 #include <pthread.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -15,6 +16,16 @@
 #include "node/system/file.h"
 #include "node/system/log.h"
 #include "node/system/thread.h"
+
+/* A shorter version of the file's first `source_bytes`. Computing it takes a large file hundreds of
+ * milliseconds, so another thread does that while the journal's thread goes on appending. */
+struct rewrite {
+    bool is_running, has_thread;
+    bool is_outdated; /* the file was changed in place in the meantime */
+    pthread_t thread;
+    size_t source_bytes;
+    struct buffer shorter; /* empty if the file could not be read */
+};
 
 struct journal {
     const struct journal_type *type;
@@ -29,6 +40,7 @@ struct journal {
     off_t cut_at;  /* where a failed write began that has not been undone yet, or -1 */
     bool may_gain; /* there are new records since room was last made */
     struct log_limit failures;
+    struct rewrite rewrite; /* its thread reads `source_bytes` and fills `shorter` */
 
     pthread_mutex_t mutex; /* protects all fields below; never held during I/O */
     pthread_cond_t changed;
@@ -37,7 +49,7 @@ struct journal {
     uint64_t added, written;
     uint64_t last_kept, last_offer; /* numbers of the latest records of each sort */
     struct journal_progress progress;
-    bool must_shorten, must_stop;
+    bool must_shorten, must_stop, is_rewrite_ready;
     uint64_t stop_by_ms;
 };
 
@@ -137,27 +149,75 @@ static bool append(struct journal *journal, struct span records)
     return false;
 }
 
-/* Replaces the file with a shorter version, or keeps the old one if that fails. */
-static void shorten_file(struct journal *journal)
+static void *rewrite_run(void *context)
 {
-    const char *name = journal->type->name;
-    struct buffer shorter;
+    struct journal *journal = context;
+    struct rewrite *rewrite = &journal->rewrite;
+    struct span file = file_take(journal->dir, journal->type->name, rewrite->source_bytes);
 
-    if (!undo_failed_write(journal))
-        return;
-    struct span file = file_take(journal->dir, name, SIZE_MAX);
-    if (file.len == 0)
-        return;
-    buffer_init(&shorter, SIZE_MAX);
-    journal_record_put(&shorter, span_of("", 0));
-    journal->type->shorten(journal->context, file, &shorter);
-    if (!file_replace(journal->dir, name, shorter.data, shorter.len, 0600))
-        log_say(LOG_LEVEL_WARNING, "journal.not_shortened",
-                "cannot rewrite this file; new records are still appended", log_text("file", name),
-                log_text("error", strerror(errno)));
-    file_close(journal);
-    buffer_free(&shorter);
+    if (file.len == rewrite->source_bytes) {
+        journal_record_put(&rewrite->shorter, span_of("", 0));
+        journal->type->shorten(journal->context, file, &rewrite->shorter);
+    }
     mem_free((void *)(uintptr_t)file.data);
+    pthread_mutex_lock(&journal->mutex);
+    journal->is_rewrite_ready = true;
+    pthread_cond_signal(&journal->changed);
+    pthread_mutex_unlock(&journal->mutex);
+    return NULL;
+}
+
+static void rewrite_begin(struct journal *journal)
+{
+    struct rewrite *rewrite = &journal->rewrite;
+    struct stat about;
+
+    if (!undo_failed_write(journal) || fstatat(journal->dir, journal->type->name, &about, 0) != 0 ||
+        about.st_size <= 0)
+        return;
+    *rewrite = (struct rewrite){.is_running = true, .source_bytes = (size_t)about.st_size};
+    buffer_init(&rewrite->shorter, SIZE_MAX);
+    rewrite->has_thread = rewrite->source_bytes > JOURNAL_QUICK_BYTES &&
+                          thread_start(&rewrite->thread, "aurora-rewrite", rewrite_run, journal);
+    if (!rewrite->has_thread)
+        (void)rewrite_run(journal);
+}
+
+/* Adds the records that were appended since rewrite_begin. Returns false unless it has them all. */
+static bool rewrite_catch_up(struct journal *journal)
+{
+    struct rewrite *rewrite = &journal->rewrite;
+    int fd = openat(journal->dir, journal->type->name, O_RDONLY | O_CLOEXEC);
+
+    if (fd < 0)
+        return false;
+    off_t from = (off_t)rewrite->source_bytes;
+    ssize_t len = lseek(fd, 0, SEEK_END) - from;
+    bool is_read = len == 0 || (len > 0 && pread(fd, buffer_extend(&rewrite->shorter, (size_t)len),
+                                                 (size_t)len, from) == len);
+    close(fd);
+    return is_read;
+}
+
+/* Replaces the file with the shorter version, or keeps the old one if that fails. */
+static void rewrite_finish(struct journal *journal)
+{
+    struct rewrite *rewrite = &journal->rewrite;
+    struct buffer *shorter = &rewrite->shorter;
+    const char *name = journal->type->name;
+
+    if (rewrite->has_thread)
+        pthread_join(rewrite->thread, NULL);
+    if (shorter->len > 0 && !rewrite->is_outdated && undo_failed_write(journal)) {
+        if (!rewrite_catch_up(journal) ||
+            !file_replace(journal->dir, name, shorter->data, shorter->len, 0600))
+            log_say(LOG_LEVEL_WARNING, "journal.not_shortened",
+                    "cannot rewrite this file; new records are still appended",
+                    log_text("file", name), log_text("error", strerror(errno)));
+        file_close(journal);
+    }
+    buffer_free(shorter);
+    rewrite->is_running = false;
 }
 
 /* Removes outdated records from the file in place, and from `kept`, the records that wait for room.
@@ -187,6 +247,7 @@ static bool squeeze_file(struct journal *journal, struct buffer *kept)
     file = span_of(both.data, file.len);
     bool can_shrink = file.len > needed_bytes + waiting_bytes + JOURNAL_HEADER_BYTES + 1 &&
                       journal_squeeze_gain(file, parts, in_file) >= waiting_bytes;
+    journal->rewrite.is_outdated |= can_shrink;
     bool is_done = !can_shrink || journal_squeeze(journal->fd, file, parts, in_file);
     if (is_done) {
         buffer_clear(kept);
@@ -297,20 +358,28 @@ static void *journal_run(void *context)
     for (bool is_last = false; !is_last;) {
         /* Decided before the work, so that there is always one attempt after journal_close. */
         is_last = journal->must_stop && steady_ms() >= journal->stop_by_ms;
-        if (journal->written < journal->added) {
+        if (journal->is_rewrite_ready) {
+            journal->is_rewrite_ready = false;
+            pthread_mutex_unlock(&journal->mutex);
+            rewrite_finish(journal);
+            pthread_mutex_lock(&journal->mutex);
+            is_last = false; /* the last attempt is for the queued records */
+        } else if (journal->written < journal->added) {
             write_queued(journal, &tried);
-        } else if (journal->must_shorten) {
+        } else if (journal->must_shorten && !journal->rewrite.is_running) {
             journal->must_shorten = false;
             pthread_mutex_unlock(&journal->mutex);
-            shorten_file(journal);
+            rewrite_begin(journal);
             pthread_mutex_lock(&journal->mutex);
-        } else if (journal->must_stop) {
+        } else if (journal->must_stop && !journal->rewrite.is_running) {
             break;
         } else {
             pthread_cond_wait(&journal->changed, &journal->mutex);
         }
     }
     pthread_mutex_unlock(&journal->mutex);
+    if (journal->rewrite.is_running)
+        rewrite_finish(journal);
     return NULL;
 }
 

@@ -16,8 +16,8 @@
 
 struct journal;
 
-/* Describes one of the files. The functions run on the journal's thread, so they must not use any
- * data that can change. `context` is the one given to journal_open. */
+/* Describes one of the files. The functions run on other threads, possibly at the same time, so
+ * they must not use any data that can change. `context` is the one given to journal_open. */
 struct journal_type {
     const char *name;
     enum journal_lines lines;

@@ -18,6 +18,9 @@
 #define JOURNAL_CLOSE_MS              1000 /* time for the last records when the node stops */
 #define JOURNAL_RETRY_MS              250  /* shortest pause after a failed write */
 
+/* A journal up to this size is shortened within a few milliseconds, so appends may wait for it. */
+#define JOURNAL_QUICK_BYTES (1u << 20)
+
 /* Maximum number of syncs for making room in a journal on a full disk: a few seconds' worth. */
 #define JOURNAL_SQUEEZE_STEPS_MAX 512
 

@@ -7,10 +7,12 @@
 #include <sched.h>
 #include <signal.h>
 #include <stdatomic.h>
+#include <string.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "node/storage/limits.h"
 #include "node/system/log.h"
 #include "tests/support/folder.h"
 
@@ -244,4 +246,69 @@ Test(journal, a_record_stays_if_removing_it_would_only_leave_a_gap)
     while (!journal_progress(journal).is_failing)
         sched_yield();
     cr_assert_eq(after_crash()[0], 'o');
+}
+
+static atomic_bool is_shortening, may_finish;
+
+/* Replaces the whole file with one record, once the test allows it. */
+static void summarize_slowly(const void *context, struct span file, struct buffer *out)
+{
+    (void)context;
+    (void)file;
+    is_shortening = true;
+    while (!may_finish)
+        sched_yield();
+    journal_record_put(out, span_of_text("summary"));
+}
+
+static void sift_nothing(const void *context, struct span file, struct buffer *parts)
+{
+    (void)context;
+    (void)file;
+    (void)parts;
+}
+
+static void begin_slow_rewrite(void)
+{
+    static const struct journal_type slow = {.name = "file",
+                                             .unwritten_max_bytes = 2 * JOURNAL_QUICK_BYTES,
+                                             .shorten = summarize_slowly,
+                                             .sift = sift_nothing};
+    static char large[JOURNAL_QUICK_BYTES];
+
+    memset(large, 'x', sizeof large);
+    journal = journal_open(&slow, folder_at, &(struct journal_report){0}, NULL, loop);
+    wait_written(journal_add(journal, span_of(large, sizeof large)));
+    journal_shorten(journal);
+    while (!is_shortening)
+        sched_yield();
+}
+
+Test(journal, records_are_written_while_a_large_file_is_shortened)
+{
+    begin_slow_rewrite();
+    wait_written(journal_add(journal, span_of_text("a")));
+    wait_written(journal_offer(journal, span_of_text("b")));
+    may_finish = true;
+    cr_assert_neq(journal_add(journal, span_of_text("c")), 0U);
+    cr_assert_str_eq(reopen(), "summary,a,b,c,");
+}
+
+Test(journal, a_rewrite_is_dropped_if_a_full_disk_has_changed_the_file)
+{
+    struct rlimit limit;
+
+    begin_slow_rewrite();
+    (void)signal(SIGXFSZ, SIG_IGN);
+    cr_assert_eq(getrlimit(RLIMIT_FSIZE, &limit), 0);
+    limit.rlim_cur = JOURNAL_QUICK_BYTES;
+    cr_assert_eq(setrlimit(RLIMIT_FSIZE, &limit), 0);
+    static char refill[JOURNAL_QUICK_BYTES];
+    wait_written(journal_offer(journal, span_of_text("a")));
+    limit.rlim_cur = limit.rlim_max;
+    cr_assert_eq(setrlimit(RLIMIT_FSIZE, &limit), 0);
+    memset(refill, 'y', sizeof refill);
+    wait_written(journal_add(journal, span_of(refill, sizeof refill)));
+    may_finish = true;
+    cr_assert_eq(strncmp(reopen(), "a,", 2), 0);
 }
