@@ -6,6 +6,7 @@
 #include <string.h>
 #include <sys/queue.h>
 
+#include "base/fnv.h"
 #include "base/mem.h"
 #include "base/table.h"
 #include "crypto/number.h"
@@ -30,11 +31,13 @@ struct known {
 
 struct narrator {
     uint64_t self;
-    struct table table; /* entries (struct known), indexed by the member's tag (short id) */
+    struct table table;   /* entries (struct known), indexed by the member's tag (short id) */
+    struct table by_name; /* the same entries, indexed by name_hash() */
     SLIST_HEAD(, known) all;
     bool was_told, was_converged, was_cut_off;
     bool watches_access; /* until the warning of narrator_watch_access has been logged */
-    enum mixture_kind mixture;
+    struct mixture mixture;
+    bool is_mixture_stale; /* a member that `mixture` includes has changed or is gone */
     /* Highest required protocol version about which this node has warned. It warns once per
      * version. */
     uint64_t version_needed;
@@ -60,6 +63,7 @@ void narrator_free(struct narrator *narrator)
         mem_free(known);
     }
     table_free(&narrator->table);
+    table_free(&narrator->by_name);
     mem_free(narrator);
 }
 
@@ -90,6 +94,11 @@ static const char *name_of(struct narrator *narrator, uint64_t tag)
     return tag == narrator->self ? "this node" : known != NULL ? known->name : "unknown";
 }
 
+static uint64_t name_hash(const struct known *known)
+{
+    return fnv64_add(FNV64_START, span_of_text(known->name));
+}
+
 static struct known *known_add(struct narrator *narrator, uint64_t tag)
 {
     struct known *known = mem_alloc(sizeof *known);
@@ -98,16 +107,19 @@ static struct known *known_add(struct narrator *narrator, uint64_t tag)
     known->state = MEMBER_FORGOTTEN; /* makes the first real state count as a change */
     SLIST_INSERT_HEAD(&narrator->all, known, others);
     table_add(&narrator->table, tag, known);
+    table_add(&narrator->by_name, name_hash(known), known);
     return known;
 }
 
-static void known_update(struct known *known, const struct blob *blob)
+static void known_update(struct narrator *narrator, struct known *known, const struct blob *blob)
 {
     struct alive alive;
 
     if (blob == NULL || !statement_read_alive(blob_span(blob), &alive))
         return;
+    table_remove(&narrator->by_name, name_hash(known), known);
     span_text(alive.name, known->name, sizeof known->name);
+    table_add(&narrator->by_name, name_hash(known), known);
     known->addr = alive.addresses[0];
     known->dialect = dialect_of(&alive);
 }
@@ -117,11 +129,12 @@ static void known_update(struct known *known, const struct blob *blob)
 static bool takes_a_place(const struct narrator *narrator, const struct known *known)
 {
     const struct known *other;
+    uint64_t hash = name_hash(known);
 
-    SLIST_FOREACH(other, &narrator->all, others)
-    if (other != known && other->state <= MEMBER_UNREACHABLE && other->epoch <= known->epoch &&
-        addr_equal(&other->addr, &known->addr) && strcmp(other->name, known->name) == 0)
-        return true;
+    TABLE_FOREACH(other, &narrator->by_name, hash)
+        if (other != known && other->state <= MEMBER_UNREACHABLE && other->epoch <= known->epoch &&
+            addr_equal(&other->addr, &known->addr) && strcmp(other->name, known->name) == 0)
+            return true;
     return false;
 }
 
@@ -158,17 +171,20 @@ static const struct {
          "some members are running incompatible releases; install the same release on all nodes"},
 };
 
-static void narrate_mixture(struct narrator *narrator)
+/* Avoids going through all members for each new one, which is slow when a large cluster forms. */
+static void narrate_mixture(struct narrator *narrator, const struct known *changed)
 {
-    struct mixture mixture = {0};
-    const struct known *known;
+    struct mixture mixture = narrator->is_mixture_stale ? (struct mixture){0} : narrator->mixture;
+    const struct known *known = narrator->is_mixture_stale ? SLIST_FIRST(&narrator->all) : NULL;
 
-    SLIST_FOREACH(known, &narrator->all, others)
-    mixture_add(&mixture, known->state, &known->dialect);
-    if (mixture.kind != narrator->mixture)
+    for (; known != NULL; known = SLIST_NEXT(known, others))
+        mixture_add(&mixture, known->state, &known->dialect);
+    mixture_add(&mixture, changed->state, &changed->dialect);
+    if (mixture.kind != narrator->mixture.kind)
         log_say(mixtures[mixture.kind].level, mixtures[mixture.kind].event,
                 mixtures[mixture.kind].message);
-    narrator->mixture = mixture.kind;
+    narrator->mixture = mixture;
+    narrator->is_mixture_stale = false;
 }
 
 void narrator_watch_access(struct narrator *narrator)
@@ -200,7 +216,11 @@ static void narrate_member(struct narrator *narrator, const struct gossip_event 
 
     if (known == NULL)
         known = known_add(narrator, event->member.tag);
-    known_update(known, event->member.alive);
+    struct dialect dialect = known->dialect;
+    known_update(narrator, known, event->member.alive);
+    narrator->is_mixture_stale |=
+        known->state < MEMBER_DEAD &&
+        (event->member.state >= MEMBER_DEAD || dialects_differ(&dialect, &known->dialect));
     if (event->member.addr.family != ADDR_NONE)
         known->addr = event->member.addr;
     enum member_state before = known->state;
@@ -220,7 +240,7 @@ static void narrate_member(struct narrator *narrator, const struct gossip_event 
         return;
     if (!event->member.is_self)
         say_state(narrator, known, before, event->member.is_dismissed);
-    narrate_mixture(narrator);
+    narrate_mixture(narrator, known);
 }
 
 static void narrate_accused(struct narrator *narrator, const struct gossip_event *event)

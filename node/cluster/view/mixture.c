@@ -16,7 +16,7 @@ struct dialect dialect_of(const struct alive *alive)
     return dialect;
 }
 
-static bool dialects_differ(const struct dialect *one, const struct dialect *other)
+bool dialects_differ(const struct dialect *one, const struct dialect *other)
 {
     return one->reads != other->reads || one->needs != other->needs ||
            strcmp(one->release, other->release) != 0;

@@ -18,6 +18,7 @@ struct dialect {
 };
 
 struct dialect dialect_of(const struct alive *);
+bool dialects_differ(const struct dialect *, const struct dialect *);
 
 enum mixture_kind {
     MIXTURE_NONE = 0,     /* all members run the same release */
