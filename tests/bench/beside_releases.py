@@ -96,7 +96,10 @@ def capacity(folder, _seconds):
 def starting_together(folder, _seconds):
     """Uses fewer nodes than crowd.py, because 1,000 nodes of the old release do not converge."""
     paths = programs(PREVIOUS)
-    seen = {name: [crowd.start_together(folder, paths[name], CROWD_NODES)] for name in paths}
+    seen = {
+        name: [crowd.start_together(folder, path, CROWD_NODES, crowd.in_a_loop)]
+        for name, path in paths.items()
+    }
     if any(one["s"] is None for [one] in seen.values()):
         raise RuntimeError(f"{CROWD_NODES} nodes did not converge: {seen}")
     yield compared(f"time for {CROWD_NODES} nodes to form a cluster (s)", seen, "s", PREVIOUS)
