@@ -27,7 +27,6 @@ enum timer_kind {
     TIMER_BATCH,     /* broadcasts the pending operations of our own log (batch.c) */
     TIMER_HOP,       /* resends a broadcast that was not acknowledged (spread.c) */
     TIMER_ANNOUNCE,  /* announces new versions of logs (announce.c) */
-    TIMER_JOINERS,   /* broadcasts the ALIVEs of nodes that have joined together */
     TIMER_INFECT,    /* sends news to random members, for detectors without a broadcast tree */
     TIMER_GAP,       /* pulls operations that were announced but did not arrive (gap.c) */
     TIMER_PULL,      /* repeats a pull that was not answered (pull.c) */

@@ -235,7 +235,6 @@ static void fire(struct gossip *g, struct timer *timer)
     case TIMER_JOIN: join_on_timer(g); break;
     case TIMER_HOP: spread_on_hop_timer(g, timer); break;
     case TIMER_ANNOUNCE: announce_on_timer(g); break;
-    case TIMER_JOINERS: joiners_flush(g); break;
     case TIMER_INFECT: infection_on_timer(g); break;
     case TIMER_REPORT: report_now(g); break;
     case TIMER_PACE: break; /* nothing to do: the host takes packets after each tick */

@@ -43,6 +43,12 @@ void gossip_view_digest(const struct gossip *g, uint64_t out[2])
     out[1] = g->registry->view_digest[1];
 }
 
+bool gossip_events_may_wait(const struct gossip *g)
+{
+    return g->detector->health.is_mass_start && !g->events.has_urgent &&
+           g->events.count < MASS_START_EVENTS_MAX;
+}
+
 void report_now(struct gossip *g)
 {
     versions_check(g);

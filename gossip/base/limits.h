@@ -314,14 +314,20 @@ static_assert(LETTER_PART_BYTES + LETTER_OVERHEAD_MAX_BYTES <= MESSAGE_MAX_BYTES
 /* A mass start also ends when no new member has appeared for this long. The pause is long because
  * an overloaded seed lets new members in only slowly. */
 #define MASS_START_AFTER_MS 20000
-/* Only members that have started this recently count. The others are merely new to us. */
-#define MASS_START_AGE_S 120
-/* During a mass start, how long to wait for the acknowledgement of broadcast news, and between two
- * comparisons of member tables. */
-#define MASS_START_HOP_MS     2000
+/* Only members that have started this recently count. The others are merely new to us. This is
+ * also how long a mass start can last without any new member. */
+#define MASS_START_AGE_MS 120000
+/* During a mass start, the time between two comparisons of member tables while new members keep
+ * arriving. */
 #define MASS_START_COMPARE_MS 8000
-/* During a mass start, how long a seed collects the ALIVEs of joining nodes for one broadcast. */
-#define JOINERS_WAIT_MS 2000
+/* During a mass start, a node looks for missing members when it has learned of none for this long,
+ * times the number of members. This keeps the load of a large cluster's comparisons low. */
+#define MASS_START_QUIET_MS 2
+/* During a mass start, how many events about live members may wait for the next status report. The
+ * host program's queues must be able to take them all at once. */
+#define MASS_START_EVENTS_MAX 256
+/* During a mass start, how long to wait for the answer to a PING or to broadcast news. */
+#define MASS_START_PATIENCE_MS 8000
 /* A node considers itself cut off after hearing nothing for 2.2 probe intervals. */
 #define CUT_OFF_INTERVALS_TENTHS 22
 #define CUT_OFF_AFTERMATH_MS     1500

@@ -202,5 +202,8 @@ struct gossip_event {
 
 /* Removes the oldest event from the queue. Returns false if the queue is empty. */
 bool gossip_next_event(struct gossip *, struct gossip_event *);
+/* Returns true if the host may leave the queued events for later, to handle many at once. This is
+ * the case for reports of live members during a mass start, until the next status report. */
+bool gossip_events_may_wait(const struct gossip *);
 /* Frees everything that an event points to. */
 void gossip_event_release(struct gossip_event *);

@@ -36,6 +36,7 @@ void event_push(struct gossip *g, struct gossip_event event)
     event.wall_ms = g->now.wall_ms;
     queue->ring[(queue->first + queue->count) % queue->capacity] = event;
     queue->count++;
+    queue->has_urgent |= event.kind != GOSSIP_EVENT_MEMBER || event.member.state != MEMBER_ALIVE;
     if (queue->count == EVENTS_MAX / 2)
         g->stats.events_held++;
 }
@@ -57,6 +58,7 @@ bool gossip_next_event(struct gossip *g, struct gossip_event *out)
         return false;
     *out = queue->ring[queue->first];
     queue->count--;
+    queue->has_urgent &= queue->count > 0;
     /* When the queue is empty, start again at the first slot. This way, the same few slots stay in
      * the CPU cache. */
     queue->first = queue->count == 0 ? 0 : (queue->first + 1) % queue->capacity;

@@ -14,6 +14,7 @@ struct gossip;
 struct event_queue {
     struct gossip_event *ring;
     size_t first, count, capacity;
+    bool has_urgent; /* the queue holds an event other than "this member is alive" */
 };
 
 /* Adds an event with the current time. The event takes over the caller's references to blobs. */

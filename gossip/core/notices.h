@@ -21,7 +21,7 @@ enum notice_kind {
     NOTICE_MEMBER_EXPIRED,
     NOTICE_EPOCH_RAISED, /* our own epoch was raised */
     NOTICE_CUT_OFF,      /* we have been cut off, or can be reached again */
-    NOTICE_JOINED,       /* all members must learn that we have joined. `tag` is our seed. */
+    NOTICE_JOINED,       /* all members must learn that we have joined. */
     /* We have joined a cluster. `tag` is the member that accepted us, or 0 if we start alone. */
     NOTICE_MEMBERS_KNOWN,
     /* The member `tag` has sent a probe, or answered one. `number` is its digest of all logs. */

@@ -221,6 +221,11 @@ void accusation_on_timer(struct gossip *g, struct suspicion *s)
         return;
     }
     accusation_weigh(g, s);
+    /* In a mass start, the suspect may take very long to even read the accusation. */
+    if (g->detector->health.is_mass_start && s->refused_ms == 0) {
+        timer_set(&g->timers, &s->timer, TIMER_SUSPICION, g->now.mono_ms + MASS_START_BUSY_MS);
+        return;
+    }
     switch (
         suspicion_judge(s, &terms, accusation_accusers(g, subject), g->now.mono_ms, &until_ms)) {
     case SUSPICION_RUNS: accusation_arm(g, s, until_ms); break;

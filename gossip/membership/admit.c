@@ -8,6 +8,7 @@
 #include "gossip/core/signing.h"
 #include "gossip/membership/clone.h"
 #include "gossip/membership/detector.h"
+#include "gossip/membership/join.h"
 #include "gossip/membership/members.h"
 #include "gossip/membership/own.h"
 #include "gossip/membership/path.h"
@@ -67,8 +68,11 @@ static void admit_newcomer(struct gossip *g, const struct member *newcomer)
 /* An epoch is at least the wall-clock time at which the process started, in seconds. */
 static void admit_count_start(struct gossip *g, const struct alive *alive)
 {
-    if (alive->epoch >= g->now.wall_ms / 1000 - MASS_START_AGE_S)
-        health_on_start(&g->detector->health, g->now.mono_ms);
+    if (alive->epoch < (g->now.wall_ms - MASS_START_AGE_MS) / 1000)
+        return;
+    health_on_start(&g->detector->health, g->members->count, g->now.mono_ms);
+    if (health_are_many_starting(&g->detector->health, g->now.mono_ms))
+        join_settle_again(g);
 }
 
 static enum news_verdict admit_stranger(struct gossip *g, struct span statement,

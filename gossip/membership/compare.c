@@ -98,6 +98,17 @@ static void send_hashes(struct gossip *g, struct member *to, struct part part)
     outbox_send(g, to, PRIORITY_MEMBERSHIP, &message);
 }
 
+/* While new members keep arriving in a mass start, all tables differ, and comparing them would
+ * mostly find members whose broadcasts are already on the way. */
+static uint64_t compare_interval_ms(const struct gossip *g)
+{
+    const struct health *health = &g->detector->health;
+    uint64_t quiet_ms = join_quiet_ms(g) / 2;
+    if (!health->is_mass_start)
+        return COMPARE_INTERVAL_MS;
+    return g->now.mono_ms < health->last_start_ms + quiet_ms ? MASS_START_COMPARE_MS : quiet_ms;
+}
+
 void compare_with(struct gossip *g, struct member *with)
 {
     struct join *join = g->join;
@@ -105,13 +116,16 @@ void compare_with(struct gossip *g, struct member *with)
      * would only burden the seed. */
     if (join->phase == JOIN_MEMBERS || join->phase == JOIN_CHECKING_KEY)
         return;
-    uint64_t interval_ms =
-        g->detector->health.is_mass_start ? MASS_START_COMPARE_MS : COMPARE_INTERVAL_MS;
-    if (join->compared_ms != 0 && g->now.mono_ms < join->compared_ms + interval_ms)
+    bool is_owed = join->compare_owed == with->life->tag;
+    if (!is_owed && join->compared_ms != 0 &&
+        g->now.mono_ms < join->compared_ms + compare_interval_ms(g))
         return;
     if (!probes_may_answer(g, with))
         return;
-    join->compared_ms = g->now.mono_ms;
+    if (is_owed)
+        join->compare_owed = 0;
+    else
+        join->compared_ms = g->now.mono_ms;
     send_hashes(g, with, (struct part){0, 0});
 }
 
@@ -195,8 +209,11 @@ void compare_on_hashes(struct gossip *g, struct member *from, const struct wire_
         drop_count(g, DROP_MALFORMED);
         return;
     }
-    if (!probes_may_answer(g, from))
+    /* The member will not ask again soon, so start over once it has answered our PING. */
+    if (!probes_may_answer(g, from)) {
+        g->join->compare_owed = from->life->tag;
         return;
+    }
     for (uint32_t bucket = 0; wire_list_uint(&hashes, &theirs); bucket++) {
         struct stretch stretch = part_stretch(g, part, bucket);
         if (hash_of_stretch(g, stretch) == theirs)

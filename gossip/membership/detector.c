@@ -34,6 +34,9 @@ void detector_init(struct gossip *g)
 void detector_on_period(struct gossip *g)
 {
     struct detector *d = g->detector;
+    /* health_on_start() does this sooner, unless the last members that we learned of are old. */
+    if (g->members->count >= MASS_START_MEMBERS)
+        d->health.offered_until_ms = 0;
     health_on_time(&d->health, g->now.mono_ms);
     timer_set(&g->timers, &d->period, TIMER_PROBE_PERIOD, g->now.mono_ms + schedule_pause_ms(g));
     uint64_t silence_ms = d->health.heard_ms + health_silence_ms(&d->health);
@@ -74,6 +77,10 @@ static void detector_on_failure(struct gossip *g, const struct probe *probe)
      * such as the seed, may be busy with other joining nodes. */
     if (g->join->phase == JOIN_MEMBERS && !g->join->is_joined)
         return;
+    /* The seed is the first to be overloaded, before we have met enough members to know why. */
+    if (probe->target == g->join->seed && join_is_recent(g) &&
+        health_expects_mass_start(&g->detector->health, g->now.mono_ms))
+        return;
     if (!g->rules->has_evidence || (probe->nacks == 0 && target->state != MEMBER_UNREACHABLE))
         health_worsen(&g->detector->health, probe->nacks < probe->asked ? 2 : 1);
     accusation_make(g, target);
@@ -111,7 +118,10 @@ static void detector_compare(struct gossip *g, struct member *from,
 {
     if (message->probe.members_digest == 0)
         return;
-    if (message->probe.members_digest != g->members->digest)
+    bool is_equal = message->probe.members_digest == g->members->digest;
+    health_on_digest(&g->detector->health, is_equal, g->now.mono_ms);
+    join_on_digest(g, is_equal);
+    if (!is_equal)
         compare_with(g, from);
     notice_leave(g, (struct notice){.kind = NOTICE_DIGEST,
                                     .tag = from->life->tag,

@@ -32,14 +32,44 @@ void health_on_answer(struct health *h, uint32_t rtt_us)
 #define MASS_START_MS ((uint64_t)MASS_START_MEMBERS * MASS_START_GAP_MS)
 
 /* Counts starts in a leaky bucket, whose level is the time until starts_due_ms. */
-void health_on_start(struct health *h, uint64_t now_ms)
+void health_on_start(struct health *h, size_t members, uint64_t now_ms)
 {
     uint64_t due_ms = (h->starts_due_ms > now_ms ? h->starts_due_ms : now_ms) + MASS_START_GAP_MS;
     bool is_full = due_ms > now_ms + MASS_START_MS;
     h->starts_due_ms = is_full ? now_ms + MASS_START_MS : due_ms;
+    h->last_start_ms = now_ms;
+    bool was_busy = now_ms < h->busy_until_ms;
+    if (h->offered_until_ms != 0 && members >= MASS_START_MEMBERS) {
+        h->offered_until_ms = 0;
+        was_busy = h->busy_until_ms != 0;
+        is_full = true;
+    }
+    /* A node that mostly sleeps gets the CPU quickly even on an overloaded machine, so it can miss
+     * the signs of that for a while. */
+    if (is_full && was_busy)
+        h->busy_until_ms = now_ms + MASS_START_BUSY_MS;
     if (is_full || h->is_mass_start)
         h->starting_until_ms = now_ms + MASS_START_AFTER_MS;
     health_on_time(h, now_ms);
+}
+
+void health_on_offer(struct health *h, size_t members, uint64_t now_ms)
+{
+    h->offered_until_ms = now_ms + MASS_START_AGE_MS;
+    h->starts_due_ms = now_ms + MASS_START_MS;
+    health_on_start(h, members, now_ms);
+}
+
+bool health_expects_mass_start(const struct health *h, uint64_t now_ms)
+{
+    return h->rules->has_tree && h->starts_due_ms > now_ms + MASS_START_MS / 4;
+}
+
+void health_on_digest(struct health *h, bool is_equal, uint64_t now_ms)
+{
+    h->is_table_shared = is_equal;
+    if (!is_equal && h->is_mass_start && now_ms < h->last_start_ms + MASS_START_AGE_MS)
+        h->starting_until_ms = now_ms + MASS_START_AFTER_MS;
 }
 
 void health_on_busy(struct health *h, uint64_t now_ms)
@@ -48,10 +78,15 @@ void health_on_busy(struct health *h, uint64_t now_ms)
     health_on_time(h, now_ms);
 }
 
+bool health_are_many_starting(const struct health *h, uint64_t now_ms)
+{
+    return h->rules->has_tree && now_ms < h->starting_until_ms;
+}
+
 void health_on_time(struct health *h, uint64_t now_ms)
 {
-    h->is_mass_start =
-        h->rules->has_tree && now_ms < h->starting_until_ms && now_ms < h->busy_until_ms;
+    h->is_mass_start = now_ms < h->offered_until_ms ||
+                       (health_are_many_starting(h, now_ms) && now_ms < h->busy_until_ms);
 }
 
 uint32_t health_slowness(const struct health *h)

@@ -28,19 +28,32 @@ struct health {
      * comparisons would add to that load, until live members are declared dead. So during a mass
      * start, timeouts are longer, and silence is no reason for an accusation. */
     bool is_mass_start;
+    bool is_table_shared;   /* the last member that we compared digests with had the same table */
     uint64_t starts_due_ms; /* when recent starts will have drained, one per MASS_START_GAP_MS */
+    uint64_t last_start_ms; /* when we last learned of a member that has just started */
     uint64_t starting_until_ms; /* until when many members count as starting */
-    uint64_t busy_until_ms;     /* until when CPU time counts as short */
+    /* Until when the mass start lasts just because our seed has reported it. Reset once we know
+     * enough members to judge for ourselves. */
+    uint64_t offered_until_ms;
+    uint64_t busy_until_ms; /* until when CPU time counts as short */
 };
 
 void health_improve(struct health *);
 void health_worsen(struct health *, uint32_t by);
 /* Adds the round-trip time of a member's answer to the average. */
 void health_on_answer(struct health *, uint32_t rtt_us);
-/* Counts a member whose process has just started. */
-void health_on_start(struct health *, uint64_t now_ms);
+/* Counts a member whose process has just started. `members` is the size of our table. */
+void health_on_start(struct health *, size_t members, uint64_t now_ms);
+/* Begins a mass start, because our seed has seen many starts. */
+void health_on_offer(struct health *, size_t members, uint64_t now_ms);
+/* Returns true if members are starting at a rate that may soon amount to a mass start. */
+bool health_expects_mass_start(const struct health *, uint64_t now_ms);
+/* Reports whether a member's table equals ours. A difference prolongs a mass start. */
+void health_on_digest(struct health *, bool is_equal, uint64_t now_ms);
 /* Reports a sign that this node or another member is short of CPU time. */
 void health_on_busy(struct health *, uint64_t now_ms);
+/* Returns true if many members have started lately, whether or not CPU time is short. */
+bool health_are_many_starting(const struct health *, uint64_t now_ms);
 /* Ends a mass start if few members have started lately, or all keep up again. */
 void health_on_time(struct health *, uint64_t now_ms);
 /* Returns the factor by which to extend timeouts, because busy members take longer to answer and to

@@ -34,7 +34,11 @@
 #define SETTLE_CHECKS   6
 #define SETTLE_CHECK_MS 300
 #define PAGE_STALLS_MAX 12
-#define PARTNER_CHOICES 4
+/* In a mass start, stop fetching the list after this many stalls, and compare tables instead. */
+#define PAGE_STALLS_MASS 3
+/* join_quiet_ms() assumes at least this many members, because our table may be incomplete. */
+#define QUIET_MEMBERS_MIN 100
+#define PARTNER_CHOICES   4
 /* We answer an outdated JOIN_REPLY with a NEWS message, which must not be longer than the reply.
  * The ALIVE in our answer may be this much longer than the one in the reply, because the reply also
  * contains a request number and an epoch. */
@@ -183,17 +187,30 @@ static void ask_elsewhere(struct gossip *g)
     ask_page(g);
 }
 
+uint64_t join_quiet_ms(const struct gossip *g)
+{
+    size_t count = g->members->count > QUIET_MEMBERS_MIN ? g->members->count : QUIET_MEMBERS_MIN;
+    return g->detector->health.is_mass_start ? count * MASS_START_QUIET_MS : SETTLE_CHECK_MS;
+}
+
+static void join_settle_later(struct gossip *g)
+{
+    join_wake_in(g, prng_jitter(&g->prng, join_quiet_ms(g), 50));
+}
+
 static void join_finish(struct gossip *g)
 {
     struct join *join = g->join;
     join->phase = JOIN_DONE;
     join->done_ms = g->now.mono_ms;
     join->is_joined = true;
-    join->checks = g->detector->health.is_mass_start ? 1 : SETTLE_CHECKS;
+    join->checks = SETTLE_CHECKS;
     join_wake_in(g, prng_jitter(&g->prng, SETTLE_CHECK_MS, 50));
     event_push(
         g, (struct gossip_event){.kind = GOSSIP_EVENT_JOINED, .joined = {.addr = join->answered}});
-    notice_leave(g, (struct notice){.kind = NOTICE_JOINED, .tag = join->seed});
+    join->is_unannounced = g->detector->health.is_mass_start;
+    if (!join->is_unannounced)
+        notice_leave(g, (struct notice){.kind = NOTICE_JOINED});
     uint64_t source = g->detector->health.is_mass_start ? join->partner : join->seed;
     notice_leave(g, (struct notice){.kind = NOTICE_MEMBERS_KNOWN, .tag = source});
 }
@@ -203,6 +220,8 @@ void join_on_page(struct gossip *g, struct member *from, uint64_t after, uint64_
     struct join *join = g->join;
     if (join->phase != JOIN_MEMBERS || from->life->tag != join->partner)
         return;
+    if (join->reply_packet == g->stats.packets_in)
+        health_on_offer(&g->detector->health, g->members->count, g->now.mono_ms);
     switch (paging_take(&join->paging, after, through)) {
     case PAGING_STRAY: break;
     case PAGING_WAITS: wait_for_page(g, PAGE_GAP_MS); break;
@@ -288,6 +307,7 @@ void join_on_reply(struct gossip *g, struct member *from, const struct addr *add
     join->seed = from->life->tag;
     join->partner = from->life->tag;
     join->answered = *addr;
+    join->reply_packet = g->stats.packets_in;
     join->remembered_epoch = message->join_reply.remembered_epoch;
     if (!remembered_elsewhere(g, message, &elsewhere)) {
         begin_members(g);
@@ -337,7 +357,7 @@ static void join_settle(struct gossip *g)
         return;
     g->join->checks--;
     probes_soon(g, other, 0);
-    join_wake_in(g, prng_jitter(&g->prng, SETTLE_CHECK_MS, 50));
+    join_settle_later(g);
 }
 
 void join_settle_again(struct gossip *g)
@@ -345,7 +365,21 @@ void join_settle_again(struct gossip *g)
     if (g->join->phase != JOIN_DONE)
         return;
     g->join->checks = SETTLE_CHECKS;
-    join_wake_in(g, prng_jitter(&g->prng, SETTLE_CHECK_MS, 50));
+    join_settle_later(g);
+}
+
+/* If the first member that we meet has the same table, hardly anybody else can be joining. */
+void join_on_digest(struct gossip *g, bool is_equal)
+{
+    if (g->join->is_unannounced && is_equal && !g->is_leaving)
+        notice_leave(g, (struct notice){.kind = NOTICE_JOINED});
+    g->join->is_unannounced = false;
+    /* Our table seems complete, so do not leave the new members for the next regular report. */
+    if (is_equal && g->join->reported_count != g->members->count &&
+        health_are_many_starting(&g->detector->health, g->now.mono_ms)) {
+        g->join->reported_count = g->members->count;
+        event_status_soon(g);
+    }
 }
 
 void join_on_partner_ping(struct gossip *g, const struct member *from)
@@ -362,7 +396,10 @@ void join_on_partner_ping(struct gossip *g, const struct member *from)
 static void on_page_timer(struct gossip *g)
 {
     bool has_some = g->join->paging.pages > 0 && g->join->paging.ahead_count == 0;
-    if (g->join->paging.stalls++ % 3 < 2 && !has_some)
+    health_on_busy(&g->detector->health, g->now.mono_ms);
+    if (g->detector->health.is_mass_start && g->join->paging.stalls >= PAGE_STALLS_MASS)
+        join_finish(g);
+    else if (g->join->paging.stalls++ % 3 < 2 && !has_some)
         ask_page(g);
     else
         ask_elsewhere(g);

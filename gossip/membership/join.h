@@ -39,11 +39,18 @@ struct join {
     size_t seed_count;
     struct addr extra[SEEDS_MAX]; /* addresses from gossip_join() and of restored members */
     size_t extra_count;
-    bool is_alone;        /* true after telling the host program that no other node was found */
-    bool is_joined;       /* true if a seed has answered, or join_begin_known() was called */
-    bool has_moved;       /* true from a change of our network until any member answers */
-    uint64_t done_ms;     /* time at which the phase became JOIN_DONE */
-    struct addr answered; /* address of the seed that answered our JOIN */
+    bool is_alone;  /* true after telling the host program that no other node was found */
+    bool is_joined; /* true if a seed has answered, or join_begin_known() was called */
+    bool has_moved; /* true from a change of our network until any member answers */
+    /* True if we have joined during a mass start, and so have not broadcast our ALIVE. A broadcast
+     * costs each member two packets. Comparing tables finds many new members at once. */
+    bool is_unannounced;
+    size_t reported_count; /* number of members when join_on_digest() last caused a report */
+    uint64_t done_ms;      /* time at which the phase became JOIN_DONE */
+    struct addr answered;  /* address of the seed that answered our JOIN */
+    /* Number of the packet with that answer. If it also contains members, the seed has seen many
+     * nodes start (welcome.c). */
+    uint64_t reply_packet;
     uint64_t seed;        /* tag of the seed that answered; we sync records with it first */
     uint64_t partner;     /* tag of the member that sends us the member list */
     struct paging paging; /* which pages of the list have arrived */
@@ -66,6 +73,9 @@ struct join {
      * later one (clone.c). */
     bool has_outlived;
     uint64_t compared_ms; /* compare.c: time of our last comparison of member tables */
+    /* compare.c: tag of a member whose request to compare we ignored, because its address was not
+     * verified yet, or 0 */
+    uint64_t compare_owed;
     /* When we last answered a JOIN that contained nothing new and came from an unknown address.
      * Such JOINs may be replays, so the answers are rate-limited. */
     uint64_t elsewhere_ms;
@@ -98,9 +108,14 @@ void join_add(struct gossip *, const struct addr *, size_t count);
 void join_set_seeds(struct gossip *, const struct addr *, size_t count);
 /* Returns true while this node is joining, and for a few seconds afterwards. */
 bool join_is_recent(const struct gossip *);
-/* Called when a partition has ended. Probes a few random members soon, as after joining, to find
- * missing members. */
+/* Probes a few random members soon, as after joining, to find missing members. Called when a
+ * partition has ended, and for each new member during a mass start, which postpones the probes
+ * until no more members arrive. */
 void join_settle_again(struct gossip *);
+/* Returns the average pause before each of these probes. */
+uint64_t join_quiet_ms(const struct gossip *);
+/* Called with the result of comparing a member's members_digest with ours. */
+void join_on_digest(struct gossip *, bool is_equal);
 /* Called when the member that sends us the member list PINGs us. It sends the list only to a
  * verified address, and our ACK has just verified ours, so this requests the list again. */
 void join_on_partner_ping(struct gossip *, const struct member *from);

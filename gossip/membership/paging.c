@@ -35,13 +35,14 @@ static bool paging_advance(struct paging *paging, uint64_t through)
     }
 }
 
+/* A page may overlap the previous one, because the page that comes with a JOIN_REPLY is short. */
 enum paging_step paging_take(struct paging *paging, uint64_t after, uint64_t through)
 {
     bool was_wrapped = paging->is_wrapped;
-    if (through <= after || after < paging->next_after)
+    if (through <= after || through <= paging->next_after)
         return PAGING_STRAY;
     paging->pages++;
-    if (after != paging->next_after) {
+    if (after > paging->next_after) {
         if (paging->ahead_count < ROSTER_PAGES)
             paging->ahead[paging->ahead_count++] = (struct paging_gap){after, through};
     } else if (paging_advance(paging, through)) {

@@ -38,7 +38,10 @@ struct probe {
     uint8_t phase;   /* enum probe_phase */
     uint8_t nacks;
     uint8_t asked;
-    bool is_relayed;   /* true if the target last answered through a relay (relay.h) */
+    bool is_relayed; /* true if the target last answered through a relay (relay.h) */
+    /* True if the target is probably just overloaded. The probe then waits much longer for an
+     * answer, and ends without asking relays or making an accusation. */
+    bool is_patient;
     uint8_t asks_left; /* how many more times relays will be asked */
     uint64_t target;   /* tag of the probed member */
     /* The target's epoch and incarnation when the probe began. If the probe fails, an accusation

@@ -9,6 +9,7 @@
 #include "gossip/core/core.h"
 #include "gossip/membership/damping.h"
 #include "gossip/membership/detector.h"
+#include "gossip/membership/join.h"
 #include "gossip/membership/members.h"
 #include "gossip/membership/outbox.h"
 #include "gossip/membership/path.h"
@@ -173,6 +174,15 @@ void probes_repeat(struct gossip *g, struct probe *probe)
     probes_ping(g, probe, probe_ping_again(probe, g->now.mono_ms));
 }
 
+/* Returns true if this member is the seed that has answered our JOIN, and we still lack the member
+ * list. If that takes long, the seed is probably busy with other joining nodes. */
+static bool is_awaited_seed(const struct gossip *g, const struct member *member)
+{
+    const struct join *join = g->join;
+    return !join->is_joined && member->life->tag == join->seed &&
+           g->now.mono_ms < join->started_ms + MASS_START_AGE_MS;
+}
+
 /* Sends the first PING directly to the target. If the target has no usable address, asks the relays
  * immediately. */
 static void probes_ask(struct gossip *g, struct probe *probe, struct member *target)
@@ -195,7 +205,9 @@ static void probes_ask(struct gossip *g, struct probe *probe, struct member *tar
     if (probe_is_trial(probe))
         damping_on_ping(g->damping, probe->target, probe->random, g->now.mono_ms);
     g->stats.probes_sent++;
-    probes_step_at(g, probe, g->now.mono_ms + probes_timeout_ms(g, target));
+    probe->is_patient = g->detector->health.is_mass_start || is_awaited_seed(g, target);
+    uint64_t wait_ms = probe->is_patient ? MASS_START_PATIENCE_MS : probes_timeout_ms(g, target);
+    probes_step_at(g, probe, g->now.mono_ms + wait_ms);
 }
 
 struct probe *probes_begin(struct gossip *g, enum probe_purpose purpose, struct member *target)
@@ -226,7 +238,8 @@ bool probes_at(struct gossip *g, enum probe_purpose purpose, struct member *memb
         return false;
     probe->addr = *addr;
     probes_ask(g, probe, member);
-    probes_step_at(g, probe, g->now.mono_ms + g->config.probe_timeout_max_ms);
+    if (!probe->is_patient)
+        probes_step_at(g, probe, g->now.mono_ms + g->config.probe_timeout_max_ms);
     return true;
 }
 
@@ -342,6 +355,12 @@ bool probes_step(struct gossip *g, struct probe *probe)
     bool misses_others =
         g->rules->must_be_heard && damping_misses_others(g->damping, probe->target);
     uint64_t now_ms = g->now.mono_ms, interval_ms = health_interval_ms(&g->detector->health);
+    if (target != NULL && probe->is_patient && probe_may_accuse(probe) &&
+        !link_is_refused(target->link)) {
+        target->knows_our_life = false;
+        probes_end(g, probe);
+        return false;
+    }
     if (target != NULL && g->rules->asks_again && probe->addr.family != ADDR_NONE &&
         !link_is_refused(target->link) && probe_repeats(probe, interval_ms, now_ms)) {
         probes_repeat(g, probe);

@@ -207,7 +207,8 @@ void refute_on_timer(struct gossip *g)
 
 static bool may_refute(const struct gossip *g)
 {
-    if (!g->rules->must_be_heard || g->is_leaving)
+    /* In a mass start, answers to our PINGs are late because of the load, and not lost. */
+    if (!g->rules->must_be_heard || g->is_leaving || g->detector->health.is_mass_start)
         return true;
     return !g->damping->is_held && (was_heard_lately(g) || is_trouble_shared(g) ||
                                     fallback_works(&g->damping->fallback, g->now.mono_ms));

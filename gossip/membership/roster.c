@@ -91,13 +91,11 @@ void roster_send(struct gossip *g, struct member *to, uint64_t after, uint64_t t
     outbox_send(g, to, PRIORITY_MEMBERSHIP, &message);
 }
 
-/* Sends the page of the member list that begins after this tag. Returns the highest tag that it
- * covers. */
-static uint64_t send_page(struct gossip *g, struct member *to, uint64_t after)
+/* Writes the page of the member list that begins after this tag. Only its first entry may exceed
+ * `room`. Returns the highest tag that it covers. */
+static uint64_t page_write(struct gossip *g, const struct member *to, uint64_t after, size_t room,
+                           struct wire_writer *entries, uint32_t *count_out)
 {
-    uint8_t bytes[MESSAGE_MAX_BYTES - MEMBERS_OVERHEAD_BYTES];
-    struct wire_writer entries = {bytes, 0, sizeof bytes, false};
-    size_t room = mtu_room(g, to) - MEMBERS_OVERHEAD_BYTES;
     uint32_t count = 0;
     uint64_t through = after;
     size_t i = members_index(g->members, after + 1);
@@ -108,11 +106,11 @@ static uint64_t send_page(struct gossip *g, struct member *to, uint64_t after)
         int64_t gone_ms = (int64_t)g->now.mono_ms - member->since_ms;
         bool is_listed =
             member != to && (!member->is_dismissed || gone_ms < (int64_t)g->config.orphan_grace_ms);
-        size_t before = entries.len;
-        if (is_listed && !roster_put_entry(g, &entries, member))
+        size_t before = entries->len;
+        if (is_listed && !roster_put_entry(g, entries, member))
             break;
-        if (count > 0 && entries.len > room) {
-            entries.len = before;
+        if (count > 0 && entries->len > room) {
+            entries->len = before;
             break;
         }
         count += is_listed;
@@ -121,8 +119,38 @@ static uint64_t send_page(struct gossip *g, struct member *to, uint64_t after)
     if (i == g->members->count)
         through = UINT64_MAX;
     assert(through > after && "an entry always fits an empty page");
+    *count_out = count;
+    return through;
+}
+
+static uint64_t send_page(struct gossip *g, struct member *to, uint64_t after)
+{
+    uint8_t bytes[MESSAGE_MAX_BYTES - MEMBERS_OVERHEAD_BYTES];
+    struct wire_writer entries = {bytes, 0, sizeof bytes, false};
+    uint32_t count;
+    size_t room = mtu_room(g, to) - MEMBERS_OVERHEAD_BYTES;
+    uint64_t through = page_write(g, to, after, room, &entries, &count);
     roster_send(g, to, after, through, &entries, count);
     return through;
+}
+
+void roster_offer(struct gossip *g, struct member *to, const struct addr *addr, size_t room)
+{
+    uint8_t bytes[MESSAGE_MAX_BYTES - MEMBERS_OVERHEAD_BYTES];
+    struct wire_writer entries = {bytes, 0, sizeof bytes, false};
+    uint64_t after = to->life->tag;
+    uint32_t count;
+    struct wire_message message = {.type = WIRE_MEMBERS};
+    if (room > MEMBERS_OVERHEAD_BYTES && after != UINT64_MAX) {
+        room -= MEMBERS_OVERHEAD_BYTES;
+        uint64_t through = page_write(g, to, after, room, &entries, &count);
+        if (entries.len <= room) {
+            message.members.after = after;
+            message.members.through = through;
+            message.members.entries = wire_list_of(&entries, count);
+        }
+    }
+    outbox_send_to(g, addr, after, PRIORITY_PROBE, &message);
 }
 
 /* The answer is much larger than the request, so it is sent only to a verified address. A busy node

@@ -3,8 +3,10 @@
 #pragma once
 
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 
+struct addr;
 struct gossip;
 struct member;
 struct wire_message;
@@ -20,3 +22,6 @@ bool roster_put_entry(const struct gossip *, struct wire_writer *, const struct 
 /* Sends these entries of the member list as one MEMBERS message. */
 void roster_send(struct gossip *, struct member *to, uint64_t after, uint64_t through,
                  const struct wire_writer *entries, uint32_t count);
+/* Adds the first page of the member list to the packet that answers a JOIN. Adds an empty list if
+ * no page fits into `room` bytes. */
+void roster_offer(struct gossip *, struct member *to, const struct addr *, size_t room);

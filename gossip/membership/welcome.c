@@ -4,10 +4,12 @@
 
 #include "gossip/core/core.h"
 #include "gossip/membership/admit.h"
+#include "gossip/membership/detector.h"
 #include "gossip/membership/join.h"
 #include "gossip/membership/members.h"
 #include "gossip/membership/outbox.h"
 #include "gossip/membership/path.h"
+#include "gossip/membership/roster.h"
 
 /* What we knew about a joining node's key before its JOIN. */
 struct memory {
@@ -82,6 +84,29 @@ static bool welcome_reply(struct gossip *g, const struct wire_message *request,
     return outbox_send_to(g, to, tag, PRIORITY_PROBE, &message);
 }
 
+/* In a mass start, a packet can wait in the seed's socket for many seconds. So fill the rest of the
+ * reply with members, which the joining node can ask instead of us. They also tell it about the
+ * mass start, which it could not detect from the few members that it knows. Do not wait for signs
+ * of overload: they appear only when the nodes that we have answered begin to work. */
+static void welcome_introduce(struct gossip *g, const struct wire_message *request,
+                              const struct addr *to, struct member *member)
+{
+    size_t room = request->join.statement.len + request->join.padding.len;
+    if (!health_are_many_starting(&g->detector->health, g->now.mono_ms) ||
+        g->members->count < MASS_START_MEMBERS || room > JOIN_ROOM_BYTES)
+        return;
+    member->knows_our_life = true; /* from the reply; a second copy would not leave enough room */
+    roster_offer(g, member, to, room - g->members->self->life->statement->len - JOIN_REPLY_BYTES);
+}
+
+/* Returns true for a JOIN that was probably repeated only because we were slow to answer. */
+static bool is_impatient(const struct gossip *g, const struct member *member, uint64_t request)
+{
+    return g->detector->health.is_mass_start && member != NULL && member->dossier != NULL &&
+           member->dossier->join_request == request &&
+           (int64_t)g->now.mono_ms < member->since_ms + MASS_START_PATIENCE_MS;
+}
+
 /* Limits the rate of answers to unverified addresses. Anybody can replay a JOIN from any address,
  * but we must answer some repeated JOINs, because a node behind a NAT also repeats its JOIN if it
  * got no answer. */
@@ -115,6 +140,8 @@ bool welcome_on_request(struct gossip *g, const struct wire_header *header, cons
     if (g->is_leaving)
         return false;
     struct member *member = members_find(g, header->sender);
+    if (is_impatient(g, member, message->join.request))
+        return false;
     struct memory memory = memory_of(g, member, message, &alive, from);
     enum news_verdict verdict =
         memory.alive != NULL ? NEWS_KNOWN : admit_alive(g, statement, &member);
@@ -126,8 +153,11 @@ bool welcome_on_request(struct gossip *g, const struct wire_header *header, cons
             member_dossier(member)->join_request = message->join.request;
             member->dossier->join_epoch = member->life->epoch;
         }
-        if (welcome_reply(g, message, from, header->sender, &memory) && is_let_in)
+        if (welcome_reply(g, message, from, header->sender, &memory) && is_let_in) {
             path_on_join(g, member, from);
+            if (verdict == NEWS_NEW)
+                welcome_introduce(g, message, from, member);
+        }
     }
     blob_release(memory.alive);
     return verdict == NEWS_NEW;

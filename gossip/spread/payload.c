@@ -24,8 +24,11 @@ struct payload *payload_new(const struct wire_list *statements, const struct wir
         memcpy(payload->statements, statements->rest.data, payload->len);
     struct wire_list first = *statements;
     struct span statement;
-    payload->is_accusation = batch == NULL && wire_list_bin(&first, &statement) &&
-                             statement_kind_of(statement) == STATEMENT_ACCUSATION;
+    struct alive alive;
+    if (batch == NULL && wire_list_bin(&first, &statement)) {
+        payload->is_accusation = statement_kind_of(statement) == STATEMENT_ACCUSATION;
+        payload->is_of_joiner = statement_read_alive(statement, &alive) && alive.incarnation == 1;
+    }
     payload->key = hash_short(payload->statements, payload->len, no_secret);
     /* Empty batches have the same content, so tell them apart by home, epoch and version. */
     if (batch != NULL)

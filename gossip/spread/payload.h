@@ -20,6 +20,7 @@ struct payload {
     uint32_t references;
     uint32_t attempts_max; /* maximum number of attempts to send each packet */
     bool is_news, is_accusation;
+    bool is_of_joiner;    /* begins with the first ALIVE of a node, which refutes nothing */
     uint64_t flow_number; /* number of a batch of our own log (flow.h), otherwise 0 */
     uint32_t on_way;      /* unacknowledged packets; only counted if flow_number is not 0 */
     uint64_t key;

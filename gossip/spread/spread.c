@@ -202,7 +202,7 @@ static void hop_send(struct gossip *g, struct hop *hop, struct member *to)
     if (link->hop_asked_ms == 0)
         link->hop_asked_ms = g->now.mono_ms;
     if (hop->payload->is_news && !is_urgent(hop) && g->detector->health.is_mass_start) {
-        hop_look_in(g, hop, MASS_START_HOP_MS);
+        hop_look_in(g, hop, MASS_START_PATIENCE_MS);
         return;
     }
     /* Set a short timer if possible: acknowledgements of later packets may reveal a loss early. */
@@ -480,10 +480,14 @@ void spread_on_news(struct gossip *g, struct member *from, const struct wire_mes
 {
     struct arc arc = {message->spread.arc_low, message->spread.arc_high};
     acknowledge(g, from, message->spread.token);
-    if (!is_passed_on || (arc.low == arc.high && joiners_add(g, &message->spread.statements)))
+    if (!is_passed_on)
         return;
     struct payload *payload = payload_new(&message->spread.statements, NULL);
-    payload_pass_on(g, payload, arc);
+    /* Nodes that have not noticed the mass start yet announce themselves. While the member tables
+     * differ anyway, comparing them finds these nodes at a fraction of the cost. */
+    const struct health *health = &g->detector->health;
+    if (!payload->is_of_joiner || !health->is_mass_start || health->is_table_shared)
+        payload_pass_on(g, payload, arc);
     payload_release(payload);
 }
 
@@ -512,26 +516,6 @@ void spread_news(struct gossip *g, struct blob *statement)
     if (statement == g->members->self->life->statement)
         payload->attempts_max = HOP_ATTEMPTS_OWN_MAX;
     spread_payload(g, payload);
-}
-
-void spread_statements(struct gossip *g, const struct wire_list *statements)
-{
-    spread_payload(g, payload_new(statements, NULL));
-}
-
-/* During a mass start, asks the seed to broadcast our ALIVE along with others (joiners.h). */
-void spread_joined(struct gossip *g, struct member *seed)
-{
-    uint8_t bytes[WIRE_NEWS_BYTES];
-    struct blob *alive = g->members->self->life->statement;
-    if (!g->detector->health.is_mass_start || seed == NULL || !member_is_live(g, seed)) {
-        spread_news(g, alive);
-        return;
-    }
-    struct wire_message news = wire_news_of(blob_span(alive), bytes);
-    struct payload *payload = payload_new(&news.news.statements, NULL);
-    hop_begin(g, payload, (struct arc){seed->life->tag, seed->life->tag}, seed);
-    payload_release(payload);
 }
 
 void spread_batch(struct gossip *g, const struct wire_batch *batch)
@@ -565,7 +549,6 @@ void spread_free(struct gossip *g)
         while (g->spread->hops[i] != NULL)
             hop_free(g, g->spread->hops[i]);
     timer_cancel(&g->timers, &g->spread->infect_timer);
-    joiners_free(g);
     dedup_free(&g->spread->handled);
     piggyback_free(g);
 }

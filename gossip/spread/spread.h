@@ -11,7 +11,6 @@
 #include "gossip/base/limits.h"
 #include "gossip/spread/dedup.h"
 #include "gossip/spread/flow.h"
-#include "gossip/spread/joiners.h"
 #include "gossip/wire/wire.h"
 
 struct gossip;
@@ -34,7 +33,6 @@ struct spread {
     uint64_t batches_seen; /* number of batches sent or received, for all logs */
     /* How many resends are currently allowed, up to RESENDS_SAVED_MAX. */
     uint32_t resends_left;
-    struct joiners joiners;
 
     struct timer infect_timer; /* TIMER_INFECT: sends updates to random members (infection.c) */
     struct member_update *member_updates;
@@ -46,10 +44,6 @@ void spread_free(struct gossip *);
 /* Broadcasts an ALIVE, a LEFT, an accusation, or the HEAD of our own log. Everything except a HEAD
  * is also sent along with the next probes. Keeps its own reference to the blob. */
 void spread_news(struct gossip *, struct blob *statement);
-/* Broadcasts our own ALIVE after joining. `seed` may be NULL. */
-void spread_joined(struct gossip *, struct member *seed);
-/* Broadcasts an encoded list of other members' statements. */
-void spread_statements(struct gossip *, const struct wire_list *);
 /* Broadcasts operations of our own log: those after version v0, up to and including v1.
  * `statements` contains the encoded list. */
 void spread_batch(struct gossip *, const struct wire_batch *);

@@ -182,7 +182,10 @@ static void drain_events(struct driver *driver)
 {
     struct gossip_event event;
 
-    while (bridge_has_room(driver->bridge) && gossip_next_event(driver->gossip, &event)) {
+    /* Each batch of member events wakes four threads and syncs two files, however small it is. */
+    bool may_wait = gossip_events_may_wait(driver->gossip);
+    while (!may_wait && bridge_has_room(driver->bridge) &&
+           gossip_next_event(driver->gossip, &event)) {
         if (accused_is_told(&driver->accused, &event))
             continue; /* a repeated accusation; such events hold no memory to release */
         narrate_event(driver->narrator, &event);

@@ -100,7 +100,7 @@ static uint64_t start_members(struct health *health, int count, uint64_t gap_ms,
         now_ms += gap_ms;
         if (is_busy)
             health_on_busy(health, now_ms);
-        health_on_start(health, now_ms);
+        health_on_start(health, (size_t)i + 2, now_ms);
     }
     return now_ms;
 }
@@ -126,4 +126,31 @@ Test(health, a_mass_start_needs_many_starts_in_a_short_time_and_a_busy_machine)
     start_members(&slow, 1000, MASS_START_GAP_MS, true);
     start_members(&idle, 1000, 1, false);
     cr_assert_not(few.is_mass_start || slow.is_mass_start || idle.is_mass_start);
+}
+
+Test(health, a_mass_start_that_the_seed_reported_continues_only_on_a_busy_machine)
+{
+    struct health idle = health_of(DETECTOR_AURORA), busy = idle;
+
+    health_on_offer(&idle, 2, 1000);
+    health_on_offer(&busy, 2, 1000);
+    health_on_busy(&busy, 1000);
+    health_on_start(&idle, MASS_START_MEMBERS - 1, 9000);
+    cr_assert(idle.is_mass_start);
+    health_on_start(&idle, MASS_START_MEMBERS, 9000);
+    health_on_start(&busy, MASS_START_MEMBERS, 9000);
+    cr_assert(busy.is_mass_start && !idle.is_mass_start);
+}
+
+Test(health, different_tables_prolong_a_mass_start_for_a_limited_time)
+{
+    struct health health = health_of(DETECTOR_AURORA);
+    uint64_t last_ms = start_members(&health, 2 * MASS_START_MEMBERS, 10, true), now_ms = last_ms;
+
+    while (health.is_mass_start && now_ms < last_ms + 2 * MASS_START_AGE_MS) {
+        health_on_digest(&health, false, now_ms);
+        health_on_busy(&health, now_ms += 1000);
+    }
+    cr_assert_geq(now_ms, last_ms + MASS_START_AGE_MS);
+    cr_assert_leq(now_ms, last_ms + MASS_START_AGE_MS + MASS_START_AFTER_MS);
 }

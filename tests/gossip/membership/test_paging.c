@@ -41,6 +41,14 @@ Test(paging, what_is_known_or_turned_round_is_no_page)
     cr_assert_eq(paging.pages, 1);
 }
 
+Test(paging, a_page_may_overlap_the_previous_one)
+{
+    struct paging paging = begin();
+    cr_assert_eq(paging_take(&paging, OWN, 150), PAGING_WAITS);
+    cr_assert_eq(paging_take(&paging, OWN, 200), PAGING_WAITS);
+    cr_assert_eq(paging.next_after, 200);
+}
+
 Test(paging, after_a_full_answer_somebody_else_is_asked)
 {
     struct paging paging = begin();
