@@ -164,7 +164,7 @@ static void ask_page(struct gossip *g)
     struct wire_message message = {.type = WIRE_MEMBERS_PULL,
                                    .members_pull = {.after = join->paging.next_after}};
     outbox_send(g, partner, PRIORITY_MEMBERSHIP, &message);
-    join->pulled_ms = g->now.mono_ms;
+    join->pulled_packet = g->stats.packets_in;
     join->paging.pages = 0;
     wait_for_page(g,
                   (uint64_t)PAGE_TIMEOUT_MS << (join->paging.stalls < 2 ? join->paging.stalls : 2));
@@ -386,7 +386,7 @@ void join_on_partner_ping(struct gossip *g, const struct member *from)
 {
     struct join *join = g->join;
     if (join->phase == JOIN_MEMBERS && from->life->tag == join->partner &&
-        join->paging.pages == 0 && g->now.mono_ms > join->pulled_ms)
+        join->paging.pages == 0 && g->stats.packets_in != join->pulled_packet)
         ask_page(g);
 }
 

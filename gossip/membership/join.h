@@ -51,10 +51,10 @@ struct join {
     /* Number of the packet with that answer. If it also contains members, the seed has seen many
      * nodes start (welcome.c). */
     uint64_t reply_packet;
-    uint64_t seed;        /* tag of the seed that answered; we sync records with it first */
-    uint64_t partner;     /* tag of the member that sends us the member list */
-    struct paging paging; /* which pages of the list have arrived */
-    uint64_t pulled_ms;   /* time of the last request for a page */
+    uint64_t seed;          /* tag of the seed that answered; we sync records with it first */
+    uint64_t partner;       /* tag of the member that sends us the member list */
+    struct paging paging;   /* which pages of the list have arrived */
+    uint64_t pulled_packet; /* number of packets received before the last request for a page */
     /* Number of random members that we still have to probe after joining, because nodes that join
      * together may not know each other. */
     uint32_t checks;

@@ -39,7 +39,8 @@ static bool paging_advance(struct paging *paging, uint64_t through)
 enum paging_step paging_take(struct paging *paging, uint64_t after, uint64_t through)
 {
     bool was_wrapped = paging->is_wrapped;
-    if (through <= after || through <= paging->next_after)
+    bool is_before_wrap = paging->is_wrapped && after >= paging->own;
+    if (through <= after || through <= paging->next_after || is_before_wrap)
         return PAGING_STRAY;
     paging->pages++;
     if (after > paging->next_after) {

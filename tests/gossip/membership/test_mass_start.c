@@ -122,6 +122,15 @@ Test(mass_start, the_report_of_the_seed_stops_counting_once_enough_members_are_k
     cr_assert_not(cast->core->detector->health.is_mass_start);
 }
 
+Test(mass_start, a_page_is_requested_again_even_if_the_address_check_arrives_at_once)
+{
+    struct cast *cast = answered_by_seed(false);
+    cast_drain(cast);
+    cast_forget(cast);
+    cast_say(cast, 0, &(struct wire_message){.type = WIRE_PING, .probe.random = UINT64_MAX});
+    cr_assert_eq(cast_heard_count(cast, 0, WIRE_MEMBERS_PULL), 1);
+}
+
 Test(mass_start, a_seed_that_is_slow_to_send_the_list_is_not_accused)
 {
     struct cast *cast = answered_by_seed(false);

@@ -49,6 +49,14 @@ Test(paging, a_page_may_overlap_the_previous_one)
     cr_assert_eq(paging.next_after, 200);
 }
 
+Test(paging, a_repeated_page_from_the_end_of_the_ring_is_not_taken_for_an_early_one)
+{
+    struct paging paging = begin();
+    cr_assert_eq(paging_take(&paging, OWN, UINT64_MAX), PAGING_ASKS);
+    cr_assert_eq(paging_take(&paging, OWN, UINT64_MAX), PAGING_STRAY);
+    cr_assert_eq(paging.ahead_count, 0);
+}
+
 Test(paging, after_a_full_answer_somebody_else_is_asked)
 {
     struct paging paging = begin();
