@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 /* cells.c - a pool of equally sized items, referred to by 32-bit numbers
  *
- * Memory is allocated in pieces. The first ones hold 8, 16, ... 512 items, and all others 1,024, so
- * that small pools stay small and a million items need only a thousand pieces. */
+ * Memory is allocated in pieces. The first ones hold 8, 16, ... 128 items, and all others 256, so
+ * that small pools stay small. Larger pieces would not fit into the gaps that growing tables leave
+ * in the heap. */
 #include "base/cells.h"
 
 #include <assert.h>
@@ -11,7 +12,7 @@
 #include "base/mem.h"
 
 #define FIRST_BITS   3 /* the first piece holds 8 items */
-#define MOST_BITS    10
+#define MOST_BITS    8
 #define MOST_ITEMS   (1u << MOST_BITS)
 #define SMALL_PIECES (MOST_BITS - FIRST_BITS)
 
@@ -59,7 +60,7 @@ static void cells_grow(struct cells *cells)
 
 void *cells_take(struct cells *cells, uint32_t *reference)
 {
-    assert(cells->item_bytes >= sizeof(void *) && cells->item_bytes % sizeof(void *) == 0);
+    assert(cells->item_bytes >= sizeof cells->spare);
     if (cells->spare != 0) {
         *reference = cells->spare;
         void *item = cells_at(cells, cells->spare);
@@ -83,6 +84,7 @@ void *cells_new(struct cells *cells)
 {
     uint32_t reference;
     void *item = cells->unnamed;
+    assert(cells->item_bytes >= sizeof cells->unnamed);
     if (item == NULL)
         return cells_take(cells, &reference);
     memcpy(&cells->unnamed, item, sizeof cells->unnamed);

@@ -10,8 +10,8 @@
 
 /* To create an empty pool, zero this struct and set item_bytes. */
 struct cells {
-    /* Size of an item: a multiple of the size of a pointer, since freed items store the link of the
-     * free list. */
+    /* Size of an item: at least 4 bytes, or that of a pointer for cells_new, since freed items
+     * store the link of the free list. */
     size_t item_bytes;
     char **pieces;
     uint32_t piece_count, piece_capacity;

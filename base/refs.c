@@ -2,7 +2,7 @@
 /* refs.c - a hash table of 32-bit references, split into parts
  *
  * Doubling a single table of a million items would block the node for a tenth of a second and leave
- * the table half empty. So there are 512 parts with their own slots, and only one of them grows at
+ * the table half empty. So there are 256 parts with their own slots, and only one of them grows at
  * a time: by a quarter, when it is 80% full. */
 #include "base/refs.h"
 
@@ -10,24 +10,24 @@
 
 #include "base/mem.h"
 
-#define PART_BITS 9
-#define PARTS     (1u << PART_BITS)
-/* A table with more items than this is split into parts. Splitting a larger one would take too
- * long, because all items move at once. */
-#define SINGLE_MAX     4096
-#define FIRST_CAPACITY 8
+#define PARTS          256
+#define SLOT_HASH_BITS 16
+#define FIRST_CAPACITY 4
 
-/* Returns the slot where the search for a hash begins. The highest bits of the hash have already
- * selected the part, so they are skipped. The capacity need not be a power of two. */
-static uint32_t slot_home(const struct refs_part *part, uint32_t hash)
+static uint32_t slot_reference(struct refs_slot slot)
 {
-    uint32_t rest = part->is_of_many ? hash << PART_BITS : hash;
-    return (uint32_t)((uint64_t)rest * part->capacity >> 32);
+    return (uint32_t)slot.reference[0] << 16 | slot.reference[1];
 }
 
-static struct refs_part *part_of(const struct refs *refs, uint32_t hash)
+/* Returns the slot where the search for a hash begins. The capacity need not be a power of two. */
+static uint32_t slot_home(const struct refs_part *part, uint16_t hash)
 {
-    return &refs->parts[refs->part_count == 1 ? 0 : hash >> (32 - PART_BITS)];
+    return (uint32_t)((uint64_t)hash * part->capacity >> SLOT_HASH_BITS);
+}
+
+static struct refs_part *part_of(const struct refs *refs, uint64_t hash)
+{
+    return &refs->parts[(hash >> SLOT_HASH_BITS) % PARTS];
 }
 
 static uint32_t slot_after(const struct refs_part *part, uint32_t at)
@@ -38,7 +38,7 @@ static uint32_t slot_after(const struct refs_part *part, uint32_t at)
 static void slot_put(struct refs_part *part, struct refs_slot slot)
 {
     uint32_t at = slot_home(part, slot.hash);
-    while (part->slots[at].reference != 0)
+    while (slot_reference(part->slots[at]) != 0)
         at = slot_after(part, at);
     part->slots[at] = slot;
 }
@@ -50,7 +50,7 @@ static void part_resize(struct refs_part *part, uint32_t capacity)
     part->capacity = capacity;
     part->slots = mem_alloc(capacity * sizeof *part->slots);
     for (uint32_t i = 0; i < old.capacity; i++)
-        if (old.slots[i].reference != 0)
+        if (slot_reference(old.slots[i]) != 0)
             slot_put(part, old.slots[i]);
     mem_free(old.slots);
 }
@@ -64,28 +64,9 @@ static void part_add(struct refs_part *part, struct refs_slot slot)
     assert(part->count < part->capacity); /* there must be an empty slot, where searches end */
 }
 
-static void parts_make(struct refs *refs, uint32_t count)
-{
-    refs->parts = mem_alloc(count * sizeof *refs->parts);
-    refs->part_count = count;
-    for (uint32_t i = 0; i < count; i++)
-        refs->parts[i].is_of_many = count > 1;
-}
-
-static void parts_split(struct refs *refs)
-{
-    struct refs_part *single = refs->parts;
-    parts_make(refs, PARTS);
-    for (uint32_t i = 0; i < single->capacity; i++)
-        if (single->slots[i].reference != 0)
-            part_add(part_of(refs, single->slots[i].hash), single->slots[i]);
-    mem_free(single->slots);
-    mem_free(single);
-}
-
 void refs_free(struct refs *refs)
 {
-    for (uint32_t i = 0; i < refs->part_count; i++)
+    for (uint32_t i = 0; refs->parts != NULL && i < PARTS; i++)
         mem_free(refs->parts[i].slots);
     mem_free(refs->parts);
     *refs = (struct refs){0};
@@ -93,19 +74,18 @@ void refs_free(struct refs *refs)
 
 void refs_add(struct refs *refs, uint64_t hash, uint32_t reference)
 {
+    struct refs_slot slot = {(uint16_t)hash, {(uint16_t)(reference >> 16), (uint16_t)reference}};
     assert(reference != 0);
-    if (refs->part_count == 0)
-        parts_make(refs, 1);
-    else if (refs->part_count == 1 && refs->count == SINGLE_MAX)
-        parts_split(refs);
-    part_add(part_of(refs, (uint32_t)hash), (struct refs_slot){(uint32_t)hash, reference});
+    if (refs->parts == NULL)
+        refs->parts = mem_alloc(PARTS * sizeof *refs->parts);
+    part_add(part_of(refs, hash), slot);
     refs->count++;
 }
 
 /* Empties a slot and moves later items back, like table_remove (Knuth's algorithm R). */
 static void slot_empty(struct refs_part *part, uint32_t hole)
 {
-    for (uint32_t next = slot_after(part, hole); part->slots[next].reference != 0;
+    for (uint32_t next = slot_after(part, hole); slot_reference(part->slots[next]) != 0;
          next = slot_after(part, next)) {
         uint32_t home = slot_home(part, part->slots[next].hash);
         uint32_t round = part->capacity;
@@ -122,10 +102,10 @@ static void slot_empty(struct refs_part *part, uint32_t hole)
 void refs_remove(struct refs *refs, uint64_t hash, uint32_t reference)
 {
     assert(refs->count > 0);
-    struct refs_part *part = part_of(refs, (uint32_t)hash);
-    uint32_t at = slot_home(part, (uint32_t)hash);
-    while (part->slots[at].reference != reference) {
-        assert(part->slots[at].reference != 0); /* the reference must be in the table */
+    struct refs_part *part = part_of(refs, hash);
+    uint32_t at = slot_home(part, (uint16_t)hash);
+    while (slot_reference(part->slots[at]) != reference) {
+        assert(slot_reference(part->slots[at]) != 0); /* the reference must be in the table */
         at = slot_after(part, at);
     }
     slot_empty(part, at);
@@ -139,27 +119,27 @@ uint32_t refs_next(const struct refs *refs, uint64_t hash, size_t *cursor)
 {
     if (refs->count == 0)
         return 0;
-    const struct refs_part *part = part_of(refs, (uint32_t)hash);
+    const struct refs_part *part = part_of(refs, hash);
     if (part->capacity == 0)
         return 0;
-    size_t at = slot_home(part, (uint32_t)hash) + *cursor;
+    size_t at = slot_home(part, (uint16_t)hash) + *cursor;
     if (at >= part->capacity)
         at -= part->capacity;
     assert(*cursor < part->capacity);
     for (;; at = slot_after(part, (uint32_t)at)) {
         const struct refs_slot *slot = &part->slots[at];
-        if (slot->reference == 0)
+        if (slot_reference(*slot) == 0)
             return 0; /* the cursor stays here, so another call returns 0 again */
         ++*cursor;
-        if (slot->hash == (uint32_t)hash)
-            return slot->reference;
+        if (slot->hash == (uint16_t)hash)
+            return slot_reference(*slot);
     }
 }
 
 size_t refs_bytes(const struct refs *refs)
 {
-    size_t bytes = refs->part_count * sizeof *refs->parts;
-    for (uint32_t i = 0; i < refs->part_count; i++)
-        bytes += refs->parts[i].capacity * sizeof *refs->parts[i].slots;
+    size_t bytes = 0;
+    for (uint32_t i = 0; refs->parts != NULL && i < PARTS; i++)
+        bytes += sizeof *refs->parts + refs->parts[i].capacity * sizeof *refs->parts[i].slots;
     return bytes;
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* refs.h - a hash table of 32-bit references (cells.h), with eight bytes per slot
+/* refs.h - a hash table of 32-bit references (cells.h), with six bytes per slot
  *
- * For tables with up to a million items. It uses a third as much memory as table.h, and grows in
+ * For tables with up to a million items. It uses a quarter as much memory as table.h, and grows in
  * small parts, so that the node never pauses to move a million items. Callers compare the keys.
  * There is no way to iterate over the table, because nothing in the core may depend on its
  * order. */
@@ -12,26 +12,24 @@
 #include <stdint.h>
 
 struct refs_slot {
-    uint32_t hash;
-    uint32_t reference; /* 0 marks an empty slot */
+    uint16_t hash;         /* the bits of the hash that follow the number of the part */
+    uint16_t reference[2]; /* high and low half, to avoid padding; 0 marks an empty slot */
 };
 
 /* A part of the table, which is itself a hash table with open addressing and linear probing. */
 struct refs_part {
     struct refs_slot *slots;
     uint32_t capacity, count;
-    bool is_of_many;
 };
 
 /* A zeroed struct is an empty table. */
 struct refs {
-    struct refs_part *parts; /* one part if the table is small, otherwise 512 */
-    uint32_t part_count;
+    struct refs_part *parts; /* NULL until the first reference is added */
     size_t count;
 };
 
 void refs_free(struct refs *);
-/* Adds a reference. Only the lowest 32 bits of the hash are used, so they must be well distributed,
+/* Adds a reference. Only the lowest 24 bits of the hash are used, so they must be well distributed,
  * as they are with hash_short(). */
 void refs_add(struct refs *, uint64_t hash, uint32_t reference);
 /* Removes a reference, which must be in the table. */

@@ -49,8 +49,7 @@ Test(refs, equal_hashes_are_all_found)
     refs_free(&refs);
 }
 
-/* Compares the table with a plain array while it grows until it is split into parts, and shrinks
- * again. */
+/* Compares the table with a plain array while it grows and shrinks again. */
 Test(refs, holds_what_an_array_would)
 {
     enum { MANY = 30000 };
@@ -83,17 +82,17 @@ Test(refs, holds_what_an_array_would)
     refs_free(&refs);
 }
 
-Test(refs, a_million_cost_less_than_thirteen_bytes_each)
+Test(refs, a_million_cost_less_than_ten_bytes_each)
 {
     struct refs refs = {0};
     for (uint32_t number = 1; number <= 1000000; number++)
         refs_add(&refs, hash_of_number(number), number);
-    cr_assert_leq(refs_bytes(&refs), 13000000U);
+    cr_assert_leq(refs_bytes(&refs), 10000000U);
     for (uint32_t number = 1; number <= 1000000; number++)
         cr_assert(has(&refs, hash_of_number(number), number));
     /* Parts stay small, so that growing one of them causes no noticeable pause. */
-    for (uint32_t i = 0; i < refs.part_count; i++)
-        cr_assert_leq(refs.parts[i].capacity, 4096U);
+    for (uint32_t i = 0; i < 256; i++)
+        cr_assert_leq(refs.parts[i].capacity, 8192U);
     refs_free(&refs);
 }
 
