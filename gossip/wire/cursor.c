@@ -38,8 +38,11 @@ static const struct format formats[32] = {
     {TOKEN_OTHER, 0, 17}, {TOKEN_TEXT, 1, 0},  {TOKEN_TEXT, 2, 0},  {TOKEN_TEXT, 4, 0},
     {TOKEN_ARRAY, 2, 0},  {TOKEN_ARRAY, 4, 0}, {TOKEN_MAP, 2, 0},   {TOKEN_MAP, 4, 0},
 };
-#define FORMAT_INT8  0xd0
-#define FORMAT_INT64 0xd3
+#define FORMAT_FIXSTR 0xa0
+#define FORMAT_UINT8  0xcc
+#define FORMAT_INT8   0xd0
+#define FORMAT_INT64  0xd3
+#define FORMAT_STR8   0xd9
 
 static void cursor_fail(struct cursor *cursor)
 {
@@ -138,8 +141,33 @@ static uint64_t cursor_expect(struct cursor *cursor, enum token_kind kind)
     return 0;
 }
 
+/* Numbers and short strings are most of what a record consists of, so they have shortcuts that do
+ * the same as token_next. Returns true if the next element may be read, and has at least `len`
+ * bytes. */
+static bool cursor_has(const struct cursor *cursor, size_t len)
+{
+    return cursor->rest.len >= len && cursor->budget > 0 && !cursor->is_bad;
+}
+
+static void cursor_pass(struct cursor *cursor, size_t len)
+{
+    cursor->rest.data += len;
+    cursor->rest.len -= len;
+    cursor->budget--;
+}
+
 uint64_t cursor_uint(struct cursor *cursor)
 {
+    const uint8_t *at = cursor->rest.data;
+    if (cursor_has(cursor, 1) && at[0] < 0x80) {
+        cursor_pass(cursor, 1);
+        return at[0];
+    }
+    if (cursor_has(cursor, 9) && at[0] >= FORMAT_UINT8 && at[0] < FORMAT_INT8) {
+        unsigned width = 1u << (at[0] - FORMAT_UINT8);
+        cursor_pass(cursor, 1 + width);
+        return big_endian(span_of(at + 1, 8)) >> (64 - 8 * width);
+    }
     return cursor_expect(cursor, TOKEN_UINT);
 }
 
@@ -155,6 +183,14 @@ struct span cursor_bin(struct cursor *cursor)
 
 struct span cursor_text(struct cursor *cursor)
 {
+    const uint8_t *at = cursor->rest.data;
+    if (cursor_has(cursor, 2) && (at[0] >> 5 == FORMAT_FIXSTR >> 5 || at[0] == FORMAT_STR8)) {
+        size_t header = at[0] == FORMAT_STR8 ? 2 : 1, len = header == 2 ? at[1] : at[0] & 0x1fu;
+        if (cursor_has(cursor, header + len)) {
+            cursor_pass(cursor, header + len);
+            return span_of(at + header, len);
+        }
+    }
     return cursor_take(cursor, cursor_expect(cursor, TOKEN_TEXT));
 }
 

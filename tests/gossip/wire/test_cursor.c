@@ -227,3 +227,27 @@ Test(cursor, elements_of_another_kind_spoil_the_list)
     cursor_elements(&lists, CURSOR_ARRAY, &count);
     cr_assert(!lists.is_bad && count == 2);
 }
+
+/* Numbers and short strings are read by a shortcut if enough bytes follow them. */
+Test(cursor, bytes_after_an_element_do_not_change_how_it_is_read)
+{
+    uint8_t bytes[300];
+    for (size_t i = 0; i < sizeof bytes; i++)
+        bytes[i] = (uint8_t)(i * 37);
+    for (unsigned first = 0; first < 256; first++) {
+        bytes[0] = (uint8_t)first;
+        struct cursor skipped = cursor_of(span_of(bytes, sizeof bytes));
+        cursor_skip(&skipped);
+        size_t len = sizeof bytes - skipped.rest.len;
+        struct cursor exact = cursor_of(span_of(bytes, len));
+        struct cursor padded = cursor_of(span_of(bytes, sizeof bytes)), text = padded;
+        cr_assert_eq(cursor_uint(&padded), cursor_uint(&exact), "%#x", first);
+        cr_assert_eq(padded.is_bad, exact.is_bad, "%#x", first);
+        struct span read = cursor_text(&text);
+        const struct cursor *good = padded.is_bad ? &text : &padded;
+        cr_assert(good->is_bad ||
+                      (good->rest.len == skipped.rest.len && good->budget == skipped.budget),
+                  "%#x", first);
+        cr_assert(text.is_bad || read.data + read.len == skipped.rest.data, "%#x", first);
+    }
+}
