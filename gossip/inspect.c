@@ -90,14 +90,14 @@ bool gossip_log_find(const struct gossip *g, uint64_t home, uint64_t epoch,
 bool gossip_peer_find(const struct gossip *g, struct span peer_id, struct gossip_peer_info *out)
 {
     const struct peer *peer = registry_peer(g, peer_id);
-    if (peer == NULL || peer->winner == NULL)
+    if (peer == NULL || peer_winner(g, peer) == NULL)
         return false;
     *out = (struct gossip_peer_info){
-        .visible = peer_is_visible(peer),
-        .home = peer->winner->log->home,
-        .epoch = peer->winner->log->epoch,
-        .version = peer->winner->version,
-        .record = peer->winner->blob,
+        .visible = peer_is_visible(g, peer),
+        .home = entry_log(g, peer_winner(g, peer))->home,
+        .epoch = entry_log(g, peer_winner(g, peer))->epoch,
+        .version = entry_version(peer_winner(g, peer)),
+        .record = peer_winner(g, peer)->blob,
     };
     return true;
 }

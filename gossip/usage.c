@@ -105,7 +105,7 @@ static size_t log_bytes(const struct log *log)
     size_t bytes = sizeof *log + log->slot_capacity * sizeof *log->slots +
                    blob_bytes(log->head_blob) + blob_bytes(log->evidence);
     for (size_t i = 0; i < log->slot_count; i++) {
-        const struct entry *entry = slot_entry(log->slots[i]);
+        const struct entry *entry = slot_entry(log, i);
         bytes += entry == NULL ? 0 : blob_bytes(entry->blob);
     }
     return bytes + root_bytes(&log->root);
@@ -115,8 +115,9 @@ static void weigh_records(const struct gossip *g, struct gossip_memory *out)
 {
     const struct registry *registry = g->registry;
     size_t bytes = registry->log_capacity * sizeof *registry->logs + refs_bytes(&registry->by_id) +
-                   cells_bytes(&registry->peers) + cells_bytes(&registry->entries) +
-                   g->leases->capacity * sizeof *g->leases->all +
+                   cells_bytes(&registry->peers) + cells_bytes(&registry->pools.entries) +
+                   cells_bytes(&registry->pools.holes) + cells_bytes(&registry->log_pointers) +
+                   cells_bytes(&registry->leased) + g->leases->capacity * sizeof *g->leases->all +
                    g->leases->count * sizeof(struct lease);
     for (size_t i = 0; i < registry->log_count; i++) {
         const struct log *log = registry->logs[i];

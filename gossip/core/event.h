@@ -143,6 +143,7 @@ struct gossip_event {
             /* Remaining time of the lease if this node is the home node, otherwise 0. */
             uint64_t expires_in_ms;
             uint64_t view_digest[2]; /* checksum of all visible peers after this event */
+            uint64_t digest[2];      /* this record's part of the checksum (view_digest.h) */
         } peer;
         struct {
             struct blob *record;

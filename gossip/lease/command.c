@@ -133,8 +133,8 @@ static void answered_add(struct gossip *g, const struct answered *answered)
 
 static bool peer_is_ours(const struct gossip *g, const struct peer *peer)
 {
-    return peer != NULL && peer->lease != NULL && peer->winner != NULL &&
-           peer->winner->log == g->registry->own;
+    return peer != NULL && peer->is_leased && peer_winner(g, peer) != NULL &&
+           entry_log(g, peer_winner(g, peer)) == g->registry->own;
 }
 
 /* When a peer moves to another home node, the old one deletes its record. If this deletion has
@@ -143,7 +143,7 @@ static bool peer_is_ours(const struct gossip *g, const struct peer *peer)
 static struct member *moved_home(const struct gossip *g, const struct entry *entry)
 {
     struct deletion deletion;
-    struct member *member = entry->log->member;
+    struct member *member = entry_log(g, entry)->member;
     if (!statement_read_deletion(blob_span(entry->blob), &deletion) ||
         deletion.reason != DELETE_MOVED || !member_is_live(g, member))
         return NULL;
@@ -158,9 +158,9 @@ enum command_route command_route(struct gossip *g, struct span peer_id, struct p
     *peer = registry_peer(g, peer_id);
     if (peer_is_ours(g, *peer))
         return ROUTE_LOCAL;
-    if (*peer == NULL || (*peer)->winner == NULL)
+    if (*peer == NULL || peer_winner(g, *peer) == NULL)
         return ROUTE_UNKNOWN;
-    const struct entry *winner = (*peer)->winner;
+    const struct entry *winner = peer_winner(g, *peer);
     if (winner->is_delete) {
         *home = moved_home(g, winner);
         return *home == NULL ? ROUTE_UNKNOWN : ROUTE_FORWARD;
@@ -168,9 +168,9 @@ enum command_route command_route(struct gossip *g, struct span peer_id, struct p
     /* Adopt the peer if its home node is gone. A live home node gets the command instead: even if
      * it has restarted since it signed the record, it may restore the lease. But if the record is
      * from an earlier epoch of this node, its lease is gone, so adopt the peer as well. */
-    if (!member_is_live(g, winner->log->member))
+    if (!member_is_live(g, entry_log(g, winner)->member))
         return ROUTE_ADOPT;
-    *home = winner->log->member;
+    *home = entry_log(g, winner)->member;
     return ROUTE_FORWARD;
 }
 
@@ -179,8 +179,8 @@ static enum gossip_result take_over(struct gossip *g, struct peer *peer,
                                     const struct command *command)
 {
     struct record record;
-    if (peer->winner == NULL || !entry_is_record(peer->winner) ||
-        !statement_read_record(blob_span(peer->winner->blob), &record))
+    if (peer_winner(g, peer) == NULL || !entry_is_record(peer_winner(g, peer)) ||
+        !statement_read_record(blob_span(peer_winner(g, peer)->blob), &record))
         return RESULT_UNKNOWN_PEER;
     bool is_ending = command->kind == COMMAND_DEREGISTER;
     enum gossip_result result = lease_token_check(&record, command_token(command), is_ending);
@@ -205,7 +205,7 @@ void command_run(struct gossip *g, struct peer *peer, const struct command *comm
         if (reply->result != RESULT_OK)
             return;
     }
-    assert(peer->lease != NULL);
+    assert(peer->is_leased);
     if (command->kind == COMMAND_DEREGISTER)
         lease_deregister(g, peer, command, reply);
     else if (command->is_farewell)

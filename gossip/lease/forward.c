@@ -164,8 +164,8 @@ static void forward_end_here(struct gossip *g, struct forward *forward)
 static bool is_still_shown(const struct gossip *g, const struct forward *forward)
 {
     const struct peer *peer = registry_peer(g, forward->command.peer_id);
-    return peer != NULL && peer_is_visible(peer) &&
-           entry_order(peer->winner).seq <= forward->settled_seq;
+    return peer != NULL && peer_is_visible(g, peer) &&
+           entry_order(peer_winner(g, peer)).seq <= forward->settled_seq;
 }
 
 static void forward_settle(struct gossip *g, struct forward *forward)
@@ -200,8 +200,8 @@ static void forward_on_result(struct gossip *g, struct forward *forward,
         .wall_ms = g->now.wall_ms,
         .expires_in_ms = message->forward_reply.expires_in_ms,
     };
-    if (peer != NULL && peer->winner != NULL && entry_is_record(peer->winner))
-        forward->settled.record = blob_retain(peer->winner->blob);
+    if (peer != NULL && peer_winner(g, peer) != NULL && entry_is_record(peer_winner(g, peer)))
+        forward->settled.record = blob_retain(peer_winner(g, peer)->blob);
     forward->settled_seq = 0;
     if (is_ending(&forward->command) && forward->settled.result == RESULT_OK &&
         forward->settled.expires_in_ms == 0)

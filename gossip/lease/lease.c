@@ -28,7 +28,7 @@ void lease_free(struct gossip *g)
         struct lease *lease = g->leases->all[i];
         timer_cancel(&g->timers, &lease->timer);
         timer_cancel(&g->timers, &lease->moved);
-        lease->peer->lease = NULL;
+        peer_set_lease_timer(g, lease->peer, NULL);
         holder_drop(g, lease);
         conn_sets_free(lease);
         mem_free(lease);
@@ -45,7 +45,6 @@ void lease_free(struct gossip *g)
 static struct lease *lease_make(struct gossip *g, struct peer *peer)
 {
     struct leases *leases = g->leases;
-    assert(peer->lease == NULL);
     if (leases->count == leases->capacity) {
         leases->capacity = leases->capacity == 0 ? LEASES_FIRST_CAPACITY : 2 * leases->capacity;
         leases->all = mem_resize(leases->all, leases->capacity * sizeof *leases->all);
@@ -54,7 +53,7 @@ static struct lease *lease_make(struct gossip *g, struct peer *peer)
     lease->peer = peer;
     lease->index = leases->count;
     leases->all[leases->count++] = lease;
-    peer->lease = &lease->timer;
+    peer_set_lease_timer(g, peer, &lease->timer);
     return lease;
 }
 
@@ -67,7 +66,7 @@ static void lease_drop(struct gossip *g, struct lease *lease)
     last->index = lease->index;
     timer_cancel(&g->timers, &lease->timer);
     timer_cancel(&g->timers, &lease->moved);
-    lease->peer->lease = NULL;
+    peer_set_lease_timer(g, lease->peer, NULL);
     holder_drop(g, lease);
     conn_sets_free(lease);
     mem_free(lease);
@@ -113,10 +112,10 @@ void lease_sign(struct gossip *g, struct issue *const *issues, size_t count)
  * timer if our record is the current one again. */
 static void lease_follow_winner(struct gossip *g, struct peer *peer)
 {
-    struct lease *lease = peer_lease(peer);
-    if (lease == NULL || peer->winner == NULL)
+    struct lease *lease = peer_lease(g, peer);
+    if (lease == NULL || peer_winner(g, peer) == NULL)
         return;
-    if (peer->winner->log == g->registry->own)
+    if (entry_log(g, peer_winner(g, peer)) == g->registry->own)
         timer_cancel(&g->timers, &lease->moved);
     else if (!timer_is_set(&lease->moved))
         timer_set(&g->timers, &lease->moved, TIMER_MOVED, g->now.mono_ms + MOVED_DELAY_MS);
@@ -128,7 +127,7 @@ struct peer *lease_begin(struct gossip *g, struct issue *issue)
     if (issue->statement == NULL)
         return NULL;
     struct peer *peer = lease_append(g, issue->statement, issue->runs_ms);
-    struct lease *lease = peer->lease != NULL ? peer_lease(peer) : lease_make(g, peer);
+    struct lease *lease = peer->is_leased ? peer_lease(g, peer) : lease_make(g, peer);
     lease->ttl_s = issue->record.peer.ttl_s;
     lease->has_token = issue->record.has_token;
     holder_take(g, lease, issue->client);
@@ -159,7 +158,7 @@ const struct lease *lease_at(const struct gossip *g, size_t index)
 
 struct blob *lease_record(const struct gossip *g, const struct lease *lease)
 {
-    struct entry *entry = log_entry_of(g->registry->own, lease->peer);
+    struct entry *entry = log_entry_of(g, g->registry->own, lease->peer);
     assert(entry != NULL && !entry->is_delete);
     return entry->blob;
 }
@@ -187,7 +186,7 @@ static enum gossip_result lease_allows(const struct gossip *g, const struct leas
 void lease_heartbeat(struct gossip *g, struct peer *peer, const struct command *command,
                      struct gossip_reply *reply)
 {
-    struct lease *lease = peer_lease(peer);
+    struct lease *lease = peer_lease(g, peer);
     assert(lease != NULL && reply->record == NULL);
     reply->wall_ms = g->now.wall_ms;
     reply->result = lease->has_token ? lease_allows(g, lease, command, false) : RESULT_OK;
@@ -217,7 +216,7 @@ void lease_observe(struct gossip *g, const struct gossip_observed *seen)
     assert(seen->text.len <= OBSERVED_MAX_BYTES);
     if (runs_ms == 0 || g->is_leaving || g->is_stopped)
         return;
-    struct lease *lease = peer_lease(peer);
+    struct lease *lease = peer_lease(g, peer);
     /* Keep a reference, because our log drops this record when the new one is added. */
     struct blob *known = blob_retain(lease_record(g, lease));
     statement_record_of(known, &record);
@@ -256,7 +255,7 @@ static struct blob *deletion_make(struct gossip *g, const struct entry *entry,
 
 static void lease_end(struct gossip *g, struct lease *lease, enum delete_reason reason)
 {
-    struct entry *entry = log_entry_of(g->registry->own, lease->peer);
+    struct entry *entry = log_entry_of(g, g->registry->own, lease->peer);
     assert(entry != NULL && !entry->is_delete);
     struct blob *record = blob_retain(entry->blob);
     struct blob *statement = deletion_make(g, entry, reason);
@@ -270,18 +269,18 @@ static void lease_end(struct gossip *g, struct lease *lease, enum delete_reason 
 void lease_deregister(struct gossip *g, struct peer *peer, const struct command *command,
                       struct gossip_reply *reply)
 {
-    assert(peer->lease != NULL && reply->record == NULL);
+    assert(peer->is_leased && reply->record == NULL);
     reply->wall_ms = g->now.wall_ms;
-    reply->result = lease_allows(g, peer_lease(peer), command, true);
-    reply->record = blob_retain(lease_record(g, peer_lease(peer)));
+    reply->result = lease_allows(g, peer_lease(g, peer), command, true);
+    reply->record = blob_retain(lease_record(g, peer_lease(g, peer)));
     if (reply->result == RESULT_OK)
-        lease_end(g, peer_lease(peer), DELETE_DEREGISTERED);
+        lease_end(g, peer_lease(g, peer), DELETE_DEREGISTERED);
 }
 
 void lease_farewell(struct gossip *g, struct peer *peer, const struct command *command,
                     struct gossip_reply *reply)
 {
-    struct lease *lease = peer_lease(peer);
+    struct lease *lease = peer_lease(g, peer);
     assert(lease != NULL && reply->record == NULL);
     reply->wall_ms = g->now.wall_ms;
     reply->result = lease_allows(g, lease, command, true);
@@ -317,8 +316,8 @@ void lease_on_timer(struct gossip *g, struct lease *lease)
  * record. */
 static bool record_is_vouched(const struct gossip *g, const struct entry *entry)
 {
-    const struct member *home = entry->log->member;
-    return member_is_live(g, home) && home->life->epoch == entry->log->epoch;
+    const struct member *home = entry_log(g, entry)->member;
+    return member_is_live(g, home) && home->life->epoch == entry_log(g, entry)->epoch;
 }
 
 /* Returns true if the client had already deregistered this peer before we restarted. This happens
@@ -326,11 +325,11 @@ static bool record_is_vouched(const struct gossip *g, const struct entry *entry)
 static bool is_ended_before(const struct gossip *g, const struct lease *lease)
 {
     const struct statement_order held = statement_order_of(blob_span(lease_record(g, lease)));
-    for (const struct entry *entry = lease->peer->winner; entry != NULL;
-         entry = entry->next_of_peer) {
+    const struct entry *entry;
+    PEER_FOREACH(entry, g, lease->peer) {
         struct statement_order order = entry_order(entry);
         struct deletion deletion;
-        if (entry->log->home == g->tag && order.seq == held.seq &&
+        if (entry_log(g, entry)->home == g->tag && order.seq == held.seq &&
             order.peer_version == held.peer_version &&
             statement_read_deletion(blob_span(entry->blob), &deletion) &&
             deletion.reason == DELETE_DEREGISTERED)
@@ -342,19 +341,19 @@ static bool is_ended_before(const struct gossip *g, const struct lease *lease)
 void lease_on_winner(struct gossip *g, const struct blob *operation)
 {
     struct peer *peer = registry_peer(g, statement_peer_id_of(blob_span(operation)));
-    if (peer == NULL || peer->lease == NULL)
+    if (peer == NULL || !peer->is_leased)
         return;
-    if (is_ended_before(g, peer_lease(peer)))
-        lease_end(g, peer_lease(peer), DELETE_DEREGISTERED);
+    if (is_ended_before(g, peer_lease(g, peer)))
+        lease_end(g, peer_lease(g, peer), DELETE_DEREGISTERED);
     else
         lease_follow_winner(g, peer);
 }
 
 void lease_on_moved_timer(struct gossip *g, struct lease *lease)
 {
-    const struct entry *winner = lease->peer->winner;
+    const struct entry *winner = peer_winner(g, lease->peer);
     assert(winner != NULL);
-    if (winner->log == g->registry->own)
+    if (entry_log(g, winner) == g->registry->own)
         return;
     /* If the peer's other record is from a home node that is gone, clients may be able to reach the
      * peer only through this node. So keep our record until a live home node adopts the peer, or

@@ -32,9 +32,9 @@ struct lease {
 #define RENEW_DIVISOR 3
 
 /* Returns the peer's lease, or NULL if the peer is not registered on this node. */
-static inline struct lease *peer_lease(const struct peer *peer)
+static inline struct lease *peer_lease(const struct gossip *g, const struct peer *peer)
 {
-    return peer->lease == NULL ? NULL : TIMER_OWNER(peer->lease, struct lease, timer);
+    return peer->is_leased ? TIMER_OWNER(peer_lease_timer(g, peer), struct lease, timer) : NULL;
 }
 
 /* A record to be signed and appended to our log. The strings that it points to must stay valid

@@ -19,7 +19,7 @@
 
 static uint64_t next_seq(const struct gossip *g, const struct peer *peer)
 {
-    uint64_t known = peer == NULL ? 0 : registry_seq(peer);
+    uint64_t known = peer == NULL ? 0 : registry_seq(g, peer);
     if (known < g->now.wall_ms)
         return g->now.wall_ms;
     /* seq can't exceed its maximum. Among records that have reached it, the one from the home node
@@ -28,11 +28,12 @@ static uint64_t next_seq(const struct gossip *g, const struct peer *peer)
 }
 
 /* Returns the highest peer_version that we know of for this peer, or 0. */
-static uint64_t peer_version_known(const struct peer *peer)
+static uint64_t peer_version_known(const struct gossip *g, const struct peer *peer)
 {
     uint64_t highest = 0;
-    for (const struct entry *entry = peer->winner; entry != NULL; entry = entry->next_of_peer)
-        if (entry->is_signed && entry_order(entry).peer_version > highest)
+    const struct entry *entry;
+    PEER_FOREACH(entry, g, peer)
+        if (entry_order(entry).peer_version > highest)
             highest = entry_order(entry).peer_version;
     return highest;
 }
@@ -42,7 +43,7 @@ static uint64_t peer_version_known(const struct peer *peer)
 static enum gossip_result quota_check(const struct gossip *g, const struct peer *peer,
                                       uint64_t client, size_t others)
 {
-    if (peer != NULL && peer->lease != NULL)
+    if (peer != NULL && peer->is_leased)
         return RESULT_OK; /* the new record replaces the old one, so it needs no additional space */
     if (!holder_has_room(g, client, g->leases->count + others, g->config.records_per_home_max))
         return RESULT_QUOTA_HOME;
@@ -84,15 +85,15 @@ static enum gossip_result known_check(const struct gossip *g, const struct peer 
 {
     if (peer == NULL)
         return RESULT_OK;
-    if (peer->winner->is_newer && !peer->winner->is_hidden && !core_is_newer(g))
+    if (peer_winner(g, peer)->is_newer && !peer_winner(g, peer)->is_hidden && !core_is_newer(g))
         /* This record was created by a newer release. Its lease token may be in a part that we
          * can't read. */
         return RESULT_LATER_VERSION;
-    uint64_t version = peer_version_known(peer);
+    uint64_t version = peer_version_known(g, peer);
     bool is_repeat = known != NULL && peer_description_is_same(&known->peer, fresh);
     if (fresh->is_signed && !is_repeat)
         return fresh->peer_version > version ? RESULT_OK : RESULT_OLD_VERSION;
-    if (known == NULL || !peer_is_visible(peer))
+    if (known == NULL || !peer_is_visible(g, peer))
         return RESULT_OK;
     const uint8_t *shown = registration->has_shown ? registration->shown_hash : NULL;
     return lease_token_check(known, shown, true);
@@ -107,11 +108,11 @@ static bool is_same_token(const struct record *known, const struct gossip_regist
 }
 
 /* Decodes the current record of a peer. Returns false if there is none. */
-static bool winner_read(const struct peer *peer, struct record *out)
+static bool winner_read(const struct gossip *g, const struct peer *peer, struct record *out)
 {
-    if (peer == NULL || peer->winner == NULL || !entry_is_record(peer->winner))
+    if (peer == NULL || peer_winner(g, peer) == NULL || !entry_is_record(peer_winner(g, peer)))
         return false;
-    bool is_read = statement_read_record(blob_span(peer->winner->blob), out);
+    bool is_read = statement_read_record(blob_span(peer_winner(g, peer)->blob), out);
     assert(is_read);
     return is_read;
 }
@@ -154,15 +155,16 @@ static bool entrant_check(struct gossip *g, struct entrant *entrant, size_t othe
     if (reply->result != RESULT_OK)
         return false;
     struct peer *peer = registry_peer(g, fresh->peer_id);
-    const struct record *known = winner_read(peer, &record) ? &record : NULL;
+    const struct record *known = winner_read(g, peer, &record) ? &record : NULL;
     reply->result = known_check(g, peer, known, fresh, registration);
     if (reply->result != RESULT_OK)
         return false;
-    if (known != NULL && peer->lease != NULL && peer->winner->log == g->registry->own &&
+    if (known != NULL && peer->is_leased &&
+        entry_log(g, peer_winner(g, peer)) == g->registry->own &&
         peer_description_is_same(&known->peer, fresh) && is_same_token(known, registration) &&
         span_equal(statement_observed(known), registration->seen)) {
         lease_heartbeat(g, peer, &(struct command){0}, reply);
-        conn_set_registered(g, peer_lease(peer), registration->conn_set);
+        conn_set_registered(g, peer_lease(g, peer), registration->conn_set);
         return false;
     }
     issue_fill(g, peer, registration, &entrant->issue);
@@ -182,8 +184,8 @@ static void entrant_answer(struct gossip *g, struct entrant *entrant)
             reply->result = RESULT_TOO_LARGE;
         } else {
             lease_operation_made(g);
-            conn_set_registered(g, peer_lease(peer), entrant->registration->conn_set);
-            reply->record = blob_retain(lease_record(g, peer_lease(peer)));
+            conn_set_registered(g, peer_lease(g, peer), entrant->registration->conn_set);
+            reply->record = blob_retain(lease_record(g, peer_lease(g, peer)));
             reply->expires_in_ms = peer_expires_in_ms(g, peer);
         }
     }
@@ -255,7 +257,7 @@ bool register_adopt(struct gossip *g, struct peer *peer, enum gossip_result *why
 {
     uint8_t tail[STATEMENT_MAX_BYTES];
     struct record record;
-    if (!winner_read(peer, &record)) {
+    if (!winner_read(g, peer, &record)) {
         *why = RESULT_UNKNOWN_PEER;
         return false;
     }

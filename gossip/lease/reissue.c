@@ -175,7 +175,8 @@ static bool entry_stands_above(const struct gossip *g, const struct entry *entry
         return order.peer_version > record->peer.peer_version;
     if (order.seq != record->seq)
         return order.seq > record->seq;
-    return entry->is_delete || entry->log->home > g->tag || entry->log == g->registry->own;
+    return entry->is_delete || entry_log(g, entry)->home > g->tag ||
+           entry_log(g, entry) == g->registry->own;
 }
 
 static bool still_holds(const struct gossip *g, const struct record *record)
@@ -183,7 +184,8 @@ static bool still_holds(const struct gossip *g, const struct record *record)
     const struct peer *peer = registry_peer(g, record->peer.peer_id);
     if (peer == NULL)
         return true;
-    for (const struct entry *entry = peer->winner; entry != NULL; entry = entry->next_of_peer)
+    const struct entry *entry;
+    PEER_FOREACH(entry, g, peer)
         if (entry_stands_above(g, entry, record))
             return false;
     return true;
@@ -206,7 +208,7 @@ static uint64_t remaining_ms(const struct gossip *g, const struct record *record
  * peer, so this must not be done if the peer has a new lease here. */
 static void report_superseded(struct gossip *g, const struct restored_lease *lease)
 {
-    if (registry_peer(g, restored_peer_id(lease))->lease == NULL)
+    if (!registry_peer(g, restored_peer_id(lease))->is_leased)
         event_push(g, (struct gossip_event){.kind = GOSSIP_EVENT_LEASE_END,
                                             .heartbeat.record = blob_retain(lease->record)});
 }
@@ -288,9 +290,11 @@ void reissue_now(struct gossip *g, struct span peer_id)
 static struct entry *earlier_record(const struct gossip *g, const struct peer *peer)
 {
     struct entry *newest = NULL;
-    for (struct entry *entry = peer->winner; entry != NULL; entry = entry->next_of_peer)
-        if (entry->log->home == g->tag && entry->log != g->registry->own && !entry->is_delete &&
-            (newest == NULL || entry->log->epoch > newest->log->epoch))
+    struct entry *entry;
+    PEER_FOREACH(entry, g, peer)
+        if (entry_log(g, entry)->home == g->tag && entry_log(g, entry) != g->registry->own &&
+            !entry->is_delete &&
+            (newest == NULL || entry_log(g, entry)->epoch > entry_log(g, newest)->epoch))
             newest = entry;
     return newest;
 }

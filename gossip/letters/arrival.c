@@ -192,7 +192,7 @@ static bool is_home(struct gossip *g, struct span to, uint64_t seq)
     struct peer *peer;
     struct member *home;
     return !g->is_leaving && command_route(g, to, &peer, &home) == ROUTE_LOCAL &&
-           entry_order(peer->winner).seq == seq;
+           entry_order(peer_winner(g, peer)).seq == seq;
 }
 
 static bool is_whole(const struct arrival *arrival)

@@ -158,21 +158,21 @@ enum way {
 static enum gossip_result why_unsent(const struct gossip *g, struct span to)
 {
     const struct peer *peer = registry_peer(g, to);
-    return peer != NULL && peer_is_visible(peer) ? RESULT_AWAY : RESULT_UNKNOWN_PEER;
+    return peer != NULL && peer_is_visible(g, peer) ? RESULT_AWAY : RESULT_UNKNOWN_PEER;
 }
 
 static enum way way_to(const struct gossip *g, struct span to, struct aim *aim)
 {
     const struct peer *peer = registry_peer(g, to);
-    if (peer == NULL || peer->winner == NULL)
+    if (peer == NULL || peer_winner(g, peer) == NULL)
         return WAY_UNKNOWN;
-    const struct member *home = peer->winner->log->member;
+    const struct member *home = entry_log(g, peer_winner(g, peer))->member;
     bool is_own = home == g->members->self;
-    if (peer->winner->is_delete || (!is_own && !member_is_live(g, home)))
+    if (peer_winner(g, peer)->is_delete || (!is_own && !member_is_live(g, home)))
         return WAY_CLOSED;
     if (!is_own && home->life->protocol_version < LETTERS_VERSION)
         return WAY_OLD;
-    *aim = (struct aim){home->life->tag, home->life->epoch, entry_order(peer->winner).seq};
+    *aim = (struct aim){home->life->tag, home->life->epoch, entry_order(peer_winner(g, peer)).seq};
     return WAY_OPEN;
 }
 

@@ -18,12 +18,13 @@
 
 /* Returns true if this delete hides a record of the same peer. `is_vouched_for` selects which
  * records to check: those whose home node is present, or those whose home node is not. */
-static bool hides(const struct entry *delete, bool is_vouched_for)
+static bool hides(const struct gossip *g, const struct entry *delete, bool is_vouched_for)
 {
-    for (const struct entry *entry = delete->peer->winner; entry != NULL;
-         entry = entry->next_of_peer)
-        if (!entry->is_delete && (entry->log->home_state.is == HOME_PRESENT) == is_vouched_for &&
-            entry_wins(delete, entry))
+    const struct entry *entry;
+    PEER_FOREACH(entry, g, entry_peer(g, delete))
+        if (!entry->is_delete &&
+            (entry_log(g, entry)->home_state.is == HOME_PRESENT) == is_vouched_for &&
+            entry_wins(g, delete, entry))
             return true;
     return false;
 }
@@ -36,9 +37,10 @@ static bool hides(const struct entry *delete, bool is_vouched_for)
  * becomes effective again. */
 static bool is_over_elsewhere(const struct gossip *g, const struct entry *delete)
 {
-    return home_state_is_final(delete->log) &&
-           home_state_age_ms(g, delete->log) >= entry_order(delete).ttl_s * UINT64_C(1000) &&
-           hides(delete, true) && !hides(delete, false);
+    return home_state_is_final(entry_log(g, delete)) &&
+           home_state_age_ms(g, entry_log(g, delete)) >=
+               entry_order(delete).ttl_s * UINT64_C(1000) &&
+           hides(g, delete, true) && !hides(g, delete, false);
 }
 
 /* Returns true if the delete is old enough and no record could wrongly reappear without it.
@@ -50,12 +52,12 @@ static bool is_over_elsewhere(const struct gossip *g, const struct entry *delete
  * if their home is present, because it would have deleted any outdated record itself. */
 static bool may_forget(const struct gossip *g, const struct log *log, const struct entry *entry)
 {
-    if (entry->version > log->applied && !home_state_is_final(log))
+    if (entry_version(entry) > log->applied && !home_state_is_final(log))
         return false;
     uint64_t keep_ms = entry_order(entry).ttl_s * 1000ull;
     if (keep_ms < g->config.delete_keep_min_ms)
         keep_ms = g->config.delete_keep_min_ms;
-    return g->now.mono_ms - entry->applied_ms >= keep_ms && !hides(entry, false);
+    return g->now.mono_ms - entry->applied_ms >= keep_ms && !hides(g, entry, false);
 }
 
 /* Forgets old deletes in up to *budget slots of the log, starting where the previous call stopped.
@@ -68,15 +70,15 @@ static bool step_log(struct gossip *g, struct log *log, size_t *budget)
         return true;
     }
     for (; *budget > 0 && log->forget_next < log->slot_count; --*budget) {
-        struct entry *entry = slot_entry(log->slots[log->forget_next++]);
+        struct entry *entry = slot_entry(log, log->forget_next++);
         if (entry == NULL || !entry->is_delete)
             continue;
         if (!entry->is_hidden && is_over_elsewhere(g, entry))
             registry_entry_hide(g, entry, true);
         if (!may_forget(g, log, entry))
             continue;
-        if (entry->version > log->floor && entry->version <= log->applied)
-            log->floor = entry->version;
+        if (entry_version(entry) > log->floor && entry_version(entry) <= log->applied)
+            log->floor = entry_version(entry);
         registry_entry_drop(g, entry, PEER_DOWN_SWEPT);
     }
     assert(log->floor <= log->applied);
@@ -100,6 +102,8 @@ void deletes_on_floor_timer(struct gossip *g)
         return;
     }
     registry->forget_log = 0;
+    if (registry->statements.slot_count > registry_held(registry))
+        blob_pool_trim(&registry->statements);
     if (registry->deletes_held > 0)
         registry_forget_later(g);
 }

@@ -53,7 +53,7 @@ void head_on_timer(struct gossip *g)
         .live_count = own->live_count,
         .wall_ms = g->now.wall_ms,
     };
-    root_compute(&own->root, &head.root);
+    root_compute(&own->pools->entries, &own->root, &head.root);
     struct blob *blob = statement_of_head(&head, &g->config.identity, &g->scope);
     assert(blob != NULL && "a HEAD has no long field");
     signing_made(g, blob);

@@ -85,9 +85,8 @@ static void timer_restart(struct gossip *g, struct log *log)
         home_state_log_settle(g, log);
 }
 
-void home_state_entry_added(struct gossip *g, struct entry *entry)
+void home_state_entry_added(struct gossip *g, struct log *log, struct entry *entry)
 {
-    struct log *log = entry->log;
     struct home_state *state = &log->home_state;
     uint32_t ttl_s = entry_order(entry).ttl_s;
     if (ttl_s < state->ttl_min_s)

@@ -57,7 +57,7 @@ void home_state_age_told(struct gossip *, struct log *, uint64_t age_ms);
 bool home_state_is_final(const struct log *);
 /* Call this after adding an entry to the log. Hides the entry if the home node has been gone for
  * longer than the grace period. */
-void home_state_entry_added(struct gossip *, struct entry *);
+void home_state_entry_added(struct gossip *, struct log *, struct entry *);
 
 /* These functions return the times at which a record with this TTL is hidden and later dropped
  * after its home node has disappeared. */

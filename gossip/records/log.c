@@ -21,24 +21,19 @@
 static struct entry *entry_known(const struct gossip *g, const struct log *log, struct span peer_id)
 {
     const struct peer *peer = registry_peer(g, peer_id);
-    return peer == NULL ? NULL : log_entry_of(log, peer);
-}
-
-static bool entry_is(const struct entry *entry, uint64_t version, struct span statement)
-{
-    return entry != NULL && entry->version == version &&
-           span_equal(blob_span(entry->blob), statement);
+    return peer == NULL ? NULL : log_entry_of(g, log, peer);
 }
 
 bool log_holds(const struct log *log, uint64_t version, struct span statement)
 {
     size_t at = entries_after(log, version - 1);
-    if (at < log->slot_count && entry_is(slot_entry(log->slots[at]), version, statement))
+    const struct entry *entry = at < log->slot_count ? slot_entry(log, at) : NULL;
+    if (entry != NULL && span_equal(blob_span(entry->blob), statement))
         return true;
     for (const struct buffered_batch *buffered = log->reorder_buffer; buffered != NULL;
          buffered = buffered->next)
         for (uint32_t i = 0; i < buffered->count; i++)
-            if (entry_is(buffered->entries[i], version, statement))
+            if (span_equal(blob_span(buffered->statements[i]), statement))
                 return true;
     return false;
 }
@@ -47,25 +42,27 @@ bool log_holds(const struct log *log, uint64_t version, struct span statement)
 
 /* Adds an operation to the log, unless the log already has a later one for the same peer, for
  * example from a reset (a new copy of the whole log). */
-static void log_take(struct gossip *g, struct log *log, struct entry *entry)
+static void log_take(struct gossip *g, struct log *log, struct blob *statement, uint64_t version)
 {
-    const struct entry *known = entry_known(g, log, entry_peer_id(entry));
-    if (known != NULL && known->version >= entry->version)
-        entry_free(g->registry, entry);
+    struct span peer_id = statement_peer_id_of(blob_span(statement));
+    const struct entry *known =
+        version > entries_highest(log) ? NULL : entry_known(g, log, peer_id);
+    if (known != NULL && entry_version(known) >= version)
+        blob_release(statement);
     else
-        registry_entry_set(g, log, entry, 0);
+        registry_entry_set(g, log, statement, 0);
 }
 
-static void log_apply(struct gossip *g, struct log *log, struct entry *const *entries,
+static void log_apply(struct gossip *g, struct log *log, struct blob *const *statements,
                       uint32_t count)
 {
     for (uint32_t i = 0; i < count; i++) {
-        uint64_t version = entries[i]->version;
+        uint64_t version = statement_version_of(blob_span(statements[i]));
         if (version <= log->applied) {
-            entry_free(g->registry, entries[i]);
+            blob_release(statements[i]);
             continue;
         }
-        log_take(g, log, entries[i]);
+        log_take(g, log, statements[i], version);
         log->applied = version;
         log_see(log, version);
     }
@@ -85,7 +82,7 @@ static void apply_early(struct gossip *g, struct log *log)
 {
     struct buffered_batch *buffered;
     while ((buffered = reorder_take(g->registry, log)) != NULL) {
-        log_apply(g, log, buffered->entries, buffered->count);
+        log_apply(g, log, buffered->statements, buffered->count);
         close_range(log, buffered->v1);
         mem_free(buffered);
     }
@@ -118,11 +115,11 @@ static void floor_raise(struct log *log, uint64_t floor)
 static enum batch_verdict apply_batch(struct gossip *g, struct log *log,
                                       const struct wire_batch *batch, struct verified *verified)
 {
-    struct entry *entries[WIRE_LIST_MAX];
+    struct blob *statements[WIRE_LIST_MAX];
     uint32_t count;
     uint64_t before = log->applied;
-    bool is_whole = operation_take_all(g, log, batch, verified, entries, &count);
-    log_apply(g, log, entries, count);
+    bool is_whole = operation_take_all(g, log, batch, verified, statements, &count);
+    log_apply(g, log, statements, count);
     if (is_whole)
         close_range(log, batch->v1);
     if (batch->floor > before)
@@ -165,13 +162,13 @@ enum batch_verdict log_on_batch(struct gossip *g, struct log *log, const struct 
 
 struct peer *log_append(struct gossip *g, struct log *log, struct blob *statement, uint64_t runs_ms)
 {
-    struct entry *entry = operation_entry(g, statement);
-    assert(log == g->registry->own && entry->version == log->applied + 1);
-    registry_entry_set(g, log, entry, runs_ms);
-    log->applied = entry->version;
-    log_see(log, entry->version);
+    uint64_t version = statement_version_of(blob_span(statement));
+    assert(log == g->registry->own && version == log->applied + 1);
+    struct peer *peer = registry_entry_set(g, log, statement, runs_ms);
+    log->applied = version;
+    log_see(log, version);
     repair_check(g, log);
-    return entry->peer;
+    return peer;
 }
 
 /* --- Resets --- */
@@ -183,11 +180,11 @@ static bool is_here(struct gossip *g, struct log *log, struct span statement,
                     const struct operation_key *step)
 {
     struct entry *known = entry_known(g, log, step->peer_id);
-    if (known == NULL || known->version < step->version)
+    if (known == NULL || entry_version(known) < step->version)
         return false;
-    if (known->version > step->version)
+    if (entry_version(known) > step->version)
         return true;
-    known->sweep = log->sweep;
+    known->is_in_reset = true;
     /* We have an operation with the same version, but its content may differ. If our log does not
      * match its signed HEAD, return false for different content, so that the sender's operation
      * replaces ours. */
@@ -196,19 +193,26 @@ static bool is_here(struct gossip *g, struct log *log, struct span statement,
 
 static void take_shown(struct gossip *g, struct log *log, struct blob *statement)
 {
-    struct entry *entry = operation_entry(g, statement);
-    log_see(log, entry->version);
-    entry->sweep = log->sweep;
-    registry_entry_set(g, log, entry, 0);
+    log_see(log, statement_version_of(blob_span(statement)));
+    struct entry *entry = log_entry_of(g, log, registry_entry_set(g, log, statement, 0));
+    if (entry != NULL) /* NULL if a later epoch has already replaced the record */
+        entry->is_in_reset = true;
+}
+
+static void reset_begin(struct log *log)
+{
+    for (size_t i = 0; i < log->slot_count; i++)
+        if (slot_entry(log, i) != NULL)
+            slot_entry(log, i)->is_in_reset = false;
 }
 
 /* Drops records that were missing from a reset, which is a new copy of the whole log. Deletes are
  * kept, because the sender may have forgotten them although they still apply. */
 static void sweep(struct gossip *g, struct log *log, uint64_t reached)
 {
-    for (size_t i = 0; i < log->slot_count && slot_version(log->slots[i]) <= reached; i++) {
-        struct entry *entry = slot_entry(log->slots[i]);
-        if (entry != NULL && !entry->is_delete && entry->sweep != log->sweep)
+    for (size_t i = 0; i < log->slot_count && slot_version(log, i) <= reached; i++) {
+        struct entry *entry = slot_entry(log, i);
+        if (entry != NULL && !entry->is_delete && !entry->is_in_reset)
             registry_entry_drop(g, entry, PEER_DOWN_SWEPT);
     }
     g->stats.sweeps++;
@@ -272,7 +276,7 @@ enum batch_verdict log_on_reset(struct gossip *g, struct log *log, const struct 
 {
     assert(batch->home == log->home && batch->epoch == log->epoch);
     if (is_first)
-        log->sweep++;
+        reset_begin(log);
     /* If the sender's log is behind ours, ignore it, because it may still contain records that were
      * deleted later. If our log matches its HEAD, also ignore a sender with the same version: it
      * has nothing new, and may lack peers of a dead home node. */

@@ -18,6 +18,7 @@
 #include "gossip/records/root.h"
 #include "gossip/wire/wire.h"
 
+struct entry_pools;
 struct log;
 struct member;
 struct peer;
@@ -25,53 +26,48 @@ struct gossip;
 struct verified;
 struct buffered_batch; /* a batch that arrived out of order (reorder.c) */
 
+/* Enough for 67 million logs, which would take more than 20 GB. */
+#define LOG_REFERENCE_BITS 26
+
 /* The latest operation on a peer in one log. It belongs to the log and is also in the peer's list
- * of entries. There can be a million entries, so to save memory, values like seq, ttl_s and
- * peer_version are read from the signed statement when they are needed (entry_order). */
+ * of entries. There can be a million entries, so to save memory, values like version, seq and ttl_s
+ * are read from the signed statement when they are needed (entry_order), and links are 32-bit
+ * references into the registry's pools (cells.h). Follow them with the functions in peer_links.h.
+ */
 struct entry {
-    /* root.c reads blob, next_in_leaf and key for each record that it hashes, so keep them together
-     * in one cache line. */
     struct blob *blob; /* the signed statement; owned */
     union {
-        /* Only for records: next record in the same leaf of the hash tree. */
-        struct entry *next_in_leaf;
-        /* Only for deletes: time at which this node applied the delete. */
-        uint64_t applied_ms;
+        struct {
+            uint32_t next_in_leaf; /* next record in the same leaf of the hash tree, or 0 */
+            uint32_t key;          /* position in the hash tree (root.c) */
+        };                         /* only for records */
+        uint64_t applied_ms; /* only for deletes: time at which this node applied the delete */
     };
-    uint32_t key; /* only for records: position in the hash tree (root.c) */
-    /* Number of the last reset (copy of the whole log) that contained this operation. Records that
-     * are missing from a reset are dropped. */
-    uint32_t sweep : 27;
+    /* The peer's next entry or, if is_last is set, the peer itself. */
+    uint32_t next;
+    uint32_t log : LOG_REFERENCE_BITS;
+    uint32_t is_last : 1;
     uint32_t is_delete : 1;
     /* True if the operation was written in a newer protocol version, which we can't read. Such
      * entries are stored but not shown to clients. */
     uint32_t is_newer : 1;
-    uint32_t is_signed : 1;
     /* True if clients do not see the record, because its home node has been gone for too long. The
      * node may still return. */
     uint32_t is_hidden : 1;
     uint32_t is_shown : 1; /* true if the host program was told that this entry is visible */
-    uint64_t version;
-    struct log *log;
-    struct peer *peer;
-    struct entry *next_of_peer;
+    /* True if the latest reset (copy of the whole log) contained this operation. Records that are
+     * missing from a reset are dropped. */
+    uint32_t is_in_reset : 1;
 };
-
-/* A slot in the array of entries contains either the address of an entry, which is always even, or
- * a hole. A hole is stored as 2 * version + 1, so that binary search still works. */
-struct log_slot {
-    uint64_t word;
-};
-
-/* Returns the slot's entry, or NULL if it is a hole (a removed operation). */
-static inline struct entry *slot_entry(struct log_slot slot)
-{
-    return (slot.word & 1) != 0 ? NULL : (struct entry *)(uintptr_t)slot.word;
-}
 
 static inline struct statement_order entry_order(const struct entry *entry)
 {
     return statement_order_of(blob_span(entry->blob));
+}
+
+static inline uint64_t entry_version(const struct entry *entry)
+{
+    return statement_version_of(blob_span(entry->blob));
 }
 
 static inline struct span entry_peer_id(const struct entry *entry)
@@ -104,20 +100,19 @@ struct log {
     struct blob *head_blob; /* the home node's latest HEAD (signed summary), or NULL; owned */
     /* Proof of equivocation: a second HEAD with the same version but a different root. Owned. */
     struct blob *evidence;
-    uint64_t proved_version; /* latest version at which our copy matched a signed HEAD */
-    struct root_node root;   /* hash tree over the log's records */
-    struct log *older;       /* log of the home node's previous epoch */
-    struct log_slot *slots;  /* sorted by version (entries.c) */
-    uint32_t slot_count;     /* number of slots in use, including those of removed operations */
+    uint64_t proved_version;   /* latest version at which our copy matched a signed HEAD */
+    struct root_node root;     /* hash tree over the log's records */
+    struct log *older;         /* log of the home node's previous epoch */
+    uint32_t *slots;           /* sorted by version (entries.h) */
+    struct entry_pools *pools; /* what the slots refer to; shared by all logs */
+    uint32_t slot_count;       /* number of slots in use, including those of removed operations */
     uint32_t slot_capacity;
     uint32_t held_count;   /* number of records and deletes in the log */
     uint32_t unread_count; /* number of records that only a newer protocol version can read */
     uint32_t hidden_count;
     uint32_t forget_next; /* slot at which to continue the search for old deletes */
     uint32_t reorder_count;
-    /* Number of the latest reset (copy of the whole log), to find entries that it did not
-     * contain. */
-    uint32_t sweep : 27;
+    uint32_t reference : LOG_REFERENCE_BITS; /* how entries refer to this log */
     /* True once we have noticed that the home node has begun a new epoch (sync.c). */
     uint32_t is_end_seen : 1;
     uint32_t is_doubted : 1; /* true if the log is behind or differs from its signed HEAD */

@@ -83,7 +83,7 @@ static enum log_state compare_roots(struct log *log)
     if (log_is_proved(log))
         return LOG_PROVED;
     assert(log->root.count == log->live_count);
-    root_compute(&log->root, &root);
+    root_compute(&log->pools->entries, &log->root, &root);
     if (!hash_equal(&root, &log->head.root))
         return LOG_DIVERGED;
     log->proved_version = log->applied;

@@ -123,6 +123,7 @@ struct log *logs_make(struct gossip *g, uint64_t home, uint64_t epoch)
     log->epoch = epoch;
     log->member = member;
     log->made_ms = g->now.mono_ms;
+    registry_log_attach(g->registry, log);
     logs_add(g->registry, log);
     member_link_log(member, log);
     home_state_begin(g, log);
@@ -135,6 +136,7 @@ static void log_free(struct gossip *g, struct log *log)
     assert(log->held_count == 0);
     reorder_free(g->registry, log);
     root_free(&log->root);
+    registry_log_detach(g->registry, log);
     timer_cancel(&g->timers, &log->home_state.timer);
     blob_release(log->head_blob);
     blob_release(log->evidence);
@@ -158,7 +160,7 @@ void logs_drop(struct gossip *g, struct log *log)
     struct member *member = log->member;
     assert(log != g->registry->own);
     while (log->slot_count > 0)
-        registry_entry_drop(g, slot_entry(log->slots[log->slot_count - 1]), PEER_DOWN_ORPHAN_GRACE);
+        registry_entry_drop(g, slot_entry(log, log->slot_count - 1), PEER_DOWN_ORPHAN_GRACE);
     logs_close(g, log);
     g->records_digest -= log->digest;
     log_state_report(g, log, true);

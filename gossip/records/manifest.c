@@ -148,9 +148,9 @@ static bool entry_is_signed(struct gossip *g, const struct log *log, const struc
 static void drop_unsigned(struct gossip *g, struct log *log, struct entry *entry)
 {
     drop_count(g, DROP_BAD_SIGNATURE);
-    if (entry->is_delete && entry->version > log->floor)
+    if (entry->is_delete && entry_version(entry) > log->floor)
         /* We can no longer send this delete, so members that lack it must pull the whole log. */
-        log->floor = entry->version;
+        log->floor = entry_version(entry);
     registry_entry_drop(g, entry, PEER_DOWN_SWEPT);
     log->proved_version = 0;
     repair_check(g, log);
@@ -161,12 +161,12 @@ static void verify_some(struct gossip *g, struct log *log)
     uint64_t end = covered_end(log);
     size_t at = entries_after(log, log->covered.from);
     for (int i = 0; i < VERIFY_STEP; i++, at++) {
-        if (at == log->slot_count || slot_version(log->slots[at]) > end) {
+        if (at == log->slot_count || slot_version(log, at) > end) {
             log->covered.from = end;
             return;
         }
-        struct entry *entry = slot_entry(log->slots[at]);
-        log->covered.from = slot_version(log->slots[at]);
+        struct entry *entry = slot_entry(log, at);
+        log->covered.from = slot_version(log, at);
         if (entry != NULL && !entry_is_signed(g, log, entry)) {
             drop_unsigned(g, log, entry);
             return; /* dropping the entry may have shortened the array */

@@ -3,11 +3,10 @@
 #include "gossip/records/operation.h"
 
 #include <assert.h>
+#include <string.h>
 
-#include "base/cells.h"
 #include "gossip/core/core.h"
 #include "gossip/membership/members.h"
-#include "gossip/records/registry.h"
 
 /* Enforces that either all operations on a peer have a peer_version or none do, depending on the
  * peer_id. If they were mixed, their order could be circular: a beats b by peer_version, b beats c
@@ -97,30 +96,6 @@ struct blob *operation_verify(const struct log_signer *signer, struct span state
     return NULL;
 }
 
-struct entry *operation_entry(struct gossip *g, struct blob *statement)
-{
-    struct entry *entry = cells_new(&g->registry->entries);
-    struct statement_order order = statement_order_of(blob_span(statement));
-    enum statement_kind kind = statement_kind_of(blob_span(statement));
-    *entry = (struct entry){
-        .blob = statement,
-        .version = order.version,
-        .is_delete = kind == STATEMENT_DELETION,
-        .is_newer = kind == STATEMENT_LATER_OPERATION,
-        .is_signed = order.is_signed,
-    };
-    if (entry->is_delete)
-        entry->applied_ms = g->now.mono_ms;
-    return entry;
-}
-
-void entry_free(struct registry *registry, struct entry *entry)
-{
-    assert(entry->peer == NULL);
-    blob_release(entry->blob);
-    cells_drop(&registry->entries, entry);
-}
-
 /* --- Batches --- */
 
 bool operation_next(const struct wire_batch *batch, struct wire_list *left, uint64_t after,
@@ -158,8 +133,7 @@ void operation_verify_all(const struct log_signer *signer, const struct wire_bat
 }
 
 bool operation_take_all(struct gossip *g, const struct log *log, const struct wire_batch *batch,
-                        struct verified *verified, struct entry *out[WIRE_LIST_MAX],
-                        uint32_t *count)
+                        struct verified *verified, struct blob *out[WIRE_LIST_MAX], uint32_t *count)
 {
     struct verified now;
     if (verified == NULL) {
@@ -169,8 +143,7 @@ bool operation_take_all(struct gossip *g, const struct log *log, const struct wi
     }
     *count = verified->count;
     verified->count = 0;
-    for (uint32_t i = 0; i < *count; i++)
-        out[i] = operation_entry(g, verified->statements[i]);
+    memcpy(out, verified->statements, *count * sizeof *out);
     if (verified->drop != DROP_NONE)
         drop_count(g, verified->drop);
     return verified->drop == DROP_NONE;

@@ -10,7 +10,6 @@
 #include "gossip/wire/statement.h"
 
 struct gossip;
-struct registry;
 
 /* Decodes an operation. Returns false if it is malformed. If the peer_id is a public key, the peer
  * itself must have signed the operation, and otherwise it must not. */
@@ -50,14 +49,8 @@ struct verified {
 /* Decodes and verifies all statements with a version above `known`. May be called in any thread. */
 void operation_verify_all(const struct log_signer *, const struct wire_batch *, uint64_t known,
                           bool is_covered, struct verified *out);
-/* Creates entries for all statements that the log does not contain yet. Verifies the statements
- * first, unless `verified` contains them already. Returns false if a statement is invalid. In this
- * case, `out` contains entries for the ones before it. */
+/* Stores all statements that the log does not contain yet in `out`, and the caller then owns them.
+ * Verifies them first, unless `verified` contains them already. Returns false if a statement is
+ * invalid. In this case, `out` contains the ones before it. */
 bool operation_take_all(struct gossip *, const struct log *, const struct wire_batch *,
-                        struct verified *, struct entry *out[WIRE_LIST_MAX], uint32_t *count);
-
-/* Creates an entry from a statement that we have signed or verified, and takes ownership of the
- * caller's reference. The entry does not belong to a log yet. */
-struct entry *operation_entry(struct gossip *, struct blob *statement);
-/* Frees an entry that does not belong to a log. */
-void entry_free(struct registry *, struct entry *);
+                        struct verified *, struct blob *out[WIRE_LIST_MAX], uint32_t *count);

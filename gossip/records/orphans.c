@@ -57,8 +57,8 @@ static bool pass_step(struct gossip *g, struct log *log)
         state->seen_min_s = UINT32_MAX;
     }
     for (size_t end = at + STEP_ENTRIES; at < log->slot_count && at < end; at++) {
-        struct entry *entry = slot_entry(log->slots[at]);
-        state->looked = slot_version(log->slots[at]);
+        struct entry *entry = slot_entry(log, at);
+        state->looked = slot_version(log, at);
         if (entry == NULL || entry->is_delete)
             continue;
         uint32_t ttl_s = entry_order(entry).ttl_s;
@@ -124,7 +124,7 @@ static void log_returned(struct gossip *g, struct log *log)
     timer_cancel(&g->timers, &log->home_state.timer);
     log->home_state.looked = 0;
     for (size_t i = 0; log->hidden_count > 0 && i < log->slot_count; i++) {
-        struct entry *entry = slot_entry(log->slots[i]);
+        struct entry *entry = slot_entry(log, i);
         if (entry != NULL && entry->is_hidden)
             registry_entry_hide(g, entry, false);
     }

@@ -37,7 +37,7 @@
 #define ELSEWHERE_MS          5
 #define JITTER_PERCENT        20
 #define ATTEMPTS_MAX          10
-#define HELD_MS               100
+#define HELD_MS               10
 #define CROWDED_MS            5
 /* Assumed size of an operation. Used to estimate how much is missing. */
 #define VERSION_BYTES 300
@@ -232,7 +232,7 @@ void pull_enqueue(struct gossip *g, struct log *log, struct member *from, uint64
 static void drop_unproved(struct gossip *g, struct log *log)
 {
     for (size_t i = entries_after(log, log->applied); i < log->slot_count; i++) {
-        struct entry *entry = slot_entry(log->slots[i]);
+        struct entry *entry = slot_entry(log, i);
         if (entry != NULL && !entry->is_delete)
             registry_entry_drop(g, entry, PEER_DOWN_SWEPT);
     }

@@ -11,7 +11,6 @@
 #include "gossip/membership/members.h"
 #include "gossip/records/entries.h"
 #include "gossip/records/log_state.h"
-#include "gossip/records/operation.h"
 #include "gossip/records/root.h"
 #include "gossip/records/view_digest.h"
 
@@ -19,6 +18,8 @@
  * With eight searches, no delete is kept more than 1/8 longer than necessary. */
 #define ROUNDS_PER_KEEP 8
 #define ROUND_MIN_MS    1000
+/* With fewer operations than this, half-empty slabs would waste more memory than a pool saves. */
+#define POOL_FROM 10000
 
 void registry_init(struct gossip *g)
 {
@@ -27,12 +28,15 @@ void registry_init(struct gossip *g)
     static_assert(sizeof g->registry->hash_key == HASH_SHORT_KEY_BYTES, "the key of hash_short");
     memcpy(g->registry->hash_key, key.bytes, sizeof g->registry->hash_key);
     g->registry->peers.item_bytes = sizeof(struct peer);
-    g->registry->entries.item_bytes = sizeof(struct entry);
+    g->registry->pools.entries.item_bytes = sizeof(struct entry);
+    g->registry->pools.holes.item_bytes = sizeof(uint64_t);
+    g->registry->log_pointers.item_bytes = sizeof(struct log *);
+    g->registry->leased.item_bytes = sizeof(struct leased_peer);
 }
 
 /* --- Order of operations --- */
 
-bool entry_wins(const struct entry *a, const struct entry *b)
+bool entry_wins(const struct gossip *g, const struct entry *a, const struct entry *b)
 {
     struct statement_order of_a = entry_order(a), of_b = entry_order(b);
     /* Either all operations on a peer are signed by the peer or none are, which operation_read
@@ -42,17 +46,19 @@ bool entry_wins(const struct entry *a, const struct entry *b)
         return of_a.peer_version > of_b.peer_version;
     if (of_a.seq != of_b.seq)
         return of_a.seq > of_b.seq;
-    if (a->log->home != b->log->home)
-        return a->log->home > b->log->home;
-    if (a->log->epoch != b->log->epoch)
-        return a->log->epoch > b->log->epoch;
-    return a->version > b->version;
+    const struct log *log_a = entry_log(g, a), *log_b = entry_log(g, b);
+    if (log_a->home != log_b->home)
+        return log_a->home > log_b->home;
+    if (log_a->epoch != log_b->epoch)
+        return log_a->epoch > log_b->epoch;
+    return of_a.version > of_b.version;
 }
 
-uint64_t registry_seq(const struct peer *peer)
+uint64_t registry_seq(const struct gossip *g, const struct peer *peer)
 {
     uint64_t highest = 0;
-    for (const struct entry *entry = peer->winner; entry != NULL; entry = entry->next_of_peer)
+    const struct entry *entry;
+    PEER_FOREACH(entry, g, peer)
         if (entry_order(entry).seq > highest)
             highest = entry_order(entry).seq;
     return highest;
@@ -60,10 +66,16 @@ uint64_t registry_seq(const struct peer *peer)
 
 /* --- Peers --- */
 
-struct entry *log_entry_of(const struct log *log, const struct peer *peer)
+bool peer_is_visible(const struct gossip *g, const struct peer *peer)
 {
-    for (struct entry *entry = peer->winner; entry != NULL; entry = entry->next_of_peer)
-        if (entry->log == log)
+    return peer_winner(g, peer) != NULL && peer_winner(g, peer)->is_shown;
+}
+
+struct entry *log_entry_of(const struct gossip *g, const struct log *log, const struct peer *peer)
+{
+    struct entry *entry;
+    PEER_FOREACH(entry, g, peer)
+        if (entry->log == log->reference)
             return entry;
     return NULL;
 }
@@ -75,13 +87,14 @@ static uint64_t peer_hash(const struct registry *registry, struct span peer_id)
 
 /* Returns the peer's reference, which is its number in the pool registry->peers. Returns 0 if the
  * peer does not exist. */
-static uint32_t peer_reference(const struct registry *registry, uint64_t hash, struct span peer_id)
+static uint32_t peer_reference(const struct gossip *g, uint64_t hash, struct span peer_id)
 {
+    const struct registry *registry = g->registry;
     size_t cursor = 0;
     uint32_t reference;
     while ((reference = refs_next(&registry->by_id, hash, &cursor)) != 0) {
         const struct peer *peer = cells_at(&registry->peers, reference);
-        if (span_equal(entry_peer_id(peer->winner), peer_id))
+        if (span_equal(entry_peer_id(peer_winner(g, peer)), peer_id))
             return reference;
     }
     return 0;
@@ -90,77 +103,73 @@ static uint32_t peer_reference(const struct registry *registry, uint64_t hash, s
 struct peer *registry_peer(const struct gossip *g, struct span peer_id)
 {
     const struct registry *registry = g->registry;
-    uint32_t reference = peer_reference(registry, peer_hash(registry, peer_id), peer_id);
+    uint32_t reference = peer_reference(g, peer_hash(registry, peer_id), peer_id);
     return reference == 0 ? NULL : cells_at(&registry->peers, reference);
 }
 
-/* Returns the peer. Creates it if it does not exist. In that case, the caller must add an entry
- * right away, because lookups read the peer_id from there. */
-static struct peer *peer_with_id(struct registry *registry, struct span peer_id)
+/* Returns the peer's reference. Creates the peer if it does not exist. In that case, the caller
+ * must add an entry right away, because lookups read the peer_id from there. */
+static uint32_t peer_with_id(struct gossip *g, struct span peer_id)
 {
+    struct registry *registry = g->registry;
     uint64_t hash = peer_hash(registry, peer_id);
-    uint32_t reference = peer_reference(registry, hash, peer_id);
+    uint32_t reference = peer_reference(g, hash, peer_id);
     if (reference != 0)
-        return cells_at(&registry->peers, reference);
-    struct peer *peer = cells_take(&registry->peers, &reference);
+        return reference;
+    cells_take(&registry->peers, &reference);
     refs_add(&registry->by_id, hash, reference);
-    return peer;
+    return reference;
 }
 
-static void peer_free(struct registry *registry, struct peer *peer, struct span peer_id)
+static void peer_free(struct registry *registry, uint32_t reference, struct span peer_id)
 {
-    uint64_t hash = peer_hash(registry, peer_id);
-    size_t cursor = 0;
-    uint32_t reference;
-    assert(peer->winner == NULL && peer->lease == NULL);
-    do {
-        reference = refs_next(&registry->by_id, hash, &cursor);
-    } while (cells_at(&registry->peers, reference) != peer);
-    refs_remove(&registry->by_id, hash, reference);
+    refs_remove(&registry->by_id, peer_hash(registry, peer_id), reference);
     cells_give(&registry->peers, reference);
 }
 
 /* Returns true if operation `a` takes precedence over `b`. A delete with is_hidden set has been
  * suspended because its home node is gone (deletes.c), and loses to every other operation. */
-static bool is_above(const struct entry *a, const struct entry *b)
+static bool is_above(const struct gossip *g, const struct entry *a, const struct entry *b)
 {
     bool is_a_back = a->is_delete && a->is_hidden, is_b_back = b->is_delete && b->is_hidden;
-    return is_a_back == is_b_back ? entry_wins(a, b) : is_b_back;
+    return is_a_back == is_b_back ? entry_wins(g, a, b) : is_b_back;
 }
 
 /* Moves the winning entry, which determines what clients see, to the front of the peer's list. */
-static void peer_elect(struct peer *peer)
+static void peer_elect(const struct gossip *g, struct peer *peer)
 {
-    struct entry **best = &peer->winner;
-    if (*best == NULL)
+    const struct entry *first = peer_winner(g, peer), *best = first, *entry;
+    PEER_FOREACH(entry, g, peer)
+        if (entry != first && is_above(g, entry, best))
+            best = entry;
+    if (best == first)
         return;
-    for (struct entry **at = &(*best)->next_of_peer; *at != NULL; at = &(*at)->next_of_peer)
-        if (is_above(*at, *best))
-            best = at;
-    struct entry *winner = *best;
-    *best = winner->next_of_peer;
-    winner->next_of_peer = peer->winner;
-    peer->winner = winner;
+    uint32_t peer_reference = entry_peer_reference(g, best);
+    peer_push_entry(g, peer_reference, peer_remove_entry(g, peer, best));
 }
 
 /* --- Visible peers --- */
 
-static void view_digest_of_entry(const struct entry *entry, uint64_t out[2])
+static void view_digest_of_entry(const struct gossip *g, const struct entry *entry, uint64_t out[2])
 {
-    view_digest_of(entry->log->home, entry->log->epoch, entry->version, entry_peer_id(entry), out);
+    const struct log *log = entry_log(g, entry);
+    view_digest_of(log->home, log->epoch, entry_version(entry), entry_peer_id(entry), out);
 }
 
 static void entry_report(struct gossip *g, enum gossip_event_kind kind, const struct entry *entry,
-                         enum peer_down_reason reason, uint64_t runs_ms)
+                         const uint64_t digest[2], enum peer_down_reason reason, uint64_t runs_ms)
 {
+    const struct log *log = entry_log(g, entry);
     struct gossip_event event = {.kind = kind,
                                  .peer = {.record = blob_retain(entry->blob),
-                                          .home = entry->log->home,
-                                          .epoch = entry->log->epoch,
-                                          .version = entry->version,
+                                          .home = log->home,
+                                          .epoch = log->epoch,
+                                          .version = entry_version(entry),
+                                          .digest = {digest[0], digest[1]},
                                           .reason = reason}};
-    if (kind != GOSSIP_EVENT_PEER_DOWN && entry->log == g->registry->own)
-        event.peer.expires_in_ms = runs_ms > 0 ? runs_ms : peer_expires_in_ms(g, entry->peer);
+    if (kind != GOSSIP_EVENT_PEER_DOWN && log == g->registry->own)
+        event.peer.expires_in_ms =
+            runs_ms > 0 ? runs_ms : peer_expires_in_ms(g, entry_peer(g, entry));
     memcpy(event.peer.view_digest, g->registry->view_digest, sizeof event.peer.view_digest);
     event_push(g, event);
 }
@@ -170,20 +179,20 @@ static void peer_show(struct gossip *g, struct entry *winner, bool is_update, ui
     uint64_t digest[2];
     winner->is_shown = true;
     g->registry->visible_count++;
-    view_digest_of_entry(winner, digest);
+    view_digest_of_entry(g, winner, digest);
     view_digest_add(g->registry->view_digest, digest);
-    entry_report(g, is_update ? GOSSIP_EVENT_PEER_UPDATE : GOSSIP_EVENT_PEER_UP, winner,
+    entry_report(g, is_update ? GOSSIP_EVENT_PEER_UPDATE : GOSSIP_EVENT_PEER_UP, winner, digest,
                  (enum peer_down_reason)0, runs_ms);
 }
 
-static void peer_hide(struct registry *registry, struct peer *peer, const struct entry *before)
+static void peer_hide(struct gossip *g, struct peer *peer, const uint64_t digest[2])
 {
-    uint64_t digest[2];
+    struct registry *registry = g->registry;
     assert(registry->visible_count > 0);
-    for (struct entry *entry = peer->winner; entry != NULL; entry = entry->next_of_peer)
+    struct entry *entry;
+    PEER_FOREACH(entry, g, peer)
         entry->is_shown = false;
     registry->visible_count--;
-    view_digest_of_entry(before, digest);
     view_digest_subtract(registry->view_digest, digest);
 }
 
@@ -199,8 +208,8 @@ static void notice_winner(struct gossip *g, const struct entry *winner)
 static void peer_reelect(struct gossip *g, struct peer *peer, const struct entry *before,
                          enum peer_down_reason reason, uint64_t runs_ms)
 {
-    peer_elect(peer);
-    struct entry *winner = peer->winner;
+    peer_elect(g, peer);
+    struct entry *winner = peer_winner(g, peer);
     bool was_shown = before != NULL && before->is_shown;
     bool is_shown = winner != NULL && entry_is_record(winner) && !winner->is_hidden;
     if (was_shown && is_shown && before->blob == winner->blob) {
@@ -208,23 +217,27 @@ static void peer_reelect(struct gossip *g, struct peer *peer, const struct entry
          * now, which must be marked as shown. */
         winner->is_shown = true;
     } else {
-        if (was_shown)
-            peer_hide(g->registry, peer, before);
+        uint64_t digest[2] = {0};
+        if (was_shown) {
+            view_digest_of_entry(g, before, digest);
+            peer_hide(g, peer, digest);
+        }
         if (is_shown)
             peer_show(g, winner, was_shown, runs_ms);
         else if (was_shown)
-            entry_report(g, GOSSIP_EVENT_PEER_DOWN, before, reason, 0);
+            entry_report(g, GOSSIP_EVENT_PEER_DOWN, before, digest, reason, 0);
     }
-    assert(peer_is_visible(peer) == is_shown);
-    if (winner != before && winner != NULL && peer->lease != NULL)
+    assert(peer_is_visible(g, peer) == is_shown);
+    if (winner != before && winner != NULL && peer->is_leased)
         notice_winner(g, winner);
 }
 
 uint64_t peer_expires_in_ms(const struct gossip *g, const struct peer *peer)
 {
-    if (peer->lease == NULL || peer->lease->at_ms <= g->now.mono_ms)
+    const struct timer *lease = peer_lease_timer(g, peer);
+    if (lease == NULL || lease->at_ms <= g->now.mono_ms)
         return 0;
-    return peer->lease->at_ms - g->now.mono_ms;
+    return lease->at_ms - g->now.mono_ms;
 }
 
 /* --- Adding and removing entries --- */
@@ -238,14 +251,36 @@ void registry_forget_later(struct gossip *g)
                   g->now.mono_ms + (round_ms < ROUND_MIN_MS ? ROUND_MIN_MS : round_ms));
 }
 
-static void entry_link(struct gossip *g, struct log *log, struct peer *peer, struct entry *entry)
+/* Creates an entry that is not linked yet, and returns its reference. */
+static uint32_t entry_new(struct gossip *g, const struct log *log, struct blob *statement)
 {
-    assert(entry->peer == NULL && !entry->is_hidden);
-    entry->log = log;
-    entry->peer = peer;
-    entry->next_of_peer = peer->winner;
-    peer->winner = entry;
-    entries_add(log, entry);
+    enum statement_kind kind = statement_kind_of(blob_span(statement));
+    uint32_t reference;
+    struct entry *entry = cells_take(&g->registry->pools.entries, &reference);
+    /* Limit the pool to the size of the registry. Otherwise, records that keep changing their size
+     * could leave any number of nearly empty slabs behind. */
+    size_t held = registry_held(g->registry);
+    entry->blob = blob_pool_pack(&g->registry->statements, statement, held < POOL_FROM ? 0 : held);
+    entry->log = log->reference;
+    entry->is_delete = kind == STATEMENT_DELETION;
+    entry->is_newer = kind == STATEMENT_LATER_OPERATION;
+    if (entry->is_delete)
+        entry->applied_ms = g->now.mono_ms;
+    return reference;
+}
+
+static void entry_free(struct gossip *g, uint32_t reference)
+{
+    blob_release(entry_by_reference(g, reference)->blob);
+    cells_give(&g->registry->pools.entries, reference);
+}
+
+static void entry_link(struct gossip *g, uint32_t peer_reference, uint32_t reference)
+{
+    struct entry *entry = entry_by_reference(g, reference);
+    struct log *log = entry_log(g, entry);
+    peer_push_entry(g, peer_reference, reference);
+    entries_add(log, reference);
     if (entry->is_delete) {
         g->registry->deletes_held++;
         registry_forget_later(g);
@@ -256,18 +291,20 @@ static void entry_link(struct gossip *g, struct log *log, struct peer *peer, str
     log->unread_count += entry->is_newer;
     g->registry->unread_count += entry->is_newer;
     entry->key = root_key_of(entry_peer_id(entry));
-    root_add(&log->root, entry);
-    home_state_entry_added(g, entry);
+    root_add(&g->registry->pools.entries, &log->root, reference);
+    home_state_entry_added(g, log, entry);
 }
 
-static void entry_unlink(struct gossip *g, struct entry *entry)
+/* Removes an entry from its log and its peer, and returns its reference. */
+static uint32_t entry_unlink(struct gossip *g, struct peer *peer, struct entry *entry)
 {
-    struct log *log = entry->log;
+    struct log *log = entry_log(g, entry);
+    uint32_t reference = peer_remove_entry(g, peer, entry);
     if (entry->is_delete) {
         g->registry->deletes_held--;
     } else {
         assert(log->live_count > 0 && g->registry->records_held > 0);
-        root_remove(&log->root, entry);
+        root_remove(&g->registry->pools.entries, &log->root, reference);
         log->live_count--;
         g->registry->records_held--;
         log->unread_count -= entry->is_newer;
@@ -275,11 +312,7 @@ static void entry_unlink(struct gossip *g, struct entry *entry)
     }
     log->hidden_count -= entry->is_hidden ? 1 : 0;
     entries_remove(log, entry);
-    struct entry **at = &entry->peer->winner;
-    while (*at != entry)
-        at = &(*at)->next_of_peer;
-    *at = entry->next_of_peer;
-    entry->peer = NULL;
+    return reference;
 }
 
 /* Returns the reason to report if this operation makes the peer disappear. A delete states its own
@@ -297,12 +330,14 @@ static enum peer_down_reason entry_down_reason(const struct entry *entry)
 
 /* Returns true if the entry's home node has performed a newer operation on this peer in a later
  * epoch. */
-static bool is_superseded(const struct entry *entry)
+static bool is_superseded(const struct gossip *g, const struct peer *peer,
+                          const struct entry *entry)
 {
-    for (const struct entry *later = entry->peer->winner; later != NULL;
-         later = later->next_of_peer)
-        if (later->log->home == entry->log->home && later->log->epoch > entry->log->epoch &&
-            entry_wins(later, entry))
+    const struct log *log = entry_log(g, entry);
+    const struct entry *later;
+    PEER_FOREACH(later, g, peer)
+        if (entry_log(g, later)->home == log->home && entry_log(g, later)->epoch > log->epoch &&
+            entry_wins(g, later, entry))
             return true;
     return false;
 }
@@ -312,11 +347,11 @@ static bool is_superseded(const struct entry *entry)
  * they may hide a record from another home node. */
 static void drop_superseded(struct gossip *g, struct peer *peer)
 {
-    struct entry *entry = peer->winner->next_of_peer == NULL ? NULL : peer->winner;
+    struct entry *entry = peer_winner(g, peer);
     while (entry != NULL) {
-        struct entry *next = entry->next_of_peer;
-        struct log *log = entry->log;
-        if (!entry->is_delete && is_superseded(entry)) {
+        struct entry *next = entry_next_of_peer(g, entry);
+        struct log *log = entry_log(g, entry);
+        if (!entry->is_delete && is_superseded(g, peer, entry)) {
             registry_entry_drop(g, entry, PEER_DOWN_SWEPT);
             log_state_report_soon(g, log);
         }
@@ -324,34 +359,42 @@ static void drop_superseded(struct gossip *g, struct peer *peer)
     }
 }
 
-void registry_entry_set(struct gossip *g, struct log *log, struct entry *entry, uint64_t runs_ms)
+struct peer *registry_entry_set(struct gossip *g, struct log *log, struct blob *statement,
+                                uint64_t runs_ms)
 {
-    struct peer *peer = peer_with_id(g->registry, entry_peer_id(entry));
-    const struct entry *before = peer->winner;
-    struct entry *old = log_entry_of(log, peer);
-    enum peer_down_reason reason = entry_down_reason(entry);
+    uint32_t reference = entry_new(g, log, statement);
+    const struct entry *entry = entry_by_reference(g, reference);
+    uint32_t peer_reference = peer_with_id(g, entry_peer_id(entry));
+    struct peer *peer = cells_at(&g->registry->peers, peer_reference);
+    const struct entry *before = peer_winner(g, peer);
+    struct entry *old = log_entry_of(g, log, peer);
+    uint32_t replaced = old == NULL ? 0 : entry_unlink(g, peer, old);
+    entry_link(g, peer_reference, reference);
+    peer_reelect(g, peer, before, entry_down_reason(entry), runs_ms);
     if (old != NULL)
-        entry_unlink(g, old);
-    entry_link(g, log, peer, entry);
-    peer_reelect(g, peer, before, reason, runs_ms);
-    if (old != NULL)
-        entry_free(g->registry, old);
+        entry_free(g, replaced);
     /* A delete that does not win may still show that the client deregistered this peer before we
      * restored its lease from an outdated snapshot. Notify lease.c, which then ends the lease. */
-    if (entry->is_delete && peer->winner != entry && peer->lease != NULL)
-        notice_winner(g, peer->winner);
+    if (entry->is_delete && peer_winner(g, peer) != entry && peer->is_leased)
+        notice_winner(g, peer_winner(g, peer));
     drop_superseded(g, peer);
+    return peer;
 }
 
 void registry_entry_drop(struct gossip *g, struct entry *entry, enum peer_down_reason reason)
 {
-    struct peer *peer = entry->peer;
-    const struct entry *before = peer->winner;
-    entry_unlink(g, entry);
+    uint32_t peer_reference = entry_peer_reference(g, entry);
+    struct peer *peer = cells_at(&g->registry->peers, peer_reference);
+    const struct entry *before = peer_winner(g, peer);
+    uint32_t reference = entry_unlink(g, peer, entry);
     peer_reelect(g, peer, before, reason, 0);
-    if (peer->winner == NULL)
-        peer_free(g->registry, peer, entry_peer_id(entry));
-    entry_free(g->registry, entry);
+    if (peer_winner(g, peer) == NULL) {
+        assert(!peer->is_leased);
+        peer_free(g->registry, peer_reference, entry_peer_id(entry));
+    }
+    entry_free(g, reference);
+    if (g->registry->statements.slot_count > 2 * registry_held(g->registry))
+        registry_forget_later(g); /* this also frees the unused parts of the pool */
 }
 
 void registry_entry_hide(struct gossip *g, struct entry *entry, bool is_hidden)
@@ -359,10 +402,11 @@ void registry_entry_hide(struct gossip *g, struct entry *entry, bool is_hidden)
     assert(entry->is_hidden != is_hidden);
     entry->is_hidden = is_hidden;
     if (is_hidden)
-        entry->log->hidden_count++;
+        entry_log(g, entry)->hidden_count++;
     else
-        entry->log->hidden_count--;
-    peer_reelect(g, entry->peer, entry->peer->winner, PEER_DOWN_ORPHAN_GRACE, 0);
+        entry_log(g, entry)->hidden_count--;
+    struct peer *peer = entry_peer(g, entry);
+    peer_reelect(g, peer, peer_winner(g, peer), PEER_DOWN_ORPHAN_GRACE, 0);
 }
 
 /* --- Shutdown --- */
@@ -370,14 +414,13 @@ void registry_entry_hide(struct gossip *g, struct entry *entry, bool is_hidden)
 void registry_log_empty(struct gossip *g, struct log *log)
 {
     while (log->slot_count > 0) {
-        struct entry *entry = slot_entry(log->slots[log->slot_count - 1]);
-        struct peer *peer = entry->peer;
-        entry_unlink(g, entry);
-        if (peer->winner == NULL) {
-            peer->lease = NULL;
-            peer_free(g->registry, peer, entry_peer_id(entry));
-        }
-        entry_free(g->registry, entry);
+        struct entry *entry = slot_entry(log, log->slot_count - 1);
+        uint32_t peer_reference = entry_peer_reference(g, entry);
+        struct peer *peer = cells_at(&g->registry->peers, peer_reference);
+        uint32_t reference = entry_unlink(g, peer, entry);
+        if (peer_winner(g, peer) == NULL)
+            peer_free(g->registry, peer_reference, entry_peer_id(entry));
+        entry_free(g, reference);
     }
 }
 
@@ -387,7 +430,11 @@ void registry_free(struct gossip *g)
     timer_cancel(&g->timers, &registry->floor_timer);
     assert(registry->by_id.count == 0 && registry->records_held == 0);
     refs_free(&registry->by_id);
+    blob_pool_free(&registry->statements);
     cells_free(&registry->peers);
-    cells_free(&registry->entries);
+    cells_free(&registry->pools.entries);
+    cells_free(&registry->pools.holes);
+    cells_free(&registry->log_pointers);
+    cells_free(&registry->leased);
     *registry = (struct registry){0};
 }

@@ -16,24 +16,18 @@
 
 #include "base/cells.h"
 #include "base/refs.h"
+#include "gossip/records/entries.h"
 #include "gossip/records/log.h"
-
-/* A peer with an operation in at least one log. */
-struct peer {
-    struct entry *winner; /* list of this peer's entries in all logs, starting with the winner */
-    /* Timer of the peer's lease (lease.h), or NULL if this node is not its home node. */
-    struct timer *lease;
-};
-
-static inline bool peer_is_visible(const struct peer *peer)
-{
-    return peer->winner != NULL && peer->winner->is_shown;
-}
+#include "gossip/records/peer_links.h"
+#include "gossip/wire/blob_pool.h"
 
 struct registry {
-    struct cells peers;   /* pool of struct peer */
-    struct refs by_id;    /* finds peers by a keyed hash of their peer_id */
-    struct cells entries; /* pool of struct entry */
+    struct cells peers; /* pool of struct peer */
+    struct refs by_id;  /* finds peers by a keyed hash of their peer_id */
+    struct entry_pools pools;
+    struct cells leased;         /* pool of struct leased_peer */
+    struct cells log_pointers;   /* pool of struct log *, for entry.log */
+    struct blob_pool statements; /* holds the statements of most entries in a large registry */
     uint8_t hash_key[16];
     struct log **logs; /* sorted by (home, epoch) */
     size_t log_count, log_capacity;
@@ -56,20 +50,29 @@ void registry_init(struct gossip *);
 void registry_free(struct gossip *);
 /* Frees all entries of a log without sending events, because the node is shutting down. */
 void registry_log_empty(struct gossip *, struct log *);
-struct entry *log_entry_of(const struct log *, const struct peer *);
+struct entry *log_entry_of(const struct gossip *, const struct log *, const struct peer *);
+bool peer_is_visible(const struct gossip *, const struct peer *);
 struct peer *registry_peer(const struct gossip *, struct span peer_id);
 
-/* Adds the entry to the log, and frees the log's previous entry for the same peer. Then updates the
- * winner and sends the host program an event. If this record starts a lease on this node, `runs_ms`
- * is the lease's duration, and otherwise 0. */
-void registry_entry_set(struct gossip *, struct log *, struct entry *, uint64_t runs_ms);
+/* Adds an operation that we have signed or verified to the log, and frees the log's previous entry
+ * for the same peer. Takes ownership of the caller's reference. Then updates the winner, sends the
+ * host program an event, and returns the peer. If this record starts a lease on this node,
+ * `runs_ms` is the lease's duration, and otherwise 0. */
+struct peer *registry_entry_set(struct gossip *, struct log *, struct blob *statement,
+                                uint64_t runs_ms);
 void registry_entry_drop(struct gossip *, struct entry *, enum peer_down_reason);
 /* Returns true if operation `a` wins over `b`, in the order described at the top of this file. */
-bool entry_wins(const struct entry *a, const struct entry *b);
+bool entry_wins(const struct gossip *, const struct entry *a, const struct entry *b);
 /* Returns the remaining time of the peer's lease, or 0 if it has no lease on this node. */
 uint64_t peer_expires_in_ms(const struct gossip *, const struct peer *);
 /* Returns the highest sequence number (seq) that any log contains for this peer, or 0. */
-uint64_t registry_seq(const struct peer *);
+uint64_t registry_seq(const struct gossip *, const struct peer *);
+
+/* Returns the number of records and deletes in all logs. */
+static inline size_t registry_held(const struct registry *registry)
+{
+    return registry->records_held + registry->deletes_held;
+}
 
 /* Schedules the next check for old deletes (deletes.c), if none is scheduled yet. */
 void registry_forget_later(struct gossip *);

@@ -28,13 +28,13 @@ static struct buffered_batch **reorder_find(struct log *log, const struct wire_b
 }
 
 static struct buffered_batch *reorder_new(const struct wire_batch *batch,
-                                          struct entry *const *entries, uint32_t count)
+                                          struct blob *const *statements, uint32_t count)
 {
-    struct buffered_batch *buffered = mem_alloc(sizeof *buffered + count * sizeof *entries);
+    struct buffered_batch *buffered = mem_alloc(sizeof *buffered + count * sizeof *statements);
     buffered->v0 = batch->v0;
     buffered->v1 = batch->v1;
     buffered->count = count;
-    memcpy(buffered->entries, entries, count * sizeof *entries);
+    memcpy(buffered->statements, statements, count * sizeof *statements);
     return buffered;
 }
 
@@ -67,7 +67,7 @@ static void reorder_drop(struct registry *registry, struct log *log, struct buff
 {
     struct buffered_batch *buffered = reorder_unlink(registry, log, at);
     for (uint32_t i = 0; i < buffered->count; i++)
-        entry_free(registry, buffered->entries[i]);
+        blob_release(buffered->statements[i]);
     mem_free(buffered);
 }
 
@@ -75,7 +75,7 @@ enum batch_verdict reorder_add(struct gossip *g, struct log *log, const struct w
                                struct verified *verified)
 {
     struct registry *registry = g->registry;
-    struct entry *entries[WIRE_LIST_MAX];
+    struct blob *statements[WIRE_LIST_MAX];
     uint32_t count = 0;
     bool is_covered;
     struct buffered_batch **at = reorder_find(log, batch, &is_covered);
@@ -90,16 +90,16 @@ enum batch_verdict reorder_add(struct gossip *g, struct log *log, const struct w
     struct buffered_batch **last = reorder_last(log);
     if (reorder_is_full(registry, log) && (*last == NULL || (*last)->v0 <= batch->v0))
         return BATCH_FULL;
-    if (!operation_take_all(g, log, batch, verified, entries, &count)) {
+    if (!operation_take_all(g, log, batch, verified, statements, &count)) {
         while (count > 0)
-            entry_free(registry, entries[--count]);
+            blob_release(statements[--count]);
         return BATCH_BAD;
     }
     assert(count > 0);
     if (reorder_is_full(registry, log))
         reorder_drop(registry, log, last);
-    log_see(log, entries[count - 1]->version);
-    struct buffered_batch *buffered = reorder_new(batch, entries, count);
+    log_see(log, statement_version_of(blob_span(statements[count - 1])));
+    struct buffered_batch *buffered = reorder_new(batch, statements, count);
     buffered->next = *at;
     *at = buffered;
     log->reorder_count++;

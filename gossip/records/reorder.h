@@ -8,13 +8,14 @@
 #include "gossip/records/operation.h"
 
 struct gossip;
+struct registry;
 
 struct buffered_batch {
     struct buffered_batch *next;
     uint64_t v0;
     uint64_t v1;
     uint32_t count;
-    struct entry *entries[]; /* owned */
+    struct blob *statements[]; /* owned */
 };
 
 /* Verifies and buffers a batch that arrived out of order. `verified` contains its statements if
@@ -23,6 +24,6 @@ struct buffered_batch {
 enum batch_verdict reorder_add(struct gossip *, struct log *, const struct wire_batch *,
                                struct verified *);
 /* If the first buffered batch is next in order, removes and returns it. The caller then owns the
- * batch and its entries. Otherwise returns NULL. */
+ * batch and its statements. Otherwise returns NULL. */
 struct buffered_batch *reorder_take(struct registry *, struct log *);
 void reorder_free(struct registry *, struct log *);

@@ -14,6 +14,7 @@
 #include <assert.h>
 #include <string.h>
 
+#include "base/cells.h"
 #include "base/mem.h"
 #include "crypto/number.h"
 #include "gossip/records/log.h"
@@ -47,73 +48,81 @@ static bool entry_is_before(const struct entry *a, const struct entry *b)
     return order != 0 ? order < 0 : left.len < right.len;
 }
 
-static void chain_add(struct root_node *leaf, struct entry *entry)
+static struct entry *entry_at(const struct cells *entries, uint32_t reference)
+{
+    return cells_at(entries, reference);
+}
+
+static void chain_add(const struct cells *entries, struct root_node *leaf, uint32_t reference)
 {
     assert(!leaf->is_split);
-    entry->next_in_leaf = leaf->first;
-    leaf->first = entry;
+    entry_at(entries, reference)->next_in_leaf = leaf->first;
+    leaf->first = reference;
     leaf->count++;
     leaf->is_ordered = leaf->is_fresh = false;
 }
 
 /* Sorts a leaf with insertion sort, which is fast because leaves are short and mostly sorted. */
-static void leaf_order(struct root_node *leaf)
+static void leaf_order(const struct cells *entries, struct root_node *leaf)
 {
-    struct entry *left = leaf->first, *entry;
-    struct entry **last = &leaf->first; /* points to the record that was inserted last */
+    uint32_t left = leaf->first, reference;
+    uint32_t *last = &leaf->first; /* refers to the record that was inserted last */
     assert(!leaf->is_split);
     if (leaf->is_ordered)
         return;
-    leaf->first = NULL;
-    while ((entry = left) != NULL) {
+    leaf->first = 0;
+    while ((reference = left) != 0) {
+        struct entry *entry = entry_at(entries, reference);
         left = entry->next_in_leaf;
-        struct entry **at = *last != NULL && entry_is_before(*last, entry) ? last : &leaf->first;
-        while (*at != NULL && entry_is_before(*at, entry))
-            at = &(*at)->next_in_leaf;
-        assert(*at == NULL || entry_is_before(entry, *at));
+        bool is_after_last = *last != 0 && entry_is_before(entry_at(entries, *last), entry);
+        uint32_t *at = is_after_last ? last : &leaf->first;
+        while (*at != 0 && entry_is_before(entry_at(entries, *at), entry))
+            at = &entry_at(entries, *at)->next_in_leaf;
+        assert(*at == 0 || entry_is_before(entry, entry_at(entries, *at)));
         entry->next_in_leaf = *at;
-        *at = entry;
+        *at = reference;
         last = at;
     }
     leaf->is_ordered = true;
 }
 
-static void leaf_split(struct root_node *node, unsigned depth)
+static void leaf_split(const struct cells *entries, struct root_node *node, unsigned depth)
 {
     struct root_node *children = mem_alloc(ROOT_FANOUT * sizeof *children);
-    struct entry *left = node->first, *entry;
-    while ((entry = left) != NULL) {
+    uint32_t left = node->first, reference;
+    while ((reference = left) != 0) {
+        const struct entry *entry = entry_at(entries, reference);
         left = entry->next_in_leaf;
-        chain_add(&children[key_digit(entry->key, depth)], entry);
+        chain_add(entries, &children[key_digit(entry->key, depth)], reference);
     }
     node->children = children;
     node->is_split = true;
     for (unsigned i = 0; i < ROOT_FANOUT && depth + 1 < ROOT_DEPTH_MAX; i++)
         if (children[i].count > ROOT_LEAF_MAX)
-            leaf_split(&children[i], depth + 1);
+            leaf_split(entries, &children[i], depth + 1);
 }
 
 /* Turns a node back into a leaf that contains all records of its subtree, because few are left. */
-static void node_merge(struct root_node *node)
+static void node_merge(const struct cells *entries, struct root_node *node)
 {
     if (!node->is_split)
         return;
     struct root_node *children = node->children;
-    struct entry *first = NULL;
-    struct entry **at = &first;
+    uint32_t first = 0, *at = &first;
     for (unsigned i = 0; i < ROOT_FANOUT; i++) {
-        node_merge(&children[i]);
+        node_merge(entries, &children[i]);
         *at = children[i].first;
-        while (*at != NULL)
-            at = &(*at)->next_in_leaf;
+        while (*at != 0)
+            at = &entry_at(entries, *at)->next_in_leaf;
     }
     mem_free(children);
     node->is_split = node->is_ordered = node->is_fresh = false;
     node->first = first;
 }
 
-void root_add(struct root_node *node, struct entry *entry)
+void root_add(const struct cells *entries, struct root_node *node, uint32_t reference)
 {
+    const struct entry *entry = entry_at(entries, reference);
     unsigned depth = 0;
     assert(!entry->is_delete);
     for (; node->is_split; depth++) {
@@ -121,30 +130,31 @@ void root_add(struct root_node *node, struct entry *entry)
         node->is_fresh = false;
         node = &node->children[key_digit(entry->key, depth)];
     }
-    chain_add(node, entry);
+    chain_add(entries, node, reference);
     if (node->count > ROOT_LEAF_MAX && depth < ROOT_DEPTH_MAX)
-        leaf_split(node, depth);
+        leaf_split(entries, node, depth);
 }
 
-void root_remove(struct root_node *node, struct entry *entry)
+void root_remove(const struct cells *entries, struct root_node *node, uint32_t reference)
 {
+    struct entry *entry = entry_at(entries, reference);
     assert(!entry->is_delete);
     for (unsigned depth = 0; node->is_split; depth++) {
         if (node->count <= ROOT_LEAF_MAX + 1) {
-            node_merge(node);
+            node_merge(entries, node);
             break;
         }
         node->count--;
         node->is_fresh = false;
         node = &node->children[key_digit(entry->key, depth)];
     }
-    struct entry **at = &node->first;
-    while (*at != entry) {
-        assert(*at != NULL);
-        at = &(*at)->next_in_leaf;
+    uint32_t *at = &node->first;
+    while (*at != reference) {
+        assert(*at != 0);
+        at = &entry_at(entries, *at)->next_in_leaf;
     }
     *at = entry->next_in_leaf;
-    entry->next_in_leaf = NULL;
+    entry->next_in_leaf = 0;
     node->count--;
     node->is_fresh = false;
 }
@@ -168,14 +178,17 @@ size_t root_bytes(const struct root_node *node)
 
 /* --- Hashes --- */
 
-static void leaf_hash(const struct entry *first, size_t count, struct hash *out)
+static void leaf_hash(const struct cells *entries, uint32_t first, struct hash *out)
 {
     struct hash_state state;
     hash_begin(&state, "aurora-root-leaf");
-    for (; count > 0; count--, first = first->next_in_leaf) {
-        uint8_t place = statement_place(first->blob->bytes);
-        hash_update(&state, first->blob->bytes, STATEMENT_SIGNATURE_BYTES);
-        hash_update(&state, &place, sizeof place);
+    while (first != 0) {
+        const struct entry *entry = entry_at(entries, first);
+        uint8_t bytes[STATEMENT_SIGNATURE_BYTES + 1];
+        memcpy(bytes, entry->blob->bytes, STATEMENT_SIGNATURE_BYTES);
+        bytes[STATEMENT_SIGNATURE_BYTES] = statement_place(entry->blob->bytes);
+        hash_update(&state, bytes, sizeof bytes);
+        first = entry->next_in_leaf;
     }
     hash_end(&state, out);
 }
@@ -183,45 +196,46 @@ static void leaf_hash(const struct entry *first, size_t count, struct hash *out)
 /* Prefetches the records of all leaves among the children, in parallel. They are scattered in
  * memory, so otherwise there would be two cache misses for each record. In a large log, these take
  * longer than the hashing. */
-static void leaves_fetch(const struct root_node *children)
+static void leaves_fetch(const struct cells *entries, const struct root_node *children)
 {
-    const struct entry *next[ROOT_FANOUT];
+    uint32_t next[ROOT_FANOUT];
     bool is_more = true;
     for (unsigned i = 0; i < ROOT_FANOUT; i++)
-        next[i] = children[i].is_split || children[i].is_fresh ? NULL : children[i].first;
+        next[i] = children[i].is_split || children[i].is_fresh ? 0 : children[i].first;
     while (is_more) {
         is_more = false;
         for (unsigned i = 0; i < ROOT_FANOUT; i++) {
-            if (next[i] == NULL)
+            if (next[i] == 0)
                 continue;
-            __builtin_prefetch(next[i]->blob->bytes);
-            __builtin_prefetch(next[i]->blob->bytes + STATEMENT_SIGNATURE_BYTES);
-            next[i] = next[i]->next_in_leaf;
+            const struct entry *entry = entry_at(entries, next[i]);
+            __builtin_prefetch(entry->blob->bytes);
+            __builtin_prefetch(entry->blob->bytes + STATEMENT_SIGNATURE_BYTES);
+            next[i] = entry->next_in_leaf;
             is_more = true;
         }
     }
 }
 
-static const struct hash *node_hash(struct root_node *node)
+static const struct hash *node_hash(const struct cells *entries, struct root_node *node)
 {
     struct hash children[ROOT_FANOUT] = {0};
     if (node->is_fresh)
         return &node->hash;
     if (node->is_split) {
-        leaves_fetch(node->children);
+        leaves_fetch(entries, node->children);
         for (unsigned i = 0; i < ROOT_FANOUT; i++)
             if (node->children[i].count > 0)
-                children[i] = *node_hash(&node->children[i]);
+                children[i] = *node_hash(entries, &node->children[i]);
         hash_of("aurora-root-node", children, sizeof children, &node->hash);
     } else {
-        leaf_order(node);
-        leaf_hash(node->first, node->count, &node->hash);
+        leaf_order(entries, node);
+        leaf_hash(entries, node->first, &node->hash);
     }
     node->is_fresh = true;
     return &node->hash;
 }
 
-void root_compute(struct root_node *root, struct hash *out)
+void root_compute(const struct cells *entries, struct root_node *root, struct hash *out)
 {
-    *out = *node_hash(root);
+    *out = *node_hash(entries, root);
 }

@@ -23,7 +23,7 @@
 #include "crypto/hash.h"
 #include "gossip/base/limits.h"
 
-struct entry;
+struct cells;
 
 /* A node of the hash tree, which covers all records whose keys start with the same bits. A zeroed
  * struct is an empty node. */
@@ -31,7 +31,7 @@ struct root_node {
     struct hash hash; /* only valid if is_fresh */
     union {
         struct root_node *children; /* if is_split: array of ROOT_FANOUT children */
-        struct entry *first;        /* if not is_split: linked list of the leaf's records */
+        uint32_t first;             /* if not is_split: linked list of the leaf's records */
     };
     uint32_t count;
     bool is_split;
@@ -40,11 +40,11 @@ struct root_node {
 };
 
 uint32_t root_key_of(struct span peer_id);
-/* Adds a record. The entry's `key` must be set. */
-void root_add(struct root_node *, struct entry *);
-void root_remove(struct root_node *, struct entry *);
+/* Adds a record, which is given as a reference into the pool of entries. Its `key` must be set. */
+void root_add(const struct cells *entries, struct root_node *, uint32_t reference);
+void root_remove(const struct cells *entries, struct root_node *, uint32_t reference);
 /* Computes the root. Only hashes the parts of the tree that have changed. */
-void root_compute(struct root_node *, struct hash *out);
+void root_compute(const struct cells *entries, struct root_node *, struct hash *out);
 /* Returns the number of heap bytes used by the nodes below this one. */
 size_t root_bytes(const struct root_node *);
 void root_free(struct root_node *);

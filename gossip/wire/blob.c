@@ -8,6 +8,7 @@
 
 #include "base/mem.h"
 #include "base/table.h"
+#include "gossip/wire/blob_slab.h"
 #include "gossip/wire/statement.h"
 
 static size_t life_at(size_t len)
@@ -26,8 +27,9 @@ struct blob *blob_new(struct span bytes)
 {
     assert(bytes.len > SIGN_BYTES && bytes.len <= UINT16_MAX);
     bool has_life = statement_kind_of(bytes) == STATEMENT_ALIVE;
-    struct blob *blob = mem_alloc(has_life ? life_at(bytes.len) + sizeof(struct life * _Atomic)
-                                           : offsetof(struct blob, bytes) + bytes.len);
+    struct blob *blob = has_life ? mem_alloc(life_at(bytes.len) + sizeof(struct life * _Atomic))
+                                 : mem_resize(NULL, offsetof(struct blob, bytes) + bytes.len);
+    blob->slot = 0;
     atomic_init(&blob->references, 1);
     blob->len = (uint16_t)bytes.len;
     blob->has_life = has_life;
@@ -54,7 +56,10 @@ void blob_release(struct blob *blob)
         return;
     if (blob->has_life)
         mem_free(*blob_life(blob));
-    mem_free(blob);
+    if (blob->slot != 0)
+        slab_vacate(blob);
+    else
+        mem_free(blob);
 }
 
 /* --- The store --- */

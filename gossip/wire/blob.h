@@ -19,7 +19,8 @@ struct life;
 struct blob {
     atomic_uint references;
     uint16_t len;
-    bool has_life; /* true for an ALIVE: a pointer to its parsed form follows the bytes */
+    uint8_t has_life : 1; /* true for an ALIVE: a pointer to its parsed form follows the bytes */
+    uint8_t slot : 6;     /* position in a slab (blob_pool.h), or 0 if allocated separately */
     uint8_t bytes[];
 };
 

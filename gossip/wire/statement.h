@@ -390,6 +390,7 @@ static inline uint8_t statement_place(const uint8_t *statement)
     uint8_t position = statement[STATEMENT_SIGNATURE_BYTES + 2];
     return statement_has_path(statement) ? (uint8_t)(2 + position) : 1;
 }
+uint64_t statement_version_of(struct span bytes);
 struct span statement_peer_id_of(struct span bytes);
 /* An operation's position in its home node's log, and the peer that it belongs to. */
 struct operation_key {
@@ -436,6 +437,8 @@ size_t statement_peer_bytes(const struct peer_description *, uint8_t *out, size_
 /* Returns true if the peer_id is a key, "ed25519:" and 64 lower-case hex digits, and stores it in
  * *id. */
 bool statement_peer_key(struct span peer_id, struct key_public *id);
+/* Returns false if these bytes certainly contain no peer_id that is a key. */
+bool statement_may_name_key(struct span bytes);
 /* Verifies the signature of a peer whose id is a key. Returns true for all other peers. */
 bool statement_peer_verify(const struct peer_description *);
 

@@ -32,6 +32,19 @@ bool statement_peer_key(struct span peer_id, struct key_public *id)
     return hex_decode(digits, 2 * (size_t)KEY_PUBLIC_BYTES, id->bytes, sizeof id->bytes);
 }
 
+bool statement_may_name_key(struct span bytes)
+{
+    for (size_t at = KEY_PREFIX_BYTES - 1; at < bytes.len; at++) {
+        const uint8_t *colon = memchr(bytes.data + at, ':', bytes.len - at);
+        if (colon == NULL)
+            break;
+        at = (size_t)(colon - bytes.data);
+        if (memcmp(colon + 1 - KEY_PREFIX_BYTES, key_prefix, KEY_PREFIX_BYTES) == 0)
+            return true;
+    }
+    return false;
+}
+
 bool statement_peer_verify(const struct peer_description *peer)
 {
     struct key_public key;

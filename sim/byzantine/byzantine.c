@@ -152,8 +152,8 @@ static struct blob *lie_of_head(const struct gossip *core, const struct member *
 static struct span peer_in(const struct log *log)
 {
     for (size_t i = 0; log != NULL && i < log->slot_count; i++)
-        if (slot_entry(log->slots[i]) != NULL && !slot_entry(log->slots[i])->is_delete)
-            return entry_peer_id(slot_entry(log->slots[i]));
+        if (slot_entry(log, i) != NULL && !slot_entry(log, i)->is_delete)
+            return entry_peer_id(slot_entry(log, i));
     return span_of_text(FORGED_PEER);
 }
 
@@ -171,7 +171,7 @@ static struct blob *disguise(const struct log *log, struct blob *forged)
     size_t body_len = forged->len - STATEMENT_SIGNATURE_BYTES;
 
     for (size_t i = 0; log != NULL && i < log->slot_count; i++) {
-        const struct entry *entry = slot_entry(log->slots[i]);
+        const struct entry *entry = slot_entry(log, i);
         size_t front = entry == NULL ? 0 : statement_front_bytes(entry->blob->bytes);
 
         if (front <= STATEMENT_SIGNATURE_BYTES)
@@ -382,7 +382,7 @@ bool byzantine_equivocate(struct cluster *cluster, size_t liar)
                         .version = own->applied,
                         .live_count = own->live_count,
                         .wall_ms = core->now.wall_ms};
-    root_compute(&own->root, &head.root);
+    root_compute(&core->registry->pools.entries, &own->root, &head.root);
     if (own->head_blob == NULL || own->head.version < head.version) {
         blob_release(own->head_blob);
         own->head = head;
@@ -451,7 +451,7 @@ bool byzantine_equivocate_late(struct cluster *cluster, size_t liar)
     byzantine_log_go_on(cluster, liar, &odd);
     head.version = own->applied;
     head.live_count = own->live_count;
-    root_compute(&own->root, &head.root);
+    root_compute(&core->registry->pools.entries, &own->root, &head.root);
     blob_release(own->head_blob);
     own->head = head;
     own->head_blob = statement_of_head(&head, &core->config.identity, &core->scope);
@@ -493,9 +493,10 @@ bool byzantine_end(struct cluster *cluster, size_t liar, const char *peer_id, ui
     struct gossip *core = byzantine_core(cluster, liar);
     const struct peer *peer = core == NULL ? NULL : registry_peer(core, span_of_text(peer_id));
 
-    if (peer == NULL || !peer_is_visible(peer) || peer->winner->log == core->registry->own)
+    if (peer == NULL || !peer_is_visible(core, peer) ||
+        entry_log(core, peer_winner(core, peer)) == core->registry->own)
         return false;
-    struct statement_order order = entry_order(peer->winner);
+    struct statement_order order = entry_order(peer_winner(core, peer));
     struct deletion deletion = {.home = core->tag,
                                 .epoch = core->epoch,
                                 .version = core->registry->own->applied + 1,

@@ -33,7 +33,7 @@ static void end_silently(struct cluster *cluster, size_t node, const char *peer_
     struct gossip *core = cluster_core(cluster, node);
     struct peer *peer = registry_peer(core, span_of_text(peer_id));
 
-    if (peer == NULL || peer->lease == NULL)
+    if (peer == NULL || !peer->is_leased)
         return;
     uint64_t on_way = core->spread->flow.on_way;
     core->spread->flow.on_way = UINT64_MAX; /* a full window holds the deletion back */
@@ -50,7 +50,7 @@ bool later_log_operation(struct cluster *cluster, const struct later_writer *wri
 
     end_silently(cluster, writer->node, peer_id);
     struct peer *peer = registry_peer(core, span_of_text(peer_id));
-    uint64_t seq = peer == NULL ? 0 : registry_seq(peer) + 1;
+    uint64_t seq = peer == NULL ? 0 : registry_seq(core, peer) + 1;
     seq = seq > core->now.wall_ms ? seq : core->now.wall_ms;
     struct later_operation operation = {
         .home = core->tag,
@@ -77,7 +77,7 @@ bool later_log_end(struct cluster *cluster, const struct later_writer *writer, c
 {
     struct gossip *core = later_core(cluster, writer->node);
     struct peer *peer = registry_peer(core, span_of_text(peer_id));
-    const struct entry *entry = peer == NULL ? NULL : log_entry_of(core->registry->own, peer);
+    const struct entry *entry = peer == NULL ? NULL : log_entry_of(core, core->registry->own, peer);
 
     if (entry == NULL || entry->is_delete)
         return false;
@@ -106,15 +106,17 @@ bool later_log_tail(struct cluster *cluster, const struct later_writer *writer, 
     uint8_t bytes[LATER_TAIL_BYTES];
     struct record record;
 
-    if (peer == NULL || peer->lease == NULL || peer->winner->log != core->registry->own ||
-        !statement_read_record(blob_span(peer->winner->blob), &record))
+    if (peer == NULL || !peer->is_leased ||
+        entry_log(core, peer_winner(core, peer)) != core->registry->own ||
+        !statement_read_record(blob_span(peer_winner(core, peer)->blob), &record))
         return false;
-    record.seq = registry_seq(peer) + 1;
+    record.seq = registry_seq(core, peer) + 1;
     record.tail = later_tail(core, bytes);
     record.tail_count = LATER_TAIL_ELEMENTS;
     uint64_t runs_ms = peer_expires_in_ms(core, peer);
-    lease_issue(core, &record, runs_ms > 0 ? runs_ms : 1, peer_lease(peer)->heartbeat_ms);
-    check_later_wrote(cluster_world(cluster), writer->node, lease_record(core, peer_lease(peer)));
+    lease_issue(core, &record, runs_ms > 0 ? runs_ms : 1, peer_lease(core, peer)->heartbeat_ms);
+    check_later_wrote(cluster_world(cluster), writer->node,
+                      lease_record(core, peer_lease(core, peer)));
     lease_operation_made(core);
     effects_run(core);
     return true;
@@ -125,6 +127,7 @@ bool later_log_is_outdated(struct cluster *cluster, size_t node, const char *pee
     struct gossip *core = later_core(cluster, node);
     const struct peer *peer = registry_peer(core, span_of_text(peer_id));
 
-    return peer != NULL && peer->winner->is_newer && peer->winner->log->home == core->tag &&
-           peer->winner->log != core->registry->own;
+    return peer != NULL && peer_winner(core, peer)->is_newer &&
+           entry_log(core, peer_winner(core, peer))->home == core->tag &&
+           entry_log(core, peer_winner(core, peer)) != core->registry->own;
 }

@@ -53,7 +53,9 @@ static void ask_again(struct span bytes)
     if (!is_record && !statement_read_deletion(bytes, &deletion))
         return;
     struct statement_order order = statement_order_of(bytes);
+    require(order.version == statement_version_of(bytes));
     require(span_equal(order.peer_id, statement_peer_id_of(bytes)));
+    require(order.version == statement_version_of(bytes));
     require(span_equal(order.peer_id, is_record ? record.peer.peer_id : deletion.peer_id));
     require(order.version == (is_record ? record.version : deletion.version));
     require(order.seq == (is_record ? record.seq : deletion.seq));

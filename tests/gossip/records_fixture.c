@@ -223,7 +223,7 @@ enum news_verdict fixture_head(struct cast *f, const struct fixture_home *home, 
         .home = home->tag, .epoch = home->epoch, .version = version, .wall_ms = FIXTURE_WALL_MS};
     struct log *log = logs_make(f->core, home->tag, home->epoch);
     cr_assert_not_null(log);
-    root_compute(&log->root, &head.root);
+    root_compute(&log->pools->entries, &log->root, &head.root);
     head.live_count = log->live_count;
     struct blob *blob = statement_of_head(&head, &home->pair, &f->core->scope);
     enum news_verdict verdict = head_on_statement(f->core, blob_span(blob), NULL);
@@ -257,13 +257,13 @@ struct peer *fixture_peer(const struct cast *f, const char *peer_id)
 uint64_t fixture_version(const struct cast *f, const char *peer_id)
 {
     const struct peer *peer = fixture_peer(f, peer_id);
-    return peer == NULL ? 0 : peer->winner->version;
+    return peer == NULL ? 0 : entry_version(peer_winner(f->core, peer));
 }
 
 uint64_t fixture_winner(const struct cast *f, const char *peer_id)
 {
     const struct peer *peer = fixture_peer(f, peer_id);
-    return peer == NULL ? 0 : peer->winner->log->home;
+    return peer == NULL ? 0 : entry_log(f->core, peer_winner(f->core, peer))->home;
 }
 
 static bool is_about_peers(enum gossip_event_kind kind)

@@ -18,7 +18,8 @@ static uint8_t text[LETTER_PARTED_MAX_BYTES];
 
 static uint64_t seq_of(const struct cast *stage, const char *peer_id)
 {
-    return entry_order(registry_peer(stage->core, span_of_text(peer_id))->winner).seq;
+    return entry_order(peer_winner(stage->core, registry_peer(stage->core, span_of_text(peer_id))))
+        .seq;
 }
 
 static struct cast *bobs_home(void)

@@ -338,6 +338,19 @@ Test(log, reset_sweeps_what_it_did_not_show)
     cr_assert_eq(log_a()->floor, 8U, "who pulls from us lacks the same deletes");
 }
 
+Test(log, second_reset_drops_what_only_the_first_contained)
+{
+    struct fixture_batch first = fixture_batch(&a, 0, 2), second = fixture_batch(&a, 0, 9);
+    fixture_set(f, &first, 1, "old", 1);
+    fixture_set(f, &first, 2, "kept", 2);
+    fixture_set(f, &second, 2, "kept", 2);
+    fixture_set(f, &second, 9, "new", 9);
+    cr_assert_eq(fixture_show(f, &first, true, true), BATCH_APPLIED);
+    cr_assert(cast_sees(f, "old"));
+    cr_assert_eq(fixture_show(f, &second, true, true), BATCH_APPLIED);
+    cr_assert(!cast_sees(f, "old") && cast_sees(f, "kept") && cast_sees(f, "new"));
+}
+
 Test(log, reset_moves_applied_only_at_its_end)
 {
     fixture_tell_set(f, &a, 1, "old", 1);
@@ -437,7 +450,7 @@ Test(log, deletes_are_not_swept)
     fixture_show(f, &page, true, true);
     cr_assert_eq(log_a()->applied, 9U);
     cr_assert_not_null(fixture_peer(f, "p"));
-    cr_assert(fixture_peer(f, "p")->winner->is_delete);
+    cr_assert(peer_winner(f->core, fixture_peer(f, "p"))->is_delete);
 }
 
 Test(log, sweep_spares_what_is_above_the_version_reached)
@@ -510,7 +523,7 @@ Test(log, reset_of_a_diverged_log_takes_the_other_of_two_operations_of_one_versi
     cr_assert_eq(fixture_show(f, &page, true, false), BATCH_KNOWN);
     log_a()->state = LOG_DIVERGED;
     cr_assert_eq(fixture_show(f, &page, true, false), BATCH_APPLIED);
-    cr_assert_eq(entry_order(fixture_peer(f, "p")->winner).seq, 2U);
+    cr_assert_eq(entry_order(peer_winner(f->core, fixture_peer(f, "p"))).seq, 2U);
     cr_assert_eq(log_a()->held_count, 1U);
 }
 
@@ -701,8 +714,8 @@ Test(log, ranges_read_in_pages_make_the_same_log)
         after = through;
     }
     struct hash ours, theirs;
-    root_compute(&log_a()->root, &ours);
-    root_compute(&copy->root, &theirs);
+    root_compute(&log_a()->pools->entries, &log_a()->root, &ours);
+    root_compute(&copy->pools->entries, &copy->root, &theirs);
     cr_assert_eq(copy->held_count, log_a()->held_count);
     cr_assert_eq(memcmp(&ours, &theirs, sizeof ours), 0);
 }
@@ -841,8 +854,8 @@ static void expect_same_logs(const struct world *world, struct cast *one, struct
         cr_assert_eq(left->held_count, right->held_count);
         cr_assert_eq(left->live_count, right->live_count);
         struct hash root, other_root;
-        root_compute(&left->root, &root);
-        root_compute(&right->root, &other_root);
+        root_compute(&left->pools->entries, &left->root, &root);
+        root_compute(&right->pools->entries, &right->root, &other_root);
         cr_assert_eq(memcmp(&root, &other_root, sizeof root), 0);
     }
 }

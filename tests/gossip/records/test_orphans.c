@@ -60,7 +60,7 @@ Test(orphans, are_hidden_and_not_dropped)
     fixture_wait(f, TTL - 1);
     cr_assert(!cast_sees(f, "p"));
     cr_assert_not_null(fixture_peer(f, "p"));
-    cr_assert_not(fixture_peer(f, "p")->winner->is_delete);
+    cr_assert_not(peer_winner(f->core, fixture_peer(f, "p"))->is_delete);
     fixture_wait(f, 1);
     cr_assert_null(fixture_peer(f, "p"), "its ttl has run since its home's death");
     cr_assert_eq(events(GOSSIP_EVENT_PEER_DOWN), 1U);
@@ -299,7 +299,7 @@ Test(orphans, old_life_stays_visible_until_the_new_one_speaks)
     cr_assert_eq(fixture_log(f, &before)->home_state.is, HOME_GONE);
     fixture_wait(f, 1000);
     fixture_tell_set(f, &a, 1, "p", 1);
-    cr_assert_eq(fixture_peer(f, "p")->winner->log->epoch, 11U);
+    cr_assert_eq(entry_log(f->core, peer_winner(f->core, fixture_peer(f, "p")))->epoch, 11U);
     fixture_wait(f, 2 * TTL);
     cr_assert(cast_sees(f, "p"));
     cr_assert_eq(events(GOSSIP_EVENT_PEER_DOWN) + events(GOSSIP_EVENT_PEER_UP), 0U);
@@ -377,8 +377,8 @@ Test(orphans, old_lifes_record_that_comes_after_the_new_ones_is_not_kept)
     fixture_restart(f, &a, 11);
     fixture_tell_set(f, &a, 1, "q", 1);
     fixture_tell_set(f, &before, 2, "q", 1);
-    cr_assert_eq(fixture_peer(f, "q")->winner->log->epoch, 11U);
-    cr_assert_null(fixture_peer(f, "q")->winner->next_of_peer);
+    cr_assert_eq(entry_log(f->core, peer_winner(f->core, fixture_peer(f, "q")))->epoch, 11U);
+    cr_assert_null(entry_next_of_peer(f->core, peer_winner(f->core, fixture_peer(f, "q"))));
     cr_assert_eq(fixture_log(f, &before)->applied, 2U, "it was there");
 }
 
@@ -388,7 +388,7 @@ Test(orphans, old_lifes_record_stays_while_it_wins)
 {
     fixture_restart(f, &a, 11);
     fixture_tell_set(f, &a, 1, "p", 0);
-    cr_assert_eq(fixture_peer(f, "p")->winner->log->epoch, 10U);
+    cr_assert_eq(entry_log(f->core, peer_winner(f->core, fixture_peer(f, "p")))->epoch, 10U);
     cr_assert(cast_sees(f, "p"));
 }
 

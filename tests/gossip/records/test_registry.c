@@ -104,14 +104,14 @@ Test(registry, stale_delete_does_not_kill_the_reissue)
     fixture_tell_set(f, &low, 1, "p", 5);
     fixture_tell_delete(f, &before, 2, "p", 5);
     cr_assert(cast_sees(f, "p"));
-    cr_assert_eq(fixture_peer(f, "p")->winner->log->epoch, 11U);
+    cr_assert_eq(entry_log(f->core, peer_winner(f->core, fixture_peer(f, "p")))->epoch, 11U);
 }
 
 Test(registry, seq_that_is_known_is_the_highest_of_all_logs)
 {
     fixture_tell_set(f, &low, 1, "p", 5);
     fixture_tell_delete(f, &high, 1, "p", 8);
-    cr_assert_eq(registry_seq(fixture_peer(f, "p")), 8U);
+    cr_assert_eq(registry_seq(f->core, fixture_peer(f, "p")), 8U);
 }
 
 static void tell_certified(const struct fixture_home *home, uint64_t version, uint64_t seq,
@@ -150,6 +150,8 @@ Test(registry, order_is_total)
     key_pair_from_seed((uint8_t[KEY_SEED_BYTES]){1}, &home);
     size_t count = 0;
     for (size_t log = 0; log < 4; log++)
+        registry_log_attach(f->core->registry, &logs[log]);
+    for (size_t log = 0; log < 4; log++)
         for (uint64_t bits = 0; bits < 8; bits++) {
             struct deletion deletion = {.home = 1,
                                         .epoch = 1,
@@ -161,16 +163,16 @@ Test(registry, order_is_total)
                                         .is_signed = true,
                                         .peer_version = bits & 1};
             all[count++] =
-                (struct entry){.log = &logs[log],
-                               .blob = statement_of_deletion(&deletion, &home, &f->core->scope),
-                               .version = deletion.version};
+                (struct entry){.log = logs[log].reference,
+                               .blob = statement_of_deletion(&deletion, &home, &f->core->scope)};
         }
     for (size_t i = 0; i < count; i++)
         for (size_t k = 0; k < count; k++) {
-            cr_assert_eq(entry_wins(&all[i], &all[k]), i != k && !entry_wins(&all[k], &all[i]));
+            cr_assert_eq(entry_wins(f->core, &all[i], &all[k]),
+                         i != k && !entry_wins(f->core, &all[k], &all[i]));
             for (size_t m = 0; m < count; m++)
-                if (entry_wins(&all[i], &all[k]) && entry_wins(&all[k], &all[m]))
-                    cr_assert(entry_wins(&all[i], &all[m]));
+                if (entry_wins(f->core, &all[i], &all[k]) && entry_wins(f->core, &all[k], &all[m]))
+                    cr_assert(entry_wins(f->core, &all[i], &all[m]));
         }
     while (count > 0)
         blob_release(all[--count].blob);
@@ -372,7 +374,8 @@ Test(registry, own_log_follows_a_raised_epoch_without_a_blink)
     effects_run(f->core);
     cr_assert_eq(f->core->registry->own->epoch, (uint64_t)CAST_EPOCH + 1);
     cr_assert(cast_sees(f, "mine"));
-    cr_assert_eq(fixture_peer(f, "mine")->winner->log, f->core->registry->own);
+    cr_assert_eq(entry_log(f->core, peer_winner(f->core, fixture_peer(f, "mine"))),
+                 f->core->registry->own);
     cr_assert_eq(downs(NULL) + ups(NULL), 0U);
     cr_assert_eq(updates("mine"), 1U);
     cr_assert_gt(cast_event(f, GOSSIP_EVENT_PEER_UPDATE)->peer.expires_in_ms, 0U);

@@ -14,7 +14,8 @@ static void begin(void)
     stage = stage_new(true);
     stage_fill(stage, 0, 0, 8);
     const struct peer *peer = registry_peer(stage->core, span_of_text("p3"));
-    registry_entry_drop(stage->core, log_entry_of(stage_log(stage, 0), peer), PEER_DOWN_SWEPT);
+    registry_entry_drop(stage->core, log_entry_of(stage->core, stage_log(stage, 0), peer),
+                        PEER_DOWN_SWEPT);
     cr_assert_eq(cast_give(stage, stage_true_head(stage, 0, 8, 8, ids, versions)), NEWS_NEW);
     cast_drain(stage);
     cr_assert_not(cast_sees(stage, "p3"));

@@ -77,7 +77,7 @@ static void naive_collect(struct naive *naive, uint32_t prefix, unsigned bits)
 {
     naive->count = 0;
     for (size_t i = 0; i < log_a()->slot_count; i++) {
-        struct entry *entry = slot_entry(log_a()->slots[i]);
+        struct entry *entry = slot_entry(log_a(), i);
         if (entry == NULL || entry->is_delete)
             continue;
         if (bits == 0 || naive_key(entry) >> (32 - bits) == prefix)
@@ -120,7 +120,7 @@ static struct hash naive_root(void)
 static struct hash root_now(void)
 {
     struct hash root;
-    root_compute(&log_a()->root, &root);
+    root_compute(&log_a()->pools->entries, &log_a()->root, &root);
     return root;
 }
 
@@ -214,7 +214,7 @@ Test(root, does_not_depend_on_the_order_of_arrival)
         cr_assert_eq(fixture_show(other, &batch, false, false), BATCH_APPLIED);
     }
     struct hash backwards;
-    root_compute(&log->root, &backwards);
+    root_compute(&log->pools->entries, &log->root, &backwards);
     cr_assert(is_same(straight, backwards));
 }
 
@@ -250,8 +250,14 @@ Test(root, a_change_costs_the_leaf_and_what_is_above_it)
 /* --- Entries with only a key, an id and a signature --- */
 
 struct bare {
-    struct entry entry;
+    struct entry *entry;
+    uint32_t reference;
 };
+
+static struct cells *pool(void)
+{
+    return &f->core->registry->pools.entries;
+}
 
 static struct bare *bare_new(const char *peer_id)
 {
@@ -265,20 +271,21 @@ static struct bare *bare_new(const char *peer_id)
     for (int i = 0; i < 3; i++)
         wire_put_uint(&body, 1);
     wire_put_text(&body, span_of_text(peer_id));
-    bare->entry.blob = blob_new(span_of(statement, body.len));
+    bare->entry = cells_take(pool(), &bare->reference);
+    bare->entry->blob = blob_new(span_of(statement, body.len));
     return bare;
 }
 
 static void bare_add(struct root_node *root, struct bare *bare)
 {
-    bare->entry.key = root_key_of(entry_peer_id(&bare->entry));
-    root_add(root, &bare->entry);
+    bare->entry->key = root_key_of(entry_peer_id(bare->entry));
+    root_add(pool(), root, bare->reference);
 }
 
 static void bare_remove(struct root_node *root, struct bare *bare)
 {
-    root_remove(root, &bare->entry);
-    blob_release(bare->entry.blob);
+    root_remove(pool(), root, bare->reference);
+    blob_release(bare->entry->blob);
     free(bare);
 }
 
@@ -299,13 +306,13 @@ Test(root, is_that_of_the_vectors)
         cr_assert(count <= 10000);
         for (; held < count; held++)
             bare_add(&root, bares[held] = bare_new(name_of(held + 1)));
-        root_compute(&root, &hash);
+        root_compute(pool(), &root, &hash);
         hex_encode(hash.bytes, sizeof hash.bytes, text, sizeof text);
         cr_assert_str_eq(text, json_string_value(json_object_get(vector, "root")), "%zu", count);
     }
     while (held > 0)
         bare_remove(&root, bares[--held]);
-    cr_assert(!root.is_split && root.first == NULL && root.count == 0);
+    cr_assert(!root.is_split && root.first == 0 && root.count == 0);
     json_decref(vectors);
 }
 
@@ -317,20 +324,20 @@ Test(root, equal_keys_end_in_one_leaf)
     static struct bare *bares[100];
     for (size_t i = 0; i < 100; i++) {
         bares[i] = bare_new(name_of(1000 + i));
-        bares[i]->entry.key = 0x01020304;
+        bares[i]->entry->key = 0x01020304;
     }
     for (size_t i = 0; i < 100; i++)
-        root_add(&root, &bares[i * 37 % 100]->entry);
+        root_add(pool(), &root, bares[i * 37 % 100]->reference);
     const struct root_node *node = &root;
     unsigned depth = 0;
     for (; node->is_split; depth++)
         node = &node->children[0x01020304u >> (30 - 2 * depth) & 3];
     cr_assert_eq(depth, ROOT_DEPTH_MAX);
     struct hash hash;
-    root_compute(&root, &hash);
-    const struct entry *next = node->first;
-    for (size_t i = 0; i < 100; i++, next = next->next_in_leaf)
-        cr_assert_eq(next, &bares[i]->entry, "by id");
+    root_compute(pool(), &root, &hash);
+    uint32_t next = node->first;
+    for (size_t i = 0; i < 100; next = bares[i++]->entry->next_in_leaf)
+        cr_assert_eq(next, bares[i]->reference, "by id");
     for (size_t i = 0; i < 100; i++)
         bare_remove(&root, bares[i]);
     cr_assert_not(root.is_split);

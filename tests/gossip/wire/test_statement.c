@@ -84,6 +84,7 @@ Test(statement, order_is_what_the_readers_say)
         cr_assert(step.kind == STATEMENT_RECORD && step.home == record.home);
         cr_assert(step.epoch == record.epoch && step.version == record.version);
         cr_assert(span_equal(step.peer_id, record.peer.peer_id));
+        cr_assert_eq(statement_version_of(blob_span(blob)), record.version);
         cr_assert(span_equal(statement_peer_id_of(blob_span(blob)), record.peer.peer_id));
         struct peer_contact contact = peer_contact_of(blob_span(blob));
         cr_assert(span_equal(contact.peer_id, record.peer.peer_id));
