@@ -9,6 +9,7 @@
 
 #include "base/mem.h"
 #include "gossip/core/letter.h"
+#include "gossip/records/view_digest.h"
 #include "node/messaging/messages/messages.h"
 #include "node/observability/past.h"
 #include "node/observability/why.h"
@@ -208,6 +209,7 @@ static void peer_event_at(struct http_stage *stage, uint64_t home,
     event.peer.version = record.version;
     event.peer.expires_in_ms = home == STAGE_OWN ? record.peer.ttl_s * 1000ull : 0;
     event.peer.view_digest[0] = stage->api.view.digest[0] + record.version;
+    view_digest_of(home, STAGE_EPOCH, record.version, record.peer.peer_id, event.peer.digest);
     stage_event(stage, event);
 }
 

@@ -14,16 +14,26 @@
  * "\u0001", and the member names take the rest. */
 #define FRAGMENT_MAX_BYTES (6 * STATEMENT_MAX_BYTES + 256)
 
+/* The member names alone are longer than this. */
+#define FRAGMENT_MIN_BYTES 70
+static_assert(FRAGMENTS_MAX_BYTES / FRAGMENT_MIN_BYTES < VIEW_SLOT_MAX(VIEW_FRAGMENT_BITS),
+              "view_peer.fragment is wide enough");
+
+static struct fragment *fragment_cached(const struct view *view, const struct view_peer *peer)
+{
+    return *(struct fragment **)cells_at(&view->fragments.pointers, peer->fragment);
+}
+
 void fragment_drop(struct view *view, struct view_peer *peer)
 {
-    struct fragment *fragment = peer->fragment;
-
-    if (fragment == NULL)
+    if (peer->fragment == 0)
         return;
+    struct fragment *fragment = fragment_cached(view, peer);
     assert(view->fragments.bytes >= fragment->len);
     TAILQ_REMOVE(&view->fragments.by_age, fragment, by_age);
     view->fragments.bytes -= fragment->len;
-    peer->fragment = NULL;
+    cells_give(&view->fragments.pointers, peer->fragment);
+    peer->fragment = 0;
     mem_free(fragment);
 }
 
@@ -75,20 +85,22 @@ const struct fragment *fragment_of(struct view *view, struct view_peer *peer)
     struct record record;
     struct buffer text;
 
-    if (peer->fragment != NULL)
-        return peer->fragment;
+    if (peer->fragment != 0)
+        return fragment_cached(view, peer);
     statement_record_of(peer->record, &record);
     buffer_init(&text, FRAGMENT_MAX_BYTES);
     size_t hole = fragment_write(&text, &record.peer);
-    assert(!text.is_full && hole < text.len);
+    assert(!text.is_full && hole < text.len && text.len >= FRAGMENT_MIN_BYTES);
     struct fragment *fragment = mem_alloc(sizeof *fragment + text.len);
     fragment->peer = peer;
     fragment->len = text.len;
     fragment->hole = hole;
     memcpy(fragment->text, text.data, text.len);
     buffer_free(&text);
-    peer->fragment = fragment;
     struct fragments *all = &view->fragments;
+    uint32_t reference;
+    *(struct fragment **)cells_take(&all->pointers, &reference) = fragment;
+    peer->fragment = reference & VIEW_SLOT_MAX(VIEW_FRAGMENT_BITS);
     TAILQ_INSERT_TAIL(&all->by_age, fragment, by_age);
     all->bytes += fragment->len;
     while (all->bytes > FRAGMENTS_MAX_BYTES && TAILQ_FIRST(&all->by_age) != fragment)

@@ -6,7 +6,10 @@
  * archetype becomes invalid when any archetype in the same part changes. */
 #define VIEW_PARTS 1024
 /* Block size of sorted lists; an insertion moves at most this many peers. */
-#define PEER_ORDER_BLOCK_MAX 64
+#define PEER_ORDER_BLOCK_MAX 128
+/* A set of up to this many peers is not sorted until it is first read, which then takes about a
+ * millisecond. Most archetypes are never listed on most nodes. */
+#define PEER_ORDER_GATHERED_MAX 4096
 /* Memory for cached JSON, enough for about 100,000 peers. When it is full, the oldest entries are
  * dropped, and created again on demand. */
 #define FRAGMENTS_MAX_BYTES (32u << 20)

@@ -12,6 +12,8 @@
 
 /* Initial capacity of a block. Small, because many archetypes have only one peer. */
 #define BLOCK_FIRST_CAPACITY 4
+/* Up to this many new peers are inserted one by one, which is faster than sorting their block. */
+#define INSERTED_MAX 8
 
 /* A block of peers, here with two new ones at its end:
  *
@@ -44,11 +46,36 @@ void peer_order_free(struct peer_order *order)
     *order = (struct peer_order){.cells = order->cells};
 }
 
+/* Returns the number of sorted peers in the block whose id is not greater than `peer_id`. */
+static size_t block_rank(const struct peer_order *order, const struct peer_order_block *block,
+                         struct span peer_id)
+{
+    size_t low = 0, high = block->sorted;
+
+    while (low < high) {
+        size_t middle = low + (high - low) / 2;
+
+        if (span_compare(id_at(order, block, middle), peer_id) <= 0)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low;
+}
+
 static void block_sort(const struct peer_order *order, struct peer_order_block *block)
 {
-    if (block->sorted < block->count)
+    if (block->count - block->sorted > INSERTED_MAX) {
         peer_sort(order->cells, block->peers, block->count);
-    block->sorted = block->count;
+        block->sorted = block->count;
+    }
+    for (; block->sorted < block->count; block->sorted++) {
+        uint32_t reference = block->peers[block->sorted];
+        size_t at = block_rank(order, block, id_at(order, block, block->sorted));
+
+        memmove(block->peers + at + 1, block->peers + at, (block->sorted - at) * sizeof reference);
+        block->peers[at] = reference;
+    }
 }
 
 /* Updates the block's index entry. Call this after the block's first peer has changed. */
@@ -59,7 +86,7 @@ static void block_begins(const struct peer_order *order, size_t at)
 
 static bool is_gathered(const struct peer_order *order)
 {
-    return order->block_count > 0 && order->blocks[0].block->sorted == 0;
+    return order->block_count > 0 && order->blocks[order->block_count - 1].block->sorted == 0;
 }
 
 /* Sorts the peers added by peer_order_gather, if any. Call this before using the order. */
@@ -85,24 +112,6 @@ static void order_settle(const struct peer_order *order)
         block_begins(order, at);
     }
     mem_free(all);
-}
-
-/* Returns the number of peers in the block whose id is not greater than `peer_id`. */
-static size_t block_rank(const struct peer_order *order, struct peer_order_block *block,
-                         struct span peer_id)
-{
-    size_t low = 0, high = block->count;
-
-    block_sort(order, block);
-    while (low < high) {
-        size_t middle = low + (high - low) / 2;
-
-        if (span_compare(id_at(order, block, middle), peer_id) <= 0)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return low;
 }
 
 static bool begins_above(const struct peer_order *order, size_t at, uint64_t prefix,
@@ -197,7 +206,7 @@ static bool is_last(const struct peer_order *order, size_t at, struct span peer_
 static void block_grow(struct peer_order *order, size_t at)
 {
     struct peer_order_block *block = order->blocks[at].block;
-    size_t capacity = block->capacity + block->capacity / 4u + BLOCK_FIRST_CAPACITY;
+    size_t capacity = block->capacity + block->capacity / 8u + BLOCK_FIRST_CAPACITY;
 
     order->blocks[at].block =
         block_resize(block, capacity < PEER_ORDER_BLOCK_MAX ? capacity : PEER_ORDER_BLOCK_MAX);
@@ -224,12 +233,8 @@ static size_t block_open(struct peer_order *order, struct span peer_id)
     return at;
 }
 
-void peer_order_gather(struct peer_order *order, uint32_t reference)
+static void order_append(struct peer_order *order, uint32_t reference)
 {
-    if (order->count > 0 && !is_gathered(order)) {
-        peer_order_add(order, reference);
-        return;
-    }
     size_t last = order->block_count == 0 ? block_append(order) : order->block_count - 1;
     if (order->blocks[last].block->count == PEER_ORDER_BLOCK_MAX)
         last = block_append(order);
@@ -240,7 +245,7 @@ void peer_order_gather(struct peer_order *order, uint32_t reference)
     order->count++;
 }
 
-void peer_order_add(struct peer_order *order, uint32_t reference)
+static void order_insert(struct peer_order *order, uint32_t reference)
 {
     order_settle(order);
     size_t at_block = block_open(order, view_peer_id(cells_at(order->cells, reference)));
@@ -253,6 +258,22 @@ void peer_order_add(struct peer_order *order, uint32_t reference)
         return;
     block->sorted = 1;
     block_begins(order, at_block);
+}
+
+void peer_order_gather(struct peer_order *order, uint32_t reference)
+{
+    if (order->count == 0 || is_gathered(order))
+        order_append(order, reference);
+    else
+        order_insert(order, reference);
+}
+
+void peer_order_add(struct peer_order *order, uint32_t reference)
+{
+    if (order->count < PEER_ORDER_GATHERED_MAX)
+        peer_order_gather(order, reference);
+    else
+        order_insert(order, reference);
 }
 
 static size_t block_index(const struct peer_order_block *block, uint32_t reference)
@@ -296,6 +317,7 @@ struct peer_order_place peer_order_after(const struct peer_order *order, struct 
         return (struct peer_order_place){0, 0};
     order_settle(order);
     size_t block = block_find(order, peer_id);
+    block_sort(order, order->blocks[block].block);
     return (struct peer_order_place){block, block_rank(order, order->blocks[block].block, peer_id)};
 }
 

@@ -15,6 +15,10 @@
 #include "base/mem.h"
 #include "node/cluster/view/view.h"
 
+#define FETCHED_TOGETHER 128
+/* Roughly where the part of the id that is needed ends in a record's body. */
+#define ID_END_BYTES 48
+
 struct keyed {
     uint64_t key;
     uint32_t reference;
@@ -39,15 +43,32 @@ static struct span keyed_id(const struct cells *cells, const struct keyed *peer)
     return view_peer_id(cells_at(cells, peer->reference));
 }
 
+/* Loads the ids of these peers into the CPU cache in parallel. Reading them one after the other
+ * would wait for two cache misses per peer, which takes longer than the sorting. */
+static void keyed_fetch(const struct cells *cells, const struct keyed *peers, size_t count)
+{
+    for (size_t i = 0; i < count; i++)
+        __builtin_prefetch(cells_at(cells, peers[i].reference));
+    for (size_t i = 0; i < count; i++) {
+        const struct view_peer *peer = cells_at(cells, peers[i].reference);
+
+        __builtin_prefetch(peer->record);
+        __builtin_prefetch(peer->record->bytes + STATEMENT_SIGNATURE_BYTES);
+        __builtin_prefetch(peer->record->bytes + STATEMENT_SIGNATURE_BYTES + ID_END_BYTES);
+    }
+}
+
 /* Returns the length of the longest common prefix of all ids. */
 static size_t keyed_common_bytes(const struct cells *cells, const struct keyed *peers, size_t count)
 {
     struct span first = keyed_id(cells, &peers[0]);
     size_t common = first.len;
 
-    for (size_t i = 1; i < count; i++) {
+    for (size_t i = 0; i < count; i++) {
+        if (i % FETCHED_TOGETHER == 0)
+            keyed_fetch(cells, peers + i,
+                        count - i < FETCHED_TOGETHER ? count - i : FETCHED_TOGETHER);
         struct span peer_id = keyed_id(cells, &peers[i]);
-
         while (common > peer_id.len || memcmp(peer_id.data, first.data, common) != 0)
             common--;
     }

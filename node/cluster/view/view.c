@@ -262,8 +262,7 @@ static int64_t lease_heartbeat_before(int64_t expires_ms, uint32_t ttl_s, int64_
     return heartbeat_ms < now_ms ? heartbeat_ms : now_ms;
 }
 
-/* largest slot number that fits into the bit field view_peer.lease */
-#define LEASE_MAX ((1u << 29) - 1)
+static_assert(RECORDS_MAX <= VIEW_SLOT_MAX(VIEW_LEASE_BITS), "view_peer.lease is wide enough");
 
 static struct view_lease *view_lease_open(struct view *view, struct view_peer *peer)
 {
@@ -272,8 +271,8 @@ static struct view_lease *view_lease_open(struct view *view, struct view_peer *p
     if (peer->lease != 0)
         return view_lease_of(view, peer);
     struct view_lease *lease = cells_take(&view->leases, &reference);
-    assert(reference <= LEASE_MAX);
-    peer->lease = reference & LEASE_MAX;
+    assert(reference <= VIEW_SLOT_MAX(VIEW_LEASE_BITS));
+    peer->lease = reference & VIEW_SLOT_MAX(VIEW_LEASE_BITS);
     return lease;
 }
 
@@ -285,7 +284,8 @@ static void peer_add(struct view *view, uint64_t hash, const struct gossip_event
     struct view_home *home = view_home_open(view, event->peer.home, event->peer.epoch);
 
     peer->record = blob_retain(event->peer.record);
-    peer->home = home->reference;
+    assert(home->reference <= VIEW_SLOT_MAX(VIEW_HOME_BITS));
+    peer->home = home->reference & VIEW_SLOT_MAX(VIEW_HOME_BITS);
     peer->is_remembered = is_remembered;
     peer->is_unlisted = is_unlisted(record->peer.archetypes, record->peer.archetype_count);
     peer->is_unhealthy = health_of_record(record) == HEALTH_UNHEALTHY;
@@ -338,24 +338,27 @@ void view_remember(struct view *view, const struct remembered_peer *peer)
     view_digest_add(view->digest, peer->digest);
 }
 
+void view_apply_peer(struct view *view, const struct gossip_event *event,
+                     const struct record *record)
+{
+    view->changed[VIEW_PARTS] = ++view->generation;
+    uint64_t hash = view_hash(view, record->peer.peer_id);
+    uint32_t known = view_peer_reference(view, hash, record->peer.peer_id);
+    if (known != 0)
+        peer_remove(view, hash, known);
+    if (event->kind != GOSSIP_EVENT_PEER_DOWN)
+        peer_add(view, hash, event, record, false, event->peer.digest);
+    digest_follow(view, event->peer.view_digest);
+}
+
 static void on_peer(struct view *view, const struct gossip_event *event)
 {
     struct record record;
-    uint64_t digest[2];
 
-    if (event->peer.record == NULL ||
-        !statement_read_record(blob_span(event->peer.record), &record))
+    if (event->peer.record == NULL)
         return;
-    view->changed[VIEW_PARTS] = ++view->generation;
-    uint64_t hash = view_hash(view, record.peer.peer_id);
-    uint32_t known = view_peer_reference(view, hash, record.peer.peer_id);
-    if (known != 0)
-        peer_remove(view, hash, known);
-    if (event->kind != GOSSIP_EVENT_PEER_DOWN) {
-        record_digest(&record, digest);
-        peer_add(view, hash, event, &record, false, digest);
-    }
-    digest_follow(view, event->peer.view_digest);
+    statement_record_of(event->peer.record, &record);
+    view_apply_peer(view, event, &record);
 }
 
 /* Updates the peer's lease. Ignores a heartbeat for a record that has been replaced by a newer one
@@ -425,6 +428,7 @@ void view_init(struct view *view, uint64_t own_tag)
     view->leases.item_bytes = sizeof(struct view_lease);
     view->home_cells.item_bytes = sizeof(struct view_home);
     view->peers.cells = &view->cells;
+    view->fragments.pointers.item_bytes = sizeof(struct fragment *);
     TAILQ_INIT(&view->fragments.by_age);
     key_random(view->hash_key, sizeof view->hash_key);
 }
@@ -446,6 +450,7 @@ void view_free(struct view *view)
     refs_free(&view->by_id);
     cells_free(&view->cells);
     cells_free(&view->leases);
+    cells_free(&view->fragments.pointers);
     table_free(&view->by_archetype);
     archetype_order_free(&view->archetypes);
     *view = (struct view){0};

@@ -61,19 +61,26 @@ struct view_lease {
     struct heartbeat said;
 };
 
+/* Widths of the slot numbers in struct view_peer. */
+#define VIEW_HOME_BITS      20
+#define VIEW_LEASE_BITS     22
+#define VIEW_FRAGMENT_BITS  19
+#define VIEW_SLOT_MAX(bits) ((UINT32_C(1) << (bits)) - 1)
+
 /* A visible peer. There may be a million of these, so the struct is kept small: data that the
  * peer's record contains is not copied here. */
 struct view_peer {
     struct blob *record;
-    struct fragment *fragment; /* cached JSON, or NULL (fragment.h) */
-    uint32_t home;             /* slot number of the node that holds the lease (view_home_of) */
+    /* Slot number of the node that holds the lease (view_home_of). */
+    uint64_t home : VIEW_HOME_BITS;
     /* Slot number of the lease, or 0 if the peer is registered on another node (view_lease_of). */
-    uint32_t lease : 29;
-    uint32_t is_unlisted : 1;
-    uint32_t is_unhealthy : 1; /* the peer's health check or its last jobs have failed (health.h) */
+    uint64_t lease : VIEW_LEASE_BITS;
+    uint64_t fragment : VIEW_FRAGMENT_BITS; /* slot number of the cached JSON, or 0 (fragment.h) */
+    uint64_t is_unlisted : 1;
+    uint64_t is_unhealthy : 1; /* the peer's health check or its last jobs have failed (health.h) */
     /* Set if the peer was saved before the last restart (remembered.h), and no event has confirmed
      * it yet. */
-    uint32_t is_remembered : 1;
+    uint64_t is_remembered : 1;
 };
 
 struct view_member {
@@ -102,6 +109,7 @@ struct view_stamp {
 
 struct fragments {
     TAILQ_HEAD(, fragment) by_age; /* oldest first */
+    struct cells pointers;         /* pool of struct fragment *, for view_peer.fragment */
     size_t bytes;
 };
 
@@ -148,6 +156,8 @@ uint64_t view_wall_ms(const struct view *, int64_t mono_ms);
 /* Applies an event from the gossip core to the view. The caller still owns the event, and may free
  * it afterwards. */
 void view_apply(struct view *, const struct gossip_event *);
+/* Like view_apply, for an event about a peer whose record the caller has already decoded. */
+void view_apply_peer(struct view *, const struct gossip_event *, const struct record *);
 
 /* Adds a peer that was saved before the last restart. Ignores it if the view already contains the
  * peer. */

@@ -265,7 +265,10 @@ void api_on_event(struct api *api, const struct gossip_event *event)
         checks_before_update(api, event, record);
     timeline_count(api, event, record);
     bool is_lost = has_lost_node(api, event);
-    view_apply(&api->view, event);
+    if (record != NULL)
+        view_apply_peer(&api->view, event, record);
+    else
+        view_apply(&api->view, event);
     model_servers_on_event(api, event);
     deaths_note(api, event);
     timeline_keep(api, event);
