@@ -292,6 +292,11 @@ struct gossip_check *gossip_next_check(struct gossip *g)
     return check_next(g->checks);
 }
 
+bool gossip_check_is_quick(const struct gossip_check *check)
+{
+    return check_is_quick(check);
+}
+
 void gossip_check_run(struct gossip_check *check)
 {
     check_run(check);

@@ -128,6 +128,9 @@ void gossip_hold_pulls(struct gossip *, bool hold);
  * run. */
 struct gossip_check;
 struct gossip_check *gossip_next_check(struct gossip *);
+/* Returns true if the check has no signatures to verify. Running it then takes less time than
+ * handing it to another thread. */
+bool gossip_check_is_quick(const struct gossip_check *);
 /* Verifies the signatures of the peer records in this check. Call it once for each check, from any
  * thread. In a simulation with a blob store (config.store), call it from the core's own thread. */
 void gossip_check_run(struct gossip_check *);

@@ -26,6 +26,11 @@ void check_release(struct gossip_check *check)
     mem_free(check);
 }
 
+bool check_is_quick(const struct gossip_check *check)
+{
+    return check->is_covered && !statement_may_name_key(check->message.range.batch.statements.rest);
+}
+
 /* Verifies a range. May run in any thread, so this function must not access anything outside
  * `check`. */
 void check_run(struct gossip_check *check)

@@ -54,6 +54,7 @@ bool check_is_crowded(const struct check_queue *);
 /* The host program calls these functions through gossip_next_check and gossip_check_run
  * (gossip.h). */
 struct gossip_check *check_next(struct check_queue *);
+bool check_is_quick(const struct gossip_check *);
 void check_run(struct gossip_check *);
 /* Returns true if the oldest range has been verified, so that check_take can return it. */
 bool check_is_ready(const struct check_queue *);

@@ -3,8 +3,11 @@
  * pulls
  *
  *     home                                             puller
- *       | MANIFEST: hashes of 32 ranges, signed -------> |  one signature to verify instead
+ *       | MANIFEST: hashes of 31 ranges, signed -------> |  one signature to verify instead
  *       | RANGE, RANGE, ... ---------------------------> |  of one for each record
+ *
+ * The last hash in a manifest can be that of the next manifest, whose signature the puller then
+ * does not have to verify.
  *
  * A range whose hash is in a manifest is applied immediately. The signatures of its records are
  * verified later, a few at a time. They can't be skipped, because the root in a HEAD covers only
@@ -33,6 +36,9 @@
  * an hour and about 4% of a core. */
 #define VERIFY_STEP     2
 #define VERIFY_PAUSE_MS 2
+/* The pause during bulk pulls, which need the same thread. Verification does not stop altogether,
+ * because a malicious home could keep a pull going forever. */
+#define VERIFY_PAUSE_BUSY_MS 50
 
 static_assert(MANIFEST_RANGES * HASH_BYTES + SIGN_BYTES + 20 <= MESSAGE_MAX_BYTES,
               "hashes and signature fit a packet, with their headers and the request");
@@ -47,27 +53,78 @@ static void hash_range(struct span list, struct hash *out)
     hash_of("range", list.data, list.len, out);
 }
 
-void manifest_send(struct gossip *g, struct member *to, uint64_t request, uint64_t after,
-                   size_t room)
+static void hash_manifest(struct span hashes, struct hash *out)
 {
-    struct hash hashes[MANIFEST_RANGES];
-    uint8_t signature[SIGN_BYTES], scratch[RANGE_LIST_MAX_BYTES];
-    size_t count = 0;
+    hash_of("manifest", hashes.data, hashes.len, out);
+}
+
+/* Returns the hashes of the manifest that begins at index `at`. */
+static struct span chain_manifest(const struct manifest_chain *chain, size_t at)
+{
+    size_t count = chain->count - at < MANIFEST_RANGES ? chain->count - at : MANIFEST_RANGES;
+    return span_of(&chain->hashes[at], count * HASH_BYTES);
+}
+
+/* Hashes the ranges that follow version `after`, and then links the manifests from the last to the
+ * first. */
+static void chain_prepare(struct manifest_chain *chain, const struct log *log, uint64_t after,
+                          size_t room, uint64_t window_bytes)
+{
+    uint8_t scratch[RANGE_LIST_MAX_BYTES];
+    uint64_t bytes = 0;
     bool is_last = false;
-    while (count < MANIFEST_RANGES && !is_last) {
+    chain->count = chain->sent = 0;
+    do {
         struct wire_writer list = {scratch, 0, sizeof scratch, false};
         uint32_t statements = 0;
-        after = entries_read_range(g->registry->own, after, room, &list, &statements, &is_last);
-        hash_range(span_of(list.data, list.len), &hashes[count++]);
-    }
-    size_t len = count * sizeof *hashes;
-    sign_make(&g->config.identity, &g->scope, SIGN_RANGES, hashes, len, signature);
+        chain->count += chain->count % MANIFEST_RANGES == MANIFEST_SENT_RANGES; /* for the link */
+        after = entries_read_range(log, after, room, &list, &statements, &is_last);
+        hash_range(span_of(list.data, list.len), &chain->hashes[chain->count++]);
+        bytes += list.len + RANGE_FIXED_BYTES;
+    } while (!is_last && bytes < window_bytes &&
+             chain->count < MANIFEST_CHAIN_MAX * MANIFEST_RANGES - 1);
+    for (size_t at = (chain->count - 1) / MANIFEST_RANGES * MANIFEST_RANGES; at > 0;
+         at -= MANIFEST_RANGES)
+        hash_manifest(chain_manifest(chain, at), &chain->hashes[at - 1]);
+}
+
+void manifest_send(struct gossip *g, struct manifest_chain *chain, struct member *to,
+                   uint64_t request, uint64_t after, size_t room, uint64_t window_bytes)
+{
+    uint8_t signature[SIGN_BYTES];
+    if (chain->sent == chain->count)
+        chain_prepare(chain, g->registry->own, after, room, window_bytes);
+    struct span hashes = chain_manifest(chain, chain->sent);
+    chain->sent += hashes.len / HASH_BYTES;
+    /* Sign every manifest, because the one before it may be lost. */
+    sign_make(&g->config.identity, &g->scope, SIGN_RANGES, hashes.data, hashes.len, signature);
     g->stats.signatures_made++;
     struct wire_message message = {.type = WIRE_MANIFEST,
                                    .manifest = {.request = request,
-                                                .hashes = span_of(hashes, len),
+                                                .hashes = hashes,
                                                 .signature = span_of(signature, SIGN_BYTES)}};
     outbox_send(g, to, PRIORITY_BULK, &message);
+}
+
+static bool manifest_lists(const struct manifest *manifest, const struct hash *hash)
+{
+    for (size_t i = 0; manifest != NULL && i < HASHES_KEPT; i++)
+        if (hash_equal(hash, &manifest->hashes[i]))
+            return true;
+    return false;
+}
+
+/* Returns true if the log's home node has signed these hashes, or a manifest that links to them. */
+static bool manifest_is_genuine(struct gossip *g, const struct pull *pull, struct span hashes,
+                                const uint8_t *signature)
+{
+    struct hash link;
+    hash_manifest(hashes, &link);
+    if (manifest_lists(pull->manifest, &link))
+        return true;
+    g->stats.signatures_verified++;
+    return sign_verify(&pull->log->member->life->id, &g->scope, SIGN_RANGES, hashes.data,
+                       hashes.len, signature);
 }
 
 void manifest_on_message(struct gossip *g, struct member *from, const struct wire_message *message)
@@ -83,9 +140,7 @@ void manifest_on_message(struct gossip *g, struct member *from, const struct wir
         drop_count(g, DROP_MALFORMED);
         return;
     }
-    g->stats.signatures_verified++;
-    if (!sign_verify(&pull->log->member->life->id, &g->scope, SIGN_RANGES, hashes.data, hashes.len,
-                     signature.data)) {
+    if (!manifest_is_genuine(g, pull, hashes, signature.data)) {
         drop_count(g, DROP_BAD_SIGNATURE);
         return;
     }
@@ -103,10 +158,7 @@ bool manifest_covers(const struct pull *pull, const struct wire_batch *batch)
     if (pull->manifest == NULL)
         return false;
     hash_range(batch->statements.rest, &hash);
-    for (size_t i = 0; i < HASHES_KEPT; i++)
-        if (hash_equal(&hash, &pull->manifest->hashes[i]))
-            return true;
-    return false;
+    return manifest_lists(pull->manifest, &hash);
 }
 
 /* --- Verifying covered statements later --- */
@@ -193,6 +245,6 @@ void manifest_on_timer(struct gossip *g)
     if (log == NULL)
         return;
     verify_some(g, log);
-    timer_set(&g->timers, &g->puller->covered_timer, TIMER_COVERED,
-              g->now.mono_ms + VERIFY_PAUSE_MS);
+    uint64_t pause_ms = g->puller->bulk_count > 0 ? VERIFY_PAUSE_BUSY_MS : VERIFY_PAUSE_MS;
+    timer_set(&g->timers, &g->puller->covered_timer, TIMER_COVERED, g->now.mono_ms + pause_ms);
 }

@@ -7,6 +7,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "crypto/hash.h"
+#include "gossip/base/limits.h"
+
 struct gossip;
 struct log;
 struct member;
@@ -17,10 +20,20 @@ struct wire_message;
 /* Hashes of ranges (parts of a log), from the last manifests that we received during a pull. */
 struct manifest;
 
-/* Signs the hashes of the next MANIFEST_RANGES ranges of our own log, starting after version
- * `after`, and sends them to member `to`. */
-void manifest_send(struct gossip *, struct member *to, uint64_t request, uint64_t after,
-                   size_t room);
+/* Number of ranges in each manifest that we send. One more hash links it to the next manifest. */
+#define MANIFEST_SENT_RANGES (MANIFEST_RANGES - 1)
+#define MANIFEST_CHAIN_MAX   8 /* enough manifests for the largest window of a pull */
+
+/* Manifests that have been prepared for one answer to a pull. Start with count = sent = 0. */
+struct manifest_chain {
+    struct hash hashes[MANIFEST_CHAIN_MAX * MANIFEST_RANGES];
+    size_t count, sent; /* numbers of hashes */
+};
+
+/* Sends member `to` the manifest for the next MANIFEST_SENT_RANGES ranges of our own log, which
+ * start after version `after`. About `window_bytes` of ranges remain to be sent. */
+void manifest_send(struct gossip *, struct manifest_chain *, struct member *to, uint64_t request,
+                   uint64_t after, size_t room, uint64_t window_bytes);
 void manifest_on_message(struct gossip *, struct member *from, const struct wire_message *);
 /* Returns true if this pull has received a manifest with the hash of exactly these statements. */
 bool manifest_covers(const struct pull *, const struct wire_batch *);

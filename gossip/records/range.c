@@ -31,6 +31,8 @@ static_assert(WINDOW_LOSSY_MAX_BYTES <= REORDER_BATCHES_MAX * PACKET_MAX_BYTES,
 /* Pause after applying APPLY_STEP ranges. With 0 ms, the host program could not read any packets in
  * between. */
 #define APPLY_PAUSE_MS 1
+/* Round-trip times up to this are no sign of congestion, because a busy node adds as much. */
+#define RTT_NOISE_US 10000
 
 /* Requests the next window of operations, which is usually twice as large. If the round-trip time
  * has doubled since the pull began, the pull is congesting the network, so the window is halved. */
@@ -39,7 +41,7 @@ static void next_window(struct gossip *g, struct pull *pull)
     const struct member *from = members_find(g, pull->from);
     uint32_t rtt_us = from != NULL && from->link != NULL ? from->link->rtt_us : 0;
     uint32_t most_bytes = pull->is_lossy ? WINDOW_LOSSY_MAX_BYTES : WINDOW_MAX_BYTES;
-    bool is_slow = pull->rtt_us != 0 && rtt_us > 2 * pull->rtt_us;
+    bool is_slow = pull->rtt_us != 0 && rtt_us > 2 * pull->rtt_us && rtt_us > RTT_NOISE_US;
     if (is_slow && pull->window_bytes > BULK_WINDOW_MIN_BYTES)
         pull->window_bytes /= 2;
     else if (pull->window_bytes < most_bytes)

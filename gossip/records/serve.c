@@ -130,11 +130,14 @@ void serve_pull(struct gossip *g, struct member *from, const struct wire_message
         window_bytes = WINDOW_MAX_BYTES;
     size_t room = mtu_room(g, from) - RANGE_OVERHEAD_BYTES;
     bool has_manifests = slot != NULL && log == g->registry->own && room >= STATEMENT_MAX_BYTES;
+    struct manifest_chain chain;
+    chain.count = chain.sent = 0;
     uint64_t sent_bytes = 0;
     bool has_more = true;
     for (int i = 0; has_more && (i == 0 || sent_bytes < window_bytes); i++) {
-        if (i % MANIFEST_RANGES == 0 && has_manifests)
-            manifest_send(g, from, message->pull.request, after, room);
+        if (i % MANIFEST_SENT_RANGES == 0 && has_manifests)
+            manifest_send(g, &chain, from, message->pull.request, after, room,
+                          window_bytes - sent_bytes);
         has_more = send_range(g, from, log, message, room, is_reset, &after, &sent_bytes);
     }
     if (slot != NULL && after >= log->applied)

@@ -13,6 +13,7 @@
 #include "node/cluster/verifier.h"
 #include "node/system/clock.h"
 #include "node/system/fresh_random.h"
+#include "node/system/huge_pages.h"
 #include "node/system/log.h"
 
 /* Limits per iteration of the event loop, so that a flood of datagrams or commands cannot delay a
@@ -53,7 +54,7 @@ struct driver {
     void (*hear)(void *context, const struct blob *record);
     void *hear_context;
     uint64_t disk_failed_ms; /* when the disk was last seen failing, or 0 */
-    bool is_joined, is_alone, is_synced, is_held;
+    bool is_joined, is_alone, is_synced, is_held, is_large;
     enum driver_end end;
 };
 
@@ -96,6 +97,14 @@ static void follow_clock(struct driver *driver, const struct gossip_event *event
     store_clock_set(driver->store, by_ms);
 }
 
+static void follow_size(struct driver *driver, const struct gossip_status *status)
+{
+    if (driver->is_large || status->records_held < HUGE_PAGES_FROM_PEERS)
+        return;
+    driver->is_large = true;
+    huge_pages_start();
+}
+
 static uint64_t driver_wall_ms(const struct driver *driver, const struct gossip_event *event)
 {
     return event->mono_ms + (uint64_t)driver->wall_ahead_ms;
@@ -136,6 +145,7 @@ static void act_on(struct driver *driver, const struct gossip_event *event)
     case GOSSIP_EVENT_STATUS:
         driver->is_synced = event->status->synced;
         follow_clock(driver, event);
+        follow_size(driver, event->status);
         break;
     case GOSSIP_EVENT_ALONE: driver->is_alone = true; break;
     case GOSSIP_EVENT_JOINED: driver->is_joined = true; break;
@@ -148,12 +158,18 @@ static void act_on(struct driver *driver, const struct gossip_event *event)
     }
 }
 
-static void drain_checks(struct driver *driver)
+static void drain_checks(struct driver *driver, struct gossip_time now)
 {
     struct gossip_check *check;
 
-    while ((check = gossip_next_check(driver->gossip)) != NULL)
-        verifier_submit(driver->verifier, check);
+    while ((check = gossip_next_check(driver->gossip)) != NULL) {
+        if (!gossip_check_is_quick(check)) {
+            verifier_submit(driver->verifier, check);
+            continue;
+        }
+        gossip_check_run(check);
+        gossip_checked(driver->gossip, now, check);
+    }
 }
 
 static void drain_packets(struct driver *driver, struct gossip_time now)
@@ -215,7 +231,7 @@ static void driver_arm(struct driver *driver)
 
 static void driver_drain(struct driver *driver, struct gossip_time now)
 {
-    drain_checks(driver);
+    drain_checks(driver, now);
     /* Send events before packets, so that other threads can work while this one encrypts the
      * packets. */
     drain_events(driver);

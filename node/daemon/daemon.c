@@ -18,7 +18,6 @@
 #include "node/storage/ports.h"
 #include "node/system/clock.h"
 #include "node/system/heap.h"
-#include "node/system/huge_pages.h"
 #include "node/system/log.h"
 #include "node/system/net.h"
 #include "node/system/thread.h"
@@ -318,7 +317,6 @@ static bool daemon_start(struct daemon *daemon)
                     &daemon->ready_sign, &daemon->joining.seeds, daemon->config->cluster);
     drain_start(&daemon->drain, daemon->loop, daemon->driver, &daemon->readiness, daemon->team,
                 daemon->http, daemon->http_count);
-    huge_pages_start();
     say_ready(daemon);
     readiness_say(&daemon->readiness);
     return true;

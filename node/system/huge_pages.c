@@ -3,6 +3,7 @@
 #include "node/system/huge_pages.h"
 
 #include <inttypes.h>
+#include <malloc.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -20,9 +21,11 @@
 
 #define HUGE_PAGE_BYTES ((uintptr_t)2 << 20)
 #define SMALL_PAGES     512 /* number of small pages in a huge page */
-/* Memory used by about 100,000 peers; smaller nodes do not benefit. */
-#define LARGE_KB (64l << 10)
-#define LOOK_US  5000000
+#define LOOK_US         5000000
+/* While the heap grows quickly, as it does when a node catches up, look more often. Lookups in the
+ * part that is still on small pages are several times slower. */
+#define LOOK_GROWING_US 500000
+#define GROWING_KB      1024
 /* Pause after moving a page, as a multiple of the time the move took. While a page is being moved,
  * other threads cannot map any memory. */
 #define RESTS 10
@@ -136,9 +139,20 @@ size_t huge_pages_collapse(void)
  * because it can be interrupted at any point. */
 static void *pages_run(void *context)
 {
-    for (;; pages_rest(LOOK_US))
-        if (peak_kb() >= LARGE_KB)
-            (void)huge_pages_collapse();
+    long before_kb = 0;
+    bool was_growing = false;
+
+    for (;;) {
+        long now_kb = peak_kb();
+        bool is_growing = now_kb - before_kb >= GROWING_KB;
+
+        if (was_growing && !is_growing)
+            malloc_trim(0); /* returns the buffers that were needed only for catching up */
+        (void)huge_pages_collapse();
+        before_kb = now_kb;
+        was_growing = is_growing;
+        pages_rest(is_growing ? LOOK_GROWING_US : LOOK_US);
+    }
     return context;
 }
 

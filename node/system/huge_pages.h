@@ -12,14 +12,16 @@
 
 #include <stddef.h>
 
+/* Nodes with fewer peers than this do not benefit. */
+#define HUGE_PAGES_FROM_PEERS 50000
+
 /* Prepares the heap to grow by `bytes`. If this is a lot, allocates huge pages for it in advance,
  * because half the time it takes to load a snapshot would otherwise be spent on page faults. The
  * caller must free the result once the heap has grown. Returns NULL if there was nothing to
  * prepare. */
 void *huge_pages_expect(size_t bytes);
 
-/* Starts a thread that checks every few seconds whether the process uses a lot of memory. If so, it
- * moves the heap to huge pages, one at a time. */
+/* Starts a thread that keeps moving the heap to huge pages, one at a time. */
 void huge_pages_start(void);
 
 /* Moves the heap to huge pages once. Returns the number of huge pages in use afterwards. */

@@ -13,6 +13,7 @@ static struct cast *stage;
 
 #define BULK_VERSION 10000 /* enough missing versions to start a bulk pull */
 #define HOME         0     /* actor that owns and serves the pulled log */
+#define OTHER        1
 
 static void begin(void)
 {
@@ -35,13 +36,9 @@ static uint64_t request_of(void)
     return stage->core->puller->pulls[0]->request;
 }
 
-/* Sends a manifest for these lists from the home node, signed by actor `signer`. */
-static void send_manifest(size_t signer, const struct stage_list *lists, size_t count)
+static void send_hashes(size_t signer, const struct hash *hashes, size_t count)
 {
-    struct hash hashes[MANIFEST_RANGES];
     uint8_t signature[SIGN_BYTES];
-    for (size_t i = 0; i < count; i++)
-        hash_of("range", lists[i].writer.data, lists[i].writer.len, &hashes[i]);
     sign_make(&stage->actors[signer].pair, &stage->scope, SIGN_RANGES, hashes,
               count * sizeof *hashes, signature);
     struct wire_message message = {.type = WIRE_MANIFEST,
@@ -49,6 +46,15 @@ static void send_manifest(size_t signer, const struct stage_list *lists, size_t 
                                                 span_of(hashes, count * sizeof *hashes),
                                                 span_of(signature, sizeof signature)}};
     cast_say(stage, HOME, &message);
+}
+
+/* Sends a manifest for these lists from the home node, signed by actor `signer`. */
+static void send_manifest(size_t signer, const struct stage_list *lists, size_t count)
+{
+    struct hash hashes[MANIFEST_RANGES];
+    for (size_t i = 0; i < count; i++)
+        hash_of("range", lists[i].writer.data, lists[i].writer.len, &hashes[i]);
+    send_hashes(signer, hashes, count);
 }
 
 static void send_range(uint64_t v0, uint64_t v1, const struct stage_list *list)
@@ -76,6 +82,48 @@ Test(manifest, one_signature_covers_many_records)
     send_range(3, 6, &lists[1]);
     cr_assert(cast_sees(stage, "p1") && cast_sees(stage, "p6"));
     cr_assert_eq(verified(), before + 1);
+}
+
+/* Sends a manifest that contains only a link to the manifest for `list`. */
+static void send_link(size_t signer, const char *domain, const struct stage_list *list)
+{
+    struct hash range, link;
+    hash_of("range", list->writer.data, list->writer.len, &range);
+    hash_of(domain, &range, sizeof range, &link);
+    send_hashes(signer, &link, 1);
+}
+
+Test(manifest, linked_manifest_needs_no_verification)
+{
+    struct stage_list list;
+    stage_list_records(stage, &list, HOME, 0, 3);
+    send_link(HOME, "manifest", &list);
+    uint64_t before = verified();
+    send_manifest(HOME, &list, 1);
+    send_range(0, 3, &list);
+    cr_assert(cast_sees(stage, "p3"));
+    cr_assert_eq(verified(), before);
+}
+
+Test(manifest, link_counts_only_if_the_home_node_signed_it_as_a_link)
+{
+    struct stage_list list;
+    stage_list_records(stage, &list, HOME, 0, 3);
+    send_link(OTHER, "manifest", &list);
+    send_link(HOME, "range", &list);
+    uint64_t before = verified();
+    send_manifest(OTHER, &list, 1);
+    send_range(0, 3, &list);
+    cr_assert_eq(verified(), before + 1 + 3, "the forged manifest, and each record");
+}
+
+Test(manifest, ranges_that_may_contain_a_self_certifying_peer_are_recognised)
+{
+    static const char with_key[] = "x:y ed25519:00", without[] = "ed25519 x:y d25519:";
+    cr_assert(statement_may_name_key(span_of_text(with_key)));
+    cr_assert(statement_may_name_key(span_of_text("ed25519:")));
+    cr_assert_not(statement_may_name_key(span_of_text(without)));
+    cr_assert_not(statement_may_name_key(span_of_text(":")));
 }
 
 Test(manifest, each_signature_is_verified_later)
