@@ -65,7 +65,7 @@ def catching_up(folder, _seconds):
         return {"s": took_s, "bytes": each}
 
     with Homes(MILLION) as homes:
-        seen = in_turns({name: partial(measured, paths[name]) for name in paths}, 1)
+        seen = in_turns({name: partial(measured, paths[name]) for name in paths}, 3)
     what = f"time for a new node to sync {MILLION:,} peers (s)"
     yield compared(what, seen, "s", PREVIOUS, "ratio <= 0.7")
     what = f"memory per peer with {MILLION:,} peers (PSS, bytes)"
