@@ -4,6 +4,7 @@ record's own signature later."""
 
 import os
 
+from aurora_p2p.identity import Identity, signed
 from harness import wait_until
 
 PEERS = 900  # enough for about 300 datagrams, so the log is copied in bulk
@@ -12,6 +13,14 @@ PEERS = 900  # enough for about 300 datagrams, so the log is copied in bulk
 def fill(node):
     for number in range(PEERS):
         assert node.register(f"peer-{number}").status_code == 200
+
+
+def fill_signed(node):
+    """Registers self-certifying peers, whose own signatures are always verified at once."""
+    fields = {"address": "h", "port": 1, "archetypes": ["pepino"], "metadata": {}}
+    for number in range(PEERS):
+        peer = signed(Identity(number.to_bytes(32, "big")), {**fields, "ttl_seconds": 300}, 1)
+        assert node.post("/v1/peers", peer).status_code in (200, 201)
 
 
 def threads(node):
@@ -27,7 +36,6 @@ def test_a_joiner_takes_over_a_large_log_and_nobody_suspects_anybody(cluster):
     joiner = cluster.add("joiner", seeds=[home])
     wait_until(lambda: len(joiner.peers(archetype="pepino")) == PEERS, 20, "all are here")
     cluster.wait_views_equal()
-    assert threads(joiner) == min(8, len(os.sched_getaffinity(joiner.process.pid)))
     wait_until(
         lambda: joiner.metric("aurora_signatures_verified_total") >= PEERS,
         20,
@@ -38,9 +46,17 @@ def test_a_joiner_takes_over_a_large_log_and_nobody_suspects_anybody(cluster):
         assert set(node.members().values()) == {"alive"}
 
 
+def test_signatures_of_self_certifying_peers_are_verified_on_all_cores(cluster):
+    home = cluster.add("home").wait_converged()
+    fill_signed(home)
+    joiner = cluster.add("joiner", seeds=[home])
+    wait_until(lambda: len(joiner.peers(archetype="pepino")) == PEERS, 20, "all are here")
+    assert threads(joiner) == min(8, len(os.sched_getaffinity(joiner.process.pid)))
+
+
 def test_a_joiner_that_is_stopped_in_the_middle_ends_as_any_other(cluster):
     home = cluster.add("home").wait_converged()
-    fill(home)
+    fill_signed(home)
     for number in range(5):
         joiner = cluster.add(f"joiner-{number}", seeds=[home], wait=False)
         wait_until(lambda: threads(joiner) > 0, 10, "it has begun to verify")

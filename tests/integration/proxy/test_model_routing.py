@@ -454,8 +454,12 @@ def test_tokens_limit_routing_and_lists_to_their_archetypes(cluster: Cluster) ->
         assert response.status_code == 404 and "Aurora-Peer" not in response.headers
         assert node.post("/at/FOX/x", {}, **client).headers["Aurora-Peer"] == "gpu"
         assert node.post("/at/OWL/x", {}, **client).status_code == 404
-        for path in ("/at/secret/v1/models", "/at/secret,none/x", "/to/%00qsecret%00/x"):
-            assert node.get(path, **client).status_code in (400, 403), path
+        for path in ("/at/secret/v1/models", "/at/secret,none/x"):  # as if it did not exist
+            hidden, unknown = (node.get(path.replace("secret", name), **client)
+                               for name in ("secret", "absent"))  # fmt: skip
+            assert hidden.status_code == unknown.status_code >= 400, path
+            assert hidden.text.replace("secret", "absent") == unknown.text, path
+        assert node.get("/to/%00qsecret%00/x", **client).status_code in (400, 403)
 
 
 def test_nodes_of_release_1_3_route_and_are_routed_to(cluster: Cluster) -> None:

@@ -247,7 +247,7 @@ Test(view, fragments_stay_within_their_bound_and_are_made_again)
         cr_assert(view->fragments.bytes <= FRAGMENTS_MAX_BYTES);
     }
     struct view_peer *first = view_peer_find(view, span_of_text("peer-0"));
-    cr_assert_null(first->fragment);
+    cr_assert(first->fragment == 0);
     cr_assert_not_null(fragment_of(view, first));
 }
 
