@@ -28,6 +28,7 @@ struct buffered_batch; /* a batch that arrived out of order (reorder.c) */
 
 /* Enough for 67 million logs, which would take more than 20 GB. */
 #define LOG_REFERENCE_BITS 26
+#define LOG_REFERENCE_MAX  ((1u << LOG_REFERENCE_BITS) - 1)
 
 /* The latest operation on a peer in one log. It belongs to the log and is also in the peer's list
  * of entries. There can be a million entries, so to save memory, values like version, seq and ttl_s

@@ -61,11 +61,10 @@ struct log *entry_log(const struct gossip *g, const struct entry *entry)
 
 void registry_log_attach(struct registry *registry, struct log *log)
 {
-    const uint32_t most = (1u << LOG_REFERENCE_BITS) - 1;
     uint32_t reference;
     *(struct log **)cells_take(&registry->log_pointers, &reference) = log;
-    assert(reference <= most);
-    log->reference = reference & most;
+    assert(reference <= LOG_REFERENCE_MAX);
+    log->reference = reference & LOG_REFERENCE_MAX;
     log->pools = &registry->pools;
 }
 
@@ -108,8 +107,10 @@ uint32_t peer_remove_entry(const struct gossip *g, struct peer *peer, const stru
         peer_set_first(g, peer, entry->is_last ? 0 : entry->next);
         return reference;
     }
-    while (entry_next_of_peer(g, before) != entry)
-        before = entry_next_of_peer(g, before);
+    while (entry_by_reference(g, before->next) != entry) {
+        before = entry_by_reference(g, before->next);
+        assert(!before->is_last);
+    }
     reference = before->next;
     before->next = entry->next;
     before->is_last = entry->is_last;
