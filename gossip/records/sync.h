@@ -26,6 +26,9 @@ struct sync {
     /* For the first sync: true once we have the whole list of logs. Some may still have to be
      * pulled. */
     bool is_first_listed;
+    /* For the first sync: true if the partner has not finished its own, or has listed a log whose
+     * home node we do not know yet. */
+    bool is_first_partial;
     /* True if this node started alone and still has to get the logs of its earlier epochs from
      * another node. They show which of its peers were deregistered. */
     bool lacks_lives;

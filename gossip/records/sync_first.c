@@ -8,6 +8,8 @@
 #include <assert.h>
 
 #include "gossip/core/core.h"
+#include "gossip/membership/detector.h"
+#include "gossip/membership/join.h"
 #include "gossip/membership/link.h"
 #include "gossip/membership/members.h"
 #include "gossip/membership/outbox.h"
@@ -24,9 +26,18 @@
  * have. */
 #define PARTNERS_MAX      5
 #define CHECK_INTERVAL_MS 250
+/* Pause before asking another member, after a list that may be incomplete. */
+#define PARTIAL_PAUSE_MS 500
 /* If pulls make no progress for this long, no member seems to have the versions that were listed.
  * The first sync then ends, and these logs are reported as behind. */
 #define STUCK_MS 5000
+
+/* In a mass start, most members are slow, and many have no records yet themselves. The node then
+ * keeps trying, instead of reporting an empty registry as complete. */
+static bool is_mass_start(const struct gossip *g)
+{
+    return g->detector->health.is_mass_start;
+}
 
 static void first_wait(struct gossip *g, uint64_t in_ms)
 {
@@ -50,6 +61,7 @@ static void first_begin_with(struct gossip *g, struct member *partner)
     g->sync->first_after = 0;
     g->sync->first_attempts = 0;
     g->sync->first_partners++;
+    g->sync->is_first_partial = false;
     first_ask(g, partner);
 }
 
@@ -95,7 +107,13 @@ void sync_first_on_list(struct gossip *g, struct member *from, const struct wire
     }
     sync->first_after = last_home;
     sync->first_attempts = 0;
-    if ((flags & SYNC_END) != 0) {
+    sync->is_first_partial |= (flags & SYNC_PARTIAL) != 0;
+    /* Always accept the seed's list, or any list if we have restarted without a seed. If the whole
+     * cluster is starting, no member may have a complete one. */
+    if (sync->is_first_partial && g->join->seed != 0 && from->life->tag != g->join->seed) {
+        sync->first_attempts = ASK_ATTEMPTS_MAX;
+        first_wait(g, prng_jitter(&g->prng, PARTIAL_PAUSE_MS, 50));
+    } else if ((flags & SYNC_END) != 0) {
         sync->is_first_listed = true;
         sync->first_progress_ms = g->now.mono_ms;
         sync->first_remaining_before = sync->first_remaining;
@@ -115,8 +133,12 @@ static void first_ask_again(struct gossip *g)
         first_ask(g, partner);
         return;
     }
-    if (sync->first_partners >= PARTNERS_MAX ||
-        members_pick(g, &partner, 1, sync->first_partner) == 0)
+    struct member *seed = members_find(g, g->join->seed);
+    if (is_mass_start(g) && sync->first_partners % PARTNERS_MAX == 0 && seed != NULL &&
+        member_is_live(g, seed))
+        first_begin_with(g, seed);
+    else if ((sync->first_partners >= PARTNERS_MAX && !is_mass_start(g)) ||
+             members_pick(g, &partner, 1, sync->first_partner) == 0)
         sync_end_first(g);
     else
         first_begin_with(g, partner);
@@ -125,7 +147,8 @@ static void first_ask_again(struct gossip *g)
 static void check_progress(struct gossip *g)
 {
     struct sync *sync = g->sync;
-    if (sync->first_remaining < sync->first_remaining_before || pull_is_held(g)) {
+    if (sync->first_remaining < sync->first_remaining_before || pull_is_held(g) ||
+        is_mass_start(g)) {
         sync->first_remaining_before = sync->first_remaining;
         sync->first_progress_ms = g->now.mono_ms;
     }

@@ -280,7 +280,9 @@ uint32_t sync_list_take(struct gossip *g, struct member *from, struct wire_list 
     bool has_unknown = false;
     draft_open(g, from, &heads);
     while (entry_next(&entries, &entry)) {
-        has_unknown |= !take_entry(g, from, &entry, is_first, &heads);
+        bool is_known = take_entry(g, from, &entry, is_first, &heads);
+        has_unknown |= !is_known;
+        g->sync->is_first_partial |= is_first && !is_known && entry.facts.applied > 0;
         *last_home = entry.home;
         taken++;
     }
@@ -380,6 +382,8 @@ static void send_pages(struct gossip *g, struct member *to, uint64_t after)
     for (int i = 0; i < PAGES_AT_ONCE && has_more; i++) {
         struct draft page;
         uint64_t flags = SYNC_PAGE | SYNC_ANSWER | SYNC_ORPHANS;
+        if (!g->sync->is_first_done)
+            flags |= SYNC_PARTIAL;
         draft_open(g, to, &page);
         page.after = after;
         has_more = draft_page(g, &at, &page);

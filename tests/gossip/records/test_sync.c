@@ -402,6 +402,54 @@ Test(sync, empty_list_of_logs_ends_the_first_sync)
     cr_assert(stage->core->sync->is_first_done);
 }
 
+static void begin_in_mass_start(size_t seed)
+{
+    stage = stage_new(false);
+    health_on_offer(&stage->core->detector->health, stage->count, stage->now.mono_ms);
+    stage->core->join->seed = stage->actors[seed].tag;
+    sync_first_begin(stage->core, cast_member(stage, 0));
+}
+
+Test(sync, pages_are_partial_until_the_first_sync_is_done)
+{
+    stage = stage_new(false);
+    say_none(1, SYNC_ASK | SYNC_ORPHANS, 0);
+    cast_drain(stage);
+    cr_assert(cast_message(stage, 1, WIRE_LOGS_LIST, 0).list.flags & SYNC_PARTIAL);
+    sync_first_begin(stage->core, NULL);
+    cast_forget(stage);
+    say_none(1, SYNC_ASK | SYNC_ORPHANS, 0);
+    cast_drain(stage);
+    cr_assert_not(cast_message(stage, 1, WIRE_LOGS_LIST, 0).list.flags & SYNC_PARTIAL);
+}
+
+Test(sync, in_a_mass_start_a_partial_list_is_accepted_only_from_the_seed)
+{
+    begin_in_mass_start(1);
+    say_none(0, LAST_PAGE | SYNC_PARTIAL, 0);
+    cr_assert_not(stage->core->sync->is_first_done);
+    for (int i = 0; i < 200 && stage->core->sync->first_partner != stage->actors[1].tag; i++)
+        cast_run(stage, 100);
+    cr_assert_not(stage->core->sync->is_first_done);
+    say_none(1, LAST_PAGE | SYNC_PARTIAL, 0);
+    cr_assert(stage->core->sync->is_first_done);
+}
+
+Test(sync, in_a_mass_start_a_complete_list_is_accepted_from_any_member)
+{
+    begin_in_mass_start(1);
+    say_none(0, LAST_PAGE, 0);
+    cr_assert(stage->core->sync->is_first_done);
+}
+
+Test(sync, in_a_mass_start_the_first_sync_does_not_give_up_on_silent_members)
+{
+    begin_in_mass_start(1);
+    cast_run(stage, 15000);
+    cr_assert_gt(stage->core->sync->first_partners, 5U);
+    cr_assert_not(stage->core->sync->is_first_done);
+}
+
 Test(sync, page_out_of_turn_is_asked_for_again)
 {
     stage = stage_new(false);
