@@ -257,10 +257,8 @@ static uint32_t entry_new(struct gossip *g, const struct log *log, struct blob *
     enum statement_kind kind = statement_kind_of(blob_span(statement));
     uint32_t reference;
     struct entry *entry = cells_take(&g->registry->pools.entries, &reference);
-    /* Limit the pool to the size of the registry. Otherwise, records that keep changing their size
-     * could leave any number of nearly empty slabs behind. */
-    size_t held = registry_held(g->registry);
-    entry->blob = blob_pool_pack(&g->registry->statements, statement, held < POOL_FROM ? 0 : held);
+    bool is_large = registry_held(g->registry) >= POOL_FROM;
+    entry->blob = is_large ? blob_pool_pack(&g->registry->statements, statement) : statement;
     entry->log = log->reference;
     entry->is_delete = kind == STATEMENT_DELETION;
     entry->is_newer = kind == STATEMENT_LATER_OPERATION;

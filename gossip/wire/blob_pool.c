@@ -17,6 +17,11 @@
 #define RINGS    (STATEMENT_MAX_BYTES / alignof(struct blob) + 3)
 /* How many slabs to search for a free slot. The next search continues where this one ended. */
 #define SEARCH_SLABS 4
+/* This many free slots never count as sparse, because each size needs a slab to begin with. */
+#define SPARSE_FROM (8 * BLOB_SLAB_SLOTS)
+/* Trimming visits every slab, so a large pool does it less often. */
+#define TRIM_EVERY_MIN     256
+#define TRIM_EVERY_DIVISOR 16
 
 static uint64_t slab_used(const struct blob_slab *slab)
 {
@@ -43,17 +48,19 @@ static void ring_extend(struct blob_slab **ring, size_t bytes)
     *ring = slab;
 }
 
-struct blob *blob_pool_pack(struct blob_pool *pool, struct blob *blob, size_t slots_max)
+struct blob *blob_pool_pack(struct blob_pool *pool, struct blob *blob)
 {
     size_t bytes = slab_slot_bytes(blob), index = bytes / alignof(struct blob);
-    if (slots_max == 0 || index >= RINGS || blob->has_life ||
+    if (index >= RINGS || blob->has_life ||
         atomic_load_explicit(&blob->references, memory_order_acquire) != 1)
         return blob;
     if (pool->rings == NULL)
         pool->rings = mem_alloc(RINGS * sizeof(struct blob_slab *));
+    if (++pool->packed_count > TRIM_EVERY_MIN + pool->slot_count / TRIM_EVERY_DIVISOR)
+        blob_pool_trim(pool);
     struct blob_slab **ring = &pool->rings[index];
     if (!ring_search(ring)) {
-        if (pool->slot_count + BLOB_SLAB_SLOTS > slots_max)
+        if (pool->is_sparse)
             return blob;
         ring_extend(ring, bytes);
         pool->slot_count += BLOB_SLAB_SLOTS;
@@ -70,32 +77,35 @@ struct blob *blob_pool_pack(struct blob_pool *pool, struct blob *blob, size_t sl
     return packed;
 }
 
-/* Removes the empty slabs from a ring, or all of them. */
-static void ring_trim(struct blob_pool *pool, struct blob_slab **ring, bool is_all)
+/* Removes the empty slabs from a ring, or all of them. Returns the number of blobs that remain. */
+static size_t ring_trim(struct blob_pool *pool, struct blob_slab **ring, bool is_all)
 {
-    struct blob_slab *left = (*ring)->next, *slab, *first = NULL, *last = NULL;
-    (*ring)->next = NULL;
-    while ((slab = left) != NULL) {
-        left = slab->next;
+    struct blob_slab *next = *ring, *slab, **at = ring;
+    uintptr_t first = (uintptr_t)*ring; /* may be freed before the ring returns to it */
+    size_t count = 0;
+    while ((slab = next) != NULL) {
+        next = (uintptr_t)slab->next == first ? NULL : slab->next;
         if (is_all || slab_used(slab) == POOL_BIT) {
             pool->slot_count -= BLOB_SLAB_SLOTS;
             slab_clear(slab, POOL_BIT);
             continue;
         }
-        slab->next = first;
-        first = slab;
-        last = last == NULL ? slab : last;
+        count += (size_t)__builtin_popcountll(slab_used(slab) & ~POOL_BIT);
+        *at = slab;
+        at = &slab->next;
     }
-    if (last != NULL)
-        last->next = first;
-    *ring = first;
+    *at = at == ring ? NULL : *ring;
+    return count;
 }
 
 static void pool_trim(struct blob_pool *pool, bool is_all)
 {
+    size_t count = 0;
     for (size_t i = 0; pool->rings != NULL && i < RINGS; i++)
         if (pool->rings[i] != NULL)
-            ring_trim(pool, &pool->rings[i], is_all);
+            count += ring_trim(pool, &pool->rings[i], is_all);
+    pool->packed_count = 0;
+    pool->is_sparse = pool->slot_count - count > SPARSE_FROM + pool->slot_count / 4;
 }
 
 void blob_pool_trim(struct blob_pool *pool)

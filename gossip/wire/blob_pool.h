@@ -6,6 +6,7 @@
  * them, even after the pool has been freed. */
 #pragma once
 
+#include <stdbool.h>
 #include <stddef.h>
 
 #include "gossip/wire/blob.h"
@@ -18,11 +19,14 @@ struct blob_slab;
 struct blob_pool {
     struct blob_slab **rings; /* for each size, a circular list of slabs, or NULL */
     size_t slot_count;        /* number of slots in all slabs, whether they are in use or not */
+    size_t packed_count;      /* calls of blob_pool_pack since the last blob_pool_trim */
+    bool is_sparse;           /* true if the last blob_pool_trim found many free slots */
 };
 
 /* Takes ownership of the caller's reference, and returns a blob with the same bytes. If that was
- * the only reference, moves the blob into the pool, which may grow to `slots_max` slots for it. */
-struct blob *blob_pool_pack(struct blob_pool *, struct blob *, size_t slots_max);
+ * the only reference, moves the blob into the pool. The pool does not grow while more than a
+ * quarter of its slots are free, because blobs of other sizes could not use them. */
+struct blob *blob_pool_pack(struct blob_pool *, struct blob *);
 /* Frees the slabs that contain no blobs. */
 void blob_pool_trim(struct blob_pool *);
 /* Frees the pool. A slab that still contains blobs is freed when the last of them is released. */

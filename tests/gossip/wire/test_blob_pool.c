@@ -51,13 +51,14 @@ static void fill(void)
 {
     for (size_t i = 0; i < MANY; i++)
         if (blobs[i] == NULL)
-            blobs[i] = blob_pool_pack(&pool, numbered(i, LEN), SIZE_MAX);
+            blobs[i] = blob_pool_pack(&pool, numbered(i, LEN));
 }
 
 Test(blob_pool, blobs_of_all_sizes_keep_their_bytes_while_others_come_and_go)
 {
     static size_t lens[MANY];
     struct prng prng;
+    size_t packed = 0;
     prng_seed(&prng, (uint8_t[32]){SEED});
     printf("seed %d\n", SEED);
     for (size_t step = 0; step < 50000; step++) {
@@ -66,19 +67,20 @@ Test(blob_pool, blobs_of_all_sizes_keep_their_bytes_while_others_come_and_go)
             cr_assert(blobs[i]->len == lens[i] && is_numbered(blobs[i], i), "step %zu", step);
         blob_release(blobs[i]);
         lens[i] = STATEMENT_MAX_BYTES - (size_t)prng_below(&prng, step % 2 == 0 ? 9 : 900);
-        blobs[i] = blob_pool_pack(&pool, numbered(i, lens[i]), SIZE_MAX);
-        cr_assert_neq(blobs[i]->slot, 0);
+        blobs[i] = blob_pool_pack(&pool, numbered(i, lens[i]));
+        packed += blobs[i]->slot != 0;
         if (step % 1000 == 0)
             blob_pool_trim(&pool);
     }
+    cr_assert_gt(packed, 25000U);
 }
 
 Test(blob_pool, a_shared_or_oversized_blob_stays_where_it_is)
 {
     struct blob *shared = blob_retain(blobs[0] = numbered(0, LEN));
     struct blob *large = numbered(1, 2 * (size_t)STATEMENT_MAX_BYTES);
-    cr_assert_eq(blobs[1] = blob_pool_pack(&pool, shared, SIZE_MAX), shared);
-    cr_assert_eq(blobs[2] = blob_pool_pack(&pool, large, SIZE_MAX), large);
+    cr_assert_eq(blobs[1] = blob_pool_pack(&pool, shared), shared);
+    cr_assert_eq(blobs[2] = blob_pool_pack(&pool, large), large);
     cr_assert_eq(pool.slot_count, 0U);
 }
 
@@ -94,13 +96,32 @@ Test(blob_pool, free_slots_are_used_before_the_pool_grows)
     cr_assert_eq(pool.slot_count, (size_t)MANY);
 }
 
-Test(blob_pool, does_not_grow_beyond_its_limit)
+/* Every round uses a new size, and leaves one blob behind in each slab. */
+Test(blob_pool, does_not_keep_growing_when_sizes_change)
 {
-    for (size_t i = 0; i < MANY; i++)
-        blobs[i] = blob_pool_pack(&pool, numbered(i, 100 + i % 900), 200);
-    cr_assert_eq(pool.slot_count, 3 * (size_t)BLOB_SLAB_SLOTS);
-    for (size_t i = 0; i < MANY; i++)
-        cr_assert(is_numbered(blobs[i], i));
+    static struct blob *kept[100 * MANY / BLOB_SLAB_SLOTS];
+    size_t count = 0;
+    for (size_t round = 0; round < 100; round++) {
+        for (size_t i = 0; i < MANY; i++)
+            blobs[i] = blob_pool_pack(&pool, numbered(i, 100 + 4 * round));
+        for (size_t i = 0; i < MANY; i += BLOB_SLAB_SLOTS)
+            kept[count++] = blob_retain(blobs[i]);
+        release_all();
+    }
+    cr_assert_leq(pool.slot_count, 2 * (size_t)MANY);
+    while (count > 0)
+        blob_release(kept[--count]);
+}
+
+Test(blob_pool, empty_slabs_make_room_for_other_sizes)
+{
+    for (size_t round = 0; round < 100; round++) {
+        release_all();
+        for (size_t i = 0; i < MANY; i++)
+            blobs[i] = blob_pool_pack(&pool, numbered(i, 100 + 4 * round));
+        cr_assert_neq(blobs[MANY - 1]->slot, 0);
+        cr_assert_leq(pool.slot_count, 2 * (size_t)MANY);
+    }
 }
 
 Test(blob_pool, trimming_frees_only_empty_slabs)
