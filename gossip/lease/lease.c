@@ -222,8 +222,10 @@ void lease_observe(struct gossip *g, const struct gossip_observed *seen)
     statement_record_of(known, &record);
     if (record.version == seen->version) {
         statement_observe(&record, seen->text, tail, sizeof tail);
-        if (lease_issue(g, &record, runs_ms, lease->heartbeat_ms) != NULL)
+        if (lease_issue(g, &record, runs_ms, lease->heartbeat_ms) != NULL) {
             lease_operation_made(g);
+            batch_hurry(g); /* a client of another node may be waiting for the new record */
+        }
     }
     blob_release(known);
 }

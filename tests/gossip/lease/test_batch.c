@@ -62,6 +62,17 @@ Test(batch, back_to_back_operations_wait_for_no_timer)
     }
 }
 
+Test(batch, health_report_waits_for_no_timer)
+{
+    ask("a");
+    struct gossip_command command = {
+        .kind = GOSSIP_OBSERVE,
+        .seen = {span_of_text("a"), span_of_text("down"), lone_record(lone, "a").version}};
+    gossip_command(lone->core, lone->now, &(struct gossip_command *){&command}, 1);
+    cr_assert_eq(lone->core->registry->own->applied, 2U);
+    cr_assert_eq(pending(), 0U);
+}
+
 Test(batch, registrations_that_arrive_together_share_a_batch)
 {
     struct gossip_registration both[] = {lone_registration("a", 60), lone_registration("b", 60)};
