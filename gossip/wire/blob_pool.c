@@ -90,7 +90,8 @@ static size_t ring_trim(struct blob_pool *pool, struct blob_slab **ring, bool is
             slab_clear(slab, POOL_BIT);
             continue;
         }
-        count += (size_t)__builtin_popcountll(slab_used(slab) & ~POOL_BIT);
+        for (uint64_t bits = slab_used(slab) & ~POOL_BIT; bits != 0; bits &= bits - 1)
+            count++;
         *at = slab;
         at = &slab->next;
     }
