@@ -22,6 +22,8 @@
 /* Arrays with more slots than this are shrunk when less than an eighth of them are in use. */
 #define SLOTS_TRIM_FROM    128
 #define SLOTS_TRIM_DIVISOR 8
+/* Most searches end among this many of the latest slots, whose statements are in the CPU cache. */
+#define SLOTS_RECENT 128
 /* Size of the MessagePack header in front of each statement. */
 #define BIN_HEADER_BYTES 3
 
@@ -61,6 +63,8 @@ size_t entries_after(const struct log *log, uint64_t version)
      * nearly all new operations are appended. */
     if (high == 0 || slot_version(log, high - 1) <= version)
         return high;
+    if (high > SLOTS_RECENT && slot_version(log, high - SLOTS_RECENT) <= version)
+        low = high - SLOTS_RECENT;
     while (low < high) {
         size_t middle = low + (high - low) / 2;
         if (slot_version(log, middle) <= version)
