@@ -330,7 +330,7 @@ help:
 	@echo 'simulator       rebuild the WebAssembly for /sim after a change to the core'
 	@echo 'bench           run all benchmarks; run one with bench-reads, bench-writes, bench-size,'
 	@echo '                bench-joining, bench-spreading, bench-detection, bench-cost, and so on'
-	@echo 'bench-quick     measure the summary table of docs/PERFORMANCE.md (about five minutes)'
+	@echo 'bench-quick     measure the summary table of docs/PERFORMANCE.md (about seven minutes)'
 	@echo 'figures         write the latest measurements into docs/PERFORMANCE.md'
 	@echo 'reference       update the generated sections of docs/, such as the list of options'
 	@echo 'screenshots     retake docs/images from the cluster that `make run` started'
