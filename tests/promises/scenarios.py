@@ -22,9 +22,10 @@ SCENARIOS = {
     connect.silence: 1, connect.leases: 1, connect.watches: 2, connect.messages: 1,
     connect.mailboxes: 1, connect.groups: 1, connect.moving: 2,
     jobs.over_websockets: 1, jobs.sent_ahead: 1, jobs.over_http: 1, jobs.urls: 1,
-    jobs.catalogue: 1, jobs.mcp: 1,
-    other.discovery: 1, other.history: 1, other.administration: 2, other.invitations: 1,
-    other.peerjs: 1, other.y_webrtc: 1, other.tracker: 1,
+    jobs.lent_connections: 1, jobs.catalogue: 1, jobs.mcp: 1,
+    other.discovery: 1, other.health: 1, other.history: 1, other.administration: 2,
+    other.deleted_messages: 1, other.invitations: 1, other.peerjs: 1, other.y_webrtc: 1,
+    other.tracker: 1,
 }  # fmt: skip
 AT_ONCE = 4
 OPTIONS = ["--probe-interval", "0.2", "--suspicion-min", "1"]

@@ -93,6 +93,11 @@ async def mailboxes(record: Recorder, cluster: Cluster) -> None:
     await record.http(node, "POST /v1/peers/lee/messages?from=ann, online", json={"re": "x"})
     had = read.json()["messages"][0]["message"]
     await record.http(node, "GET /v1/peers/lee/messages?had={id}", id=had)
+    await record.http(node, "POST /v1/peers/lee/messages?from=ann, online", json={"re": "y"})
+    peeked = await record.http(node, "GET /v1/peers/lee/messages?peek=true&limit=1&wait=20")
+    handled = {"messages": [peeked.json()["messages"][0]["message"]]}
+    await record.http(node, "POST /v1/peers/lee/messages/ack", json=handled)
+    await record.http(node, "POST /v1/peers/lee/messages/ack, no list", json={})
     await record.http(node, "GET /v1/peers/lee/messages?wait=x")
     await record.http(node, "POST /v1/peers/nobody/messages?from=ann", data="hello")
     await record.http(node, "POST /v1/peers/lee/messages, anonymous", data="hello")

@@ -3,11 +3,14 @@
 
 from __future__ import annotations
 
+import array
+import asyncio
 import json
+import socket
 from typing import Any
 
 from harness import Cluster, Node
-from recorder import Recorder, Socket
+from recorder import TIMEOUT_S, Message, Recorder, Socket
 
 META = "io.modelcontextprotocol/"
 
@@ -138,6 +141,40 @@ async def urls(record: Recorder, cluster: Cluster) -> None:
     await response
     await record.http(node, "GET /at/nobody/a")
     await record.http(node, "GET /to/nobody/a")
+
+
+def lend(offer: Message, server: socket.socket) -> socket.socket:
+    """Passes a new connection to `server` to the node, as `aurora serve --http` does. Returns the
+    server's end of it."""
+    host, port = server.getsockname()
+    with socket.create_connection((host, port)) as connection:
+        with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as channel:
+            rights = (socket.SOL_SOCKET, socket.SCM_RIGHTS, array.array("i", [connection.fileno()]))
+            text = f"{offer['lend_key']} {host}:{port}".encode()
+            channel.sendmsg([text], [rights], 0, "\0" + offer["lend_to"])
+    accepted, _ = server.accept()
+    accepted.settimeout(TIMEOUT_S)
+    return accepted
+
+
+async def lent_connections(record: Recorder, cluster: Cluster) -> None:
+    """The node does not reuse a connection after an event stream, so it requests another one."""
+    node = cluster.nodes[0]
+    worker = await record.peer(node, "lender", metadata={"http": True})
+    offer = await worker.request("work", "working, lends", jobs=1, lends=True)
+    with socket.create_server(("127.0.0.1", 0)) as server:
+        response = record.begin(node, "GET /to/lender/first")
+        job = await worker.receive("job, wants a connection")
+        with lend(offer, server) as connection:
+            await worker.send("result", job=job["job"], data={"ok": True}, status=200)
+            await response
+            response = record.begin(node, "GET /to/lender/second")
+            await asyncio.to_thread(connection.recv, 4096)
+            connection.sendall(b"HTTP/1.1 200 OK\r\nContent-Type: text/event-stream\r\n"
+                               b"Keep-Alive: timeout=5\r\nContent-Length: 9\r\n\r\n"
+                               b"data: 1\n\n")  # fmt: skip
+            await worker.receive("lend")
+        await response
 
 
 async def catalogue(record: Recorder, cluster: Cluster) -> None:

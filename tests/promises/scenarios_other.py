@@ -45,6 +45,17 @@ async def discovery(record: Recorder, cluster: Cluster) -> None:
     record.routes["GET /v1"]["routes"] = dict.fromkeys(listed, "listed")
 
 
+async def health(record: Recorder, cluster: Cluster) -> None:
+    node = cluster.nodes[0]
+    node.register("web")
+    for situation, report in (("unhealthy", {"health": "unhealthy", "reason": "disk full"}),
+                              ("healthy", {"health": "healthy"}),
+                              ("maintenance", {"maintenance": True}),
+                              ("empty report", {})):  # fmt: skip
+        await record.http(node, f"POST /v1/peers/web/health, {situation}", json=report)
+    await record.http(node, "POST /v1/peers/nobody/health", json={"maintenance": True})
+
+
 async def history(record: Recorder, cluster: Cluster) -> None:
     """Gives each list of the console's routes an element."""
     node = cluster.nodes[0]
@@ -83,11 +94,30 @@ async def administration(record: Recorder, cluster: Cluster) -> None:
     await record.http(node, "GET /v1/tokens, not an administrator", headers=bearer)
     await record.http(node, "GET /v1/tokens?access_token={id}", id=admin["X-Api-Key"])
     await record.http(node, "DELETE /v1/tokens/{id}", id=made["id"], headers=admin)
+    title = "GET /v1/members/n1/report"
+    await record.http(node, title)
+    # The responses inside a report are promised with their own routes.
+    body = record.routes[title]["body"]
+    record.routes[title]["body"] = {path: body[path] for path in body if path.count(".") <= 2}
+    await record.http(node, "GET /v1/members/nobody/report")
     await record.http(node, "DELETE /v1/members/n1, alive", headers=admin)
     await asyncio.to_thread(other.stop)
     await asyncio.to_thread(wait_until, lambda: node.members()["n1"] != "alive", TIMEOUT_S, "gone")
     await record.http(node, "DELETE /v1/members/n1", headers=admin)
     await record.http(node, "DELETE /v1/members/nobody", headers=admin)
+
+
+async def deleted_messages(record: Recorder, cluster: Cluster) -> None:
+    node = cluster.nodes[0]
+    admin = await asyncio.to_thread(admin_of, node)
+    kai = await record.peer(node, "kai", confirms=True)
+    first, second = [node.post("/v1/peers/kai/messages?from=mia", number).json()["message"]
+                     for number in range(2)]  # fmt: skip
+    await kai.receive("message, queued", message=second)
+    await record.http(node, "DELETE /v1/messages/{id}, no token", id=first)
+    await record.http(node, "DELETE /v1/messages/{id}", id=first, headers=admin)
+    await kai.receive("withdrawn", message=first)
+    await record.http(node, "DELETE /v1/peers/kai/messages", headers=admin)
 
 
 async def invitations(record: Recorder, cluster: Cluster) -> None:
