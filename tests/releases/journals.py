@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import asyncio
 import json
+import socket
 import urllib.parse
 from typing import Any, Dict, List, Tuple
 
@@ -16,6 +17,7 @@ import websockets
 from harness import Node, aurora, wait_until
 
 FILES = ("messages", "past", "departures", "ended", "tokens", "revoked")
+FILES_SINCE_1_4 = ("command-tokens",)
 TOKEN_LIFETIME_S = 400 * 86400
 JSON = "application/json"
 
@@ -79,11 +81,11 @@ def messages(node: Node) -> Dict[str, Any]:
 
 async def work(node: Node) -> str:
     """Lets the peer `veteran` complete three jobs and deregister. Returns its lease token."""
-    async with websockets.connect(f"ws://{node.http}/v1/connect") as socket:
+    async with websockets.connect(f"ws://{node.http}/v1/connect") as connection:
 
         async def request(expected: str, **message: Any) -> Any:
-            await socket.send(json.dumps(message))
-            while (received := json.loads(await socket.recv()))["type"] != expected:
+            await connection.send(json.dumps(message))
+            while (received := json.loads(await connection.recv()))["type"] != expected:
                 assert received["type"] != "error", received
             return received
 
@@ -113,8 +115,19 @@ def tokens(node: Node) -> Dict[str, Any]:
     return {"secrets": {name: each["token"] for name, each in made.items()}, "listed": listed}
 
 
+def command_token(node: Node) -> str:
+    """Requests the token that a local user's `aurora` commands share, as those commands do."""
+    grant = {"can": ["read", "register", "send"], "for_seconds": 172800}
+    with socket.socket(socket.AF_UNIX) as control:
+        control.connect(str(node.data / "control.sock"))
+        request = {"command": "token", "grant": grant, "reuse": True}
+        control.sendall(json.dumps(request).encode() + b"\n")
+        return str(json.loads(control.makefile().readline())["token"])
+
+
 def fill(node: Node) -> Dict[str, Any]:
     return {
+        "command_token": command_token(node),
         "messages": messages(node),
         "veteran": asyncio.run(work(node)),
         "access": tokens(node),

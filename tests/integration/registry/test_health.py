@@ -130,7 +130,7 @@ def test_dns_traefik_and_both_clients_choose_by_the_same_rule(cluster, page):
 
 def test_a_report_needs_the_lease_token_and_survives_the_home_node(cluster):
     home, other, old = cluster.start(3)
-    old.replace(program(RELEASES[-1]))
+    old.replace(program(RELEASES[3]))
     cluster.wait_all_alive()
     token = home.post("/v1/peers", {"peer_id": "p", "port": 80}).json()["lease_token"]
     bearer = {"Authorization": f"Bearer {token}"}

@@ -28,6 +28,7 @@ RELEASES = [
     Release("1.1.0", "ff5b2804a96c0eb64192f35afa3a448a6370f1b9"),
     Release("1.2.0", "5bdb24ed8da9c4853cda3c6592555cf2ad6fb3d3"),
     Release("1.3.0", "1f08ed76d61a94f418e48bbfee4187bf6fb2dce4"),
+    Release("1.4.0", "8d0583deddc50022a8ea4af1a232993f7ddc0189"),
 ]
 TODAY = Release("today", "")
 

@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import getpass
 import json
 import os
 import pathlib
@@ -20,7 +21,7 @@ RELEASES = pathlib.Path(__file__).resolve().parents[2] / "releases"
 sys.path.append(str(RELEASES))
 
 import snapshot  # noqa: E402  (needs the path above)
-from journals import peer_path  # noqa: E402
+from journals import command_token, peer_path  # noqa: E402
 from snapshot import Entry  # noqa: E402
 
 # Responses of a node that ran the old release, recorded just before it was stopped.
@@ -223,3 +224,16 @@ def test_queued_messages_are_delivered_once_and_in_order(node: Node, said: Said)
         assert [[each[name] for name in fields] for each in received] == [
             [each[name] for name in fields] for each in wanted
         ]
+
+
+# --- The file that 1.4.0 added ---
+
+WITH_COMMAND_TOKENS = sorted(path.parent for path in RELEASES.glob("*/command-tokens"))
+
+
+@pytest.mark.parametrize("release", WITH_COMMAND_TOKENS, ids=lambda path: path.name)
+def test_local_commands_keep_their_token(node: Node, said: Said, release: pathlib.Path) -> None:
+    if (release / "command-tokens").read_text().split()[1] != getpass.getuser():
+        pytest.skip("the saved token belongs to another user")
+    for saved in two_starts(node, said):
+        assert command_token(node) == saved["command_token"]
