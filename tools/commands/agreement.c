@@ -3,6 +3,7 @@
 #include "tools/commands/agreement.h"
 #include "tools/client/json_text.h"
 #include "tools/client/memory.h"
+#include "tools/commands/view_samples.h"
 
 #include <math.h>
 #include <stdbool.h>
@@ -181,6 +182,50 @@ static void compare_members(json_t *agreement, const json_t *nodes)
     json_decref(names);
 }
 
+/* --- Each node's view of the peers --- */
+
+static long long peer_count(const json_t *rounds, const char *id)
+{
+    return json_integer_value(json_object_get(view_samples_latest(rounds, id), "peers"));
+}
+
+static const char *name_of(const json_t *nodes, const char *id)
+{
+    for (size_t i = 0; i < json_array_size(nodes); i++)
+        if (strcmp(json_text_in(json_array_get(nodes, i), "id"), id) == 0)
+            return json_text_in(json_array_get(nodes, i), "name");
+    return NULL;
+}
+
+static void compare_peers(json_t *agreement, const json_t *nodes, const json_t *rounds)
+{
+    const char *reference = view_samples_reference(rounds);
+    const char *reference_name = reference != NULL ? name_of(nodes, reference) : NULL;
+    bool is_same = true, is_changing = false;
+    char here[64], expected[160];
+    if (reference_name == NULL)
+        return;
+    long long expected_count = peer_count(rounds, reference);
+    snprintf(expected, sizeof expected, "%lld, as on %s", expected_count, reference_name);
+    for (size_t i = 0; i < json_array_size(nodes); i++) {
+        const json_t *node = json_array_get(nodes, i);
+        enum view_verdict verdict = view_samples_judge(rounds, reference, json_text_in(node, "id"));
+        long long count = peer_count(rounds, json_text_in(node, "id"));
+        is_changing = is_changing || verdict == VIEW_CHANGING;
+        if (verdict != VIEW_DIFFERENT && verdict != VIEW_BEHIND)
+            continue;
+        snprintf(here, sizeof here, "%lld%s", count,
+                 verdict == VIEW_BEHIND    ? ", lacks changes"
+                 : count == expected_count ? ", with other records"
+                                           : "");
+        add_difference(agreement, node, "peers", here, expected);
+        is_same = false;
+    }
+    snprintf(here, sizeof here, is_changing ? "about %lld (changing)" : "%lld", expected_count);
+    if (is_same)
+        add_same(agreement, "peers", here);
+}
+
 /* --- Clocks --- */
 
 static int by_size(const void *a, const void *b)
@@ -247,13 +292,14 @@ static json_t *answering(json_t *agreement, const json_t *nodes)
     return left;
 }
 
-json_t *agreement_of(const json_t *nodes)
+json_t *agreement_of(const json_t *nodes, const json_t *rounds)
 {
     json_t *agreement =
         json_pack("{s:b, s:i, s:[], s:[]}", "agree", 0, "answers", 0, "same", "differences");
     json_auto_t *heard = answering(agreement, nodes);
     if (json_array_size(heard) > 0) {
         compare_members(agreement, heard);
+        compare_peers(agreement, heard, rounds);
         compare_and_tell(agreement, heard, "converged", values_of(heard, converged_of), "yes");
         compare_and_tell(agreement, nodes, "release", values_of(nodes, release_of), NULL);
         compare_and_tell(agreement, heard, "keys", values_of(heard, keys_of), NULL);

@@ -11,5 +11,5 @@
  *                    "elsewhere": "1.2.0"}, ...]}
  * Most values are compared with the most common one. A few, such as whether the node has converged,
  * have a fixed correct value, so all nodes can be wrong at once. A node that did not answer also
- * counts as a difference. */
-json_t *agreement_of(const json_t *nodes);
+ * counts as a difference. The peers are compared by the samples in `rounds` (view_samples.h). */
+json_t *agreement_of(const json_t *nodes, const json_t *rounds);

@@ -13,8 +13,13 @@
 #include "tools/client/memory.h"
 #include "tools/client/survey.h"
 #include "tools/commands/agreement.h"
+#include "tools/commands/view_samples.h"
 
 #define CLOCK_OFF_S 1.0
+/* How long and how often nodes are queried again while their peers differ. The time beyond
+ * VIEW_LASTING_MS gives a busy cluster several chances to show the same difference twice. */
+#define RESAMPLE_MS       (VIEW_LASTING_MS + 1000)
+#define RESAMPLE_PAUSE_US 100000
 
 /* --- aurora members --- */
 
@@ -85,12 +90,22 @@ static json_t *find_members(const struct request *request, const char **url,
     return answer;
 }
 
-static bool is_any_denied(const json_t *agreement)
+static bool has_difference(const json_t *agreement, const char *what)
 {
     const json_t *differences = json_object_get(agreement, "differences");
     for (size_t i = 0; i < json_array_size(differences); i++)
-        if (strcmp(json_text_in(json_array_get(differences, i), "what"), "access denied") == 0)
+        if (strcmp(json_text_in(json_array_get(differences, i), "what"), what) == 0)
             return true;
+    return false;
+}
+
+/* Returns true if all nodes have responded, and agree on the state of each member. */
+static bool is_connected(const json_t *agreement)
+{
+    const json_t *same = json_object_get(agreement, "same");
+    for (size_t i = 0; i < json_array_size(same); i++)
+        if (strcmp(json_text_in(json_array_get(same, i), "what"), "members") == 0)
+            return !has_difference(agreement, "no answer");
     return false;
 }
 
@@ -104,7 +119,7 @@ static void show_same(const json_t *agreement, size_t count)
         printf("All %zu nodes agree: ", count);
     else
         printf("%lld of %zu nodes %s. They agree on: ", answers, count,
-               is_any_denied(agreement) ? "could be queried" : "responded");
+               has_difference(agreement, "access denied") ? "could be queried" : "responded");
     for (size_t i = 0; i < json_array_size(same); i++) {
         const json_t *one = json_array_get(same, i);
         auto_free char *what = output_cell(json_object_get(one, "what"));
@@ -153,11 +168,62 @@ static void agreement_show(const json_t *agreement, size_t count)
             output_table(differences, columns, sizeof columns / sizeof *columns);
     }
     fflush(stdout);
-    if (is_any_denied(agreement))
+    if (has_difference(agreement, "access denied"))
         admin_explain();
+    if (has_difference(agreement, "peers"))
+        output_say("the nodes list different peers. %s",
+                   is_connected(agreement)
+                       ? "If that lasts for a minute, restart the nodes that differ, one at a time"
+                       : "Restore the connection between the nodes, and then compare again");
     if (fabs(ahead) > CLOCK_OFF_S)
         output_say("this machine's clock is %.1f s %s the cluster's", fabs(ahead),
                    ahead > 0 ? "ahead of" : "behind");
+}
+
+/* Returns the nodes whose peers have not matched the reference node's yet, and that node. */
+static json_t *nodes_to_resample(const json_t *nodes, const json_t *rounds)
+{
+    const char *reference = view_samples_reference(rounds);
+    json_t *chosen = json_array();
+    bool has_reference = false;
+    for (size_t i = 0; reference != NULL && i < json_array_size(nodes); i++) {
+        json_t *node = json_array_get(nodes, i);
+        const char *id = json_text_in(node, "id");
+        enum view_verdict verdict = view_samples_judge(rounds, reference, id);
+        bool is_reference = strcmp(id, reference) == 0;
+        if (json_object_get(node, "problem") != NULL)
+            continue;
+        has_reference = has_reference || is_reference;
+        if (is_reference || (verdict != VIEW_EQUAL && verdict != VIEW_UNKNOWN))
+            json_array_append(chosen, node);
+    }
+    if (!has_reference)
+        json_array_clear(chosen);
+    return chosen;
+}
+
+static int64_t survey_round(const struct client *client, json_t *nodes, json_t *rounds)
+{
+    int64_t began_ms = (int64_t)client_now_ms();
+    survey_ask(client, nodes, 0);
+    view_samples_add(rounds, nodes, began_ms, (int64_t)client_now_ms());
+    return began_ms;
+}
+
+/* Queries all nodes, and repeats that for those whose peers differ. Returns the rounds. */
+static json_t *survey_rounds(const struct client *client, json_t *nodes)
+{
+    json_t *rounds = json_array();
+    int64_t began_ms = survey_round(client, nodes, rounds);
+    int64_t end_ms = (int64_t)client_now_ms() + RESAMPLE_MS;
+    while (began_ms < end_ms) {
+        json_auto_t *chosen = nodes_to_resample(nodes, rounds);
+        if (json_array_size(chosen) < 2)
+            break;
+        usleep(RESAMPLE_PAUSE_US);
+        began_ms = survey_round(client, chosen, rounds);
+    }
+    return rounds;
 }
 
 static enum exit_status ask_all(const struct request *request)
@@ -172,8 +238,8 @@ static enum exit_status ask_all(const struct request *request)
     for (size_t i = json_array_size(nodes); i-- > 0;)
         if (strcmp(json_text_in(json_array_get(nodes, i), "state"), "left") == 0)
             json_array_remove(nodes, i);
-    survey_ask(&request->client, nodes, 0);
-    json_auto_t *agreement = agreement_of(nodes);
+    json_auto_t *rounds = survey_rounds(&request->client, nodes);
+    json_auto_t *agreement = agreement_of(nodes, rounds);
     if (request->wants_json) {
         json_object_set(agreement, "nodes", nodes);
         auto_free char *text = json_dumps(agreement, JSON_COMPACT);
@@ -200,6 +266,10 @@ const struct command command_members = {
         "  --all            query every node through the cluster, and show differences in their\n"
         "                   members, version, keys, disk, clock or peers. Exits with status 7 if\n"
         "                   there is a difference, or if a node does not respond\n"
+        "\n"
+        "With --all, nodes whose peers differ are queried again for 3 s, and are reported only if\n"
+        "the difference lasts. If peers change too quickly for an exact comparison, their number\n"
+        "is marked as changing, and only nodes that fall behind are reported.\n"
         "\n"
         "Node states:\n"
         "  alive        the node is responding\n"

@@ -4,13 +4,20 @@ disagree."""
 
 from __future__ import annotations
 
+import concurrent.futures
+import contextlib
+import itertools
 import json
 import os
 import shutil
-from typing import Any, Dict, List, Tuple
+import threading
+from typing import Any, Dict, Iterator, List, Tuple
+
+import pytest
+import requests
 
 import harness
-from releases import RELEASES, program
+from releases import RELEASES, TODAY, program
 from test_cli import shown
 from test_saved_data import set_clock  # noqa: F401 (a fixture)
 
@@ -176,3 +183,56 @@ def test_old_nodes_are_queried_by_http_or_reported_with_their_release(cluster: A
     assert "before 1.4.0" in closed[2] and "a different node (n0) answers" in closed[2]
     advice = harness.aurora("key", "status", "--data", first.data)
     assert "Next: upgrade closed," in advice and "forget" not in advice
+
+
+# --- Peers ---
+
+
+@contextlib.contextmanager
+def busy(nodes: List[Any], pause_s: float) -> Iterator[None]:
+    """Keeps updating peers at each of the nodes."""
+    is_over = threading.Event()
+
+    def update(node: Any) -> None:
+        with requests.Session() as session:
+            session.trust_env = False
+            for count in itertools.count():
+                peer = {"peer_id": f"{node.name}-{count % 50}", "port": 1, "metadata": {"n": count}}
+                session.post(node.url("/register"), json=peer, timeout=5).raise_for_status()
+                if is_over.wait(pause_s):
+                    return
+
+    with concurrent.futures.ThreadPoolExecutor(len(nodes)) as pool:
+        writers = [pool.submit(update, node) for node in nodes]
+        try:
+            yield
+        finally:
+            is_over.set()
+        for writer in writers:
+            writer.result()
+
+
+@pytest.mark.parametrize("release", [TODAY, RELEASES[4]], ids=lambda release: release.version)
+@pytest.mark.parametrize("is_busy", [False, True], ids=["idle", "busy"])
+def test_a_node_with_other_peers_is_named(cluster: Any, release: Any, is_busy: bool) -> None:
+    """One node has a shorter grace period, so it alone hides the peer of a stopped node."""
+    cluster.program = program(release)
+    first, second, home = cluster.start(3)
+    odd = cluster.add("odd", ["--orphan-grace", "0.1"])
+    cluster.wait_all_alive()
+    home.register("orphan").raise_for_status()
+    cluster.wait_everywhere(lambda node: "orphan" in node.peers(), 10, "the peer is listed")
+    assert differences(odd) == {}
+    home.stop()
+    harness.wait_until(lambda: not odd.peers(), 10, "one node hides the peer")
+    with busy([first, second], 0.1) if is_busy else contextlib.nullcontext():
+        status, text = members(odd, "--all", "--json")
+    rows = json.loads(text)["differences"]
+    assert (status, [(row["node"], row["what"]) for row in rows]) == (7, [("odd", "peers")])
+
+
+def test_changes_in_flight_are_no_difference(cluster: Any) -> None:
+    nodes = cluster.start(3)
+    with busy(nodes, 0):
+        for node in nodes:
+            assert differences(node) == {}

@@ -2,6 +2,7 @@
 /* test_agreement.c - finding nodes that disagree with the others, and values that are wrong on all
  * nodes */
 #include "tools/commands/agreement.h"
+#include "tools/commands/view_samples.h"
 
 #include <criterion/criterion.h>
 #include <string.h>
@@ -48,7 +49,10 @@ static const char *differences(void)
     static char text[1000];
     size_t index, len = 0;
     json_t *row;
-    agreement = agreement_of(nodes);
+    json_auto_t *rounds = json_array();
+    view_samples_add(rounds, nodes, 0, 0);
+    view_samples_add(rounds, nodes, VIEW_LASTING_MS, VIEW_LASTING_MS);
+    agreement = agreement_of(nodes, rounds);
     text[0] = '\0';
     json_array_foreach(json_object_get(agreement, "differences"), index, row)
     {
@@ -162,4 +166,36 @@ Test(agreement, where_nobody_answers_nothing_is_the_same)
         nodes, json_pack("{s:s, s:s, s:s}", "name", "b", "id", "b", "problem", "it is off"));
     cr_assert_str_eq(differences(), "b no answer it is off/; ");
     cr_assert_eq(json_array_size(json_object_get(agreement, "same")), 0);
+}
+
+static void node_with_peers(int count, const char *last_digits)
+{
+    json_t *one = node();
+    say(one, "status", "peers", json_integer(count));
+    say(one, "status", "view", json_sprintf("%030d%s", 0, last_digits));
+}
+
+Test(agreement, equal_peers_are_counted)
+{
+    node_with_peers(5, "aa");
+    node_with_peers(5, "aa");
+    cr_assert_str_eq(differences(), "");
+    cr_assert_str_eq(same("peers"), "5");
+}
+
+Test(agreement, node_with_other_peers_is_named)
+{
+    node_with_peers(4, "bb");
+    node_with_peers(5, "aa");
+    node_with_peers(5, "aa");
+    cr_assert_str_eq(differences(), "a peers 4/5, as on b; ");
+    cr_assert_null(same("peers"));
+}
+
+Test(agreement, equal_numbers_of_different_peers_are_a_difference)
+{
+    node_with_peers(5, "aa");
+    node_with_peers(5, "aa");
+    node_with_peers(5, "bb");
+    cr_assert_str_eq(differences(), "c peers 5, with other records/5, as on a; ");
 }
