@@ -98,7 +98,7 @@ uint64_t asked_enter(struct jobs *jobs, const struct job_ask *ask)
 {
     struct asked *asked = &jobs->asked;
 
-    if (!has_room(asked, ask) || ask->query.len > JOB_QUERY_MAX_BYTES)
+    if (!has_room(asked, ask) || ask->query.len > JOB_QUERY_MAX_BYTES + JOB_QUERY_ADDED_MAX_BYTES)
         return 0;
     struct job *job = mem_alloc(sizeof *job);
     *job = (struct job){

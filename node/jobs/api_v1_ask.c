@@ -7,7 +7,6 @@
 #include "node/http/http_query.h"
 #include "node/jobs/job_http.h"
 #include "node/jobs/job_json.h"
-#include "node/jobs/job_nodes.h"
 #include "node/jobs/job_request.h"
 #include "node/jobs/routes.h"
 #include "node/registry/api/api_answer.h"
@@ -175,7 +174,7 @@ static void ask_whom(struct api *api, const struct api_call *call, bool is_any)
 
     if (!api_is_ready(api, call->exchange) || !api_may_stream(api, call->exchange))
         return;
-    buffer_init(&query, JOB_QUERY_CLIENT_MAX_BYTES);
+    buffer_init(&query, JOB_QUERY_MAX_BYTES);
     if (!is_any) {
         buffer_add_text(&query, "=");
         buffer_add_span(&query, call->id);
@@ -184,6 +183,8 @@ static void ask_whom(struct api *api, const struct api_call *call, bool is_any)
     if (!read_terms(call->request->query, &query, &ask, &from))
         api_error(api, call->exchange, 400,
                   "timeout: must be a whole number of seconds, up to 86400");
+    else if (query.is_full)
+        api_error(api, call->exchange, 400, "query: the conditions must not exceed 4096 bytes");
     else if (!is_any && (query.len != id_len || ask.is_for_all))
         api_error(
             api, call->exchange, 400,

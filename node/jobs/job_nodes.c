@@ -73,15 +73,16 @@ struct span job_query_unmarked(struct span query)
 static bool job_query_read(struct query *query, struct span text)
 {
     static const char inner[] = JOB_QUERY_OWN "&";
+    bool is_all_own = job_query_unmarked(text).len < text.len;
+    const uint8_t *mark = is_all_own ? NULL : memmem(text.data, text.len, inner, sizeof inner - 1);
+    size_t own_count = 0;
 
+    if (mark != NULL &&
+        query_read(query, span_of(text.data, (size_t)(mark - text.data)), QUERY_ASK))
+        own_count = query->peers.archetype_count;
     if (!query_read(query, text, QUERY_ASK))
         return false;
-    size_t count = query->peers.archetype_count;
-    if (job_query_unmarked(text).len < text.len)
-        query->peers.own_count = count;
-    else
-        query->peers.own_count =
-            count > 0 && memmem(text.data, text.len, inner, sizeof inner - 1) != NULL;
+    query->peers.own_count = is_all_own ? query->peers.archetype_count : own_count;
     return true;
 }
 

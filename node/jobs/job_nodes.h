@@ -15,12 +15,11 @@
 #include "gossip/base/limits.h"
 #include "jobs/limits.h"
 
-/* At the end of a query, means that names of models do not count as its archetypes. Elsewhere,
- * means this only for the first archetype. Older nodes skip an empty parameter, but would refuse a
- * new one. */
+/* Means that names of models do not count for the archetypes before it in a query. Older nodes skip
+ * an empty parameter, but would refuse a new one. Those of 1.4.0 apply it to the first archetype
+ * only, unless it ends the query. */
 #define JOB_QUERY_OWN "&exclude="
-/* Maximum length of a client's query, which leaves room for that. */
-#define JOB_QUERY_CLIENT_MAX_BYTES (JOB_QUERY_MAX_BYTES - (sizeof JOB_QUERY_OWN - 1))
+static_assert(sizeof JOB_QUERY_OWN <= JOB_QUERY_ADDED_MAX_BYTES, "any query can be marked");
 
 /* Returns the query without JOB_QUERY_OWN at its end. */
 struct span job_query_unmarked(struct span query);

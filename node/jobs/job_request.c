@@ -269,10 +269,10 @@ void job_request_found(struct api *api, struct job_search_slot *slot,
 }
 
 static void job_request_start(struct api *api, struct job_request *request,
-                              const struct job_request_terms *terms)
+                              const struct caller *caller, const struct job_request_terms *terms)
 {
-    char room[JOB_QUERY_MAX_BYTES + sizeof JOB_QUERY_OWN];
-    struct span query = job_terms_query(terms, room, sizeof room);
+    char room[JOB_QUERY_MAX_BYTES + JOB_QUERY_ADDED_MAX_BYTES];
+    struct span query = job_terms_query(api, caller, terms, room, sizeof room);
 
     if (!http_exchange_hold(request->exchange, request->ask.text->text_len))
         job_request_refuse(api, request);
@@ -326,7 +326,7 @@ void job_request_begin(struct api *api, struct http_exchange *exchange, const st
     pending_begin(exchange, job_request_cancel, request);
     exchange->ends_with_client = true;
     hold_exchange(api, exchange, caller); /* the router does not see the jobs of MCP agents */
-    job_request_start(api, request, terms);
+    job_request_start(api, request, caller, terms);
 }
 
 /* --- Answers --- */

@@ -1,9 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 /* job_terms.c - checks and encodes what a client requests, before it becomes a job */
+#include "node/cluster/view/model_archetypes.h"
+#include "node/http/http_query.h"
 #include "node/jobs/job_content.h"
 #include "node/jobs/job_nodes.h"
 #include "node/jobs/job_request.h"
+#include "node/jobs/work.h"
 #include "node/registry/api/api.h"
+#include "node/registry/api/departures.h"
 
 /* Also checks the peers of continued jobs, because the client can name any peer there. */
 bool job_terms_are_allowed(struct api *api, struct http_exchange *exchange,
@@ -28,14 +32,72 @@ struct letter *job_terms_text(struct api *api, const struct job_content *content
     return letter_of_parts(buffer_span(&api->scratch), content->body);
 }
 
-/* Adds JOB_QUERY_OWN to the query if necessary. `room` must be large enough for both. */
-struct span job_terms_query(const struct job_request_terms *terms, char *room, size_t size)
+/* Returns true if a worker has this archetype, or had it when it went away. */
+static bool archetype_has_worker(const struct api *api, struct span name)
+{
+    const struct view_archetype *known = view_archetype_find(&api->view, name);
+
+    return (known != NULL &&
+            model_archetypes_count_peers(known, JOB_SEARCH_MATCHES_MAX) < known->peers.count) ||
+           departures_have_archetype(api->departures, &api->view, name);
+}
+
+/* Returns the archetype that a parameter such as "archetype=gpu" selects, or an empty span. It is
+ * valid until the next query is read. */
+static struct span archetype_of(struct query *parsed, struct span parameter)
+{
+    return query_read(parsed, parameter, QUERY_ASK) && parsed->peers.archetype_count > 0
+               ? parsed->peers.archetypes[0]
+               : span_of("", 0);
+}
+
+static void put_parameter(struct buffer *query, struct span parameter)
+{
+    buffer_add(query, "&", query->len > 0);
+    buffer_add_span(query, parameter);
+}
+
+/* An archetype may match the name of a model only if no worker has it, so that a model server never
+ * takes a worker's jobs. Since a model's name grants no access, the caller must also be allowed to
+ * send to all peers, or to all workers' archetypes in the query.
+ *
+ * Writes the workers' archetypes, JOB_QUERY_OWN, and the other parameters. Returns false if no
+ * archetype may match a model. */
+static bool put_query_for_models(struct api *api, const struct caller *caller, struct span text,
+                                 struct buffer *query)
+{
+    char room[JOB_QUERY_MAX_BYTES];
+    bool has_model = false, may_send_to_own = true;
+    struct buffer others;
+
+    buffer_init_in(&others, room, sizeof room);
+    while (text.len > 0) {
+        struct span parameter = take_until(&text, '&');
+        struct span name = archetype_of(api->work->query, parameter);
+        bool is_own = name.len > 0 && archetype_has_worker(api, name);
+
+        has_model |= name.len > 0 && !is_own;
+        may_send_to_own &= !is_own || caller_can_send_to_archetype(api, caller, name);
+        put_parameter(is_own ? query : &others, parameter);
+    }
+    bool has_own = query->len > 0;
+    if (has_own)
+        buffer_add_text(query, JOB_QUERY_OWN);
+    put_parameter(query, buffer_span(&others));
+    return has_model && (caller_can_send_to_all(api, caller) || (has_own && may_send_to_own));
+}
+
+struct span job_terms_query(struct api *api, const struct caller *caller,
+                            const struct job_request_terms *terms, char *room, size_t size)
 {
     struct buffer query;
 
     if (terms->is_url || terms->query.len == 0 || terms->query.data[0] == '=')
         return terms->query;
     buffer_init_in(&query, room, size);
+    if (put_query_for_models(api, caller, terms->query, &query))
+        return buffer_span(&query);
+    buffer_clear(&query);
     buffer_add_span(&query, terms->query);
     buffer_add_text(&query, JOB_QUERY_OWN);
     return buffer_span(&query);

@@ -13,8 +13,8 @@
 #include "node/cluster/view/peer_json.h"
 #include "node/cluster/view/reputation_json.h"
 #include "node/observability/deaths.h"
-#include "node/observability/departures.h"
 #include "node/registry/api/api.h"
+#include "node/registry/api/departures.h"
 #include "node/storage/store.h"
 #include "node/system/closed_port.h"
 #include "node/system/time_text.h"
@@ -55,7 +55,7 @@ void why_init(struct api *api)
 {
     api->why = mem_alloc(sizeof *api->why);
     api->why->ring = mem_alloc(WHY_EVENTS_MAX * sizeof *api->why->ring);
-    api->why->departures = departures_new(&api->view);
+    api->departures = api->why->departures = departures_new(&api->view);
     api->why->started_ms = (int64_t)api->options.started_ms;
 }
 

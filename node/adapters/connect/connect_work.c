@@ -214,7 +214,7 @@ void connect_ask_job(struct connect *connect, struct http_exchange *exchange,
     struct buffer query;
     bool wants_progress = false;
 
-    buffer_init(&query, JOB_QUERY_CLIENT_MAX_BYTES);
+    buffer_init(&query, JOB_QUERY_MAX_BYTES);
     if (connect_take_id(connect, exchange, message) &&
         caller_may(api, exchange, &caller, RIGHT_SEND_SOME) && api_is_ready(api, exchange) &&
         caller_rate_ok(api, exchange, &caller, RATE_MESSAGES) &&

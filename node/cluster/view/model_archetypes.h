@@ -3,7 +3,7 @@
  *
  * `aurora serve --http` appends those names to its archetypes, and puts their number into the
  * metadata as "model_archetypes". Whoever names a model does not decide what the worker is for, so
- * the names count neither for permissions nor for ordinary jobs. */
+ * the names do not count for permissions, and for jobs only if no worker has such an archetype. */
 #pragma once
 
 #include "gossip/wire/statement.h"

@@ -111,6 +111,7 @@ struct api {
      * while later. */
     uint64_t listed_ms;
     struct api_problems problems;
+    const struct departures *departures; /* peers that have gone; owned by why.c */
 
     /* State of the API's modules. Only a module itself may look into its state; tests/tidy checks
      * this. */

@@ -61,7 +61,7 @@
 
 #define WHY_EVENTS_MAX 4096 /* events kept for /v1/why: 1 MB, several days in a quiet cluster */
 
-/* Limits on the gone peers that /v1/why remembers (node/observability/departures.h). Each takes
+/* Limits on the gone peers that /v1/why remembers (node/registry/api/departures.h). Each takes
  * about 400 bytes of memory, and at most 1,200. */
 
 /* Maximum number of rare departures, which are the first few of each kind in each hour. Enough for

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* departures.c - remembers why peers went and what they had registered, also across restarts */
-#include "node/observability/departures.h"
+#include "node/registry/api/departures.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -8,7 +8,9 @@
 
 #include "base/base64.h"
 #include "base/digits.h"
+#include "base/json_scan.h"
 #include "base/mem.h"
+#include "node/cluster/view/model_archetypes.h"
 #include "node/registry/api/limits.h"
 #include "node/storage/journal.h"
 #include "node/storage/limits.h"
@@ -73,6 +75,35 @@ static struct departure *departure_of(const struct departures *departures, struc
 const struct departure *departures_find(const struct departures *departures, struct span peer_id)
 {
     return departure_of(departures, peer_id);
+}
+
+static bool departure_has_archetype(const struct departure *departure, struct span name)
+{
+    struct record record;
+
+    /* Saves decoding thousands of records. */
+    if (memmem(departure->record->bytes, departure->record->len, name.data, name.len) == NULL)
+        return false;
+    statement_record_of(departure->record, &record);
+    /* `aurora serve --http` of 1.3.0 did not mark the names of models, which follow the others. */
+    bool is_unmarked = json_scan_member(record.peer.metadata, "http").len > 0 &&
+                       json_scan_member(record.peer.metadata, "model_server").len == 0;
+    for (size_t i = model_archetypes_own_count(&record); i-- > 0;)
+        if (span_equal(record.peer.archetypes[i], name) && (i == 0 || !is_unmarked))
+            return true;
+    return false;
+}
+
+bool departures_have_archetype(const struct departures *departures, const struct view *view,
+                               struct span name)
+{
+    const struct departure *departure;
+
+    for (size_t i = 0; i < 2; i++)
+        TAILQ_FOREACH(departure, &departures->lists[i].all, in_list)
+    if (departure_has_archetype(departure, name) && view_peer_find(view, id_of(departure)) == NULL)
+        return true;
+    return false;
 }
 
 static void departure_forget(struct departures *departures, struct departure *departure)

@@ -42,3 +42,5 @@ void departures_add(struct departures *, const struct view *, const struct gossi
 void departures_on_time(struct departures *);
 /* Returns the peer's latest departure, or NULL. The peer may have come back since. */
 const struct departure *departures_find(const struct departures *, struct span peer_id);
+/* Returns true if a peer that has not come back had this archetype, other than as a model. */
+bool departures_have_archetype(const struct departures *, const struct view *, struct span name);
