@@ -704,6 +704,9 @@ paths:
         "403": {$ref: "#/components/responses/Forbidden"}
         "503": {$ref: "#/components/responses/NotNow"}
   /mcp:
+    parameters:
+      - &paged {name: paged, in: query, schema: {type: boolean},
+                description: Whether to split long results into pages. By default only coding agents get pages.}
     post: &mcp
       tags: [v1]
       summary: Call the Model Context Protocol server
@@ -723,6 +726,7 @@ paths:
     parameters:
       - {name: name, in: path, required: true, description: The agent's peer ID, schema: {type: string, maxLength: 128}}
       - *had
+      - *paged
     post: *mcp
   /peerjs:
     get:

@@ -93,6 +93,7 @@ def test_agent_is_a_client(world, agent):
     assert "From kai:\n> a diff from mia" in answer
     assert "login expired" in failure
     assert [n for n in range(10001, 11801) if f"> {n}" not in "".join(parts)] == []
+    assert "> 11800" not in parts[0], "the node recognises the agent, and returns pages"
     assert "kai has received the message" in sent
     assert "send:review" in forbidden
 

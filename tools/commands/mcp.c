@@ -13,6 +13,7 @@
 #include <sys/queue.h>
 #include <unistd.h>
 
+#include "base/mcp_clients.h"
 #include "crypto/hex.h"
 #include "crypto/key.h"
 #include "tools/client/admin.h"
@@ -73,6 +74,7 @@ struct session {
     size_t input_len;
     long alive_ms;
     bool has_input_ended;
+    bool is_paged; /* every request states this, because another node would not know the client */
 };
 
 /* --- Writing to the client --- */
@@ -208,8 +210,8 @@ static void passing_send(struct session *session, struct passing *passing)
     const struct nodes *nodes = &session->request->client.nodes;
     const char *url = nodes->urls[passing->node % nodes->count];
     auto_free char *path = NULL;
-    if (asprintf(&path, "%s%s%s", session->path, session->had[0] != '\0' ? "?had=" : "",
-                 session->had) < 0)
+    if (asprintf(&path, "%s?paged=%s%s%s", session->path, session->is_paged ? "true" : "false",
+                 session->had[0] != '\0' ? "&had=" : "", session->had) < 0)
         abort();
     CURL *curl = passing->curl = client_handle(url, path);
     long timeout_ms = session->request->client.timeout_ms;
@@ -390,9 +392,19 @@ static void passing_end(struct session *session, struct passing *passing, CURLco
 
 /* --- The main loop --- */
 
+static bool is_from_coding_agent(const json_t *message)
+{
+    const json_t *params = json_object_get(message, "params");
+    const json_t *client = json_object_get(params, "clientInfo");
+    if (client == NULL)
+        client = json_object_get(json_object_get(params, "_meta"), MCP_META "clientInfo");
+    return mcp_clients_is_coding_agent(span_of_text(json_text_in(client, "name")));
+}
+
 static void hear_line(struct session *session, const char *text)
 {
     json_auto_t *message = json_text_read(text, 0);
+    session->is_paged |= is_from_coding_agent(message);
     if (message == NULL)
         say_error(NULL, -32700, "the message is not valid JSON");
     else if (strcmp(json_text_in(message, "method"), "notifications/cancelled") == 0)
@@ -520,6 +532,7 @@ static enum exit_status mcp(const struct request *request)
     auto_free char *own = default_name();
     const char *given = request_option(request, "name");
     session.name = given != NULL ? given : own;
+    session.is_paged = request_option(request, "paged") != NULL;
     if (!request_is_text(request, "--name", session.name))
         return EXIT_USAGE;
     auto_free char *name = client_escape(session.name);
@@ -541,7 +554,7 @@ static enum exit_status mcp(const struct request *request)
 
 const struct command command_mcp = {
     .name = "mcp",
-    .arguments = "[--name NAME]",
+    .arguments = "[--name NAME] [--paged]",
     .summary = "Connect a coding agent to the cluster (MCP over stdio)",
     .help =
         "Runs an MCP server on standard input and output, and forwards its requests to a node.\n"
@@ -550,6 +563,8 @@ const struct command command_mcp = {
         "\n"
         "  --name NAME      the agent's name (default: the hostname and the name of the current\n"
         "                   directory, such as laptop-web)\n"
+        "  --paged          split long results into pages. This is automatic for Claude Code,\n"
+        "                   Codex, Gemini CLI and opencode\n"
         "  --node URL,URL   fail over to the next node if one stops responding. A task or\n"
         "                   message that a node may have received is never sent again\n"
         "  --timeout TIME   how long a tool call waits for a node that is down (default: 10)\n"
@@ -557,6 +572,7 @@ const struct command command_mcp = {
         "example: claude mcp add aurora -- aurora mcp --name kai\n"
         "example: claude mcp add --transport http aurora http://127.0.0.1:4780/mcp/kai",
     .options = "name ",
+    .flags = "paged ",
     .words_max = 0,
     .run = mcp,
 };

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/json_scan.h"
+#include "base/mcp_clients.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "http/http_list.h"
@@ -12,6 +13,10 @@
 #include "node/adapters/mcp/rpc.h"
 #include "node/http/http_query.h"
 #include "node/registry/peers/registration_body.h"
+
+/* Begins the session id of a client that gets whole results. The id is the only state that survives
+ * a restart of the node, and sessions that 1.4.0 has started keep their pages. */
+#define WHOLE_SESSION "whole-"
 
 /* --- Answers --- */
 
@@ -64,6 +69,36 @@ static uint64_t session_of(const struct api_call *request)
     return session;
 }
 
+/* Returns a query parameter without decoding it, or an empty span. */
+static struct span parameter_of(struct span query, const char *name)
+{
+    while (query.len > 0) {
+        struct span value = take_until(&query, '&');
+
+        if (span_equal(take_until(&value, '='), span_of_text(name)))
+            return value;
+    }
+    return query;
+}
+
+/* The URL decides, or else the client's name: in this message, at the start of its session, or in
+ * the last message for this agent that had one. */
+static bool wants_pages(const struct api_call *request, const struct rpc_message *message,
+                        const struct agent *agent)
+{
+    struct span paged = parameter_of(request->request->query, "paged");
+    struct span session = http_request_agent_header(request->request, "mcp-session-id");
+    size_t mark_len = strlen(WHOLE_SESSION);
+
+    if (paged.len > 0)
+        return span_equal(paged, span_of_text("true"));
+    if (message->client.len > 0)
+        return mcp_clients_is_coding_agent(message->client);
+    if (session.len > 0)
+        return session.len < mark_len || memcmp(session.data, WHOLE_SESSION, mark_len) != 0;
+    return mcp_clients_is_coding_agent(span_of_text(agent->program));
+}
+
 /* Handles notifications/cancelled. Cancels nothing if several calls match, as they can if clients
  * send no session id. A message that is being sent cannot be taken back. */
 static void call_cancel(struct api *api, const struct api_call *request, struct span id)
@@ -105,6 +140,7 @@ static struct mcp_call *call_begin(struct api *api, const struct api_call *reque
     call->exchange = request->exchange;
     call->agent = agent;
     call->is_modern = message->is_modern;
+    call->is_paged = wants_pages(request, message, agent);
     call->session = session_of(request);
     call->begun_ms = api->http.now_ms;
     call->alive_ms = api->http.now_ms;
@@ -172,7 +208,8 @@ static void answer_initialize(struct api *api, const struct api_call *call,
     struct json_writer json;
 
     token_new(session);
-    snprintf(header, sizeof header, "Mcp-Session-Id: %s\r\n", session);
+    snprintf(header, sizeof header, "Mcp-Session-Id: %s%s\r\n",
+             mcp_clients_is_coding_agent(message->client) ? "" : WHOLE_SESSION, session);
     mcp_result_begin(&api->scratch, &json, message->id, message->is_modern);
     writer_put_text(&json, "protocolVersion",
                     rpc_is_legacy_version(message->wanted_version)
@@ -256,19 +293,6 @@ static void note_program(struct agent *agent, struct span program)
     }
 }
 
-/* Returns the ids of the messages that the client already has, from the query parameter `had`. They
- * contain no characters that would have to be decoded. */
-static struct span had_of(struct span query)
-{
-    while (query.len > 0) {
-        struct span value = take_until(&query, '&');
-
-        if (span_equal(take_until(&value, '='), span_of_text("had")))
-            return value;
-    }
-    return query;
-}
-
 static void answer_rpc(struct api *api, const struct api_call *call,
                        const struct rpc_message *message)
 {
@@ -286,7 +310,7 @@ static void answer_rpc(struct api *api, const struct api_call *call,
     agent->call_count++; /* keeps an agent without a name alive until the end of this function */
     if (has_name) {
         agent_list(api, call, agent);
-        mailbox_note_had(api, call->id, had_of(call->request->query));
+        mailbox_note_had(api, call->id, parameter_of(call->request->query, "had"));
     }
     answer_method(api, call, message, agent);
     agent->call_count--;

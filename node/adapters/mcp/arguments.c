@@ -2,7 +2,10 @@
 /* arguments.c - checks the arguments of a tool call against the tool's schema (schema.h) */
 #include "node/adapters/mcp/arguments.h"
 
+#include <stdio.h>
+
 #include "base/mcp_schema.h"
+#include "base/suggestion.h"
 #include "node/adapters/mcp/quote.h"
 
 /* Gemini CLI adds this argument to the schema of every tool, and passes it on to the server. */
@@ -54,18 +57,6 @@ static void check_type(struct buffer *fault, const struct json_member *property,
     buffer_add_text(fault, wants_text ? ": must be a string" : ": must be true or false, unquoted");
 }
 
-static void check_given(struct buffer *fault, const struct json_object *properties,
-                        const struct json_member *given, struct span text)
-{
-    for (size_t i = 0; i < properties->count; i++)
-        if (span_equal(given->key, properties->members[i].key)) {
-            check_type(fault, &properties->members[i], given->value, text);
-            return;
-        }
-    if (!json_scan_equals(given->key, span_of_text(GEMINI_ARGUMENT)))
-        put_unknown(fault, given->key, properties);
-}
-
 static bool is_given(const struct rpc_arguments *arguments, struct span key)
 {
     for (size_t i = 0; i < arguments->object.count; i++)
@@ -74,7 +65,42 @@ static bool is_given(const struct rpc_arguments *arguments, struct span key)
     return false;
 }
 
-bool arguments_check(struct span tool, const struct rpc_arguments *arguments, struct buffer *fault)
+static const char *key_text(struct span key, char out[NAME_SHOWN_MAX])
+{
+    snprintf(out, NAME_SHOWN_MAX, "%.*s", (int)key.len - 2, (const char *)key.data + 1);
+    return out;
+}
+
+/* Returns true if an unknown key resembles a property that the call omits. */
+static bool is_misspelled(const struct rpc_arguments *arguments,
+                          const struct json_object *properties, struct span key)
+{
+    char typed[NAME_SHOWN_MAX], known[NAME_SHOWN_MAX];
+    struct suggestion suggestion = suggestion_begin(key_text(key, typed));
+
+    for (size_t i = 0; i < properties->count; i++)
+        if (rpc_argument(arguments, key_text(properties->members[i].key, known)).len == 0)
+            suggestion_offer(&suggestion, known);
+    return suggestion.best != NULL;
+}
+
+static void check_given(struct buffer *fault, const struct json_object *properties,
+                        const struct rpc_arguments *arguments, size_t index, bool is_strict)
+{
+    const struct json_member *given = &arguments->object.members[index];
+
+    for (size_t i = 0; i < properties->count; i++)
+        if (span_equal(given->key, properties->members[i].key)) {
+            check_type(fault, &properties->members[i], given->value, arguments->texts[index]);
+            return;
+        }
+    if (is_strict ? !json_scan_equals(given->key, span_of_text(GEMINI_ARGUMENT))
+                  : is_misspelled(arguments, properties, given->key))
+        put_unknown(fault, given->key, properties);
+}
+
+bool arguments_check(struct span tool, const struct rpc_arguments *arguments, bool is_strict,
+                     struct buffer *fault)
 {
     struct span schema = schema_of(tool), key;
     struct json_object properties = {.count = 0};
@@ -84,7 +110,7 @@ bool arguments_check(struct span tool, const struct rpc_arguments *arguments, st
     if (arguments->is_malformed)
         buffer_add_text(fault, "arguments: must be an object that matches the tool's input schema");
     for (size_t i = 0; i < arguments->object.count && fault->len == 0; i++)
-        check_given(fault, &properties, &arguments->object.members[i], arguments->texts[i]);
+        check_given(fault, &properties, arguments, i, is_strict);
     if (!json_scan_elements_begin(&required, json_scan_member(schema, "required")))
         return fault->len == 0;
     while (fault->len == 0 && json_scan_elements_next(&required, &key))

@@ -5,6 +5,9 @@
 #include "base/buffer.h"
 #include "node/adapters/mcp/rpc.h"
 
-/* Returns false if an argument is unknown, missing or of the wrong type, and explains this in
- * `fault`. The tool must exist. */
-bool arguments_check(struct span tool, const struct rpc_arguments *, struct buffer *fault);
+/* Returns false if an argument is misspelled, missing or of the wrong type, and explains this in
+ * `fault`. If `is_strict`, also rejects any other unknown argument: a model that invents one
+ * expects an effect, whereas a script may rely on the schema, which allows it. The tool must
+ * exist. */
+bool arguments_check(struct span tool, const struct rpc_arguments *, bool is_strict,
+                     struct buffer *fault);

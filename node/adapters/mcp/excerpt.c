@@ -82,16 +82,21 @@ static void quote_escaped(struct buffer *out, struct span inside)
     mem_free(string);
 }
 
+void excerpt_put_whole(struct buffer *out, struct span text, bool is_escaped)
+{
+    if (is_escaped)
+        quote_escaped(out, text);
+    else
+        quote_lines(out, text);
+}
+
 size_t excerpt_put(struct buffer *out, struct span text, bool is_escaped, size_t room)
 {
     size_t before = out->len,
            len = cut_at(text, is_escaped, room * (is_escaped ? ESCAPE_BYTES : 1));
 
     while (len > 0) {
-        if (is_escaped)
-            quote_escaped(out, span_of(text.data, len));
-        else
-            quote_lines(out, span_of(text.data, len));
+        excerpt_put_whole(out, span_of(text.data, len), is_escaped);
         size_t size = excerpt_size(span_of(out->data + before, out->len - before));
         if (size <= room)
             break;

@@ -12,3 +12,5 @@ size_t excerpt_whole_characters(struct span text, size_t len);
  * a line break. If `is_escaped`, the text is the inside of a JSON string, and only this start is
  * decoded. Returns how many bytes of `text` were used. */
 size_t excerpt_put(struct buffer *, struct span text, bool is_escaped, size_t room);
+/* Like excerpt_put, without a limit. */
+void excerpt_put_whole(struct buffer *, struct span text, bool is_escaped);

@@ -1,10 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 /* inbox.c - implements the tool read_messages
  *
- * A result has at most MCP_RESULT_MAX_BYTES. A longer message takes several calls, and is
- * acknowledged with its last part. A call that has waited acknowledges nothing, and only reports
- * that there are messages: its client may have given up without telling the node, as Gemini CLI
- * does at Esc, and as every laptop does when it loses the network. */
+ * For a coding agent, a result has at most MCP_RESULT_MAX_BYTES. A longer message takes several
+ * calls, and is acknowledged with its last part. A call that has waited acknowledges nothing, and
+ * only reports that there are messages: its client may have given up without telling the node, as
+ * Gemini CLI does at Esc, and as every laptop does when it loses the network.
+ *
+ * A script would not call again, so it gets whole messages, also after waiting. */
+#include <assert.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -34,11 +37,27 @@ struct shown {
 
 /* The result of one call, while it is being written. */
 struct page {
-    struct buffer text;
-    struct buffer ids; /* of the messages that end on this page, separated by commas */
+    struct mcp_messages out; /* must be first, because page_of casts to this struct */
     size_t count;
     uint64_t wall_ms;
+    size_t name_len;
+    char name[PEER_ID_MAX_BYTES];
+    /* Only for a coding agent, whose result is sent at once: where its next call continues. */
+    struct agent *agent;
+    struct inbox_place place;
+    /* Only for a script: the messages to write before the text. Owns references to the letters. */
+    struct taken {
+        char id[TOKEN_TEXT_BYTES];
+        struct letter *letter;
+        uint64_t written_ms;
+    } * taken;
+    size_t taken_count;
 };
+
+static struct page *page_of(struct mcp_messages *out)
+{
+    return (struct page *)(void *)out;
+}
 
 static void put_age(struct buffer *text, uint64_t ms)
 {
@@ -91,13 +110,11 @@ static struct span put_reply(struct buffer *text, struct span data)
     return is_string(said) ? said : data;
 }
 
-/* Writes the message from the offset *at, and returns true if all the rest has fitted. Otherwise
- * writes a part and advances *at; but only on an empty page, so that no message is split without
- * need. */
-static bool page_add(struct page *page, const struct shown *message, size_t *at)
+/* Writes the start of a message's first line. Returns its body, which is JSON or, if *is_escaped,
+ * the inside of a JSON string. */
+static struct span put_heading(struct page *page, const struct shown *message, bool *is_escaped)
 {
-    struct buffer *text = &page->text;
-    size_t before = text->len;
+    struct buffer *text = &page->out.text;
 
     put_paragraph(text, "From ");
     quote_name(text, letter_from(message->letter));
@@ -105,9 +122,26 @@ static bool page_add(struct page *page, const struct shown *message, size_t *at)
     put_age(text, page->wall_ms > message->written_ms ? page->wall_ms - message->written_ms : 0);
     buffer_add_text(text, " ago");
     struct span body = put_reply(text, letter_text(message->letter));
-    bool is_escaped = is_string(body);
-    if (is_escaped)
-        body = span_of(body.data + 1, body.len - 2);
+    *is_escaped = is_string(body);
+    return *is_escaped ? span_of(body.data + 1, body.len - 2) : body;
+}
+
+static void page_add_id(struct page *page, const char *id)
+{
+    buffer_add_text(&page->out.ids, page->count++ > 0 ? "," : "");
+    buffer_add_text(&page->out.ids, id);
+}
+
+/* Writes the message from the offset *at, and returns true if all the rest has fitted. Otherwise
+ * writes a part and advances *at; but only on an empty page, so that no message is split without
+ * need. */
+static bool page_add(struct page *page, const struct shown *message, size_t *at)
+{
+    struct buffer *text = &page->out.text;
+    size_t before = text->len;
+    bool is_escaped;
+    struct span body = put_heading(page, message, &is_escaped);
+
     *at = *at < body.len ? *at : 0;
     body = span_of(body.data + *at, body.len - *at);
     buffer_add_text(text, *at > 0 ? ", continued:\n" : body.len > 0 ? ":\n" : ": (no text)");
@@ -116,8 +150,7 @@ static bool page_add(struct page *page, const struct shown *message, size_t *at)
     if (has_room)
         len = excerpt_put(text, body, is_escaped, MCP_TEXT_MAX_BYTES - used);
     if (has_room && len == body.len) {
-        buffer_add_text(&page->ids, page->count++ > 0 ? "," : "");
-        buffer_add_text(&page->ids, message->id);
+        page_add_id(page, message->id);
         return true;
     }
     if (before > 0)
@@ -127,13 +160,20 @@ static bool page_add(struct page *page, const struct shown *message, size_t *at)
     return false;
 }
 
+static void put_rest_note(struct page *page, const char *reason, size_t count)
+{
+    char note[128];
+
+    snprintf(note, sizeof note, "(%s Call read_messages again: %zu more waiting.)", reason, count);
+    put_paragraph(&page->out.text, note);
+}
+
 /* Fills the page with unread messages. Returns where the next call has to continue. */
 static struct inbox_place put_unread(const struct mcp_call *call, struct page *page)
 {
     const struct inbox_place *last = &call->agent->place;
     const struct message *message = NULL;
     struct inbox_place place = {.session = call->session};
-    char note[128];
 
     while ((message = mailbox_next(call->api, agent_name(call->agent), message)) != NULL) {
         place.at =
@@ -144,11 +184,51 @@ static struct inbox_place put_unread(const struct mcp_call *call, struct page *p
     if (message == NULL)
         return (struct inbox_place){.at = 0};
     memcpy(place.id, message->id, sizeof place.id);
-    snprintf(note, sizeof note, "(%s Call read_messages again: %zu more waiting.)",
-             page->count == 0 ? "This message continues." : "This result is full.",
-             mcp_unread_count(call) - page->count);
-    put_paragraph(&page->text, note);
+    put_rest_note(page, page->count == 0 ? "This message continues." : "This result is full.",
+                  mcp_unread_count(call) - page->count);
     return place;
+}
+
+/* Takes about a megabyte of whole messages, and hides them from other readers until page_end. */
+static void take_unread(const struct mcp_call *call, struct page *page)
+{
+    size_t count = mcp_unread_count(call);
+    struct message *message = NULL;
+
+    page->taken = mem_alloc((count + 1) * sizeof *page->taken);
+    while (page->taken_count < count && page->out.bytes < HTTP_MESSAGE_MAX_BYTES) {
+        struct taken *taken = &page->taken[page->taken_count++];
+
+        message = mailbox_next(call->api, agent_name(call->agent), message);
+        message->is_taken = true;
+        memcpy(taken->id, message->id, sizeof taken->id);
+        taken->letter = letter_retain(message->letter);
+        taken->written_ms = message->written_ms;
+        page->out.bytes += letter_size(message->letter);
+    }
+    if (page->taken_count < count)
+        put_rest_note(page, "This result is full.", count - page->taken_count);
+}
+
+/* Inserts the taken messages before the node's own notes. May run on another thread. */
+static void page_complete(struct mcp_messages *out)
+{
+    struct page *page = page_of(out);
+    struct buffer notes = out->text;
+    bool is_escaped;
+
+    buffer_init(&out->text, SIZE_MAX);
+    for (size_t i = 0; i < page->taken_count; i++) {
+        struct span body = put_heading(page, &SHOWN(&page->taken[i]), &is_escaped);
+
+        buffer_add_text(&out->text, body.len > 0 ? ":\n" : ": (no text)");
+        excerpt_put_whole(&out->text, body, is_escaped);
+        page_add_id(page, page->taken[i].id);
+    }
+    if (notes.len > 0)
+        put_paragraph(&out->text, "");
+    buffer_add_span(&out->text, buffer_span(&notes));
+    buffer_free(&notes);
 }
 
 /* --- Messages that have been read --- */
@@ -199,7 +279,7 @@ static bool put_recent(const struct mcp_call *call, struct page *page, struct sp
     else
         snprintf(note, sizeof note, "%s",
                  count > 0 ? "(Already read; newest first.)" : "No recently read messages.");
-    put_paragraph(&page->text, note);
+    put_paragraph(&page->out.text, note);
     mem_free(list);
     return is_found;
 }
@@ -277,44 +357,69 @@ static void put_start(const struct mcp_call *call, struct buffer *text)
 
 /* --- The tool --- */
 
-static struct page page_begin(const struct mcp_call *call)
-{
-    struct page page = {.wall_ms = call->api->http.wall_us / 1000};
-
-    buffer_init(&page.text, SIZE_MAX);
-    buffer_init(&page.ids, SIZE_MAX);
-    return page;
-}
-
 static void page_free(struct page *page)
 {
-    buffer_free(&page->text);
-    buffer_free(&page->ids);
+    buffer_free(&page->out.text);
+    buffer_free(&page->out.ids);
+    mem_free(page->taken);
+    mem_free(page);
+}
+
+static_assert(MCP_RESULT_MAX_BYTES <= BACKGROUND_TEXT_BYTES, "a page is written at once");
+
+static void page_end(struct mcp_messages *out, struct api *api, struct http_exchange *exchange)
+{
+    struct page *page = page_of(out);
+
+    for (size_t i = 0; i < page->taken_count; i++) {
+        mailbox_put_back(api, span_of_text(page->taken[i].id));
+        letter_release(page->taken[i].letter);
+    }
+    if (exchange != NULL) {
+        if (page->agent != NULL)
+            page->agent->place = page->place;
+        mailbox_read_with(api, exchange, span_of(page->name, page->name_len),
+                          buffer_span(&out->ids));
+        /* Reading has made room in the mailbox, so let mcp_turn retry answers that did not fit. */
+        api->mcp->has_news = true;
+    }
+    page_free(page);
+}
+
+static struct page *page_new(const struct mcp_call *call)
+{
+    struct page *page = mem_alloc(sizeof *page);
+
+    page->out.write = page_complete;
+    page->out.end = page_end;
+    buffer_init(&page->out.text, SIZE_MAX);
+    buffer_init(&page->out.ids, SIZE_MAX);
+    page->wall_ms = call->api->http.wall_us / 1000;
+    page->name_len = call->agent->name_len;
+    memcpy(page->name, call->agent->name, page->name_len);
+    return page;
 }
 
 static void return_unread(struct mcp_call *call)
 {
-    struct api *api = call->api;
-    struct agent *agent = call->agent;
-    struct http_exchange *exchange = call->exchange;
-    struct page page = page_begin(call);
-    struct inbox_place place = put_unread(call, &page);
+    struct page *page = page_new(call);
+    struct buffer *text = &page->out.text;
 
-    if (page.text.len > 0) {
-        agent->rest_due_ms = 0;
+    if (call->is_paged) {
+        page->agent = call->agent;
+        page->place = put_unread(call, page);
     } else {
-        buffer_add_text(&page.text, "No new messages.");
-        put_start(call, &page.text);
+        take_unread(call, page);
     }
-    put_receipts(call, &page.text);
-    put_jobs(call, &page.text);
-    if (mcp_return_messages(call, buffer_span(&page.text), buffer_span(&page.ids))) {
-        agent->place = place;
-        mailbox_read_with(api, exchange, agent_name(agent), buffer_span(&page.ids));
-        /* Reading has made room in the mailbox, so let mcp_turn retry answers that did not fit. */
-        api->mcp->has_news = true;
+    if (text->len > 0 || page->taken_count > 0) {
+        call->agent->rest_due_ms = 0;
+    } else {
+        buffer_add_text(text, "No new messages.");
+        put_start(call, text);
     }
-    page_free(&page);
+    put_receipts(call, text);
+    put_jobs(call, text);
+    mcp_return_messages(call, &page->out);
 }
 
 static void on_mailbox(struct api *api, struct mailbox_reader *reader, enum gossip_result result)
@@ -329,7 +434,8 @@ static void on_mailbox(struct api *api, struct mailbox_reader *reader, enum goss
             "The name %.*s belongs to another agent. The user can give you a different one by "
             "changing NAME in this server's URL, which ends with /mcp/NAME.",
             (int)call->agent->name_len, call->agent->name);
-    else if (count > 0 && call->waits && api->http.now_ms > call->begun_ms + MCP_PROMPT_MS)
+    else if (call->is_paged && count > 0 && call->waits &&
+             api->http.now_ms > call->begun_ms + MCP_PROMPT_MS)
         mcp_return_format(call, false, "%zu new message%s arrived. Call read_messages again now.",
                           count, count == 1 ? " has" : "s have");
     else
@@ -338,15 +444,15 @@ static void on_mailbox(struct api *api, struct mailbox_reader *reader, enum goss
 
 static void return_recent(struct mcp_call *call, struct span cursor)
 {
-    struct page page = page_begin(call);
+    struct page *page = page_new(call);
 
-    if (put_recent(call, &page, cursor))
-        mcp_return(call, buffer_span(&page.text), false);
+    if (put_recent(call, page, cursor))
+        mcp_return(call, buffer_span(&page->out.text), false);
     else
         mcp_return_format(
             call, true,
             "cursor: does not match a recently read message. Start again with recent set to true.");
-    page_free(&page);
+    page_free(page);
 }
 
 void inbox_read(struct mcp_call *call, const struct rpc_arguments *arguments)
@@ -357,6 +463,9 @@ void inbox_read(struct mcp_call *call, const struct rpc_arguments *arguments)
         return_recent(call, cursor.len > 0 ? cursor : span_of("", 0));
         return;
     }
+    /* The last result has been acknowledged by now, so let mcp_turn retry answers that did not fit
+     * into the mailbox. */
+    call->api->mcp->has_news = true;
     call->reader.wake = on_mailbox;
     call->is_reading = true;
     call->waits = rpc_argument_is_true(arguments, "wait");

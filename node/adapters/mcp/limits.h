@@ -15,8 +15,8 @@
 #define MCP_PEERS_SHOWN   50
 #define MCP_PEERS_LOOKED  1000 /* peers to check per answer to an agent, which takes 0.5 ms */
 
-/* Size of one result, as excerpt_size counts it. Codex, the strictest client, cuts out the middle
- * of a result beyond 12,000 characters. */
+/* Size of one result for a coding agent, as excerpt_size counts it. Codex, the strictest one, cuts
+ * out the middle of a result beyond 12,000 characters. */
 #define MCP_RESULT_MAX_BYTES 10000
 /* The share of a result for what peers have written. The rest is for the node's own notes. */
 #define MCP_TEXT_MAX_BYTES (MCP_RESULT_MAX_BYTES - 400)

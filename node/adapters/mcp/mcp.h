@@ -37,9 +37,18 @@ void mcp_return_format(struct mcp_call *, bool is_error, const char *format, ...
 /* Like mcp_return, but marks the text as written by the peer `from`. The text may be of any
  * length. */
 void mcp_return_answer(struct mcp_call *, struct span from, struct span text, bool is_error);
-/* Like mcp_return, for a text with the messages `ids`, separated by commas. Returns false if the
- * result could not be sent. */
-bool mcp_return_messages(struct mcp_call *, struct span text, struct span ids);
+/* A result with messages. Embedded in a struct with everything that its functions need. */
+struct mcp_messages {
+    struct buffer text;
+    struct buffer ids; /* of the messages that end in `text`, separated by commas */
+    /* Completes both buffers, on another thread if there are many `bytes`. */
+    void (*write)(struct mcp_messages *);
+    size_t bytes;
+    /* Frees the struct. `exchange` is NULL if the result could not be sent. */
+    void (*end)(struct mcp_messages *, struct api *, struct http_exchange *exchange);
+};
+/* Like mcp_return, for a result with messages. */
+void mcp_return_messages(struct mcp_call *, struct mcp_messages *);
 /* Writes the line that names the peer whose answer follows. */
 void mcp_put_author(struct buffer *, struct span from, bool is_error, bool has_text);
 size_t mcp_unread_count(const struct mcp_call *);

@@ -172,7 +172,8 @@ const struct view_peer *peer_lines_named(const struct api *api, struct span word
     return is_archetype ? NULL : view_peer_find(&api->view, word);
 }
 
-void peer_lines_put(struct api *api, struct buffer *text, struct span own, struct span can)
+void peer_lines_put(struct api *api, struct buffer *text, struct span own, struct span can,
+                    bool is_paged)
 {
     const struct view_peer *peer = can.len > 0 ? peer_lines_named(api, can) : NULL;
     size_t count = 0, looked = 0;
@@ -192,7 +193,7 @@ void peer_lines_put(struct api *api, struct buffer *text, struct span own, struc
         }
     bool is_cut = peer != NULL && selection_next(&selection) != NULL;
     count += put_all_away(api, text, can, MCP_PEERS_SHOWN - count);
-    if (cut_lines(text) || is_cut)
+    if ((is_paged && cut_lines(text)) || is_cut)
         buffer_add_text(text, "... and more: use the can argument to filter the list\n");
     if (count == 0 && can.len > 0) {
         buffer_add_text(text, "No online peer has that skill. Available skills: ");

@@ -11,7 +11,7 @@ const struct view_peer *peer_lines_named(const struct api *, struct span word);
 /* Writes a line for each peer that is online or was online in the last few days, with its skills,
  * its node and its current activity. `own` is the name of the agent that asks. If `can` is not
  * empty, lists only the peers with this skill, or else the peer with this name. */
-void peer_lines_put(struct api *, struct buffer *, struct span own, struct span can);
+void peer_lines_put(struct api *, struct buffer *, struct span own, struct span can, bool is_paged);
 /* Writes the skills of all peers that are online, separated by commas. */
 void peer_lines_put_skills(const struct api *, struct buffer *);
 /* Writes the names of the peers that are online, separated by commas. If `can` is not empty, lists

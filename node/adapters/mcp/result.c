@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 /* result.c - writes the results of tools; large ones on another thread */
-#include <assert.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
@@ -45,10 +44,9 @@ struct result {
     struct large_answer answer; /* must be first, because result_of casts to this struct */
     bool is_modern, is_error, is_event;
     struct buffer id, text;
-    struct buffer from; /* the peer that has written `text`, or empty if this node has */
-    struct span ids;    /* the messages in `text`, separated by commas */
-    size_t unread;      /* how many messages the agent has not read yet */
-    bool *is_sent;      /* may be NULL; like `ids`, only for results that are written at once */
+    struct buffer from;            /* the peer that has written `text`, or empty if this node has */
+    size_t unread;                 /* how many messages the agent has not read yet */
+    struct mcp_messages *messages; /* replaces `text`, unless it is NULL */
 };
 
 static struct result *result_of(struct large_answer *answer)
@@ -95,10 +93,15 @@ static void put_result_text(const struct result *result, struct json_writer *jso
     buffer_free(&text);
 }
 
-/* Lists the ids of the messages in the result. `aurora mcp` repeats them in its next request. If
- * this node has crashed by then, the ids tell the next node which messages not to send again. */
-static void put_message_ids(struct span ids, struct json_writer *json)
+/* Writes messages and lists their ids. `aurora mcp` repeats the ids in its next request. If this
+ * node has crashed by then, they tell the next node which messages not to send again. */
+static void put_message_list(struct mcp_messages *messages, struct json_writer *json)
 {
+    messages->write(messages);
+    writer_put_text(json, "text", buffer_span(&messages->text));
+    struct span ids = buffer_span(&messages->ids);
+    if (ids.len == 0)
+        return;
     writer_put_object(json, "_meta");
     writer_put_array(json, "aurora/messages");
     while (ids.len > 0)
@@ -118,9 +121,10 @@ static void result_write(struct large_answer *answer)
     writer_put_array(&json, "content");
     writer_object_open(&json);
     writer_put_string(&json, "type", "text");
-    put_result_text(result, &json);
-    if (result->ids.len > 0)
-        put_message_ids(result->ids, &json);
+    if (result->messages != NULL)
+        put_message_list(result->messages, &json);
+    else
+        put_result_text(result, &json);
     writer_object_close(&json);
     writer_array_close(&json);
     if (result->is_error)
@@ -140,8 +144,8 @@ static void result_end(struct large_answer *answer, bool is_sent)
 {
     struct result *result = result_of(answer);
 
-    if (result->is_sent != NULL)
-        *result->is_sent = is_sent;
+    if (result->messages != NULL)
+        result->messages->end(result->messages, answer->api, is_sent ? answer->exchange : NULL);
     buffer_free(&result->id);
     buffer_free(&result->text);
     buffer_free(&result->from);
@@ -175,13 +179,13 @@ static struct result *result_new(const struct mcp_call *call, struct span text)
     return result;
 }
 
-static void result_return(struct mcp_call *call, struct result *result)
+static void result_return(struct mcp_call *call, struct result *result, size_t bytes)
 {
     struct http_exchange *exchange = call->exchange;
     struct api *api = call->api;
 
     mcp_call_free(call);
-    large_answer_begin(&result->answer, api, exchange, result->text.len);
+    large_answer_begin(&result->answer, api, exchange, bytes);
 }
 
 void mcp_return_answer(struct mcp_call *call, struct span from, struct span text, bool is_error)
@@ -191,7 +195,7 @@ void mcp_return_answer(struct mcp_call *call, struct span from, struct span text
     buffer_add_span(&result->from, from);
     result->is_error = is_error;
     result->unread = call->reader.wake != NULL ? 0 : mcp_unread_count(call);
-    result_return(call, result);
+    result_return(call, result, text.len);
 }
 
 void mcp_return(struct mcp_call *call, struct span text, bool is_error)
@@ -210,15 +214,10 @@ void mcp_return_format(struct mcp_call *call, bool is_error, const char *format,
     mcp_return(call, span_of_text(text), is_error);
 }
 
-static_assert(MCP_RESULT_MAX_BYTES <= BACKGROUND_TEXT_BYTES, "messages are written at once");
-
-bool mcp_return_messages(struct mcp_call *call, struct span text, struct span ids)
+void mcp_return_messages(struct mcp_call *call, struct mcp_messages *messages)
 {
-    struct result *result = result_new(call, text);
-    bool is_sent = false;
+    struct result *result = result_new(call, span_of("", 0));
 
-    result->ids = ids;
-    result->is_sent = &is_sent;
-    result_return(call, result);
-    return is_sent;
+    result->messages = messages;
+    result_return(call, result, messages->bytes);
 }

@@ -58,7 +58,8 @@ static void list_peers(struct mcp_call *call, const struct api_call *request,
 
     (void)request;
     buffer_init(&text, SIZE_MAX);
-    peer_lines_put(call->api, &text, agent_name(call->agent), rpc_argument_text(arguments, "can"));
+    peer_lines_put(call->api, &text, agent_name(call->agent), rpc_argument_text(arguments, "can"),
+                   call->is_paged);
     if (text.data[text.len - 1] == '\n')
         text.len--;
     mcp_return(call, buffer_span(&text), false);
@@ -145,7 +146,7 @@ static void finish_ask(struct mcp_call *call, struct agent_job *job)
         explain_nobody(call, job);
     else if (job->end == AGENT_JOB_UNANSWERED)
         mcp_return(call, buffer_span(&job->answer), true);
-    else if (call->agent->name_len == 0) /* without a mailbox, the rest could not follow */
+    else if (!call->is_paged || call->agent->name_len == 0) /* further pages need a mailbox */
         mcp_return_answer(call, agent_job_from(job), buffer_span(&job->answer), job->has_failed);
     else
         return_answer(call, job);
@@ -335,7 +336,7 @@ void mcp_tool_call(struct mcp_call *call, const struct api_call *request, struct
     struct buffer fault;
 
     buffer_init(&fault, SIZE_MAX);
-    if (arguments_check(tool, arguments, &fault))
+    if (arguments_check(tool, arguments, call->is_paged, &fault))
         tool_find(tool)->begin(call, request, arguments);
     else
         mcp_return(call, buffer_span(&fault), true);

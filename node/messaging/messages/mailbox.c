@@ -163,6 +163,16 @@ void mailbox_read_with(struct api *api, struct http_exchange *exchange, struct s
         receiver->mailbox->response = response;
 }
 
+void mailbox_put_back(struct api *api, struct span id)
+{
+    struct message *message = message_find(&api->messages->store, id);
+
+    if (message == NULL)
+        return;
+    message->is_taken = false;
+    messages_due(api, 0);
+}
+
 void mailbox_note_had(struct api *api, struct span peer_id, struct span ids)
 {
     while (ids.len > 0) {

@@ -63,7 +63,7 @@ struct message {
     uint64_t save_number;          /* increases along message_store.unsaved */
     bool is_unsaved, is_saved;     /* being written to disk, or already there */
     bool is_heard;                 /* finished by a connection that does not confirm its messages */
-    bool is_taken;                 /* the mailbox's connection has it, but has not confirmed it */
+    bool is_taken;                 /* a connection or reader has it, but has not confirmed it */
     bool is_sent;                  /* part of the letter that is in flight */
     bool is_at_home;               /* the receiver's current home, another node, has accepted it */
     bool was_passed;               /* the receiver may acknowledge it at another node */

@@ -128,6 +128,8 @@ struct message *mailbox_next(const struct api *, struct span peer_id, const stru
 /* Acknowledges messages, like mailbox_note_had, once the exchange's response has reached the client
  * (http_receipt.h). If it does not, they stay in the mailbox. Call this before answering. */
 void mailbox_read_with(struct api *, struct http_exchange *, struct span peer_id, struct span ids);
+/* Shows a message again that a reader has hidden with `is_taken` while it wrote its response. */
+void mailbox_put_back(struct api *, struct span id);
 
 /* Acknowledges messages to the peer: marks them as read, and notifies the nodes where they were
  * written. A message that is not here yet is acknowledged when it arrives. `ids` is a

@@ -10,6 +10,8 @@
 #include "node/jobs/work.h"
 #include "tests/node/asking.h"
 
+static const char *mcp_query = ""; /* appended to the path of each request */
+
 static inline void turn(void)
 {
     for (int i = 0; i < 4; i++) {
@@ -26,8 +28,8 @@ static inline struct http_conn *sent(const char *name, const char *headers, cons
     char *request;
 
     cr_assert(asprintf(&request,
-                       "POST /mcp/%s HTTP/1.1\r\nHost: n1\r\nContent-Length: %zu\r\n%s\r\n%s", name,
-                       strlen(body), headers, body) > 0);
+                       "POST /mcp/%s%s HTTP/1.1\r\nHost: n1\r\nContent-Length: %zu\r\n%s\r\n%s",
+                       name, mcp_query, strlen(body), headers, body) > 0);
     http_conn_feed(conn, request, strlen(request));
     free(request);
     turn();

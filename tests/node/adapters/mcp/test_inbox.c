@@ -6,7 +6,13 @@
 #include "tests/node/adapters/mcp/calling.h"
 #include "tests/node/answering.h"
 
-TestSuite(inbox, .init = stage_begin, .fini = stage_end, .timeout = 120);
+static void begin_as_coding_agent(void)
+{
+    stage_begin();
+    mcp_query = "?paged=true";
+}
+
+TestSuite(inbox, .init = begin_as_coding_agent, .fini = stage_end, .timeout = 120);
 
 static void time_passes(uint64_t ms)
 {
@@ -31,6 +37,28 @@ Test(inbox, a_call_that_has_waited_consumes_nothing)
                      "1 new message has arrived. Call read_messages again now.");
     cr_assert(tells("kai", "read_messages", "{\"wait\":true}", "> do not merge"));
     cr_assert(says(kai_reads(), "No new messages."));
+}
+
+Test(inbox, a_script_that_has_waited_gets_the_message)
+{
+    mcp_query = "";
+    kai_is_listed();
+    struct http_conn *waiting = called("kai", "read_messages", "{\"wait\":true}");
+    time_passes(MCP_PROMPT_MS + 1);
+    kai_gets("\"the reply\"");
+    cr_assert(says(text_in(waiting), "> the reply"));
+    cr_assert_null(mailbox_next(&stage->api, span_of_text("kai"), NULL));
+}
+
+Test(inbox, a_script_that_disconnects_consumes_nothing)
+{
+    static char data[3 * BACKGROUND_TEXT_BYTES];
+
+    mcp_query = "";
+    snprintf(data, sizeof data, "\"%0*d end\"", 2 * BACKGROUND_TEXT_BYTES, 0);
+    kai_gets(data);
+    stage_disconnect(called("kai", "read_messages", "{}"));
+    cr_assert(says(kai_reads(), "0 end"));
 }
 
 Test(inbox, a_cancelled_call_consumes_nothing)
@@ -223,4 +251,7 @@ Test(inbox, a_long_list_of_peers_fits_a_result)
     const char *list = text_in(called("kai", "list_peers", "{}"));
     cr_assert_leq(strlen(list), MCP_RESULT_MAX_BYTES);
     cr_assert(says(list, "at n2\n... and more: use the can argument"));
+    mcp_query = "";
+    cr_assert_eq(count_of(text_in(called("kai", "list_peers", "{}")), " at n2"),
+                 MCP_PEERS_SHOWN - 1U);
 }

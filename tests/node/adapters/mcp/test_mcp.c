@@ -179,6 +179,7 @@ Test(mcp, an_answer_waits_until_the_mailbox_has_room)
     struct message_store *store = &stage->api.messages->store;
     struct http_conn *worker = conn_client();
 
+    mcp_query = "?paged=true";
     frame_say_text(worker, "{\"type\":\"register\",\"peer_id\":\"bob\",\"port\":0}");
     (void)frames_told(worker);
     frame_say_text(worker, "{\"type\":\"work\",\"jobs\":1}");
@@ -413,6 +414,7 @@ Test(mcp, mistyped_and_unknown_arguments_are_rejected)
         {"set_status", "{}", "doing: this argument is required"},
     };
 
+    mcp_query = "?paged=true";
     kai_gets("\"kept\"");
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         const char *answer = answer_heard(called("kai", cases[i][0], cases[i][1]));
