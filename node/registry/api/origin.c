@@ -159,8 +159,8 @@ static bool text_begins_with(struct span text, const char *start)
 
 /* Returns true if a browser may have sent this request without saying for which site. Browsers send
  * Sec-Fetch-Site only to 127.0.0.0/8, [::1] and localhost, although other spellings and this
- * machine's name also reach a node on loopback. Programs use that name, too, so there only
- * User-Agent tells, which a page cannot change without sending Origin. */
+ * machine's name also reach a node on loopback. Programs use those, too, so there only User-Agent
+ * tells, which a page cannot change without sending Origin. */
 static bool host_hides_site(const struct http_request *request, const struct origin_names *names)
 {
     /* This runs for every GET, and parsing the address would cost a third of a small lookup. */
@@ -169,13 +169,13 @@ static bool host_hides_site(const struct http_request *request, const struct ori
     const struct site called = site_of(request->headers[HEADER_HOST], 80);
     const struct span host = called.host;
 
-    if (called.port != names->port || host.len == 0)
+    if (called.port != names->port || host.len == 0 ||
+        !text_begins_with(request->headers[HEADER_USER_AGENT], "Mozilla/"))
         return false;
     if (host_is_ip(host) && host_is_loopback(host))
         return !text_begins_with(host, "127.") && !text_is_same(host, span_of_text("[::1]"));
     return !text_is_same(host, span_of_text("localhost")) &&
-           !text_ends_with(host, span_of_text(".localhost")) &&
-           text_begins_with(request->headers[HEADER_USER_AGENT], "Mozilla/");
+           !text_ends_with(host, span_of_text(".localhost"));
 }
 
 /* Returns true for a GET request that any page could have caused, although it names no site. */

@@ -123,7 +123,8 @@ Test(origin, addresses_that_get_no_fetch_metadata_count_as_another_sites)
     /* PowerShell also calls itself Mozilla. */
     for (size_t i = 0; i < sizeof telling / sizeof telling[0]; i++)
         cr_assert_not(get_is_strangers(telling[i], HEADER_USER_AGENT, "Mozilla/5.0", ""));
-    cr_assert_not(get_is_strangers("eu-1:4780", HEADER_USER_AGENT, "curl/8", ""));
+    for (size_t i = 0; i < sizeof hiding / sizeof hiding[0]; i++)
+        cr_assert_not(get_is_strangers(hiding[i], HEADER_USER_AGENT, "curl/8", ""));
 }
 
 Test(origin, at_a_node_for_one_machine_only_its_own_pages_may_write)
