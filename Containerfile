@@ -8,6 +8,18 @@ RUN apt-get update && apt-get install -y --no-install-recommends make ca-certifi
 COPY . /source
 RUN cd /source && make static INSTALL_PACKAGES=yes && packaging/image build /image
 
+# `--target debian` builds a larger image with a shell, apt and the entry point of release 1.3.0.
+FROM docker.io/library/debian:bookworm-slim AS debian
+COPY --from=build /image/root/usr/ /usr/
+COPY --from=build /image/root/etc/ssl/ /etc/ssl/
+COPY --from=build /source/tools/aurora-wake /usr/bin/
+COPY --from=build --chown=997:997 /image/writable/ /var/lib/
+RUN echo aurora:x:997:997::/var/lib/aurora:/bin/sh >>/etc/passwd && echo aurora:x:997: >>/etc/group
+USER 997
+VOLUME /var/lib/aurora
+EXPOSE 4747/udp 4780/tcp
+ENTRYPOINT ["aurora-node", "--data", "/var/lib/aurora", "--http", "0.0.0.0:4780"]
+
 FROM scratch
 COPY --from=build /image/root/ /
 # The user is a number, since Kubernetes' runAsNonRoot takes no name: the one that the package got
@@ -18,7 +30,7 @@ USER 997:997
 ENV PATH=/usr/bin \
     AURORA_CONFIG=/usr/share/aurora/container.conf \
     AURORA_DATA=/var/lib/aurora \
-    AURORA_HTTP=0.0.0.0:4780
+    AURORA_DEFAULT_HTTP=0.0.0.0:4780
 VOLUME /var/lib/aurora
 # Gossip, the search on the local network, the HTTP API, DNS (with --dns) and STUN (with --stun).
 EXPOSE 4747/udp 4747/tcp 4748/udp 4780/tcp 4753/udp 4753/tcp 3478/udp

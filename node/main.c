@@ -8,6 +8,7 @@
 
 #include "crypto/key.h"
 #include "node/daemon/config/advertise_choice.h"
+#include "node/daemon/config/data_choice.h"
 #include "node/daemon/config/dry_run.h"
 #include "node/daemon/config/settings_report.h"
 #include "node/daemon/daemon.h"
@@ -51,6 +52,8 @@ int main(int argc, char **argv)
         settings_report_print(&config);
         return EXIT_SUCCESS;
     }
+    if (outcome == CONFIG_RUN || outcome == CONFIG_CHECK)
+        data_choice_make(&config, outcome == CONFIG_RUN);
     /* Not DAEMON_WRONG: the network may not be up yet, so the service manager should try again. */
     if ((outcome == CONFIG_RUN || outcome == CONFIG_CHECK) &&
         !advertise_choice_make(&config, outcome == CONFIG_RUN, error))

@@ -2,6 +2,8 @@
 /* daemon_reload.c - rereads the options that may change while the node runs, on SIGHUP */
 #include <stdio.h>
 
+#include <string.h>
+
 #include "node/daemon/daemon_parts.h"
 #include "node/daemon/notify.h"
 #include "node/system/log.h"
@@ -22,6 +24,7 @@ static bool reload(struct daemon *daemon, char error[ERROR_MAX_BYTES])
 
     if (config_parse(&config, daemon->argc, daemon->argv, error) != CONFIG_RUN)
         return notify_failed("reload.failed", "the previous configuration stays in effect", error);
+    memcpy(config.data, daemon->config->data, sizeof config.data); /* chosen only at startup */
     if (!secrets_load(&daemon->secrets, daemon->config->cluster, &config, error))
         return notify_failed("reload.failed", "the previous configuration stays in effect", error);
     driver_set_keyring(daemon->driver, &daemon->secrets.keyring);

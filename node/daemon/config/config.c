@@ -13,7 +13,6 @@
 #include <strings.h>
 #include <unistd.h>
 
-#include "base/digits.h"
 #include "base/input.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -57,41 +56,6 @@ void config_warn(struct node_config *config, const char *format, ...)
     va_start(arguments, format);
     vsnprintf(config->warnings[config->warning_count++], ERROR_MAX_BYTES, format, arguments);
     va_end(arguments);
-}
-
-/* --- Endpoints --- */
-
-static bool is_host_name(const char *text, size_t len)
-{
-    static const char allowed[] =
-        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-._";
-
-    return len > 0 && len <= CONFIG_HOST_MAX_BYTES && text[0] != '-' &&
-           strspn(text, allowed) >= len;
-}
-
-bool config_parse_endpoint(const char *text, struct config_endpoint *endpoint)
-{
-    struct addr addr;
-    uint64_t port = CONFIG_GOSSIP_PORT;
-    char host[NET_TEXT_BYTES];
-    const char *colon = strchr(text, ':');
-    size_t len = colon != NULL ? (size_t)(colon - text) : strlen(text);
-
-    if (net_parse(text, CONFIG_GOSSIP_PORT, &addr)) {
-        snprintf(endpoint->host, sizeof endpoint->host, "%s", net_host_text(&addr, host));
-        endpoint->port = addr.port;
-        return addr.port != 0;
-    }
-    /* Treat an invalid address such as "10.0.0.300" as a typo, not as a host name. */
-    if (!is_host_name(text, len) || strspn(text, "0123456789.") >= len)
-        return false;
-    if (colon != NULL && (!digits_read(span_of_text(colon + 1), UINT16_MAX, &port) || port == 0))
-        return false;
-    memcpy(endpoint->host, text, len);
-    endpoint->host[len] = '\0';
-    endpoint->port = (uint16_t)port;
-    return true;
 }
 
 /* --- Setting one option --- */
@@ -161,6 +125,11 @@ static bool refuse_value(const struct reader *reader, const struct option *optio
                   option_expected(option, expected));
 }
 
+static uint64_t option_bit(const struct option *option)
+{
+    return UINT64_C(1) << (option - options);
+}
+
 /* `name` is the option as the user wrote it, for error messages. */
 static bool reader_set(struct reader *reader, const struct option *option, const char *name,
                        struct span text)
@@ -176,7 +145,7 @@ static bool reader_set(struct reader *reader, const struct option *option, const
         return refuse(reader->error, "%s%s: the value is too long", reader->source, name);
     memcpy(value, text.data, text.len);
     value[text.len] = '\0';
-    uint64_t bit = UINT64_C(1) << (option - options);
+    uint64_t bit = option_bit(option);
     bool is_first = (reader->begun & bit) == 0;
 
     reader->begun |= bit;
@@ -331,6 +300,30 @@ static bool parse_environment(struct node_config *config, bool is_for_file, char
         if (!reader_set(&reader, &options[i], variable, span_of_text(value)))
             return false;
     }
+    config->is_data_ambiguous = reader.begun == option_bit(option_find("data"));
+    return true;
+}
+
+/* Reads the sources below the command line, each of which overrides the one before. The container
+ * image sets AURORA_DEFAULT_HTTP, because AURORA_HTTP would override its user's file. */
+static bool parse_file_and_environment(struct node_config *config, char *error)
+{
+    static const char variable[] = "AURORA_DEFAULT_HTTP";
+    struct reader reader = {config, "", 0, error};
+    const char *http = getenv(variable);
+    bool has_config_option = config->file[0] != '\0';
+
+    if (http != NULL && http[0] != '\0' &&
+        !reader_set(&reader, option_find("http"), variable, span_of_text(http)))
+        return false;
+    if (!has_config_option && !parse_environment(config, true, error))
+        return false;
+    if (config->file[0] != '\0' && !config_parse_file(config, error))
+        return false;
+    memcpy(config->data_in_file, config->data, sizeof config->data);
+    if (!parse_environment(config, false, error))
+        return false;
+    config->is_data_ambiguous &= has_config_option || config->file[0] == '\0';
     return true;
 }
 
@@ -429,6 +422,7 @@ static enum config_outcome parse_command_line(struct node_config *config, int ar
             !reader_set(&reader, option_find(name), name, span_of_text(value)))
             return CONFIG_WRONG;
     }
+    config->is_data_ambiguous &= (reader.begun & option_bit(option_find("data"))) == 0;
     return CONFIG_RUN;
 }
 
@@ -539,11 +533,7 @@ enum config_outcome config_parse(struct node_config *config, int argc, char **ar
     enum config_outcome outcome = parse_command_line(config, argc, argv, true, error);
     if (outcome != CONFIG_RUN)
         return outcome;
-    if (config->file[0] == '\0' && !parse_environment(config, true, error))
-        return CONFIG_WRONG;
-    if (config->file[0] != '\0' && !config_parse_file(config, error))
-        return CONFIG_WRONG;
-    if (!parse_environment(config, false, error))
+    if (!parse_file_and_environment(config, error))
         return CONFIG_WRONG;
     warn_of_mistyped_variables(config);
     outcome = parse_command_line(config, argc, argv, false, error);

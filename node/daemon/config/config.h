@@ -59,7 +59,10 @@ struct node_config {
     size_t seed_count;
     enum nearby_mode nearby;
     enum relay_mode relay;
-    char data[CONFIG_PATH_MAX_BYTES];     /* data directory, or "" to store nothing */
+    char data[CONFIG_PATH_MAX_BYTES]; /* data directory, or "" to store nothing */
+    /* `data` comes from AURORA_DATA, and no other variable configures the node (data_choice.h). */
+    bool is_data_ambiguous;
+    char data_in_file[CONFIG_PATH_MAX_BYTES];
     char key_file[CONFIG_PATH_MAX_BYTES]; /* "" for an open cluster, which anybody can join */
     char file[CONFIG_PATH_MAX_BYTES];     /* path from --config */
     enum access_mode access;              /* which requests need an access token */

@@ -1,0 +1,48 @@
+// SPDX-License-Identifier: Apache-2.0
+/* data_choice.c - decides whether AURORA_DATA is meant for this node or for the `aurora` command
+ *
+ * Up to release 1.3.0, only the command read the variable, so a script may export it and then start
+ * further nodes. Since 1.4.0, it also sets a node's directory. */
+#include "node/daemon/config/data_choice.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/file.h>
+#include <unistd.h>
+
+static bool is_locked(const char *directory)
+{
+    int fd = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+
+    if (fd < 0)
+        return false;
+    bool has_owner = flock(fd, LOCK_SH | LOCK_NB) != 0 && errno == EWOULDBLOCK;
+    close(fd);
+    return has_owner;
+}
+
+static bool has_identity(const char *directory)
+{
+    char path[CONFIG_PATH_MAX_BYTES + sizeof "/identity"];
+
+    (void)snprintf(path, sizeof path, "%s/identity", directory);
+    return access(path, F_OK) == 0;
+}
+
+void data_choice_make(struct node_config *config, bool will_run)
+{
+    const char *of_file = config->data_in_file;
+    bool has_file = of_file[0] != '\0';
+
+    if (!config->is_data_ambiguous || strcmp(config->data, of_file) == 0)
+        return;
+    /* A node that 1.4.0 has started in the variable's directory must keep its identity. */
+    bool prefers_file = has_file && (has_identity(of_file) || !has_identity(config->data));
+    if (!prefers_file && !(will_run && is_locked(config->data)))
+        return;
+    config_warn(config, "AURORA_DATA is ignored, because %s; to override this, use --data",
+                has_file ? "the configuration file sets data" : "another node uses that directory");
+    memcpy(config->data, of_file, sizeof config->data);
+}
