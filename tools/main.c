@@ -10,6 +10,7 @@
 #include "tools/client/admin.h"
 #include "tools/client/command.h"
 #include "tools/client/mistyped.h"
+#include "tools/client/port_probe.h"
 #include "tools/client/secrets.h"
 #include "version.h"
 
@@ -254,6 +255,7 @@ static enum exit_status command_run(struct request *request)
     nodes_choose(&request->client.nodes, &request->data);
     admin_ask_node(request->data, request->client.timeout_ms);
     curl_global_init(CURL_GLOBAL_DEFAULT);
+    port_probe_apply(&request->client.nodes);
     enum exit_status status = command->run(request);
     curl_global_cleanup();
     nodes_free(&request->client.nodes);

@@ -53,12 +53,15 @@ static void add_typed(struct nodes *nodes, const char *text, size_t len)
         len--;
     auto_free char *typed = memory_own(strndup(text, len)), *whole = NULL;
     const char *digits = typed + (typed[0] == ':');
-    if (digits[0] != '\0' && digits[strspn(digits, "0123456789")] == '\0')
+    bool is_port = digits[0] != '\0' && digits[strspn(digits, "0123456789")] == '\0';
+    if (is_port)
         whole = memory_format(DEFAULT_HOST ":%s", digits);
     else if (inet_pton(AF_INET6, typed, &ip) == 1)
         whole = memory_format("[%s]" DEFAULT_PORT, typed);
     else if (len > 0 && strchr(typed, '/') == NULL && !has_port(typed))
         whole = memory_format("%s" DEFAULT_PORT, typed);
+    if (nodes->count < NODES_MAX)
+        nodes->lacks_port[nodes->count] = whole != NULL && !is_port;
     add_one(nodes, whole != NULL ? whole : typed, whole != NULL ? strlen(whole) : len);
 }
 

@@ -11,6 +11,7 @@ struct nodes {
     /* Nodes to connect to: URLs without a trailing slash, or data directories of local nodes that
      * are not running yet (local.h). */
     char *urls[NODES_MAX];
+    bool lacks_port[NODES_MAX]; /* the user gave only the host, so the port is a guess */
     size_t count;
     /* Index of the first URL from the last --node option. For single requests, each --node replaces
      * the earlier ones. Long-running commands may use all nodes. */
