@@ -19,7 +19,22 @@ import { isNode } from './host.js';
  * @property {Set<Outcome>} outcomes
  */
 
-const EXITS = ['beforeExit', 'exit'];
+/** @type {Set<(status: number, isFinal: boolean) => void>} */
+const exitHooks = new Set();
+let isWatchingExit = false;
+
+/** Calls `hook` when the process exits. All clients share one listener, because Node.js warns of
+ * more than ten.
+ * @param {(status: number, isFinal: boolean) => void} hook */
+function atExit(hook) {
+  if (!isNode) return;
+  exitHooks.add(hook);
+  for (const event of isWatchingExit ? [] : ['beforeExit', 'exit'])
+    process.on(event, (/** @type {number} */ status) => {
+      for (const one of [...exitHooks]) one(Number(status), event === 'exit');
+    });
+  isWatchingExit = true;
+}
 
 /** The unacknowledged messages of a client. */
 export class Inbox {
@@ -36,6 +51,12 @@ export class Inbox {
   #loops = new Map();
   /** @type {Entry[]} the last messages of loops that the program has left */
   #left = [];
+  /** @type {Set<Entry>} messages whose listener has thrown, which ends most processes */
+  #failed = new Set();
+  /** @type {Entry | null} the message whose handler is running, and has not waited for I/O yet */
+  #running = null;
+  /** @type {Entry | null} the message whose handler has called close() */
+  #closer = null;
   /** @type {Promise<unknown>} acknowledgements that are being sent after close() */
   #sending = Promise.resolve();
   /** @type {Set<Promise<void>>} async listeners that are running */
@@ -77,6 +98,7 @@ export class Inbox {
       if (entry.isOut) continue;
       Object.assign(entry, { isOut: true, turnCount: 1, outcomes: new Set() });
       const isDuplicate = this.#handled.has(entry.id);
+      if (!isDuplicate && this.#handled.skipFailing(entry.id)) continue;
       if (!isDuplicate)
         for (const listener of this.#client.takeListeners(['message', '*']))
           this.#call(listener, entry);
@@ -87,6 +109,8 @@ export class Inbox {
   /** @param {Function} listener @param {Entry} entry */
   #call(listener, entry) {
     const fail = (/** @type {unknown} */ error) => {
+      this.#failed.add(entry);
+      atExit(this.#onExit);
       this.#settle(entry, 'failed');
       reported(error);
     };
@@ -96,6 +120,7 @@ export class Inbox {
       return;
     }
     try {
+      this.#begin(entry);
       const result = listener(entry.said, 'message');
       if (typeof result?.then !== 'function') {
         this.#settle(entry, 'handled');
@@ -106,7 +131,23 @@ export class Inbox {
       this.busy.add(done);
     } catch (error) {
       fail(error);
+    } finally {
+      this.#running = null; /* the async listeners of several messages continue in any order */
     }
+  }
+
+  /** Notes that a handler starts. Until the event loop continues, process.exit() can only come from
+   * that handler, and not from a signal or a timer that interrupts it.
+   * @param {Entry} entry */
+  #begin(entry) {
+    if (!isNode) return;
+    this.#running = entry;
+    atExit(this.#onExit);
+    queueMicrotask(() => process.nextTick(() => {
+      this.#running = null;
+      if (!this.#closer && this.#left.length + this.#failed.size === 0)
+        exitHooks.delete(this.#onExit);
+    }));
   }
 
   /** Ends a turn. After the last one, acknowledges the message, or keeps it for the next loop if
@@ -135,12 +176,18 @@ export class Inbox {
    * an exit code that reports a failure. */
   #moveOn() {
     const outcome = isNode && Number(process.exitCode ?? 0) !== 0 ? 'failed' : 'handled';
-    if (isNode) for (const event of EXITS) process.off(event, this.#onExit);
     for (const entry of this.#left.splice(0)) this.#settle(entry, outcome);
   }
 
-  #onExit = (/** @type {number} */ status) => {
-    if (Number(status) === 0) this.#moveOn();
+  #onExit = (/** @type {number} */ status, /** @type {boolean} */ isFinal) => {
+    const last = isFinal ? this.#running ?? this.#closer : null;
+    if (status === 0) {
+      this.#moveOn();
+      if (last && !this.#failed.has(last)) this.acknowledge(last.id);
+    } else if (isFinal) {
+      for (const entry of new Set([last, ...this.#left, ...this.#failed]))
+        if (entry && this.#entries.has(entry.id)) this.#handled.addFailure(entry.id);
+    }
   };
 
   /** Returns an iterator over all future messages, queued or not.
@@ -171,6 +218,7 @@ export class Inbox {
       for await (const { said, entry } of queue.events(left)) {
         if (entry && this.#isClosed) continue;
         inHand = entry;
+        if (entry) this.#begin(entry);
         /* Another program may have handled the message while it was in our queue. */
         if (!entry || !this.#handled.has(entry.id)) yield said;
         inHand = undefined;
@@ -178,14 +226,17 @@ export class Inbox {
       }
       await this.#sending;
     } finally {
-      if (inHand && this.#left.push(inHand) === 1 && isNode)
-        for (const event of EXITS) process.on(event, this.#onExit);
+      if (inHand) {
+        this.#left.push(inHand);
+        atExit(this.#onExit);
+      }
     }
   }
 
   /** Passes on no more queued messages. The node keeps them. */
   close() {
     this.#isClosed = true;
+    this.#closer ??= this.#running;
   }
 
   /** Ends all loops. */

@@ -14,7 +14,7 @@ from types import FrameType
 from typing import Any, Callable, Generic, Iterator, TypeVar, overload
 
 from .errors import AuroraArgumentError, log
-from .inbox import Inbox, Outcome, Turn, current_id
+from .inbox import Inbox, Outcome, Turn, current_id, has_exited
 from .loop import now_s
 
 T = TypeVar("T")
@@ -273,6 +273,9 @@ def ending(arguments: tuple[Any, ...]) -> Iterator[None]:
     try:
         yield
         outcome = "handled"
+    except SystemExit as error:
+        outcome = "handled" if has_exited(error) else "failed"
+        raise
     finally:
         if isinstance(arguments, Turn):
             current_id.set(None)

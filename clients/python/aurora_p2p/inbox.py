@@ -11,8 +11,10 @@ import asyncio
 import contextvars
 import dis
 import inspect
+import signal
 import sys
 import threading
+import traceback
 import weakref
 from dataclasses import dataclass, field
 from types import CodeType, FrameType
@@ -39,6 +41,7 @@ class Entry:
     message: dict[str, Any]
     confirm: Callable[[], Any]
     is_out: bool = False  # callbacks or loops have received it
+    has_failed: bool = False  # the failure of a loop has been counted
     turn_count: int = 0  # how many of them have not finished
     outcomes: set[Outcome] = field(default_factory=set)
 
@@ -95,15 +98,27 @@ def _is_unwinding(turn: Turn, frame: FrameType) -> bool:
     return not instruction.startswith(_RELEASING)
 
 
-def _has_exited(turn: Turn, error: BaseException | None) -> bool:
-    """Returns True if the function with the turn's loop has itself called sys.exit(0). A signal
-    handler, which may have interrupted the loop's body, is another function."""
-    if not isinstance(error, SystemExit) or error.code or turn.taken_at is None:
+def _is_signal_handler(frame: FrameType, caller: FrameType) -> bool:
+    """Python passes a signal handler the frame that it interrupts. A handler that has deleted this
+    argument is recognised by its code."""
+    info = inspect.getargvalues(frame)
+    arguments = [info.locals.get(name) for name in info.args]
+    rest = info.locals.get(info.varargs or "")
+    if any(one is caller for one in (*arguments, *(rest if isinstance(rest, tuple) else ()))):
+        return True
+    handlers = map(signal.getsignal, signal.valid_signals())
+    return any(getattr(one, "__code__", None) is frame.f_code for one in handlers)
+
+
+def has_exited(error: BaseException | None, code: CodeType | None = None) -> bool:
+    """Returns True if `error` comes from sys.exit(0), in the function `code` or one that it has
+    called. A signal handler does not count, because it may have interrupted the work."""
+    if not isinstance(error, SystemExit) or error.code:
         return False
-    last = error.__traceback__
-    while last is not None and last.tb_next is not None:
-        last = last.tb_next
-    return last is not None and last.tb_frame.f_code is turn.taken_at[0]
+    frames = [frame for frame, _ in traceback.walk_tb(error.__traceback__)]
+    return (code is None or any(frame.f_code is code for frame in frames)) and not any(
+        map(_is_signal_handler, frames[1:], frames)
+    )
 
 
 class Inbox:
@@ -137,7 +152,8 @@ class Inbox:
                 self._entries[message_id].confirm = confirm
                 return
             if message_id not in self.handled:
-                self._entries[message_id] = Entry(message_id, message, confirm)
+                is_skipped = self.handled.skip_failing(message_id)
+                self._entries[message_id] = Entry(message_id, message, confirm, is_out=is_skipped)
                 return
         self._soon(confirm)
 
@@ -205,9 +221,14 @@ class Inbox:
         error = sys.exc_info()[1] or getattr(sys, "last_value", None)
         is_clean = error is None or (isinstance(error, SystemExit) and not error.code)
         for key, (turn, _, _) in list(self._in_hand.items()):
-            if (turn.is_left and is_clean) or _has_exited(turn, error):
+            if (turn.is_left and is_clean) or (
+                turn.taken_at and has_exited(error, turn.taken_at[0])
+            ):
                 if self._in_hand.pop(key, None) is not None:
                     turn.end("handled")
+            elif (turn.has_raised or not is_clean) and not turn.entry.has_failed:
+                turn.entry.has_failed = True
+                self.handled.add_failure(turn.entry.id)
 
     def move_on(self, asker: object, loop: object = None) -> None:
         """Call this when a thread or task requests the next message from `loop`. It has then

@@ -116,6 +116,14 @@ ENDINGS = [
     (WITH + "sys.exit(1)", "queued"),
     (ASYNC.format("1/0"), "queued"),
     (WITH + "sys.exit(0)", "read"),
+    ("def stop(): sys.exit()\n" + WITH + "stop()", "read"),
+    ("def stop(): sys.exit()\n" + ASYNC.format("stop()"), "read"),
+    ("def stop(number, frame): del frame; sys.exit(0)\nsignal.signal(15, stop)\n" + WITH
+     + "signal.raise_signal(15)", "queued"),
+    ("def stop(*_): signal.signal(15, signal.SIG_DFL); sys.exit(0)\nsignal.signal(15, stop)\n"
+     + WITH + "signal.raise_signal(15)", "queued"),
+    ("import threading\ndone = threading.Event()\nc.register()\n"
+     "c.on('message', lambda *_: (done.set(), sys.exit(0)))\ndone.wait()\nc.close()", "read"),
     (WITH + "c.acknowledge(); 1/0", "read"),
     (LOOP + "c.close()", "read"),
     (LOOP + "break", "handled"),
@@ -126,6 +134,13 @@ ENDINGS = [
     (FOR + "{ c.acknowledge(m); break; } await c.close(); process.exit(1);", "read"),
     ("try { " + FOR + "throw new Error(); } finally { await c.close(); }", "queued"),
     ("c.on('message', () => c.close());", "read"),
+    (FOR + "process.exit(0);", "handled"),
+    (FOR + "{ await c.close(); process.exit(0); }", "handled"),
+    ("c.on('message', () => process.exit());", "handled"),
+    ("c.on('message', async () => { await c.close(); process.exit(); });", "handled"),
+    (FOR + "process.exit(1);", "queued"),
+    ("process.on('SIGTERM', async () => { await c.close(); process.exit(0); });" + FOR
+     + "await new Promise(() => { process.kill(process.pid); setInterval(Date, 99); });", "queued"),
 ]
 
 
@@ -140,6 +155,21 @@ def test_ending_acknowledges_only_a_handled_message(node, code, outcome):
     assert states(node, ids) != ["waiting"], done.stderr
     assert (ids[0] in handled.Handled(lambda: "kai")) == (outcome != "queued"), done.stderr
     assert outcome != "queued" or read(node) == [1]
+
+
+@pytest.mark.parametrize("code", [
+    "c.register()\nwith c:\n for _, n in c.messages(): print(n); 1/(n - 1); break",
+    "c.register()\nfor _, n in c.messages(): print(n); 1/(n - 1); break",
+    FOR + "{ console.log(m.data); if (m.data === 1) throw new Error(); break; } await c.close();",
+    "c.on('message', (m) => { console.log(m.data); process.exit(2 - m.data); });",
+], ids=range(4))  # fmt: skip
+def test_message_that_keeps_ending_the_program_does_not_block_later_ones(node, code):
+    queue(node, 1, 2)
+    web = [PEERS["web"][0], "--input-type=module", "-e", WEB + code]
+    python = [sys.executable, "-c", PYTHON.replace("protect=True, ", "") + code]
+    words = [*(web if code.endswith(";") else python), f"http://{node.http}"]
+    outputs = [ended(*words, env=peer_environment()).stdout.strip() for _ in range(5)]
+    assert outputs == ["1", "1", "1", "2", "1"]
 
 
 RETRY = "for _ in 1, 2:\n  try:\n   {}for m in {}.messages(): {}\n  except Exception: pass\n"
