@@ -163,6 +163,24 @@ def test_the_image_is_small_and_unprivileged_and_declares_all_ports(podman):
         "4747/udp", "4747/tcp", "4748/udp", "4780/tcp", "4753/udp", "4753/tcp", "3478/udp"}
 
 
+def test_the_debian_image_has_a_shell_and_keeps_its_default_port(machine, podman):
+    """This machine's shell and its libraries stand in for the base image."""
+    base, stage = machine.folder / "base", machine.folder / "stage"
+    for path in ("/bin/sh", *re.findall(r"/\S+", run("ldd", "/bin/sh"))):
+        run("install", "-D", path, f"{base}{path}")
+    run("install", "-D", ROOT / "tools/aurora-wake", stage / "source/tools/aurora-wake")
+    run("tar", "-C", base, "-cf", f"{base}.tar", ".")
+    podman("import", f"{base}.tar", "docker.io/library/debian:bookworm-slim")
+    podman("build", "--layers=false", "--pull-never", "--network", "host", "--target", "debian",
+           "--build-context", f"build={stage}", "-t", f"{IMAGE}:debian",
+           "-f", "Containerfile", stage)
+    podman("run", "-d", "--name", "shell", "--network", "none", f"{IMAGE}:debian",
+           "--http", "127.0.0.1:8080")
+    for port in (4780, 8080):
+        podman("exec", "shell", "sh", "-c", f"aurora --node :{port} status --wait")
+    podman("rm", "--force", "--time", "0", "shell")
+
+
 def test_the_health_check_fails_until_the_node_has_joined(podman):
     podman("run", "-d", "--name", "waiting", "--network", "none", "-e", "AURORA_SEED=nowhere",
            "-e", "AURORA_JOIN_WAIT=10m", "-e", "AURORA_HTTP=127.0.0.1", IMAGE)
