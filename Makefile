@@ -204,6 +204,8 @@ integration: all
 test-agents: all # runs real AI agents' programs, so it is not part of `test`
 	$(Q)AURORA_BUILD=$(call quoted,$(abspath $(BUILD))) \
 	    /usr/bin/python3 -B -m pytest -p no:cacheprovider tests/agents
+compatibility: all # needs root
+	$(Q)AURORA_BUILD=$(call quoted,$(abspath $(BUILD))) tests/compatibility/run
 build-tests: $(UNIT) $(SCENARIO)
 
 asan:     SET = address
@@ -315,6 +317,7 @@ help:
 	@echo 'test            run the unit, scenario and integration tests (each is also a target);'
 	@echo '                set AURORA_TEST_ALL=1 to include the slow ones'
 	@echo 'test-agents     run the tests that use real coding agents'
+	@echo 'compatibility   run the tests of earlier releases against this build'
 	@echo 'tidy            check the rules for style and structure'
 	@echo 'format          format the source code'
 	@echo 'lint            run clang-tidy, ESLint and the type checkers'
@@ -342,7 +345,7 @@ help:
 
 .PHONY: all FORCE test unit scenario integration build-tests asan ubsan sanitize clang fuzz \
     test-agents fuzz-build web cover tidy lint format run sim sim-determinism sim-grid sim-mutants \
-    guards screenshots reference \
+    compatibility guards screenshots reference \
     bench bench-quick figures bench-programs bench-packages deb static packages clean help
 .SECONDARY:
 -include $(shell find $(BUILD) -name '*.d' -type f 2>/dev/null)

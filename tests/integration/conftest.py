@@ -166,6 +166,7 @@ ONLY_IN_CI = (
     "test_apps",
     "test_building",
     "test_bundlers",
+    "test_compatibility",
     "test_containers",
     "test_debian",
     "test_frameworks",

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Lists the releases, and builds the aurora-node of each from the git history."""
+"""Lists the releases, and builds their programs from the git history."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from typing import List, NamedTuple
 
 import pytest
 
-from harness import BUILD, NODE, alone_in
+from harness import BUILD, alone_in
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 
@@ -44,7 +44,7 @@ def run(words: List[str], folder: pathlib.Path, when_not: str, **more: str) -> N
 def unpack(release: Release, folder: pathlib.Path) -> None:
     archive = folder / "source.tar"
     run(
-        ["git", "archive", "-o", str(archive), release.commit],
+        ["git", "-c", "tar.umask=022", "archive", "-o", str(archive), release.commit],
         ROOT,
         f"Release {release.version} is not in the git history here. If this clone is shallow, say "
         f"`git fetch --unshallow`, or `git fetch origin {release.commit}`.",
@@ -53,7 +53,7 @@ def unpack(release: Release, folder: pathlib.Path) -> None:
 
 
 def build(release: Release, kept: pathlib.Path, is_optimised: bool) -> None:
-    """Builds a release's aurora-node. Uses a temporary folder, because our own `make` would read
+    """Builds the program `kept.name`. Uses a temporary folder, because our own `make` would read
     any dependency files under BUILD. Clears MAKEFLAGS, which a `make` that runs these tests
     sets."""
     with tempfile.TemporaryDirectory(prefix="aurora-release-") as name:
@@ -61,24 +61,26 @@ def build(release: Release, kept: pathlib.Path, is_optimised: bool) -> None:
         unpack(release, folder)
         quick = ["OPTIMISE=-O0", "HARDEN="]  # saves build time, because other tests are waiting
         flags = [f"-j{os.cpu_count()}"] if is_optimised else quick
-        words = ["make", *flags, "BUILD=build", "build/aurora-node"]
+        words = ["make", *flags, "BUILD=build", f"build/{kept.name}"]
         why = f"Release {release.version} cannot be built:"
         run(words, folder, why, MAKEFLAGS="", MAKELEVEL="0")
-        shutil.copy(folder / "build" / "aurora-node", kept.with_suffix(".new"))
+        shutil.copy(folder / "build" / kept.name, kept.with_suffix(".new"))
     kept.with_suffix(".new").rename(kept)
 
 
-def program(release: Release, is_optimised: bool = False) -> pathlib.Path:
-    """Returns the release's aurora-node. `make test` skips the tests that need it, as building all
+def program(
+    release: Release, is_optimised: bool = False, name: str = "aurora-node"
+) -> pathlib.Path:
+    """Returns a program of the release. `make test` skips the tests that need it, as building all
     releases takes minutes; benchmarks and tests/releases/make always build it. Comparisons of
     speed or memory need `is_optimised`."""
     if release == TODAY:
-        return NODE
+        return BUILD / name
     if "PYTEST_CURRENT_TEST" in os.environ and "AURORA_TEST_ALL" not in os.environ:
         pytest.skip("older releases take part in .ci/run, or if AURORA_TEST_ALL is set")
     if not (ROOT / ".git").exists():
         pytest.skip("releases are built from the git history, and this tree has none")
-    kept = BUILD / "releases" / (release.commit + ("-O2" if is_optimised else "")) / "aurora-node"
+    kept = BUILD / "releases" / (release.commit + ("-O2" if is_optimised else "")) / name
     with alone_in(kept.parent):
         if not kept.exists():
             build(release, kept, is_optimised)
