@@ -38,7 +38,8 @@ enum timer_kind {
     TIMER_ORPHANS,   /* hides or drops the records of a home node that is gone (orphans.c) */
     TIMER_FLOOR,     /* forgets old deletes (deletes.c) */
     TIMER_FORWARD,   /* repeats a forwarded command that was not answered (forward.c) */
-    TIMER_MOVED,     /* deletes our record of a peer that has moved to another home (lease.c) */
+    TIMER_MOVED,     /* reconsiders a lease whose record has lost to another (resolve.c) */
+    TIMER_DELETIONS, /* writes deletions again that other nodes may lack (resolve.c) */
     TIMER_REPORT,    /* sends a status event to the host program (report.c) */
     TIMER_PACE,      /* sends queued packets as soon as the rate limit allows (outbox.c) */
     TIMER_LEAVE,     /* stops the node after LEFT was sent (gossip.c) */

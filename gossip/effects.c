@@ -6,6 +6,7 @@
 #include "gossip/bodies.h"
 #include "gossip/lease/batch.h"
 #include "gossip/lease/reissue.h"
+#include "gossip/lease/resolve.h"
 #include "gossip/membership/reconnect.h"
 #include "gossip/records/logs.h"
 #include "gossip/records/orphans.h"
@@ -70,7 +71,7 @@ void effects_run(struct gossip *g)
             sync_operation_seen(g);
             break;
         case NOTICE_FLOW: batch_on_room(g); break;
-        case NOTICE_WINNER_CHANGED: lease_on_winner(g, notice.statement); break;
+        case NOTICE_CONFLICT: resolve_on_conflict(g, notice.statement); break;
         }
         blob_release(notice.statement);
     }

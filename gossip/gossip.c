@@ -15,6 +15,7 @@
 #include "gossip/lease/batch.h"
 #include "gossip/lease/register.h"
 #include "gossip/lease/reissue.h"
+#include "gossip/lease/resolve.h"
 #include "gossip/letters/arrival.h"
 #include "gossip/letters/sending.h"
 #include "gossip/membership/gateway.h"
@@ -42,6 +43,7 @@ void gossip_config_defaults(struct gossip_config *config)
     config->suspicion_min_ms = SUSPICION_MIN_MS;
     config->suspicion_max_factor = SUSPICION_MAX_FACTOR;
     config->orphan_grace_ms = ORPHAN_GRACE_MS;
+    config->grace_follows_ttl = true;
     config->delete_keep_min_ms = DELETE_KEEP_MIN_MS;
     config->old_member_probe_ms = OLD_MEMBER_PROBE_MS;
     config->old_member_forget_ms = OLD_MEMBER_FORGET_MS;
@@ -250,7 +252,8 @@ static void fire(struct gossip *g, struct timer *timer)
     case TIMER_COMPARE: sync_first_on_timer(g); break;
     case TIMER_HEAD: head_on_timer(g); break;
     case TIMER_LEASE: lease_on_timer(g, TIMER_OWNER(timer, struct lease, timer)); break;
-    case TIMER_MOVED: lease_on_moved_timer(g, TIMER_OWNER(timer, struct lease, moved)); break;
+    case TIMER_MOVED: resolve_on_lease_timer(g, TIMER_OWNER(timer, struct lease, moved)); break;
+    case TIMER_DELETIONS: resolve_on_deletions_timer(g); break;
     case TIMER_ORPHANS:
         orphans_on_timer(g, TIMER_OWNER(timer, struct log, home_state.timer));
         break;

@@ -11,12 +11,15 @@
  * (report_early). */
 #define REPORT_INTERVAL_MS 1250
 #define REPORT_EARLY_MS    500
+/* Time between reports while clients are waiting for the rest of the registry. */
+#define REPORT_PARTIAL_MS 100
 
 void gossip_status_now(const struct gossip *g, struct gossip_status *status)
 {
     *status = (struct gossip_status){
         .converged = sync_is_converged(g) && !reissue_waits(g),
         .synced = g->sync->is_first_done,
+        .partial = g->sync->is_first_done && !sync_is_complete(g),
         .cut_off = g->detector->health.is_cut_off,
         .leaving = g->is_leaving,
         .health = g->detector->health.doubts,
@@ -56,8 +59,10 @@ void report_now(struct gossip *g)
     struct gossip_status *status = mem_alloc(sizeof *status);
     gossip_status_now(g, status);
     g->sync->was_whole |= status->converged;
+    g->sync->is_complete = status->synced && !status->partial;
     event_push(g, (struct gossip_event){.kind = GOSSIP_EVENT_STATUS, .status = status});
-    timer_set(&g->timers, &g->report, TIMER_REPORT, g->now.mono_ms + REPORT_INTERVAL_MS);
+    uint64_t pause_ms = status->partial ? REPORT_PARTIAL_MS : REPORT_INTERVAL_MS;
+    timer_set(&g->timers, &g->report, TIMER_REPORT, g->now.mono_ms + pause_ms);
 }
 
 void report_early(struct gossip *g)

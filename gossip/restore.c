@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-/* restore.c - restores the members and leases that a node saved before it restarted */
+/* restore.c - restores the members, leases and deletions that a node saved before it restarted */
 #include "gossip/core/signing.h"
 #include "gossip/lease/reissue.h"
+#include "gossip/records/deletes.h"
+#include "gossip/records/logs.h"
+#include "gossip/records/operation.h"
 #include "gossip/state.h"
 
 /* Takes a member's addresses from its saved ALIVE, to rejoin the cluster through them. Nothing else
@@ -15,8 +18,28 @@ bool gossip_restore_member(struct gossip *g, struct span alive_statement)
     if (blob == NULL)
         return false;
     blob_release(blob);
-    if (node_tag(&alive.id) != g->tag)
-        join_add(g, alive.addresses, alive.address_count);
+    if (node_tag(&alive.id) == g->tag)
+        return true;
+    g->join->saved_count++;
+    join_add(g, alive.addresses, alive.address_count);
+    return true;
+}
+
+bool gossip_must_save_member(const struct gossip *g, uint64_t tag)
+{
+    const struct member *member = members_find(g, tag);
+    return member != NULL && !member->is_dismissed &&
+           (member->state != MEMBER_LEFT || logs_have_records(member));
+}
+
+bool gossip_restore_deletion(struct gossip *g, struct span statement, uint64_t until_wall_ms)
+{
+    struct operation_key key;
+    struct deletion deletion;
+    if (!operation_read(statement, &key) || !statement_read_deletion(statement, &deletion))
+        return false;
+    if (until_wall_ms > g->now.wall_ms)
+        deletes_keep(g, deletion, until_wall_ms - g->now.wall_ms);
     return true;
 }
 
@@ -40,6 +63,6 @@ bool gossip_lease_at(const struct gossip *g, size_t index, const struct blob **r
     } else {
         *record = reissue_at(g, index - g->leases->count, &heartbeat_ms);
     }
-    *heartbeat_wall_ms = g->now.wall_ms - (uint64_t)((int64_t)g->now.mono_ms - heartbeat_ms);
+    *heartbeat_wall_ms = lease_wall_ms(g, heartbeat_ms);
     return *record != NULL;
 }

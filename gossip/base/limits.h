@@ -45,7 +45,7 @@ static_assert(STATEMENT_MAX_BYTES + SPREAD_OVERHEAD_MAX_BYTES <= MESSAGE_MAX_BYT
 #define WIRE_LIST_MAX  128 /* maximum length of any list in a message */
 
 /* The latest protocol version that this program understands (docs/PROTOCOL.md, "Versions"). */
-#define PROTOCOL_VERSION 7
+#define PROTOCOL_VERSION 8
 
 /* --- Fields of a peer --- */
 #define PEER_ID_MAX_BYTES        128
@@ -131,9 +131,11 @@ static_assert(STATEMENT_MAX_BYTES + SPREAD_OVERHEAD_MAX_BYTES <= MESSAGE_MAX_BYT
 #define EVENTS_MAX                65536
 #define REORDER_BATCHES_MAX       64 /* out-of-order batches that are buffered per log */
 #define REORDER_BATCHES_TOTAL_MAX 8192
-/* Maximum number of logs that we keep for each home node. A home starts a new log whenever it
- * restarts, and the old one is kept until all its records have expired. */
-#define LOGS_PER_HOME_MAX 8
+/* A home node starts a new log whenever it restarts. From this many logs of one home on, a new one
+ * replaces the oldest that has no records. */
+#define LOGS_PER_HOME_KEPT 8
+/* Any member could invent logs of past epochs, so none is created beyond this many for one home. */
+#define LOGS_PER_HOME_MAX 64
 #define HOPS_MAX          4096 /* payloads sent along the broadcast tree but not yet acknowledged */
 /* Number of entries for duplicate suppression in broadcasts (dedup.h), enough for 2,700 payloads a
  * second. */

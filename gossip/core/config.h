@@ -21,6 +21,7 @@ struct sealed_last;
 struct gossip_time {
     uint64_t mono_ms;
     uint64_t wall_ms;
+    uint32_t wall_rest_us; /* microseconds since wall_ms, to order writes within a millisecond */
 };
 
 enum gossip_detector {
@@ -91,6 +92,8 @@ struct gossip_config {
     uint32_t suspicion_min_ms;
     uint32_t suspicion_max_factor;
     uint32_t orphan_grace_ms;
+    /* True if the grace period is half of a peer's TTL where that is longer. */
+    bool grace_follows_ttl;
     uint32_t delete_keep_min_ms;
     uint32_t old_member_probe_ms;
     uint64_t old_member_forget_ms;

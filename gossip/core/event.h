@@ -76,6 +76,8 @@ enum gossip_event_kind {
     /* A message from another node's host program, or a warning that such messages to or from that
      * node may have been lost. */
     GOSSIP_EVENT_NOTE,
+    /* A peer was deleted. The host program must save the deletion, for gossip_restore_deletion. */
+    GOSSIP_EVENT_DELETION,
 };
 
 enum gossip_conflict {
@@ -88,6 +90,9 @@ enum gossip_conflict {
 struct gossip_status {
     bool converged;
     bool synced; /* true once the first sync is complete */
+    /* True if the first sync is complete, but no member had the whole registry, and restarted nodes
+     * are still restoring their peers. */
+    bool partial;
     bool cut_off;
     bool leaving;
     /* The protocol version needed to understand everything in the cluster, and the tag of a member
@@ -153,8 +158,13 @@ struct gossip_event {
         struct {
             uint64_t tag, epoch;
             enum home_presence presence;
-            int64_t since_ms; /* mono_ms when this state began; negative if before we started */
+            int64_t since_ms;  /* mono_ms when this state began; negative if before we started */
+            uint64_t grace_ms; /* longest grace period of the home node's peers */
         } home;
+        struct {
+            struct blob *statement;
+            uint64_t keep_ms;
+        } deletion;
         struct {
             uint64_t tag, epoch, applied, head_version, live_count;
             enum log_state state;

@@ -33,9 +33,8 @@ enum notice_kind {
     /* --- Queued by gossip/spread --- */
     NOTICE_FLOW, /* more batches of our log can be sent */
     /* --- Queued by gossip/records --- */
-    /* Another node's record or deletion may have replaced our record of a peer that has a lease
-     * here. `statement` is the current record or deletion. */
-    NOTICE_WINNER_CHANGED,
+    /* The conflict rules may require this node to act. `statement` is an operation on the peer. */
+    NOTICE_CONFLICT,
 };
 
 struct notice {

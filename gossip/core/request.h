@@ -65,6 +65,7 @@ struct gossip_registration {
 struct gossip_observed {
     struct span peer_id, text;
     uint64_t version; /* version of the record that the observation is about */
+    bool is_write;    /* true if a client has requested the change (conflict.h) */
 };
 
 /* A letter from one peer to another, with any content of up to LETTER_MAX_BYTES. The host program

@@ -179,16 +179,16 @@ static enum gossip_result take_over(struct gossip *g, struct peer *peer,
                                     const struct command *command)
 {
     struct record record;
-    if (peer_winner(g, peer) == NULL || !entry_is_record(peer_winner(g, peer)) ||
-        !statement_read_record(blob_span(peer_winner(g, peer)->blob), &record))
-        return RESULT_UNKNOWN_PEER;
-    bool is_ending = command->kind == COMMAND_DEREGISTER;
-    enum gossip_result result = lease_token_check(&record, command_token(command), is_ending);
-    if (result != RESULT_OK)
-        return result;
-    if (register_adopt(g, peer, &result))
+    statement_record_of(peer_winner(g, peer)->blob, &record);
+    enum gossip_result result = lease_token_check(&record, command_token(command), false);
+    if (result == RESULT_OK && register_adopt(g, peer, &result))
         return RESULT_OK;
-    return is_ending ? RESULT_UNREACHABLE : result;
+    return result;
+}
+
+enum gossip_result command_unknown(const struct gossip *g)
+{
+    return sync_is_complete(g) ? RESULT_UNKNOWN_PEER : RESULT_NOT_READY;
 }
 
 void command_run(struct gossip *g, struct peer *peer, const struct command *command,
@@ -196,16 +196,16 @@ void command_run(struct gossip *g, struct peer *peer, const struct command *comm
 {
     assert(peer != NULL && reply->record == NULL);
     reply->wall_ms = g->now.wall_ms;
-    if (!peer_is_ours(g, peer)) {
-        /* Only the peer's home node knew whether other connections keep the peer alive, and that
-         * node is gone. So don't end the lease, but let it expire. */
-        if (command->is_farewell)
-            return;
+    /* Only the peer's home node knew whether other connections keep the peer alive, and that node
+     * is gone. So don't end the lease, but let it expire. */
+    if (command->is_farewell && !peer_is_ours(g, peer))
+        return;
+    if (!entry_is_record(peer_winner(g, peer)))
+        reply->result = RESULT_UNKNOWN_PEER;
+    else if (command->kind != COMMAND_DEREGISTER && !peer_is_ours(g, peer))
         reply->result = take_over(g, peer, command);
-        if (reply->result != RESULT_OK)
-            return;
-    }
-    assert(peer->is_leased);
+    if (reply->result != RESULT_OK)
+        return;
     if (command->kind == COMMAND_DEREGISTER)
         lease_deregister(g, peer, command, reply);
     else if (command->is_farewell)
@@ -274,13 +274,18 @@ static void command_answer(struct gossip *g, const struct command *command, stru
     }
     enum command_route route = command_route(g, command->peer_id, &peer, &home);
     switch (route) {
-    case ROUTE_UNKNOWN: answer->result = RESULT_UNKNOWN_PEER; break;
+    case ROUTE_UNKNOWN: answer->result = command_unknown(g); break;
     case ROUTE_FORWARD:
         answer->result = FORWARD_RESULT_MOVED;
         answer->seq = home->life->tag;
         break;
     case ROUTE_LOCAL:
     case ROUTE_ADOPT:
+        if (command->seq != 0 && command->seq <= lease_known_seq(g, peer)) {
+            answer->result = FORWARD_RESULT_OUTDATED;
+            answer->seq = lease_known_seq(g, peer);
+            break;
+        }
         command_run(g, peer, command, &reply);
         if (route == ROUTE_ADOPT)
             batch_flush(g); /* the operation must be sent before the answer (see batch_reply) */

@@ -16,7 +16,7 @@ struct wire_message;
 /* Where a client's command must be carried out. */
 enum command_route {
     ROUTE_LOCAL,   /* this node has the peer's lease, and carries out the command */
-    ROUTE_ADOPT,   /* this node must first adopt the peer, because its home node is gone */
+    ROUTE_ADOPT,   /* this node must act instead of the home node, which is gone */
     ROUTE_FORWARD, /* another node, returned in *home, must carry out the command */
     ROUTE_UNKNOWN, /* the peer does not exist */
 };
@@ -24,6 +24,8 @@ enum command_route {
  * a restart and has yet to be re-signed, re-signs it first. */
 enum command_route command_route(struct gossip *, struct span peer_id, struct peer **peer,
                                  struct member **home);
+/* Returns the result for ROUTE_UNKNOWN, which is "not ready" if the peer may exist after all. */
+enum gossip_result command_unknown(const struct gossip *);
 /* Carries out the command on this node, adopting the peer if necessary. Sets all fields of the
  * reply except `request`. */
 void command_run(struct gossip *, struct peer *, const struct command *, struct gossip_reply *);

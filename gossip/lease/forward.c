@@ -17,6 +17,7 @@
 #include "gossip/membership/members.h"
 #include "gossip/membership/outbox.h"
 #include "gossip/membership/relay.h"
+#include "gossip/records/conflict.h"
 #include "gossip/records/registry.h"
 #include "gossip/records/sync.h"
 
@@ -152,10 +153,11 @@ static void forward_end_here(struct gossip *g, struct forward *forward)
     struct gossip_reply reply = {.request = forward->request, .wall_ms = g->now.wall_ms};
     uint64_t applied_before = g->registry->own->applied;
     enum command_route route = command_route(g, forward->command.peer_id, &peer, &home);
+    forward->command.seq = 0; /* newer operations may have arrived, so take a new one */
     if (route != ROUTE_UNKNOWN)
         command_run(g, peer, &forward->command, &reply);
-    else /* the peer no longer exists: a deregistration succeeds, any other command fails */
-        reply.result = is_ending(&forward->command) ? RESULT_OK : RESULT_UNKNOWN_PEER;
+    else if (!is_ending(&forward->command) || !conflict_is_deregistered(g, peer))
+        reply.result = command_unknown(g); /* after an expiry, another lease may have survived */
     batch_reply(g, reply, applied_before);
     forward_drop(g, forward);
 }
@@ -173,6 +175,10 @@ static void forward_settle(struct gossip *g, struct forward *forward)
     if (is_still_shown(g, forward) &&
         g->now.mono_ms < forward->began_ms + g->config.forward_timeout_ms) {
         timer_set(&g->timers, &forward->timer, TIMER_FORWARD, g->now.mono_ms + SETTLE_INTERVAL_MS);
+        return;
+    }
+    if (is_still_shown(g, forward) && forward->command.kind == COMMAND_DEREGISTER) {
+        forward_end_here(g, forward); /* the home node may have crashed before sending it */
         return;
     }
     struct gossip_reply reply = forward->settled;
@@ -205,7 +211,9 @@ static void forward_on_result(struct gossip *g, struct forward *forward,
     forward->settled_seq = 0;
     if (is_ending(&forward->command) && forward->settled.result == RESULT_OK &&
         forward->settled.expires_in_ms == 0)
-        forward->settled_seq = message->forward_reply.seq;
+        forward->settled_seq = message->forward_reply.seq > forward->command.seq
+                                   ? message->forward_reply.seq
+                                   : forward->command.seq;
     forward_forget_number(g, forward);
     forward->is_settling = true;
     TAILQ_INSERT_TAIL(&g->forwards->settling, forward, settling);
@@ -316,12 +324,14 @@ void forward_enter(struct gossip *g, uint64_t request, const struct command *sai
     if (!is_ready) {
         reply.result = g->sync->is_first_done ? RESULT_LEAVING : RESULT_NOT_READY;
     } else if (route == ROUTE_UNKNOWN) {
-        reply.result = RESULT_UNKNOWN_PEER;
+        reply.result = command_unknown(g);
     } else if (route != ROUTE_FORWARD) {
         command_run(g, peer, command, &reply);
     } else if (g->forwards->count >= FORWARDS_MAX) {
         reply.result = RESULT_BUSY;
     } else {
+        if (command->kind == COMMAND_DEREGISTER)
+            command->seq = conflict_write_seq(g, lease_known_seq(g, peer));
         forward_aim(g, forward_make(g, request, command), home);
         return;
     }
@@ -389,6 +399,10 @@ void forward_on_reply(struct gossip *g, struct member *from, const struct wire_m
     case RESULT_LEAVING: forward_end_here(g, forward); return;
     case RESULT_UNKNOWN_PEER: forward_on_unknown(g, forward); return;
     case FORWARD_RESULT_MOVED: forward_on_moved(g, forward, message->forward_reply.seq); return;
+    case FORWARD_RESULT_OUTDATED:
+        forward->command.seq = conflict_write_seq(g, message->forward_reply.seq);
+        forward_follow(g, forward, from);
+        return;
     default: break;
     }
     if (message->forward_reply.result < RESULTS)

@@ -39,6 +39,9 @@ struct forwards {
 /* An additional result for FORWARD_REPLY messages: the peer has moved to another home node. `seq`
  * then contains that home's tag. */
 #define FORWARD_RESULT_MOVED 64
+/* Another one: the peer was written after the deregistration was stamped. `seq` then contains the
+ * seq to exceed. Only a node whose client is still waiting repeats the command. */
+#define FORWARD_RESULT_OUTDATED 65
 
 void forward_init(struct gossip *);
 void forward_free(struct gossip *);

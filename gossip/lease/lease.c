@@ -10,11 +10,15 @@
 #include "gossip/lease/batch.h"
 #include "gossip/lease/conn_set.h"
 #include "gossip/lease/holder.h"
+#include "gossip/membership/detector.h"
 #include "gossip/membership/members.h"
+#include "gossip/records/conflict.h"
 #include "gossip/records/head.h"
 #include "gossip/records/sync.h"
 
 #define LEASES_FIRST_CAPACITY 16
+/* How often to check whether a postponed expiry is due. */
+#define POSTPONE_MS 500
 
 void lease_init(struct gossip *g)
 {
@@ -37,6 +41,10 @@ void lease_free(struct gossip *g)
     for (size_t i = g->leases->waiting_first; i < g->leases->waiting_count; i++)
         blob_release(g->leases->waiting[i].reply.record);
     timer_cancel(&g->timers, &g->leases->batch_timer);
+    timer_cancel(&g->timers, &g->leases->due_timer);
+    for (size_t i = 0; i < g->leases->due_count; i++)
+        blob_release(g->leases->due[i]);
+    mem_free(g->leases->due);
     mem_free(g->leases->waiting);
     mem_free(g->leases->all);
     *g->leases = (struct leases){0};
@@ -51,7 +59,7 @@ static struct lease *lease_make(struct gossip *g, struct peer *peer)
     }
     struct lease *lease = mem_alloc(sizeof *lease);
     lease->peer = peer;
-    lease->index = leases->count;
+    lease->index = (uint32_t)leases->count;
     leases->all[leases->count++] = lease;
     peer_set_lease_timer(g, peer, &lease->timer);
     return lease;
@@ -86,6 +94,16 @@ static struct peer *lease_append(struct gossip *g, struct blob *statement, uint6
     return log_append(g, g->registry->own, statement, runs_ms);
 }
 
+/* Removes what another home node has observed about the peer, such as its health. Otherwise, a
+ * malicious home could name this node as the observer, and we would trust the observation and send
+ * health checks to any address that it chose. */
+static void drop_foreign_observed(const struct gossip *g, struct record *record,
+                                  uint8_t room[STATEMENT_MAX_BYTES])
+{
+    if (record->home != g->tag)
+        statement_observe(record, span_of(NULL, 0), room, STATEMENT_MAX_BYTES);
+}
+
 void lease_sign(struct gossip *g, struct issue *const *issues, size_t count)
 {
     struct statement_draft drafts[SIGNED_TOGETHER_MAX];
@@ -108,19 +126,6 @@ void lease_sign(struct gossip *g, struct issue *const *issues, size_t count)
     }
 }
 
-/* If a record from another home node has replaced ours, starts a timer to delete ours. Cancels the
- * timer if our record is the current one again. */
-static void lease_follow_winner(struct gossip *g, struct peer *peer)
-{
-    struct lease *lease = peer_lease(g, peer);
-    if (lease == NULL || peer_winner(g, peer) == NULL)
-        return;
-    if (entry_log(g, peer_winner(g, peer)) == g->registry->own)
-        timer_cancel(&g->timers, &lease->moved);
-    else if (!timer_is_set(&lease->moved))
-        timer_set(&g->timers, &lease->moved, TIMER_MOVED, g->now.mono_ms + MOVED_DELAY_MS);
-}
-
 struct peer *lease_begin(struct gossip *g, struct issue *issue)
 {
     assert(issue->runs_ms > 0);
@@ -128,11 +133,10 @@ struct peer *lease_begin(struct gossip *g, struct issue *issue)
         return NULL;
     struct peer *peer = lease_append(g, issue->statement, issue->runs_ms);
     struct lease *lease = peer->is_leased ? peer_lease(g, peer) : lease_make(g, peer);
-    lease->ttl_s = issue->record.peer.ttl_s;
+    lease->ttl_s = issue->record.peer.ttl_s & INT32_MAX;
     lease->has_token = issue->record.has_token;
     holder_take(g, lease, issue->client);
     lease_renew(g, lease, issue->runs_ms, issue->heartbeat_ms);
-    lease_follow_winner(g, peer);
     return peer;
 }
 
@@ -140,6 +144,8 @@ struct peer *lease_issue(struct gossip *g, const struct record *record, uint64_t
                          int64_t heartbeat_ms)
 {
     struct issue issue = {.record = *record, .runs_ms = runs_ms, .heartbeat_ms = heartbeat_ms};
+    uint8_t tail[STATEMENT_MAX_BYTES];
+    drop_foreign_observed(g, &issue.record, tail);
     lease_sign(g, &(struct issue *){&issue}, 1);
     return lease_begin(g, &issue);
 }
@@ -161,6 +167,13 @@ struct blob *lease_record(const struct gossip *g, const struct lease *lease)
     struct entry *entry = log_entry_of(g, g->registry->own, lease->peer);
     assert(entry != NULL && !entry->is_delete);
     return entry->blob;
+}
+
+uint64_t lease_known_seq(const struct gossip *g, const struct peer *peer)
+{
+    uint64_t known = conflict_highest_seq(g, peer);
+    const struct lease *lease = peer == NULL ? NULL : peer_lease(g, peer);
+    return lease != NULL && lease->repeated_seq > known ? lease->repeated_seq : known;
 }
 
 enum gossip_result lease_token_check(const struct record *record, const uint8_t *token_hash,
@@ -205,8 +218,8 @@ void lease_heartbeat(struct gossip *g, struct peer *peer, const struct command *
 }
 
 /* Adds the host program's observation, such as a health check result, to the peer's record and
- * signs it again with the same seq. With a higher seq, it would override changes that the client is
- * making on another node. */
+ * signs it again. Unless a client has requested this, the seq stays the same. With a higher seq,
+ * the record would override changes that the client is making on another node. */
 void lease_observe(struct gossip *g, const struct gossip_observed *seen)
 {
     struct peer *peer = registry_peer(g, seen->peer_id);
@@ -222,6 +235,8 @@ void lease_observe(struct gossip *g, const struct gossip_observed *seen)
     statement_record_of(known, &record);
     if (record.version == seen->version) {
         statement_observe(&record, seen->text, tail, sizeof tail);
+        if (seen->is_write && peer_winner(g, peer)->blob == known)
+            record.seq = conflict_write_seq(g, lease_known_seq(g, peer));
         if (lease_issue(g, &record, runs_ms, lease->heartbeat_ms) != NULL) {
             lease_operation_made(g);
             batch_hurry(g); /* a client of another node may be waiting for the new record */
@@ -230,53 +245,48 @@ void lease_observe(struct gossip *g, const struct gossip_observed *seen)
     blob_release(known);
 }
 
-/* Creates a deletion for one of our records. It has the same seq as the record, so it can't delete
- * a newer record from another home node. This matters when the peer has moved there
- * (DELETE_MOVED). */
-static struct blob *deletion_make(struct gossip *g, const struct entry *entry,
-                                  enum delete_reason reason)
+void lease_delete(struct gossip *g, struct peer *peer, struct deletion *deletion)
 {
-    struct record record;
-    statement_record_of(entry->blob, &record);
-    struct deletion deletion = {
-        .home = g->tag,
-        .epoch = g->registry->own->epoch,
-        .version = g->registry->own->applied + 1,
-        .peer_id = record.peer.peer_id,
-        .seq = record.seq,
-        .ttl_s = record.peer.ttl_s,
-        .reason = reason,
-        .is_signed = record.peer.is_signed,
-        .peer_version = record.peer.peer_version,
-    };
-    struct blob *statement = statement_of_deletion(&deletion, &g->config.identity, &g->scope);
+    struct lease *lease = peer_lease(g, peer);
+    struct blob *record = lease == NULL ? NULL : blob_retain(lease_record(g, lease));
+    deletion->home = g->tag;
+    deletion->epoch = g->registry->own->epoch;
+    deletion->version = g->registry->own->applied + 1;
+    struct blob *statement = statement_of_deletion(deletion, &g->config.identity, &g->scope);
     assert(statement != NULL);
     signing_made(g, statement);
-    return statement;
+    if (lease != NULL)
+        lease_drop(g, lease);
+    lease_append(g, statement, 0);
+    if (record != NULL)
+        event_push(
+            g, (struct gossip_event){.kind = GOSSIP_EVENT_LEASE_END, .heartbeat.record = record});
+    lease_operation_made(g);
 }
 
-static void lease_end(struct gossip *g, struct lease *lease, enum delete_reason reason)
+void lease_end(struct gossip *g, struct lease *lease, enum delete_reason reason)
 {
-    struct entry *entry = log_entry_of(g, g->registry->own, lease->peer);
+    const struct entry *entry = log_entry_of(g, g->registry->own, lease->peer);
     assert(entry != NULL && !entry->is_delete);
-    struct blob *record = blob_retain(entry->blob);
-    struct blob *statement = deletion_make(g, entry, reason);
-    lease_drop(g, lease);
-    lease_append(g, statement, 0);
-    event_push(g,
-               (struct gossip_event){.kind = GOSSIP_EVENT_LEASE_END, .heartbeat.record = record});
-    lease_operation_made(g);
+    struct deletion deletion = conflict_lease_end(g, entry, reason);
+    lease_delete(g, lease->peer, &deletion);
 }
 
 void lease_deregister(struct gossip *g, struct peer *peer, const struct command *command,
                       struct gossip_reply *reply)
 {
-    assert(peer->is_leased && reply->record == NULL);
+    struct record record;
+    assert(entry_is_record(peer_winner(g, peer)) && reply->record == NULL);
     reply->wall_ms = g->now.wall_ms;
-    reply->result = lease_allows(g, peer_lease(g, peer), command, true);
-    reply->record = blob_retain(lease_record(g, peer_lease(g, peer)));
-    if (reply->result == RESULT_OK)
-        lease_end(g, peer_lease(g, peer), DELETE_DEREGISTERED);
+    reply->record = blob_retain(peer_winner(g, peer)->blob);
+    statement_record_of(reply->record, &record);
+    reply->result = lease_token_check(&record, command_token(command), true);
+    if (reply->result != RESULT_OK)
+        return;
+    uint64_t seq =
+        command->seq != 0 ? command->seq : conflict_write_seq(g, lease_known_seq(g, peer));
+    struct deletion deletion = conflict_deregistration(g, peer, seq);
+    lease_delete(g, peer, &deletion);
 }
 
 void lease_farewell(struct gossip *g, struct peer *peer, const struct command *command,
@@ -309,59 +319,14 @@ void lease_on_stall(struct gossip *g, uint64_t ms)
     }
 }
 
+/* While this node is cut off, the client's heartbeats may be reaching other nodes. The peer then
+ * gets a grace period, like the peers of those nodes. */
 void lease_on_timer(struct gossip *g, struct lease *lease)
 {
-    lease_end(g, lease, DELETE_EXPIRED);
-}
-
-/* Returns true if the record's home node is live and has not restarted since it signed the
- * record. */
-static bool record_is_vouched(const struct gossip *g, const struct entry *entry)
-{
-    const struct member *home = entry_log(g, entry)->member;
-    return member_is_live(g, home) && home->life->epoch == entry_log(g, entry)->epoch;
-}
-
-/* Returns true if the client had already deregistered this peer before we restarted. This happens
- * if we restored the lease from an outdated snapshot and learned of the deletion only later. */
-static bool is_ended_before(const struct gossip *g, const struct lease *lease)
-{
-    const struct statement_order held = statement_order_of(blob_span(lease_record(g, lease)));
-    const struct entry *entry;
-    PEER_FOREACH(entry, g, lease->peer) {
-        struct statement_order order = entry_order(entry);
-        struct deletion deletion;
-        if (entry_log(g, entry)->home == g->tag && order.seq == held.seq &&
-            order.peer_version == held.peer_version &&
-            statement_read_deletion(blob_span(entry->blob), &deletion) &&
-            deletion.reason == DELETE_DEREGISTERED)
-            return true;
-    }
-    return false;
-}
-
-void lease_on_winner(struct gossip *g, const struct blob *operation)
-{
-    struct peer *peer = registry_peer(g, statement_peer_id_of(blob_span(operation)));
-    if (peer == NULL || !peer->is_leased)
-        return;
-    if (is_ended_before(g, peer_lease(g, peer)))
-        lease_end(g, peer_lease(g, peer), DELETE_DEREGISTERED);
+    uint64_t most_ms = lease->ttl_s * 1000ull + home_state_grace_ms(g, lease->ttl_s);
+    if (health_is_frozen(&g->detector->health, g->now.mono_ms) &&
+        (int64_t)(g->now.mono_ms + POSTPONE_MS) <= lease->heartbeat_ms + (int64_t)most_ms)
+        timer_set(&g->timers, &lease->timer, TIMER_LEASE, g->now.mono_ms + POSTPONE_MS);
     else
-        lease_follow_winner(g, peer);
-}
-
-void lease_on_moved_timer(struct gossip *g, struct lease *lease)
-{
-    const struct entry *winner = peer_winner(g, lease->peer);
-    assert(winner != NULL);
-    if (entry_log(g, winner) == g->registry->own)
-        return;
-    /* If the peer's other record is from a home node that is gone, clients may be able to reach the
-     * peer only through this node. So keep our record until a live home node adopts the peer, or
-     * until the lease expires. */
-    if (!winner->is_delete && !record_is_vouched(g, winner))
-        timer_set(&g->timers, &lease->moved, TIMER_MOVED, g->now.mono_ms + MOVED_DELAY_MS);
-    else
-        lease_end(g, lease, DELETE_MOVED);
+        lease_end(g, lease, DELETE_EXPIRED);
 }

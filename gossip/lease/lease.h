@@ -8,6 +8,7 @@
 
 #include "base/table.h"
 #include "base/timers.h"
+#include "gossip/core/core.h"
 #include "gossip/core/event.h"
 #include "gossip/records/registry.h"
 
@@ -15,16 +16,17 @@
  * peer's record. */
 struct lease {
     struct timer timer; /* TIMER_LEASE: ends the lease when it expires; always set */
-    /* TIMER_MOVED: deletes our record after another home node's record has replaced it. */
+    /* TIMER_MOVED: set while another home node's operation overrides our record (resolve.c). */
     struct timer moved;
     struct peer *peer;
-    size_t index;          /* index in leases.all */
     struct holder *holder; /* the client that registered the peer, or NULL if unknown */
     struct conn_set *conn_sets;
     /* Time of the last heartbeat; negative if it was before this node started. */
     int64_t heartbeat_ms;
-    uint32_t ttl_s;
-    bool has_token; /* true if the lease is protected by a token */
+    uint64_t repeated_seq; /* the seq of the last repeated registration, or 0 (conflict.h) */
+    uint32_t index;        /* index in leases.all */
+    uint32_t ttl_s : 31;
+    uint32_t has_token : 1; /* true if the lease is protected by a token */
 };
 
 /* After an interruption, such as a restart, each lease lasts for at least a third of its TTL, so
@@ -35,6 +37,12 @@ struct lease {
 static inline struct lease *peer_lease(const struct gossip *g, const struct peer *peer)
 {
     return peer->is_leased ? TIMER_OWNER(peer_lease_timer(g, peer), struct lease, timer) : NULL;
+}
+
+/* Converts the time of a heartbeat to the wall clock. */
+static inline uint64_t lease_wall_ms(const struct gossip *g, int64_t heartbeat_ms)
+{
+    return g->now.wall_ms - (uint64_t)((int64_t)g->now.mono_ms - heartbeat_ms);
 }
 
 /* A record to be signed and appended to our log. The strings that it points to must stay valid
@@ -78,12 +86,16 @@ struct leases {
     size_t waiting_first, waiting_count, waiting_capacity;
     uint64_t last_operation_ms;
     bool is_awaited; /* a client is waiting for the pending operations (batch_hurry) */
+    /* An operation on each peer whose deletion may have to be written again (resolve.c). Owned. */
+    struct blob **due;
+    size_t due_count, due_capacity;
+    struct timer due_timer; /* TIMER_DELETIONS */
 };
 
 void lease_init(struct gossip *);
 void lease_free(struct gossip *);
 /* These functions carry out a client's command. They set all fields of the reply except `request`,
- * and the reply holds a reference to the record. */
+ * and the reply holds a reference to the record. A deregistration needs no lease on this node. */
 void lease_heartbeat(struct gossip *, struct peer *, const struct command *, struct gossip_reply *);
 void lease_deregister(struct gossip *, struct peer *, const struct command *,
                       struct gossip_reply *);
@@ -101,17 +113,15 @@ void lease_on_timer(struct gossip *, struct lease *);
 /* Call this after the process was paused for `ms`. Extends the leases that clients could not renew
  * in the meantime. */
 void lease_on_stall(struct gossip *, uint64_t ms);
-void lease_on_moved_timer(struct gossip *, struct lease *);
-/* Call this for a peer that has a lease here, when another home node's record has replaced ours, or
- * when ours is the current one again. `operation` is the current record or deletion. */
-void lease_on_winner(struct gossip *, const struct blob *operation);
+/* Returns the highest seq that a write must exceed. `peer` may be NULL. */
+uint64_t lease_known_seq(const struct gossip *, const struct peer *);
 /* Returns the lease at this index, or NULL if there are no more. Indexes are valid only until the
  * next input. */
 const struct lease *lease_at(const struct gossip *, size_t index);
 /* Returns our record of the peer. The caller does not own the reference. */
 struct blob *lease_record(const struct gossip *, const struct lease *);
 
-/* --- For register.c, lease.c and reissue.c only ---
+/* --- For this module only ---
  *
  * Signs up to SIGNED_TOGETHER_MAX records of different peers. Then call lease_begin for each of
  * them in the same order, before appending anything else to our log. */
@@ -123,3 +133,7 @@ struct peer *lease_begin(struct gossip *, struct issue *);
 struct peer *lease_issue(struct gossip *, const struct record *, uint64_t runs_ms,
                          int64_t heartbeat_ms);
 void lease_operation_made(struct gossip *);
+/* Ends our lease, but no other node's. */
+void lease_end(struct gossip *, struct lease *, enum delete_reason);
+/* Signs the deletion and appends it to our log. Ends the peer's lease if it has one here. */
+void lease_delete(struct gossip *, struct peer *, struct deletion *);

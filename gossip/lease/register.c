@@ -11,32 +11,12 @@
 #include "gossip/lease/holder.h"
 #include "gossip/lease/lease.h"
 #include "gossip/membership/versions.h"
+#include "gossip/records/conflict.h"
 #include "gossip/records/sync.h"
 
 /* How much space to leave in a new record. If another home node adopts the peer, the numbers for
  * epoch, version and seq may get longer, and the record must still fit into a packet. */
 #define RECORD_SLACK_BYTES 16
-
-static uint64_t next_seq(const struct gossip *g, const struct peer *peer)
-{
-    uint64_t known = peer == NULL ? 0 : registry_seq(g, peer);
-    if (known < g->now.wall_ms)
-        return g->now.wall_ms;
-    /* seq can't exceed its maximum. Among records that have reached it, the one from the home node
-     * with the higher tag wins. */
-    return known < STATEMENT_NUMBER_MAX ? known + 1 : known;
-}
-
-/* Returns the highest peer_version that we know of for this peer, or 0. */
-static uint64_t peer_version_known(const struct gossip *g, const struct peer *peer)
-{
-    uint64_t highest = 0;
-    const struct entry *entry;
-    PEER_FOREACH(entry, g, peer)
-        if (entry_order(entry).peer_version > highest)
-            highest = entry_order(entry).peer_version;
-    return highest;
-}
 
 /* Checks whether the quotas allow another record. `others` is the number of records that are being
  * created together with this one. */
@@ -89,7 +69,7 @@ static enum gossip_result known_check(const struct gossip *g, const struct peer 
         /* This record was created by a newer release. Its lease token may be in a part that we
          * can't read. */
         return RESULT_LATER_VERSION;
-    uint64_t version = peer_version_known(g, peer);
+    uint64_t version = conflict_highest_peer_version(g, peer);
     bool is_repeat = known != NULL && peer_description_is_same(&known->peer, fresh);
     if (fresh->is_signed && !is_repeat)
         return fresh->peer_version > version ? RESULT_OK : RESULT_OLD_VERSION;
@@ -121,7 +101,7 @@ static void issue_fill(const struct gossip *g, const struct peer *peer,
                        const struct gossip_registration *registration, struct issue *issue)
 {
     struct record *record = &issue->record;
-    record->seq = next_seq(g, peer);
+    record->seq = conflict_write_seq(g, lease_known_seq(g, peer));
     record->registered_at_ms = g->now.wall_ms;
     record->has_token = registration->has_token;
     memcpy(record->token_hash, registration->token_hash, sizeof record->token_hash);
@@ -164,6 +144,7 @@ static bool entrant_check(struct gossip *g, struct entrant *entrant, size_t othe
         peer_description_is_same(&known->peer, fresh) && is_same_token(known, registration) &&
         span_equal(statement_observed(known), registration->seen)) {
         lease_heartbeat(g, peer, &(struct command){0}, reply);
+        peer_lease(g, peer)->repeated_seq = conflict_write_seq(g, lease_known_seq(g, peer));
         conn_set_registered(g, peer_lease(g, peer), registration->conn_set);
         return false;
     }
@@ -243,19 +224,8 @@ size_t register_all(struct gossip *g, struct gossip_command *const *commands, si
     return done;
 }
 
-/* Removes what another home node has observed about the peer, such as its health. Otherwise, a
- * malicious home could name this node as the observer, and we would trust the observation and send
- * health checks to any address that it chose. */
-static void drop_foreign_observed(const struct gossip *g, struct record *record,
-                                  uint8_t room[STATEMENT_MAX_BYTES])
-{
-    if (record->home != g->tag)
-        statement_observe(record, span_of(NULL, 0), room, STATEMENT_MAX_BYTES);
-}
-
 bool register_adopt(struct gossip *g, struct peer *peer, enum gossip_result *why)
 {
-    uint8_t tail[STATEMENT_MAX_BYTES];
     struct record record;
     if (!winner_read(g, peer, &record)) {
         *why = RESULT_UNKNOWN_PEER;
@@ -264,8 +234,7 @@ bool register_adopt(struct gossip *g, struct peer *peer, enum gossip_result *why
     *why = quota_check(g, peer, 0, 0);
     if (*why != RESULT_OK)
         return false;
-    record.seq = next_seq(g, peer);
-    drop_foreign_observed(g, &record, tail);
+    record.seq = conflict_adoption_seq(record.seq);
     if (!lease_issue(g, &record, record.peer.ttl_s * 1000ull, (int64_t)g->now.mono_ms)) {
         *why = RESULT_TOO_LARGE;
         return false;

@@ -15,6 +15,6 @@ struct peer;
  * like a heartbeat, and nothing is sent to other nodes. */
 size_t register_all(struct gossip *, struct gossip_command *const *, size_t count);
 /* Adopts a peer whose record is from another home node or from an earlier epoch of this node, by
- * signing the record with our key and a higher seq. Whatever the peer itself has signed stays the
+ * signing the record with our key and the next turn. Whatever the peer itself has signed stays the
  * same. If there is no record or no room, returns false and sets *why. */
 bool register_adopt(struct gossip *, struct peer *, enum gossip_result *why);

@@ -14,6 +14,7 @@
 #include "gossip/lease/lease.h"
 #include "gossip/membership/members.h"
 #include "gossip/membership/own.h"
+#include "gossip/records/conflict.h"
 #include "gossip/records/head.h"
 #include "gossip/records/sync.h"
 
@@ -27,6 +28,9 @@
 struct restored_lease {
     struct blob *record; /* owned */
     int64_t heartbeat_ms;
+    /* For a record that only the cluster had: when it became an orphan. The client may have sent
+     * heartbeats until then. Otherwise equal to heartbeat_ms. */
+    int64_t renewed_by_ms;
 };
 
 /* An earlier epoch of this node, and whether it belonged to the current cluster. */
@@ -39,7 +43,6 @@ struct restored {
     struct refs by_id;          /* maps a peer_id to its index in `all`, plus 1 */
     struct restored_lease *all; /* restored leases that have yet to be re-signed, unordered */
     size_t count, capacity;
-    bool has_begun;
     struct earlier_epoch lives[EPOCHS_KNOWN_MAX];
     size_t next_life; /* index in `lives` of the entry to overwrite next */
 };
@@ -157,50 +160,22 @@ bool reissue_restore(struct gossip *g, struct blob *statement, int64_t heartbeat
         return false;
     if (known != NULL)
         restored_remove(g, known);
-    restored_add(restored, hash, (struct restored_lease){blob_retain(statement), heartbeat_ms});
+    restored_add(restored, hash,
+                 (struct restored_lease){blob_retain(statement), heartbeat_ms, heartbeat_ms});
     if (g->members->own_whole_at == 0)
         own_say_whole(g, WHOLE_LATER);
     return true;
 }
 
-/* Returns true if this operation, which may be from any log, is newer than the restored record. If
- * both have the same seq, deletions win, and so do records from a home node with a higher tag. Our
- * own old record does not count, because it is the one being restored. */
-static bool entry_stands_above(const struct gossip *g, const struct entry *entry,
-                               const struct record *record)
-{
-    struct statement_order order = entry_order(entry);
-    if (order.is_signed && record->peer.is_signed &&
-        order.peer_version != record->peer.peer_version)
-        return order.peer_version > record->peer.peer_version;
-    if (order.seq != record->seq)
-        return order.seq > record->seq;
-    return entry->is_delete || entry_log(g, entry)->home > g->tag ||
-           entry_log(g, entry) == g->registry->own;
-}
-
-static bool still_holds(const struct gossip *g, const struct record *record)
-{
-    const struct peer *peer = registry_peer(g, record->peer.peer_id);
-    if (peer == NULL)
-        return true;
-    const struct entry *entry;
-    PEER_FOREACH(entry, g, peer)
-        if (entry_stands_above(g, entry, record))
-            return false;
-    return true;
-}
-
 /* Returns the remaining time of the lease, or 0 if it has expired. */
 static uint64_t remaining_ms(const struct gossip *g, const struct record *record,
-                             int64_t heartbeat_ms)
+                             const struct restored_lease *lease)
 {
-    uint64_t ttl_ms = record->peer.ttl_s * 1000ull;
-    uint64_t age_ms = (uint64_t)((int64_t)g->now.mono_ms - heartbeat_ms);
-    if (age_ms >= ttl_ms)
+    int64_t ttl_ms = record->peer.ttl_s * INT64_C(1000), now_ms = (int64_t)g->now.mono_ms;
+    if (now_ms - lease->heartbeat_ms >= ttl_ms)
         return 0;
-    uint64_t left_ms = ttl_ms - age_ms;
-    return left_ms > ttl_ms / RENEW_DIVISOR ? left_ms : ttl_ms / RENEW_DIVISOR;
+    int64_t left_ms = lease->renewed_by_ms + ttl_ms - now_ms;
+    return (uint64_t)(left_ms > ttl_ms / RENEW_DIVISOR ? left_ms : ttl_ms / RENEW_DIVISOR);
 }
 
 /* Has the host program remove a lease from its snapshot. Otherwise the lease would return after the
@@ -218,14 +193,19 @@ static void report_superseded(struct gossip *g, const struct restored_lease *lea
  * another node. */
 static void reissue_one(struct gossip *g, struct restored_lease *lease)
 {
-    struct record record;
-    statement_record_of(lease->record, &record);
-    assert(record.home == g->tag);
-    uint64_t runs_ms = remaining_ms(g, &record, lease->heartbeat_ms);
-    if (!still_holds(g, &record))
+    struct losing_lease saved = {.renewed_wall_ms = lease_wall_ms(g, lease->heartbeat_ms)};
+    struct record *record = &saved.record;
+    statement_record_of(lease->record, record);
+    assert(record->home == g->tag);
+    registry_drop_outdated(g, record->peer.peer_id, record->seq);
+    const struct peer *peer = registry_peer(g, record->peer.peer_id);
+    bool is_outdated = conflict_overrides_saved(g, peer, record) &&
+                       (peer->is_leased || conflict_judge(g, peer, &saved) == CONFLICT_END);
+    uint64_t runs_ms = remaining_ms(g, record, lease);
+    if (is_outdated)
         report_superseded(g, lease);
     else if (runs_ms > 0)
-        lease_issue(g, &record, runs_ms, lease->heartbeat_ms);
+        lease_issue(g, record, runs_ms, lease->heartbeat_ms);
     restored_remove(g, lease);
 }
 
@@ -250,7 +230,7 @@ static void say_whole(struct gossip *g)
 void reissue_step(struct gossip *g)
 {
     struct restored *restored = g->leases->restored;
-    if (restored == NULL || !restored->has_begun)
+    if (restored == NULL || !g->sync->is_first_done)
         return;
     batch_flush(g);
     for (int i = 0; i < REISSUE_STEP_COUNT && restored->count > 0; i++)
@@ -267,10 +247,7 @@ void reissue_step(struct gossip *g)
 
 void reissue_begin(struct gossip *g)
 {
-    if (g->leases->restored == NULL)
-        return;
-    g->leases->restored->has_begun = true;
-    g->sync->lacks_lives = !g->sync->is_first_listed;
+    g->sync->lacks_lives = !g->sync->is_first_listed && g->leases->restored != NULL;
     reissue_step(g);
 }
 
@@ -284,6 +261,45 @@ void reissue_now(struct gossip *g, struct span peer_id)
     batch_flush(g);
     reissue_one(g, lease);
     bulk_end(g);
+}
+
+void reissue_recover(struct gossip *g, struct peer *peer)
+{
+    const struct entry *winner = peer_winner(g, peer);
+    const struct log *log = entry_log(g, winner);
+    if (log->home != g->tag || log == g->registry->own || !entry_is_record(winner) || g->is_leaving)
+        return;
+    struct statement_order order = entry_order(winner);
+    uint64_t hash = hash_of_peer(g, order.peer_id);
+    struct restored *restored = g->leases->restored;
+    struct restored_lease *saved =
+        restored == NULL ? NULL : restored_hashed(restored, hash, order.peer_id);
+    if (saved != NULL && statement_order_of(blob_span(saved->record)).seq >= order.seq)
+        return;
+    /* The registration is the last renewal that we can be sure of. Counting from any later time
+     * would let repeated restarts keep a dead client's lease alive. */
+    uint64_t age_ms =
+        g->now.wall_ms > order.registered_at_ms ? g->now.wall_ms - order.registered_at_ms : 0;
+    struct restored_lease lease = {winner->blob, (int64_t)(g->now.mono_ms - age_ms),
+                                   log->home_state.gone_since_ms};
+    int64_t known_ms = saved != NULL     ? saved->heartbeat_ms
+                       : peer->is_leased ? peer_lease(g, peer)->heartbeat_ms
+                                         : INT64_MIN;
+    if (known_ms > lease.heartbeat_ms)
+        lease.heartbeat_ms = known_ms;
+    if (lease.renewed_by_ms < lease.heartbeat_ms)
+        lease.renewed_by_ms = lease.heartbeat_ms;
+    if (saved != NULL)
+        restored_remove(g, saved);
+    if (restored == NULL)
+        restored = g->leases->restored = mem_alloc(sizeof *restored);
+    blob_retain(lease.record);
+    restored_add(restored, hash, lease);
+    if (!g->sync->is_first_done)
+        return;
+    if (peer->is_leased) /* before our outdated record is ended */
+        reissue_now(g, order.peer_id);
+    timer_set(&g->timers, &g->leases->batch_timer, TIMER_BATCH, g->now.mono_ms);
 }
 
 /* Returns the peer's record from the most recent of our earlier epochs. */

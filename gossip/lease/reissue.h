@@ -10,10 +10,14 @@
 
 struct blob;
 struct gossip;
+struct peer;
 
 /* Restores a lease from the snapshot (gossip_restore_lease). Returns false if the record is invalid
  * or not from an earlier epoch of this node. */
 bool reissue_restore(struct gossip *, struct blob *record, int64_t heartbeat_ms);
+/* Restores the peer's lease if its winner is a record from an earlier epoch of this node. The other
+ * nodes may have received that record before a crash kept it from reaching our disk. */
+void reissue_recover(struct gossip *, struct peer *);
 /* Starts re-signing the restored leases, a few at a time. Call this after the first sync, or if
  * this node starts a cluster alone. */
 void reissue_begin(struct gossip *);

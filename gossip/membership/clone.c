@@ -107,8 +107,10 @@ bool clone_on_packet(struct gossip *g, const struct wire_header *header, const s
         return false;
     /* A copy may have no seed but its original, and then nobody else can report the conflict. A
      * JOIN with our own request number is ours: one of our seeds is this node itself. */
-    if (header->receiver == 0 && message.type == WIRE_JOIN)
+    if (header->receiver == 0 && message.type == WIRE_JOIN) {
+        g->join->is_own_seed |= message.join.request == join->request;
         return message.join.request != join->request && clone_answer(g, from, message.join.request);
+    }
     if (header->receiver != g->tag)
         return false;
     if (message.type == WIRE_ACK || message.type == WIRE_ACK_MOVED)

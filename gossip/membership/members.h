@@ -68,7 +68,8 @@ struct member {
     bool is_replaced : 1;
     /* True if another member has the same name, and this one has not answered since we noticed. */
     bool is_namesake : 1;
-    bool is_dismissed : 1; /* removed by an administrator (members_dismiss) */
+    bool is_dismissed : 1;  /* removed by an administrator (members_dismiss) */
+    bool has_sent_logs : 1; /* the member has sent its incomplete list of logs (sync_first.c) */
 };
 
 struct members {

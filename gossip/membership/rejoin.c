@@ -81,6 +81,30 @@ size_t rejoin_ask_seeds(struct gossip *g)
     return asked;
 }
 
+bool rejoin_awaits(struct gossip *g, struct member **next)
+{
+    struct join *join = g->join;
+    size_t count = join->seed_count + join->extra_count, unknown = 0;
+    if (g->now.mono_ms >= join->started_ms + g->config.join_alone_ms || count == 0)
+        return false;
+    /* Start anywhere, so that a member that does not respond cannot hide the others. */
+    size_t first = prng_below(&g->prng, (uint32_t)count);
+    for (size_t i = 0; i < count; i++) {
+        size_t at = (first + i) % count;
+        const struct addr *addr =
+            at < join->seed_count ? &join->seeds[at] : &join->extra[at - join->seed_count];
+        struct member *member = seed_member(g, addr, &(uint64_t){0});
+        if (member == NULL && !own_has_address(g, addr)) {
+            own_join(g, addr);
+            unknown += at < join->seed_count;
+        } else if (member != NULL && member != g->members->self && member_is_live(g, member) &&
+                   !member->has_sent_logs) {
+            *next = member;
+        }
+    }
+    return *next != NULL || unknown > join->is_own_seed || g->members->count <= join->saved_count;
+}
+
 bool rejoin_is_seed(const struct gossip *g, const struct member *member)
 {
     return is_seed(g, member) ||

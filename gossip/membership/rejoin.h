@@ -13,5 +13,9 @@ void rejoin_on_timer(struct gossip *);
 /* Sends a JOIN to every seed, and to the other addresses of the members there. Returns the number
  * of seeds that were asked. */
 size_t rejoin_ask_seeds(struct gossip *);
+/* Returns true while the join wait lasts, and a seed or a saved member is unknown or has not sent
+ * its list of logs. Sends a JOIN to the unknown ones, and sets *next to one of the others, if any.
+ */
+bool rejoin_awaits(struct gossip *, struct member **next);
 /* Returns true if the member announces the address of a seed, or has answered there. */
 bool rejoin_is_seed(const struct gossip *, const struct member *);

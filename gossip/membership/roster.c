@@ -101,11 +101,9 @@ static uint64_t page_write(struct gossip *g, const struct member *to, uint64_t a
     size_t i = members_index(g->members, after + 1);
     for (; i < g->members->count && count < WIRE_LIST_MAX; i++) {
         const struct member *member = g->members->ring[i];
-        /* After an administrator has removed a member, keep it in the list as long as its peers are
-         * shown. Joining nodes need its key to verify their records. */
-        int64_t gone_ms = (int64_t)g->now.mono_ms - member->since_ms;
-        bool is_listed =
-            member != to && (!member->is_dismissed || gone_ms < (int64_t)g->config.orphan_grace_ms);
+        /* A member that an administrator has removed stays in the table only while it has peers.
+         * Joining nodes need its key to verify their records. */
+        bool is_listed = member != to;
         size_t before = entries->len;
         if (is_listed && !roster_put_entry(g, entries, member))
             break;

@@ -32,6 +32,11 @@ const struct versions *versions_now(const struct gossip *g)
     return versions;
 }
 
+bool versions_all_read(const struct gossip *g, uint64_t version)
+{
+    return versions_now(g)->all_read >= version;
+}
+
 /* After our LEFT, we must not sign a new ALIVE, because other members would believe that this node
  * has returned. */
 static bool has_said_left(const struct gossip *g)

@@ -24,6 +24,8 @@ struct versions {
 };
 const struct versions *versions_now(const struct gossip *);
 
+/* Returns true if every member supports this protocol version. */
+bool versions_all_read(const struct gossip *, uint64_t version);
 /* Call this before writing a format of this protocol version. If it returns false, some member
  * cannot read the format: write an older one, or refuse the request. */
 bool versions_may_write(struct gossip *, uint64_t version);

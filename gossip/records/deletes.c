@@ -9,6 +9,7 @@
 #include <assert.h>
 
 #include "gossip/core/core.h"
+#include "gossip/records/conflict.h"
 #include "gossip/records/entries.h"
 #include "gossip/records/operation.h"
 #include "gossip/records/registry.h"
@@ -16,31 +17,46 @@
 #define STEP_SLOTS 4096
 #define STEP_MS    100
 
-/* Returns true if this delete hides a record of the same peer. `is_vouched_for` selects which
- * records to check: those whose home node is present, or those whose home node is not. */
-static bool hides(const struct gossip *g, const struct entry *delete, bool is_vouched_for)
+void deletes_keep(struct gossip *g, struct deletion deletion, uint64_t keep_ms)
+{
+    struct log *kept = &g->registry->kept;
+    const struct peer *peer = registry_peer(g, deletion.peer_id);
+    const struct entry *known = peer == NULL ? NULL : log_entry_of(g, kept, peer);
+    if (known != NULL && entry_order(known).seq > deletion.seq &&
+        entry_order(known).peer_version >= deletion.peer_version)
+        return;
+    uint64_t keep_s = keep_ms / 1000 + PEER_TTL_MIN_S;
+    deletion.ttl_s = keep_s < PEER_TTL_MAX_S ? (uint32_t)keep_s : PEER_TTL_MAX_S;
+    deletion.version = ++kept->applied;
+    registry_entry_set(g, kept, statement_of_deletion(&deletion, NULL, NULL), 0);
+}
+
+static uint64_t left_ms(const struct gossip *g, const struct entry *delete)
+{
+    uint64_t until_ms = delete->applied_ms + registry_keep_ms(g, entry_order(delete).ttl_s);
+    return until_ms > g->now.mono_ms ? until_ms - g->now.mono_ms : 0;
+}
+
+void deletes_keep_from(struct gossip *g, const struct log *log)
+{
+    for (size_t i = 0; i < log->slot_count; i++) {
+        const struct entry *entry = slot_entry(log, i);
+        struct deletion deletion;
+        if (entry != NULL && entry == peer_winner(g, entry_peer(g, entry)) &&
+            statement_read_deletion(blob_span(entry->blob), &deletion))
+            deletes_keep(g, deletion, left_ms(g, entry));
+    }
+}
+
+/* Returns true if this delete hides a record of the same peer whose home node is not present. */
+static bool hides_orphan(const struct gossip *g, const struct entry *delete)
 {
     const struct entry *entry;
     PEER_FOREACH(entry, g, entry_peer(g, delete))
-        if (!entry->is_delete &&
-            (entry_log(g, entry)->home_state.is == HOME_PRESENT) == is_vouched_for &&
+        if (!entry->is_delete && entry_log(g, entry)->home_state.is != HOME_PRESENT &&
             entry_wins(g, delete, entry))
             return true;
     return false;
-}
-
-/* Returns true if other nodes show the peer again, even though this delete still hides it here.
- *
- * This can happen if a home node dies right after deleting a record. Nodes that did not receive the
- * delete drop the record when its TTL ends, and then show the record from the peer's new home. To
- * agree with them, the caller suspends the delete (is_hidden). If the dead home returns, the delete
- * becomes effective again. */
-static bool is_over_elsewhere(const struct gossip *g, const struct entry *delete)
-{
-    return home_state_is_final(entry_log(g, delete)) &&
-           home_state_age_ms(g, entry_log(g, delete)) >=
-               entry_order(delete).ttl_s * UINT64_C(1000) &&
-           hides(g, delete, true) && !hides(g, delete, false);
 }
 
 /* Returns true if the delete is old enough and no record could wrongly reappear without it.
@@ -54,10 +70,7 @@ static bool may_forget(const struct gossip *g, const struct log *log, const stru
 {
     if (entry_version(entry) > log->applied && !home_state_is_final(log))
         return false;
-    uint64_t keep_ms = entry_order(entry).ttl_s * 1000ull;
-    if (keep_ms < g->config.delete_keep_min_ms)
-        keep_ms = g->config.delete_keep_min_ms;
-    return g->now.mono_ms - entry->applied_ms >= keep_ms && !hides(g, entry, false);
+    return left_ms(g, entry) == 0 && !hides_orphan(g, entry);
 }
 
 /* Forgets old deletes in up to *budget slots of the log, starting where the previous call stopped.
@@ -71,11 +84,7 @@ static bool step_log(struct gossip *g, struct log *log, size_t *budget)
     }
     for (; *budget > 0 && log->forget_next < log->slot_count; --*budget) {
         struct entry *entry = slot_entry(log, log->forget_next++);
-        if (entry == NULL || !entry->is_delete)
-            continue;
-        if (!entry->is_hidden && is_over_elsewhere(g, entry))
-            registry_entry_hide(g, entry, true);
-        if (!may_forget(g, log, entry))
+        if (entry == NULL || !entry->is_delete || !may_forget(g, log, entry))
             continue;
         if (entry_version(entry) > log->floor && entry_version(entry) <= log->applied)
             log->floor = entry_version(entry);
@@ -94,10 +103,12 @@ void deletes_on_floor_timer(struct gossip *g)
 {
     struct registry *registry = g->registry;
     size_t budget = STEP_SLOTS;
-    while (budget > 0 && registry->forget_log < registry->log_count)
-        if (step_log(g, registry->logs[registry->forget_log], &budget))
+    while (budget > 0 && registry->forget_log <= registry->log_count) {
+        bool is_kept = registry->forget_log == registry->log_count;
+        if (step_log(g, is_kept ? &registry->kept : registry->logs[registry->forget_log], &budget))
             registry->forget_log++;
-    if (registry->forget_log < registry->log_count) {
+    }
+    if (registry->forget_log <= registry->log_count) {
         timer_set(&g->timers, &registry->floor_timer, TIMER_FLOOR, g->now.mono_ms + STEP_MS);
         return;
     }

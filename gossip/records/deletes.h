@@ -1,8 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
-/* deletes.h - forgets deletes (tombstones) when they are old enough */
+/* deletes.h - keeps deletes (tombstones) until they are old enough, even without their log
+ *
+ * A log ends with its home node's membership, and all logs end when the whole cluster restarts. An
+ * older record can return after that. Such deletes therefore move to registry.kept. */
 #pragma once
 
-struct gossip;
+#include <stdint.h>
 
+struct deletion;
+struct gossip;
+struct log;
+
+/* Keeps a delete that belongs to no log, for at least `keep_ms`. */
+void deletes_keep(struct gossip *, struct deletion, uint64_t keep_ms);
+/* Call this before dropping a log. Keeps the deletes in it that are their peers' winners. */
+void deletes_keep_from(struct gossip *, const struct log *);
 /* Handles TIMER_FLOOR: forgets deletes that are old enough. */
 void deletes_on_floor_timer(struct gossip *);

@@ -8,6 +8,8 @@
 #include "gossip/core/core.h"
 #include "gossip/membership/detector.h"
 #include "gossip/membership/members.h"
+#include "gossip/membership/versions.h"
+#include "gossip/records/conflict.h"
 #include "gossip/records/log.h"
 #include "gossip/records/operation.h"
 
@@ -34,10 +36,20 @@ int64_t home_state_ttl_end(const struct log *log, uint32_t ttl_s)
     return log->home_state.gone_since_ms + (int64_t)ttl_s * 1000;
 }
 
+/* Clients send three heartbeats per TTL, so half of it leaves time to retry one at another node.
+ * Older members have a fixed grace period, and all nodes must hide a peer at the same time. */
+uint64_t home_state_grace_ms(const struct gossip *g, uint32_t ttl_s)
+{
+    uint64_t ttl_ms = ttl_s * UINT64_C(1000), grace_ms = g->config.orphan_grace_ms;
+    if (g->config.grace_follows_ttl && ttl_ms / 2 > grace_ms &&
+        versions_all_read(g, STAMPS_VERSION))
+        return ttl_ms / 2;
+    return ttl_ms < grace_ms ? ttl_ms : grace_ms;
+}
+
 int64_t home_state_grace_end(const struct gossip *g, const struct log *log, uint32_t ttl_s)
 {
-    return earlier(log->home_state.gone_since_ms + (int64_t)g->config.orphan_grace_ms,
-                   home_state_ttl_end(log, ttl_s));
+    return log->home_state.gone_since_ms + (int64_t)home_state_grace_ms(g, ttl_s);
 }
 
 bool home_state_is_final(const struct log *log)
@@ -91,6 +103,8 @@ void home_state_entry_added(struct gossip *g, struct log *log, struct entry *ent
     uint32_t ttl_s = entry_order(entry).ttl_s;
     if (ttl_s < state->ttl_min_s)
         state->ttl_min_s = ttl_s;
+    if (ttl_s > state->ttl_max_s)
+        state->ttl_max_s = ttl_s;
     if (ttl_s < state->seen_min_s)
         state->seen_min_s = ttl_s;
     if (state->is != HOME_GONE)
@@ -156,11 +170,13 @@ static void home_state_set(struct gossip *g, struct log *log, enum home_presence
     if (now == HOME_PRESENT || state->is == HOME_PRESENT || since_ms < state->since_ms)
         state->since_ms = since_ms;
     state->is = now;
+    uint64_t grace_ms = home_state_grace_ms(g, state->ttl_max_s);
     event_push(g, (struct gossip_event){.kind = GOSSIP_EVENT_HOME,
                                         .home = {.tag = log->home,
                                                  .epoch = log->epoch,
                                                  .presence = now,
-                                                 .since_ms = state->since_ms}});
+                                                 .since_ms = state->since_ms,
+                                                 .grace_ms = grace_ms}});
 }
 
 bool home_state_update(struct gossip *g, struct log *log)

@@ -22,6 +22,7 @@ struct home_state {
      * tree then can't match the signed HEAD until the node returns. */
     bool has_dropped;
     uint32_t ttl_min_s;  /* lower bound for the TTLs of all records in the log */
+    uint32_t ttl_max_s;  /* upper bound for them */
     uint32_t seen_min_s; /* shortest TTL that orphans.c has seen in its current pass over the log */
     /* Time at which the home node's peers became orphans. Negative if this was before our start. */
     int64_t gone_since_ms;
@@ -59,6 +60,8 @@ bool home_state_is_final(const struct log *);
  * longer than the grace period. */
 void home_state_entry_added(struct gossip *, struct log *, struct entry *);
 
+/* Returns for how long an orphan with this TTL stays visible. */
+uint64_t home_state_grace_ms(const struct gossip *, uint32_t ttl_s);
 /* These functions return the times at which a record with this TTL is hidden and later dropped
  * after its home node has disappeared. */
 int64_t home_state_grace_end(const struct gossip *, const struct log *, uint32_t ttl_s);

@@ -8,6 +8,7 @@
 #include "base/mem.h"
 #include "gossip/core/core.h"
 #include "gossip/membership/members.h"
+#include "gossip/records/deletes.h"
 #include "gossip/records/gap.h"
 #include "gossip/records/log_state.h"
 #include "gossip/records/pull.h"
@@ -84,22 +85,21 @@ static void member_unlink_log(struct member *member, struct log *log)
     log->older = NULL;
 }
 
-/* Makes room for another log of this home node. Any member could invent old epochs, so their number
- * is limited. A log for the current epoch can always be created, and replaces the oldest one, whose
- * records have expired long ago. */
+/* Makes room for another log of this home node. A log for the current epoch can always be created.
+ * It never replaces one that has records, or that has yet to be pulled. */
 static bool room_for(struct gossip *g, struct member *member, uint64_t epoch)
 {
     size_t count = 0;
-    struct log *oldest = NULL;
+    struct log *spare = NULL;
     for (struct log *log = member_logs(member); log != NULL; log = log->older) {
-        oldest = log;
+        if (log->live_count == 0 && log->applied >= log->wanted.version && log != g->registry->own)
+            spare = log;
         count++;
     }
-    if (count < LOGS_PER_HOME_MAX)
-        return true;
     if (epoch != member->life->epoch)
-        return false;
-    logs_drop(g, oldest);
+        return count < LOGS_PER_HOME_MAX;
+    if (count >= LOGS_PER_HOME_KEPT && spare != NULL)
+        logs_drop(g, spare);
     return true;
 }
 
@@ -159,6 +159,7 @@ void logs_drop(struct gossip *g, struct log *log)
 {
     struct member *member = log->member;
     assert(log != g->registry->own);
+    deletes_keep_from(g, log);
     while (log->slot_count > 0)
         registry_entry_drop(g, slot_entry(log, log->slot_count - 1), PEER_DOWN_ORPHAN_GRACE);
     logs_close(g, log);

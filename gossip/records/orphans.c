@@ -129,6 +129,9 @@ static void log_returned(struct gossip *g, struct log *log)
             registry_entry_hide(g, entry, false);
     }
     assert(log->hidden_count == 0);
+    for (size_t i = 0; g->registry->deletes_held > 0 && i < log->slot_count; i++)
+        if (slot_entry(log, i) != NULL && !slot_entry(log, i)->is_shown)
+            registry_check_deletion(g, entry_peer(g, slot_entry(log, i)));
     if (log->home_state.has_dropped)
         log->proved_version = 0;
     log->home_state.has_dropped = false;

@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "gossip/core/core.h"
 #include "gossip/membership/members.h"
+#include "gossip/records/conflict.h"
 #include "gossip/records/entries.h"
 #include "gossip/records/log_state.h"
 #include "gossip/records/root.h"
@@ -32,36 +33,10 @@ void registry_init(struct gossip *g)
     g->registry->pools.holes.item_bytes = sizeof(uint64_t);
     g->registry->log_pointers.item_bytes = sizeof(struct log *);
     g->registry->leased.item_bytes = sizeof(struct leased_peer);
-}
-
-/* --- Order of operations --- */
-
-bool entry_wins(const struct gossip *g, const struct entry *a, const struct entry *b)
-{
-    struct statement_order of_a = entry_order(a), of_b = entry_order(b);
-    /* Either all operations on a peer are signed by the peer or none are, which operation_read
-     * ensures. */
-    assert(of_a.is_signed == of_b.is_signed);
-    if (of_a.peer_version != of_b.peer_version)
-        return of_a.peer_version > of_b.peer_version;
-    if (of_a.seq != of_b.seq)
-        return of_a.seq > of_b.seq;
-    const struct log *log_a = entry_log(g, a), *log_b = entry_log(g, b);
-    if (log_a->home != log_b->home)
-        return log_a->home > log_b->home;
-    if (log_a->epoch != log_b->epoch)
-        return log_a->epoch > log_b->epoch;
-    return of_a.version > of_b.version;
-}
-
-uint64_t registry_seq(const struct gossip *g, const struct peer *peer)
-{
-    uint64_t highest = 0;
-    const struct entry *entry;
-    PEER_FOREACH(entry, g, peer)
-        if (entry_order(entry).seq > highest)
-            highest = entry_order(entry).seq;
-    return highest;
+    /* The highest tag makes a kept delete override the records that have the same seq. */
+    g->registry->kept.home = UINT64_MAX;
+    g->registry->kept.member = g->members->self;
+    registry_log_attach(g->registry, &g->registry->kept);
 }
 
 /* --- Peers --- */
@@ -127,20 +102,12 @@ static void peer_free(struct registry *registry, uint32_t reference, struct span
     cells_give(&registry->peers, reference);
 }
 
-/* Returns true if operation `a` takes precedence over `b`. A delete with is_hidden set has been
- * suspended because its home node is gone (deletes.c), and loses to every other operation. */
-static bool is_above(const struct gossip *g, const struct entry *a, const struct entry *b)
-{
-    bool is_a_back = a->is_delete && a->is_hidden, is_b_back = b->is_delete && b->is_hidden;
-    return is_a_back == is_b_back ? entry_wins(g, a, b) : is_b_back;
-}
-
 /* Moves the winning entry, which determines what clients see, to the front of the peer's list. */
 static void peer_elect(const struct gossip *g, struct peer *peer)
 {
     const struct entry *first = peer_winner(g, peer), *best = first, *entry;
     PEER_FOREACH(entry, g, peer)
-        if (entry != first && is_above(g, entry, best))
+        if (entry != first && entry_wins(g, entry, best))
             best = entry;
     if (best == first)
         return;
@@ -196,10 +163,17 @@ static void peer_hide(struct gossip *g, struct peer *peer, const uint64_t digest
     view_digest_subtract(registry->view_digest, digest);
 }
 
-static void notice_winner(struct gossip *g, const struct entry *winner)
+static void notice_conflict(struct gossip *g, const struct entry *entry)
 {
-    notice_leave(
-        g, (struct notice){.kind = NOTICE_WINNER_CHANGED, .statement = blob_retain(winner->blob)});
+    notice_leave(g,
+                 (struct notice){.kind = NOTICE_CONFLICT, .statement = blob_retain(entry->blob)});
+}
+
+void registry_check_deletion(struct gossip *g, const struct peer *peer)
+{
+    struct deletion deletion;
+    if (!peer_winner(g, peer)->is_last && conflict_deletion_is_due(g, peer, &deletion))
+        notice_conflict(g, peer_winner(g, peer));
 }
 
 /* Determines the winner again after a change. If this makes a difference to clients, sends one
@@ -229,7 +203,7 @@ static void peer_reelect(struct gossip *g, struct peer *peer, const struct entry
     }
     assert(peer_is_visible(g, peer) == is_shown);
     if (winner != before && winner != NULL && peer->is_leased)
-        notice_winner(g, winner);
+        notice_conflict(g, winner);
 }
 
 uint64_t peer_expires_in_ms(const struct gossip *g, const struct peer *peer)
@@ -326,30 +300,18 @@ static enum peer_down_reason entry_down_reason(const struct entry *entry)
     return (enum peer_down_reason)deletion.reason;
 }
 
-/* Returns true if the entry's home node has performed a newer operation on this peer in a later
- * epoch. */
-static bool is_superseded(const struct gossip *g, const struct peer *peer,
-                          const struct entry *entry)
-{
-    const struct log *log = entry_log(g, entry);
-    const struct entry *later;
-    PEER_FOREACH(later, g, peer)
-        if (entry_log(g, later)->home == log->home && entry_log(g, later)->epoch > log->epoch &&
-            entry_wins(g, later, entry))
-            return true;
-    return false;
-}
-
 /* Drops records that their home node has replaced in a later epoch. Otherwise, we would keep
  * another copy of all its peers after each restart, until their TTL ends. Deletes are kept, because
  * they may hide a record from another home node. */
 static void drop_superseded(struct gossip *g, struct peer *peer)
 {
     struct entry *entry = peer_winner(g, peer);
+    if (entry->is_last)
+        return;
     while (entry != NULL) {
         struct entry *next = entry_next_of_peer(g, entry);
         struct log *log = entry_log(g, entry);
-        if (!entry->is_delete && is_superseded(g, peer, entry)) {
+        if (!entry->is_delete && conflict_is_superseded(g, entry)) {
             registry_entry_drop(g, entry, PEER_DOWN_SWEPT);
             log_state_report_soon(g, log);
         }
@@ -357,9 +319,34 @@ static void drop_superseded(struct gossip *g, struct peer *peer)
     }
 }
 
+uint64_t registry_keep_ms(const struct gossip *g, uint32_t ttl_s)
+{
+    uint64_t ttl_ms = ttl_s * UINT64_C(1000);
+    return ttl_ms > g->config.delete_keep_min_ms ? ttl_ms : g->config.delete_keep_min_ms;
+}
+
+static void deletion_report(struct gossip *g, const struct entry *entry)
+{
+    uint64_t keep_ms = registry_keep_ms(g, entry_order(entry).ttl_s);
+    event_push(g, (struct gossip_event){.kind = GOSSIP_EVENT_DELETION,
+                                        .deletion = {blob_retain(entry->blob), keep_ms}});
+}
+
+void registry_drop_outdated(struct gossip *g, struct span peer_id, uint64_t seq)
+{
+    const struct peer *peer = registry_peer(g, peer_id);
+    struct entry *kept = peer == NULL ? NULL : log_entry_of(g, &g->registry->kept, peer);
+    if (kept != NULL && conflict_is_rolled_back(seq, entry_order(kept).seq))
+        registry_entry_drop(g, kept, PEER_DOWN_SWEPT);
+}
+
 struct peer *registry_entry_set(struct gossip *g, struct log *log, struct blob *statement,
                                 uint64_t runs_ms)
 {
+    if (g->registry->kept.held_count > 0 && log != &g->registry->kept) {
+        struct statement_order order = statement_order_of(blob_span(statement));
+        registry_drop_outdated(g, order.peer_id, order.seq);
+    }
     uint32_t reference = entry_new(g, log, statement);
     const struct entry *entry = entry_by_reference(g, reference);
     uint32_t peer_reference = peer_with_id(g, entry_peer_id(entry));
@@ -371,11 +358,16 @@ struct peer *registry_entry_set(struct gossip *g, struct log *log, struct blob *
     peer_reelect(g, peer, before, entry_down_reason(entry), runs_ms);
     if (old != NULL)
         entry_free(g, replaced);
-    /* A delete that does not win may still show that the client deregistered this peer before we
-     * restored its lease from an outdated snapshot. Notify lease.c, which then ends the lease. */
-    if (entry->is_delete && peer_winner(g, peer) != entry && peer->is_leased)
-        notice_winner(g, peer_winner(g, peer));
+    bool is_winner = peer_winner(g, peer) == entry;
+    if (is_winner && entry->is_delete && log != &g->registry->kept &&
+        entry_down_reason(entry) != PEER_DOWN_MOVED)
+        deletion_report(g, entry);
+    /* A record of ours must be resolved if it loses, and restored if it is from an earlier epoch.
+     */
+    if (log->home == g->tag && !entry->is_delete && is_winner != (log == g->registry->own))
+        notice_conflict(g, entry);
     drop_superseded(g, peer);
+    registry_check_deletion(g, peer);
     return peer;
 }
 
@@ -426,6 +418,8 @@ void registry_free(struct gossip *g)
 {
     struct registry *registry = g->registry;
     timer_cancel(&g->timers, &registry->floor_timer);
+    registry_log_empty(g, &registry->kept);
+    mem_free(registry->kept.slots);
     assert(registry->by_id.count == 0 && registry->records_held == 0);
     refs_free(&registry->by_id);
     blob_pool_free(&registry->statements);

@@ -2,12 +2,8 @@
 /* registry.h - combines all logs into one view of the peers: which operation on each peer wins, and
  * which peers are visible
  *
- * Operations on the same peer_id are ordered by peer_version (if the peer_id is a key), then by
- * seq, home tag, epoch and version. The highest one wins. If it is a delete, the peer does not
- * exist.
- *
- * Operations on a peer either all have a peer_version or none do, which operation.c enforces. This
- * makes the order total, so the winner does not depend on the order of arrival. */
+ * conflict.h defines the order of operations. The highest one wins. If it is a delete, the peer
+ * does not exist. */
 #pragma once
 
 #include <stdbool.h>
@@ -34,7 +30,9 @@ struct registry {
     SLIST_HEAD(, log) unreported; /* logs with unreported changes */
     uint64_t report_at_ms;        /* earliest time for the next report */
     struct log *own;              /* the log for this node's current epoch */
-    size_t records_held;          /* number of records in all logs; the cluster quota limits it */
+    /* Deletes whose own log is gone (deletes.h). Not in `logs`, and never sent to other nodes. */
+    struct log kept;
+    size_t records_held; /* number of records in all logs; the cluster quota limits it */
     size_t deletes_held;
     size_t doubted_count; /* number of logs that are behind or differ from their signed HEAD */
     /* Number of records in all logs that only a newer protocol version can read. */
@@ -61,12 +59,15 @@ struct peer *registry_peer(const struct gossip *, struct span peer_id);
 struct peer *registry_entry_set(struct gossip *, struct log *, struct blob *statement,
                                 uint64_t runs_ms);
 void registry_entry_drop(struct gossip *, struct entry *, enum peer_down_reason);
-/* Returns true if operation `a` wins over `b`, in the order described at the top of this file. */
-bool entry_wins(const struct gossip *, const struct entry *a, const struct entry *b);
 /* Returns the remaining time of the peer's lease, or 0 if it has no lease on this node. */
 uint64_t peer_expires_in_ms(const struct gossip *, const struct peer *);
-/* Returns the highest sequence number (seq) that any log contains for this peer, or 0. */
-uint64_t registry_seq(const struct gossip *, const struct peer *);
+/* Posts a NOTICE_CONFLICT if a deletion of this peer must be written again. */
+void registry_check_deletion(struct gossip *, const struct peer *);
+/* Returns for how long a delete with this TTL is remembered. */
+uint64_t registry_keep_ms(const struct gossip *, uint32_t ttl_s);
+/* Call this before a record with this seq is compared with the peer's operations. Drops a kept
+ * delete that would override it only because it was written after a rollback. */
+void registry_drop_outdated(struct gossip *, struct span peer_id, uint64_t seq);
 
 /* Returns the number of records and deletes in all logs. */
 static inline size_t registry_held(const struct registry *registry)

@@ -41,19 +41,17 @@ static bool is_current(const struct log *log)
     return (log->applied != 0 || log->head_blob != NULL) && !log_is_over(log);
 }
 
-/* Returns true if the log's epoch has ended, but the grace period for its orphans (peers left
- * behind) has not. Such logs must also be compared. Otherwise, an operation that has reached only
- * some nodes would make them show different peers until the grace period ends. All nodes agree on
- * when it began (sync_list.c), so they all stop comparing the log at the same time. */
-static bool is_fresh_orphan(const struct gossip *g, const struct log *log)
+/* Returns true if nothing will be added to the log, but it has orphans (peers left behind) or has
+ * ended recently. Such logs must also be compared. Otherwise, an operation that has reached only
+ * some nodes would make them show or adopt different peers. */
+static bool is_orphan_log(const struct gossip *g, const struct log *log)
 {
-    return log_is_ended(log) && member_class_of(log->member->state) == CLASS_ALIVE &&
-           !log->member->is_dismissed && log->home_state.is == HOME_GONE && log->applied > 0 &&
-           home_state_age_ms(g, log) < g->config.orphan_grace_ms;
+    return log->home_state.is == HOME_GONE && log->applied > 0 && log_is_over(log) &&
+           (log->live_count > 0 || home_state_age_ms(g, log) < g->config.orphan_grace_ms);
 }
 
-/* Returns the log's part of the digest, or 0 if the log is not compared. This is the case for logs
- * of dead members, which nodes keep for different lengths of time, and for empty logs, because
+/* Returns the log's part of the digest, or 0 if the log is not compared. This is the case for old
+ * logs without records, which nodes keep for different lengths of time, and for empty logs, because
  * other nodes may not have them at all. */
 static uint64_t log_digest(const struct gossip *g, const struct log *log)
 {
@@ -63,7 +61,7 @@ static uint64_t log_digest(const struct gossip *g, const struct log *log)
                                                       'd', 'i', 'g', 'e', 's', 't', '-', '1'};
     struct log_summary facts = log_summary_of(log);
     uint8_t bytes[40];
-    if (!is_current(log) && !is_fresh_orphan(g, log))
+    if (!is_current(log) && !is_orphan_log(g, log))
         return 0;
     number_to_bytes(log->home, bytes);
     number_to_bytes(log->epoch, bytes + 8);
@@ -126,6 +124,8 @@ void sync_end_first(struct gossip *g)
 {
     assert(!g->sync->is_first_done);
     g->sync->is_first_done = true;
+    g->sync->is_complete =
+        g->sync->is_first_listed && !g->sync->is_first_partial && g->sync->first_remaining == 0;
     g->sync->first_partner = 0;
     for (size_t i = 0; i < g->registry->log_count; i++)
         g->registry->logs[i]->first_target = 0;
@@ -165,7 +165,8 @@ uint64_t sync_version_needed(const struct gossip *g, uint64_t *by)
 static bool has_old_records(const struct gossip *g, const struct member *member)
 {
     const struct log *log = g->sync->was_whole ? member_logs(member) : NULL;
-    while (log != NULL && !is_fresh_orphan(g, log))
+    while (log != NULL &&
+           !(is_orphan_log(g, log) && home_state_age_ms(g, log) < g->config.orphan_grace_ms))
         log = log->older;
     return log != NULL;
 }
@@ -188,6 +189,12 @@ static bool lacks_leases(const struct gossip *g)
         if (lacks_leases_of(g, g->members->ring[i]))
             return true;
     return false;
+}
+
+bool sync_is_complete(const struct gossip *g)
+{
+    return g->sync->is_complete ||
+           (g->sync->is_first_done && g->members->own_whole_at != WHOLE_LATER && !lacks_leases(g));
 }
 
 bool sync_is_converged(const struct gossip *g)

@@ -23,10 +23,11 @@ struct sync {
     /* True once this node has had the records of all other nodes. If one of them restarts after
      * that, we still have its old records. */
     bool was_whole;
+    bool is_complete; /* see sync_is_complete */
     /* For the first sync: true once we have the whole list of logs. Some may still have to be
      * pulled. */
     bool is_first_listed;
-    /* For the first sync: true if the partner has not finished its own, or has listed a log whose
+    /* For the first sync: true if the partner lacks part of the registry, or has listed a log whose
      * home node we do not know yet. */
     bool is_first_partial;
     /* True if this node started alone and still has to get the logs of its earlier epochs from
@@ -72,6 +73,9 @@ void sync_log_settled(struct gossip *, struct log *);
 void sync_check_first(struct gossip *);
 void sync_end_first(struct gossip *);
 
+/* Returns true once this node has had the whole registry: it has copied it from a member that had,
+ * or all restarted members have restored their peers. Until then, an unknown peer may exist. */
+bool sync_is_complete(const struct gossip *);
 bool sync_is_converged(const struct gossip *);
 /* Returns the protocol version needed to understand everything in the cluster, and stores in *by
  * the tag of a member that uses it. Returns 0 if this node understands everything. */

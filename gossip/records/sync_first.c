@@ -13,6 +13,7 @@
 #include "gossip/membership/link.h"
 #include "gossip/membership/members.h"
 #include "gossip/membership/outbox.h"
+#include "gossip/membership/rejoin.h"
 #include "gossip/records/pull.h"
 #include "gossip/records/registry.h"
 #include "gossip/records/sync.h"
@@ -28,6 +29,8 @@
 #define CHECK_INTERVAL_MS 250
 /* Pause before asking another member, after a list that may be incomplete. */
 #define PARTIAL_PAUSE_MS 500
+/* The same while a seed or a saved member has yet to start, which often happens a moment later. */
+#define AWAITED_PAUSE_MS 100
 /* If pulls make no progress for this long, no member seems to have the versions that were listed.
  * The first sync then ends, and these logs are reported as behind. */
 #define STUCK_MS 5000
@@ -78,6 +81,25 @@ void sync_first_begin(struct gossip *g, struct member *with)
     }
 }
 
+/* Handles a list that may be incomplete. Returns true if another one will be requested, because a
+ * seed or a saved member may have the rest of the registry. Otherwise, the whole cluster is
+ * starting, and no member has a complete list. */
+static bool asks_another(struct gossip *g, struct member *from)
+{
+    struct member *next = NULL, *seed = members_find(g, g->join->seed);
+    from->has_sent_logs = true;
+    bool is_awaited = !is_mass_start(g) && rejoin_awaits(g, &next);
+    if (next != NULL) {
+        first_begin_with(g, next);
+        return true;
+    }
+    if (!is_awaited && (seed == NULL || from == seed || (seed->has_sent_logs && !is_mass_start(g))))
+        return false;
+    g->sync->first_attempts = ASK_ATTEMPTS_MAX;
+    first_wait(g, prng_jitter(&g->prng, is_awaited ? AWAITED_PAUSE_MS : PARTIAL_PAUSE_MS, 50));
+    return true;
+}
+
 void sync_first_on_list(struct gossip *g, struct member *from, const struct wire_message *message)
 {
     struct sync *sync = g->sync;
@@ -108,12 +130,9 @@ void sync_first_on_list(struct gossip *g, struct member *from, const struct wire
     sync->first_after = last_home;
     sync->first_attempts = 0;
     sync->is_first_partial |= (flags & SYNC_PARTIAL) != 0;
-    /* Always accept the seed's list, or any list if we have restarted without a seed. If the whole
-     * cluster is starting, no member may have a complete one. */
-    if (sync->is_first_partial && g->join->seed != 0 && from->life->tag != g->join->seed) {
-        sync->first_attempts = ASK_ATTEMPTS_MAX;
-        first_wait(g, prng_jitter(&g->prng, PARTIAL_PAUSE_MS, 50));
-    } else if ((flags & SYNC_END) != 0) {
+    if (sync->is_first_partial && asks_another(g, from))
+        return;
+    if ((flags & SYNC_END) != 0) {
         sync->is_first_listed = true;
         sync->first_progress_ms = g->now.mono_ms;
         sync->first_remaining_before = sync->first_remaining;
@@ -133,9 +152,14 @@ static void first_ask_again(struct gossip *g)
         first_ask(g, partner);
         return;
     }
-    struct member *seed = members_find(g, g->join->seed);
-    if (is_mass_start(g) && sync->first_partners % PARTNERS_MAX == 0 && seed != NULL &&
-        member_is_live(g, seed))
+    struct member *seed = members_find(g, g->join->seed), *next = NULL;
+    if (!is_mass_start(g) && rejoin_awaits(g, &next) && next != NULL)
+        first_begin_with(g, next);
+    else if (!is_mass_start(g) && is_live && sync->is_first_partial && seed != NULL &&
+             seed->has_sent_logs)
+        first_begin_with(g, partner);
+    else if (is_mass_start(g) && sync->first_partners % PARTNERS_MAX == 0 && seed != NULL &&
+             member_is_live(g, seed))
         first_begin_with(g, seed);
     else if ((sync->first_partners >= PARTNERS_MAX && !is_mass_start(g)) ||
              members_pick(g, &partner, 1, sync->first_partner) == 0)

@@ -250,11 +250,6 @@ static bool take_entry(struct gossip *g, struct member *from, const struct entry
                        bool is_first, struct draft *heads)
 {
     const struct member *home = members_find(g, entry->home);
-    /* If we don't have the log of a home node that is gone, we have probably dropped it after it
-     * expired, so don't create it again. This does not apply to a node that is just joining. */
-    if (!is_first && home != NULL && member_class_of(home->state) != CLASS_ALIVE &&
-        logs_find(g, entry->home, entry->epoch) == NULL)
-        return true;
     struct log *log = logs_make(g, entry->home, entry->epoch);
     if (log == NULL) /* the log has expired, or its home node or epoch is unknown */
         return home != NULL && entry->epoch <= home->life->epoch;
@@ -313,9 +308,9 @@ static bool is_worth_answering(const struct gossip *g, const struct log *log,
     if (log_is_ended(log) && theirs->gone_ms > 0 &&
         home_state_age_ms(g, log) > theirs->gone_ms + AGE_TOLERANCE_MS)
         return true;
-    /* Logs with a digest of 0 are not compared. Make an exception if the log's epoch has ended,
-     * because the other node may still include the log in its digest. */
-    return (log->digest != 0 || log_is_ended(log)) && is_ahead(log_summary_of(log), theirs->facts);
+    /* Logs with a digest of 0 are not compared. Make an exception if the log is over, because
+     * the other node may still include the log in its digest. */
+    return (log->digest != 0 || log_is_over(log)) && is_ahead(log_summary_of(log), theirs->facts);
 }
 
 static void list_answer(struct gossip *g, struct member *to, const struct wire_message *message)
@@ -364,8 +359,8 @@ static bool draft_page(const struct gossip *g, size_t *at, struct draft *page)
         bool fits = draft_has_room(page, (size_t)wanted * ENTRY_MAX_BYTES, wanted);
         if (!fits && page->count > 0)
             return true;
-        /* If a home node has more logs than fit on a page, skip the oldest ones, whose records have
-         * expired anyway. */
+        /* If a home node has more logs than fit on a page, skip the oldest ones. Comparisons find
+         * them later if they have records. */
         for (; *at < next; ++*at)
             if (log_is_listed(logs[*at]) &&
                 (fits || draft_has_room(page, (next - *at) * ENTRY_MAX_BYTES, 1)))
@@ -382,7 +377,7 @@ static void send_pages(struct gossip *g, struct member *to, uint64_t after)
     for (int i = 0; i < PAGES_AT_ONCE && has_more; i++) {
         struct draft page;
         uint64_t flags = SYNC_PAGE | SYNC_ANSWER | SYNC_ORPHANS;
-        if (!g->sync->is_first_done)
+        if (!sync_is_complete(g))
             flags |= SYNC_PARTIAL;
         draft_open(g, to, &page);
         page.after = after;
@@ -417,7 +412,7 @@ void sync_list_on_message(struct gossip *g, struct member *from, const struct wi
 static void update_old_digests(struct gossip *g)
 {
     for (size_t i = 0; i < g->registry->log_count; i++)
-        if (log_is_ended(g->registry->logs[i]))
+        if (g->registry->logs[i]->home_state.is == HOME_GONE)
             sync_log_changed(g, g->registry->logs[i]);
 }
 

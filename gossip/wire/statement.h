@@ -192,8 +192,8 @@ struct deletion {
     uint64_t epoch;
     uint64_t version;
     struct span peer_id;
-    uint64_t seq;   /* seq of the deleted record */
-    uint32_t ttl_s; /* ttl of the deleted record: how long to remember the delete */
+    uint64_t seq;   /* see conflict.h */
+    uint32_t ttl_s; /* how long to remember the delete: at least the TTL of the deleted record */
     uint64_t reason;
     bool is_signed; /* true if the deleted record was signed by its peer */
     uint64_t peer_version;
@@ -260,7 +260,7 @@ extern const struct heartbeat_number heartbeat_numbers[HEARTBEAT_SAYS];
 
 /* Encoded as:
  * [7, origin, target, request, kind, peer_id, token_hash | nil, target_epoch, keeper, is_farewell,
- *  number...]
+ *  seq, number...]
  *
  * A client's command for its peer. If another node is the peer's home, the receiving node signs the
  * command and forwards it there. */
@@ -284,6 +284,9 @@ struct command {
     /* Epoch of the home node to which the command is addressed, or 0 if not stated, as in release
      * 1.1. */
     uint64_t target_epoch;
+    /* Deregistrations only: the seq for the deletion, or 0 if not stated. The forwarding node
+     * chooses it, so that a delayed command cannot delete a later registration. */
+    uint64_t seq;
 };
 
 /* Returns the hash of the lease token, or NULL if the client sent none. */
@@ -321,6 +324,7 @@ bool statement_draft_record(struct statement_draft *, const struct record *, siz
  * has room for its Merkle path. The caller owns the blobs. */
 void statement_sign_records(struct statement_draft *, size_t count, const struct key_pair *,
                             const struct sign_scope *, struct blob **out);
+/* Without a key, the signature is left empty. */
 struct blob *statement_of_deletion(const struct deletion *, const struct key_pair *,
                                    const struct sign_scope *);
 struct blob *statement_of_head(const struct head *, const struct key_pair *,

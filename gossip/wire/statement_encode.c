@@ -53,7 +53,10 @@ static struct blob *draft_sign(struct draft *draft, const struct key_pair *pair,
     enum statement_kind kind = statement_kind_of(statement);
     if (draft->writer.overflowed || !statement_is_readable(statement, kind))
         return NULL;
-    sign_make(pair, scope, statement_domain(kind), body.data, body.len, draft->bytes);
+    if (pair != NULL)
+        sign_make(pair, scope, statement_domain(kind), body.data, body.len, draft->bytes);
+    else
+        memset(draft->bytes, 0, STATEMENT_SIGNATURE_BYTES);
     return blob_new(statement);
 }
 
@@ -319,11 +322,11 @@ struct blob *statement_of_command(const struct command *command, const struct ke
                                   const struct sign_scope *scope)
 {
     struct draft draft;
-    uint64_t tail[3 + HEARTBEAT_SAYS] = {command->target_epoch, command->conn_set,
-                                         command->is_farewell};
-    uint32_t count = 3 + HEARTBEAT_SAYS;
-    for (uint32_t i = 3; i < count; i++)
-        tail[i] = command->heartbeat.numbers[i - 3];
+    uint64_t tail[4 + HEARTBEAT_SAYS] = {command->target_epoch, command->conn_set,
+                                         command->is_farewell, command->seq};
+    uint32_t count = 4 + HEARTBEAT_SAYS;
+    for (uint32_t i = 4; i < count; i++)
+        tail[i] = command->heartbeat.numbers[i - 4];
     while (count > 0 && tail[count - 1] == 0)
         count--;
     struct wire_writer *writer = draft_begin(&draft, STATEMENT_COMMAND, 7 + count);

@@ -356,6 +356,8 @@ bool statement_read_command(struct span bytes, struct command *command)
     command->target_epoch = body_number_if_any(&body);
     command->conn_set = body_number_if_any(&body);
     command->is_farewell = body_number_if_any(&body) == 1;
+    uint64_t seq = body_number_if_any(&body);
+    command->seq = seq <= STATEMENT_NUMBER_MAX ? seq : 0;
     for (int i = 0; i < HEARTBEAT_SAYS; i++) {
         uint64_t number = body_number_if_any(&body);
         if (number <= heartbeat_numbers[i].most + 1ull)

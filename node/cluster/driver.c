@@ -11,6 +11,7 @@
 #include "node/cluster/limits.h"
 #include "node/cluster/narrate.h"
 #include "node/cluster/verifier.h"
+#include "node/storage/deletion_file.h"
 #include "node/system/clock.h"
 #include "node/system/fresh_random.h"
 #include "node/system/huge_pages.h"
@@ -38,6 +39,7 @@ struct driver {
     struct udp *udp;
     struct bridge *bridge;
     struct store *store;
+    struct deletion_file *deletions;
     struct narrator *narrator;
     struct accused accused;
     struct verifier *verifier;
@@ -60,7 +62,9 @@ struct driver {
 
 struct gossip_time driver_now(void)
 {
-    return (struct gossip_time){clock_mono_ms(), clock_wall_ms()};
+    uint64_t wall_us = clock_wall_us();
+
+    return (struct gossip_time){clock_mono_ms(), wall_us / 1000, (uint32_t)(wall_us % 1000)};
 }
 
 /* --- Output of the gossip core --- */
@@ -76,7 +80,7 @@ static void driver_save_member(struct driver *driver, const struct gossip_event 
 {
     if (event->member.is_self)
         return;
-    if (event->member.state == MEMBER_LEFT || event->member.state == MEMBER_FORGOTTEN)
+    if (!gossip_must_save_member(driver->gossip, event->member.tag))
         store_member_end(driver->store, event->member.tag);
     else if (event->member.alive != NULL)
         store_member(driver->store, event->member.alive);
@@ -138,6 +142,14 @@ static void act_on(struct driver *driver, const struct gossip_event *event)
         store_heartbeat(driver->store, event->heartbeat.record, driver_wall_ms(driver, event));
         break;
     case GOSSIP_EVENT_LEASE_END: store_lease_end(driver->store, event->heartbeat.record); break;
+    case GOSSIP_EVENT_DELETION:
+        deletion_file_add(driver->deletions, event->deletion.statement,
+                          event->wall_ms + event->deletion.keep_ms);
+        break;
+    case GOSSIP_EVENT_LOG:
+        if (event->log.live_count == 0 && !gossip_must_save_member(driver->gossip, event->log.tag))
+            store_member_end(driver->store, event->log.tag);
+        break;
     case GOSSIP_EVENT_EPOCH:
         driver->epoch = event->epoch.epoch;
         store_set_epoch(driver->store, driver->epoch);
@@ -206,7 +218,10 @@ static void drain_events(struct driver *driver)
             continue; /* a repeated accusation; such events hold no memory to release */
         narrate_event(driver->narrator, &event);
         act_on(driver, &event);
-        bridge_push_event(driver->bridge, &event);
+        if (event.kind == GOSSIP_EVENT_DELETION)
+            gossip_event_release(&event); /* the views have no use for it */
+        else
+            bridge_push_event(driver->bridge, &event);
     }
     bridge_flush_events(driver->bridge);
     bool is_pressed = bridge_is_pressed(driver->bridge);
@@ -436,6 +451,17 @@ struct driver *driver_new(struct loop *loop, struct gossip *gossip, uint64_t epo
     return driver;
 }
 
+static bool restore_deletion(void *gossip, struct span statement, uint64_t until_wall_ms)
+{
+    return gossip_restore_deletion(gossip, statement, until_wall_ms);
+}
+
+void driver_restore_deletions(struct driver *driver, const char *cluster)
+{
+    driver->deletions = deletion_file_open(store_directory(driver->store), cluster, driver->loop,
+                                           restore_deletion, driver->gossip);
+}
+
 void driver_start(struct driver *driver)
 {
     for (size_t i = 0; i < driver->udp->count; i++)
@@ -454,6 +480,7 @@ void driver_free(struct driver *driver)
     loop_wake_stop(&driver->again);
     bridge_detach_gossip(driver->bridge);
     verifier_free(driver->verifier);
+    deletion_file_close(driver->deletions);
     gossip_free(driver->gossip);
     narrator_free(driver->narrator);
     accused_free(&driver->accused);

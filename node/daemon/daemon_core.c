@@ -35,6 +35,7 @@ static void configure_gossip(struct daemon *daemon, struct gossip_config *out)
     out->has_seed_names = seeds_have_names(&daemon->joining.seeds);
     out->forget_after_s = config_forget_after_s(config);
     out->orphan_grace_ms = config->orphan_grace_ms;
+    out->grace_follows_ttl = !config->is_grace_fixed;
     out->probe_interval_ms = config->probe_interval_ms;
     out->suspicion_min_ms = config->suspicion_min_ms;
     out->forward_timeout_ms = config->forward_timeout_ms;
@@ -121,6 +122,7 @@ static bool start_http_and_restore(struct daemon *daemon, struct gossip *gossip)
     daemon->http_options.remembered = remembered;
     bool is_started = start_http(daemon);
     restore(daemon, gossip);
+    driver_restore_deletions(daemon->driver, daemon->config->cluster);
     remembered_end(remembered);
     remembered_release(remembered); /* each thread holds its own reference */
     daemon->http_options.remembered = NULL;

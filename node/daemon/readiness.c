@@ -71,7 +71,7 @@ static enum unready absence(struct judgement *judgement, const struct gossip_sta
     bool is_given_up_now = is_node_given_up(judgement, is_doubted, now_ms);
     bool is_unheard = hears_the_dead(judgement, status, now_ms) || is_given_up_now;
 
-    if (!status->synced)
+    if (!status->synced || status->partial)
         return UNREADY_STARTING;
     if (status->cut_off)
         return UNREADY_CUT_OFF;

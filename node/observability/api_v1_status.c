@@ -225,7 +225,9 @@ static void put_grace(struct api *api, struct json_writer *json, const struct vi
 {
     if (home->member == NULL || home->member->state < MEMBER_DEAD)
         return;
-    int64_t end_ms = home->member->since_ms + api->options.orphan_grace_ms;
+    uint64_t grace_ms = api->options.orphan_grace_ms;
+    int64_t end_ms =
+        home->member->since_ms + (int64_t)(home->grace_ms > grace_ms ? home->grace_ms : grace_ms);
     int64_t left_ms = end_ms - (int64_t)api->http.now_ms;
 
     writer_put_number(json, "grace_seconds", left_ms > 0 ? (uint64_t)(left_ms + 999) / 1000 : 0);

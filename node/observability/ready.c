@@ -40,7 +40,7 @@ enum unready ready_why_not(const struct api *api)
 
     if (api->http.is_stopping || api->view.status.leaving)
         return UNREADY_LEAVING;
-    return why != UNREADY_LEAVING && !api->view.status.synced ? UNREADY_STARTING : why;
+    return why != UNREADY_LEAVING && !view_is_complete(&api->view) ? UNREADY_STARTING : why;
 }
 
 void api_ready(struct api *api, const struct api_call *call)

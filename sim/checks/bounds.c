@@ -100,8 +100,11 @@ uint64_t bound_lag_us(size_t nodes)
 
 static uint64_t gone_us(const struct gossip_config *config, size_t members, uint32_t ttl_s)
 {
-    return detect_worst_us(config, members) +
-           smaller(ttl_s * BOUND_SECOND_US, config->orphan_grace_ms * MS_US);
+    uint64_t grace_us = config->orphan_grace_ms * MS_US;
+
+    if (config->grace_follows_ttl && ttl_s * BOUND_SECOND_US / 2 > grace_us)
+        grace_us = ttl_s * BOUND_SECOND_US / 2;
+    return detect_worst_us(config, members) + smaller(ttl_s * BOUND_SECOND_US, grace_us);
 }
 
 uint64_t bound_served_us(const struct gossip_config *config, size_t members, uint32_t ttl_s)

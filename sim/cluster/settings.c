@@ -223,6 +223,7 @@ void settings_to_config(const struct settings *settings, struct gossip_config *c
     config->suspicion_min_ms = (uint32_t)setting(settings, SET_SUSPICION_MIN_MS);
     config->suspicion_max_factor = (uint32_t)setting(settings, SET_SUSPICION_FACTOR);
     config->orphan_grace_ms = (uint32_t)(setting(settings, SET_ORPHAN_GRACE_S) * 1000);
+    config->grace_follows_ttl = config->orphan_grace_ms == ORPHAN_GRACE_MS;
     config->delete_keep_min_ms = (uint32_t)(setting(settings, SET_DELETE_KEEP_S) * 1000);
     config->old_member_forget_ms = (uint64_t)(setting(settings, SET_FORGET_S) * 1000);
     config->egress_bytes_per_s = (uint32_t)(setting(settings, SET_EGRESS_KB_S) * 1024);

@@ -12,6 +12,21 @@ static struct blob *blob_keep(const struct blob *lent)
     return blob_retain((struct blob *)(uintptr_t)lent);
 }
 
+static void save_deletions(struct disk_image *image, const struct gossip *core)
+{
+    struct gossip_position at = {0};
+    const struct blob *statement;
+    uint64_t until_wall_ms;
+    size_t capacity = 0;
+
+    while ((statement = gossip_next_deletion(core, &at, &until_wall_ms)) != NULL) {
+        image->deletions = memory_grow(image->deletions, &capacity, image->deletion_count,
+                                       sizeof(*image->deletions));
+        image->deletions[image->deletion_count++] =
+            (struct disk_deletion){blob_keep(statement), until_wall_ms};
+    }
+}
+
 void disk_save(struct disk_image *image, const struct gossip *core, uint64_t epoch)
 {
     assert(epoch > 0);
@@ -34,6 +49,7 @@ void disk_save(struct disk_image *image, const struct gossip *core, uint64_t epo
         image->leases[image->lease_count++] =
             (struct disk_lease){blob_keep(record), heartbeat_wall_ms};
     }
+    save_deletions(image, core);
 }
 
 void disk_copy(struct disk_image *to, const struct disk_image *from)
@@ -47,6 +63,11 @@ void disk_copy(struct disk_image *to, const struct disk_image *from)
     for (; to->lease_count < from->lease_count; to->lease_count++) {
         to->leases[to->lease_count] = from->leases[to->lease_count];
         blob_retain(to->leases[to->lease_count].record);
+    }
+    to->deletions = memory_new(from->deletion_count, sizeof(*to->deletions));
+    for (; to->deletion_count < from->deletion_count; to->deletion_count++) {
+        to->deletions[to->deletion_count] = from->deletions[to->deletion_count];
+        blob_retain(to->deletions[to->deletion_count].statement);
     }
 }
 
@@ -94,6 +115,8 @@ void disk_tear(struct disk_image *image, struct random *random)
     assert(members <= image->alive_count && leases <= image->lease_count);
     tear_members(image, random, members);
     tear_leases(image, random, leases);
+    for (size_t kept = image->deletion_count * kept_parts / PARTS; image->deletion_count > kept;)
+        blob_release(image->deletions[--image->deletion_count].statement);
     if (random_chance(random, 0.5))
         image->epoch = 0;
 }
@@ -104,6 +127,9 @@ void disk_restore(const struct disk_image *image, struct gossip *core)
         gossip_restore_member(core, blob_span(image->alives[i]));
     for (size_t i = 0; i < image->lease_count; i++)
         gossip_restore_lease(core, image->leases[i].record, image->leases[i].heartbeat_wall_ms);
+    for (size_t i = 0; i < image->deletion_count; i++)
+        gossip_restore_deletion(core, blob_span(image->deletions[i].statement),
+                                image->deletions[i].until_wall_ms);
 }
 
 void disk_clear(struct disk_image *image)
@@ -112,6 +138,9 @@ void disk_clear(struct disk_image *image)
         blob_release(image->alives[i]);
     for (size_t i = 0; i < image->lease_count; i++)
         blob_release(image->leases[i].record);
+    for (size_t i = 0; i < image->deletion_count; i++)
+        blob_release(image->deletions[i].statement);
+    free(image->deletions);
     free(image->alives);
     free(image->leases);
     *image = (struct disk_image){0};

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* disk.h - the saved state of a node that is down: epoch, members, leases */
+/* disk.h - the saved state of a node that is down: epoch, members, leases, deletions */
 #pragma once
 
 #include <stddef.h>
@@ -27,6 +27,11 @@ struct disk_image {
         uint64_t heartbeat_wall_ms;
     } * leases;
     size_t lease_count;
+    struct disk_deletion {
+        struct blob *statement;
+        uint64_t until_wall_ms;
+    } * deletions;
+    size_t deletion_count;
 };
 
 /* Replaces the image with what the core would save now. */

@@ -125,9 +125,10 @@ struct gossip_time world_time(const struct world *world, size_t index)
 struct gossip_time world_time_at(const struct world *world, size_t index, uint64_t at_us)
 {
     const struct node *node = &world->nodes[index];
-    uint64_t ms = clock_us(&node->clock, at_us) / 1000;
+    uint64_t us = clock_us(&node->clock, at_us), ms = us / 1000;
 
-    return (struct gossip_time){WORLD_MONO_MS + ms, WORLD_WALL_MS + ms + (uint64_t)node->skew_ms};
+    return (struct gossip_time){WORLD_MONO_MS + ms, WORLD_WALL_MS + ms + (uint64_t)node->skew_ms,
+                                (uint32_t)(us % 1000)};
 }
 
 bool world_is_present(const struct world *world, size_t node)

@@ -56,7 +56,7 @@ struct cast *cast_make(const struct gossip_config *given)
     cast->events = calloc(CAST_EVENTS, sizeof *cast->events);
     cast->keyring = config.keyring;
     sign_scope_of(CLUSTER, &cast->scope);
-    cast->now = (struct gossip_time){CAST_MONO_MS, CAST_WALL_MS};
+    cast->now = (struct gossip_time){CAST_MONO_MS, CAST_WALL_MS, 0};
     cast->core = gossip_new(given == NULL ? &config : given, cast->now);
     cast->next = all;
     all = cast;

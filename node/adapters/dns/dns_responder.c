@@ -68,7 +68,7 @@ static enum unready desk_why_not(const struct dns_responder *desk)
 
     if (desk->view.status.leaving)
         return UNREADY_LEAVING;
-    return why != UNREADY_LEAVING && !desk->view.status.synced ? UNREADY_STARTING : why;
+    return why != UNREADY_LEAVING && !view_is_complete(&desk->view) ? UNREADY_STARTING : why;
 }
 
 bool dns_responder_is_starting(const struct dns_responder *desk)

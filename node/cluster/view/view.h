@@ -35,7 +35,8 @@ struct view_home {
     uint64_t tag, epoch;
     struct view_member *member; /* the node's entry in the member list, or NULL */
     enum home_presence presence;
-    int64_t since_ms; /* when `presence` last changed */
+    int64_t since_ms;  /* when `presence` last changed */
+    uint64_t grace_ms; /* longest grace period of its peers */
     bool has_log, log_is_gone;
     enum log_state log_state;
     uint64_t applied, head_version, live_count;
@@ -180,6 +181,12 @@ struct view_stamp view_stamp_of(const struct view *, struct span archetype);
 bool view_is_unchanged(const struct view *, struct view_stamp);
 /* Invalidates all cached answers. */
 void view_invalidate(struct view *);
+
+/* Returns true once the view has the whole registry, so that a peer it lacks does not exist. */
+static inline bool view_is_complete(const struct view *view)
+{
+    return view->status.synced && !view->status.partial;
+}
 
 #define VIEW_DIGEST_SIZE 33 /* 32 hexadecimal digits and a NUL */
 /* Writes a digest of all visible records, in hexadecimal. Nodes with the same digest show the same

@@ -176,6 +176,13 @@ SETTER(nearby)
     return is_valid;
 }
 
+SETTER(grace_auto)
+{
+    config->is_grace_fixed = strcasecmp(value, "auto") != 0;
+    config->orphan_grace_ms = ORPHAN_GRACE_MS;
+    return !config->is_grace_fixed;
+}
+
 SETTER(relay)
 {
     static const char *const modes[] = {
@@ -482,8 +489,9 @@ const struct option options[] = {
 
     {"Timing (rarely needed; use the same values on all nodes)", "orphan-grace", "DURATION",
      "How long the peers of a failed node stay listed, so that their clients have time to switch "
-     "to another node.",
-     SECONDS(orphan_grace_ms, 0, 86400000, ORPHAN_GRACE_MS)},
+     "to another node. `auto` is half of a peer's TTL, but at least 90 seconds.",
+     "auto", .expected = "auto, or a duration of 0 to 86400 seconds, such as 1.5 or 500ms",
+     .set = set_grace_auto, SECONDS(orphan_grace_ms, 0, 86400000, ORPHAN_GRACE_MS)},
     {NULL, "probe-interval", "DURATION", "The time between probes of other members.",
      SECONDS(probe_interval_ms, 50, 60000, PROBE_INTERVAL_MS)},
     {NULL, "suspicion-min", "DURATION",

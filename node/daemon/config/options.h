@@ -48,6 +48,7 @@ struct option {
     /* smallest and largest valid value: a text's length in bytes, a number, or milliseconds */
     uint32_t least, most;
     uint32_t usual; /* default value of a number or duration */
+    /* Parses OPTION_OTHER. For a number, it may accept a word instead. */
     bool (*set)(struct node_config *, const char *value, bool is_first);
 };
 

@@ -136,6 +136,8 @@ static bool set_one(const struct option *option, struct node_config *config, con
     case OPTION_NUMBER:
     case OPTION_WHOLE_SECONDS:
     case OPTION_SECONDS:
+        if (option->set != NULL && option->set(config, value, is_first))
+            return true;
         if (!take_number(field, option, span_of_text(value)))
             return false;
         /* Hash the number instead of its spelling, so that 5m is no change from 300. */

@@ -185,6 +185,14 @@ bool api_is_ready(struct api *api, struct http_exchange *exchange)
     return false;
 }
 
+bool api_is_complete(struct api *api, struct http_exchange *exchange)
+{
+    if (!api->view.status.partial)
+        return api_is_ready(api, exchange);
+    api_error(api, exchange, 503, "the cluster is still restoring its peers; try again");
+    return false;
+}
+
 bool api_can_list(struct api *api, struct http_exchange *exchange)
 {
     return api->remembered != NULL || api_is_ready(api, exchange);

@@ -56,6 +56,9 @@ void api_error_about(struct api *, struct http_exchange *, struct api_answer ans
 bool api_is_unchanged(const struct http_request *, const char *etag);
 /* Returns true if the node has finished its first sync. Otherwise answers with 503. */
 bool api_is_ready(struct api *, struct http_exchange *);
+/* Like api_is_ready, but requires the whole registry. Call this before reporting that a peer does
+ * not exist. */
+bool api_is_complete(struct api *, struct http_exchange *);
 /* Like api_is_ready, but for lists of peers. After a restart, lists are available even before the
  * first sync, because the node has saved the peers. */
 bool api_can_list(struct api *, struct http_exchange *);

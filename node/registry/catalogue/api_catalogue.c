@@ -195,7 +195,7 @@ void api_v1_card(struct api *api, const struct api_call *call)
     const struct view_peer *peer = view_peer_find(&api->view, call->id);
     struct json_writer json;
 
-    if (peer == NULL && !api_is_ready(api, call->exchange))
+    if (peer == NULL && !api_is_complete(api, call->exchange))
         return;
     if (peer == NULL) {
         api_error_about(api, call->exchange, (struct api_answer){.status = 404}, "unknown peer",

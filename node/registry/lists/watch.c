@@ -281,7 +281,7 @@ static struct view_peer *event_peer(const struct view *view, const struct gossip
 struct watch_before watch_capture(const struct watchers *watch, const struct view *view,
                                   const struct gossip_event *event)
 {
-    struct watch_before before = {.was_synced = view->status.synced};
+    struct watch_before before = {.was_synced = view_is_complete(view)};
 
     if (!watch_ring_runs(&watch->ring))
         return before;
@@ -332,7 +332,7 @@ void watch_record(struct api *api, const struct gossip_event *event, struct watc
             watch->ring.first = ++watch->ring.next;
         return;
     }
-    watch->has_news |= !before.was_synced && api->view.status.synced;
+    watch->has_news |= !before.was_synced && view_is_complete(&api->view);
     if (event_is_about_peer(event))
         change_note_peer(api, event, before.peer);
     if (event->kind != GOSSIP_EVENT_HOME)

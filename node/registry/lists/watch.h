@@ -51,7 +51,7 @@ void watch_free(struct api *);
 struct watch_before {
     struct watch_facts *peer; /* facts from the peer's old record, or NULL if the peer is new */
     bool home_was_gone;
-    bool was_synced; /* the first sync was complete */
+    bool was_synced; /* the view had the whole registry */
 };
 struct watch_before watch_capture(const struct watchers *, const struct view *,
                                   const struct gossip_event *);

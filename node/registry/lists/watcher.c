@@ -70,7 +70,7 @@ static void watcher_choose_start(struct api *api, struct watcher *watcher,
     uint64_t last;
 
     watcher->next = ring->next;
-    watcher->is_early = !api->view.status.synced;
+    watcher->is_early = !view_is_complete(&api->view);
     if (last_event_id.len == 0) {
         watcher->reason = "new";
     } else if (!watch_read_id(api->watch, last_event_id, &last)) {
@@ -308,7 +308,7 @@ static enum offer watcher_look(struct api *api, struct watcher *watcher)
     if (watcher->stream.is_ending)
         return offer_last(watcher);
     if (watcher->is_early) {
-        if (!api->view.status.synced)
+        if (!view_is_complete(&api->view))
             return OFFER_NOTHING;
         watcher->is_early = false;
         watcher->next = api->watch->ring.next;

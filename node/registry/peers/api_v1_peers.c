@@ -31,7 +31,7 @@ void api_v1_peer(struct api *api, const struct api_call *call)
 
     /* Until the first sync is done, an unknown peer may just not have arrived yet, so answer 503
      * instead of 404. */
-    if (peer == NULL && !api_is_ready(api, call->exchange))
+    if (peer == NULL && !api_is_complete(api, call->exchange))
         return;
     if (!id_is_fine(api, call->exchange, call->id))
         return;
@@ -152,12 +152,14 @@ void api_v1_report_health(struct api *api, const struct api_call *call)
     struct health_change change;
     struct span token;
 
-    if (!api_is_ready(api, call->exchange) || !may_act(api, call, &token))
+    bool is_known = view_peer_find(&api->view, call->id) != NULL;
+    if (!(is_known ? api_is_ready : api_is_complete)(api, call->exchange) ||
+        !may_act(api, call, &token))
         return;
     const char *fault = health_change_read(&change, call->request->body);
     if (fault != NULL)
         api_error(api, call->exchange, 400, fault);
-    else if (view_peer_find(&api->view, call->id) == NULL)
+    else if (!is_known)
         api_error_about(api, call->exchange,
                         (struct api_answer){.status = 404, .is_about_peers = true}, "unknown peer",
                         call->id);

@@ -141,9 +141,10 @@ static void note_send(struct api *api, const struct record *record,
 }
 
 /* Returns true if the peer's record already shows the change. Otherwise asks for the change, unless
- * `is_quiet` is set. */
+ * `is_quiet` is set. `is_write` is false if the change only restores what an adoption has dropped.
+ */
 static bool change_make(struct api *api, const struct view_peer *peer,
-                        const struct health_change *change, bool is_quiet)
+                        const struct health_change *change, bool is_quiet, bool is_write)
 {
     uint8_t room[OBSERVED_MAX_BYTES], before[OBSERVED_MAX_BYTES];
     struct record record;
@@ -161,9 +162,9 @@ static bool change_make(struct api *api, const struct view_peer *peer,
     health.since_ms = clock_wall_ms();
     if (record.home == api->view.own_tag)
         (void)api_tell_core(
-            api, &(struct gossip_command){
-                     .kind = GOSSIP_OBSERVE,
-                     .seen = {record.peer.peer_id, health_write(&health, room), record.version}});
+            api, &(struct gossip_command){.kind = GOSSIP_OBSERVE,
+                                          .seen = {record.peer.peer_id, health_write(&health, room),
+                                                   record.version, is_write}});
     else if (view_member_reads(view_member_find(&api->view, record.home), NOTES_VERSION))
         note_send(api, &record, change);
     return false;
@@ -212,7 +213,8 @@ static void report_go_on(struct api *api, struct open_report *report, bool is_qu
     struct view_peer *peer = view_peer_find(&api->view, span_of(report->id, report->id_len));
     struct http_exchange *exchange = report->exchange;
     bool is_late = clock_mono_ms() >= report->until_ms;
-    bool is_made = peer != NULL && change_make(api, peer, &report->change, is_quiet || is_late);
+    bool is_made = peer != NULL &&
+                   change_make(api, peer, &report->change, is_quiet || is_late, exchange != NULL);
 
     if (peer != NULL && !is_made && !is_late)
         return;
@@ -296,7 +298,7 @@ void health_reports_on_note(struct health_reports *reports, struct span note)
     if (!health_reason_is_fine(reason) || !view_is_home_of(&reports->api->view, id))
         return;
     memcpy(change.reason, reason.data, reason.len);
-    (void)change_make(reports->api, view_peer_find(&reports->api->view, id), &change, false);
+    (void)change_make(reports->api, view_peer_find(&reports->api->view, id), &change, false, true);
 }
 
 void health_reports_on_adoption(struct health_reports *reports, const struct record *after)

@@ -1,0 +1,121 @@
+// SPDX-License-Identifier: Apache-2.0
+/* resolve.c - writes the operations that the conflict rules (conflict.h) require of this node */
+#include "gossip/lease/resolve.h"
+
+#include "base/mem.h"
+#include "gossip/core/core.h"
+#include "gossip/lease/conn_set.h"
+#include "gossip/lease/lease.h"
+#include "gossip/lease/reissue.h"
+#include "gossip/membership/members.h"
+#include "gossip/records/conflict.h"
+#include "gossip/records/sync.h"
+
+/* All nodes may find the same deletion due. Each waits for a random time of up to this per member,
+ * so that about one of them writes it. */
+#define DELETION_DELAY_MS 25
+/* Each deletion costs a signature, so write only a few between two packets. */
+#define DELETIONS_A_TICK 32
+
+/* --- Leases --- */
+
+static bool is_winning(const struct gossip *g, const struct lease *lease)
+{
+    return entry_log(g, peer_winner(g, lease->peer)) == g->registry->own;
+}
+
+static bool rewrite(struct gossip *g, struct lease *lease, const struct record *record)
+{
+    int64_t left_ms = (int64_t)peer_expires_in_ms(g, lease->peer) +
+                      ((int64_t)record->peer.ttl_s - (int64_t)lease->ttl_s) * 1000;
+    if (left_ms <= 0 || lease_issue(g, record, (uint64_t)left_ms, lease->heartbeat_ms) == NULL)
+        return false;
+    lease_operation_made(g);
+    return true;
+}
+
+/* An outdated lease ends only when the timer fires. By then, the winner has reached the other
+ * nodes, so our deletion does not make the peer disappear there for a moment. */
+static void lease_resolve(struct gossip *g, struct lease *lease, bool may_end)
+{
+    if (is_winning(g, lease)) {
+        timer_cancel(&g->timers, &lease->moved);
+        return;
+    }
+    struct losing_lease losing = {.renewed_wall_ms = lease_wall_ms(g, lease->heartbeat_ms),
+                                  .repeated_seq = lease->repeated_seq};
+    statement_record_of(lease_record(g, lease), &losing.record);
+    enum conflict_verdict verdict = conflict_judge(g, lease->peer, &losing);
+    if (verdict == CONFLICT_REWRITE && rewrite(g, lease, &losing.record))
+        return; /* the new record causes another notice */
+    if (verdict != CONFLICT_STANDBY && may_end) {
+        lease_end(g, lease, DELETE_MOVED);
+        return;
+    }
+    conn_sets_free(lease); /* their farewells go to the winner's home node */
+    if (!timer_is_set(&lease->moved))
+        timer_set(&g->timers, &lease->moved, TIMER_MOVED, g->now.mono_ms + MOVED_DELAY_MS);
+}
+
+void resolve_on_lease_timer(struct gossip *g, struct lease *lease)
+{
+    lease_resolve(g, lease, true);
+}
+
+/* --- Deletions --- */
+
+static void deletions_wait(struct gossip *g, uint64_t ms)
+{
+    if (!timer_is_set(&g->leases->due_timer))
+        timer_set(&g->timers, &g->leases->due_timer, TIMER_DELETIONS, g->now.mono_ms + ms);
+}
+
+static uint64_t deletion_delay_ms(struct gossip *g)
+{
+    return 1 + prng_below(&g->prng, DELETION_DELAY_MS * (uint32_t)g->members->count);
+}
+
+static void deletion_queue(struct gossip *g, struct blob *operation)
+{
+    struct leases *leases = g->leases;
+    if (leases->due_count == leases->due_capacity) {
+        leases->due_capacity = 2 * leases->due_capacity + 8;
+        leases->due = mem_resize(leases->due, leases->due_capacity * sizeof(struct blob *));
+    }
+    leases->due[leases->due_count++] = blob_retain(operation);
+    deletions_wait(g, deletion_delay_ms(g));
+}
+
+static struct peer *peer_of(const struct gossip *g, const struct blob *operation)
+{
+    return registry_peer(g, statement_peer_id_of(blob_span(operation)));
+}
+
+void resolve_on_deletions_timer(struct gossip *g)
+{
+    struct leases *leases = g->leases;
+    bool may_write = g->sync->is_first_done;
+    for (int i = 0; may_write && i < DELETIONS_A_TICK && leases->due_count > 0; i++) {
+        struct blob *operation = leases->due[--leases->due_count];
+        struct peer *peer = peer_of(g, operation);
+        struct deletion deletion;
+        if (peer != NULL && conflict_deletion_is_due(g, peer, &deletion))
+            lease_delete(g, peer, &deletion);
+        blob_release(operation);
+    }
+    if (leases->due_count > 0)
+        deletions_wait(g, may_write ? 1 : deletion_delay_ms(g));
+}
+
+void resolve_on_conflict(struct gossip *g, struct blob *operation)
+{
+    struct peer *peer = peer_of(g, operation);
+    struct deletion deletion;
+    if (peer == NULL)
+        return;
+    reissue_recover(g, peer);
+    if (peer->is_leased)
+        lease_resolve(g, peer_lease(g, peer), false);
+    if (conflict_deletion_is_due(g, peer, &deletion))
+        deletion_queue(g, operation);
+}

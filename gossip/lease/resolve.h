@@ -1,0 +1,14 @@
+// SPDX-License-Identifier: Apache-2.0
+/* resolve.h - writes the operations that the conflict rules (conflict.h) require of this node */
+#pragma once
+
+struct blob;
+struct gossip;
+struct lease;
+
+/* Handles NOTICE_CONFLICT. `operation` is any operation on the peer. */
+void resolve_on_conflict(struct gossip *, struct blob *operation);
+/* Handles TIMER_MOVED, which runs while a lease's record is not the winner. */
+void resolve_on_lease_timer(struct gossip *, struct lease *);
+/* Handles TIMER_DELETIONS. */
+void resolve_on_deletions_timer(struct gossip *);

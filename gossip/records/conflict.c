@@ -1,0 +1,297 @@
+// SPDX-License-Identifier: Apache-2.0
+/* conflict.c - the rules that decide between the operations on one peer */
+#include "gossip/records/conflict.h"
+
+#include <assert.h>
+
+#include "gossip/core/core.h"
+#include "gossip/membership/detector.h"
+#include "gossip/membership/versions.h"
+#include "gossip/records/registry.h"
+
+#define TURN_BITS 10
+enum { TURN_ENDED = 0, TURN_STANDBY, TURN_FIRST };
+/* A lower seq counts milliseconds. They reach this value in the year 37,000, and stamps did in
+ * January 1970. */
+#define STAMPED_FROM (UINT64_C(1) << 50)
+/* The time of a renewal is converted from the monotonic clock, which rounds it twice. */
+#define ROUNDING_MS 2
+
+static bool is_stamped(uint64_t seq)
+{
+    return seq >= STAMPED_FROM;
+}
+
+static uint64_t stamp_of(uint64_t seq)
+{
+    return seq >> TURN_BITS;
+}
+
+static uint64_t seq_of(uint64_t stamp, unsigned turn)
+{
+    /* Among operations that have reached the maximum, the home node with the higher tag wins. */
+    return stamp > stamp_of(STATEMENT_NUMBER_MAX) ? STATEMENT_NUMBER_MAX
+                                                  : stamp << TURN_BITS | turn;
+}
+
+/* Returns the seq that ends one lease on this record. In milliseconds, the first lease on a
+ * registration has at least its time as seq. */
+static uint64_t end_seq(const struct statement_order *record)
+{
+    if (is_stamped(record->seq))
+        return seq_of(stamp_of(record->seq), TURN_ENDED);
+    uint64_t registered_ms = record->registered_at_ms;
+    return registered_ms > 0 && registered_ms <= record->seq ? registered_ms - 1 : record->seq;
+}
+
+static bool is_deregistration(const struct entry *entry)
+{
+    struct deletion deletion;
+    return entry->is_delete && statement_read_deletion(blob_span(entry->blob), &deletion) &&
+           deletion.reason == DELETE_DEREGISTERED;
+}
+
+static bool is_vouched(const struct gossip *g, const struct entry *entry)
+{
+    return entry_log(g, entry)->home_state.is == HOME_PRESENT;
+}
+
+/* --- The order --- */
+
+bool entry_wins(const struct gossip *g, const struct entry *a, const struct entry *b)
+{
+    struct statement_order of_a = entry_order(a), of_b = entry_order(b);
+    /* Either all operations on a peer are signed by the peer or none are, which operation_read
+     * ensures. This makes the order total, so the winner does not depend on the order of arrival.
+     */
+    assert(of_a.is_signed == of_b.is_signed);
+    if (of_a.peer_version != of_b.peer_version)
+        return of_a.peer_version > of_b.peer_version;
+    if (of_a.seq != of_b.seq)
+        return of_a.seq > of_b.seq;
+    const struct log *log_a = entry_log(g, a), *log_b = entry_log(g, b);
+    if (log_a->home != log_b->home)
+        return log_a->home > log_b->home;
+    if (log_a->epoch != log_b->epoch)
+        return log_a->epoch > log_b->epoch;
+    return of_a.version > of_b.version;
+}
+
+static bool ends_lease_on(const struct entry *entry, const struct statement_order *record)
+{
+    return entry->is_delete && entry_order(entry).peer_version == record->peer_version &&
+           entry_order(entry).seq >= end_seq(record);
+}
+
+bool conflict_is_superseded(const struct gossip *g, const struct entry *record)
+{
+    const struct log *log = entry_log(g, record);
+    const struct entry *later;
+    PEER_FOREACH(later, g, entry_peer(g, record)) {
+        if (entry_log(g, later)->home != log->home || entry_log(g, later)->epoch <= log->epoch)
+            continue;
+        struct statement_order order = entry_order(record);
+        if (entry_wins(g, later, record) || ends_lease_on(later, &order))
+            return true;
+    }
+    return false;
+}
+
+/* Our own old record does not override the saved one, because they are the same. */
+static bool overrides_saved(const struct gossip *g, const struct entry *entry,
+                            const struct record *saved)
+{
+    const struct log *log = entry_log(g, entry);
+    struct statement_order order = entry_order(entry);
+    struct statement_order held = {.seq = saved->seq,
+                                   .registered_at_ms = saved->registered_at_ms,
+                                   .peer_version = saved->peer.peer_version};
+    bool is_later =
+        log->epoch > saved->epoch || (log->epoch == saved->epoch && order.version > saved->version);
+    if (log->home == g->tag && is_later && ends_lease_on(entry, &held))
+        return true;
+    if (order.peer_version != held.peer_version)
+        return order.peer_version > held.peer_version;
+    if (order.seq != held.seq)
+        return order.seq > held.seq;
+    return entry->is_delete || log->home > g->tag || log == g->registry->own;
+}
+
+bool conflict_overrides_saved(const struct gossip *g, const struct peer *peer,
+                              const struct record *saved)
+{
+    const struct entry *entry = peer == NULL ? NULL : peer_winner(g, peer);
+    while (entry != NULL && !overrides_saved(g, entry, saved))
+        entry = entry_next_of_peer(g, entry);
+    return entry != NULL;
+}
+
+bool conflict_is_deregistered(const struct gossip *g, const struct peer *peer)
+{
+    return peer != NULL && is_deregistration(peer_winner(g, peer));
+}
+
+bool conflict_is_rolled_back(uint64_t record_seq, uint64_t deletion_seq)
+{
+    return !is_stamped(record_seq) && is_stamped(deletion_seq) &&
+           record_seq > stamp_of(deletion_seq) / 1000;
+}
+
+/* --- New operations --- */
+
+uint64_t conflict_highest_seq(const struct gossip *g, const struct peer *peer)
+{
+    uint64_t highest = 0;
+    const struct entry *entry = peer == NULL ? NULL : peer_winner(g, peer);
+    for (; entry != NULL; entry = entry_next_of_peer(g, entry))
+        if (entry_order(entry).seq > highest)
+            highest = entry_order(entry).seq;
+    return highest;
+}
+
+uint64_t conflict_highest_peer_version(const struct gossip *g, const struct peer *peer)
+{
+    return entry_order(peer_winner(g, peer)).peer_version;
+}
+
+uint64_t conflict_adoption_seq(uint64_t seq)
+{
+    return seq < STATEMENT_NUMBER_MAX ? seq + 1 : seq;
+}
+
+uint64_t conflict_write_seq(const struct gossip *g, uint64_t known)
+{
+    if (!is_stamped(known) && !versions_all_read(g, STAMPS_VERSION))
+        return known < g->now.wall_ms ? g->now.wall_ms : known + 1;
+    uint64_t now_us = g->now.wall_ms * 1000 + g->now.wall_rest_us;
+    return seq_of(stamp_of(known) < now_us ? now_us : stamp_of(known) + 1, TURN_FIRST);
+}
+
+/* Describes a deletion that overrides `like`. It must be remembered for as long as a record that it
+ * overrides could return. That is the record's TTL, unless its home node is out of reach, because
+ * health checks may be renewing the lease there. */
+static struct deletion deletion_over(const struct gossip *g, const struct entry *like, uint64_t seq,
+                                     enum delete_reason reason)
+{
+    struct statement_order order = entry_order(like);
+    struct deletion deletion = {.peer_id = order.peer_id,
+                                .seq = seq,
+                                .ttl_s = order.ttl_s,
+                                .reason = reason,
+                                .is_signed = order.is_signed,
+                                .peer_version = order.peer_version};
+    const struct entry *entry;
+    PEER_FOREACH(entry, g, entry_peer(g, like)) {
+        if (entry->is_delete || entry_order(entry).seq >= seq)
+            continue;
+        uint32_t ttl_s = is_vouched(g, entry) ? entry_order(entry).ttl_s : PEER_TTL_MAX_S;
+        if (ttl_s > deletion.ttl_s)
+            deletion.ttl_s = ttl_s;
+    }
+    return deletion;
+}
+
+struct deletion conflict_deregistration(const struct gossip *g, const struct peer *peer,
+                                        uint64_t seq)
+{
+    const struct entry *winner = peer_winner(g, peer);
+    struct deletion deletion = deletion_over(g, winner, seq, DELETE_DEREGISTERED);
+    if (entry_log(g, winner) != g->registry->own) /* the home node did not respond */
+        deletion.ttl_s = PEER_TTL_MAX_S;
+    return deletion;
+}
+
+struct deletion conflict_lease_end(const struct gossip *g, const struct entry *own_record,
+                                   enum delete_reason reason)
+{
+    struct statement_order order = entry_order(own_record);
+    return deletion_over(g, own_record, reason == DELETE_MOVED ? order.seq : end_seq(&order),
+                         reason);
+}
+
+/* Returns true if a client deregistered the peer after this record was written, although the record
+ * may rank higher. The deregistering node did not know the latest peer_version, or an older release
+ * gave the deletion the seq of a record that its home node has restored since. */
+static bool is_deregistered_later(const struct gossip *g, const struct entry *deletion,
+                                  const struct entry *record)
+{
+    uint64_t seq = entry_order(deletion).seq, record_seq = entry_order(record).seq;
+    bool is_same_home = entry_log(g, deletion)->home == entry_log(g, record)->home;
+    return (seq > record_seq || (seq == record_seq && is_same_home)) && is_deregistration(deletion);
+}
+
+/* Returns true if all nodes that list the record will receive the deletion. The log of an ended
+ * epoch is compared only for a while, so a home node that returns later would miss it. */
+static bool is_replicated(const struct gossip *g, const struct entry *deletion,
+                          const struct entry *record)
+{
+    const struct log *log = entry_log(g, deletion);
+    return log != &g->registry->kept && (!log_is_over(log) || !is_vouched(g, record));
+}
+
+bool conflict_deletion_is_due(const struct gossip *g, const struct peer *peer, struct deletion *out)
+{
+    const struct entry *record = NULL, *cause = NULL, *entry;
+    PEER_FOREACH(entry, g, peer)
+        if (!entry->is_delete && (record == NULL || entry_wins(g, entry, record)))
+            record = entry;
+    if (record == NULL)
+        return false;
+    PEER_FOREACH(entry, g, peer) {
+        if (!entry->is_delete)
+            continue;
+        bool wins = entry_wins(g, entry, record);
+        if (wins && is_replicated(g, entry, record))
+            return false;
+        if ((wins || is_deregistered_later(g, entry, record)) &&
+            (cause == NULL || entry_wins(g, entry, cause)))
+            cause = entry;
+    }
+    if (cause == NULL)
+        return false;
+    uint64_t seq = entry_order(cause).seq, above = conflict_adoption_seq(entry_order(record).seq);
+    *out = deletion_over(g, cause, seq > above ? seq : above,
+                         is_deregistration(cause) ? DELETE_DEREGISTERED : DELETE_EXPIRED);
+    out->peer_version = conflict_highest_peer_version(g, peer);
+    return true;
+}
+
+/* --- A lease whose record has lost --- */
+
+/* Compares more than the stamps, because a write at an older node only increments seq. */
+static bool is_same_content(const struct record *a, const struct record *b)
+{
+    bool is_stamp_same =
+        stamp_of(a->seq) == stamp_of(b->seq) || (!is_stamped(a->seq) && !is_stamped(b->seq));
+    return is_stamp_same && a->registered_at_ms == b->registered_at_ms &&
+           peer_description_is_same(&a->peer, &b->peer);
+}
+
+enum conflict_verdict conflict_judge(const struct gossip *g, const struct peer *peer,
+                                     struct losing_lease *lease)
+{
+    const struct entry *entry = peer_winner(g, peer);
+    struct statement_order order = entry_order(entry);
+    struct record winner;
+    if (lease->repeated_seq > order.seq && lease->record.peer.peer_version == order.peer_version) {
+        lease->record.seq = lease->repeated_seq;
+        return CONFLICT_REWRITE;
+    }
+    if (!entry_is_record(entry))
+        return CONFLICT_END;
+    statement_record_of(entry->blob, &winner);
+    if (is_same_content(&lease->record, &winner)) {
+        /* Take the lead if the winner's home node is gone, or the peer would be hidden with its
+         * orphans. */
+        if (!log_is_over(entry_log(g, entry)) || g->detector->health.is_cut_off ||
+            winner.seq == STATEMENT_NUMBER_MAX)
+            return CONFLICT_STANDBY;
+        lease->record.seq = conflict_adoption_seq(winner.seq);
+        return CONFLICT_REWRITE;
+    }
+    if (!is_stamped(winner.seq) || lease->renewed_wall_ms <= winner.registered_at_ms + ROUNDING_MS)
+        return CONFLICT_END;
+    lease->record = winner;
+    lease->record.seq = seq_of(stamp_of(winner.seq), TURN_STANDBY);
+    return CONFLICT_REWRITE;
+}

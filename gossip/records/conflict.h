@@ -1,0 +1,80 @@
+// SPDX-License-Identifier: Apache-2.0
+/* conflict.h - the rules that decide between the operations on one peer
+ *
+ * Operations are ordered by peer_version (if the peer_id is a key), seq, home tag, epoch and
+ * version. All releases use this order, so they all elect the same winner. The rules are in how seq
+ * is assigned, and in what a node does when its record loses:
+ *
+ *     seq = stamp (microseconds) << 10 | turn
+ *
+ *  1. Only a client's write takes a new stamp. The highest stamp decides the content.
+ *  2. Adoption keeps the stamp and takes the next turn. The highest turn decides the home node.
+ *  3. An expiry or a closed connection ends only one node's lease. It takes turn 0, which is above
+ *     all older content and below all other leases on the same content. A lease that has lost only
+ *     by its turn therefore stays, as a standby, until it runs out.
+ *  4. If a node has renewed a lease after newer content was registered elsewhere, it carries the
+ *     renewal over, as a standby lease on the newer content.
+ *  5. A repeated registration is not broadcast, but it is a write. The lease remembers its stamp,
+ *     and the record is signed with that stamp if an earlier write turns up.
+ *  6. A deletion outlives its log (deletes.h). If it overrides a record that other nodes may still
+ *     list, any node writes it again.
+ *
+ * Nodes older than STAMPS_VERSION count seq in milliseconds. While one of them is a member, new
+ * peers do the same, because that node's writes would otherwise always lose. */
+#pragma once
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "gossip/records/peer_links.h"
+
+/* First protocol version in which seq is a stamp and a turn. */
+#define STAMPS_VERSION 8
+
+/* --- The order --- */
+
+bool entry_wins(const struct gossip *, const struct entry *a, const struct entry *b);
+/* Returns true if the record's home node has replaced or ended it in a later epoch. */
+bool conflict_is_superseded(const struct gossip *, const struct entry *record);
+/* Returns true if an operation overrides this record from an earlier epoch of this node. `peer` may
+ * be NULL. */
+bool conflict_overrides_saved(const struct gossip *, const struct peer *, const struct record *);
+/* Returns true if the winner is a deregistration. `peer` may be NULL. */
+bool conflict_is_deregistered(const struct gossip *, const struct peer *);
+/* Returns true if a record counts in milliseconds and was written after a deletion that does not.
+ * Its seq is then lower, although it is newer. */
+bool conflict_is_rolled_back(uint64_t record_seq, uint64_t deletion_seq);
+
+/* --- New operations --- */
+
+/* Returns the highest seq of the peer in any log, or 0 if `peer` is NULL. */
+uint64_t conflict_highest_seq(const struct gossip *, const struct peer *);
+uint64_t conflict_highest_peer_version(const struct gossip *, const struct peer *);
+/* Returns the seq for a client's write, which is higher than `known`. */
+uint64_t conflict_write_seq(const struct gossip *, uint64_t known);
+/* Returns the seq for adopting the record that has this one. */
+uint64_t conflict_adoption_seq(uint64_t seq);
+
+/* These functions describe a deletion, except for its position in our log. */
+struct deletion conflict_deregistration(const struct gossip *, const struct peer *, uint64_t seq);
+struct deletion conflict_lease_end(const struct gossip *, const struct entry *own_record,
+                                   enum delete_reason);
+/* Returns true if a deletion must be written again (rule 6). */
+bool conflict_deletion_is_due(const struct gossip *, const struct peer *, struct deletion *out);
+
+/* --- A lease whose record has lost --- */
+
+struct losing_lease {
+    struct record record;
+    uint64_t renewed_wall_ms;
+    uint64_t repeated_seq; /* the seq of the last repeated registration, or 0 */
+};
+
+enum conflict_verdict {
+    CONFLICT_END,     /* the lease is outdated */
+    CONFLICT_STANDBY, /* keep the lease, because it may outlast the winner's */
+    CONFLICT_REWRITE, /* continue the lease with the changed `record` */
+};
+/* After CONFLICT_REWRITE, `record` may be another home node's, and point into the winner. */
+enum conflict_verdict conflict_judge(const struct gossip *, const struct peer *,
+                                     struct losing_lease *);
