@@ -33,6 +33,7 @@ void cast_config(struct gossip_config *config)
     cr_assert(key_library_init());
     *config = (struct gossip_config){0};
     gossip_config_defaults(config);
+    config->grace_follows_ttl = false; /* scenario/test_orphans.c tests the default */
     config->cluster = CLUSTER;
     config->name = "core";
     config->zone = "";

@@ -104,7 +104,7 @@ Test(forgotten, peers_of_a_dismissed_node_find_another_home)
     cr_assert(cluster_holds_everywhere(c, peer_visible("a")));
     cr_assert_eq(cluster_heartbeat(c, 5, "b"), RESULT_OK);
     cr_assert_leq(cluster_wait_everywhere(c, peer_home("b", 5), 1000), 1000);
-    cluster_run_for(c, 120000);
+    cluster_run_for(c, 180000);
     cr_assert(cluster_holds_everywhere(c, peer_hidden("a")), "its grace is over");
     cr_assert(cluster_holds_everywhere(c, peer_visible("b")));
     cr_assert_eq(cluster_heartbeat(c, 2, "a"), RESULT_OK, "its ttl is not");
@@ -244,5 +244,5 @@ Test(forgotten, an_epoch_used_twice_ends_when_two_heads_meet)
     cr_assert_gt(cluster_status(c, 2).epoch, before);
     /* Peers from before the restart have no home node anymore. They disappear when their grace
      * period ends. */
-    cr_assert(scene_settles(c, 100000));
+    cr_assert(scene_settles(c, 160000));
 }

@@ -7,14 +7,14 @@
 
 TestSuite(orphans, .fini = scene_end);
 
-#define GRACE_MS 90000
 #define TTL_S    300
+#define GRACE_MS (TTL_S * 1000 / 2)
 /* Nodes declare a death at slightly different times, so their grace periods also end at different
  * times. */
 #define SPREAD_MS 5000
 
-/* Starts five of six nodes and registers peer "p" on node 4, which then crashes. The sixth node can
- * join later. */
+/* Starts five of six nodes and registers peer "p" on node 4, which crashes more than a TTL later.
+ * Without its disk, it then cannot restore the peer. The sixth node can join later. */
 static struct cluster *five_and_a_loss(void)
 {
     struct cluster *c = scene_new(&(struct cluster_options){.nodes = 6});
@@ -23,7 +23,10 @@ static struct cluster *five_and_a_loss(void)
     cr_assert_leq(cluster_wait_everywhere(c, all_alive(), 15000), 15000U);
     cr_assert_eq(cluster_register_ttl(c, 4, "p", TTL_S), RESULT_OK);
     cr_assert_leq(cluster_wait_everywhere(c, peer_visible("p"), 1000), 1000U);
-    cluster_run_for(c, 2000);
+    for (int i = 0; i < 2; i++) {
+        cluster_run_for(c, TTL_S * 1000 / 2 + 1000);
+        cr_assert_eq(cluster_heartbeat(c, 4, "p"), RESULT_OK);
+    }
     cluster_crash(c, 4);
     cr_assert_leq(cluster_wait_everywhere(c, member_is(4, MEMBER_DEAD), 20000), 20000U);
     return c;

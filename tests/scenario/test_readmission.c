@@ -119,7 +119,7 @@ static bool hardly_heard_die_once(uint64_t seed)
     struct cluster *c = booted(MANY, seed, DETECTOR_AURORA);
 
     cr_assert_eq(cluster_register_ttl(c, 0, "well", 3600), RESULT_OK);
-    cr_assert_eq(cluster_register_ttl(c, BAD, "bad", 3600), RESULT_OK);
+    cr_assert_eq(cluster_register_ttl(c, BAD, "bad", 240), RESULT_OK);
     cluster_run_for(c, 1000);
     for (size_t i = first_bad; i < MANY; i++)
         cluster_set_node_loss(c, i, 0.8, 0);

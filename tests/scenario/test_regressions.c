@@ -164,9 +164,9 @@ Test(regressions, two_that_a_nat_moved_hear_each_other)
     cr_assert_leq(cluster_wait_everywhere(c, all_alive(), 5000), 5000);
 }
 
-/* A home node deleted a peer, told some of the others, and died. The nodes that know of the
- * deletion must not hide another home's record of the same peer for longer than the TTL. */
-Test(regressions, what_the_dead_deleted_hides_no_longer_than_its_ttl)
+/* A home node deleted a peer, told some of the others, and died. A node that returns later must get
+ * the deletion, although that log is no longer compared. */
+Test(regressions, deletion_by_a_dead_node_reaches_a_returning_home)
 {
     const size_t home = 2, dies = 1;
     const uint32_t ttl_s = 20;
@@ -179,11 +179,12 @@ Test(regressions, what_the_dead_deleted_hides_no_longer_than_its_ttl)
     cr_assert_eq(cluster_register_ttl(c, dies, "printer", ttl_s), RESULT_OK);
     cr_assert_eq(cluster_deregister(c, dies, "printer"), RESULT_OK);
     cluster_crash(c, dies);
-    cluster_run_for(c, 30000);
+    cluster_run_for(c, 2 * ORPHAN_GRACE_MS);
+    cr_assert(cluster_sees_peer(c, home, "printer"));
     cluster_heal(c);
-    cluster_run_for(c, 5000);
-    cr_assert(!cluster_sees_peer(c, 0, "printer"), "a test that cannot fail");
-    cr_assert_leq(cluster_wait_everywhere(c, peer_visible("printer"), 120000), 120000);
+    cr_assert_leq(cluster_wait_everywhere(c, peer_hidden("printer"), 15000), 15000);
+    cluster_run_for(c, 120000);
+    cr_assert_eq(cluster_peer_ups(c, 0, "printer"), 1U);
 }
 
 /* A node that was declared dead keeps probing, to find out whether others receive its packets. With

@@ -38,7 +38,7 @@ Test(lease, registration_is_answered_with_its_record)
     cr_assert(statement_read_record(blob_span(reply.record), &record));
     cr_assert_eq(record.home, lone->core->tag);
     cr_assert_eq(record.version, 1U);
-    cr_assert_eq(record.seq, lone->now.wall_ms);
+    cr_assert_eq(record.seq, lone->now.wall_ms * 1000 << 10 | 2);
     cr_assert(cast_sees(lone, "printer"));
     const struct gossip_event *up = cast_event(lone, GOSSIP_EVENT_PEER_UP);
     cr_assert_eq(up->peer.expires_in_ms, 60000U, "%lu", (unsigned long)up->peer.expires_in_ms);
@@ -134,7 +134,7 @@ Test(lease, expiry_is_a_delete_with_its_reason)
     cr_assert(gossip_peer_find(lone->core, span_of_text("a"), &info));
     cr_assert(statement_read_deletion(blob_span(info.record), &deletion));
     cr_assert_eq(deletion.reason, DELETE_EXPIRED);
-    cr_assert_eq(deletion.seq, seq);
+    cr_assert_eq(deletion.seq, seq >> 10 << 10, "below all leases on this content");
     cr_assert_eq(deletion.ttl_s, 60U);
     cr_assert_eq(deletion.version, 2U);
     cr_assert_eq(lone_heartbeat(lone, "a", NULL).result, RESULT_UNKNOWN_PEER);
@@ -191,7 +191,7 @@ Test(lease, changed_registration_is_the_next_act)
     cast_forget(lone);
     gossip_register(lone->core, lone->now, 99, &changed);
     cast_drain(lone);
-    cr_assert_eq(lone_record(lone, "a").seq, seq + 1, "in the same millisecond");
+    cr_assert_eq(lone_record(lone, "a").seq, seq + (1 << 10), "in the same microsecond");
     cr_assert_eq(lone_record(lone, "a").version, 2U);
     cr_assert_eq(lone_record(lone, "a").peer.port, 9U);
     cr_assert_eq(lone->core->leases->count, 1U);
@@ -212,7 +212,7 @@ Test(lease, seq_from_the_future_is_overtaken)
     uint64_t seq = lone_record(lone, "a").seq;
     lone->now.wall_ms -= 1000000;
     lone_register_id(lone, "a", 61);
-    cr_assert_eq(lone_record(lone, "a").seq, seq + 1);
+    cr_assert_eq(lone_record(lone, "a").seq, seq + (1 << 10));
     cr_assert_eq(lone_record(lone, "a").peer.ttl_s, 61U);
 }
 
@@ -475,24 +475,4 @@ Test(lease, many_that_end_at_once_end_in_steps)
     cr_assert_geq(ticks, 7U);
     cr_assert_eq(lone->core->leases->count, 0U);
     cr_assert_eq(lone->core->registry->visible_count, 0U);
-}
-
-/* Another node's record of our peer has won, but that node has restarted and not renewed it yet. We
- * must keep our lease, because it may be the client's only one. */
-Test(lease, lease_that_lost_to_an_ended_life_is_kept)
-{
-    struct cast *f = fixture_new();
-    struct fixture_home b = fixture_home(f, 2, 10);
-    struct gossip_registration registration = lone_registration("p", 300);
-    f->core->sync->is_first_done = true;
-    struct gossip_command command = {1, GOSSIP_REGISTER, .registration = &registration};
-    register_all(f->core, &(struct gossip_command *){&command}, 1);
-    fixture_tell_set(f, &b, 1, "p", 2 * FIXTURE_WALL_MS);
-    cr_assert_eq(fixture_winner(f, "p"), b.tag);
-    fixture_restart(f, &b, 11);
-    lease_on_moved_timer(f->core, f->core->leases->all[0]);
-    cr_assert_eq(f->core->leases->count, 1U);
-    fixture_tell_set(f, &b, 1, "p", 2 * FIXTURE_WALL_MS);
-    lease_on_moved_timer(f->core, f->core->leases->all[0]);
-    cr_assert_eq(f->core->leases->count, 0U, "its new life answers for it");
 }

@@ -320,7 +320,7 @@ Test(reissue, returning_home_against_an_adopter)
     for (size_t node = 0; node < 3; node++)
         cr_assert_eq(cluster_peer_home(cluster, node, "a"), 0U);
     cr_assert_eq(cluster_peer_downs(cluster, 2, "a"), 0U);
-    cr_assert_eq(cluster_core(cluster, 1)->registry->own->applied, 0U, "nothing was re-issued");
+    cr_assert_eq(cluster_core(cluster, 1)->leases->count, 1U, "only as a standby");
     cr_assert_eq(cluster_heartbeat(cluster, 1, "a"), RESULT_OK);
     cr_assert_eq(cluster_peer_home(cluster, 1, "a"), 0U, "forwarded, not taken back");
 }
@@ -386,7 +386,7 @@ Test(reissue, what_was_deregistered_ends_when_a_lone_home_meets_the_others)
 
 /* The restarted home node has lost its snapshot. When a heartbeat arrives, it finds the peer in the
  * log of its previous epoch, which the other nodes still have. */
-Test(reissue, home_without_its_snapshot_adopts_from_its_own_old_log)
+Test(reissue, home_without_its_snapshot_restores_from_its_own_old_log)
 {
     struct cluster *cluster = scene_with_peer(3);
     uint64_t seq = seq_at(cluster, 0, "a");
@@ -398,7 +398,8 @@ Test(reissue, home_without_its_snapshot_adopts_from_its_own_old_log)
     cr_assert(scene_settles(cluster, 30000));
     for (size_t node = 0; node < 3; node++)
         cr_assert_eq(cluster_peer_home(cluster, node, "a"), 1U);
-    cr_assert_gt(seq_at(cluster, 0, "a"), seq);
+    cr_assert_eq(seq_at(cluster, 0, "a"), seq);
+    cr_assert_eq(cluster_core(cluster, 1)->leases->count, 1U);
     cr_assert_eq(cluster_peer_downs(cluster, 0, "a"), 0U);
 }
 

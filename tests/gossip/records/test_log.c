@@ -603,24 +603,6 @@ Test(log, delete_beyond_its_time_yields_to_a_record_that_its_home_vouches_for)
     cr_assert_eq(fixture_log(f, &b)->floor, 1U);
 }
 
-/* Home node b died before all nodes received its delete of a peer. When the TTL ends, those nodes
- * drop b's record and show home node a's older one. So this node must show that one, too. */
-Test(log, delete_of_a_dead_home_yields_when_what_it_ended_is_dropped_elsewhere)
-{
-    struct fixture_home b = fixture_home(f, 2, 10);
-    const uint64_t ttl_ms = FIXTURE_TTL_S * 1000ull;
-    cr_assert_leq(2 * ttl_ms, DELETE_KEEP_MIN_MS);
-    fixture_tell_set(f, &a, 1, "p", 1);
-    fixture_tell_delete(f, &b, 1, "p", 5);
-    fixture_state(f, &b, MEMBER_DEAD, fixture_now(f));
-    fixture_wait(f, ttl_ms - 1);
-    cr_assert(!cast_sees(f, "p"));
-    fixture_wait(f, DELETE_KEEP_MIN_MS / 4);
-    cr_assert(cast_sees(f, "p"));
-    fixture_state(f, &b, MEMBER_ALIVE, fixture_now(f));
-    cr_assert(!cast_sees(f, "p"), "and counts again when its home is back, and tells everybody");
-}
-
 /* This node is the only one that cannot reach the home node that deleted the peer. The delete still
  * counts on all other nodes, so it must also count here. */
 Test(log, delete_of_an_unreachable_home_counts)

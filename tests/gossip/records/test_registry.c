@@ -8,6 +8,8 @@
 #include <string.h>
 
 #include "gossip/lease/register.h"
+#include "gossip/records/conflict.h"
+#include "gossip/records/deletes.h"
 #include "gossip/records/logs.h"
 #include "gossip/state.h"
 #include "tests/gossip/records_fixture.h"
@@ -111,7 +113,7 @@ Test(registry, seq_that_is_known_is_the_highest_of_all_logs)
 {
     fixture_tell_set(f, &low, 1, "p", 5);
     fixture_tell_delete(f, &high, 1, "p", 8);
-    cr_assert_eq(registry_seq(f->core, fixture_peer(f, "p")), 8U);
+    cr_assert_eq(conflict_highest_seq(f->core, fixture_peer(f, "p")), 8U);
 }
 
 static void tell_certified(const struct fixture_home *home, uint64_t version, uint64_t seq,
@@ -333,6 +335,7 @@ Test(registry, logs_are_in_order_of_home_and_epoch)
  * or keep out the other member's current log. */
 Test(registry, logs_of_one_home_are_bounded)
 {
+    fixture_restart(f, &low, 2 * LOGS_PER_HOME_MAX);
     for (uint64_t epoch = 1; epoch < LOGS_PER_HOME_MAX; epoch++)
         cr_assert_not_null(logs_make(f->core, low.tag, epoch));
     cr_assert_not_null(logs_make(f->core, low.tag, LOGS_PER_HOME_MAX));
@@ -379,4 +382,18 @@ Test(registry, own_log_follows_a_raised_epoch_without_a_blink)
     cr_assert_eq(downs(NULL) + ups(NULL), 0U);
     cr_assert_eq(updates("mine"), 1U);
     cr_assert_gt(cast_event(f, GOSSIP_EVENT_PEER_UPDATE)->peer.expires_in_ms, 0U);
+}
+
+/* After a rollback, a node counts seq in milliseconds again. It may not know a deletion that only
+ * this node has kept. */
+Test(registry, kept_deletion_overrides_only_earlier_records_in_milliseconds)
+{
+    uint64_t stamped = FIXTURE_WALL_MS * 1000 << 10;
+    struct deletion deletion = fixture_deletion(1, "p", stamped);
+    deletion.epoch = 1;
+    deletes_keep(f->core, deletion, 60000);
+    fixture_tell_set(f, &a, 1, "p", FIXTURE_WALL_MS - 1);
+    cr_assert_not(cast_sees(f, "p"));
+    fixture_tell_set(f, &a, 2, "p", FIXTURE_WALL_MS + 1);
+    cr_assert(cast_sees(f, "p"));
 }

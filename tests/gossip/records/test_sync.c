@@ -144,16 +144,19 @@ Test(sync, digest_depends_on_what_is_held_not_on_what_came_first)
     cr_assert_eq(a->core->records_digest, b->core->records_digest);
 }
 
-Test(sync, logs_of_the_dead_count_nothing)
+Test(sync, logs_of_the_dead_count_while_they_have_records)
 {
     uint64_t empty = stage->core->records_digest;
     stage_fill(stage, 0, 0, 2);
     cr_assert_neq(stage->core->records_digest, empty);
     cast_set_state(stage, 0, MEMBER_DEAD);
+    cast_run(stage, ORPHAN_GRACE_MS + 1);
+    cr_assert_neq(stage->core->records_digest, empty);
+    cast_run(stage, TTL_DEFAULT_S * 1000ull);
     cr_assert_eq(stage->core->records_digest, empty);
 }
 
-Test(sync, ended_life_counts_while_the_grace_runs)
+Test(sync, ended_life_counts_while_it_has_records)
 {
     uint64_t empty = stage->core->records_digest;
     stage_fill(stage, 0, 0, 2);
@@ -163,6 +166,8 @@ Test(sync, ended_life_counts_while_the_grace_runs)
     cr_assert_eq(stage->core->records_digest, filled);
     cast_run(stage, ORPHAN_GRACE_MS + 1);
     cr_assert_not(cast_sees(stage, "p1"));
+    cr_assert_eq(stage->core->records_digest, filled);
+    cast_run(stage, TTL_DEFAULT_S * 1000ull);
     cr_assert_eq(stage->core->records_digest, empty);
 }
 

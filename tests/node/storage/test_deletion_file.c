@@ -1,0 +1,152 @@
+// SPDX-License-Identifier: Apache-2.0
+/* test_deletion_file.c - DATA/deletions gives a restarted core its deletions back */
+#include "node/storage/deletion_file.h"
+
+#include <criterion/criterion.h>
+#include <stdio.h>
+
+#include "base/prng.h"
+#include "node/storage/journal_record.h"
+#include "node/system/clock.h"
+#include "node/system/log.h"
+#include "tests/node/core_sample.h"
+#include "tests/support/folder.h"
+
+#define HOUR_MS 3600000
+
+static struct loop *loop;
+static struct gossip *core;
+static struct deletion_file *file;
+
+static bool restore(void *context, struct span statement, uint64_t until_wall_ms)
+{
+    return gossip_restore_deletion(context, statement, until_wall_ms);
+}
+
+static void restart(const char *cluster)
+{
+    static const struct addr own = {.family = ADDR_IPV4, .ip = {127, 0, 0, 1}, .port = 1};
+
+    deletion_file_close(file);
+    gossip_free(core);
+    core = core_sample("node", 0, &own, NULL);
+    file = deletion_file_open(folder_at, cluster, loop, restore, core);
+}
+
+static void begin(void)
+{
+    log_configure(LOG_LEVEL_ERROR, LOG_FORMAT_TEXT);
+    folder_begin();
+    loop = loop_new();
+    restart("one");
+}
+
+static void end(void)
+{
+    deletion_file_close(file);
+    gossip_free(core);
+    loop_free(loop);
+    folder_end();
+}
+
+TestSuite(deletion_file, .init = begin, .fini = end);
+
+static void add(const char *peer_id, uint64_t until_wall_ms)
+{
+    struct deletion deletion = {.home = 1,
+                                .epoch = 1,
+                                .version = 1,
+                                .peer_id = span_of_text(peer_id),
+                                .seq = 0x0a1e0a1e, /* bytes that the journal must escape */
+                                .ttl_s = 10,
+                                .reason = DELETE_DEREGISTERED};
+    struct blob *statement = statement_of_deletion(&deletion, NULL, NULL);
+
+    deletion_file_add(file, statement, until_wall_ms);
+    blob_release(statement);
+}
+
+static bool has(const char *peer_id)
+{
+    struct gossip_peer_info info;
+
+    return gossip_peer_find(core, span_of_text(peer_id), &info);
+}
+
+Test(deletion_file, restores_only_what_is_still_needed)
+{
+    add("needed", clock_wall_ms() + HOUR_MS);
+    add("old", clock_wall_ms() - 1);
+    restart("one");
+    cr_assert(has("needed"));
+    cr_assert_not(has("old"));
+}
+
+Test(deletion_file, another_cluster_does_not_get_them)
+{
+    add("p", clock_wall_ms() + HOUR_MS);
+    restart("two");
+    cr_assert_not(has("p"));
+    restart("one");
+    cr_assert(has("p"));
+}
+
+Test(deletion_file, start_removes_old_records)
+{
+    for (int i = 0; i < 100; i++)
+        add("old", 1);
+    add("needed", clock_wall_ms() + HOUR_MS);
+    restart("one");
+    restart("one");
+    cr_assert(has("needed"));
+    cr_assert_lt(folder_size("deletions"), 300U);
+}
+
+Test(deletion_file, truncation_loses_only_the_last_record)
+{
+    char bytes[1000];
+
+    add("first", clock_wall_ms() + HOUR_MS);
+    add("second", clock_wall_ms() + HOUR_MS);
+    restart("one");
+    folder_put("deletions", bytes, folder_read("deletions", bytes, sizeof bytes) - 5);
+    restart("one");
+    cr_assert(has("first"));
+    cr_assert_not(has("second"));
+}
+
+/* Changes and cuts a valid payload at random, and gives each result a valid checksum. */
+Test(deletion_file, arbitrary_payloads_do_not_affect_valid_ones)
+{
+    static const uint8_t seed[32] = {69};
+    char bytes[1000];
+    uint8_t payload[200];
+    struct journal_reader reader;
+    struct journal_record record;
+    struct buffer out;
+    struct prng prng;
+    size_t len = 0;
+
+    printf("seed %u\n", seed[0]);
+    prng_seed(&prng, seed);
+    add("p", clock_wall_ms() + HOUR_MS);
+    restart("one");
+    struct span valid = span_of(bytes, folder_read("deletions", bytes, sizeof bytes));
+    journal_reader_begin(&reader, valid, JOURNAL_LINES_FIRST);
+    while (journal_reader_next(&reader, &record))
+        memcpy(payload, record.payload.data, len = record.payload.len);
+    buffer_init(&out, SIZE_MAX);
+    for (int i = 0; i < 20000; i++) {
+        uint32_t at = prng_below(&prng, (uint32_t)len);
+        uint8_t before = payload[at];
+
+        payload[at] = (uint8_t)prng_next(&prng);
+        journal_record_put(&out, span_of(payload, i % 2 ? len : prng_below(&prng, (uint32_t)len)));
+        payload[at] = before;
+    }
+    buffer_add_span(&out, valid);
+    folder_put("deletions", out.data, out.len);
+    buffer_free(&out);
+    restart("one");
+    cr_assert(has("p"));
+}

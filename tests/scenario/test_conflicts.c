@@ -1,0 +1,192 @@
+// SPDX-License-Identifier: Apache-2.0
+/* test_conflicts.c - the conflict rules (gossip/records/conflict.h) in simulated clusters */
+#include <criterion/criterion.h>
+#include <stdio.h>
+
+#include "tests/scenario/scene.h"
+
+TestSuite(conflicts, .fini = scene_end);
+
+enum { TTL_S = 30, TTL_MS = TTL_S * 1000, HEAL_MS = 15000 };
+
+static enum gossip_result write_port(struct cluster *c, size_t node, uint16_t port)
+{
+    struct gossip_registration registration = cluster_registration("p", TTL_S);
+
+    registration.peer.port = port;
+    return cluster_register_as(c, node, &registration);
+}
+
+/* Returns three nodes that list the peer "p" with port 1. Its home is node 0. */
+static struct cluster *three_with_peer(void)
+{
+    struct cluster *c = scene_of(3, 1);
+
+    cr_assert_eq(write_port(c, 0, 1), RESULT_OK);
+    cr_assert(scene_settles(c, 5000));
+    return c;
+}
+
+/* Port 0 means that the peer must not be listed. */
+static void expect_port(struct cluster *c, unsigned port)
+{
+    for (size_t i = 0; i < cluster_nodes(c); i++) {
+        struct gossip_peer_info info;
+
+        if (!cluster_is_running(c, i))
+            continue;
+        bool is_listed =
+            gossip_peer_find(cluster_core(c, i), span_of_text("p"), &info) && info.visible;
+        cr_assert_eq(is_listed ? peer_contact_of(blob_span(info.record)).port : 0, port, "n%zu", i);
+    }
+}
+
+static void heal(struct cluster *c)
+{
+    cluster_heal(c);
+    cr_assert_leq(cluster_wait_everywhere(c, settled(), HEAL_MS), HEAL_MS);
+}
+
+static void run_until(struct cluster *c, uint64_t since_us, uint64_t ms)
+{
+    cluster_run_for(c, ms - (cluster_now_us(c) - since_us) / 1000);
+}
+
+Test(conflicts, losing_lease_outlasts_the_winner)
+{
+    struct cluster *c = three_with_peer();
+
+    cluster_isolate(c, 2);
+    cr_assert_eq(cluster_heartbeat(c, 2, "p"), RESULT_OK);
+    cluster_run_for(c, 1000);
+    uint64_t renewed_us = cluster_now_us(c);
+    cr_assert_eq(cluster_heartbeat(c, 0, "p"), RESULT_OK);
+    heal(c);
+    cr_assert_eq(cluster_peer_home(c, 0, "p"), 2U);
+    run_until(c, renewed_us, TTL_MS - 100);
+    for (size_t i = 0; i < 3; i++)
+        cr_assert_eq(cluster_peer_downs(c, i, "p"), 0U, "n%zu", i);
+    cluster_run_for(c, 200);
+    expect_port(c, 0);
+}
+
+Test(conflicts, renewal_of_older_content_carries_over)
+{
+    struct cluster *c = three_with_peer();
+
+    cluster_isolate(c, 0);
+    cr_assert_eq(write_port(c, 1, 2), RESULT_OK);
+    cluster_run_for(c, 10000);
+    uint64_t renewed_us = cluster_now_us(c);
+    cr_assert_eq(cluster_heartbeat(c, 0, "p"), RESULT_OK);
+    heal(c);
+    cr_assert_eq(cluster_peer_home(c, 0, "p"), 1U, "the home node stays the same");
+    run_until(c, renewed_us, TTL_MS - 100);
+    expect_port(c, 2);
+    cluster_run_for(c, 200);
+    expect_port(c, 0);
+}
+
+Test(conflicts, standby_takes_over_from_a_dead_winner)
+{
+    struct cluster *c = three_with_peer();
+
+    cluster_pause(c, 0);
+    cr_assert_eq(cluster_heartbeat(c, 2, "p"), RESULT_OK);
+    cluster_resume(c, 0);
+    cr_assert_leq(cluster_wait_everywhere(c, peer_home("p", 2), 5000), 5000U);
+    cluster_crash(c, 2);
+    cr_assert_leq(cluster_wait_everywhere(c, peer_home("p", 0), 15000), 15000U);
+}
+
+Test(conflicts, repeated_registration_beats_an_earlier_write)
+{
+    for (int is_deletion = 0; is_deletion < 2; is_deletion++) {
+        struct cluster *c = three_with_peer();
+
+        cluster_isolate(c, 2);
+        cr_assert_eq(is_deletion ? cluster_deregister(c, 2, "p") : write_port(c, 2, 2), RESULT_OK);
+        cluster_run_for(c, 100);
+        cr_assert_eq(write_port(c, 0, 1), RESULT_OK);
+        heal(c);
+        expect_port(c, 1);
+    }
+}
+
+Test(conflicts, delayed_deregistration_spares_a_later_registration)
+{
+    struct cluster *c = three_with_peer();
+
+    cluster_pause(c, 0);
+    cr_assert_eq(cluster_deregister(c, 1, "p"), RESULT_OK);
+    cr_assert_eq(write_port(c, 2, 2), RESULT_OK);
+    cluster_resume(c, 0);
+    heal(c);
+    expect_port(c, 2);
+}
+
+Test(conflicts, deregistration_at_a_node_with_a_slow_clock_succeeds)
+{
+    struct cluster *c = three_with_peer();
+
+    cluster_set_clock(c, 0, 3600000);
+    cr_assert_eq(write_port(c, 0, 1), RESULT_OK); /* repeated, so only its home node knows */
+    uint64_t began_us = cluster_now_us(c);
+    cr_assert_eq(cluster_deregister(c, 1, "p"), RESULT_OK);
+    cr_assert_lt(cluster_now_us(c) - began_us, 100000U);
+    cluster_run_for(c, 5000);
+    expect_port(c, 0);
+}
+
+Test(conflicts, deletion_survives_a_restart_of_all_nodes_without_the_deleting_one)
+{
+    struct cluster *c = three_with_peer();
+
+    cluster_crash(c, 0);
+    cr_assert_eq(cluster_deregister(c, 1, "p"), RESULT_OK);
+    cr_assert_leq(cluster_wait_everywhere(c, peer_hidden("p"), 1000), 1000U);
+    cluster_crash_all(c);
+    cluster_restart(c, 0, DISK_LATEST);
+    cluster_restart(c, 2, DISK_LATEST);
+    cluster_run_for(c, 10000);
+    expect_port(c, 0);
+    cr_assert_eq(cluster_peer_ups(c, 2, "p"), 0U);
+}
+
+Test(conflicts, registrations_survive_any_number_of_crashes_before_they_are_saved)
+{
+    enum { CRASHES = 3 * LOGS_PER_HOME_KEPT };
+    struct cluster *c = scene_of(3, 1);
+    char id[16];
+
+    cluster_copy_disk(c, 2);
+    for (int i = 0; i < CRASHES; i++) {
+        snprintf(id, sizeof id, "p%d", i);
+        cr_assert_eq(cluster_register_ttl(c, 2, id, 3600), RESULT_OK);
+        cr_assert_leq(cluster_wait_everywhere(c, peer_visible(id), 1000), 1000U);
+        cluster_crash(c, 2);
+        cluster_restart(c, 2, DISK_OLD);
+        cr_assert_leq(cluster_wait_at(c, 2, converged(), 10000), 10000U);
+    }
+    cr_assert(scene_settles(c, 10000));
+    for (size_t i = 0; i < 3; i++)
+        cr_assert_eq(cluster_peers_visible(c, i), (size_t)CRASHES);
+    cr_assert_eq(cluster_status(c, 0).records_held, (uint64_t)CRASHES);
+}
+
+Test(conflicts, three_heartbeats_per_ttl_outlast_a_crash_of_the_home_node)
+{
+    static const uint32_t ttls_s[] = {10, 300, 3600};
+
+    for (size_t i = 0; i < sizeof ttls_s / sizeof *ttls_s; i++) {
+        struct cluster *c = scene_of(3, 1);
+
+        cr_assert_eq(cluster_register_ttl(c, 0, "p", ttls_s[i]), RESULT_OK);
+        cr_assert_leq(cluster_wait_everywhere(c, peer_visible("p"), 1000), 1000U);
+        cluster_crash(c, 0);
+        cluster_run_for(c, ttls_s[i] * 1000ull / 3 + 1000);
+        cr_assert_eq(cluster_heartbeat(c, 1, "p"), RESULT_OK);
+        cluster_run_for(c, ttls_s[i] * 1000ull / 3);
+        cr_assert_eq(cluster_peer_downs(c, 1, "p") + cluster_peer_downs(c, 2, "p"), 0U);
+    }
+}
