@@ -217,6 +217,8 @@ static struct command command_from(const json_t *fields)
         command.conn_set = NUMBER("keeper");
         command.is_farewell = NUMBER("is_farewell") == 1;
     }
+    if (json_object_get(fields, "seq") != NULL)
+        command.seq = NUMBER("seq");
     return command;
 }
 

@@ -104,7 +104,7 @@ Test(forgotten, peers_of_a_dismissed_node_find_another_home)
     cr_assert(cluster_holds_everywhere(c, peer_visible("a")));
     cr_assert_eq(cluster_heartbeat(c, 5, "b"), RESULT_OK);
     cr_assert_leq(cluster_wait_everywhere(c, peer_home("b", 5), 1000), 1000);
-    cluster_run_for(c, 180000);
+    cluster_run_for(c, 330000);
     cr_assert(cluster_holds_everywhere(c, peer_hidden("a")), "its grace is over");
     cr_assert(cluster_holds_everywhere(c, peer_visible("b")));
     cr_assert_eq(cluster_heartbeat(c, 2, "a"), RESULT_OK, "its ttl is not");

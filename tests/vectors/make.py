@@ -76,7 +76,8 @@ def elements(kind, f):
         return [number, f["home"], f["epoch"], f["version"], f["live_count"], f["root"],
                 f["wall_ms"]]
     if kind == "command":
-        since_1_2 = [f[name] for name in ("target_epoch", "keeper", "is_farewell") if name in f]
+        since_1_2 = [f[name] for name in ("target_epoch", "keeper", "is_farewell", "seq")
+                     if name in f]
         return [number, f["origin"], f["target"], f["request"], f["kind"], f["peer_id"],
                 f["token_hash"], *since_1_2]
     assert kind == "peer"
@@ -178,6 +179,9 @@ def good_statements():
     yield "command_for_a_life", "command", with_(COMMAND, target_epoch=1763812900)
     yield "command_farewell", "command", with_(COMMAND, target_epoch=1763812900, keeper=2,
                                                is_farewell=1)
+    yield "command_deregister_with_seq", "command", with_(
+        COMMAND, kind=2, target_epoch=1763812900, keeper=0, is_farewell=0,
+        seq=1763812900123456 << 10 | 2)
 
 
 def signed_together(first, second):

@@ -504,8 +504,8 @@ const struct option options[] = {
      "The time between attempts to reconnect to dead members and to seeds.",
      SECONDS(rejoin_interval_ms, 100, 3600000, OLD_MEMBER_PROBE_MS)},
     {NULL, "join-wait", "DURATION",
-     "How long a starting node waits for a seed before it reports ready on its own. It keeps "
-     "trying its seeds afterwards.",
+     "How long a starting node waits for its seeds and former members, unless one of them has the "
+     "whole registry. It then reports ready with what it has, and keeps trying its seeds.",
      SECONDS(join_wait_ms, 100, 600000, JOIN_ALONE_MS)},
 };
 const size_t options_count = sizeof options / sizeof options[0];

@@ -392,8 +392,8 @@ Test(registry, kept_deletion_overrides_only_earlier_records_in_milliseconds)
     struct deletion deletion = fixture_deletion(1, "p", stamped);
     deletion.epoch = 1;
     deletes_keep(f->core, deletion, 60000);
-    fixture_tell_set(f, &a, 1, "p", FIXTURE_WALL_MS - 1);
+    fixture_tell_set(f, &low, 1, "p", FIXTURE_WALL_MS - 1);
     cr_assert_not(cast_sees(f, "p"));
-    fixture_tell_set(f, &a, 2, "p", FIXTURE_WALL_MS + 1);
+    fixture_tell_set(f, &low, 2, "p", FIXTURE_WALL_MS + 1);
     cr_assert(cast_sees(f, "p"));
 }
