@@ -19,6 +19,9 @@
 #define LEASES_FIRST_CAPACITY 16
 /* How often to check whether a postponed expiry is due. */
 #define POSTPONE_MS 500
+/* For this long after losing contact with a member, expiries are postponed by up to the second. */
+#define LOST_RECENT_MS   20000
+#define LOST_POSTPONE_MS 10000
 
 void lease_init(struct gossip *g)
 {
@@ -319,13 +322,23 @@ void lease_on_stall(struct gossip *g, uint64_t ms)
     }
 }
 
-/* While this node is cut off, the client's heartbeats may be reaching other nodes. The peer then
- * gets a grace period, like the peers of those nodes. */
+/* Returns how long an expiry may be postponed, because the client's heartbeats may be reaching
+ * nodes that we cannot hear. A node that is cut off treats its own peers like orphans. The other
+ * nodes wait only briefly, or each failed machine would delay all expiries. */
+static uint64_t postponement_ms(const struct gossip *g, const struct lease *lease)
+{
+    uint64_t grace_ms = home_state_grace_ms(g, lease->ttl_s);
+    if (health_is_frozen(&g->detector->health, g->now.mono_ms))
+        return grace_ms;
+    if (g->members->lost_ms == 0 || (int64_t)g->now.mono_ms >= g->members->lost_ms + LOST_RECENT_MS)
+        return 0;
+    return grace_ms < LOST_POSTPONE_MS ? grace_ms : LOST_POSTPONE_MS;
+}
+
 void lease_on_timer(struct gossip *g, struct lease *lease)
 {
-    uint64_t most_ms = lease->ttl_s * 1000ull + home_state_grace_ms(g, lease->ttl_s);
-    if (health_is_frozen(&g->detector->health, g->now.mono_ms) &&
-        (int64_t)(g->now.mono_ms + POSTPONE_MS) <= lease->heartbeat_ms + (int64_t)most_ms)
+    uint64_t most_ms = lease->ttl_s * 1000ull + postponement_ms(g, lease);
+    if ((int64_t)(g->now.mono_ms + POSTPONE_MS) <= lease->heartbeat_ms + (int64_t)most_ms)
         timer_set(&g->timers, &lease->timer, TIMER_LEASE, g->now.mono_ms + POSTPONE_MS);
     else
         lease_end(g, lease, DELETE_EXPIRED);

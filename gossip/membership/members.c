@@ -230,6 +230,9 @@ void member_set_state(struct gossip *g, struct member *member, enum member_state
         member->since_ms = since_ms;
     if (!is_new)
         return;
+    if ((state == MEMBER_UNREACHABLE || state == MEMBER_DEAD) && !link_is_refused(member->link) &&
+        since_ms > g->members->lost_ms)
+        g->members->lost_ms = since_ms;
     if (state == MEMBER_DEAD) {
         struct suspicion *suspicion = member_suspicion(member);
         g->stats.deaths_declared++;

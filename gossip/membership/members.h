@@ -92,6 +92,8 @@ struct members {
     struct versions versions;
     /* True if any restarted member has had to re-issue its leases (whole_at in struct alive). */
     bool has_returned;
+    /* When we last lost contact with a member that may still be running, or 0. */
+    int64_t lost_ms;
     struct link typical; /* round-trip times of all answers, used for links without samples */
 
     /* Short hashes of names and addresses, in the order of the ring, to find conflicts with a new

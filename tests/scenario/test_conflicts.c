@@ -190,3 +190,19 @@ Test(conflicts, three_heartbeats_per_ttl_outlast_a_crash_of_the_home_node)
         cr_assert_eq(cluster_peer_downs(c, 1, "p") + cluster_peer_downs(c, 2, "p"), 0U);
     }
 }
+
+Test(conflicts, short_partition_unlists_no_peer_on_either_side)
+{
+    for (size_t isolated = 0; isolated < 3; isolated += 2) {
+        struct cluster *c = scene_of(3, 1);
+
+        cr_assert_eq(cluster_register_ttl(c, 0, "p", 10), RESULT_OK);
+        cr_assert(scene_settles(c, 5000));
+        cluster_isolate(c, isolated);
+        cluster_client_start(c, "p", 3000, &(size_t){2}, 1, false);
+        cluster_run_for(c, 15000);
+        heal(c);
+        cr_assert_eq(cluster_peer_downs(c, 0, "p"), 0U, "n%zu was isolated", isolated);
+        cr_assert_eq(cluster_peer_downs(c, 2, "p"), 0U, "n%zu was isolated", isolated);
+    }
+}
