@@ -119,6 +119,7 @@ Test(conflicts, delayed_deregistration_spares_a_later_registration)
 
     cluster_pause(c, 0);
     cr_assert_eq(cluster_deregister(c, 1, "p"), RESULT_OK);
+    cluster_run_for(c, 1); /* otherwise both writes have the same microsecond */
     cr_assert_eq(write_port(c, 2, 2), RESULT_OK);
     cluster_resume(c, 0);
     heal(c);
