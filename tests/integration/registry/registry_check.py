@@ -1,0 +1,343 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Finds the anomalies in a history that registry_history.py has recorded.
+
+A history is a list of events in the order of their `time`. By `kind`, they are:
+
+    setup       `nodes`: their number, and `http`: their addresses
+    fault       `name` begins at `node`
+    healed      the fault is over; `is_whole` if all nodes have then converged
+    register, heartbeat, delete
+                a request for `peer` from `began` to `time`, with its `version`, `ttl_s` and
+                `outcome`: ok, not found, failed (it had no effect) or unknown; `server` has the
+                addresses that were tried
+    read        the client has looked up its `peer`, and got `version` or None
+    watch       the watcher of `node` has seen `peer` change to `version`, or to None for a `reason`
+    audit       `lists`: each node's peers, or None if it is down or does not claim convergence
+    checkpoint  two `samples` of all `lists` and of what the watchers have `watched`, taken after a
+                fault; the nodes that have `exited`; and whether all `digests_match`
+"""
+
+import bisect
+import collections
+import dataclasses
+import itertools
+import math
+from typing import NamedTuple, Optional
+
+# These anomalies remain after all nodes report convergence, or occur without a fault.
+LASTING = {
+    "update lost": "both samples show another version than the last acknowledged one",
+    "deleted peer listed": "both samples show a peer whose DELETE was acknowledged",
+    "delete got 404, peer listed": "both samples show a registered peer whose DELETE got 404",
+    "live peer missing": "both samples lack a peer whose acknowledged lease has not run out",
+    "live lease destroyed": "a watcher saw such a peer expire, within one TTL of a fault",
+    "expiry early": "a watcher saw such a peer expire, without a fault",
+    "expiry late": "a silent peer is listed 1.5 s after its TTL",
+    "nodes differ": "connected, converged nodes show the same difference twice, or for 3 s",
+    "watch differs from list": "both samples show the same difference",
+    "watch missed a change": "a version lasted a second without a fault, and a watcher missed it",
+    "node exited": "a node has stopped by itself",
+    "cluster did not recover": "a node did not converge after a fault",
+}
+DISAGREEMENTS = ("nodes differ", "watch differs from list", "node exited",
+                 "cluster did not recover")  # fmt: skip
+# The faults during which all running nodes can reach each other.
+CONNECTED = ("none", "kill", "kill-wipe", "term", "kill-all", "upgrade", "rollback")
+# The faults during which one node receives nothing from the others.
+PARTITIONS = ("isolate-4", "isolate-15", "one-way")
+
+CALM_S = 3  # a cluster is calm this long after a fault
+FRESH_S = 0.15  # a write is fresh for this long
+MARGIN_S = 0.5  # a lease is not checked this close to its end
+DIFFERENCE_MAX_S = 3
+EXPIRY_DELAY_MAX_S = 1.5
+FAULT_DELAY_MAX_S = 20  # how much later than its client's last request a fault may restart a TTL
+UNSAVED_S = 1.5  # a node saves a write within a second, and needs some time for the disk
+
+
+class Anomaly(NamedTuple):
+    kind: str
+    fault: str  # the latest one when the anomaly was noticed, which need not be its cause
+    peer: Optional[str]
+    time: float
+    exception: Optional[str]  # why it is outside the registry's guarantees, if it is
+
+
+@dataclasses.dataclass
+class Expected:
+    """What a peer's only writer knows about it."""
+
+    state: str = "new"  # or live, deleted, or refused if its DELETE got 404
+    version: Optional[int] = None
+    written: float = 0  # when the last write was acknowledged
+    lease_end: float = 0  # the earliest time at which the lease may end
+    contacted: float = 0  # the last request that may have renewed the lease
+    ttl_s: float = 0
+
+    def is_live(self, time):
+        return self.state == "live" and time < self.lease_end - MARGIN_S
+
+
+class Checker:
+    def __init__(self, history):
+        self.history = history
+        self.faults, self.healed = self.events("fault"), self.events("healed")
+        self.fault_times = [fault["time"] for fault in self.faults]
+        self.requests = collections.defaultdict(list)
+        self.changes = collections.defaultdict(list)
+        for event in self.events("register", "heartbeat", "delete", "read"):
+            self.requests[event["peer"]].append(event)
+        for event in self.events("watch"):
+            self.changes[event["peer"]].append(event)
+        self.anomalies, self.reported = [], set()
+        self.checked = collections.Counter()  # how often each kind of anomaly could have occurred
+
+    def events(self, *kinds):
+        return [event for event in self.history if event["kind"] in kinds]
+
+    def report(self, kind, peer, time, once=None, exception=None):
+        """Adds an anomaly, unless it was reported for this peer with the same value of `once`."""
+        if once is not None and (kind, peer, once) in self.reported:
+            return
+        self.reported.add((kind, peer, once))
+        index = bisect.bisect(self.fault_times, time) - 1
+        fault = self.faults[index]["name"] if index >= 0 else "none"
+        self.anomalies.append(Anomaly(kind, fault, peer, round(time, 3), exception))
+
+    # --- Faults ---
+
+    def fault_end(self, time, ignored=("none",)):
+        """Returns when the latest fault before `time` ended, or `time` itself during a fault."""
+        for index in reversed(range(bisect.bisect(self.fault_times, time))):
+            if self.faults[index]["name"] not in ignored:
+                return min(time, self.healed[index]["time"])
+        return -math.inf
+
+    def is_calm(self, began, ended):
+        return self.fault_end(ended) < began - CALM_S
+
+    def periods(self, name):
+        return [(fault["time"], healed["time"])
+                for fault, healed in zip(self.faults, self.healed) if fault["name"] == name]
+
+    # --- What clients were told ---
+
+    def expected(self, peer, time):
+        """Returns None if a write is under way at `time`, or has had an unknown outcome."""
+        known = Expected()
+        for event in self.requests[peer]:
+            if event["began"] > time:
+                break
+            if event["kind"] == "read" or event["outcome"] == "failed":
+                continue
+            is_open = event["outcome"] == "unknown" or event["time"] > time
+            if is_open and event["kind"] != "heartbeat":
+                return None
+            if event["kind"] == "delete":
+                known.state = "deleted" if event["outcome"] == "ok" else "refused"
+                known.written = event["time"]
+                continue
+            known.contacted, known.ttl_s = event["time"], event["ttl_s"]
+            if is_open or event["outcome"] != "ok":
+                continue
+            if event["kind"] == "register":
+                known.state, known.version, known.written = "live", event["version"], event["time"]
+            if event["kind"] == "register" or event["time"] < known.lease_end:
+                known.lease_end = event["began"] + event["ttl_s"]
+        return known
+
+    # --- The known limits of the registry ---
+
+    def node_of(self, request):
+        return self.history[0]["http"].index(request["server"].rpartition(", ")[2])
+
+    def partition_limit(self, peer, known, time, watcher=None):
+        """Returns why a partition may end a live lease, or None. Each side knows only the requests
+        that it has received, so it must expire a peer that it has not seen for a whole TTL."""
+        index = bisect.bisect(self.fault_times, time) - 1
+        if index < 0 or self.faults[index]["name"] not in PARTITIONS:
+            return None
+        fault, end = self.faults[index], min(time, self.healed[index]["time"])
+        renewals = [each for each in self.requests[peer]
+                    if each["kind"] in ("register", "heartbeat") and each["outcome"] == "ok"
+                    and each["time"] <= time]  # fmt: skip
+
+        def has_run_out_at(node):
+            is_isolated = node == fault["node"]
+            received = [each for each in renewals if each["time"] < fault["time"]
+                        or (self.node_of(each) == fault["node"]) == is_isolated]  # fmt: skip
+            return all(each["began"] + each["ttl_s"] - MARGIN_S < end for each in received)
+
+        if watcher is not None and time == end and has_run_out_at(watcher):
+            return "renewed only on the other side of a partition"
+        write = next(each for each in renewals if each["time"] == known.written)
+        was_renewed_since = renewals[-1]["began"] > end
+        is_unshared = write["time"] > fault["time"] and not was_renewed_since
+        if is_unshared and has_run_out_at(self.node_of(write)):
+            return "only an older version was renewed during a partition"
+        return None
+
+    def exception(self, kind, peer, known, time):
+        """Returns the limit that explains an anomaly in the nodes' lists, or None."""
+        if kind == "delete got 404, peer listed":
+            return "the node had not received the peer"
+        if kind == "live peer missing" and (limit := self.partition_limit(peer, known, time)):
+            return limit
+        for crash, _ in self.periods("kill-all"):
+            # A response may still be on its way to the client when the nodes are killed.
+            if crash < time and -FRESH_S < crash - known.written < UNSAVED_S:
+                return "written just before all nodes crashed"
+            if kind == "live peer missing" and any(
+                known.contacted < wiped < crash < time for _, wiped in self.periods("kill-wipe")
+            ):
+                return "no heartbeat since a disk was lost, and then all nodes crashed"
+        return None
+
+    # --- Requests and watches ---
+
+    def check_request(self, event):
+        peer, kind = event["peer"], event["kind"]
+        known = self.expected(peer, event["began"] - 1e-7)
+        if known is None or not (known.state == "deleted" or known.is_live(event["time"])):
+            return
+        situation = "calm" if self.is_calm(event["began"], event["time"]) else "fault"
+        is_fresh = event["began"] - known.written < FRESH_S
+        if kind == "read":
+            name = f"own write not read ({situation})"
+            is_wrong = event["version"] != (known.version if known.state == "live" else None)
+        elif kind == "register":
+            if event["outcome"] == "ok" and not is_fresh:
+                self.check_watchers_saw(event)
+            return
+        elif event["outcome"] in ("ok", "not found") and known.state == "live":
+            name = f"404 {'right after a write' if is_fresh else 'for a live peer'} ({situation})"
+            is_wrong = event["outcome"] == "not found"
+        else:
+            return
+        self.checked[name] += 1
+        if is_wrong:
+            self.report(name, peer, event["time"])
+
+    def check_watchers_saw(self, write):
+        peer, version, later = write["peer"], write["version"], write["time"] + 1
+        known = self.expected(peer, later)
+        if known is None or (known.state, known.version) != ("live", version):
+            return
+        if not self.is_calm(write["began"], later) or later >= self.history[-1]["time"]:
+            return
+        seen_at = {change["node"] for change in self.changes[peer] if change["version"] == version}
+        self.checked["watch missed a change"] += self.history[0]["nodes"]
+        if len(seen_at) < self.history[0]["nodes"]:
+            self.report("watch missed a change", peer, write["time"], version)
+
+    def check_removal(self, change):
+        peer, time = change["peer"], change["time"]
+        known = self.expected(peer, time)
+        if known is None or not known.is_live(time) or time - known.written < FRESH_S:
+            return
+        if change["reason"] == "expired":
+            is_calm = self.is_calm(time - known.ttl_s, time)
+            kind = "expiry early" if is_calm else "live lease destroyed"
+            # A permitted expiry on one side must not hide a later one on the other side.
+            exception = self.partition_limit(peer, known, time, change["node"])
+            self.report(kind, peer, time, (known.version, exception), exception)
+        elif change["reason"] != "left":
+            self.report("live peer hidden from a watcher", peer, time, known.version)
+
+    # --- The nodes' lists ---
+
+    def check_audits(self):
+        """Compares the nodes between the checkpoints, too: while one of them is down, and while
+        clients write."""
+        since = {}
+        for audit in self.events("audit"):
+            time, differences = audit["time"], {}
+            lists = [each for each in enumerate(audit["lists"]) if each[1] is not None]
+            if self.fault_end(time, ignored=CONNECTED) < time:
+                self.checked["nodes differ"] += 1
+                for (a, left), (b, right) in itertools.combinations(lists, 2):
+                    for peer, _ in left.items() ^ right.items():
+                        difference = (peer, a, b, left.get(peer), right.get(peer))
+                        differences[difference] = since.get(difference, time)
+            since = differences
+            for (peer, *_), began in since.items():
+                if time - began >= DIFFERENCE_MAX_S:
+                    self.report("nodes differ", peer, time, began)
+
+    def check_checkpoint(self, point):
+        time, samples = point["time"], point["samples"]
+        for node in point["exited"]:
+            self.report("node exited", node, time)
+        if any(None in sample["lists"] for sample in samples):
+            self.report("cluster did not recover", None, time)
+            return
+        if not point["digests_match"]:
+            self.report("nodes differ", None, time)
+        for peer in list(self.requests):
+            first, second = ([peers.get(peer) for peers in each["lists"]] for each in samples)
+            watched = [[peers.get(peer) for peers in each["watched"]] for each in samples]
+            if first == second and len(set(first)) > 1:
+                self.report("nodes differ", peer, time)
+            if first == second and watched[0] == watched[1] != first:
+                self.report("watch differs from list", peer, time)
+            steady = [one for one, other in zip(first, second) if one == other]
+            self.check_listing(peer, steady, samples[0]["began"], time)
+
+    def check_listing(self, peer, versions, began, time):
+        """Compares what nodes have shown from `began` to `time` with what the client was told."""
+        before, known = self.expected(peer, began - MARGIN_S), self.expected(peer, time)
+        if not before or not known:
+            return
+        if (before.state, before.version) != (known.state, known.version):
+            return
+        listed = [version for version in versions if version is not None]
+        self.checked["update lost"] += known.is_live(time)
+        self.checked["deleted peer listed"] += known.state == "deleted"
+        for kind, is_wrong in (
+            ("deleted peer listed", known.state == "deleted" and listed),
+            ("delete got 404, peer listed", known.state == "refused" and listed),
+            ("live peer missing", known.is_live(time) and None in versions),
+            ("update lost", known.is_live(time) and set(listed) - {known.version}),
+        ):
+            if is_wrong:
+                exception = self.exception(kind, peer, known, time)
+                self.report(kind, peer, time, known.version, exception)
+        # A fault may restart the TTL, for example by orphaning the peer, but only once.
+        restarted = min(max(known.contacted, self.fault_end(began)) + EXPIRY_DELAY_MAX_S,
+                        known.contacted + before.ttl_s + FAULT_DELAY_MAX_S)  # fmt: skip
+        if known.state == "live" and began > restarted + before.ttl_s and listed:
+            self.report("expiry late", peer, time, once=0)
+
+    def run(self):
+        for event in itertools.chain(*self.requests.values()):
+            self.check_request(event)
+        for change in self.events("watch"):
+            if change["version"] is None and change["peer"] in self.requests:
+                self.check_removal(change)
+        for healed in self.healed:
+            if not healed["is_whole"]:
+                self.report("cluster did not recover", None, healed["time"])
+        self.check_audits()
+        for point in self.events("checkpoint"):
+            self.check_checkpoint(point)
+        return self
+
+    # --- The result ---
+
+    def violations(self, kinds=LASTING):
+        return [each for each in self.anomalies if each.kind in kinds and each.exception is None]
+
+    def summary(self):
+        """Returns a table of all anomalies, with the faults during which they were noticed."""
+        outcomes = [event["outcome"] for event in self.events("register", "heartbeat", "delete")]
+        failed = outcomes.count("failed") + outcomes.count("unknown")
+        lines = [f"{len(outcomes)} writes and heartbeats, of which {failed} failed or timed out"]
+        transient = ({each.kind for each in self.anomalies} | set(self.checked)) - set(LASTING)
+        for kind in [*LASTING, *sorted(transient)]:
+            causes = collections.Counter(f"[{each.exception}]" if each.exception else each.fault
+                                         for each in self.anomalies if each.kind == kind)
+            total = f" of {self.checked[kind]}" if self.checked[kind] else ""
+            count = f"{sum(causes.values())}{total}"
+            details = ", ".join(f"{cause} {number}" for cause, number in causes.most_common())
+            lines.append(f"{kind:34} {count:14} {details}".rstrip())
+        return "\n".join(lines)

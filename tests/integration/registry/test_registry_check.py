@@ -1,0 +1,123 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The checker of registry_history.py detects each lasting anomaly, and accepts correct runs."""
+
+import pytest
+
+from registry_check import LASTING, Checker
+
+
+def request(kind, time, version=1, outcome="ok", ttl_s=60, server="a"):
+    return {"kind": kind, "began": time - 0.01, "time": time, "peer": "p", "version": version,
+            "ttl_s": ttl_s, "outcome": outcome, "server": server}  # fmt: skip
+
+
+def watch(time, version, reason=None, nodes=(0, 1)):
+    return [{"kind": "watch", "time": time, "node": node, "peer": "p", "version": version,
+             "reason": reason} for node in nodes]  # fmt: skip
+
+
+def update(time, version=2):
+    return [request("register", time, version), *watch(time, version)]
+
+
+def fault(name, time, is_whole=True, seconds=5):
+    """A fault of node 1, whose address is "b"."""
+    return [{"kind": "fault", "time": time, "name": name, "node": 1},
+            {"kind": "healed", "time": time + seconds, "is_whole": is_whole}]  # fmt: skip
+
+
+def lists(versions):
+    return [{} if version is None else {"p": version} for version in versions]
+
+
+def checkpoint(*versions, time=40, watched=None, then=None, **fields):
+    """The two nodes show `versions` in the first sample, and `then` or the same in the second."""
+    samples = [{"began": time - 1, "lists": lists(each), "watched": lists(watched or each)}
+               for each in (versions, then or versions)]  # fmt: skip
+    return [{"kind": "checkpoint", "time": time, "samples": samples, "exited": [],
+             "digests_match": True, **fields}]  # fmt: skip
+
+
+def audits(times, *versions):
+    return [{"kind": "audit", "time": time, "lists": lists(versions)} for time in times]
+
+
+def check(events):
+    """Each history begins with the registration of version 1, with a TTL of 60 s."""
+    setup = {"kind": "setup", "time": 0, "nodes": 2, "http": ["a", "b"]}
+    start = [setup, request("register", 1), *watch(1, 1)]
+    return Checker(sorted(start + events, key=lambda event: event["time"])).run()
+
+
+# The partition outlasts the TTL, and only node 0 receives a heartbeat.
+PARTITION = fault("isolate-15", 5, seconds=70) + [request("heartbeat", 50)]
+WRONG = [
+    ("update lost", update(5) + checkpoint(1, 1)),
+    ("update lost", update(5) + fault("kill-all", 7) + checkpoint(1, 1)),
+    ("update lost", update(5) + fault("kill", 5.1) + checkpoint(1, 1)),
+    ("deleted peer listed", [request("delete", 5)] + checkpoint(1, 1)),
+    ("delete got 404, peer listed", [request("delete", 5, outcome="not found")] + checkpoint(1, 1)),
+    ("live peer missing", checkpoint(None, None)),
+    ("live peer missing", [request("heartbeat", 50)] + checkpoint(None, None, time=100)),
+    ("live peer missing", fault("kill-wipe", 5) + [request("heartbeat", 15)]
+     + fault("kill-all", 20) + checkpoint(None, None)),
+    ("live lease destroyed", fault("isolate-4", 5) + watch(20, None, "expired")),
+    ("live lease destroyed", PARTITION + watch(61, None, "expired", nodes=[0])),
+    ("live lease destroyed", PARTITION + watch(76, None, "expired", nodes=[1])),
+    ("expiry early", watch(20, None, "expired")),
+    ("expiry late", checkpoint(1, 1, time=64)),
+    ("nodes differ", [request("register", 5, 2, "unknown")] + checkpoint(1, 2)),
+    ("nodes differ", checkpoint(1, 1, digests_match=False)),
+    ("nodes differ", fault("kill", 5) + audits(range(6, 10), 1, None)),
+    ("watch differs from list", checkpoint(1, 1, watched=(1, None))),
+    ("watch missed a change", [request("register", 5, 2), *watch(5, 2, nodes=[0])]
+     + checkpoint(2, 2)),
+    ("node exited", checkpoint(1, 1, exited=["n0"])),
+    ("cluster did not recover", fault("kill", 5, is_whole=False)),
+]  # fmt: skip
+RIGHT = {
+    "update": update(5) + checkpoint(2, 2),
+    "delete": [request("delete", 5), *watch(5, None, "left")] + checkpoint(None, None),
+    "expiry": watch(61, None, "expired") + checkpoint(None, None, time=64),
+    "renewal": [request("heartbeat", 50)] + checkpoint(1, 1, time=100),
+    "failed write": [request("register", 5, 2, "failed")] + checkpoint(1, 1),
+    "unknown outcome": [request("delete", 5, outcome="unknown")] + checkpoint(1, 1),
+    "change between samples": update(39.5) + checkpoint(2, 1, then=(2, 2)),
+    "brief difference": audits([6, 7, 8], 1, None) + audits([9], 1, 1) + audits([10], 1, None),
+    "difference during a partition": fault("isolate-4", 5) + audits(range(6, 10), 1, None),
+}
+KNOWN_LIMITS = [
+    ("live lease destroyed", PARTITION + watch(61, None, "expired", nodes=[1])),
+    ("live lease destroyed",
+     PARTITION + [request("register", 6, 2, server="b")] + watch(76, None, "expired")),
+    ("update lost", update(5) + fault("kill-all", 5.5) + checkpoint(1, 1)),
+    ("live peer missing", fault("kill-wipe", 5) + fault("kill-all", 20) + checkpoint(None, None)),
+]
+
+
+@pytest.mark.parametrize("kind, events", WRONG, ids=[kind for kind, _ in WRONG])
+def test_anomaly_is_detected(kind, events):
+    checker = check(events)
+    assert [anomaly.kind for anomaly in checker.anomalies if anomaly.kind in LASTING] == [kind]
+    assert bool(checker.violations()) == (kind != "delete got 404, peer listed")
+
+
+def test_every_lasting_anomaly_has_an_example():
+    assert {kind for kind, _ in WRONG} == set(LASTING)
+
+
+def test_permitted_expiry_does_not_hide_one_on_the_other_side():
+    events = PARTITION + watch(61, None, "expired", [1]) + watch(76, None, "expired", [0])
+    assert [anomaly.time for anomaly in check(events).violations()] == [76]
+
+
+@pytest.mark.parametrize("name", RIGHT)
+def test_correct_history_has_no_anomaly(name):
+    assert check(RIGHT[name]).anomalies == []
+
+
+@pytest.mark.parametrize("kind, events", KNOWN_LIMITS, ids=[kind for kind, _ in KNOWN_LIMITS])
+def test_known_limit_is_counted_but_is_no_violation(kind, events):
+    checker = check(events)
+    assert [anomaly.kind for anomaly in checker.anomalies] == [kind]
+    assert checker.violations() == []
