@@ -180,15 +180,18 @@ ONLY_IN_CI = (
     "test_packages",
     "test_packaging",
     "test_python_rtc",
+    "test_registry_history",
     "test_upgrade",
     "test_traffic",
     "test_upstreams",
     "test_web_types",
 )
-# Slow tests with Chromium or Prometheus. Of these files, `make test` runs only the tests whose
-# names contain one of these words.
+# Slow tests with Chromium, Prometheus or long faults. Of these files, `make test` runs only the
+# tests whose names contain one of these words.
 SAMPLED = {
     "test_browser": ("needs_no_browser", "come_and_go", "looked_up", "work_view", "one_name"),
+    "test_conflicts": ("undo", "maintenance", "Plain"),
+    "test_recovery": ("replicated_writes", "all_nodes[stop]", "slow_seed", "new_cluster"),
     "test_monitoring": ("paragraph", "metrics", "targets", "no_node", "last_day"),
 }
 
@@ -197,7 +200,7 @@ SAMPLED = {
 DIVIDED = {"test_browser": 3, "test_web_module": 4, "test_keys": 3}
 # Slow test files that cannot be split, since their tests share what takes the time.
 LONG = ("test_apps", "test_debian", "test_history", "test_household", "test_installed",
-        "test_upgrade")  # fmt: skip
+        "test_registry_history", "test_upgrade")  # fmt: skip
 
 
 LEFT_TO_CI = "runs in .ci/run, or with AURORA_TEST_ALL=1"

@@ -1,0 +1,141 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The last acknowledged write wins, whichever nodes a client's requests reach."""
+
+import json
+
+import pytest
+
+from harness import wait_until
+from lease_kinds import Plain, Protected, SelfCertifying, throughout
+from lease_kinds import make_peers, network  # noqa: F401  (fixtures)
+
+TTL_MIN_S = 10
+
+
+@pytest.fixture
+def split(network, make_peers):  # noqa: F811
+    """Returns a function that registers peers, and then isolates a node that is not their home.
+    The WebSocket peer has moved from that node, and is still connected to it."""
+
+    def start(**options):
+        home, _, isolated = network.start(3)
+        peers = make_peers(**options)
+        for node in (isolated, home):
+            peers.send("register", node, 1111)
+            network.wait_in_sync()
+        peers.expect(network.nodes, 1111)
+        network.isolate(isolated)
+        return network, peers, home, isolated
+
+    return start
+
+
+def heal(cluster):
+    cluster.heal()
+    cluster.wait_in_sync()
+
+
+# --- Partitions ---
+
+
+def test_heartbeat_at_an_isolated_node_does_not_undo_an_update(split):
+    cluster, peers, home, isolated = split()
+    peers.send("register", home, 2222)
+    peers.insist("heartbeat", isolated)
+    heal(cluster)
+    peers.expect(cluster.nodes, 2222)
+    for node in cluster.nodes:
+        peers.send("heartbeat", node)
+    peers.expect(cluster.nodes, 2222, for_s=0.5)
+
+
+@pytest.mark.parametrize("order", ["heartbeat_first", "delete_first"])
+def test_heartbeat_at_an_isolated_node_does_not_undo_a_delete(split, order):
+    cluster, peers, home, isolated = split()
+    if order == "delete_first":
+        peers.send("delete", home)
+    peers.insist("heartbeat", isolated)
+    if order == "heartbeat_first":
+        peers.send("delete", home)
+    heal(cluster)
+    peers.expect(cluster.nodes, None, for_s=0.5)
+
+
+@pytest.mark.parametrize("side", ["majority", "isolated"])
+def test_maintenance_that_begins_during_a_partition_survives_heartbeats(split, side):
+    cluster, peers, home, isolated = split()
+    writer, renewer = (home, isolated) if side == "majority" else (isolated, home)
+    peers.insist("heartbeat", writer)  # only a peer's home node can record a report
+    peers.send("maintain", writer)
+    peers.insist("heartbeat", renewer)
+    heal(cluster)
+    peers.expect(cluster.nodes, True, "maintenance", for_s=0.5)
+
+
+def test_lease_that_expires_at_an_isolated_node_does_not_remove_a_live_peer(split):
+    cluster, peers, home, isolated = split(ttl_s=TTL_MIN_S)
+    peers.insist("heartbeat", isolated)  # the last one before a load balancer avoids this node
+    peers.each("disconnect", isolated)
+
+    def has_expired_there():
+        peers.send("heartbeat", home)
+        return not peers.wrong([isolated], "port", None)
+
+    wait_until(has_expired_there, 3 * TTL_MIN_S, "the isolated node's leases have expired")
+    cluster.heal()
+
+    def is_listed_everywhere():
+        peers.send("heartbeat", home)
+        return not peers.wrong(cluster.nodes, "port", 1111)
+
+    wait_until(is_listed_everywhere, 15, "all nodes list the peers again")
+    cluster.wait_in_sync()
+    for _ in throughout(1):
+        assert is_listed_everywhere()
+
+
+# --- Quick writes on a healthy cluster ---
+
+PEER_COUNT = 300
+
+
+class Link:
+    """A minimal HTTP client. Its requests must follow each other within a millisecond."""
+
+    def __init__(self, node):
+        self.socket = node.dial()
+        self.responses = self.socket.makefile("rb")
+
+    def send(self, peer, method, path, body=b""):
+        token = f"Authorization: Bearer {peer.token}\r\n" if peer.token else ""
+        head = f"{method} {path} HTTP/1.1\r\nHost: localhost\r\n{token}"
+        self.socket.sendall(f"{head}Content-Length: {len(body)}\r\n\r\n".encode() + body)
+        status, length = int(self.responses.readline().split()[1]), 0
+        while line := self.responses.readline().strip():
+            if line.lower().startswith(b"content-length:"):
+                length = int(line.partition(b":")[2])
+        peer.token = json.loads(self.responses.read(length)).get("lease_token", peer.token)
+        return status
+
+
+@pytest.mark.parametrize("second", ["update", "delete"])
+@pytest.mark.parametrize("kind", [Plain, Protected, SelfCertifying])
+def test_second_of_two_sequential_writes_at_different_nodes_wins(cluster, kind, second):
+    nodes = cluster.start(3)
+    links, peers = [Link(node) for node in nodes], [kind(f"p{i}") for i in range(PEER_COUNT)]
+    bodies = [[json.dumps(peer.body(port)).encode() for port in (1, 2, 3)] for peer in peers]
+    for peer, (body, _, _) in zip(peers, bodies):
+        assert links[0].send(peer, "POST", peer.route, body) == 200
+    cluster.wait_views_equal()
+    for number, (peer, (_, earlier, later)) in enumerate(zip(peers, bodies)):
+        last = ("POST", peer.route, later) if second == "update" else ("DELETE", peer.path())
+        assert links[number % 3].send(peer, "POST", peer.route, earlier) == 200
+        assert links[(number + 1) % 3].send(peer, *last) == 200
+    expected = {peer.id: 3 for peer in peers} if second == "update" else {}
+
+    def lost(node):
+        listed = {name: peer["port"] for name, peer in node.peers().items()}
+        return len(dict(listed.items() ^ expected.items()))
+
+    cluster.wait_views_equal()
+    assert [lost(node) for node in nodes] == [0, 0, 0]
