@@ -5,7 +5,7 @@ A history is a list of events in the order of their `time`. By `kind`, they are:
 
     setup       `nodes`: their number, and `http`: their addresses
     fault       `name` begins at `node`
-    healed      the fault is over; `is_whole` if all nodes have then converged
+    healed      all nodes have converged since the fault `ended`, or if not `is_whole`, failed to
     register, heartbeat, delete
                 a request for `peer` from `began` to `time`, with its `version`, `ttl_s` and
                 `outcome`: ok, not found, failed (it had no effect) or unknown; `server` has the
@@ -52,6 +52,7 @@ MARGIN_S = 0.5  # a lease is not checked this close to its end
 DIFFERENCE_MAX_S = 3
 EXPIRY_DELAY_MAX_S = 1.5
 FAULT_DELAY_MAX_S = 20  # how much later than its client's last request a fault may restart a TTL
+RECONNECT_S = 5  # how long the sides of a partition may stay apart once the network works again
 UNSAVED_S = 1.5  # a node saves a write within a second, and needs some time for the disk
 
 
@@ -76,6 +77,11 @@ class Expected:
 
     def is_live(self, time):
         return self.state == "live" and time < self.lease_end - MARGIN_S
+
+
+def is_unsaved(acknowledged, crash):
+    """A response may still be on its way to the client when the nodes are killed."""
+    return -FRESH_S < crash - acknowledged < UNSAVED_S
 
 
 class Checker:
@@ -151,16 +157,19 @@ class Checker:
     def node_of(self, request):
         return self.history[0]["http"].index(request["server"].rpartition(", ")[2])
 
+    def renewals(self, peer, time):
+        return [each for each in self.requests[peer] if each["time"] <= time
+                and each["kind"] in ("register", "heartbeat") and each["outcome"] == "ok"]
+
     def partition_limit(self, peer, known, time, watcher=None):
         """Returns why a partition may end a live lease, or None. Each side knows only the requests
         that it has received, so it must expire a peer that it has not seen for a whole TTL."""
         index = bisect.bisect(self.fault_times, time) - 1
         if index < 0 or self.faults[index]["name"] not in PARTITIONS:
             return None
-        fault, end = self.faults[index], min(time, self.healed[index]["time"])
-        renewals = [each for each in self.requests[peer]
-                    if each["kind"] in ("register", "heartbeat") and each["outcome"] == "ok"
-                    and each["time"] <= time]  # fmt: skip
+        fault, healed = self.faults[index], self.healed[index]
+        end = min(time, healed["time"], healed["ended"] + RECONNECT_S)
+        renewals = self.renewals(peer, time)
 
         def has_run_out_at(node):
             is_isolated = node == fault["node"]
@@ -177,6 +186,15 @@ class Checker:
             return "only an older version was renewed during a partition"
         return None
 
+    def crash_limit(self, peer, time):
+        """Returns a reason if only renewals that no node had saved kept the lease alive."""
+        for crash, _ in self.periods("kill-all"):
+            saved_ends = [each["began"] + each["ttl_s"] for each in self.renewals(peer, time)
+                          if not is_unsaved(each["time"], crash)]  # fmt: skip
+            if crash < time and max(saved_ends, default=0) - MARGIN_S < time:
+                return "renewed just before all nodes crashed"
+        return None
+
     def exception(self, kind, peer, known, time):
         """Returns the limit that explains an anomaly in the nodes' lists, or None."""
         if kind == "delete got 404, peer listed":
@@ -184,14 +202,13 @@ class Checker:
         if kind == "live peer missing" and (limit := self.partition_limit(peer, known, time)):
             return limit
         for crash, _ in self.periods("kill-all"):
-            # A response may still be on its way to the client when the nodes are killed.
-            if crash < time and -FRESH_S < crash - known.written < UNSAVED_S:
+            if crash < time and is_unsaved(known.written, crash):
                 return "written just before all nodes crashed"
             if kind == "live peer missing" and any(
                 known.contacted < wiped < crash < time for _, wiped in self.periods("kill-wipe")
             ):
                 return "no heartbeat since a disk was lost, and then all nodes crashed"
-        return None
+        return self.crash_limit(peer, time) if kind == "live peer missing" else None
 
     # --- Requests and watches ---
 
@@ -239,7 +256,8 @@ class Checker:
             is_calm = self.is_calm(time - known.ttl_s, time)
             kind = "expiry early" if is_calm else "live lease destroyed"
             # A permitted expiry on one side must not hide a later one on the other side.
-            exception = self.partition_limit(peer, known, time, change["node"])
+            exception = (self.partition_limit(peer, known, time, change["node"])
+                         or self.crash_limit(peer, time))  # fmt: skip
             self.report(kind, peer, time, (known.version, exception), exception)
         elif change["reason"] != "left":
             self.report("live peer hidden from a watcher", peer, time, known.version)

@@ -1,11 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 """The last acknowledged write wins, whichever nodes a client's requests reach."""
 
+import contextlib
 import json
 
 import pytest
 
-from harness import wait_until
+from harness import TimedOut, wait_until
 from lease_kinds import Plain, Protected, SelfCertifying, throughout
 from lease_kinds import make_peers, network  # noqa: F401  (fixtures)
 
@@ -137,5 +138,7 @@ def test_second_of_two_sequential_writes_at_different_nodes_wins(cluster, kind, 
         listed = {name: peer["port"] for name, peer in node.peers().items()}
         return len(dict(listed.items() ^ expected.items()))
 
+    with contextlib.suppress(TimedOut):
+        wait_until(lambda: not any(map(lost, nodes)), 10, "the last writes have arrived")
     cluster.wait_views_equal()
     assert [lost(node) for node in nodes] == [0, 0, 0]

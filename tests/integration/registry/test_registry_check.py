@@ -20,10 +20,11 @@ def update(time, version=2):
     return [request("register", time, version), *watch(time, version)]
 
 
-def fault(name, time, is_whole=True, seconds=5):
+def fault(name, time, is_whole=True, seconds=5, recovery_s=0):
     """A fault of node 1, whose address is "b"."""
+    ended = time + seconds
     return [{"kind": "fault", "time": time, "name": name, "node": 1},
-            {"kind": "healed", "time": time + seconds, "is_whole": is_whole}]  # fmt: skip
+            {"kind": "healed", "time": ended + recovery_s, "ended": ended, "is_whole": is_whole}]
 
 
 def lists(versions):
@@ -64,6 +65,10 @@ WRONG = [
     ("live lease destroyed", fault("isolate-4", 5) + watch(20, None, "expired")),
     ("live lease destroyed", PARTITION + watch(61, None, "expired", nodes=[0])),
     ("live lease destroyed", PARTITION + watch(76, None, "expired", nodes=[1])),
+    ("live lease destroyed", fault("isolate-4", 5, recovery_s=70) + [request("heartbeat", 50)]
+     + watch(61, None, "expired", nodes=[1])),
+    ("live lease destroyed",
+     [request("heartbeat", 48)] + fault("kill-all", 50) + watch(61, None, "expired")),
     ("expiry early", watch(20, None, "expired")),
     ("expiry late", checkpoint(1, 1, time=64)),
     ("nodes differ", [request("register", 5, 2, "unknown")] + checkpoint(1, 2)),
@@ -87,6 +92,8 @@ RIGHT = {
     "difference during a partition": fault("isolate-4", 5) + audits(range(6, 10), 1, None),
 }
 KNOWN_LIMITS = [
+    ("live lease destroyed",
+     [request("heartbeat", 49.5)] + fault("kill-all", 50) + watch(61, None, "expired")),
     ("live lease destroyed", PARTITION + watch(61, None, "expired", nodes=[1])),
     ("live lease destroyed",
      PARTITION + [request("register", 6, 2, server="b")] + watch(76, None, "expired")),
