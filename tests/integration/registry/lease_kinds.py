@@ -153,12 +153,13 @@ class Peers:
 
     def send(self, request, *arguments):
         statuses = self.each(request, *arguments)
-        assert statuses == dict.fromkeys(self.all, 200), request
+        assert statuses == dict.fromkeys(self.all, 200), f"{request}: {statuses}"
 
-    def insist(self, request, node):
+    def insist(self, request, node, *arguments):
         """Like send(), at a node that must first find out that the home node is unreachable."""
         for kind, peer in self.all.items():
-            wait_until(lambda peer=peer: getattr(peer, request)(node) == 200, TIMEOUT_S,
+            send = getattr(peer, request)
+            wait_until(lambda send=send: send(node, *arguments) == 200, TIMEOUT_S,
                        f"{node.name} accepts `{request}` of the {kind} peer")  # fmt: skip
 
     def wrong(self, nodes, field, expected):

@@ -95,6 +95,31 @@ def test_lease_that_expires_at_an_isolated_node_does_not_remove_a_live_peer(spli
         assert is_listed_everywhere()
 
 
+def test_update_at_a_node_that_flap_damping_keeps_dead_does_not_remove_a_live_peer(split):
+    """A node that is declared dead twice waits 25 s before it refutes that."""
+    cluster, peers, home, isolated = split(ttl_s=TTL_MIN_S)
+    peers.each("disconnect", isolated)
+
+    def is_dead():
+        peers.send("heartbeat", home)
+        return home.members()[isolated.name] == "dead"
+
+    wait_until(is_dead, 30, "the node is declared dead")
+    cluster.heal()
+    wait_until(lambda: not is_dead(), 30, "the node has refuted its death")
+    cluster.wait_in_sync()
+    cluster.isolate(isolated)
+    wait_until(is_dead, 30, "the node is declared dead again")
+    for _ in throughout(TTL_MIN_S + 1):
+        assert is_dead()
+    peers.insist("register", isolated, 2222)
+    peers.each("disconnect", isolated)
+    cluster.heal()
+    for _ in throughout(TTL_MIN_S + 2):
+        peers.send("heartbeat", home)
+    peers.expect(cluster.nodes, 2222)
+
+
 # --- Quick writes on a healthy cluster ---
 
 PEER_COUNT = 300
