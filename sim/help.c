@@ -169,6 +169,11 @@ static const char checks_text[] =
     "  I36  A request to join a group is answered in time *\n"
     "  I37  Every job finishes exactly once, by its deadline, with an accurate outcome\n"
     "  I38  No job is started twice unless its caller allows that\n"
+    "  I39  The last acknowledged write wins\n"
+    "  I40  A deregistered peer stays gone\n"
+    "  I41  A lease never ends before its TTL\n"
+    "  I42  Nodes that claim to be converged list the same peers, even while a node is down;\n"
+    "       a starting node does not claim it with part of the registry during its join wait\n"
     "\n"
     "* Liveness invariant: a state must be reached in time (exit status 128 if violated).\n"
     "  All others are safety invariants (exit status 129).\n";

@@ -25,6 +25,12 @@ static inline void node_set_add(struct node_set *set, size_t node)
     set->bits[node / 64] |= UINT64_C(1) << (node % 64);
 }
 
+static inline void node_set_remove(struct node_set *set, size_t node)
+{
+    assert(node < NODES_MAX);
+    set->bits[node / 64] &= ~(UINT64_C(1) << (node % 64));
+}
+
 static inline struct node_set node_set_of(const size_t *nodes, size_t count)
 {
     struct node_set set = {{0}};

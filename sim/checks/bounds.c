@@ -115,6 +115,11 @@ uint64_t bound_served_us(const struct gossip_config *config, size_t members, uin
            BOUND_CATCH_UP_US;
 }
 
+uint64_t bound_early_us(uint64_t timer_us)
+{
+    return timer_us - smaller(timer_us, timer_us / 1000 + 2 * MS_US);
+}
+
 uint64_t bound_record_held_us(const struct gossip_config *config, size_t members, uint32_t ttl_s)
 {
     return bound_served_us(config, members, ttl_s) + ttl_s * BOUND_SECOND_US * 11 / 10;

@@ -99,6 +99,9 @@ uint64_t bound_lag_us(size_t nodes);
  * - the time for the deletion to arrive.
  * The result allows for clocks that are 10 % slow. */
 uint64_t bound_served_us(const struct gossip_config *, size_t members, uint32_t ttl_s);
+/* Returns how soon a node's timer may fire: its clock may be 0.1 % fast, and counts whole
+ * milliseconds (invariants I39 to I42). */
+uint64_t bound_early_us(uint64_t timer_us);
 /* These two functions return how long a node may store a record or a deletion, respectively,
  * counted from its creation or from its home node's death. */
 uint64_t bound_record_held_us(const struct gossip_config *, size_t members, uint32_t ttl_s);

@@ -74,6 +74,7 @@ void checks_free(struct checks *checks)
     check_group_free(checks);
     map_free(&checks->job_of);
     free(checks->jobs);
+    model_free(&checks->model);
     free(checks->nodes);
     free(checks);
 }
@@ -103,6 +104,7 @@ void checks_on_event(struct world *world, size_t node, const struct gossip_event
     check_death_event(world, node, event);
     check_lease_event(world, node, event);
     check_client_event(world, node, event);
+    model_event(world, node, event);
     check_letter_event(world, node, event);
     check_group_event(world, node, event);
     if (!checks_watch(world, node))
@@ -111,13 +113,14 @@ void checks_on_event(struct world *world, size_t node, const struct gossip_event
     check_record_event(world, node, event);
 }
 
-void checks_on_start(struct world *world, size_t node)
+void checks_on_start(struct world *world, size_t node, enum disk disk)
 {
     assert(world->nodes[node].core == NULL);
     forget_life(&world->checks->nodes[node]);
     identity_add(world, &world->nodes[node].identity.public, world_is_foreign(world, node), false);
     check_crash_start(world);
     check_client_start(world, node);
+    model_start(world, node, disk);
 }
 
 void checks_on_stop(struct world *world, size_t node)
@@ -139,6 +142,7 @@ void checks_on_second(struct world *world)
     check_death_second(world);
     check_crash_second(world);
     check_client_second(world);
+    check_registry_second(world);
     check_egress_second(world);
     check_memory_second(world);
     check_address_second(world);

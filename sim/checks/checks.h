@@ -12,6 +12,7 @@
 
 #include "gossip/gossip.h"
 #include "jobs/jobs.h"
+#include "sim/world/disk.h"
 
 struct world;
 struct checks; /* defined in checks_impl.h */
@@ -32,7 +33,7 @@ void check_address_told(struct world *, const struct addr *);
 /* Tells the checks about an event of a node's core, before the event updates the node's view. */
 void checks_on_event(struct world *, size_t node, const struct gossip_event *);
 /* Report that a node starts (before its core is created) or is about to stop. */
-void checks_on_start(struct world *, size_t node);
+void checks_on_start(struct world *, size_t node, enum disk);
 /* Reports that a node becomes Byzantine. The checkers then stop trusting signatures made with its
  * key, which may be a copy of another node's. */
 void checks_on_lie(struct world *, size_t node);

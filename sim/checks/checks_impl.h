@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* checks_impl.h - the checkers' data, and the functions that checks.c calls
  *
- * I1 to I38 are the invariants that `aurora-sim help checks` lists. */
+ * I1 to I42 are the invariants that `aurora-sim help checks` lists. */
 #pragma once
 
 #include <stdbool.h>
@@ -12,6 +12,7 @@
 #include "sim/checks/bounds.h"
 #include "sim/checks/check.h"
 #include "sim/checks/checks.h"
+#include "sim/checks/model.h"
 #include "sim/world/world.h"
 
 enum { DRAIN_QUEUES = 17 }; /* number of queues that must drain; check_drain.c names them */
@@ -284,6 +285,7 @@ struct checks {
     struct map job_of; /* index in `jobs`, keyed by request number */
     size_t *ended_now; /* indexes in `ends` of the last second's deletions */
     size_t ended_now_count, ended_now_capacity;
+    struct model model; /* what clients were told (invariants I39 to I42) */
 };
 
 /* Returns true if the node belongs to the sample that is checked closely. */

@@ -65,28 +65,35 @@ uint64_t cluster_ask_register(struct cluster *cluster, size_t node, const char *
     return cluster_ask_register_as(cluster, node, &registration);
 }
 
-uint64_t cluster_ask_heartbeat(struct cluster *cluster, size_t node, const char *peer_id)
+uint64_t cluster_ask_home(struct cluster *cluster, size_t node, const struct command *command)
 {
     struct gossip *core = core_for(cluster, node);
     uint64_t request = world_request(cluster->world);
+    struct gossip_command sent = {request, GOSSIP_TELL_HOME, .to_home = *command}, *all = &sent;
+    bool is_ending = command->kind == COMMAND_DEREGISTER || command->is_farewell;
+    const char *name = is_ending ? "deregister" : "heartbeat";
 
-    narrate_command(cluster->world, node, request, "heartbeat", span_of_text(peer_id), 0);
-    checks_on_command(cluster->world, request, CHECK_HEARTBEAT, span_of_text(peer_id), 0);
-    gossip_heartbeat(core, world_time(cluster->world, node), request, span_of_text(peer_id), NULL);
+    narrate_command(cluster->world, node, request, command->is_farewell ? "farewell" : name,
+                    command->peer_id, 0);
+    checks_on_command(cluster->world, request, is_ending ? CHECK_DEREGISTER : CHECK_HEARTBEAT,
+                      command->peer_id, 0);
+    gossip_command(core, world_time(cluster->world, node), &all, 1);
     host_drain(cluster->world, node);
     return request;
 }
 
+uint64_t cluster_ask_heartbeat(struct cluster *cluster, size_t node, const char *peer_id)
+{
+    struct command command = {.kind = COMMAND_HEARTBEAT, .peer_id = span_of_text(peer_id)};
+
+    return cluster_ask_home(cluster, node, &command);
+}
+
 uint64_t cluster_ask_deregister(struct cluster *cluster, size_t node, const char *peer_id)
 {
-    struct gossip *core = core_for(cluster, node);
-    uint64_t request = world_request(cluster->world);
+    struct command command = {.kind = COMMAND_DEREGISTER, .peer_id = span_of_text(peer_id)};
 
-    narrate_command(cluster->world, node, request, "deregister", span_of_text(peer_id), 0);
-    checks_on_command(cluster->world, request, CHECK_DEREGISTER, span_of_text(peer_id), 0);
-    gossip_deregister(core, world_time(cluster->world, node), request, span_of_text(peer_id), NULL);
-    host_drain(cluster->world, node);
-    return request;
+    return cluster_ask_home(cluster, node, &command);
 }
 
 struct answer cluster_answer(const struct cluster *cluster, uint64_t request)

@@ -102,7 +102,7 @@ void node_start(struct world *world, size_t index, enum disk disk)
     node->is_paused = node->is_blocked = false;
     node->spent_us = node->busy_us = 0;
     observe_free(&node->seen);
-    checks_on_start(world, index);
+    checks_on_start(world, index, disk);
     trace_add(&world->trace, TRACE_START, world->now_us, index, node->tag, node->epoch, disk);
 
     configure(world, node, &config);

@@ -126,7 +126,7 @@ static void run_event(struct storm *storm, struct storm_event *event)
     case EVENT_NODE_START: storm_start_node(storm, ((struct storm_start *)event)->node); break;
     case EVENT_FAULT_START: storm_fault_next(storm, (struct storm_source *)event); break;
     case EVENT_FAULT_END: storm_fault_over(storm, (struct fault *)event); break;
-    case EVENT_HEARTBEAT: storm_client_beat(storm, (struct storm_client *)event); break;
+    case EVENT_CLIENT: storm_client_step(storm, (struct storm_client *)event); break;
     case EVENT_OPERATION: storm_operate(storm); break;
     case EVENT_LOOK: storm_look(storm); break;
     case EVENT_SAMPLE: take_sample(storm); break;
@@ -205,6 +205,7 @@ static void heal(struct storm *storm)
                         hidden_ms(storm);
 
     storm_faults_heal(storm);
+    storm->is_healed = true;
     checks_on_heal(storm->world);
     if (storm->operation.entry.place)
         heap_remove(&storm->schedule, &storm->operation.entry);

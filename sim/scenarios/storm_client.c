@@ -14,6 +14,9 @@ enum {
     LOOK_EVERY_US = 3000000,
     STRANGERS = 12, /* number of peer_ids that random operations choose from */
     BURST_GROUPS = 60,
+    QUICK_MIN_US = 20, /* a fast client's time from a reply to its next request */
+    QUICK_MAX_US = 400,
+    ABSENT_BEATS = 8, /* a client that has deregistered returns within this many heartbeats */
 };
 
 static uint64_t us_of_s(double s)
@@ -36,54 +39,132 @@ static void sign_as_peer(const struct storm_client *client,
     sign_make(&client->key, NULL, SIGN_PEER, bytes, len, peer->peer_signature);
 }
 
-static void register_client(struct storm *storm, struct storm_client *client, size_t node)
+static uint64_t send_registration(struct storm *storm, struct storm_client *client, uint16_t port)
 {
-    struct gossip_registration registration = cluster_registration(client->id, client->ttl_s);
+    struct gossip_registration registration =
+        cluster_registration(client->id, (uint32_t)setting(storm->settings, SET_TTL_S));
 
-    registration.peer.port = client->port;
-    client->peer_version++;
+    registration.peer.port = port;
+    registration.conn_set = client->kind == CLIENT_SOCKET;
+    client->peer_version += client->sent == REQUEST_UPDATE;
     if (client->kind == CLIENT_KEY)
         sign_as_peer(client, &registration);
-    if (client->kind == CLIENT_TOKEN) {
-        registration.has_token = registration.has_shown = true;
-        memcpy(registration.token_hash, client->token_hash, sizeof(client->token_hash));
-        memcpy(registration.shown_hash, client->token_hash, sizeof(client->token_hash));
-    }
-    client->request = cluster_ask_register_as(storm->cluster, node, &registration);
-    client->must_register = false;
-    client->home = node;
+    registration.has_token = registration.has_shown = client->kind == CLIENT_TOKEN;
+    memcpy(registration.token_hash, client->token_hash, sizeof(client->token_hash));
+    memcpy(registration.shown_hash, client->token_hash, sizeof(client->token_hash));
+    return cluster_ask_register_as(storm->cluster, client->node, &registration);
 }
 
-/* Reads the reply to the last request. The client must register again if its peer is unknown, or if
- * the registration failed or got no reply. */
-static void take_answer(struct storm *storm, struct storm_client *client)
+static void send_request(struct storm *storm, struct storm_client *client, size_t node,
+                         enum request_kind kind)
 {
-    if (client->request == 0)
-        return;
-    struct answer answer = cluster_answer(storm->cluster, client->request);
-    client->request = 0;
-    client->must_register = !answer.is_done || answer.result != RESULT_OK;
+    uint16_t port = model_request(storm->world, node, kind, client->id,
+                                  (uint32_t)setting(storm->settings, SET_TTL_S));
+    struct command command = {
+        .kind = kind == REQUEST_DEREGISTER ? COMMAND_DEREGISTER : COMMAND_HEARTBEAT,
+        .peer_id = span_of_text(client->id),
+        .has_token = client->kind == CLIENT_TOKEN,
+        .conn_set = client->kind == CLIENT_SOCKET && kind != REQUEST_DEREGISTER,
+        .is_farewell = kind == REQUEST_CLOSE || kind == REQUEST_CLOSE_OLD,
+    };
+
+    memcpy(command.token_hash, client->token_hash, sizeof(client->token_hash));
+    client->sent = kind;
+    client->node = node;
+    client->life = storm->world->nodes[node].lives;
+    client->sent_us = storm->world->now_us;
+    client->request = kind == REQUEST_UPDATE || kind == REQUEST_REPEAT
+                          ? send_registration(storm, client, port)
+                          : cluster_ask_home(storm->cluster, node, &command);
 }
 
-void storm_client_beat(struct storm *storm, struct storm_client *client)
+/* After the faults, clients only keep their peers alive, so that no write covers up an error. */
+static enum request_kind choose_request(const struct storm *storm, struct storm_client *client)
+{
+    static const enum request_kind writes[] = {REQUEST_UPDATE, REQUEST_UPDATE, REQUEST_REPEAT,
+                                               REQUEST_DEREGISTER, REQUEST_CLOSE};
+
+    if (!client->is_registered)
+        return REQUEST_UPDATE;
+    if (client->next != 0)
+        return client->next;
+    if (storm->is_healed || !random_chance(&client->random, client->write_chance))
+        return REQUEST_HEARTBEAT;
+    return writes[random_below(&client->random, client->kind == CLIENT_SOCKET ? 5 : 4)];
+}
+
+static void send_next(struct storm *storm, struct storm_client *client)
+{
+    enum request_kind kind = choose_request(storm, client);
+    size_t node = client->connected;
+    bool moves = client->must_move || random_chance(&client->random, client->move_chance);
+
+    if (node == SIZE_MAX || !storm_can_act(storm, node) || (moves && kind != REQUEST_CLOSE))
+        node = storm_pick(storm, &client->random);
+    client->next = 0;
+    client->must_move = false;
+    if (node != SIZE_MAX)
+        send_request(storm, client, node, kind);
+}
+
+/* Handles the reply, or the loss of the node. Returns false if the client is still waiting. */
+static bool read_reply(struct storm *storm, struct storm_client *client)
+{
+    struct answer answer = cluster_answer(storm->cluster, client->request);
+    const struct node *node = &storm->world->nodes[client->node];
+    size_t old = client->connected;
+
+    if (!answer.is_done && node->core != NULL && node->lives == client->life)
+        return false;
+    if (!answer.is_done)
+        model_abandon(storm->world, client->id);
+    client->request = 0;
+    if (client->sent == REQUEST_CLOSE_OLD)
+        return true;
+    bool is_ok = answer.is_done && answer.result == RESULT_OK;
+    if (client->sent == REQUEST_DEREGISTER || client->sent == REQUEST_CLOSE) {
+        client->is_registered = false;
+        client->connected = SIZE_MAX;
+    } else if (is_ok || client->sent != REQUEST_HEARTBEAT || answer.result == RESULT_UNKNOWN_PEER) {
+        client->is_registered = is_ok;
+    }
+    if (!is_ok || !client->is_registered)
+        return true;
+    client->connected = client->node;
+    if (client->kind == CLIENT_SOCKET && old != SIZE_MAX && old != client->node &&
+        storm_can_act(storm, old))
+        send_request(storm, client, old, REQUEST_CLOSE_OLD);
+    return client->request == 0;
+}
+
+/* Returns the time until the next request. A write is often followed at once by another one. */
+static uint64_t pause_us(const struct storm *storm, struct storm_client *client)
 {
     double every_s = setting(storm->settings, SET_HEARTBEAT_S);
+    bool has_left = client->sent == REQUEST_DEREGISTER || client->sent == REQUEST_CLOSE;
 
-    every_s *= 0.9 + 0.2 * random_unit(&client->random);
-    storm_schedule(storm, &client->event, storm->world->now_us + us_of_s(every_s));
-    if (client->is_silent)
-        return;
-    take_answer(storm, client);
-    size_t node = client->home;
-    if (!storm_can_act(storm, node))
-        node = storm_pick(storm, &client->random);
-    if (node == SIZE_MAX)
-        return;
-    if (client->must_register)
-        register_client(storm, client, node);
+    if (!storm->is_healed && client->sent != REQUEST_HEARTBEAT &&
+        random_chance(&client->random, client->move_chance / 3)) {
+        client->next = random_chance(&client->random, 0.7) ? REQUEST_UPDATE : REQUEST_DEREGISTER;
+        return QUICK_MIN_US + random_below(&client->random, QUICK_MAX_US - QUICK_MIN_US);
+    }
+    if (has_left)
+        every_s *= 1 + (double)random_below(&client->random, ABSENT_BEATS);
+    return us_of_s(every_s * (0.9 + 0.2 * random_unit(&client->random)));
+}
+
+void storm_client_step(struct storm *storm, struct storm_client *client)
+{
+    uint64_t now_us = storm->world->now_us;
+
+    if (client->request == 0 && !client->is_silent)
+        send_next(storm, client);
+    if (client->request == 0) /* the client is silent, or no node is running */
+        client->sent = REQUEST_HEARTBEAT;
+    if (client->request != 0 && !read_reply(storm, client))
+        storm_schedule(storm, &client->event, now_us + QUICK_MAX_US + (now_us - client->sent_us));
     else
-        client->request = cluster_ask_heartbeat(storm->cluster, node, client->id);
-    client->home = node;
+        storm_schedule(storm, &client->event, now_us + pause_us(storm, client));
 }
 
 static void name_by_key(struct storm_client *client)
@@ -99,15 +180,14 @@ static void name_by_key(struct storm_client *client)
 
 static void make_client(struct storm *storm, struct storm_client *client, size_t number)
 {
-    static const enum client_kind kinds[] = {CLIENT_PLAIN, CLIENT_KEY, CLIENT_PLAIN, CLIENT_TOKEN};
+    static const double move_chances[] = {1, 0.2, 1, 0}, write_chances[] = {0.4, 0.1, 0.03};
 
-    client->event.kind = EVENT_HEARTBEAT;
+    client->event.kind = EVENT_CLIENT;
     client->random = random_stream(storm->seed, 'C' + ((uint64_t)number << 8));
-    client->kind = kinds[number % 4];
-    client->port = 8080;
-    client->home = random_below(&client->random, storm->nodes);
-    client->ttl_s = (uint32_t)setting(storm->settings, SET_TTL_S);
-    client->must_register = true;
+    client->kind = (enum client_kind)(number % CLIENT_KINDS);
+    client->move_chance = move_chances[random_below(&client->random, 4)];
+    client->write_chance = write_chances[random_below(&client->random, 3)];
+    client->connected = SIZE_MAX;
     snprintf(client->id, sizeof(client->id), "client-%zu", number);
     random_fill(&client->random, client->token_hash, sizeof(client->token_hash));
     if (client->kind == CLIENT_KEY)
@@ -193,12 +273,7 @@ void storm_operate(struct storm *storm)
     storm->operations++;
     if (node == SIZE_MAX)
         return;
-    /* Sometimes renew or end the lease of a persistent client's peer, as another client might
-     * do. */
-    if (number < storm->client_count && act == 7)
-        snprintf(id, sizeof(id), "%s", storm->clients[number].id);
-    else
-        snprintf(id, sizeof(id), "peer-%" PRIu64, number);
+    snprintf(id, sizeof(id), "peer-%" PRIu64, number);
     if (act < 4)
         register_somebody(storm, node, number);
     else if (act < 6)
@@ -245,54 +320,54 @@ bool client_begin_silent(struct storm *storm, struct fault *fault, struct random
     return true;
 }
 
-/* Makes a silent client send heartbeats again. It does not know whether its peer is still
- * registered. */
 void client_end_silent(struct storm *storm, struct fault *fault)
 {
     (void)storm;
     fault->client->is_silent = false;
-    fault->client->must_register = true;
+}
+
+/* Makes a client send this request now, or as its next one if it is waiting for a reply. */
+static bool client_prompt(struct storm *storm, struct fault *fault, struct random *random,
+                          enum request_kind kind, bool must_move)
+{
+    if (!choose_client(storm, fault, random))
+        return false;
+    fault->client->next = kind;
+    fault->client->must_move = must_move;
+    heap_move(&storm->schedule, &fault->client->event.entry, storm->world->now_us + QUICK_MIN_US);
+    return true;
 }
 
 bool client_begin_move(struct storm *storm, struct fault *fault, struct random *random)
 {
-    fault->node = storm_pick(storm, random);
-    if (!choose_client(storm, fault, random) || fault->node == SIZE_MAX)
-        return false;
-    register_client(storm, fault->client, fault->node);
-    return true;
+    return client_prompt(storm, fault, random, REQUEST_REPEAT, true);
 }
 
 bool client_begin_anywhere(struct storm *storm, struct fault *fault, struct random *random)
 {
-    fault->node = storm_pick(storm, random);
-    if (!choose_client(storm, fault, random) || fault->node == SIZE_MAX)
-        return false;
-    cluster_ask_heartbeat(storm->cluster, fault->node, fault->client->id);
-    return true;
+    return client_prompt(storm, fault, random, REQUEST_HEARTBEAT, true);
 }
 
 bool client_begin_twice(struct storm *storm, struct fault *fault, struct random *random)
 {
-    bool is_changed = random_chance(random, 0.5);
+    enum request_kind kind = random_chance(random, 0.5) ? REQUEST_UPDATE : REQUEST_REPEAT;
 
-    if (!choose_client(storm, fault, random) || !storm_can_act(storm, fault->client->home))
-        return false;
-    if (is_changed) /* without a change, this would only renew the lease */
-        fault->client->port++;
-    register_client(storm, fault->client, fault->client->home);
-    return true;
+    return client_prompt(storm, fault, random, kind, false);
 }
 
+/* Uses a peer without a persistent client, because the model allows no overlapping requests. */
 bool client_begin_two_nodes(struct storm *storm, struct fault *fault, struct random *random)
 {
     size_t other = storm_pick(storm, random);
+    char id[STORM_ID_BYTES];
 
     fault->node = storm_pick(storm, random);
-    if (!choose_client(storm, fault, random) || fault->node == SIZE_MAX || other == SIZE_MAX)
+    if (fault->node == SIZE_MAX)
         return false;
-    register_client(storm, fault->client, other);
-    register_client(storm, fault->client, fault->node);
+    snprintf(id, sizeof(id), "peer-%" PRIu64, random_below(random, STRANGERS));
+    cluster_ask_register(storm->cluster, other, id, (uint32_t)setting(storm->settings, SET_TTL_S));
+    cluster_ask_register(storm->cluster, fault->node, id,
+                         (uint32_t)setting(storm->settings, SET_TTL_S));
     return true;
 }
 

@@ -4,6 +4,7 @@
 
 #include "sim/base/heap.h"
 #include "sim/base/random.h"
+#include "sim/checks/model.h"
 #include "sim/scenarios/storm.h"
 
 /* A scheduled event, embedded in the object that it concerns. */
@@ -13,7 +14,7 @@ struct storm_event {
         EVENT_NODE_START = 1, /* starts a node for the first time */
         EVENT_FAULT_START,    /* begins the next fault of one kind */
         EVENT_FAULT_END,      /* ends a fault */
-        EVENT_HEARTBEAT,      /* sends a client's heartbeat */
+        EVENT_CLIENT,         /* a client reads a reply, or sends its next request */
         EVENT_OPERATION,      /* performs a random registration, heartbeat or deregistration */
         EVENT_LOOK,           /* measures how far a registration has spread */
         EVENT_SAMPLE,         /* records values for the plots */
@@ -43,22 +44,33 @@ struct fault {
     int64_t off_ms; /* change to the node's wall clock */
 };
 
-/* A client that behaves like a real program: it registers, sends heartbeats, registers again if its
- * peer is unknown, and tries another node if its own does not answer. Some have a lease token, some
- * a public key as peer_id. */
+/* A client that behaves like a real program. It sends one request at a time, and is the only one
+ * that uses its peer, so that the reference model can judge the result (model.h). */
 struct storm_client {
     struct storm_event event;
     struct random random;
     char id[STORM_ID_BYTES];
-    enum client_kind { CLIENT_PLAIN = 0, CLIENT_TOKEN, CLIENT_KEY } kind;
+    enum client_kind {
+        CLIENT_PLAIN = 0,
+        CLIENT_KEY,
+        CLIENT_SOCKET,
+        CLIENT_TOKEN,
+        CLIENT_KINDS
+    } kind;
     uint8_t token_hash[LEASE_TOKEN_HASH_BYTES];
     struct key_pair key;
     uint64_t peer_version;
-    uint16_t port; /* port of the client's service; may change */
-    size_t home;   /* the node that the client uses */
+    double move_chance;  /* probability that a request goes to a random node */
+    double write_chance; /* probability that a request is more than a heartbeat */
+    /* The request that awaits a reply, or 0, with its kind, its node and that node's start count.
+     */
     uint64_t request;
-    uint32_t ttl_s;
-    bool must_register, is_silent;
+    enum request_kind sent;
+    size_t node;
+    uint64_t life, sent_us;
+    size_t connected;       /* the node that last accepted a request, or SIZE_MAX */
+    enum request_kind next; /* the next request if a fault has chosen it, or 0 */
+    bool must_move, is_registered, is_silent;
 };
 
 struct storm {
@@ -87,6 +99,7 @@ struct storm {
     size_t visible_count, visible_capacity, samples;
     uint64_t sample_every_us;
     uint64_t began_us;
+    bool is_healed;
 };
 
 /* A kind of fault: which setting controls it, what it does and how long it lasts. */
@@ -131,7 +144,7 @@ void storm_faults_free(struct storm *);
 /* --- storm_client.c --- */
 
 void storm_clients_start(struct storm *);
-void storm_client_beat(struct storm *, struct storm_client *);
+void storm_client_step(struct storm *, struct storm_client *);
 void storm_operate(struct storm *);
 void storm_look(struct storm *);
 /* Begin and end the faults of clients, for use in struct fault_kind. */

@@ -44,6 +44,10 @@ enum invariant {
     I36,
     I37,
     I38,
+    I39,
+    I40,
+    I41,
+    I42,
     INVARIANTS
 };
 

@@ -1,0 +1,79 @@
+// SPDX-License-Identifier: Apache-2.0
+/* exceptions.c - what an available system cannot promise: the only exceptions to I39 to I42 */
+#include "sim/checks/checks_impl.h"
+
+/* Two writes whose nodes did not know of each other's are ordered by the nodes' clocks. Returns
+ * true if `write` may therefore win against `over`, or simply is not older. */
+bool exception_may_win(const struct model_peer *peer, size_t write, size_t over)
+{
+    return write >= over || peer->writes[write].stamp_max_us >= peer->writes[over].stamp_min_us;
+}
+
+/* If the newest content expires while only an older copy is renewed, the peer is removed. So a
+ * lease protects the peer only if its content, `leased`, is certain to be the newest. A node that
+ * does not know a repeated registration must take it for new content. */
+bool exception_may_expire(const struct model_peer *peer, size_t leased)
+{
+    return leased != peer->write_count || peer->writes[leased].was_repeated_unknown ||
+           exception_may_win(peer, leased - 1, leased);
+}
+
+/* A write that only one node has is lost with that node's disk, and so is a heartbeat. Returns true
+ * if a restarting node no longer has its write. A node saves deregistrations and its own leases;
+ * everything else survives only as long as some running node has it. */
+bool exception_is_lost(const struct model_peer *peer, size_t node, enum disk disk)
+{
+    const struct model_replica *replica = &peer->replicas[node];
+
+    return disk != DISK_LATEST || (peer->writes[replica->write].kind != REQUEST_DEREGISTER &&
+                                   replica->write != replica->lease.write);
+}
+
+/* A deregistration is remembered for max(delete_keep, TTL), and content without a lease for its
+ * TTL. A node that was frozen or cut off for longer may bring back an older record. */
+bool exception_is_forgotten(const struct world *world, const struct model_peer *peer, size_t write)
+{
+    const struct model_write *made = &peer->writes[write];
+    uint64_t keep_us = world->config.delete_keep_min_ms * UINT64_C(1000);
+
+    if (made->kind != REQUEST_DEREGISTER || keep_us < peer->ttl_us)
+        keep_us = peer->ttl_us;
+    return world->now_us >= made->sent_us + bound_early_us(keep_us) &&
+           !calm_is_everywhere(world, made->sent_us, SIZE_MAX);
+}
+
+/* A peer whose home node is gone is hidden after the grace period, unless it sends a heartbeat. To
+ * a node that is cut off, the home node may have been gone since before the last renewal. */
+bool exception_may_hide(const struct world *world, const struct model_peer *peer,
+                        const struct model_lease *lease)
+{
+    uint64_t grace_us = world->config.orphan_grace_ms * UINT64_C(1000);
+    uint64_t since_us = lease->renewed_us > BOUND_CALM_US ? lease->renewed_us - BOUND_CALM_US : 0;
+
+    return !model_lease_runs(world, peer, lease) ||
+           world->now_us >= lease->renewed_us + bound_early_us(grace_us) ||
+           !calm_is_everywhere(world, since_us, SIZE_MAX);
+}
+
+static bool has_seen_alive(const struct world *world, size_t node, size_t other, uint64_t since_us)
+{
+    const struct seen_member *member =
+        observe_member(&world->nodes[node].seen, world->nodes[other].number);
+
+    return node == other || (member->state == MEMBER_ALIVE && member->since_us <= since_us &&
+                             member->epoch == world->nodes[other].epoch);
+}
+
+/* A node that is cut off serves what it has. Returns false only if it has been in contact with the
+ * node `from` for long enough to have caught up. */
+bool exception_is_cut_off(const struct world *world, size_t node, size_t from)
+{
+    const struct node *it = &world->nodes[node];
+    uint64_t since_us = world->now_us - BOUND_CATCH_UP_US;
+
+    return it->core == NULL || it->is_byzantine ||
+           world->now_us < it->started_us + BOUND_CATCH_UP_US || !calm_is_mild(world, since_us) ||
+           world_node_had_fault(world, node, since_us) ||
+           !has_seen_alive(world, node, from, since_us) ||
+           !has_seen_alive(world, from, node, since_us);
+}

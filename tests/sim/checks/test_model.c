@@ -1,0 +1,204 @@
+// SPDX-License-Identifier: Apache-2.0
+/* test_model.c - the reference model reports wrong results, and excuses only the exceptions
+ *
+ * The cores behave correctly here. The tests send the model the events that a faulty core would. */
+#include "sim/checks/checks_impl.h"
+#include "sim/cluster/cluster.h"
+
+#include <criterion/criterion.h>
+#include <stdio.h>
+
+enum { TTL_S = 60, KEEP_S = 70, GRACE_S = 30, SPREAD_MS = 1000, SETTLE_MS = 18000 };
+
+static struct cluster *cluster;
+static struct world *world;
+static struct blob *first_record;
+
+static void send_request(size_t node, enum request_kind kind)
+{
+    struct gossip_registration registration = cluster_registration("printer", TTL_S);
+    enum gossip_result result = RESULT_OK;
+
+    registration.peer.port = model_request(world, node, kind, "printer", TTL_S);
+    if (kind == REQUEST_HEARTBEAT)
+        result = cluster_heartbeat(cluster, node, "printer");
+    else if (kind == REQUEST_DEREGISTER)
+        result = cluster_deregister(cluster, node, "printer");
+    else
+        result = cluster_register_as(cluster, node, &registration);
+    cr_assert_eq(result, RESULT_OK);
+    cluster_run_for(cluster, SPREAD_MS);
+}
+
+/* Creates three nodes, and registers a peer on node 0. */
+static void setup(void)
+{
+    struct gossip_config config;
+    struct gossip_peer_info peer;
+
+    gossip_config_defaults(&config);
+    config.delete_keep_min_ms = KEEP_S * 1000;
+    config.orphan_grace_ms = GRACE_S * 1000;
+    cluster = cluster_new(&(struct cluster_options){.nodes = 3, .config = &config});
+    world = cluster_world(cluster);
+    printf("seed %lu\n", (unsigned long)cluster_seed(cluster));
+    cluster_boot(cluster);
+    cluster_run_for(cluster, SETTLE_MS);
+    send_request(0, REQUEST_UPDATE);
+    cr_assert(gossip_peer_find(cluster_core(cluster, 0), span_of_text("printer"), &peer));
+    first_record = blob_new(blob_span(peer.record));
+}
+
+static void expect_failures(enum invariant which, uint64_t count)
+{
+    cr_assert_eq(world->broken[which], count, "I%d: %lu", (int)which,
+                 (unsigned long)world->broken[which]);
+    cr_assert_eq(cluster_failures(cluster), count);
+    blob_release(first_record);
+    cluster_free(cluster);
+}
+
+static void list_first_record(size_t node)
+{
+    struct gossip_event event = {.kind = GOSSIP_EVENT_PEER_UP, .peer.record = first_record};
+
+    model_event(world, node, &event);
+}
+
+static void remove_peer(size_t node, enum peer_down_reason reason)
+{
+    struct gossip_event event = {.kind = GOSSIP_EVENT_PEER_DOWN,
+                                 .peer = {.record = first_record, .reason = reason}};
+
+    model_event(world, node, &event);
+}
+
+/* Makes the node's list lack the peer, without an event. */
+static void lose_peer(size_t node, const char *peer_id)
+{
+    struct observer *seen = &world->nodes[node].seen;
+
+    seen->peers[intern_find(&world->peer_ids, span_of_text(peer_id))].is_visible = false;
+    seen->digest++;
+}
+
+TestSuite(model, .init = setup);
+
+Test(model, correct_history_passes_every_check)
+{
+    send_request(1, REQUEST_HEARTBEAT);
+    send_request(2, REQUEST_UPDATE);
+    send_request(0, REQUEST_REPEAT);
+    cluster_run_for(cluster, SETTLE_MS);
+    send_request(1, REQUEST_DEREGISTER);
+    cluster_run_for(cluster, SETTLE_MS);
+    for (enum invariant i = I39; i <= I42; i++)
+        cr_assert_gt(world->asked[i], 0, "I%d", (int)i);
+    expect_failures(I39, 0);
+}
+
+Test(model, undone_update_is_reported)
+{
+    send_request(1, REQUEST_UPDATE);
+    list_first_record(2);
+    expect_failures(I39, 1);
+}
+
+Test(model, slow_clock_does_not_excuse_a_node_that_knew_the_earlier_write)
+{
+    cluster_set_clock(cluster, 1, -60000);
+    send_request(1, REQUEST_UPDATE);
+    list_first_record(2);
+    expect_failures(I39, 1);
+}
+
+Test(model, concurrent_writes_are_ordered_by_clocks)
+{
+    cluster_isolate(cluster, 1);
+    cluster_set_clock(cluster, 1, -60000);
+    send_request(0, REQUEST_UPDATE);
+    send_request(1, REQUEST_UPDATE);
+    send_request(2, REQUEST_UPDATE);
+    cr_assert(exception_may_win(world->checks->model.peers, 2, 3));
+    cr_assert_not(exception_may_win(world->checks->model.peers, 3, 4));
+    expect_failures(I39, 0);
+}
+
+Test(model, returning_peer_is_reported)
+{
+    send_request(1, REQUEST_DEREGISTER);
+    cluster_run_for(cluster, KEEP_S * 1000);
+    list_first_record(2);
+    expect_failures(I40, 1);
+}
+
+Test(model, deregistration_is_forgotten_only_after_its_time)
+{
+    send_request(1, REQUEST_DEREGISTER);
+    cluster_stall(cluster, 0, 100);
+    cluster_run_for(cluster, TTL_S * 1000);
+    list_first_record(1);
+    cr_assert_eq(world->broken[I40], 1);
+    cluster_run_for(cluster, (KEEP_S - TTL_S) * 1000);
+    uint64_t before = world->broken[I40];
+    list_first_record(2);
+    expect_failures(I40, before);
+}
+
+Test(model, deregistration_is_lost_only_with_the_disk)
+{
+    const struct model_peer *peer = world->checks->model.peers;
+
+    send_request(1, REQUEST_DEREGISTER);
+    cluster_restart(cluster, 1, DISK_LATEST);
+    cluster_restart(cluster, 2, DISK_KEY_ONLY);
+    cr_assert_eq(peer->replicas[1].write, 2);
+    cr_assert_eq(peer->replicas[2].write, 0);
+    expect_failures(I40, 0);
+}
+
+Test(model, early_expiry_is_reported)
+{
+    cluster_run_for(cluster, (TTL_S - 5) * 1000);
+    send_request(1, REQUEST_HEARTBEAT);
+    cluster_run_for(cluster, (TTL_S - 5) * 1000);
+    remove_peer(2, PEER_DOWN_EXPIRED);
+    expect_failures(I41, 1);
+}
+
+Test(model, orphan_may_be_hidden_only_after_the_grace_period)
+{
+    remove_peer(1, PEER_DOWN_ORPHAN_GRACE);
+    cluster_run_for(cluster, GRACE_S * 1000);
+    remove_peer(2, PEER_DOWN_ORPHAN_GRACE);
+    expect_failures(I41, 1);
+}
+
+Test(model, converged_nodes_are_compared_while_one_is_down)
+{
+    cr_assert_eq(cluster_register(cluster, 0, "scanner"), RESULT_OK);
+    cluster_crash(cluster, 2);
+    cluster_run_for(cluster, SETTLE_MS);
+    lose_peer(1, "scanner");
+    cluster_run_for(cluster, 2000);
+    expect_failures(I42, 1);
+}
+
+Test(model, cut_off_node_may_differ)
+{
+    cluster_isolate(cluster, 2);
+    send_request(0, REQUEST_UPDATE);
+    cr_assert_eq(cluster_register(cluster, 0, "scanner"), RESULT_OK);
+    cluster_run_for(cluster, SETTLE_MS);
+    expect_failures(I42, 0);
+}
+
+Test(model, starting_node_must_not_claim_convergence_with_an_empty_list)
+{
+    struct gossip_status status = {.converged = true};
+
+    cluster_run_for(cluster, SETTLE_MS);
+    cluster_restart(cluster, 2, DISK_NONE);
+    model_event(world, 2, &(struct gossip_event){.kind = GOSSIP_EVENT_STATUS, .status = &status});
+    expect_failures(I42, 1);
+}
