@@ -220,6 +220,15 @@ static bool is_deregistered_later(const struct gossip *g, const struct entry *de
     return (seq > record_seq || (seq == record_seq && is_same_home)) && is_deregistration(deletion);
 }
 
+bool conflict_awaits_deletion(const struct gossip *g, const struct entry *winner)
+{
+    const struct entry *entry = entry_next_of_peer(g, winner);
+    while (entry != NULL &&
+           !(entry_order(entry).seq > entry_order(winner).seq && is_deregistration(entry)))
+        entry = entry_next_of_peer(g, entry);
+    return entry != NULL;
+}
+
 /* Returns true if all nodes that list the record will receive the deletion. The log of an ended
  * epoch is compared only for a while, so a home node that returns later would miss it. */
 static bool is_replicated(const struct gossip *g, const struct entry *deletion,

@@ -41,6 +41,9 @@ bool conflict_is_superseded(const struct gossip *, const struct entry *record);
 bool conflict_overrides_saved(const struct gossip *, const struct peer *, const struct record *);
 /* Returns true if the winner is a deregistration. `peer` may be NULL. */
 bool conflict_is_deregistered(const struct gossip *, const struct peer *);
+/* Returns true if the winner was deregistered at a node that lacked its peer_version. It must not
+ * be listed while that deletion has yet to be written again (rule 6). */
+bool conflict_awaits_deletion(const struct gossip *, const struct entry *winner);
 /* Returns true if a record counts in milliseconds and was written after a deletion that does not.
  * Its seq is then lower, although it is newer. */
 bool conflict_is_rolled_back(uint64_t record_seq, uint64_t deletion_seq);

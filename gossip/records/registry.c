@@ -185,7 +185,8 @@ static void peer_reelect(struct gossip *g, struct peer *peer, const struct entry
     peer_elect(g, peer);
     struct entry *winner = peer_winner(g, peer);
     bool was_shown = before != NULL && before->is_shown;
-    bool is_shown = winner != NULL && entry_is_record(winner) && !winner->is_hidden;
+    bool is_shown = winner != NULL && entry_is_record(winner) && !winner->is_hidden &&
+                    !conflict_awaits_deletion(g, winner);
     if (was_shown && is_shown && before->blob == winner->blob) {
         /* Clients already see this statement, so send no event. It may be in a different log entry
          * now, which must be marked as shown. */
