@@ -15,6 +15,7 @@
 #include "gossip/membership/members.h"
 #include "gossip/membership/own.h"
 #include "gossip/records/conflict.h"
+#include "gossip/records/deletes.h"
 #include "gossip/records/head.h"
 #include "gossip/records/sync.h"
 
@@ -188,6 +189,17 @@ static void report_superseded(struct gossip *g, const struct restored_lease *lea
                                             .heartbeat.record = blob_retain(lease->record)});
 }
 
+/* Remembers a lease that expired while this node was down. Other nodes may never have received its
+ * record, and may still be renewing older content. */
+static void keep_expiry(struct gossip *g, const struct restored_lease *lease, uint32_t ttl_s)
+{
+    int64_t expired_ms = lease->heartbeat_ms + ttl_s * INT64_C(1000);
+    int64_t left_ms = expired_ms + (int64_t)registry_keep_ms(g, ttl_s) - (int64_t)g->now.mono_ms;
+    struct deletion expiry;
+    if (left_ms > 0 && conflict_expiry_of(g, lease->record, &expiry))
+        deletes_keep(g, expiry, (uint64_t)left_ms);
+}
+
 /* Signs the lease again if it is still valid, and removes it from the array. The seq stays the
  * same, because with a higher one, the record would override changes that the client is making on
  * another node. */
@@ -206,6 +218,8 @@ static void reissue_one(struct gossip *g, struct restored_lease *lease)
         report_superseded(g, lease);
     else if (runs_ms > 0)
         lease_issue(g, record, runs_ms, lease->heartbeat_ms);
+    else
+        keep_expiry(g, lease, record->peer.ttl_s);
     restored_remove(g, lease);
 }
 

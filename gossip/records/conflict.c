@@ -209,6 +209,19 @@ struct deletion conflict_lease_end(const struct gossip *g, const struct entry *o
                          reason);
 }
 
+bool conflict_expiry_of(const struct gossip *g, const struct blob *record, struct deletion *out)
+{
+    struct statement_order order = statement_order_of(blob_span(record));
+    *out = (struct deletion){.home = g->tag,
+                             .epoch = g->epoch,
+                             .peer_id = order.peer_id,
+                             .seq = end_seq(&order),
+                             .reason = DELETE_EXPIRED,
+                             .is_signed = order.is_signed,
+                             .peer_version = order.peer_version};
+    return is_stamped(order.seq) && out->seq < order.seq;
+}
+
 /* Returns true if a client deregistered the peer after this record was written, although the record
  * may rank higher. The deregistering node did not know the latest peer_version, or an older release
  * gave the deletion the seq of a record that its home node has restored since. */
@@ -282,14 +295,10 @@ enum conflict_verdict conflict_judge(const struct gossip *g, const struct peer *
     const struct entry *entry = peer_winner(g, peer);
     struct statement_order order = entry_order(entry);
     struct record winner;
-    if (lease->repeated_seq > order.seq && lease->record.peer.peer_version == order.peer_version) {
-        lease->record.seq = lease->repeated_seq;
-        return CONFLICT_REWRITE;
-    }
-    if (!entry_is_record(entry))
-        return CONFLICT_END;
-    statement_record_of(entry->blob, &winner);
-    if (is_same_content(&lease->record, &winner)) {
+    bool is_record = entry_is_record(entry);
+    if (is_record)
+        statement_record_of(entry->blob, &winner);
+    if (is_record && is_same_content(&lease->record, &winner)) {
         /* Take the lead if the winner's home node is gone, or the peer would be hidden with its
          * orphans. */
         if (!log_is_over(entry_log(g, entry)) || g->detector->health.is_cut_off ||
@@ -298,7 +307,12 @@ enum conflict_verdict conflict_judge(const struct gossip *g, const struct peer *
         lease->record.seq = conflict_adoption_seq(winner.seq);
         return CONFLICT_REWRITE;
     }
-    if (!is_stamped(winner.seq) || lease->renewed_wall_ms <= winner.registered_at_ms + ROUNDING_MS)
+    if (lease->repeated_seq > order.seq && lease->record.peer.peer_version == order.peer_version) {
+        lease->record.seq = lease->repeated_seq;
+        return CONFLICT_REWRITE;
+    }
+    if (!is_record || !is_stamped(winner.seq) ||
+        lease->renewed_wall_ms <= winner.registered_at_ms + ROUNDING_MS)
         return CONFLICT_END;
     lease->record = winner;
     lease->record.seq = seq_of(stamp_of(winner.seq), TURN_STANDBY);

@@ -11,7 +11,8 @@
  *  2. Adoption keeps the stamp and takes the next turn. The highest turn decides the home node.
  *  3. An expiry or a closed connection ends only one node's lease. It takes turn 0, which is above
  *     all older content and below all other leases on the same content. A lease that has lost only
- *     by its turn therefore stays, as a standby, until it runs out.
+ *     by its turn therefore stays, as a standby, until it runs out. A record that is dropped
+ *     without a deletion, such as an orphan, leaves an expiry, so older content cannot return.
  *  4. If a node has renewed a lease after newer content was registered elsewhere, it carries the
  *     renewal over, as a standby lease on the newer content.
  *  5. A repeated registration is not broadcast, but it is a write. The lease remembers its stamp,
@@ -62,6 +63,9 @@ uint64_t conflict_adoption_seq(uint64_t seq);
 struct deletion conflict_deregistration(const struct gossip *, const struct peer *, uint64_t seq);
 struct deletion conflict_lease_end(const struct gossip *, const struct entry *own_record,
                                    enum delete_reason);
+/* Describes the expiry that a dropped record leaves, for deletes_keep. Returns false if none would
+ * rank between the record and all older content. */
+bool conflict_expiry_of(const struct gossip *, const struct blob *record, struct deletion *out);
 /* Returns true if a deletion must be written again (rule 6). */
 bool conflict_deletion_is_due(const struct gossip *, const struct peer *, struct deletion *out);
 

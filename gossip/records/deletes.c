@@ -48,6 +48,19 @@ void deletes_keep_from(struct gossip *g, const struct log *log)
     }
 }
 
+void deletes_drop_record(struct gossip *g, struct entry *record, enum peer_down_reason reason)
+{
+    const struct peer *peer = entry_peer(g, record);
+    struct deletion expiry;
+    bool is_kept = record == peer_winner(g, peer) && !conflict_awaits_deletion(g, record) &&
+                   conflict_expiry_of(g, record->blob, &expiry);
+    if (is_kept)
+        deletes_keep(g, expiry, registry_keep_ms(g, entry_order(record).ttl_s));
+    registry_entry_drop(g, record, reason);
+    if (is_kept)
+        registry_check_deletion(g, peer);
+}
+
 /* Returns true if this delete hides a record of the same peer whose home node is not present. */
 static bool hides_orphan(const struct gossip *g, const struct entry *delete)
 {

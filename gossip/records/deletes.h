@@ -7,7 +7,10 @@
 
 #include <stdint.h>
 
+#include "gossip/core/event.h"
+
 struct deletion;
+struct entry;
 struct gossip;
 struct log;
 
@@ -15,5 +18,7 @@ struct log;
 void deletes_keep(struct gossip *, struct deletion, uint64_t keep_ms);
 /* Call this before dropping a log. Keeps the deletes in it that are their peers' winners. */
 void deletes_keep_from(struct gossip *, const struct log *);
+/* Drops a record for which no deletion has arrived, and keeps one instead if it was the winner. */
+void deletes_drop_record(struct gossip *, struct entry *, enum peer_down_reason);
 /* Handles TIMER_FLOOR: forgets deletes that are old enough. */
 void deletes_on_floor_timer(struct gossip *);

@@ -9,6 +9,7 @@
 #include "gossip/core/core.h"
 #include "gossip/membership/link.h"
 #include "gossip/membership/members.h"
+#include "gossip/records/deletes.h"
 #include "gossip/records/entries.h"
 #include "gossip/records/manifest.h"
 #include "gossip/records/operation.h"
@@ -213,7 +214,7 @@ static void sweep(struct gossip *g, struct log *log, uint64_t reached)
     for (size_t i = 0; i < log->slot_count && slot_version(log, i) <= reached; i++) {
         struct entry *entry = slot_entry(log, i);
         if (entry != NULL && !entry->is_delete && !entry->is_in_reset)
-            registry_entry_drop(g, entry, PEER_DOWN_SWEPT);
+            deletes_drop_record(g, entry, PEER_DOWN_SWEPT);
     }
     g->stats.sweeps++;
 }

@@ -14,6 +14,7 @@
 
 #include "gossip/core/core.h"
 #include "gossip/membership/members.h"
+#include "gossip/records/deletes.h"
 #include "gossip/records/entries.h"
 #include "gossip/records/log_state.h"
 #include "gossip/records/logs.h"
@@ -34,7 +35,7 @@ static int64_t entry_step(struct gossip *g, struct log *log, struct entry *entry
     int64_t gone = home_state_ttl_end(log, ttl_s), hidden = home_state_grace_end(g, log, ttl_s);
     int64_t now = (int64_t)g->now.mono_ms;
     if (now >= gone) {
-        registry_entry_drop(g, entry, PEER_DOWN_ORPHAN_GRACE);
+        deletes_drop_record(g, entry, PEER_DOWN_ORPHAN_GRACE);
         log->home_state.has_dropped = true;
         return INT64_MAX;
     }

@@ -20,6 +20,7 @@
 #include "gossip/membership/members.h"
 #include "gossip/membership/outbox.h"
 #include "gossip/records/check.h"
+#include "gossip/records/deletes.h"
 #include "gossip/records/entries.h"
 #include "gossip/records/log_state.h"
 #include "gossip/records/registry.h"
@@ -234,7 +235,7 @@ static void drop_unproved(struct gossip *g, struct log *log)
     for (size_t i = entries_after(log, log->applied); i < log->slot_count; i++) {
         struct entry *entry = slot_entry(log, i);
         if (entry != NULL && !entry->is_delete)
-            registry_entry_drop(g, entry, PEER_DOWN_SWEPT);
+            deletes_drop_record(g, entry, PEER_DOWN_SWEPT);
     }
 }
 
