@@ -15,8 +15,9 @@
 #include <inttypes.h>
 
 enum {
-    LEASE_SPARE_S = 2,   /* a lease this close to its end may already have ended */
-    CLIENTS_EVERY_S = 4, /* each peer is checked at this interval */
+    LEASE_SPARE_S = 2,      /* a lease this close to its end may already have ended */
+    CLOCKS_APART_US = 1000, /* how much the nodes' clocks differ without any fault */
+    CLIENTS_EVERY_S = 4,    /* each peer is checked at this interval */
 };
 
 static struct client_check *client_of(struct world *world, size_t peer)
@@ -73,14 +74,15 @@ void check_client_command(struct world *world, uint64_t request, enum check_comm
 /* Starts or extends the time during which the peer must be visible. If the peer is registered at
  * two home nodes at the same time, either lease may win, so the shorter one counts. The lease
  * begins with the request, because a busy home may reply late. Does nothing if the client has
- * deregistered the peer in the meantime. */
+ * deregistered the peer in the meantime, or so shortly before that the nodes' clocks decide. */
 static void registered(struct world *world, size_t node, struct client_check *client,
                        uint64_t request, uint32_t ttl_s)
 {
     uint64_t until_us = client->acted_us + ttl_s * BOUND_SECOND_US;
     bool is_elsewhere = client->expected_us != 0 && client->home != node;
 
-    if (client->endings > 0 || request < client->ending)
+    if (client->endings > 0 || request < client->ending ||
+        (client->ending != 0 && client->acted_us < client->ending_us + CLOCKS_APART_US))
         return;
     if (client->expected_us == 0 || client->lease_until_us < world->now_us)
         client->since_us = world->now_us;
@@ -138,12 +140,14 @@ static void renewed(struct world *world, size_t node, const struct gossip_event 
 
 /* When a home node reports the end of a lease, checks that a client requested it. Skipped if a
  * clock was ever wrong: a deletion with a future date also ends later registrations, and a home
- * that lost its disk learns of such a deletion late. */
+ * that lost its disk learns of such a deletion late. Also skipped if a node has just
+ * started, because it may have brought back the lease or the deletion. */
 static void ended(struct world *world, size_t node, const struct gossip_event *event)
 {
     size_t peer = world_peer_of(world, event->peer.record);
 
     if (peer != INTERN_NONE && !world->checks->had_wrong_clock &&
+        world->checks->last_start_us + BOUND_COMMAND_US < world->now_us &&
         event->peer.home == world->nodes[node].tag &&
         event->peer.epoch == world->nodes[node].epoch &&
         event->peer.reason == PEER_DOWN_DEREGISTERED)
@@ -159,6 +163,7 @@ void check_client_start(struct world *world, size_t node)
     int64_t skew_ms = world->nodes[node].skew_ms;
     bool is_back = world->nodes[node].lives > 1 && skew_ms < checks->nodes[node].skew_most_ms;
 
+    checks->last_start_us = world->now_us;
     if (skew_ms > checks->nodes[node].skew_most_ms || world->nodes[node].lives <= 1)
         checks->nodes[node].skew_most_ms = skew_ms;
     for (size_t i = 0; is_back && i < checks->client_capacity; i++)

@@ -32,8 +32,9 @@ static void must_not_be_older(struct world *world, size_t node, const struct mod
 {
     size_t newest = peer->replicas[witness].write;
     bool is_deregistered = peer->writes[newest].kind == REQUEST_DEREGISTER;
+    bool is_repeated = !is_deregistered && peer->writes[write].port == peer->writes[newest].port;
 
-    if (!exception_may_win(peer, write, newest))
+    if (!is_repeated && !exception_may_win(peer, write, newest))
         peer_failed(world, node, is_deregistered ? I40 : I39, peer->number,
                     is_deregistered ? "is listed although its deregistration had reached"
                                     : "has old content although an update had reached",
@@ -75,6 +76,9 @@ void check_registry_removed(struct world *world, size_t node, const struct model
     if (home == SIZE_MAX)
         return;
     const struct model_lease *lease = &peer->replicas[home].lease;
+    /* A node that is catching up discards what it has of an interrupted copy of a log. */
+    if (reason == PEER_DOWN_SWEPT && exception_is_cut_off(world, node, home))
+        return;
     if (!exception_may_expire(peer, lease->write) &&
         !(reason == PEER_DOWN_ORPHAN_GRACE && exception_may_hide(world, peer, lease)))
         peer_failed(world, node, I41, peer->number, "was removed before the end of its lease on",
@@ -108,21 +112,21 @@ static bool is_live_at(const struct world *world, const struct model_peer *peer,
            !exception_may_expire(peer, lease->write);
 }
 
-/* Returns true if a node lists the peer as registered on `home`, and has done so since before that
- * node started. The home node can then restore the lease even if it has lost its disk. */
+/* Returns true if the home node has saved its lease, or if a node has listed it since before the
+ * home node started. */
 static bool can_restore(const struct world *world, const struct group *group,
                         const struct model_peer *peer, size_t home)
 {
-    for (size_t i = 0; i < group->count; i++) {
+    const struct model_lease *lease = &peer->replicas[home].lease;
+
+    for (size_t i = 0; lease->is_unsaved && i < group->count; i++) {
         const struct model_replica *replica = &peer->replicas[group->nodes[i]];
 
-        if (replica->write == peer->replicas[home].lease.write &&
-            (group->nodes[i] == home ||
-             (replica->since_us < world->nodes[home].started_us &&
-              listing(world, group->nodes[i], peer->number)->home == world->nodes[home].tag)))
+        if (replica->write == lease->write && replica->since_us < world->nodes[home].started_us &&
+            listing(world, group->nodes[i], peer->number)->home == world->nodes[home].tag)
             return true;
     }
-    return false;
+    return !lease->is_unsaved;
 }
 
 static void compare_with_model(struct world *world, const struct group *group,
@@ -170,8 +174,14 @@ static void compare_lists(struct world *world, size_t node, size_t other)
     for (size_t i = 0; i < world->peer_ids.count; i++) {
         const struct seen_peer *here = listing(world, node, i), *there = listing(world, other, i);
 
-        if (here->is_visible != there->is_visible && is_stable(world, here) &&
-            is_stable(world, there))
+        if (here->is_visible == there->is_visible || !is_stable(world, here) ||
+            !is_stable(world, there))
+            continue;
+        size_t lacking = here->is_visible ? other : node;
+        size_t home = world_node_of_tag(world, here->is_visible ? here->home : there->home);
+        bool is_hidden = home != SIZE_MAX && world->nodes[home].core != NULL &&
+                         exception_is_cut_off(world, home, lacking);
+        if (!is_hidden && !exception_is_remembered_longer(world, lacking, i))
             peer_failed(world, node, I42, i,
                         here->is_visible ? "is listed here, but not on the converged node"
                                          : "is not listed here, but is on the converged node",
@@ -231,7 +241,7 @@ static size_t source_of(const struct world *world, size_t node, const struct mod
         const struct model_replica *replica = &peer->replicas[i];
         const struct seen_peer *seen = listing(world, i, peer->number);
         bool is_ready = world->nodes[i].core != NULL && !is_waiting(world, i);
-        bool is_saved = is_live_at(world, peer, i) && replica->write == replica->lease.write;
+        bool is_saved = is_live_at(world, peer, i) && !replica->lease.is_unsaved;
 
         if (is_ready && !(seen->is_visible && seen->since_us < world->nodes[node].started_us))
             return SIZE_MAX;

@@ -180,14 +180,15 @@ struct job_check {
 
 struct checks {
     struct node_checks *nodes;
-    uint64_t seconds;      /* seconds of virtual time so far */
-    uint64_t changes;      /* how many times nodes started or stopped */
-    uint64_t healed_us;    /* when the last faults ended, or 0 during faults */
-    uint64_t faults_us;    /* how long the faults lasted */
-    uint32_t ttl_most_s;   /* the longest ttl of any registration */
-    bool had_wrong_clock;  /* true if any wall clock was ever set wrong */
-    bool is_settled;       /* all views have been equal since the last faults ended */
-    struct crash *crashes; /* stopped nodes, to be checked at their due_us */
+    uint64_t seconds;       /* seconds of virtual time so far */
+    uint64_t changes;       /* how many times nodes started or stopped */
+    uint64_t last_start_us; /* when a node last started */
+    uint64_t healed_us;     /* when the last faults ended, or 0 during faults */
+    uint64_t faults_us;     /* how long the faults lasted */
+    uint32_t ttl_most_s;    /* the longest ttl of any registration */
+    bool had_wrong_clock;   /* true if any wall clock was ever set wrong */
+    bool is_settled;        /* all views have been equal since the last faults ended */
+    struct crash *crashes;  /* stopped nodes, to be checked at their due_us */
     size_t crash_count, crash_capacity;
     struct client_check *clients; /* state of each peer's client, indexed by peer number */
     size_t client_capacity;

@@ -10,36 +10,50 @@ bool exception_may_win(const struct model_peer *peer, size_t write, size_t over)
 }
 
 /* If the newest content expires while only an older copy is renewed, the peer is removed. So a
- * lease protects the peer only if its content, `leased`, is certain to be the newest. A node that
- * does not know a repeated registration must take it for new content. */
+ * lease protects the peer only if its write, `leased`, is certain to be the newest. A registration
+ * that is repeated at another node is a new write. */
 bool exception_may_expire(const struct model_peer *peer, size_t leased)
 {
-    return leased != peer->write_count || peer->writes[leased].was_repeated_unknown ||
-           exception_may_win(peer, leased - 1, leased);
+    return leased != peer->write_count || exception_may_win(peer, leased - 1, leased);
 }
 
 /* A write that only one node has is lost with that node's disk, and so is a heartbeat. Returns true
- * if a restarting node no longer has its write. A node saves deregistrations and its own leases;
- * everything else survives only as long as some running node has it. */
-bool exception_is_lost(const struct model_peer *peer, size_t node, enum disk disk)
+ * if a restarting node no longer has its write. A node saves deregistrations and its own leases,
+ * which expire by the wall clock; everything else survives only as long as some running node has
+ * it. */
+bool exception_is_lost(const struct world *world, const struct model_peer *peer, size_t node,
+                       enum disk disk)
 {
     const struct model_replica *replica = &peer->replicas[node];
 
-    return disk != DISK_LATEST || (peer->writes[replica->write].kind != REQUEST_DEREGISTER &&
-                                   replica->write != replica->lease.write);
+    return disk != DISK_LATEST || world->checks->had_wrong_clock ||
+           (peer->writes[replica->write].kind != REQUEST_DEREGISTER &&
+            replica->write != replica->lease.write);
 }
 
-/* A deregistration is remembered for max(delete_keep, TTL), and content without a lease for its
- * TTL. A node that was frozen or cut off for longer may bring back an older record. */
+/* A deregistration or an expiry is remembered for max(delete_keep, TTL). A node that was frozen or
+ * cut off for longer may bring back an older record. */
 bool exception_is_forgotten(const struct world *world, const struct model_peer *peer, size_t write)
 {
     const struct model_write *made = &peer->writes[write];
     uint64_t keep_us = world->config.delete_keep_min_ms * UINT64_C(1000);
 
-    if (made->kind != REQUEST_DEREGISTER || keep_us < peer->ttl_us)
+    if (keep_us < peer->ttl_us)
         keep_us = peer->ttl_us;
     return world->now_us >= made->sent_us + bound_early_us(keep_us) &&
            !calm_is_everywhere(world, made->sent_us, SIZE_MAX);
+}
+
+/* Nodes forget a deletion at different times. If a wrong clock has dated it in the future, a later
+ * registration at a node that has forgotten it loses on the nodes that have not. */
+bool exception_is_remembered_longer(const struct world *world, size_t node, size_t number)
+{
+    struct gossip_peer_info peer;
+
+    return world->checks->had_wrong_clock &&
+           gossip_peer_find(world->nodes[node].core, intern_name(&world->peer_ids, number),
+                            &peer) &&
+           statement_kind_of(blob_span(peer.record)) == STATEMENT_DELETION;
 }
 
 /* A peer whose home node is gone is hidden after the grace period, unless it sends a heartbeat. To
@@ -64,14 +78,22 @@ static bool has_seen_alive(const struct world *world, size_t node, size_t other,
                              member->epoch == world->nodes[other].epoch);
 }
 
+/* A connection keeps a lease alive only while the home node considers the connection's node alive.
+ * Otherwise, closing the client's previous connection ends the lease. */
+bool exception_is_disconnected(const struct world *world, const struct model_peer *peer,
+                               size_t home)
+{
+    return !has_seen_alive(world, home, peer->connected, world->now_us);
+}
+
 /* A node that is cut off serves what it has. Returns false only if it has been in contact with the
- * node `from` for long enough to have caught up. */
+ * node `from` for long enough to have caught up. A malicious node can withhold anything. */
 bool exception_is_cut_off(const struct world *world, size_t node, size_t from)
 {
     const struct node *it = &world->nodes[node];
     uint64_t since_us = world->now_us - BOUND_CATCH_UP_US;
 
-    return it->core == NULL || it->is_byzantine ||
+    return it->core == NULL || it->is_byzantine || world->nodes[from].is_byzantine ||
            world->now_us < it->started_us + BOUND_CATCH_UP_US || !calm_is_mild(world, since_us) ||
            world_node_had_fault(world, node, since_us) ||
            !has_seen_alive(world, node, from, since_us) ||

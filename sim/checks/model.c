@@ -50,10 +50,21 @@ bool model_lease_runs(const struct world *world, const struct model_peer *peer,
 
 /* --- Requests --- */
 
+static bool is_registration(enum request_kind kind)
+{
+    return kind == REQUEST_UPDATE || kind == REQUEST_REPEAT;
+}
+
+static bool is_write(enum request_kind kind)
+{
+    return kind != REQUEST_HEARTBEAT && kind != REQUEST_CLOSE_OLD;
+}
+
 static uint64_t wall_us(const struct world *world, size_t node)
 {
-    return world_time(world, node).wall_ms * 1000 +
-           clock_us(&world->nodes[node].clock, world->now_us) % 1000;
+    struct gossip_time now = world_time(world, node);
+
+    return now.wall_ms * 1000 + now.wall_rest_us;
 }
 
 static void stamp_include(struct model_write *write, uint64_t stamp_us)
@@ -80,8 +91,10 @@ static void write_add(struct world *world, size_t node, struct model_peer *peer)
 
     *write = (struct model_write){peer->pending, world->now_us, .stamp_min_us = UINT64_MAX,
                                   .stamp_max_us = write[-1].stamp_max_us + 1};
+    write->port = write->kind == REQUEST_UPDATE ? write[-1].port % UINT16_MAX + 1 : write[-1].port;
+    write->registered_at_ms = world_time(world, node).wall_ms;
     stamp_include(write, wall_us(world, node));
-    if (write->kind != REQUEST_UPDATE)
+    if (!is_registration(write->kind))
         stamp_anywhere(world, write, 0);
     /* A write wins against what its node lists, whatever the clocks say. */
     if (observe_peer(&world->nodes[node].seen, peer->number)->is_visible &&
@@ -89,35 +102,24 @@ static void write_add(struct world *world, size_t node, struct model_peer *peer)
         write->stamp_min_us = peer->writes[known].stamp_min_us + 1;
 }
 
-static bool is_write(enum request_kind kind)
-{
-    return kind == REQUEST_UPDATE || kind == REQUEST_DEREGISTER || kind == REQUEST_CLOSE;
-}
-
 uint16_t model_request(struct world *world, size_t node, enum request_kind kind,
                        const char *peer_id, uint32_t ttl_s)
 {
     struct model *model = &world->checks->model;
     struct model_peer *peer = peer_named(world, peer_id);
-    struct model_write *last = &peer->writes[peer->write_count];
 
     *map_put(&model->request_of, world->requests + 1, 0, 0) = (uint64_t)(peer - model->peers);
-    if (kind == REQUEST_REPEAT) {
-        stamp_include(last, wall_us(world, node));
-        last->was_repeated_unknown |=
-            peer->replicas[node].write != peer->write_count ||
-            !observe_peer(&world->nodes[node].seen, peer->number)->is_visible;
-    }
     /* Closing the old connection gives up all leases that the new one has not renewed. */
     for (size_t i = 0; kind == REQUEST_CLOSE_OLD && i < world->options.nodes; i++)
         if (peer->replicas[i].lease.renewed_us < peer->renewed_us)
             peer->replicas[i].lease.write = 0;
     peer->ttl_us = ttl_s * BOUND_SECOND_US;
+    peer->has_closed |= kind == REQUEST_CLOSE || kind == REQUEST_CLOSE_OLD;
     peer->pending = kind;
     peer->sent_us = world->now_us;
     if (is_write(kind))
         write_add(world, node, peer);
-    return (uint16_t)(1 + peer->write_count % UINT16_MAX);
+    return peer->writes[peer->write_count].port;
 }
 
 void model_abandon(struct world *world, const char *peer_id)
@@ -130,10 +132,15 @@ void model_abandon(struct world *world, const char *peer_id)
 
 /* --- Replies and events --- */
 
-/* Returns the latest write for which model_request returned the record's port. */
 static size_t write_of(const struct model_peer *peer, const struct record *record)
 {
-    return peer->write_count - (peer->write_count + 1 - record->peer.port) % UINT16_MAX;
+    size_t i = peer->write_count;
+
+    while (i > 0 &&
+           !(is_registration(peer->writes[i].kind) && peer->writes[i].port == record->peer.port &&
+             peer->writes[i].registered_at_ms == record->registered_at_ms))
+        i--;
+    return i;
 }
 
 static void replica_take(const struct world *world, struct model_replica *replica, size_t write)
@@ -151,30 +158,45 @@ static void on_renewed(struct model_peer *peer, size_t node, const struct blob *
 
     statement_record_of(blob, &record);
     bool is_same = lease->epoch == record.epoch && lease->version == record.version;
-    *lease = (struct model_lease){write_of(peer, &record), record.epoch, record.version,
-                                  is_same ? lease->began_us : at_us, at_us};
+    *lease = (struct model_lease){write_of(peer, &record),           record.epoch, record.version,
+                                  is_same ? lease->began_us : at_us, at_us,        false};
     peer->renewed_us = at_us;
+}
+
+/* A registration that is repeated at its home node only renews the lease. It makes no new record,
+ * but the old one now ranks as this write. */
+static void on_repeated(struct model_peer *peer, size_t renewed)
+{
+    uint64_t stamp_us = peer->writes[peer->write_count--].stamp_max_us;
+
+    for (size_t i = renewed; i <= peer->write_count; i++)
+        stamp_include(&peer->writes[i], stamp_us);
 }
 
 static void on_reply(struct world *world, size_t node, struct model_peer *peer,
                      const struct gossip_reply *reply)
 {
-    bool is_registration = peer->pending == REQUEST_UPDATE || peer->pending == REQUEST_REPEAT;
-    bool is_forwarded = !is_registration && world->now_us > peer->sent_us;
+    bool is_forwarded = !is_registration(peer->pending) && world->now_us > peer->sent_us;
 
     if (is_write(peer->pending) && is_forwarded)
         stamp_anywhere(world, &peer->writes[peer->write_count], 0);
     if (reply->result != RESULT_OK) {
         peer->write_count -= is_write(peer->pending) && !is_forwarded;
-    } else if (is_registration) {
-        if (peer->renewed_us < peer->sent_us || peer->pending == REQUEST_UPDATE)
-            on_renewed(peer, node, reply->record, peer->sent_us);
-        if (peer->replicas[node].write < peer->write_count)
-            replica_take(world, &peer->replicas[node], peer->write_count);
-    } else if (peer->pending == REQUEST_HEARTBEAT) {
+        return;
+    }
+    if (peer->pending != REQUEST_CLOSE_OLD)
+        peer->connected = node;
+    if (peer->pending == REQUEST_HEARTBEAT) {
         check_registry_renewal(world, node, peer);
+    } else if (peer->pending == REQUEST_REPEAT && peer->renewed_us == peer->sent_us) {
+        on_repeated(peer, peer->replicas[node].lease.write);
+    } else if (is_registration(peer->pending)) {
+        on_renewed(peer, node, reply->record, peer->sent_us);
+        replica_take(world, &peer->replicas[node], peer->write_count);
     } else if (peer->pending == REQUEST_DEREGISTER &&
+               (!is_forwarded || peer->replicas[node].write + 1 == peer->write_count) &&
                !observe_peer(&world->nodes[node].seen, peer->number)->is_visible) {
+        /* A node that has yet to receive the previous write may reply before it has this one. */
         replica_take(world, &peer->replicas[node], peer->write_count);
     }
 }
@@ -206,15 +228,18 @@ static void on_removed(struct world *world, size_t node, struct model_peer *peer
 {
     struct model_replica *replica = &peer->replicas[node];
 
+    if (reason == PEER_DOWN_DEREGISTERED && exception_is_disconnected(world, peer, node))
+        replica->lease.write = 0;
     check_registry_removed(world, node, peer, reason);
-    /* The event does not say which deregistration arrived, so assume the oldest possible one. */
-    for (size_t i = 1; reason == PEER_DOWN_DEREGISTERED && i <= peer->write_count; i++) {
-        if (peer->writes[i].kind == REQUEST_UPDATE || !exception_may_win(peer, i, replica->write))
-            continue;
-        if (peer->writes[i].kind == REQUEST_DEREGISTER)
-            replica_take(world, replica, i);
+    if (reason != PEER_DOWN_DEREGISTERED || peer->has_closed)
         return;
-    }
+    /* The event does not say which deregistration arrived, so assume the oldest possible one. */
+    for (size_t i = 1; i <= peer->write_count; i++)
+        if (peer->writes[i].kind == REQUEST_DEREGISTER &&
+            exception_may_win(peer, i, replica->write)) {
+            replica_take(world, replica, i);
+            return;
+        }
 }
 
 void model_event(struct world *world, size_t node, const struct gossip_event *event)
@@ -261,12 +286,14 @@ void model_start(struct world *world, size_t node, enum disk disk)
     for (size_t i = 0; i < model->peer_count; i++) {
         struct model_replica *replica = &model->peers[i].replicas[node];
 
-        if (exception_is_lost(&model->peers[i], node, disk))
+        if (exception_is_lost(world, &model->peers[i], node, disk))
             replica->write = 0;
         /* Saved leases are dated by the wall clock. */
         if (disk == DISK_NONE || world->checks->had_wrong_clock)
             replica->lease.write = 0;
-        if (disk != DISK_LATEST)
+        if (disk != DISK_LATEST) {
             replica->lease.renewed_us = replica->lease.began_us;
+            replica->lease.is_unsaved = true;
+        }
     }
 }

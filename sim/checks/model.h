@@ -20,13 +20,15 @@ enum request_kind {
     REQUEST_CLOSE_OLD, /* a connection closes after the client has moved to another node */
 };
 
-/* An update, a deregistration or a REQUEST_CLOSE, unless it certainly had no effect. */
+/* A request that may have changed the peer, and not only renewed its lease. */
 struct model_write {
     enum request_kind kind;
     uint64_t sent_us;
     /* The range of timestamps that a hybrid logical clock could have given this write. */
     uint64_t stamp_min_us, stamp_max_us;
-    bool was_repeated_unknown; /* it was repeated at a node that did not list it */
+    /* A record shows its write by these. Each update has a new port. */
+    uint16_t port;
+    uint64_t registered_at_ms;
 };
 
 /* What one node has of one peer. Writes are numbered from 1, and 0 means none. */
@@ -37,7 +39,8 @@ struct model_replica {
         size_t write;
         uint64_t epoch, version; /* identify the record that other nodes list for this lease */
         uint64_t began_us, renewed_us;
-    } lease; /* the lease that this node last granted or renewed */
+        bool is_unsaved; /* the node has lost its disk, and must restore the lease from others */
+    } lease;             /* the lease that this node last granted or renewed */
 };
 
 struct model_peer {
@@ -46,8 +49,10 @@ struct model_peer {
     struct model_write *writes; /* indexed by number */
     size_t write_count, write_capacity;
     struct model_replica *replicas; /* indexed by node */
-    enum request_kind pending;      /* the latest request */
-    uint64_t sent_us, renewed_us;   /* when it was sent, and when any lease was last renewed */
+    bool has_closed;  /* the client has closed a connection, which looks like a deregistration */
+    size_t connected; /* the node that last accepted a registration or a heartbeat */
+    enum request_kind pending;    /* the latest request */
+    uint64_t sent_us, renewed_us; /* when it was sent, and when any lease was last renewed */
 };
 
 struct model {
@@ -88,8 +93,10 @@ void check_registry_second(struct world *);
 
 bool exception_may_win(const struct model_peer *, size_t write, size_t over);
 bool exception_may_expire(const struct model_peer *, size_t leased);
-bool exception_is_lost(const struct model_peer *, size_t node, enum disk);
+bool exception_is_lost(const struct world *, const struct model_peer *, size_t node, enum disk);
 bool exception_is_forgotten(const struct world *, const struct model_peer *, size_t write);
 bool exception_may_hide(const struct world *, const struct model_peer *,
                         const struct model_lease *);
+bool exception_is_disconnected(const struct world *, const struct model_peer *, size_t home);
+bool exception_is_remembered_longer(const struct world *, size_t node, size_t number);
 bool exception_is_cut_off(const struct world *, size_t node, size_t from);
