@@ -26,16 +26,21 @@ static void peer_failed(struct world *world, size_t node, enum invariant which, 
                  other);
 }
 
+static enum invariant invariant_of(const struct model_peer *peer, size_t write)
+{
+    return peer->writes[write].kind == REQUEST_DEREGISTER ? I40 : I39;
+}
+
 /* Checks that `node`, which lists `write`, is not behind what the node `witness` has. */
 static void must_not_be_older(struct world *world, size_t node, const struct model_peer *peer,
                               size_t write, size_t witness)
 {
     size_t newest = peer->replicas[witness].write;
-    bool is_deregistered = peer->writes[newest].kind == REQUEST_DEREGISTER;
+    bool is_deregistered = invariant_of(peer, newest) == I40;
     bool is_repeated = !is_deregistered && peer->writes[write].port == peer->writes[newest].port;
 
     if (!is_repeated && !exception_may_win(peer, write, newest))
-        peer_failed(world, node, is_deregistered ? I40 : I39, peer->number,
+        peer_failed(world, node, invariant_of(peer, newest), peer->number,
                     is_deregistered ? "is listed although its deregistration had reached"
                                     : "has old content although an update had reached",
                     witness);
@@ -61,7 +66,7 @@ void check_registry_listed(struct world *world, size_t node, const struct model_
 {
     size_t home = listed_home(world, node, peer);
 
-    check_asked(world, I39);
+    check_asked(world, invariant_of(peer, peer->replicas[node].write));
     if (!exception_is_forgotten(world, peer, peer->replicas[node].write) ||
         (home != SIZE_MAX && !exception_is_cut_off(world, home, node)))
         must_not_be_older(world, node, peer, write, node);
@@ -147,7 +152,7 @@ static void compare_with_model(struct world *world, const struct group *group,
     }
     if (witness == SIZE_MAX)
         return;
-    check_asked(world, peer->writes[newest].kind == REQUEST_DEREGISTER ? I40 : I39);
+    check_asked(world, invariant_of(peer, newest));
     bool is_remembered = home != SIZE_MAX || !exception_is_forgotten(world, peer, newest);
     for (size_t i = 0; i < group->count; i++) {
         size_t node = group->nodes[i];
@@ -178,10 +183,8 @@ static void compare_lists(struct world *world, size_t node, size_t other)
             !is_stable(world, there))
             continue;
         size_t lacking = here->is_visible ? other : node;
-        size_t home = world_node_of_tag(world, here->is_visible ? here->home : there->home);
-        bool is_hidden = home != SIZE_MAX && world->nodes[home].core != NULL &&
-                         exception_is_cut_off(world, home, lacking);
-        if (!is_hidden && !exception_is_remembered_longer(world, lacking, i))
+        if (!exception_is_hidden_sooner(world, lacking, here->is_visible ? node : other, i) &&
+            !exception_is_remembered_longer(world, lacking, i))
             peer_failed(world, node, I42, i,
                         here->is_visible ? "is listed here, but not on the converged node"
                                          : "is not listed here, but is on the converged node",

@@ -99,3 +99,20 @@ bool exception_is_cut_off(const struct world *world, size_t node, size_t from)
            !has_seen_alive(world, node, from, since_us) ||
            !has_seen_alive(world, from, node, since_us);
 }
+
+/* Each node counts the grace period from when it lost contact with the home node. Returns true if
+ * `node` may therefore have hidden a peer that `other` lists: it is cut off from a running home
+ * node, or has received as much as `other` from one that is gone. */
+bool exception_is_hidden_sooner(const struct world *world, size_t node, size_t other, size_t number)
+{
+    const struct seen_peer *seen = observe_peer(&world->nodes[other].seen, number);
+    size_t home = world_node_of_tag(world, seen->home);
+    struct gossip_log_info here, there;
+
+    if (home != SIZE_MAX && world->nodes[home].core != NULL &&
+        world->nodes[home].tag == seen->home && world->nodes[home].epoch == seen->epoch)
+        return exception_is_cut_off(world, home, node);
+    return gossip_log_find(world->nodes[node].core, seen->home, seen->epoch, &here) &&
+           gossip_log_find(world->nodes[other].core, seen->home, seen->epoch, &there) &&
+           here.applied == there.applied && here.presence == HOME_GONE;
+}

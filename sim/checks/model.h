@@ -99,4 +99,5 @@ bool exception_may_hide(const struct world *, const struct model_peer *,
                         const struct model_lease *);
 bool exception_is_disconnected(const struct world *, const struct model_peer *, size_t home);
 bool exception_is_remembered_longer(const struct world *, size_t node, size_t number);
+bool exception_is_hidden_sooner(const struct world *, size_t node, size_t other, size_t number);
 bool exception_is_cut_off(const struct world *, size_t node, size_t from);
