@@ -142,8 +142,8 @@ static const struct {
     uint64_t by;
 } endings[] = {
     {"just after the record", 1},
-    /* A deletion's sequence number is a time in milliseconds, so this is one hour. */
-    {"an hour after the record", 3600000},
+    /* A deletion's sequence number has the time in microseconds above its lowest ten bits. */
+    {"an hour after the record", UINT64_C(3600000000) << 10},
 };
 
 /* Registers the peer again, as its client would do once no node knows the peer. Returns how long it
