@@ -46,8 +46,10 @@ static void on_member_expired(struct gossip *g, uint64_t tag)
 static void on_digest(struct gossip *g, uint64_t tag, uint64_t digest)
 {
     struct member *from = members_find(g, tag);
-    if (from != NULL)
-        sync_list_on_digest(g, from, digest);
+    if (from == NULL)
+        return;
+    sync_list_on_digest(g, from, digest);
+    confirm_on_probe(g, from);
 }
 
 void effects_run(struct gossip *g)
@@ -75,5 +77,6 @@ void effects_run(struct gossip *g)
         }
         blob_release(notice.statement);
     }
+    confirm_follow(g);
     bodies_follow(g);
 }

@@ -103,6 +103,7 @@ static struct gossip *state_new(void)
     g->checks = &state->checks;
     g->leases = &state->leases;
     g->forwards = &state->forwards;
+    g->confirms = &state->confirms;
     g->letters = &state->letters;
     g->streams = &state->streams;
     g->groups = &state->groups;
@@ -135,6 +136,7 @@ struct gossip *gossip_new(const struct gossip_config *config, struct gossip_time
     pull_init(g);
     lease_init(g);
     forward_init(g);
+    confirm_init(g);
     event_status_soon(g);
     join_init(g, config);
     effects_run(g);
@@ -150,6 +152,7 @@ void gossip_free(struct gossip *g)
     arrival_free_all(g);
     stream_free(g);
     forward_free(g);
+    confirm_free(g);
     reissue_free(g);
     lease_free(g);
     check_free(g);
@@ -196,6 +199,7 @@ enum gossip_drop gossip_receive(struct gossip *g, struct gossip_time now, const 
     enum gossip_drop drop = g->is_stopped ? DROP_NONE : inbox_receive(g, from, bytes, len);
     effects_run(g);
     forward_on_packet(g);
+    effects_run(g);
     return drop;
 }
 
@@ -259,6 +263,8 @@ static void fire(struct gossip *g, struct timer *timer)
         break;
     case TIMER_FLOOR: deletes_on_floor_timer(g); break;
     case TIMER_FORWARD: forward_on_timer(g, timer); break;
+    case TIMER_CONFIRM: confirm_on_timer(g, timer); break;
+    case TIMER_LOOKUP: forward_on_lookup(g, lookup_on_timer(g)); break;
     case TIMER_SENDING: sending_on_timer(g, timer); break;
     case TIMER_ARRIVAL: arrival_on_timer(g, timer); break;
     case TIMER_STREAM: stream_on_timer(g, timer); break;
@@ -351,13 +357,14 @@ void gossip_command(struct gossip *g, struct gossip_time now,
         size_t done = 1;
         switch (command->kind) {
         case GOSSIP_REGISTER: done = register_all(g, commands, count); break;
-        case GOSSIP_TELL_HOME: forward_enter(g, command->request, &command->to_home); break;
+        case GOSSIP_TELL_HOME: forward_enter(g, command); break;
         case GOSSIP_SEND: sending_enter(g, command->request, &command->letter); break;
         case GOSSIP_SET_GROUP: presence_set(g, command->request, &command->attendance); break;
         case GOSSIP_PUBLISH: publish(g, command->request, &command->publication); break;
         case GOSSIP_COUNT: publish_count(g, command->request, &command->group); break;
         case GOSSIP_TELL_HOST: host_note_send(g, command->request, &command->note); break;
         case GOSSIP_OBSERVE: lease_observe(g, &command->seen); break;
+        case GOSSIP_CONFIRM: confirm_peer(g, command); break;
         }
         effects_run(g);
         commands += done;
@@ -369,6 +376,14 @@ void gossip_letter_answer(struct gossip *g, struct gossip_time now, uint64_t num
 {
     time_pass(g, now);
     arrival_on_answer(g, number, is_taken);
+    effects_run(g);
+}
+
+void gossip_barrier_done(struct gossip *g, struct gossip_time now,
+                         const struct gossip_barrier *barrier, bool is_saved)
+{
+    time_pass(g, now);
+    confirm_on_barrier(g, barrier, is_saved);
     effects_run(g);
 }
 

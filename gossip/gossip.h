@@ -75,7 +75,7 @@ uint64_t gossip_deadline_ms(const struct gossip *);
 /* Carries out clients' commands in order. Each gets exactly one GOSSIP_EVENT_REPLY with its request
  * number, now or later. Events caused by the command come before the reply, so that clients read
  * their own writes. Up to SIGNED_TOGETHER_MAX consecutive registrations share a signature, which is
- * most of their cost.
+ * most of their cost. The reply to a write is delayed as its `wait` requires (confirm.h).
  *
  * GOSSIP_SEND: offers a letter (a message to a peer) to the host of the receiver's home node. The
  * reply contains the outcome:
@@ -98,6 +98,11 @@ void gossip_command(struct gossip *, struct gossip_time now, struct gossip_comma
  * connected to this node and has accepted the letter. Otherwise, the letter is offered again under
  * a different number until it times out. */
 void gossip_letter_answer(struct gossip *, struct gossip_time now, uint64_t number, bool is_taken);
+/* The host must call this for each GOSSIP_EVENT_BARRIER. `is_saved` is false if its disk has
+ * failed.
+ */
+void gossip_barrier_done(struct gossip *, struct gossip_time now, const struct gossip_barrier *,
+                         bool is_saved);
 /* Joins through these addresses, in addition to the seeds. gossip_set_seeds does not replace
  * them. */
 void gossip_join(struct gossip *, struct gossip_time now, const struct addr *, size_t count);

@@ -4,6 +4,7 @@
 
 #include "gossip/bodies.h"
 #include "gossip/lease/command.h"
+#include "gossip/lease/reissue.h"
 #include "gossip/letters/arrival.h"
 #include "gossip/letters/sending.h"
 #include "gossip/membership/liveness.h"
@@ -127,11 +128,18 @@ static void inbox_dispatch(struct gossip *g, struct member *from, const struct a
     case WIRE_LOGS_LIST: sync_first_on_list(g, from, message); break;
     case WIRE_PULL: serve_pull(g, from, message); break;
     case WIRE_MANIFEST: manifest_on_message(g, from, message); break;
-    case WIRE_RANGE: range_on_message(g, from, message); break;
+    case WIRE_RANGE:
+        range_on_message(g, from, message, reissue_has_saved(g, &message->range.batch));
+        break;
     case WIRE_HEAD_PULL: serve_head_pull(g, from, message); break;
     case WIRE_ROOT_PULL: serve_root_pull(g, from, message); break;
     case WIRE_FORWARD: command_on_message(g, from, message); break;
     case WIRE_FORWARD_REPLY: forward_on_reply(g, from, message); break;
+    case WIRE_CONFIRM: confirm_on_request(g, from, message); break;
+    case WIRE_CONFIRMED:
+        confirm_on_response(g, from, message);
+        lookup_on_response(g, from, message);
+        break;
     case WIRE_LETTER: arrival_on_part(g, from, message); break;
     case WIRE_LETTER_ACK: sending_on_ack(g, from, message); break;
     case WIRE_STREAM: bodies_on_part(g, from, &message->stream); break;

@@ -17,7 +17,7 @@
 void gossip_status_now(const struct gossip *g, struct gossip_status *status)
 {
     *status = (struct gossip_status){
-        .converged = sync_is_converged(g) && !reissue_waits(g),
+        .converged = sync_is_converged(g) && sync_is_complete(g) && !reissue_lacks_peers(g),
         .synced = g->sync->is_first_done,
         .partial = g->sync->is_first_done && !sync_is_complete(g),
         .cut_off = g->detector->health.is_cut_off,

@@ -7,6 +7,7 @@
 #include "gossip/effects.h"
 #include "gossip/groups/groups.h"
 #include "gossip/inspect.h"
+#include "gossip/lease/confirm.h"
 #include "gossip/lease/forward.h"
 #include "gossip/lease/lease.h"
 #include "gossip/letters/letters.h"
@@ -60,6 +61,7 @@ struct state {
     struct check_queue checks;
     struct leases leases;
     struct forwards forwards;
+    struct confirms confirms;
     struct letters letters;
     struct streams streams;
     struct groups groups;

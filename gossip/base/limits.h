@@ -455,7 +455,22 @@ static_assert(LETTER_PART_BYTES + LETTER_OVERHEAD_MAX_BYTES <= MESSAGE_MAX_BYTES
  * home. */
 #define FORWARD_TIMEOUT_MS 1000
 #define MOVED_DELAY_MS     5000
-#define TTL_DEFAULT_S      300
+/* By default, a write waits for up to this many nearby members, so that its cost does not grow with
+ * the cluster. Members in our zone are nearby if a round trip takes at most CONFIRM_NEARBY_MS. */
+#define CONFIRM_NEARBY_MAX 6
+#define CONFIRM_NEARBY_MS  50
+/* How long a write waits for a nearby member, and how often it repeats its request. */
+#define CONFIRM_TIMEOUT_MS 200
+#define CONFIRM_REPEAT_MS  20
+/* A node with a failing disk asks others to save up to this many operations at a time. */
+#define CONFIRM_SAVE_MAX 1024
+/* Before reporting an unknown peer, a node asks all members, unless there are more than this. It
+ * then waits for LOOKUP_BLIND_MS instead, which is enough for a broadcast around the world. */
+#define LOOKUP_MEMBERS_MAX 32
+#define LOOKUP_BLIND_MS    500
+/* Pause between two lookups for each member asked, which limits them to 200 packets a second. */
+#define LOOKUP_PAUSE_MS 5
+#define TTL_DEFAULT_S   300
 
 /* An address that a member claims in its ALIVE message may belong to someone else. Until the
  * address is verified, what we send to it between two probes may exceed what we receive from it by

@@ -47,6 +47,7 @@ struct gossip {
     struct spread *spread;
     struct leases *leases;
     struct forwards *forwards;
+    struct confirms *confirms;
     struct letters *letters;
     struct streams *streams;
     struct groups *groups;

@@ -78,6 +78,9 @@ enum gossip_event_kind {
     GOSSIP_EVENT_NOTE,
     /* A peer was deleted. The host program must save the deletion, for gossip_restore_deletion. */
     GOSSIP_EVENT_DELETION,
+    /* This node has a lease whose record is not the winner. The host program must save it. */
+    GOSSIP_EVENT_STANDBY,
+    GOSSIP_EVENT_BARRIER, /* the host program must call gossip_barrier_done */
 };
 
 enum gossip_conflict {
@@ -154,7 +157,7 @@ struct gossip_event {
             struct blob *record;
             uint64_t expires_in_ms;
             struct heartbeat said;
-        } heartbeat; /* for GOSSIP_EVENT_HEARTBEAT and GOSSIP_EVENT_LEASE_END */
+        } heartbeat; /* for GOSSIP_EVENT_HEARTBEAT, _LEASE_END and _STANDBY */
         struct {
             uint64_t tag, epoch;
             enum home_presence presence;
@@ -187,6 +190,7 @@ struct gossip_event {
             uint64_t tag;
         } narrow;
         struct gossip_reply reply;
+        struct gossip_barrier barrier;
         struct {
             struct letter *letter; /* owned by the host program */
             uint64_t number;       /* identifies the letter in gossip_letter_answer */

@@ -73,6 +73,7 @@ static struct blob *event_blob(const struct gossip_event *event)
     case GOSSIP_EVENT_PEER_UPDATE:
     case GOSSIP_EVENT_PEER_DOWN: return event->peer.record;
     case GOSSIP_EVENT_HEARTBEAT:
+    case GOSSIP_EVENT_STANDBY:
     case GOSSIP_EVENT_LEASE_END: return event->heartbeat.record;
     case GOSSIP_EVENT_DELETION: return event->deletion.statement;
     case GOSSIP_EVENT_CONFLICT: return event->conflict.alive;

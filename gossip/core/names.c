@@ -46,6 +46,7 @@ static const char *const result_names[RESULTS] = {
     [RESULT_AWAY] = "away",
     [RESULT_LOST] = "lost",
     [RESULT_OLD_MEMBER] = "old_member",
+    [RESULT_NOT_SAVED] = "not_saved",
 };
 
 static const char *const member_names[] = {

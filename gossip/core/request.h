@@ -29,8 +29,7 @@ enum gossip_result {
     /* The peer_id is a public key, but the registration has no valid signature by its owner. */
     RESULT_UNSIGNED_KEY,
     RESULT_OLD_VERSION, /* peer_version is not higher than that of the current record */
-    /* The peer could not be deregistered: its home node does not answer, and this node could not
-     * adopt it. */
+    /* The peer is unknown here, but a member that does not respond may know it. */
     RESULT_UNREACHABLE,
     RESULT_LEAVING,
     /* The current record uses a newer protocol version, so this node must not replace it. */
@@ -41,6 +40,7 @@ enum gossip_result {
     /* The peer has signed a field that a member running an older release does not know, so that
      * member could not verify the signature. */
     RESULT_OLD_MEMBER,
+    RESULT_NOT_SAVED, /* the write is visible, but no node could save it */
     RESULTS
 };
 const char *gossip_result_name(enum gossip_result);
@@ -120,6 +120,20 @@ enum gossip_command_kind {
      * `request` is not 0, a reply follows once the message has been delivered or abandoned. */
     GOSSIP_TELL_HOST,
     GOSSIP_OBSERVE, /* adds a health check's result to a peer's record; there is no reply */
+    GOSSIP_CONFIRM, /* replies once the current state of a peer is confirmed */
+};
+
+/* What a write waits for. Other values are a number of nodes, including this one. */
+#define WAIT_NONE   0u
+#define WAIT_NEARBY (UINT32_MAX - 1)
+#define WAIT_ALL    UINT32_MAX
+
+/* Asks the host program to call gossip_barrier_done once its clients see all earlier events. */
+struct gossip_barrier {
+    uint64_t node, request; /* for the core */
+    /* The earlier changes of these kinds must also survive a crash of the process. */
+    bool saves_records, saves_deletions;
+    bool must_sync; /* and they must survive a power cut */
 };
 
 /* All pointers belong to the caller. The core copies what it needs. */
@@ -135,7 +149,9 @@ struct gossip_command {
         struct group_name group;                        /* for GOSSIP_COUNT */
         struct gossip_note note;                        /* for GOSSIP_TELL_HOST */
         struct gossip_observed seen;                    /* for GOSSIP_OBSERVE */
+        struct span peer_id;                            /* for GOSSIP_CONFIRM */
     };
+    uint32_t wait; /* for registrations, deregistrations and GOSSIP_CONFIRM */
 };
 
 /* How many members a group has on one node. GOSSIP_COUNT returns an array of these. */
@@ -155,7 +171,10 @@ struct gossip_reply {
     /* For GOSSIP_PUBLISH and GOSSIP_COUNT, the number of group members on all nodes, and how many
      * of them are marked (struct gossip_group_size). */
     uint32_t members, marked;
-    /* For GOSSIP_COUNT, a letter whose text is an array of struct group_at_node. The recipient of
-     * the reply owns it. May be NULL. */
+    uint32_t wait;      /* copied from the command */
+    uint32_t confirmed; /* number of other nodes that have confirmed the write */
+    /* For GOSSIP_COUNT, a letter whose text is an array of struct group_at_node. For a write that
+     * fewer nodes have confirmed than it asked for, an array of the other members' tags. The
+     * recipient of the reply owns it. May be NULL. */
     struct letter *nodes;
 };

@@ -8,6 +8,7 @@
 
 #include "base/mem.h"
 #include "gossip/core/core.h"
+#include "gossip/lease/confirm.h"
 #include "gossip/lease/lease.h"
 #include "gossip/membership/mtu.h"
 #include "gossip/records/entries.h"
@@ -55,7 +56,7 @@ static void replies_release(struct gossip *g, uint64_t version)
     struct leases *leases = g->leases;
     while (leases->waiting_first < leases->waiting_count &&
            leases->waiting[leases->waiting_first].version <= version)
-        event_reply(g, leases->waiting[leases->waiting_first++].reply);
+        confirm_reply(g, leases->waiting[leases->waiting_first++].reply);
     size_t left = leases->waiting_count - leases->waiting_first;
     if (leases->waiting_first == 0 || left > leases->waiting_first)
         /* Move the remaining replies to the front only when they are fewer than those already sent.
@@ -163,7 +164,7 @@ void batch_reply(struct gossip *g, struct gossip_reply reply, uint64_t applied_b
     struct leases *leases = g->leases;
     uint64_t applied = g->registry->own->applied;
     if (applied == applied_before || leases->batch_from == applied) {
-        event_reply(g, reply);
+        confirm_reply(g, reply);
         return;
     }
     assert(timer_is_set(&leases->batch_timer));

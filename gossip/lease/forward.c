@@ -12,6 +12,7 @@
 #include "gossip/core/signing.h"
 #include "gossip/lease/batch.h"
 #include "gossip/lease/command.h"
+#include "gossip/lease/confirm.h"
 #include "gossip/lease/lease.h"
 #include "gossip/membership/link.h"
 #include "gossip/membership/members.h"
@@ -44,10 +45,14 @@ struct forward {
     uint64_t began_ms;      /* when we first sent the command to this home node */
     uint32_t sent_count;
     uint32_t moves;
+    uint32_t wait; /* from the host program's command */
+    /* Number of the lookup that was requested because the peer is unknown, or 0. */
+    uint64_t lookup;
+    bool is_looking; /* the command is in forwards.unknown */
     /* True if the home node has deleted the peer's record, but we are still waiting for the
      * deletion to arrive on this node. */
     bool is_settling;
-    TAILQ_ENTRY(forward) settling; /* entry in forwards.settling */
+    TAILQ_ENTRY(forward) settling; /* entry in forwards.settling or forwards.unknown */
     /* The home node's answer, held back from the client until the deletion has arrived here. */
     struct gossip_reply settled;
     uint64_t settled_seq;
@@ -58,6 +63,7 @@ void forward_init(struct gossip *g)
 {
     g->forwards->next_number = 1;
     TAILQ_INIT(&g->forwards->settling);
+    TAILQ_INIT(&g->forwards->unknown);
 }
 
 /* Returns the hash of a request number. Numbers are consecutive, so their bits must be mixed. */
@@ -93,19 +99,19 @@ uint64_t forward_next_number(const struct gossip *g, uint64_t *next)
     return (*next)++;
 }
 
-static struct forward *forward_make(struct gossip *g, uint64_t request,
-                                    const struct command *command)
+static struct forward *forward_make(struct gossip *g, const struct gossip_command *asked)
 {
     struct forward *forward = mem_alloc(sizeof *forward);
     struct span *peer_id = &forward->command.peer_id;
-    forward->request = request;
-    forward->command = *command;
+    forward->request = asked->request;
+    forward->wait = asked->wait;
+    forward->command = asked->to_home;
+    forward->command.origin = g->tag;
     assert(peer_id->len <= sizeof forward->peer_id);
     memcpy(forward->peer_id, peer_id->data, peer_id->len);
     peer_id->data = forward->peer_id;
     LIST_INSERT_HEAD(&g->forwards->all, forward, next);
     g->forwards->count++;
-    g->stats.forwards++;
     return forward;
 }
 
@@ -117,6 +123,8 @@ static void forward_drop(struct gossip *g, struct forward *forward)
     blob_release(forward->settled.record);
     if (forward->is_settling)
         TAILQ_REMOVE(&g->forwards->settling, forward, settling);
+    if (forward->is_looking)
+        TAILQ_REMOVE(&g->forwards->unknown, forward, settling);
     LIST_REMOVE(forward, next);
     g->forwards->count--;
     mem_free(forward);
@@ -126,6 +134,7 @@ void forward_free(struct gossip *g)
 {
     while (!LIST_EMPTY(&g->forwards->all))
         forward_drop(g, LIST_FIRST(&g->forwards->all));
+    timer_cancel(&g->timers, &g->forwards->lookups.timer);
     table_free(&g->forwards->by_number);
     command_free(g);
 }
@@ -141,8 +150,34 @@ static bool is_ending(const struct command *command)
 static void forward_end(struct gossip *g, struct forward *forward, struct gossip_reply reply)
 {
     reply.request = forward->request;
-    event_reply(g, reply);
+    reply.wait = forward->wait;
+    confirm_reply(g, reply);
     forward_drop(g, forward);
+}
+
+static void forward_fail(struct gossip *g, struct forward *forward, enum gossip_result result)
+{
+    forward_end(g, forward, (struct gossip_reply){.result = result, .wall_ms = g->now.wall_ms});
+}
+
+/* Handles a command whose peer is unknown here or at its home node. The first time, catches up with
+ * the other members, because the command may have overtaken a registration. */
+static void forward_look_up(struct gossip *g, struct forward *forward)
+{
+    enum lookup_outcome outcome = LOOKUP_CAUGHT_UP;
+    if (forward->lookup == 0 && !forward->command.is_farewell && sync_is_complete(g))
+        /* Leave room for the commands of known peers. */
+        outcome = g->forwards->count > FORWARDS_MAX / 2 ? LOOKUP_FAILED : lookup_want(g);
+    if (outcome != LOOKUP_PENDING) {
+        forward_fail(g, forward,
+                     outcome == LOOKUP_FAILED ? RESULT_UNREACHABLE : command_unknown(g));
+        return;
+    }
+    forward_forget_number(g, forward);
+    timer_cancel(&g->timers, &forward->timer);
+    forward->lookup = g->forwards->lookups.number + 1;
+    forward->is_looking = true;
+    TAILQ_INSERT_TAIL(&g->forwards->unknown, forward, settling);
 }
 
 /* Carries out the command on this node, because the peer has no other live home node. */
@@ -150,14 +185,19 @@ static void forward_end_here(struct gossip *g, struct forward *forward)
 {
     struct peer *peer;
     struct member *home;
-    struct gossip_reply reply = {.request = forward->request, .wall_ms = g->now.wall_ms};
+    struct gossip_reply reply = {
+        .request = forward->request, .wall_ms = g->now.wall_ms, .wait = forward->wait};
     uint64_t applied_before = g->registry->own->applied;
     enum command_route route = command_route(g, forward->command.peer_id, &peer, &home);
     forward->command.seq = 0; /* newer operations may have arrived, so take a new one */
-    if (route != ROUTE_UNKNOWN)
+    if (route != ROUTE_UNKNOWN) {
         command_run(g, peer, &forward->command, &reply);
-    else if (!is_ending(&forward->command) || !conflict_is_deregistered(g, peer))
-        reply.result = command_unknown(g); /* after an expiry, another lease may have survived */
+    } else if (is_ending(&forward->command) && conflict_is_deregistered(g, peer)) {
+        reply.record = blob_retain(peer_winner(g, peer)->blob);
+    } else { /* after an expiry, another lease may have survived */
+        forward_look_up(g, forward);
+        return;
+    }
     batch_reply(g, reply, applied_before);
     forward_drop(g, forward);
 }
@@ -170,10 +210,21 @@ static bool is_still_shown(const struct gossip *g, const struct forward *forward
            entry_order(peer_winner(g, peer)).seq <= forward->settled_seq;
 }
 
+/* Returns when this node stops waiting for the home node. A deregistration is a write, which a
+ * failed node may delay only briefly. Unlike a heartbeat, it does not need an adoption. */
+static uint64_t forward_end_ms(const struct gossip *g, const struct forward *forward)
+{
+    const struct member *home = members_find(g, forward->command.target);
+    uint32_t ms = g->config.forward_timeout_ms;
+    if (forward->command.kind == COMMAND_DEREGISTER && home != NULL &&
+        confirm_timeout_ms(g, home) < ms)
+        ms = confirm_timeout_ms(g, home);
+    return forward->began_ms + ms;
+}
+
 static void forward_settle(struct gossip *g, struct forward *forward)
 {
-    if (is_still_shown(g, forward) &&
-        g->now.mono_ms < forward->began_ms + g->config.forward_timeout_ms) {
+    if (is_still_shown(g, forward) && g->now.mono_ms < forward_end_ms(g, forward)) {
         timer_set(&g->timers, &forward->timer, TIMER_FORWARD, g->now.mono_ms + SETTLE_INTERVAL_MS);
         return;
     }
@@ -191,6 +242,7 @@ static void forward_settle(struct gossip *g, struct forward *forward)
 void forward_on_packet(struct gossip *g)
 {
     struct forward *forward;
+    forward_on_lookup(g, lookup_on_packet(g));
     while ((forward = TAILQ_FIRST(&g->forwards->settling)) != NULL && !is_still_shown(g, forward))
         forward_settle(g, forward);
 }
@@ -206,7 +258,7 @@ static void forward_on_result(struct gossip *g, struct forward *forward,
         .wall_ms = g->now.wall_ms,
         .expires_in_ms = message->forward_reply.expires_in_ms,
     };
-    if (peer != NULL && peer_winner(g, peer) != NULL && entry_is_record(peer_winner(g, peer)))
+    if (peer != NULL && (entry_is_record(peer_winner(g, peer)) || forward->wait != WAIT_NONE))
         forward->settled.record = blob_retain(peer_winner(g, peer)->blob);
     forward->settled_seq = 0;
     if (is_ending(&forward->command) && forward->settled.result == RESULT_OK &&
@@ -229,7 +281,7 @@ static void forward_on_result(struct gossip *g, struct forward *forward,
 static void forward_send(struct gossip *g, struct forward *forward, struct member *home)
 {
     uint32_t timeout_ms = g->config.forward_timeout_ms;
-    uint64_t end_ms = forward->began_ms + timeout_ms;
+    uint64_t end_ms = forward_end_ms(g, forward);
     struct wire_message message = {
         .type = WIRE_FORWARD,
         .forward = {blob_span(forward->statement)},
@@ -298,7 +350,9 @@ void forward_on_timer(struct gossip *g, struct timer *timer)
     enum command_route route = command_route(g, forward->command.peer_id, &peer, &home);
     if (route == ROUTE_FORWARD && home != target && forward_follow(g, forward, home))
         return;
-    bool is_late = g->now.mono_ms >= forward->began_ms + g->config.forward_timeout_ms;
+    bool is_late = g->now.mono_ms >= forward_end_ms(g, forward);
+    if (is_late && target != NULL && forward->command.kind == COMMAND_DEREGISTER)
+        target->is_lagging = true;
     if (is_late || target == NULL || !member_is_live(g, target) || route == ROUTE_LOCAL) {
         forward_end_here(g, forward);
         return;
@@ -309,30 +363,63 @@ void forward_on_timer(struct gossip *g, struct timer *timer)
     forward_send(g, forward, target);
 }
 
-void forward_enter(struct gossip *g, uint64_t request, const struct command *said)
+/* Sends the command to the peer's home node, or carries it out here. */
+static void forward_route(struct gossip *g, struct forward *forward, enum gossip_result if_unknown)
 {
-    struct command own = *said, *command = &own;
-    own.origin = g->tag;
-    struct gossip_reply reply = {.request = request, .wall_ms = g->now.wall_ms};
-    struct peer *peer = NULL;
-    struct member *home = NULL;
-    enum command_route route = ROUTE_UNKNOWN;
-    uint64_t applied_before = g->registry->own->applied;
-    bool is_ready = g->sync->is_first_done && !g->is_leaving && !g->is_stopped;
-    if (is_ready && command->peer_id.len <= PEER_ID_MAX_BYTES)
-        route = command_route(g, command->peer_id, &peer, &home);
-    if (!is_ready) {
-        reply.result = g->sync->is_first_done ? RESULT_LEAVING : RESULT_NOT_READY;
+    struct peer *peer;
+    struct member *home;
+    enum command_route route = command_route(g, forward->command.peer_id, &peer, &home);
+    bool is_deletion = forward->command.kind == COMMAND_DEREGISTER;
+    if (route == ROUTE_UNKNOWN && if_unknown != RESULT_OK) {
+        forward_fail(g, forward, if_unknown);
     } else if (route == ROUTE_UNKNOWN) {
-        reply.result = command_unknown(g);
-    } else if (route != ROUTE_FORWARD) {
-        command_run(g, peer, command, &reply);
+        forward_look_up(g, forward);
+    } else if (route != ROUTE_FORWARD ||
+               (is_deletion && home->is_lagging && peer_is_visible(g, peer))) {
+        forward_end_here(g, forward);
+    } else {
+        if (is_deletion)
+            forward->command.seq = conflict_write_seq(g, lease_known_seq(g, peer));
+        g->stats.forwards++;
+        forward_aim(g, forward, home);
+    }
+}
+
+void forward_on_lookup(struct gossip *g, enum lookup_outcome outcome)
+{
+    struct forward *forward;
+    while (outcome != LOOKUP_PENDING && (forward = TAILQ_FIRST(&g->forwards->unknown)) != NULL &&
+           forward->lookup <= g->forwards->lookups.number) {
+        TAILQ_REMOVE(&g->forwards->unknown, forward, settling);
+        forward->is_looking = false;
+        if (g->is_leaving)
+            forward_fail(g, forward, RESULT_LEAVING);
+        else
+            forward_route(g, forward, outcome == LOOKUP_FAILED ? RESULT_UNREACHABLE : RESULT_OK);
+    }
+}
+
+void forward_enter(struct gossip *g, const struct gossip_command *asked)
+{
+    struct command command = asked->to_home;
+    struct gossip_reply reply = {
+        .request = asked->request, .wall_ms = g->now.wall_ms, .wait = asked->wait};
+    struct peer *peer;
+    struct member *home;
+    uint64_t applied_before = g->registry->own->applied;
+    enum command_route route;
+    command.origin = g->tag;
+    if (!g->sync->is_first_done || g->is_leaving || g->is_stopped) {
+        reply.result = g->sync->is_first_done ? RESULT_LEAVING : RESULT_NOT_READY;
+    } else if (command.peer_id.len > PEER_ID_MAX_BYTES) {
+        reply.result = RESULT_UNKNOWN_PEER;
+    } else if ((route = command_route(g, command.peer_id, &peer, &home)) == ROUTE_LOCAL ||
+               route == ROUTE_ADOPT) {
+        command_run(g, peer, &command, &reply);
     } else if (g->forwards->count >= FORWARDS_MAX) {
         reply.result = RESULT_BUSY;
     } else {
-        if (command->kind == COMMAND_DEREGISTER)
-            command->seq = conflict_write_seq(g, lease_known_seq(g, peer));
-        forward_aim(g, forward_make(g, request, command), home);
+        forward_route(g, forward_make(g, asked), RESULT_OK);
         return;
     }
     batch_reply(g, reply, applied_before);
@@ -376,9 +463,7 @@ static void forward_on_unknown(struct gossip *g, struct forward *forward)
     if (route == ROUTE_LOCAL)
         forward_end_here(g, forward);
     else
-        forward_end(
-            g, forward,
-            (struct gossip_reply){.result = RESULT_UNKNOWN_PEER, .wall_ms = g->now.wall_ms});
+        forward_look_up(g, forward);
 }
 
 void forward_on_reply(struct gossip *g, struct member *from, const struct wire_message *message)

@@ -12,6 +12,7 @@
 #include "base/table.h"
 #include "base/timers.h"
 #include "gossip/core/event.h"
+#include "gossip/lease/lookup.h"
 
 struct forward;  /* a command that is being forwarded to a peer's home node (forward.c) */
 struct answered; /* recent answers, to be sent again if a command is repeated (command.c) */
@@ -22,6 +23,8 @@ struct gossip;
 struct forwards {
     LIST_HEAD(, forward) all;
     TAILQ_HEAD(, forward) settling; /* those that wait for their deletion, oldest first */
+    TAILQ_HEAD(, forward) unknown;  /* those that wait for a lookup, oldest first */
+    struct lookups lookups;
     struct table by_number;
     size_t count;
     /* Next request number. The number is part of the signed command and must never be reused, not
@@ -50,7 +53,9 @@ void forward_free(struct gossip *);
 uint64_t forward_next_number(const struct gossip *, uint64_t *next);
 /* Handles a client's command (GOSSIP_TELL_HOME). Carries it out if this node is the peer's home
  * node, and forwards it otherwise. */
-void forward_enter(struct gossip *, uint64_t request, const struct command *);
+void forward_enter(struct gossip *, const struct gossip_command *);
+/* Continues the commands that were waiting for the lookup that has ended, if any. */
+void forward_on_lookup(struct gossip *, enum lookup_outcome);
 void forward_on_timer(struct gossip *, struct timer *);
 /* Call this after each received packet. Confirms deregistrations whose deletions have arrived. */
 void forward_on_packet(struct gossip *);

@@ -13,6 +13,7 @@
 #include "gossip/membership/detector.h"
 #include "gossip/membership/members.h"
 #include "gossip/records/conflict.h"
+#include "gossip/records/entries.h"
 #include "gossip/records/head.h"
 #include "gossip/records/sync.h"
 
@@ -158,6 +159,38 @@ void lease_operation_made(struct gossip *g)
     batch_operation_added(g);
     head_touch(g);
     sync_operation_seen(g);
+}
+
+static bool stand_by_for(struct gossip *g, const struct entry *entry)
+{
+    struct record record;
+    statement_record_of(entry->blob, &record);
+    record.seq = conflict_standby_seq(record.seq);
+    uint64_t ttl_ms = record.peer.ttl_s * 1000ull;
+    struct peer *peer = g->leases->count < g->config.records_per_home_max
+                            ? lease_issue(g, &record, ttl_ms, (int64_t)g->now.mono_ms)
+                            : NULL;
+    if (peer == NULL)
+        return false;
+    lease_operation_made(g);
+    event_push(g, (struct gossip_event){.kind = GOSSIP_EVENT_STANDBY,
+                                        .heartbeat.record =
+                                            blob_retain(lease_record(g, peer_lease(g, peer)))});
+    return true;
+}
+
+bool lease_stand_by(struct gossip *g, const struct log *log, uint64_t first_version,
+                    uint64_t version)
+{
+    if (log == g->registry->own || g->is_leaving || version - first_version >= CONFIRM_SAVE_MAX)
+        return false;
+    for (size_t at = entries_after(log, first_version - 1);
+         at < log->slot_count && slot_version(log, at) <= version; at++) {
+        const struct entry *entry = slot_entry(log, at);
+        if (entry != NULL && entry->is_shown && !stand_by_for(g, entry))
+            return false;
+    }
+    return true;
 }
 
 const struct lease *lease_at(const struct gossip *g, size_t index)

@@ -133,6 +133,9 @@ struct peer *lease_begin(struct gossip *, struct issue *);
 struct peer *lease_issue(struct gossip *, const struct record *, uint64_t runs_ms,
                          int64_t heartbeat_ms);
 void lease_operation_made(struct gossip *);
+/* Takes standby leases on the winning records with these versions, so that our host saves them.
+ * Returns false if there is no room. */
+bool lease_stand_by(struct gossip *, const struct log *, uint64_t first_version, uint64_t version);
 /* Ends our lease, but no other node's. */
 void lease_end(struct gossip *, struct lease *, enum delete_reason);
 /* Signs the deletion and appends it to our log. Ends the peer's lease if it has one here. */

@@ -184,6 +184,7 @@ static void register_some(struct gossip *g, struct gossip_command *const *comman
         struct entrant *entrant = &entrants[i];
         entrant->registration = commands[i]->registration;
         entrant->reply.request = commands[i]->request;
+        entrant->reply.wait = commands[i]->wait;
         entrant->reply.wall_ms = g->now.wall_ms;
         if (g->is_leaving || g->is_stopped)
             entrant->reply.result = RESULT_LEAVING;

@@ -17,11 +17,15 @@
 #include "gossip/records/conflict.h"
 #include "gossip/records/deletes.h"
 #include "gossip/records/head.h"
+#include "gossip/records/operation.h"
 #include "gossip/records/sync.h"
 
 /* How many leases to sign at a time. Each takes about 30 microseconds. Signing 200,000 in one go
  * would block this node for seconds, and others would suspect it. */
 #define REISSUE_STEP_COUNT 64
+#define REISSUE_PAUSE_MS   1
+/* A peer that stays listed as an orphan for this long can wait. Signing 500,000 takes less. */
+#define ORPHAN_SAFE_MS 30000
 /* Maximum number of earlier epochs in a snapshot. There is more than one if the node restarted
  * again before all leases were signed. */
 #define EPOCHS_KNOWN_MAX 8
@@ -44,6 +48,10 @@ struct restored {
     struct refs by_id;          /* maps a peer_id to its index in `all`, plus 1 */
     struct restored_lease *all; /* restored leases that have yet to be re-signed, unordered */
     size_t count, capacity;
+    /* Records whose peers are not listed until they are re-signed, or not for long. Owned. */
+    struct blob **urgent;
+    size_t urgent_count;
+    int64_t since_ms; /* when the leases were restored; they do not expire while they wait here */
     struct earlier_epoch lives[EPOCHS_KNOWN_MAX];
     size_t next_life; /* index in `lives` of the entry to overwrite next */
 };
@@ -96,6 +104,43 @@ static void restored_remove(const struct gossip *g, struct restored_lease *lease
     refs_add(&restored->by_id, hash, place);
 }
 
+static struct restored *restored_of(struct gossip *g)
+{
+    if (g->leases->restored == NULL) {
+        g->leases->restored = mem_alloc(sizeof *g->leases->restored);
+        g->leases->restored->since_ms = (int64_t)g->now.mono_ms;
+    }
+    return g->leases->restored;
+}
+
+static struct restored_lease *restored_find(const struct gossip *g, struct span peer_id)
+{
+    const struct restored *restored = g->leases->restored;
+    return restored == NULL ? NULL : restored_hashed(restored, hash_of_peer(g, peer_id), peer_id);
+}
+
+bool reissue_has_saved(const struct gossip *g, const struct wire_batch *batch)
+{
+    struct wire_list list = batch->statements;
+    struct span statement;
+    struct operation_key key;
+    if (batch->home != g->tag)
+        return false;
+    while (list.count > 0) {
+        const struct restored_lease *lease = NULL;
+        if (wire_list_bin(&list, &statement) && operation_read(statement, &key))
+            lease = restored_find(g, key.peer_id);
+        if (lease == NULL || !span_equal(blob_span(lease->record), statement))
+            return false;
+    }
+    return true;
+}
+
+bool reissue_lacks_peers(const struct gossip *g)
+{
+    return g->leases->restored != NULL && g->leases->restored->urgent_count > 0;
+}
+
 void reissue_free(struct gossip *g)
 {
     struct restored *restored = g->leases->restored;
@@ -103,6 +148,9 @@ void reissue_free(struct gossip *g)
         return;
     for (size_t i = 0; i < restored->count; i++)
         blob_release(restored->all[i].record);
+    for (size_t i = 0; i < restored->urgent_count; i++)
+        blob_release(restored->urgent[i]);
+    mem_free(restored->urgent);
     refs_free(&restored->by_id);
     mem_free(restored->all);
     mem_free(restored);
@@ -148,9 +196,7 @@ bool reissue_restore(struct gossip *g, struct blob *statement, int64_t heartbeat
     if (!statement_read_record(blob_span(statement), &record) || record.home != g->tag ||
         record.epoch >= g->epoch)
         return false;
-    if (g->leases->restored == NULL)
-        g->leases->restored = mem_alloc(sizeof *g->leases->restored);
-    struct restored *restored = g->leases->restored;
+    struct restored *restored = restored_of(g);
     uint64_t hash = hash_of_peer(g, record.peer.peer_id);
     struct restored_lease *known = restored_hashed(restored, hash, record.peer.peer_id);
     if (known != NULL && statement_order_of(blob_span(known->record)).seq > record.seq)
@@ -173,7 +219,7 @@ static uint64_t remaining_ms(const struct gossip *g, const struct record *record
                              const struct restored_lease *lease)
 {
     int64_t ttl_ms = record->peer.ttl_s * INT64_C(1000), now_ms = (int64_t)g->now.mono_ms;
-    if (now_ms - lease->heartbeat_ms >= ttl_ms)
+    if (g->leases->restored->since_ms - lease->heartbeat_ms >= ttl_ms)
         return 0;
     int64_t left_ms = lease->renewed_by_ms + ttl_ms - now_ms;
     return (uint64_t)(left_ms > ttl_ms / RENEW_DIVISOR ? left_ms : ttl_ms / RENEW_DIVISOR);
@@ -247,29 +293,58 @@ void reissue_step(struct gossip *g)
     if (restored == NULL || !g->sync->is_first_done)
         return;
     batch_flush(g);
-    for (int i = 0; i < REISSUE_STEP_COUNT && restored->count > 0; i++)
-        reissue_one(g, &restored->all[restored->count - 1]);
+    for (int i = 0; i < REISSUE_STEP_COUNT && restored->count > 0; i++) {
+        struct restored_lease *lease = &restored->all[restored->count - 1];
+        if (restored->urgent_count > 0) {
+            struct blob *record = restored->urgent[--restored->urgent_count];
+            lease = restored_find(g, statement_peer_id_of(blob_span(record)));
+            blob_release(record);
+            if (restored->urgent_count == 0)
+                event_status_soon(g);
+        }
+        if (lease != NULL)
+            reissue_one(g, lease);
+    }
     bulk_end(g);
     if (restored->count == 0) {
         reissue_free(g);
         say_whole(g);
     } else {
         timer_set(&g->timers, &g->leases->batch_timer, TIMER_BATCH,
-                  g->now.mono_ms + BATCH_DELAY_MS);
+                  g->now.mono_ms + REISSUE_PAUSE_MS);
     }
+}
+
+/* Returns true if clients see the right thing while this lease waits, because the other nodes had
+ * its record or a newer operation. */
+static bool can_wait(const struct gossip *g, const struct restored_lease *lease)
+{
+    struct statement_order saved = statement_order_of(blob_span(lease->record));
+    const struct peer *peer = registry_peer(g, saved.peer_id);
+    const struct entry *winner = peer == NULL ? NULL : peer_winner(g, peer);
+    if (winner == NULL || entry_order(winner).seq < saved.seq)
+        return false;
+    const struct log *log = entry_log(g, winner);
+    return winner->is_delete || log->home_state.is != HOME_GONE ||
+           home_state_grace_end(g, log, saved.ttl_s) > (int64_t)g->now.mono_ms + ORPHAN_SAFE_MS;
 }
 
 void reissue_begin(struct gossip *g)
 {
     g->sync->lacks_lives = !g->sync->is_first_listed && g->leases->restored != NULL;
+    struct restored *restored = g->leases->restored;
+    if (restored == NULL)
+        return;
+    restored->urgent = mem_resize(NULL, (restored->count + 1) * sizeof(struct blob *));
+    for (size_t i = 0; i < restored->count; i++)
+        if (!can_wait(g, &restored->all[i]))
+            restored->urgent[restored->urgent_count++] = blob_retain(restored->all[i].record);
     reissue_step(g);
 }
 
 void reissue_now(struct gossip *g, struct span peer_id)
 {
-    const struct restored *restored = g->leases->restored;
-    struct restored_lease *lease =
-        restored == NULL ? NULL : restored_hashed(restored, hash_of_peer(g, peer_id), peer_id);
+    struct restored_lease *lease = restored_find(g, peer_id);
     if (lease == NULL)
         return;
     batch_flush(g);
@@ -305,10 +380,8 @@ void reissue_recover(struct gossip *g, struct peer *peer)
         lease.renewed_by_ms = lease.heartbeat_ms;
     if (saved != NULL)
         restored_remove(g, saved);
-    if (restored == NULL)
-        restored = g->leases->restored = mem_alloc(sizeof *restored);
     blob_retain(lease.record);
-    restored_add(restored, hash, lease);
+    restored_add(restored_of(g), hash, lease);
     if (!g->sync->is_first_done)
         return;
     if (peer->is_leased) /* before our outdated record is ended */

@@ -11,6 +11,7 @@
 struct blob;
 struct gossip;
 struct peer;
+struct wire_batch;
 
 /* Restores a lease from the snapshot (gossip_restore_lease). Returns false if the record is invalid
  * or not from an earlier epoch of this node. */
@@ -25,6 +26,10 @@ void reissue_step(struct gossip *);
 void reissue_free(struct gossip *);
 /* Returns true while some restored leases have yet to be re-signed. */
 bool reissue_waits(const struct gossip *);
+/* Returns true while some of them are not listed in the meantime, or only briefly. */
+bool reissue_lacks_peers(const struct gossip *);
+/* Returns true if all statements in the batch are restored leases, which need no verification. */
+bool reissue_has_saved(const struct gossip *, const struct wire_batch *);
 /* Returns a restored lease that has yet to be re-signed, so that it can be written to a new
  * snapshot. `index` starts at 0. Returns NULL if there are no more. */
 const struct blob *reissue_at(const struct gossip *, size_t index, int64_t *heartbeat_ms);

@@ -69,6 +69,7 @@ struct member {
     /* True if another member has the same name, and this one has not answered since we noticed. */
     bool is_namesake : 1;
     bool is_dismissed : 1;  /* removed by an administrator (members_dismiss) */
+    bool is_lagging : 1;    /* writes do not wait for the member, as it was too slow (confirm.h) */
     bool has_sent_logs : 1; /* the member has sent its incomplete list of logs (sync_first.c) */
 };
 

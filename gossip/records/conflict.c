@@ -159,6 +159,11 @@ uint64_t conflict_adoption_seq(uint64_t seq)
     return seq < STATEMENT_NUMBER_MAX ? seq + 1 : seq;
 }
 
+uint64_t conflict_standby_seq(uint64_t seq)
+{
+    return is_stamped(seq) ? seq_of(stamp_of(seq), TURN_STANDBY) : seq - (seq > 0);
+}
+
 uint64_t conflict_write_seq(const struct gossip *g, uint64_t known)
 {
     if (!is_stamped(known) && !versions_all_read(g, STAMPS_VERSION))
@@ -315,6 +320,6 @@ enum conflict_verdict conflict_judge(const struct gossip *g, const struct peer *
         lease->renewed_wall_ms <= winner.registered_at_ms + ROUNDING_MS)
         return CONFLICT_END;
     lease->record = winner;
-    lease->record.seq = seq_of(stamp_of(winner.seq), TURN_STANDBY);
+    lease->record.seq = conflict_standby_seq(winner.seq);
     return CONFLICT_REWRITE;
 }

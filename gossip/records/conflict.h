@@ -58,6 +58,8 @@ uint64_t conflict_highest_peer_version(const struct gossip *, const struct peer 
 uint64_t conflict_write_seq(const struct gossip *, uint64_t known);
 /* Returns the seq for adopting the record that has this one. */
 uint64_t conflict_adoption_seq(uint64_t seq);
+/* Returns the seq for a lease that stands by for the record with this one. */
+uint64_t conflict_standby_seq(uint64_t seq);
 
 /* These functions describe a deletion, except for its position in our log. */
 struct deletion conflict_deregistration(const struct gossip *, const struct peer *, uint64_t seq);

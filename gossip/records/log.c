@@ -148,6 +148,8 @@ enum batch_verdict log_on_batch(struct gossip *g, struct log *log, const struct 
     assert(batch->home == log->home && batch->epoch == log->epoch && batch->v0 <= batch->v1);
     if (is_closed(g, log) || batch->v1 <= log->applied)
         return BATCH_KNOWN;
+    if (batch->statements.count < batch->v1 - batch->v0 && batch->applied > log->holes_until)
+        log->holes_until = batch->applied;
     /* The sender has forgotten deletes that we never received, so some of our records may have been
      * deleted. To find out which, we need a reset, which is a new copy of the whole log. */
     if (batch->v0 <= log->applied && batch->floor > log->applied && log->held_count > 0)

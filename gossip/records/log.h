@@ -123,6 +123,9 @@ struct log {
     uint64_t moved_ms;        /* time at which `applied` last increased */
     uint64_t behind_since_ms; /* time at which the log fell behind, or 0 (log_state.c) */
     uint64_t made_ms;
+    /* A batch omits operations that later ones have replaced. Until this version is applied, a peer
+     * may therefore be older than `applied` suggests. */
+    uint64_t holes_until;
     struct {
         SLIST_ENTRY(log) next; /* next log with unreported changes */
         uint64_t applied, head_version;

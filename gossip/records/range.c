@@ -244,7 +244,7 @@ static bool is_to_be_checked(const struct pull *pull, const struct wire_batch *b
 /* Queues a range for verification by the host program's threads. Already counts it as received, so
  * that the next window can be requested in the meantime. */
 static void check_later(struct gossip *g, struct pull *pull, struct member *from,
-                        const struct wire_message *message)
+                        const struct wire_message *message, bool is_saved)
 {
     const struct wire_batch *batch = &message->range.batch;
     uint64_t here = pull_here(pull);
@@ -254,7 +254,7 @@ static void check_later(struct gossip *g, struct pull *pull, struct member *from
     }
     if (batch->v1 <= here || (pull->kind == PULL_RESET && batch->v0 < here))
         return; /* we already have this range */
-    if (!check_add(g, pull->log, from, message, manifest_covers(pull, batch))) {
+    if (!check_add(g, pull->log, from, message, is_saved || manifest_covers(pull, batch))) {
         drop_count(g, DROP_LIMIT);
         return;
     }
@@ -321,7 +321,8 @@ void range_on_verdicts(struct gossip *g)
         timer_set(&g->timers, &checks->timer, TIMER_CHECKS, g->now.mono_ms + APPLY_PAUSE_MS);
 }
 
-void range_on_message(struct gossip *g, struct member *from, const struct wire_message *message)
+void range_on_message(struct gossip *g, struct member *from, const struct wire_message *message,
+                      bool is_saved)
 {
     const struct wire_batch *batch = &message->range.batch;
     struct pull *pull = pull_find(g, message->range.request);
@@ -338,7 +339,7 @@ void range_on_message(struct gossip *g, struct member *from, const struct wire_m
      * server. */
     if (!message->range.is_reset) {
         if (pull->kind != PULL_RESET && is_to_be_checked(pull, batch))
-            check_later(g, pull, from, message);
+            check_later(g, pull, from, message, is_saved);
         else if (pull->kind != PULL_RESET)
             on_plain(g, pull, from, message, NULL);
         else if (batch->v1 == batch->v0 && from->life->tag == pull->from)
@@ -353,7 +354,7 @@ void range_on_message(struct gossip *g, struct member *from, const struct wire_m
             ask_for_head(g, from, pull->log);
     }
     if (is_to_be_checked(pull, batch) && batch->applied >= pull->log->applied)
-        check_later(g, pull, from, message);
+        check_later(g, pull, from, message, is_saved);
     else
         on_reset(g, pull, from, message, NULL);
 }

@@ -82,6 +82,9 @@ enum wire_type {
     /* A node's signed proof that it is alive. With a signature of at most one byte, the message
      * requests such a proof instead. Fields: requester, random, signature (bin). */
     WIRE_PROOF,
+    /* --- Confirming writes (confirm.h, lookup.h) --- */
+    WIRE_CONFIRM,   /* fields: request, home, epoch, version, save_from */
+    WIRE_CONFIRMED, /* fields: request, version (of the sender's own log), is_shown */
     WIRE_TYPES
 };
 
@@ -129,6 +132,12 @@ struct stream_ack {
     uint64_t upto; /* all parts up to this one have arrived */
     uint64_t bits; /* bit i is set if part upto + 1 + i has arrived */
     uint64_t room; /* number of parts after `upto` that the receiver has room for */
+};
+
+/* Asks for a response once the receiver shows a log up to `version`, or at once if that is 0. */
+struct wire_confirm {
+    uint64_t request, home, epoch, version;
+    uint64_t save_from; /* if not 0, the receiver must first save the operations from this one on */
 };
 
 struct wire_message {
@@ -224,6 +233,11 @@ struct wire_message {
         struct {
             uint64_t number, fate, parts[2];
         } letter_ack;
+        struct wire_confirm confirm;
+        struct {
+            uint64_t request, version;
+            bool is_shown;
+        } confirmed;
         struct stream_part stream;
         struct stream_ack stream_ack;
     };

@@ -85,6 +85,11 @@ static const struct wire_shape shapes[WIRE_TYPES] = {
                              AT(UINT, stream_ack.room)}},
     [WIRE_PROOF] = {3,
                     {AT(UINT, proof.requester), AT(UINT, proof.random), AT(BIN, proof.signature)}},
+    [WIRE_CONFIRM] = {5, {AT(UINT, confirm.request), AT(UINT, confirm.home),
+                          AT(UINT, confirm.epoch), AT(UINT, confirm.version),
+                          AT(UINT, confirm.save_from)}},
+    [WIRE_CONFIRMED] = {3, {AT(UINT, confirmed.request), AT(UINT, confirmed.version),
+                            AT(BOOL, confirmed.is_shown)}},
 };
 
 const struct wire_shape wire_batch_shape = {

@@ -8,6 +8,7 @@
 #include "base/mem.h"
 #include "crypto/key.h"
 #include "node/cluster/accused.h"
+#include "node/cluster/barriers.h"
 #include "node/cluster/limits.h"
 #include "node/cluster/narrate.h"
 #include "node/cluster/verifier.h"
@@ -40,6 +41,7 @@ struct driver {
     struct bridge *bridge;
     struct store *store;
     struct deletion_file *deletions;
+    struct barriers barriers;
     struct narrator *narrator;
     struct accused accused;
     struct verifier *verifier;
@@ -138,6 +140,8 @@ static void act_on(struct driver *driver, const struct gossip_event *event)
         if (event->peer.home == driver->self && event->peer.epoch == driver->epoch)
             store_lease(driver->store, event->peer.record, heartbeat_wall_ms(driver, event));
         break;
+    case GOSSIP_EVENT_BARRIER: barriers_add(&driver->barriers, &event->barrier); break;
+    case GOSSIP_EVENT_STANDBY:
     case GOSSIP_EVENT_HEARTBEAT:
         store_heartbeat(driver->store, event->heartbeat.record, driver_wall_ms(driver, event));
         break;
@@ -218,8 +222,9 @@ static void drain_events(struct driver *driver)
             continue; /* a repeated accusation; such events hold no memory to release */
         narrate_event(driver->narrator, &event);
         act_on(driver, &event);
-        if (event.kind == GOSSIP_EVENT_DELETION)
-            gossip_event_release(&event); /* the views have no use for it */
+        if (event.kind == GOSSIP_EVENT_DELETION || event.kind == GOSSIP_EVENT_STANDBY ||
+            event.kind == GOSSIP_EVENT_BARRIER)
+            gossip_event_release(&event); /* the views have no use for these */
         else
             bridge_push_event(driver->bridge, &event);
     }
@@ -250,7 +255,7 @@ static void driver_drain(struct driver *driver, struct gossip_time now)
     /* Send events before packets, so that other threads can work while this one encrypts the
      * packets. */
     drain_events(driver);
-    drain_packets(driver, now);
+    drain_packets(driver, driver_now());
     driver_arm(driver);
 }
 
@@ -411,6 +416,11 @@ static void on_again(void *context)
     on_commands(driver);
 }
 
+static void on_barriers_done(void *driver)
+{
+    driver_drain(driver, driver_now());
+}
+
 /* --- Lifecycle --- */
 
 static void on_leaving_takes_too_long(void *context)
@@ -436,6 +446,7 @@ struct driver *driver_new(struct loop *loop, struct gossip *gossip, uint64_t epo
     driver->epoch = epoch;
     struct gossip_time now = driver_now();
     (void)clock_follow(&driver->wall_ahead_ms, now.mono_ms, now.wall_ms);
+    barriers_init(&driver->barriers, loop, gossip, on_barriers_done, driver);
     driver->narrator = narrator_new(driver->self);
     driver->verifier = verifier_new(loop, on_verdicts, driver);
     loop_timer_init(&driver->timer, loop, on_deadline, driver);
@@ -460,6 +471,7 @@ void driver_restore_deletions(struct driver *driver, const char *cluster)
 {
     driver->deletions = deletion_file_open(store_directory(driver->store), cluster, driver->loop,
                                            restore_deletion, driver->gossip);
+    barriers_use(&driver->barriers, driver->store, driver->deletions);
 }
 
 void driver_start(struct driver *driver)
@@ -481,6 +493,7 @@ void driver_free(struct driver *driver)
     bridge_detach_gossip(driver->bridge);
     verifier_free(driver->verifier);
     deletion_file_close(driver->deletions);
+    barriers_free(&driver->barriers);
     gossip_free(driver->gossip);
     narrator_free(driver->narrator);
     accused_free(&driver->accused);

@@ -26,6 +26,7 @@ struct deletion_file {
     /* Estimated number of records that the last compaction kept, and the number added since. */
     size_t kept_count, added_count;
     uint64_t compacted_ms;
+    uint64_t mark; /* the journal's number for the last record, or UINT64_MAX if it was lost */
     struct log_limit losses;
     deletion_restore *restore;
     void *context;
@@ -94,12 +95,15 @@ static void flush(void *context)
     for (size_t at = 0; at < file->waiting.len; file->added_count++) {
         size_t len = (size_t)number_from_bytes(buffer_span(&file->waiting).data + at);
 
-        lost +=
-            journal_add(file->journal, span_of(file->waiting.data + at + NUMBER_BYTES, len)) == 0;
+        file->mark =
+            journal_add(file->journal, span_of(file->waiting.data + at + NUMBER_BYTES, len));
+        lost += file->mark == 0;
         at += NUMBER_BYTES + len;
     }
     buffer_free(&file->waiting);
     buffer_init(&file->waiting, SIZE_MAX);
+    if (lost > 0)
+        file->mark = UINT64_MAX;
     if (lost > 0 && log_limit_pass(&file->losses, clock_mono_ms(), &repeated))
         log_say(LOG_LEVEL_WARNING, "store.deletions_lost",
                 "the disk is full or too slow to save all deletions; if all nodes restart now, "
@@ -151,4 +155,24 @@ void deletion_file_add(struct deletion_file *file, const struct blob *statement,
     buffer_add_span(&file->waiting, blob_span(statement));
     if (!loop_timer_is_running(&file->timer))
         loop_timer_start(&file->timer, STORE_DELAY_MS);
+}
+
+uint64_t deletion_file_hurry(struct deletion_file *file)
+{
+    flush(file);
+    return file->mark;
+}
+
+enum save_state deletion_file_state(struct deletion_file *file, uint64_t mark)
+{
+    struct journal_progress progress = journal_progress(file->journal);
+
+    if (progress.written >= mark)
+        return SAVE_DONE;
+    return progress.is_failing || mark == UINT64_MAX ? SAVE_FAILED : SAVE_PENDING;
+}
+
+void deletion_file_report_to(struct deletion_file *file, struct loop_wake *progress)
+{
+    journal_report_to(file->journal, progress);
 }

@@ -13,6 +13,7 @@
 
 #include "base/span.h"
 #include "gossip/wire/blob.h"
+#include "node/storage/store.h"
 #include "node/system/loop.h"
 
 struct deletion_file;
@@ -28,3 +29,7 @@ void deletion_file_close(struct deletion_file *);
 /* Saves a deletion within STORE_DELAY_MS, without waiting for the disk. NULL is allowed. */
 void deletion_file_add(struct deletion_file *, const struct blob *statement,
                        uint64_t until_wall_ms);
+/* These functions work like those of the store, except that deletions are always synced. */
+uint64_t deletion_file_hurry(struct deletion_file *);
+enum save_state deletion_file_state(struct deletion_file *, uint64_t mark);
+void deletion_file_report_to(struct deletion_file *, struct loop_wake *);

@@ -31,7 +31,7 @@ struct journal {
     const struct journal_type *type;
     const void *context;
     int dir;
-    struct loop_wake wake;
+    struct loop_wake wake, *progress_wake;
     pthread_t thread;
     bool has_thread;
 
@@ -385,11 +385,19 @@ static void *journal_run(void *context)
 
 /* --- Called by the owner --- */
 
-/* Does nothing: the wake-up alone is enough, because the owner checks journal_progress in each
- * iteration of its event loop. */
+/* For most owners, the wake-up alone is enough, because they check journal_progress in each
+ * iteration of their event loop. */
 static void on_wake(void *context)
 {
-    (void)context;
+    struct journal *journal = context;
+
+    if (journal->progress_wake != NULL)
+        loop_wake_send(journal->progress_wake);
+}
+
+void journal_report_to(struct journal *journal, struct loop_wake *wake)
+{
+    journal->progress_wake = wake;
 }
 
 static void report_log(const char *name, const struct journal_report *report)

@@ -73,6 +73,8 @@ struct journal_progress {
     bool has_dropped;
 };
 struct journal_progress journal_progress(struct journal *);
+/* Sets a wake-up on the owner's loop that is sent whenever the progress changes. */
+void journal_report_to(struct journal *, struct loop_wake *);
 /* Confirms that the owner has seen has_dropped, so that the journal takes offers again. */
 void journal_resume(struct journal *);
 /* Schedules the file to be shortened as soon as all queued records are written. */

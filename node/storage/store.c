@@ -23,6 +23,7 @@
 #include "node/system/file.h"
 #include "node/system/huge_pages.h"
 #include "node/system/log.h"
+#include "node/system/loop.h"
 #include "node/system/thread.h"
 
 /* The file is rewritten once its length exceeds twice that of a new file plus this value, which
@@ -43,6 +44,9 @@ struct store {
     void *save_context;
     bool is_stopping, is_writing, has_thread;
     bool is_idle; /* the writing thread is waiting for a change */
+    /* Marks from store_hurry: the latest, the latest that needs a sync, and those reached. */
+    uint64_t hurried, sync_wanted, written, synced;
+    struct loop_wake *progress;
 
     atomic_bool is_failing; /* the last attempt to write has failed */
 
@@ -312,7 +316,41 @@ void store_save_also(struct store *store, store_save *save, void *context)
 static bool is_clean(const struct store *store)
 {
     return !mirror_is_dirty(store->mirror) && !store->is_writing && store->save == NULL &&
-           store->epoch_wanted == store->epoch_written;
+           store->epoch_wanted == store->epoch_written && store->written == store->hurried &&
+           store->synced >= store->sync_wanted;
+}
+
+static bool is_hurried(const struct store *store)
+{
+    return store->written < store->hurried || store->synced < store->sync_wanted;
+}
+
+uint64_t store_hurry(struct store *store, bool must_sync)
+{
+    pthread_mutex_lock(&store->mutex);
+    uint64_t mark = ++store->hurried;
+    if (must_sync)
+        store->sync_wanted = mark;
+    pthread_mutex_unlock(&store->mutex);
+    pthread_cond_signal(&store->changed);
+    return mark;
+}
+
+enum save_state store_state(struct store *store, uint64_t mark, bool must_sync)
+{
+    pthread_mutex_lock(&store->mutex);
+    bool is_done = (must_sync ? store->synced : store->written) >= mark;
+    pthread_mutex_unlock(&store->mutex);
+    if (is_done)
+        return SAVE_DONE;
+    return store_is_failing(store) || !store->has_thread ? SAVE_FAILED : SAVE_PENDING;
+}
+
+void store_report_to(struct store *store, struct loop_wake *progress)
+{
+    pthread_mutex_lock(&store->mutex);
+    store->progress = progress;
+    pthread_mutex_unlock(&store->mutex);
 }
 
 bool store_is_clean(struct store *store)
@@ -342,16 +380,41 @@ static bool save_others(struct store *store)
     return false;
 }
 
+/* Call this before taking changes from the mirror. Returns the mark that writing them reaches. */
+static uint64_t mark_now(struct store *store, bool *must_sync)
+{
+    pthread_mutex_lock(&store->mutex);
+    uint64_t mark = store->hurried;
+    *must_sync |= store->synced < store->sync_wanted;
+    pthread_mutex_unlock(&store->mutex);
+    return mark;
+}
+
+/* Call this with a mark of 0 after a failure. */
+static void mark_reached(struct store *store, uint64_t mark, bool is_synced)
+{
+    pthread_mutex_lock(&store->mutex);
+    bool is_awaited = is_hurried(store);
+    if (mark > store->written)
+        store->written = mark;
+    if (is_synced && mark > store->synced)
+        store->synced = mark;
+    if (is_awaited && store->progress != NULL)
+        loop_wake_send(store->progress);
+    pthread_mutex_unlock(&store->mutex);
+}
+
 /* Appends all unwritten changes to the current file. If `next` is not NULL, also appends them to
  * that file, which is about to replace the current one. */
-static bool write_changes(struct store *store, struct output *next)
+static bool write_changes(struct store *store, struct output *next, bool must_sync)
 {
     struct mirror_entry entries[OUTPUT_BATCH_MAX];
+    uint64_t mark = mark_now(store, &must_sync);
     bool is_done = true;
 
-    for (;;) {
+    for (size_t count = OUTPUT_BATCH_MAX; count == OUTPUT_BATCH_MAX;) {
         pthread_mutex_lock(&store->mutex);
-        size_t count = mirror_take(store->mirror, entries, OUTPUT_BATCH_MAX);
+        count = mirror_take(store->mirror, entries, OUTPUT_BATCH_MAX);
         pthread_mutex_unlock(&store->mutex);
         if (count == 0)
             break;
@@ -361,8 +424,14 @@ static bool write_changes(struct store *store, struct output *next)
             is_done = output_append(next, entries, count) && is_done;
         mirror_entries_release(entries, count);
     }
-    if (store->output.fd >= 0 && is_done)
+    if (store->output.fd < 0 || !is_done)
+        return is_done;
+    if (must_sync) {
+        mark_reached(store, mark, false);
         is_done = fdatasync(store->output.fd) == 0;
+    }
+    if (is_done)
+        mark_reached(store, mark, must_sync);
     return is_done;
 }
 
@@ -380,25 +449,27 @@ static bool write_everything(struct store *store, struct output *next)
     do {
         pthread_mutex_lock(&store->mutex);
         count = mirror_walk_next(store->mirror, entries, OUTPUT_BATCH_MAX);
+        bool is_awaited = is_hurried(store) && store->output.fd >= 0;
         pthread_mutex_unlock(&store->mutex);
         bool is_done = output_append(next, entries, count);
         mirror_entries_release(entries, count);
-        if (!is_done)
+        if (!is_done || (is_awaited && !write_changes(store, next, false)))
             return false;
         if (clock_mono_ms() - flushed_ms > STORE_DELAY_MS) {
             flushed_ms = clock_mono_ms();
             (void)save_others(store); /* if this fails, the next write retries */
-            if (!write_changes(store, next))
+            if (!write_changes(store, next, true))
                 return false;
         }
     } while (count > 0);
-    return write_changes(store, next) && output_append_unread(next, &store->unread) &&
-           write_changes(store, next);
+    return write_changes(store, next, true) && output_append_unread(next, &store->unread) &&
+           write_changes(store, next, true);
 }
 
 static bool rewrite(struct store *store)
 {
     struct output next;
+    uint64_t mark = mark_now(store, &(bool){true});
 
     if (store->must_rewrite)
         output_end(&store->output); /* never append to a file whose end may be damaged */
@@ -416,6 +487,7 @@ static bool rewrite(struct store *store)
     output_end(&store->output);
     store->output = next;
     store->must_rewrite = false;
+    mark_reached(store, mark, true);
     counter_add(store_compactions, 1);
     return true;
 }
@@ -430,7 +502,7 @@ static bool store_write(struct store *store)
     if (store->must_rewrite || store->output.bytes > 2 * needed_bytes + SLACK_BYTES)
         return rewrite(store);
     counter_add(store_writes, 1);
-    store->must_rewrite = !write_changes(store, NULL);
+    store->must_rewrite = !write_changes(store, NULL, true);
     return !store->must_rewrite;
 }
 
@@ -444,7 +516,9 @@ static void put_unread_last(struct store *store)
         rewrite(store); /* on failure, the old file remains, which has the same content */
 }
 
-/* Waits for `ms`, or until the store is being closed. The caller holds the mutex. */
+/* Waits for `ms`, or until the store is being closed. In the meantime, writes the changes that
+ * clients are waiting for, or returns early if that needs a new file. The caller holds the mutex.
+ */
 static void wait_for(struct store *store, uint64_t ms)
 {
     struct timespec until;
@@ -456,9 +530,18 @@ static void wait_for(struct store *store, uint64_t ms)
         until.tv_sec++;
         until.tv_nsec -= 1000000000;
     }
-    while (!store->is_stopping &&
-           pthread_cond_timedwait(&store->changed, &store->mutex, &until) == 0)
-        continue;
+    for (uint64_t end_ms = clock_mono_ms() + ms; !store->is_stopping;) {
+        if (!is_hurried(store) || store_is_failing(store)) {
+            if (pthread_cond_timedwait(&store->changed, &store->mutex, &until) != 0)
+                return;
+            continue;
+        }
+        if (store->must_rewrite || clock_mono_ms() >= end_ms)
+            return;
+        pthread_mutex_unlock(&store->mutex);
+        store->must_rewrite = !write_changes(store, NULL, false);
+        pthread_mutex_lock(&store->mutex);
+    }
 }
 
 static void *store_run(void *context)
@@ -472,8 +555,8 @@ static void *store_run(void *context)
         while (!store->is_stopping && is_clean(store) && !store->must_rewrite)
             pthread_cond_wait(&store->changed, &store->mutex);
         store->is_idle = false;
-        wait_for(store, is_failing ? STORE_RETRY_MS : STORE_DELAY_MS);
         store->is_writing = true;
+        wait_for(store, is_failing ? STORE_RETRY_MS : STORE_DELAY_MS);
         pthread_mutex_unlock(&store->mutex);
 
         bool is_done = save_others(store);
@@ -481,6 +564,8 @@ static void *store_run(void *context)
         say_outcome(is_done, store_is_failing(store));
         is_failing = !is_done;
         atomic_store(&store->is_failing, is_failing);
+        if (is_failing)
+            mark_reached(store, 0, false);
 
         pthread_mutex_lock(&store->mutex);
         /* after a failure, changes that were taken from the mirror still have to be written */

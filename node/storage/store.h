@@ -29,7 +29,11 @@
 /* Enough for a million leases of maximum size. A larger file cannot be a valid snapshot. */
 #define STORE_SNAPSHOT_MAX_BYTES (2ull << 30)
 
+struct loop_wake;
 struct store;
+
+/* Whether changes have reached a file. A higher value is worse. */
+enum save_state { SAVE_DONE = 0, SAVE_PENDING, SAVE_FAILED };
 
 /* Creates and locks the directory, reads or creates the identity, chooses a new epoch, and reads
  * the snapshot. A full or read-only disk is not an error. Returns NULL and sets `error` on
@@ -68,6 +72,13 @@ void store_set_epoch(struct store *, uint64_t epoch);
  * the writing thread calls it until it returns true. Only one function can be set at a time. */
 typedef bool store_save(void *context, int dir);
 void store_save_also(struct store *, store_save *, void *context);
+
+/* Has the changes so far written at once, and also synced if `must_sync` is set. Returns a mark for
+ * store_state, for which 0 is always done. */
+uint64_t store_hurry(struct store *, bool must_sync);
+enum save_state store_state(struct store *, uint64_t mark, bool must_sync);
+/* Sets the wake-up that is sent when store_state changes, or removes it if NULL. */
+void store_report_to(struct store *, struct loop_wake *);
 
 /* For tests: returns true if all changes have been written. */
 bool store_is_clean(struct store *);

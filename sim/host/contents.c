@@ -42,6 +42,8 @@ static const char *const names[WIRE_TYPES] = {
     [WIRE_STREAM] = "stream",
     [WIRE_STREAM_ACK] = "stream-ack",
     [WIRE_PROOF] = "proof",
+    [WIRE_CONFIRM] = "confirm",
+    [WIRE_CONFIRMED] = "confirmed",
 };
 
 /* Appends a message's name to `out` and returns the new length. Omits the name if it does not

@@ -252,6 +252,10 @@ static bool drain_events(struct world *world, struct node *node)
             answer_letter(world, node, &event);
             has_answered = true;
         }
+        if (event.kind == GOSSIP_EVENT_BARRIER) {
+            gossip_barrier_done(node->core, world_time(world, node->index), &event.barrier, true);
+            has_answered = true;
+        }
         if (world->guest != NULL)
             has_answered |= world->guest->hear(world->guest, node->index, &event);
         gossip_event_release(&event);

@@ -11,6 +11,7 @@
 #include "node/adapters/connect/connect.h"
 #include "node/messaging/messages/messages.h"
 #include "node/registry/api/api_command.h"
+#include "node/registry/api/confirmation.h"
 #include "node/registry/lists/watcher.h"
 #include "node/registry/peers/lease.h"
 #include "node/registry/peers/registration_body.h"
@@ -63,6 +64,15 @@ static bool is_true(struct span value)
     return span_equal(value, span_of_text("true"));
 }
 
+static bool wait_read(struct connect *connect, struct http_exchange *exchange,
+                      const struct json_object *message)
+{
+    struct span value;
+
+    return connect_value(connect, exchange, message, "wait", &value) &&
+           confirmation_read_json(connect->conn.api, exchange, value);
+}
+
 static void ask_register(struct connect *connect, struct http_exchange *exchange,
                          const struct json_object *message)
 {
@@ -71,7 +81,7 @@ static void ask_register(struct connect *connect, struct http_exchange *exchange
     char room[TOKEN_MAX_BYTES + 2]; /* the token in quotes */
     struct span shown, protect, with_page, with_connection, confirms, listens, agent;
 
-    if (!api_is_ready(api, exchange) ||
+    if (!api_is_ready(api, exchange) || !wait_read(connect, exchange, message) ||
         !connect_text(connect, exchange, message, "lease_token", &shown, room, sizeof room) ||
         !connect_value(connect, exchange, message, "protect", &protect) ||
         !connect_value(connect, exchange, message, "ends_with_page", &with_page) ||
@@ -197,7 +207,7 @@ static void ask_goodbye(struct connect *connect, struct http_exchange *exchange,
     struct span others_keep;
 
     if (!connect_value(connect, exchange, message, "others_keep", &others_keep) ||
-        !has_peer(connect, exchange))
+        !wait_read(connect, exchange, message) || !has_peer(connect, exchange))
         return;
     pending_of(exchange)->has_shown_token = true;
     if (is_true(others_keep)) {

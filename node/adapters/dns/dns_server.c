@@ -57,8 +57,6 @@ static void on_dns_readable(void *context, unsigned ready)
     struct addr from;
 
     (void)ready;
-    /* Apply new events first, so that a client that has just registered a peer can resolve it. */
-    dns_responder_catch_up(&socket->server->desk);
     uint64_t until_us = clock_mono_us() + DNS_BATCH_US;
     for (int i = 0; i < DNS_BATCH && clock_mono_us() < until_us; i++) {
         ssize_t len = datagram_receive(&datagram, socket->fd, bytes, sizeof bytes, &from);
@@ -67,6 +65,10 @@ static void on_dns_readable(void *context, unsigned ready)
             return;
         if (len < 0 || from.family == ADDR_NONE)
             continue;
+        /* Apply new events first, so that a client that has just registered a peer can resolve it.
+         */
+        if (i == 0 || bridge_event_count(socket->server->desk.bridge) > 0)
+            dns_responder_catch_up(&socket->server->desk);
         struct span answer =
             dns_responder_datagram(&socket->server->desk, span_of(bytes, (size_t)len), &from);
         if (answer.len > 0 && !datagram_answer(&datagram, socket->fd, answer))

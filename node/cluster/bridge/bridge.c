@@ -105,6 +105,7 @@ static size_t command_tail_bytes(const struct gossip_command *command)
     case GOSSIP_SEND: return letter->from.len + letter->to.len + letter->text.len;
     case GOSSIP_PUBLISH: return publication->from.len + publication->text.len;
     case GOSSIP_TELL_HOST: return command->note.text.len;
+    case GOSSIP_CONFIRM: return command->peer_id.len;
     case GOSSIP_OBSERVE: return command->seen.peer_id.len + command->seen.text.len;
     case GOSSIP_SET_GROUP:
     case GOSSIP_COUNT: break;
@@ -140,6 +141,7 @@ struct gossip_command *bridge_command_new(struct bridge_end *end,
         span_take(&copy->publication.text, &tail);
         break;
     case GOSSIP_TELL_HOST: span_take(&copy->note.text, &tail); break;
+    case GOSSIP_CONFIRM: span_take(&copy->peer_id, &tail); break;
     case GOSSIP_OBSERVE:
         span_take(&copy->seen.peer_id, &tail);
         span_take(&copy->seen.text, &tail);

@@ -38,13 +38,12 @@ static const char stopping[] = "this node is stopping; try another node";
 /* --- Callbacks of the HTTP server --- */
 
 /* Applies all events that are queued now. This way, a client immediately sees a peer that it has
- * registered on another thread, because the event was queued before the client got its response. */
+ * registered on another thread or node, because the event was queued before the client got its
+ * response. */
 static void api_catch_up(struct api *api)
 {
-    size_t count = 0;
+    size_t count = bridge_event_count(api->options.bridge);
 
-    if (http_team_size(api->http.team) > 1)
-        count = bridge_event_count(api->options.bridge);
     if (count > 0)
         (void)api_take_events(api, large_letters_count(api) + count);
 }

@@ -89,6 +89,7 @@ struct node_config {
     uint32_t http_threads;
     uint32_t http_connections_max;
     uint32_t http_connections_per_address_max;
+    uint32_t write_wait;
     uint32_t orphan_grace_ms;
     bool is_grace_fixed; /* false for --orphan-grace auto */
     uint32_t probe_interval_ms;

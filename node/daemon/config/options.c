@@ -11,6 +11,7 @@
 
 #include "base/digits.h"
 #include "base/text.h"
+#include "node/registry/api/confirmation.h"
 #include "node/system/net.h"
 #include "node/system/own_address.h"
 
@@ -181,6 +182,11 @@ SETTER(grace_auto)
     config->is_grace_fixed = strcasecmp(value, "auto") != 0;
     config->orphan_grace_ms = ORPHAN_GRACE_MS;
     return !config->is_grace_fixed;
+}
+
+SETTER(write_wait)
+{
+    return wait_parse(span_of_text(value), &config->write_wait);
 }
 
 SETTER(relay)
@@ -420,6 +426,10 @@ const struct option options[] = {
      "How long a registration lasts without a heartbeat, unless it specifies its own TTL.",
      .kind = OPTION_WHOLE_SECONDS, FIELD(ttl_s), .least = PEER_TTL_MIN_S, .most = PEER_TTL_MAX_S,
      .usual = TTL_DEFAULT_S},
+    {NULL, "write-wait", "none|nearby|all|N",
+     "Which nodes must show a write before it returns, unless the request has its own `wait`. N "
+     "includes this node. `none` does not wait for the disk either.",
+     "nearby", .expected = WAIT_EXPECTED, .set = set_write_wait},
     {NULL, "service", "SERVICE",
      "A static service that this node lists and checks, such as \"postgres db.example.net:5432\" "
      "or \"web 10.0.0.5:8080 check=http path=/health\". Repeat the option for more services.",

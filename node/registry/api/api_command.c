@@ -9,6 +9,7 @@
 #include "gossip/core/letter.h"
 #include "node/cluster/view/peer_json.h"
 #include "node/registry/api/api_answer.h"
+#include "node/registry/api/confirmation.h"
 #include "node/registry/api/presync_request.h"
 
 #define TEXT_MAX_BYTES 160
@@ -92,6 +93,7 @@ static struct span command_subject(const struct gossip_command *command)
     switch (command->kind) {
     case GOSSIP_REGISTER: return command->registration->peer.peer_id;
     case GOSSIP_TELL_HOME: return command->to_home.peer_id;
+    case GOSSIP_CONFIRM: return command->peer_id;
     case GOSSIP_SEND: return command->letter.to;
     case GOSSIP_SET_GROUP:
     case GOSSIP_PUBLISH:
@@ -100,6 +102,12 @@ static struct span command_subject(const struct gossip_command *command)
     case GOSSIP_COUNT: break;
     }
     return span_of("", 0);
+}
+
+static bool route_is_write(enum pending_route route)
+{
+    return route == ROUTE_REGISTER || route == ROUTE_V1_REGISTER || route == ROUTE_V1_DELETE ||
+           route == ROUTE_V1_REPORT;
 }
 
 /* Copies the command and makes the exchange wait for its reply. If too many requests are waiting,
@@ -121,6 +129,8 @@ static struct gossip_command *command_begin(struct api *api, struct http_exchang
     }
     struct gossip_command *copy = bridge_command_new(api->options.bridge, command);
     copy->request = pending->number;
+    if (route_is_write(route))
+        copy->wait = confirmation_wait(api, exchange);
     return copy;
 }
 
@@ -199,7 +209,10 @@ static const struct refusal refusals[RESULTS] = {
         {403, 0,
          "signature: an ed25519: ID requires a peer_version and a valid signature by its key"},
     [RESULT_OLD_VERSION] = {409, 0, "peer_version: must be higher than the current version"},
-    [RESULT_UNREACHABLE] = {503, 2, "the peer's home node is not responding; try again"},
+    [RESULT_UNREACHABLE] =
+        {503, 1,
+         "this node cannot tell whether the peer exists, because other nodes are "
+         "not responding; try again, or use another node"},
     [RESULT_LEAVING] = {503, 1, "this node is leaving the cluster; try another node"},
     [RESULT_LATER_VERSION] =
         {503, 1, "this node's release is too old for this peer's record; try another node"},
@@ -211,6 +224,10 @@ static const struct refusal refusals[RESULTS] = {
                      "have been delivered"},
     [RESULT_OLD_MEMBER] = {503, 60,
                            "a node in the cluster runs a release that does not support this field"},
+    [RESULT_NOT_SAVED] =
+        {503, 1,
+         "the change is visible, but a crash would lose it, because this node "
+         "cannot write to its data directory; free some disk space, or use another node"},
 };
 
 const char *api_refusal_of(enum gossip_result result, unsigned *status)
@@ -270,18 +287,22 @@ static void put_times(struct api *api, struct json_writer *json, const char *tim
                       time_text_iso((acted_ms + reply->expires_in_ms) * 1000, time));
 }
 
-/* Writes a newly registered peer. The event with its record always arrives before this reply. If
- * another event has already removed the peer again, writes only its ID. */
-static void put_registered(struct api *api, struct json_writer *json,
-                           struct http_exchange *exchange)
+/* Writes the peer that a write has changed. The event with its record always arrives before this
+ * reply. If another event has already removed the peer again, writes only its ID. */
+static void put_peer(struct api *api, struct json_writer *json, struct span peer_id)
 {
-    struct span peer_id = peer_id_of(exchange);
     struct view_peer *peer = view_peer_find(&api->view, peer_id);
 
     if (peer != NULL)
         peer_json_put(&api->view, json, peer, api->http.wall_us);
     else
         writer_put_text(json, "peer_id", peer_id);
+}
+
+static void put_registered(struct api *api, struct json_writer *json,
+                           struct http_exchange *exchange)
+{
+    put_peer(api, json, peer_id_of(exchange));
     writer_put_string(json, "lease_token", pending_of(exchange)->token);
     if (exchange->note != NULL) /* set by api_register_warn */
         writer_put_string(json, "warning", exchange->note);
@@ -317,6 +338,7 @@ static void put_done(struct api *api, struct json_writer *json, struct http_exch
                                                     : "Another connection keeps the peer");
         writer_put_text(json, "peer_id", peer_id);
         break;
+    case ROUTE_V1_REPORT: put_peer(api, json, peer_id); break;
     case ROUTE_V1_ORDER:
         writer_put_string(json, "message", "The change is being sent to all nodes");
         break;
@@ -336,6 +358,7 @@ static void put_done(struct api *api, struct json_writer *json, struct http_exch
 
 void api_reply(struct api *api, struct http_exchange *exchange, const struct gossip_reply *reply)
 {
+    const struct pending *pending = pending_of(exchange);
     struct json_writer json;
 
     assert(reply->result < RESULTS);
@@ -343,12 +366,20 @@ void api_reply(struct api *api, struct http_exchange *exchange, const struct gos
         answer_refusal(api, exchange, reply->result, reply->field);
         return;
     }
-    if (pending_of(exchange)->route == ROUTE_COUNT) {
+    if (pending->route == ROUTE_COUNT) {
         answer_group_count(api, exchange, letter_text(reply->nodes));
         return;
     }
     api_json_begin(api, &json);
     put_done(api, &json, exchange, reply);
+    /* The body of the original /register must not change. */
+    if (route_is_write(pending->route) &&
+        (pending->route != ROUTE_REGISTER || pending->is_websocket))
+        confirmation_put_fields(api, &json, reply);
     api_json_end(&json);
-    api_answer_scratch(api, exchange, (struct api_answer){.status = 200, .is_about_peers = true});
+    if (route_is_write(pending->route))
+        confirmation_respond(api, exchange, reply);
+    else
+        api_answer_scratch(api, exchange,
+                           (struct api_answer){.status = 200, .is_about_peers = true});
 }

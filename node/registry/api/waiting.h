@@ -40,6 +40,7 @@ enum pending_route {
     ROUTE_V1_JOIN,
     ROUTE_V1_PUBLISH,
     ROUTE_V1_ORDER,
+    ROUTE_V1_REPORT,
     ROUTE_COUNT /* not an HTTP route: the internal request of group_answer_count */
 };
 
@@ -55,13 +56,14 @@ struct pending {
 
     /* The remaining members are for requests that wait for the gossip thread's reply. */
     enum pending_route route;
+    uint32_t wait; /* what the client has asked its write to wait for, if has_wait is set */
     uint64_t number, deadline_ms;
     struct gossip_command *command; /* owned; NULL once the command has been sent */
     struct fair_work turn;
     TAILQ_ENTRY(pending) by_age;
     size_t peer_id_bytes;
     char peer_id[PEER_ID_MAX_BYTES];
-    bool has_shown_token;
+    bool has_shown_token, has_wait, is_websocket;
     bool is_in_window; /* counted in http_client.sent_count */
     /* The lease token to return to the client; only for ROUTE_V1_REGISTER. */
     char token[TOKEN_MAX_BYTES + 1];

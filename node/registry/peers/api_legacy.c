@@ -2,6 +2,7 @@
 /* api_legacy.c - the original service's /register, /heartbeat and /health. Existing clients depend
  * on the exact responses, so these must not change. */
 #include "node/registry/api/api_answer.h"
+#include "node/registry/api/confirmation.h"
 #include "node/registry/api/presync_request.h"
 #include "node/registry/peers/lease.h"
 #include "node/registry/peers/registration_body.h"
@@ -21,7 +22,7 @@ void api_legacy_register(struct api *api, const struct api_call *call)
 {
     struct registration_body body;
 
-    if (presync_request_wait(api, call, api_legacy_register))
+    if (presync_request_wait(api, call, api_legacy_register) || !confirmation_read_query(api, call))
         return;
     if (!registration_body_read(&body, call->request->body, api->options.ttl_s,
                                 http_request_client(call->request))) {

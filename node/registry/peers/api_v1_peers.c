@@ -7,6 +7,7 @@
 #include "node/cluster/view/peer_json.h"
 #include "node/registry/api/api_answer.h"
 #include "node/registry/api/api_command.h"
+#include "node/registry/api/confirmation.h"
 #include "node/registry/api/presync_request.h"
 #include "node/registry/peers/checks.h"
 #include "node/registry/peers/lease.h"
@@ -76,7 +77,7 @@ void api_v1_register(struct api *api, const struct api_call *call)
     struct registration_body body;
     struct span shown;
 
-    if (presync_request_wait(api, call, api_v1_register) ||
+    if (presync_request_wait(api, call, api_v1_register) || !confirmation_read_query(api, call) ||
         !token_read(api, call->request, call->exchange, &shown))
         return;
     if (!registration_body_read(&body, call->request->body, api->options.ttl_s,
@@ -154,7 +155,7 @@ void api_v1_report_health(struct api *api, const struct api_call *call)
 
     bool is_known = view_peer_find(&api->view, call->id) != NULL;
     if (!(is_known ? api_is_ready : api_is_complete)(api, call->exchange) ||
-        !may_act(api, call, &token))
+        !confirmation_read_query(api, call) || !may_act(api, call, &token))
         return;
     const char *fault = health_change_read(&change, call->request->body);
     if (fault != NULL)
@@ -192,7 +193,8 @@ void api_v1_delete(struct api *api, const struct api_call *call)
     struct command command = {.kind = COMMAND_DEREGISTER, .peer_id = call->id};
     struct span token;
 
-    if (presync_request_wait(api, call, api_v1_delete) || !may_act(api, call, &token))
+    if (presync_request_wait(api, call, api_v1_delete) || !confirmation_read_query(api, call) ||
+        !may_act(api, call, &token))
         return;
     if (view_is_static_service(&api->view, call->id)) {
         api_error(api, call->exchange, 409,

@@ -6,7 +6,6 @@
 #include "base/json_scan.h"
 #include "base/mem.h"
 #include "jobs/note.h"
-#include "node/cluster/view/peer_json.h"
 #include "node/registry/api/api_answer.h"
 #include "node/registry/api/api_command.h"
 #include "node/system/clock.h"
@@ -190,8 +189,6 @@ static void report_cancel(struct api *api, struct http_exchange *exchange)
 static void report_answer(struct api *api, struct http_exchange *exchange, struct view_peer *peer,
                           bool is_made)
 {
-    struct json_writer json;
-
     if (peer == NULL) {
         api_error(api, exchange, 404, "unknown peer");
     } else if (!is_made) {
@@ -199,11 +196,10 @@ static void report_answer(struct api *api, struct http_exchange *exchange, struc
                   "the peer's home node did not confirm the change; it may be down or older than "
                   "release 1.4, or the peer's record may have no room for the reason");
     } else {
-        api_json_begin(api, &json);
-        peer_json_put(&api->view, &json, peer, api->http.wall_us);
-        api_json_end(&json);
-        api_answer_scratch(api, exchange,
-                           (struct api_answer){.status = 200, .is_about_peers = true});
+        struct span peer_id = statement_peer_id_of(blob_span(peer->record));
+
+        api_command(api, exchange, ROUTE_V1_REPORT,
+                    &(struct gossip_command){.kind = GOSSIP_CONFIRM, .peer_id = peer_id});
     }
 }
 

@@ -1,0 +1,47 @@
+// SPDX-License-Identifier: Apache-2.0
+/* lookup.h - catches up with all members before this node reports that a peer does not exist
+ *
+ * A heartbeat or deregistration can overtake its registration. A lookup asks each member for the
+ * version of its own log, and waits until we have applied it. It names no peer, so one lookup
+ * serves all commands that were waiting when it began, and unknown IDs cannot flood the cluster. */
+#pragma once
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "base/timers.h"
+#include "gossip/base/limits.h"
+
+struct gossip;
+struct member;
+struct wire_message;
+
+struct lookups {
+    struct timer timer; /* TIMER_LOOKUP: begins a lookup, repeats its requests, or ends it */
+    uint64_t number;    /* of the latest lookup that has begun */
+    uint64_t request;   /* in its messages */
+    uint64_t began_ms, next_ms;
+    bool is_running, is_wanted;
+    bool is_blind; /* the cluster is too large to ask, so the lookup only waits for broadcasts */
+    /* The members whose logs we have yet to catch up with. */
+    struct lookup_member {
+        uint64_t tag, version;
+        bool has_answered;
+    } members[LOOKUP_MEMBERS_MAX];
+    size_t member_count;
+};
+
+enum lookup_outcome {
+    LOOKUP_PENDING, /* nothing has ended */
+    LOOKUP_CAUGHT_UP,
+    LOOKUP_FAILED, /* a member may have peers that we lack */
+};
+
+/* Call this for a command whose peer is unknown. After LOOKUP_PENDING, the command must wait for
+ * the end of the lookup with the number lookups.number + 1. */
+enum lookup_outcome lookup_want(struct gossip *);
+/* These functions return the outcome of lookups.number if it has just ended. */
+enum lookup_outcome lookup_on_timer(struct gossip *);
+enum lookup_outcome lookup_on_packet(struct gossip *);
+void lookup_on_response(struct gossip *, const struct member *from, const struct wire_message *);

@@ -1,0 +1,117 @@
+// SPDX-License-Identifier: Apache-2.0
+/* confirmation.c - reads what a write should wait for, and reports which nodes confirmed it */
+#include "node/registry/api/confirmation.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "base/digits.h"
+#include "gossip/core/letter.h"
+#include "node/http/http_query.h"
+
+/* Proxies reject responses with large headers. The body of a /v1 route has all names. */
+#define NAMES_MAX_BYTES 2048
+
+bool wait_parse(struct span text, uint32_t *wait)
+{
+    uint64_t count = WAIT_NONE;
+
+    if (span_equal(text, span_of_text("nearby")))
+        count = WAIT_NEARBY;
+    else if (span_equal(text, span_of_text("all")))
+        count = WAIT_ALL;
+    else if (!span_equal(text, span_of_text("none")) && !digits_read(text, MEMBERS_MAX, &count))
+        return false;
+    *wait = (uint32_t)count;
+    return true;
+}
+
+static bool choose(struct api *api, struct http_exchange *exchange, struct span text)
+{
+    struct pending *pending = pending_of(exchange);
+
+    pending->has_wait = wait_parse(text, &pending->wait);
+    if (!pending->has_wait)
+        api_error(api, exchange, 400, "wait: must be " WAIT_EXPECTED);
+    return pending->has_wait;
+}
+
+bool confirmation_read_query(struct api *api, const struct api_call *call)
+{
+    struct http_query query;
+    struct http_parameter parameter;
+
+    http_query_begin(&query, call->request->query, api->query.text);
+    while (http_query_next(&query, &parameter) == QUERY_PARAMETER)
+        if (span_equal(parameter.name, span_of_text("wait")))
+            return choose(api, call->exchange, parameter.value);
+    return true;
+}
+
+bool confirmation_read_json(struct api *api, struct http_exchange *exchange, struct span value)
+{
+    pending_of(exchange)->is_websocket = true;
+    if (value.len == 0 || span_equal(value, span_of_text("null")))
+        return true;
+    return choose(api, exchange,
+                  value.data[0] == '"' ? span_of(value.data + 1, value.len - 2) : value);
+}
+
+uint32_t confirmation_wait(const struct api *api, struct http_exchange *exchange)
+{
+    return pending_of(exchange)->has_wait ? pending_of(exchange)->wait : api->options.write_wait;
+}
+
+static size_t unconfirmed_count(const struct gossip_reply *reply)
+{
+    return reply->nodes == NULL ? 0 : letter_text(reply->nodes).len / sizeof(uint64_t);
+}
+
+static struct span unconfirmed_name(const struct api *api, const struct gossip_reply *reply,
+                                    size_t index, char room[NUMBER_HEX_SIZE])
+{
+    uint64_t tag;
+
+    memcpy(&tag, letter_text(reply->nodes).data + index * sizeof tag, sizeof tag);
+    return view_node_name(&api->view, tag, room);
+}
+
+void confirmation_put_fields(struct api *api, struct json_writer *json,
+                             const struct gossip_reply *reply)
+{
+    char room[NUMBER_HEX_SIZE];
+
+    writer_put_number(json, "confirmed", reply->confirmed + 1);
+    if (unconfirmed_count(reply) == 0)
+        return;
+    writer_put_array(json, "unconfirmed");
+    for (size_t i = 0; i < unconfirmed_count(reply); i++)
+        writer_text(json, unconfirmed_name(api, reply, i, room));
+    writer_array_close(json);
+}
+
+void confirmation_respond(struct api *api, struct http_exchange *exchange,
+                          const struct gossip_reply *reply)
+{
+    char bytes[NAMES_MAX_BYTES + 6 * NODE_NAME_MAX_BYTES], room[NUMBER_HEX_SIZE];
+    struct buffer headers;
+
+    buffer_init_in(&headers, bytes, sizeof bytes);
+    snprintf(room, sizeof room, "%u", reply->confirmed + 1);
+    buffer_add_text(&headers, "X-Aurora-Confirmed: ");
+    buffer_add_text(&headers, room);
+    for (size_t i = 0; i < unconfirmed_count(reply); i++) {
+        buffer_add_text(&headers, i == 0 ? "\r\nX-Aurora-Unconfirmed: " : ",");
+        if (headers.len >= NAMES_MAX_BYTES) {
+            buffer_add_text(&headers, "...");
+            break;
+        }
+        percent_encode(&headers, unconfirmed_name(api, reply, i, room));
+    }
+    buffer_add_text(&headers,
+                    "\r\nAccess-Control-Expose-Headers: X-Aurora-Confirmed,X-Aurora-Unconfirmed");
+    buffer_add(&headers, "\r\n", sizeof "\r\n");
+    api_answer_scratch(
+        api, exchange,
+        (struct api_answer){.status = 200, .is_about_peers = true, .headers = bytes});
+}
