@@ -181,7 +181,7 @@ export interface DiscoverFilter extends Filter {
  * filter. */
 type Wanted<Conditions = Filter> = string | string[] | Conditions | null;
 
-export interface Registered {
+export interface Registered extends Partial<Confirmation> {
   message?: string;
   peer_id: string;
   ttl_expires: string;
@@ -290,6 +290,19 @@ export interface ClientOptions {
    * If false, the peer stays listed until its lease expires.
    */
   leaveWithPage?: boolean;
+  /**
+   * The nodes that must show a registration, deregistration or health report before the call
+   * resolves. Default: the node's `--write-wait`. The call also succeeds if some nodes do not
+   * confirm; see `DiscoveryClient.confirmation`.
+   */
+  wait?: 'none' | 'nearby' | 'all' | number;
+}
+
+export interface Confirmation {
+  /** The number of nodes that show the write, including the one that received it. */
+  confirmed: number;
+  /** The names of the other nodes, if `wait` is `all` or a number, and was not reached. */
+  unconfirmed: string[];
 }
 
 export interface TokenStorage {
@@ -434,6 +447,9 @@ export class DiscoveryClient extends Emitter<ClientEvents> {
   readonly registered: Promise<void>;
   /** Resolves when the peer is no longer registered. */
   readonly ended: Promise<void>;
+  /** Which nodes confirmed the client's last successful write. Null before the first one, and if
+   * the node is older than 1.5.0. */
+  readonly confirmation: Confirmation | null;
   readonly isRegistered: boolean;
   readonly isHeartbeating: boolean;
   /** Milliseconds until the next heartbeat; Infinity if heartbeats are off. */

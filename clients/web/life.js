@@ -13,7 +13,7 @@
 import { AuroraError, invalid, isNodeFault } from './error.js';
 import { retryMs } from './nodes.js';
 import { HEARTBEAT_MS, Peer } from './peer.js';
-import { reasonOf } from './query.js';
+import { reasonOf, waitOf } from './query.js';
 import { clearTimer, msOf, pause, setTimer, within } from './timers.js';
 
 /* Heartbeats are sent early by a random amount, up to 10% of the interval, so that clients that
@@ -27,6 +27,8 @@ const PATIENCE_MS = 500;
 /* How long close() waits until the peer has been removed. */
 const LEAVING_MS = 2000;
 const OLD_NODE = /^(0|1\.[01])\./;
+/* The error with which nodes older than 1.5.0 reject the parameter, without making the change. */
+const WAIT_UNKNOWN = 'wait: unknown query parameter';
 
 const bearer = (token) => (token ? { Authorization: `Bearer ${token}` } : {});
 const aborted = () => new AuroraError('aborted', 'the peer was deregistered in the meantime');
@@ -57,9 +59,13 @@ export class Life extends Peer {
   #saidRole = ''; /* #role in the last registration */
   /** @type {Promise<void> | null} the registration that restate() has under way */
   #restating = null;
+  #wait; /* the nodes that must confirm each write; undefined for the node's default */
+  /** @type {{confirmed: number, unconfirmed: string[]} | null} */
+  confirmation = null;
 
   constructor(options) {
     super(options);
+    this.#wait = waitOf(options.wait);
     this.nodes.on('renewed', (answer) => this.#renewed(answer));
     this.nodes.on('lost', ({ socket, error }) =>
       socket === this.socket && this.#lost(socket, error));
@@ -148,20 +154,38 @@ export class Life extends Peer {
   /* Sends a request to register, renew or remove the peer. Remembers it, so that removing the peer
    * can wait for it. Otherwise, a late registration could bring the peer back. */
   #ask(what, token) {
-    const asked = this.nodes.ask({ ...what, headers: bearer(token), signal: this.#asking.signal });
+    const request = { ...what, headers: bearer(token), signal: this.#asking.signal };
+    const asked = what.isWrite ? this.#write(request) : this.nodes.ask(request);
     this.#asked = asked;
     return asked;
+  }
+
+  /* Sends a write over HTTP, and repeats it without `wait` if the node is too old for that. */
+  #write(what) {
+    const send = (query) => this.nodes.ask({ ...what, path: what.path + query, isWrite: true });
+    return this.#confirm(this.#wait === undefined ? send('') : send(`?wait=${this.#wait}`)
+      .catch((error) => (error.message.endsWith(WAIT_UNKNOWN) ? send('') : Promise.reject(error))));
+  }
+
+  /* Records which nodes have confirmed a write, and returns its response. */
+  async #confirm(writing) {
+    const response = await writing;
+    const { confirmed, unconfirmed = [] } = response;
+    this.confirmation = typeof confirmed === 'number' ? { confirmed, unconfirmed } : null;
+    return response;
   }
 
   #say(socket, body, token) {
     this.#isSaid = true;
     const { leaves, listens, isProtected: protect } = this;
     if (!socket)
-      return this.#ask({ method: 'POST', path: protect ? '/v1/peers' : '/register', body },
-                       protect ? token : null);
+      return this.#ask({ method: 'POST', path: protect ? '/v1/peers' : '/register', body,
+                         isWrite: true }, protect ? token : null);
     const words = { type: 'register', ends_with_connection: leaves, ends_with_page: leaves,
-                    confirms: true, listens, protect, ...(token ? { lease_token: token } : {}) };
-    return socket.ask('register', `${JSON.stringify(words).slice(0, -1)},${body.slice(1)}`);
+                    confirms: true, listens, protect, ...(token ? { lease_token: token } : {}),
+                    wait: this.#wait };
+    return this.#confirm(
+      socket.ask('register', `${JSON.stringify(words).slice(0, -1)},${body.slice(1)}`));
   }
 
   /* The part of a registration that follows from what the program does. */
@@ -253,7 +277,7 @@ export class Life extends Peer {
     if (this.state === 'ended') return;
     const path = `/v1/peers/${encodeURIComponent(this.peerId)}/health`;
     try {
-      await this.nodes.ask({ method: 'POST', path, body, headers: bearer(await this.token()) });
+      await this.#write({ method: 'POST', path, body, headers: bearer(await this.token()) });
     } catch (error) {
       if (error.code !== 'unknown-peer' || this.state === 'registered') throw error;
     }
@@ -276,9 +300,10 @@ export class Life extends Peer {
       return answer;
     } catch (error) {
       if (error.code === 'unknown-peer') this.#forgotten();
-      else if (!socket || !isNodeFault(error)) throw error;
       /* The WebSocket's node has failed: wait until the peer is registered at another one. */
-      else await this.#until(() => this.#isPlaced);
+      else if (socket && isNodeFault(error)) await this.#until(() => this.#isPlaced);
+      /* A node that is cut off returns 503 for an unknown peer, but accepts its registration. */
+      else if (error.status !== 503) throw error;
       return this.#make(this.socket);
     }
   }
@@ -426,19 +451,21 @@ export class Life extends Peer {
     const { leaseToken, peerId } = this;
     const isUnsaid = this.state === 'starting' && !this.#isSaid;
     const isPlaced = this.#isPlaced;
+    const wait = this.#wait;
     this.#become('ending', 'requested by the program');
     const socket = this.#unkept();
     const before = this.#asking;
     this.#asking = new AbortController();
     const path = `/v1/peers/${encodeURIComponent(peerId)}`;
-    const request = () => this.#ask({ method: 'DELETE', path }, leaseToken);
+    const request = () => this.#ask({ method: 'DELETE', path, isWrite: true }, leaseToken);
     try {
       if (!socket?.isOpen) await within(PATIENCE_MS, this.#asked);
       before.abort();
-      if (socket?.isOpen && isPlaced && othersKeep) await socket.leave();
+      /* leave() also works while a page unloads, but gets no confirmation. */
+      if (socket?.isOpen && isPlaced && othersKeep && wait === undefined) await socket.leave();
       else if (socket?.isOpen)
-        await socket.ask('goodbye', { others_keep: othersKeep }).catch((error) => (
-          isNodeFault(error) && !othersKeep ? request() : Promise.reject(error)));
+        await this.#confirm(socket.ask('goodbye', { others_keep: othersKeep, wait })).catch(
+          (error) => (isNodeFault(error) && !othersKeep ? request() : Promise.reject(error)));
       else if (!isUnsaid) await request();
       this.forgetToken();
     } catch (error) {

@@ -24,7 +24,7 @@ const NO_ADDRESS = 'unreachable.invalid';
 const OPTIONS = ['endpoints', 'endpoint', 'peerId', 'archetypes', 'address', 'port', 'metadata',
                  'check', 'identity', 'heartbeatMs', 'ttlSeconds', 'timeoutMs', 'deadlineMs',
                  'answerMaxBytes', 'apiKey', 'protect', 'leaseToken', 'tokenStorage',
-                 'leaveWithPage', ...OPTIONAL_NAMES.map(([, name]) => name)];
+                 'leaveWithPage', 'wait', ...OPTIONAL_NAMES.map(([, name]) => name)];
 
 /** The part of a client that manages its peer's description. */
 export class Peer extends Finder {

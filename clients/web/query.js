@@ -93,6 +93,14 @@ export function reasonOf(reason) {
   return { reason };
 }
 
+/** Checks the option `wait`. Returns undefined for the node's default. @param {any} wait */
+export function waitOf(wait) {
+  if ((wait ?? null) === null) return undefined;
+  if (['none', 'nearby', 'all'].includes(wait) || (Number.isSafeInteger(wait) && wait >= 0))
+    return wait;
+  throw invalid('wait', `must be "none", "nearby", "all" or a number of nodes, not ${wait}`);
+}
+
 const FILTERS = ['archetypes', 'metadata', 'exclude', 'limit', 'reputation', 'minReputation',
                  'health'];
 const HEALTH_STATES = ['healthy', 'unhealthy', 'unknown'];

@@ -208,11 +208,21 @@ export async function responseOf(endpoint, deadline, request) {
   throw refusalOf(response, said, endpoint);
 }
 
+/* Returns the confirmation of a write, which /register has only in its headers. */
+function confirmationIn(headers) {
+  const count = headers.get('X-Aurora-Confirmed');
+  if (count === null) return null;
+  /* Unlike decodeURIComponent(), URLSearchParams accepts a name that was cut off in mid-escape. */
+  const unconfirmed = headers.get('X-Aurora-Unconfirmed')?.split(',')
+    .map((name) => new URLSearchParams(`name=${name}`).get('name'));
+  return { confirmed: Number(count), ...(unconfirmed && { unconfirmed }) };
+}
+
 /**
  * Sends a request and returns the response, a JSON object.
  * @param {string} endpoint
  * @param {Parameters<typeof responseOf>[2] & {timeoutMs?: number, signal?: AbortSignal,
- *   mayBeEmpty?: boolean}} what
+ *   mayBeEmpty?: boolean, isWrite?: boolean}} what
  * @returns {Promise<Record<string, any>>}
  */
 export async function request(endpoint, what) {
@@ -220,7 +230,8 @@ export async function request(endpoint, what) {
   try {
     const response = await responseOf(endpoint, deadline, what);
     if (what.mayBeEmpty && response.status === 204) return {};
-    return await objectIn(response, deadline, what.maxBytes);
+    const body = await objectIn(response, deadline, what.maxBytes);
+    return what.isWrite ? { ...confirmationIn(response.headers), ...body } : body;
   } catch (error) {
     throw deadline.failureOf(error);
   } finally {

@@ -12,6 +12,7 @@
 from .aio import AsyncAuroraP2PClient, AsyncWatch
 from .channel import Channel
 from .client import AuroraP2PClient
+from .confirmation import Confirmation
 from .errors import (
     AuroraArgumentError,
     AuroraError,
@@ -45,6 +46,7 @@ __all__ = [
     "AuroraTimeout",
     "AuroraUnavailable",
     "Channel",
+    "Confirmation",
     "Identity",
     "PeerEvent",
     "PeerInfo",

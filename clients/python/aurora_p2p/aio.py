@@ -17,6 +17,7 @@ from typing import Any, AsyncGenerator, AsyncIterator, Awaitable, Callable, Coro
 from typing import MutableMapping, TYPE_CHECKING, TypeVar, cast
 
 from .client import AuroraP2PClient
+from .confirmation import Confirmation
 from .errors import AuroraError, AuroraLinkError, AuroraStopped, log
 from .events import Hearer, Told, ending, is_due, weakly
 from .inbox import Inbox, current_id
@@ -70,6 +71,9 @@ class AsyncAuroraP2PClient(Hearer):
     peer_id: str = part_of("sync", "peer_id", "This peer's ID.")
     port: int = part_of("sync", "port", "The port that this peer advertises.")
     state: State = part_of("sync", "state", "See AuroraP2PClient.state.")
+    confirmation: Confirmation | None = part_of(
+        "sync", "confirmation", "See AuroraP2PClient.confirmation."
+    )
 
     @property
     def message_id(self) -> str | None:

@@ -16,6 +16,7 @@ from typing import Any, Callable, Mapping, Sequence, TypeVar
 from . import arguments
 from .arguments import IdentityLike, Texts
 from .asking import Asker
+from .confirmation import Confirmation, Wait, wait_of
 from .errors import AuroraArgumentError, AuroraRefused, AuroraStopped
 from .events import Callbacks, Events, Line, Mailbox, weakly
 from .handled import Handled
@@ -81,6 +82,7 @@ class AuroraP2PClient(Asker, Messenger, Linker):
         protect: bool | str = False,
         api_key: str | None = None,
         check: Mapping[str, Any] | None = None,
+        wait: Wait = None,
     ) -> None:
         """
         discovery_url: the URL of a node, or several (a list, or a comma-separated string).
@@ -109,6 +111,9 @@ class AuroraP2PClient(Asker, Messenger, Linker):
         api_key: the access token, for nodes that require one. Default: AURORA_API_KEY.
         check: a health check that the node runs: {"path": "/health"} for HTTP, or {} for TCP.
             docs/HEALTH-CHECKS.md describes its other fields.
+        wait: the nodes that must show a registration, deregistration or health report before the
+            call returns: "none", "nearby", "all" or a number. Default: the node's --write-wait.
+            The call also succeeds if some nodes do not confirm; see `confirmation`.
         """
         urls = urls_of(discovery_url, endpoints)
         self.discovery_url = urls[0]
@@ -132,6 +137,7 @@ class AuroraP2PClient(Asker, Messenger, Linker):
             token=arguments.token_of(protect, name if peer_id or key else None, key),
             secret=arguments.secret_of(protect),
             check=arguments.check_of(check),
+            wait=wait_of(wait),
         )
         seconds, api_key = arguments.seconds("timeout", timeout), arguments.api_key_of(api_key)
         self._nodes = Nodes(urls, verify, seconds, api_key)
@@ -214,6 +220,11 @@ class AuroraP2PClient(Asker, Messenger, Linker):
     state: State = part_of(
         "_life", "state",
         "`starting`, `registered`, `lost`, `ending` or `ended`: see docs/PYTHON.md.",
+    )
+    confirmation: Confirmation | None = part_of(
+        "_life", "confirmation",
+        """Which nodes confirmed the client's last successful write. None before the first one, and
+        if the node is older than 1.5.0.""",
     )
 
     @property

@@ -23,6 +23,7 @@ import urllib.parse
 from dataclasses import dataclass, field
 from typing import Any, Awaitable, Callable, Literal
 
+from .confirmation import Confirmation, confirmation_in, write
 from .connection import Connection, Unheard
 from .errors import AuroraError, AuroraRefused, AuroraStopped, AuroraUnavailable, log
 from .keeper import Keeper
@@ -58,6 +59,7 @@ class Life:
     is_made: bool = False  # the peer was registered by this client
     has_left: bool = False  # close() removed the peer; `with` or a heartbeat restores it
     is_kept: bool = False  # heartbeats are on
+    confirmation: Confirmation | None = None  # of the last successful write
     groups: set[str] = field(default_factory=set)  # joined groups; these need no registered peer
     _is_used: bool = False  # keep a connection open even without a registered peer, for groups
     _is_saying: bool = False
@@ -152,10 +154,10 @@ class Life:
         def say(token: str | None) -> Awaitable[Message]:
             if connection is None:
                 route = "/register" if token is None else "/v1/peers"
-                return self._nodes.ask("POST", route, words, token=token)
+                return self._write("POST", route, words, token)
             claim: Message = {"protect": False} if token is None else {"lease_token": token}
             said = {**words, **claim, "ends_with_connection": is_kept, "confirms": True}
-            return self._answer(connection, "register", {**said, "listens": listens})
+            return self._write_over(connection, "register", {**said, "listens": listens})
 
         try:
             answer = await self._with_token(say)
@@ -181,6 +183,17 @@ class Life:
     async def _answer(self, connection: Connection, kind: str, members: Message) -> Message:
         answer = connection.ask(kind, members)
         return await within(self._nodes.timeout, answer, lambda: f"{connection.url}: timed out")
+
+    async def _write(self, method: str, path: str, body: Any, token: str | None) -> Message:
+        response = await write(self._nodes, self._registration.wait, method, path, body, token)
+        self.confirmation = confirmation_in(response)
+        return response
+
+    async def _write_over(self, connection: Connection, kind: str, members: Message) -> Message:
+        wait = {} if self._registration.wait is None else {"wait": self._registration.wait}
+        response = await self._answer(connection, kind, {**members, **wait})
+        self.confirmation = confirmation_in(response)
+        return response
 
     @property
     def _path(self) -> str:
@@ -208,7 +221,8 @@ class Life:
         """Sends a request over the peer's connection. Returns None without one, or if it fails."""
         if self._over is None:
             return None
-        return await self._connected(lambda connection: self._answer(connection, kind, members))
+        send = self._write_over if kind == "goodbye" else self._answer
+        return await self._connected(lambda connection: send(connection, kind, members))
 
     async def _make(self) -> Message:
         answer = await self._connected(lambda connection: self._say(connection, self.is_kept))
@@ -240,7 +254,7 @@ class Life:
             return
         try:
             await self._with_token(
-                lambda token: self._nodes.ask("POST", f"{self._path}/health", report, token=token)
+                lambda token: self._write("POST", f"{self._path}/health", report, token)
             )
         except AuroraRefused as error:
             if error.status != 404 or self.state == "registered":
@@ -251,8 +265,7 @@ class Life:
         AuroraError."""
         try:
             if await self._ask_home("heartbeat", {}) is None:
-                words = {"peer_id": self._registration.peer_id}
-                await self._nodes.ask("POST", "/heartbeat", words)
+                await self._renew_over_http()
         except AuroraRefused as error:
             if error.status != 404 or not (self._has_peer() or self.is_made or self.has_left):
                 raise
@@ -267,6 +280,19 @@ class Life:
             await self._make()
         if self.state in ("starting", "lost"):
             self._become("registered", "renewed")
+
+    async def _renew_over_http(self) -> None:
+        """A node that is cut off returns 503 instead of 404 for a peer that it does not know, for
+        as long as the outage lasts. It still accepts registrations, so the client registers its
+        own peer again."""
+        try:
+            await self._nodes.ask("POST", "/heartbeat", {"peer_id": self._registration.peer_id})
+        except AuroraError as error:
+            errors = [error, *(one for _, one in getattr(error, "attempts", []))]
+            has_503 = any(getattr(one, "status", None) == 503 for one in errors)
+            if not has_503 or not (self.is_made or self.has_left or self._is_ours()):
+                raise
+            await self._make()
 
     async def _was_ended(self) -> bool:
         """Returns True if another program that shares the peer has removed it on purpose, so that
@@ -382,9 +408,7 @@ class Life:
         try:
             how = {"others_keep": True} if others_keep else {}
             if await self._ask_home("goodbye", how) is None:
-                await self._with_token(
-                    lambda token: self._nodes.ask("DELETE", self._path, token=token)
-                )
+                await self._with_token(lambda token: self._write("DELETE", self._path, None, token))
             reason = "requested by the program"
         except AuroraError as error:
             if was_starting and getattr(error, "status", None) == 404:

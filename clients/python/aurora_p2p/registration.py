@@ -12,6 +12,7 @@ import time
 from typing import Any, Sequence
 
 from . import arguments
+from .confirmation import Wait
 from .errors import AuroraArgumentError, log
 from .identity import Identity, check_peer, json_text, signed
 from .loop import aside
@@ -56,6 +57,7 @@ class Registration:
     token: str | None = dataclasses.field(repr=False)
     secret: str | None = dataclasses.field(repr=False)
     check: dict[str, Any] | None = None
+    wait: Wait = None  # the nodes that must confirm each write; None for the node's default
     # The program's last reports about the peer, which are repeated with every registration.
     health: dict[str, Any] = dataclasses.field(default_factory=dict)
     maintenance: dict[str, Any] = dataclasses.field(default_factory=dict)

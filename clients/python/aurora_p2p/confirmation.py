@@ -1,0 +1,65 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The option `wait`, and Confirmation: which nodes show a write to the registry."""
+
+from __future__ import annotations
+
+import dataclasses
+import urllib.parse
+from typing import Any, Literal, Mapping, Union
+
+from .errors import AuroraArgumentError, AuroraRefused
+from .nodes import Headers, Message, Nodes
+
+Wait = Union[Literal["none", "nearby", "all"], int, None]
+
+# The error with which nodes older than 1.5.0 reject the parameter, without making the change.
+OLD_NODE_ERROR = "wait: unknown query parameter"
+
+
+@dataclasses.dataclass(frozen=True)
+class Confirmation:
+    """`confirmed` is the number of nodes that show a write, including the one that received it.
+    `unconfirmed` names the other nodes if the client waited for "all" or for a number, and did not
+    get that many confirmations."""
+
+    confirmed: int
+    unconfirmed: list[str]
+
+
+def confirmation_in(response: Mapping[str, Any]) -> Confirmation | None:
+    """Returns None for the response of a node older than 1.5.0."""
+    count, names = response.get("confirmed"), response.get("unconfirmed")
+    if not isinstance(count, int):
+        return None
+    return Confirmation(count, names if isinstance(names, list) else [])
+
+
+def wait_of(value: Wait) -> Wait:
+    if value in (None, "none", "nearby", "all") or (type(value) is int and value >= 0):
+        return value
+    raise AuroraArgumentError(
+        f'wait: must be "none", "nearby", "all" or a number of nodes, not {value!r:.80}'
+    )
+
+
+def _with_headers(body: Message, headers: Headers) -> Message:
+    """Adds the confirmation to the body of /register, which has it only in its headers."""
+    count, names = headers.get("X-Aurora-Confirmed", ""), headers.get("X-Aurora-Unconfirmed", "")
+    if not count.isdecimal() or len(count) > 9:
+        return body
+    unconfirmed = [urllib.parse.unquote(name) for name in names.split(",") if name]
+    return {"confirmed": int(count), "unconfirmed": unconfirmed, **body}
+
+
+async def write(
+    nodes: Nodes, wait: Wait, method: str, path: str, body: Message | None, token: str | None
+) -> Message:
+    """Sends a write over HTTP, and repeats it without `wait` if the node is too old for that.
+    Raises AuroraError."""
+    if wait is not None:
+        try:
+            return await nodes.ask(method, path, body, [("wait", str(wait))], token, _with_headers)
+        except AuroraRefused as error:
+            if error.reason != OLD_NODE_ERROR:
+                raise
+    return await nodes.ask(method, path, body, (), token, _with_headers)
