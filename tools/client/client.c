@@ -161,7 +161,8 @@ void client_ask(const struct client *client, const char *url, const char *method
 static bool is_open_to_admin(const char *method, const char *path)
 {
     const char *last = strrchr(path, '/');
-    return strcmp(method, "DELETE") == 0 || (last != NULL && strcmp(last, "/health") == 0);
+    return strcmp(method, "DELETE") == 0 ||
+           (last != NULL && (strcmp(last, "/health") == 0 || strncmp(last, "/health?", 8) == 0));
 }
 
 /* Returns true if a refused request might succeed with an administrator's token, for example to

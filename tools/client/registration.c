@@ -9,6 +9,7 @@
 #include "tools/client/command.h"
 #include "tools/client/json_text.h"
 #include "tools/client/memory.h"
+#include "tools/client/write.h"
 
 #define ABOUT_MAX_BYTES   200
 #define JOBS_MEMBER_BYTES (sizeof "\"jobs\":1024,")
@@ -164,7 +165,7 @@ char *request_registration(const struct request *request, const char *peer_id, l
             json_array_append_new(archetypes, json_string(request->options[i].value));
 #define ADD_TEXT(name, ...) add_text(request, body, #name);
     PEER_OPTIONAL_TEXTS(ADD_TEXT)
-    if (!add_endpoint(request, body) || !add_check(request, body) ||
+    if (!add_endpoint(request, body) || !add_check(request, body) || !write_check_wait(request) ||
         !request_seconds(request, "ttl", 10, 86400, &ttl_s))
         return NULL;
     if (ttl_s != 0)

@@ -15,6 +15,7 @@
 #include "tools/client/memory.h"
 #include "tools/client/stop.h"
 #include "tools/client/websocket.h"
+#include "tools/client/write.h"
 
 /* Nodes send a ping every 20 s, so a node that is silent for this long is dead. */
 #define SILENCE_MS 45000
@@ -81,8 +82,11 @@ void session_end(struct session *session, enum exit_status status)
     session->status = status;
     session->is_ending = true;
     session->is_over = !session->is_ready || session->registration == NULL;
-    if (!session->is_over)
-        session_send(session, "{\"type\":\"goodbye\"}");
+    if (session->is_over)
+        return;
+    json_auto_t *goodbye = json_pack("{s:s, s:s*}", "type", "goodbye", "wait", session->wait);
+    auto_free char *text = memory_own(json_dumps(goodbye, JSON_COMPACT));
+    session_send(session, text);
 }
 
 void session_pass(struct session *session, enum exit_status status)
@@ -100,6 +104,8 @@ static void say_register(struct session *session)
                   session->takes_messages, "listens", session->takes_messages);
     if (session->is_agent)
         json_object_set_new(head, "agent", json_true());
+    if (session->wait != NULL)
+        json_object_set_new(head, "wait", json_string(session->wait));
     if (session->token != NULL)
         json_object_set_new(head, "lease_token", json_string(session->token));
     auto_free char *text = NULL, *begin = json_dumps(head, JSON_COMPACT);
@@ -211,6 +217,8 @@ static void on_text(void *context, const char *text)
     json_auto_t *said = json_text_read(text, 0);
     const char *type = json_text_of(said, "type");
     const char *of = json_text_of(said, "of");
+    if (type != NULL && (strcmp(type, "registered") == 0 || strcmp(type, "ended") == 0))
+        write_warn(session->wait, said);
     if (type == NULL || session->is_over)
         ;
     else if (strcmp(type, "registered") == 0)

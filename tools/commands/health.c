@@ -5,6 +5,7 @@
 
 #include "tools/client/command.h"
 #include "tools/client/memory.h"
+#include "tools/client/write.h"
 
 /* Sends a report with the reason, if there is one. Takes over `fields`. */
 static enum exit_status health_report_send(const struct request *request, json_t *fields,
@@ -18,7 +19,7 @@ static enum exit_status health_report_send(const struct request *request, json_t
     if (reason != NULL)
         json_object_set_new(report, "reason", json_string(reason));
     auto_free char *body = memory_own(json_dumps(report, JSON_COMPACT));
-    return request_change(request, "POST", "/v1/peers", request->words[0], "/health", body, done);
+    return write_change_peer(request, "POST", "/health", body, done);
 }
 
 static enum exit_status health_run(const struct request *request)
@@ -44,11 +45,11 @@ static enum exit_status maintenance_run(const struct request *request)
                               is_on ? "is in maintenance" : "is no longer in maintenance");
 }
 
-#define REPORT_HELP                                                                           \
-    "  --reason TEXT  shown by `aurora peers` and `aurora why`; at most 100 bytes\n"          \
-    "\n"                                                                                      \
-    "If the peer has a lease token, pass it with --token, or use an administrator's access\n" \
-    "token. If the local node has a --key-file, this command gets a token automatically.\n"   \
+#define REPORT_HELP                                                                              \
+    "  --reason TEXT    shown by `aurora peers` and `aurora why`; at most 100 bytes\n" WAIT_HELP \
+    "\n"                                                                                         \
+    "If the peer has a lease token, pass it with --token, or use an administrator's access\n"    \
+    "token. If the local node has a --key-file, this command gets a token automatically.\n"      \
     "\n"
 
 const struct command command_health = {
@@ -59,7 +60,7 @@ const struct command command_health = {
             "health check fails, the peer is unhealthy regardless of what you report.\n"
             "The report lasts until the peer is reported as healthy, or is removed.\n"
             "\n" REPORT_HELP "example: aurora health web-1 unhealthy --reason 'disk full'",
-    .options = "reason ",
+    .options = "reason wait ",
     .words_min = 2,
     .words_max = 2,
     .run = health_run,
@@ -72,7 +73,7 @@ const struct command command_maintenance = {
     .help = "A peer in maintenance stays listed, but gets no traffic or jobs, except requests\n"
             "addressed to its ID. To take a node out of service, use `aurora drain`.\n"
             "\n" REPORT_HELP "example: aurora maintenance web-1 on --reason 'kernel update'",
-    .options = "reason ",
+    .options = "reason wait ",
     .words_min = 2,
     .words_max = 2,
     .run = maintenance_run,

@@ -71,6 +71,7 @@ static enum exit_status listen_run(const struct request *request)
             !request_is_text(request, "--group", request->options[i].value))
             return EXIT_USAGE;
     session_name(name);
+    session.wait = request_option(request, "wait");
     session.registration = request_registration(
         request, request->word_count > 0 ? request->words[0] : name, SESSION_TTL_S, 0);
     if (session.registration == NULL)

@@ -9,6 +9,7 @@
 #include "tools/client/command.h"
 #include "tools/client/json_text.h"
 #include "tools/client/memory.h"
+#include "tools/client/write.h"
 
 static enum exit_status run_register(const struct request *request)
 {
@@ -27,7 +28,7 @@ static enum exit_status run_register(const struct request *request)
     auto_free char *body = request_registration(request, request->words[0], 0, 0);
     if (body == NULL)
         return EXIT_USAGE;
-    enum exit_status status = request_ask(request, "POST", "/v1/peers", body, &answer);
+    enum exit_status status = write_send(request, "POST", "/v1/peers", body, &answer);
     if (answer != NULL)
         output_fields(answer, columns, sizeof columns / sizeof *columns);
     return status;
@@ -51,8 +52,7 @@ static enum exit_status run_heartbeat(const struct request *request)
 
 static enum exit_status run_deregister(const struct request *request)
 {
-    return request_change(request, "DELETE", "/v1/peers", request->words[0], "", NULL,
-                          "has been deregistered");
+    return write_change_peer(request, "DELETE", "", NULL, "has been deregistered");
 }
 
 const struct command command_register = {
@@ -90,9 +90,9 @@ const struct command command_deregister = {
     .summary = "Remove a peer from the registry",
     .help = "If the peer has a lease token, pass it with --token. In a cluster with a key, an\n"
             "administrator can remove a peer without its token; see `aurora help token`.\n"
-            "\n"
+            "\n" WAIT_HELP "\n"
             "example: aurora deregister printer-1 --token TOKEN",
-    .options = "",
+    .options = "wait ",
     .words_min = 1,
     .words_max = 1,
     .run = run_deregister,

@@ -568,6 +568,7 @@ static enum exit_status serve_run(const struct request *request)
         request_option(request, "archetype") == NULL || request_option(request, "about") != NULL;
     session_name(name);
     id = id != NULL ? id : name;
+    serving.session.wait = request_option(request, "wait");
     serving.session.registration = request_registration(request, id, SESSION_TTL_S, serving.slots);
     if (serving.session.registration == NULL)
         return EXIT_USAGE;
@@ -594,7 +595,6 @@ const struct command command_serve = {
     .help = serve_help,
     .flags = "inference-only ",
     .options = "http jobs id " HTTP_TARGET_OPTIONS REGISTRATION_OPTIONS,
-    .words_min = 0,
     .words_max = ARGUMENTS_MAX,
     .run = serve_run,
 };

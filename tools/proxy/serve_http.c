@@ -371,6 +371,7 @@ enum exit_status serve_http(const struct request *request)
     proxy.id = id != NULL ? id : name;
     server_watch_open(&proxy.watch, &proxy.server.target, !proxy.server.is_inference_only);
     proxy_open(&proxy);
+    proxy.session.wait = request_option(request, "wait");
     proxy.session.registration = proxy_registration(&proxy);
     if (proxy.session.registration == NULL) {
         proxy_close(&proxy);

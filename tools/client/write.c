@@ -1,0 +1,116 @@
+// SPDX-License-Identifier: Apache-2.0
+/* write.c - the option --wait of commands that change the registry */
+#include "tools/client/write.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/digits.h"
+#include "tools/client/json_text.h"
+#include "tools/client/memory.h"
+
+/* The error with which nodes older than 1.5.0 reject the parameter, without making the change. */
+#define OLD_NODE_ERROR "wait: unknown query parameter"
+
+static bool write_read_count(const char *wait, uint64_t *count)
+{
+    return digits_read(span_of_text(wait), UINT32_MAX, count);
+}
+
+bool write_check_wait(const struct request *request)
+{
+    const char *wait = request_option(request, "wait");
+    uint64_t count;
+
+    if (wait == NULL || strcmp(wait, "none") == 0 || strcmp(wait, "nearby") == 0 ||
+        strcmp(wait, "all") == 0 || write_read_count(wait, &count))
+        return true;
+    request_refuse(
+        request, "--wait: \"%.40s\" is not valid; expected none, nearby, all or a number of nodes",
+        wait);
+    return false;
+}
+
+void write_warn(const char *wait, const json_t *response)
+{
+    const json_t *confirmed = json_object_get(response, "confirmed");
+    const json_t *unconfirmed = json_object_get(response, "unconfirmed");
+    json_int_t count = json_integer_value(confirmed);
+    bool wants_all = wait != NULL && strcmp(wait, "all") == 0;
+    uint64_t wanted;
+
+    if (!wants_all && (wait == NULL || !write_read_count(wait, &wanted) || wanted == 0))
+        return;
+    if (confirmed == NULL) {
+        output_say("--wait %s: the change was made, but nodes older than 1.5.0 cannot confirm it",
+                   wait);
+        return;
+    }
+    bool has_names = json_array_size(unconfirmed) > 0;
+    if (wants_all ? !has_names : (uint64_t)count >= wanted)
+        return;
+    auto_free char *names = has_names ? output_cell(unconfirmed) : NULL;
+    output_say("--wait %s: the change was made, but only %lld node%s confirmed it%s%s", wait, count,
+               count == 1 ? "" : "s", has_names ? "; unconfirmed: " : "", has_names ? names : "");
+}
+
+/* Like client_call, but repeats the request without `wait` if the node is too old for it. */
+static enum exit_status write_call(const struct request *request, const char *method,
+                                   const char *path, const char *body, char **text,
+                                   json_t **response)
+{
+    const char *wait = request_option(request, "wait");
+    struct client client = request->client;
+    auto_free char *with_wait = NULL;
+
+    if (wait == NULL)
+        return client_call(&client, method, path, body, text, response);
+    if (asprintf(&with_wait, "%s?wait=%s", path, wait) < 0)
+        abort();
+    enum exit_status status = client_call_next(&client, method, with_wait, body, text, response);
+    if (status == EXIT_DONE || *response == NULL)
+        return status;
+    json_auto_t *refusal = *response;
+    free(*text);
+    *text = NULL;
+    *response = NULL;
+    if (strcmp(json_text_in(refusal, "error"), OLD_NODE_ERROR) == 0)
+        return client_call(&client, method, path, body, text, response);
+    output_say("%s returned HTTP 400: %s", client.nodes.urls[client.nodes.last],
+               json_text_in(refusal, "error"));
+    return status;
+}
+
+enum exit_status write_send(const struct request *request, const char *method, const char *path,
+                            const char *body, json_t **response)
+{
+    auto_free char *text = NULL;
+
+    *response = NULL;
+    if (!write_check_wait(request))
+        return EXIT_USAGE;
+    enum exit_status status = write_call(request, method, path, body, &text, response);
+    if (status != EXIT_DONE)
+        return status;
+    write_warn(request_option(request, "wait"), *response);
+    if (request->wants_json) {
+        output_json(text);
+        json_decref(*response);
+        *response = NULL;
+    }
+    return status;
+}
+
+enum exit_status write_change_peer(const struct request *request, const char *method,
+                                   const char *suffix, const char *body, const char *done)
+{
+    json_auto_t *response = NULL;
+    auto_free char *path = NULL, *escaped = client_escape(request->words[0]);
+
+    if (asprintf(&path, "/v1/peers/%s%s", escaped, suffix) < 0)
+        abort();
+    enum exit_status status = write_send(request, method, path, body, &response);
+    if (response != NULL)
+        output_tell("%s %s", request->words[0], done);
+    return status;
+}

@@ -1,0 +1,16 @@
+// SPDX-License-Identifier: Apache-2.0
+/* write.h - the option --wait of commands that change the registry */
+#pragma once
+
+#include "tools/client/command.h"
+
+/* Returns true if --wait is missing or valid. Otherwise prints an error. */
+bool write_check_wait(const struct request *);
+/* Prints a warning if fewer nodes confirmed a write than `wait` requires. `wait` may be NULL. */
+void write_warn(const char *wait, const json_t *response);
+/* Like request_ask, but applies --wait. */
+enum exit_status write_send(const struct request *, const char *method, const char *path,
+                            const char *body, json_t **response);
+/* Like request_change for the peer that the first argument names, but applies --wait. */
+enum exit_status write_change_peer(const struct request *, const char *method, const char *suffix,
+                                   const char *body, const char *done);
