@@ -29,11 +29,14 @@ paths:
       tags: [core]
       summary: Register or update a peer
       x-right: register
+      parameters: [{$ref: "#/components/parameters/Wait"}]
       requestBody: {$ref: "#/components/requestBodies/Registration"}
       responses:
         "200":
-          description: The peer is registered on this node, and is being propagated to the others
+          description: The peer is registered
           headers:
+            X-Aurora-Confirmed: {$ref: "#/components/headers/Confirmed"}
+            X-Aurora-Unconfirmed: {$ref: "#/components/headers/Unconfirmed"}
             X-Aurora-View: {$ref: "#/components/headers/View"}
             X-Aurora-Converged: {$ref: "#/components/headers/Converged"}
           content:
@@ -198,17 +201,22 @@ paths:
       tags: [v1]
       summary: Register a peer with a protected lease
       x-right: register
+      parameters: [{$ref: "#/components/parameters/Wait"}]
       description: Updating a protected peer requires its lease token, which stays the same.
       security: [{}, {leaseToken: []}]
       requestBody: {$ref: "#/components/requestBodies/Registration"}
       responses:
         "200":
           description: The peer is registered
+          headers:
+            X-Aurora-Confirmed: {$ref: "#/components/headers/Confirmed"}
+            X-Aurora-Unconfirmed: {$ref: "#/components/headers/Unconfirmed"}
           content:
             application/json:
               schema:
                 allOf:
                   - {$ref: "#/components/schemas/Record"}
+                  - {$ref: "#/components/schemas/Confirmation"}
                   - type: object
                     required: [lease_token, ttl_expires]
                     properties:
@@ -246,18 +254,24 @@ paths:
       tags: [v1]
       summary: Deregister a peer
       x-right: register
+      parameters: [{$ref: "#/components/parameters/Wait"}]
       security: [{}, {leaseToken: []}]
       responses:
         "200":
           description: The peer is deregistered
+          headers:
+            X-Aurora-Confirmed: {$ref: "#/components/headers/Confirmed"}
+            X-Aurora-Unconfirmed: {$ref: "#/components/headers/Unconfirmed"}
           content:
             application/json:
               schema:
-                type: object
-                required: [message, peer_id]
-                properties:
-                  message: {type: string, enum: [Peer deregistered]}
-                  peer_id: {$ref: "#/components/schemas/PeerId"}
+                allOf:
+                  - {$ref: "#/components/schemas/Confirmation"}
+                  - type: object
+                    required: [message, peer_id]
+                    properties:
+                      message: {type: string, enum: [Peer deregistered]}
+                      peer_id: {$ref: "#/components/schemas/PeerId"}
         "400": {$ref: "#/components/responses/Malformed"}
         "401": {$ref: "#/components/responses/TokenNeeded"}
         "403": {$ref: "#/components/responses/Forbidden"}
@@ -271,11 +285,20 @@ paths:
       tags: [v1]
       summary: Report a peer as healthy or unhealthy, or start or end its maintenance
       x-right: register
+      parameters: [{$ref: "#/components/parameters/Wait"}]
       requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/HealthReport"}}}}
       responses:
         "200":
           description: The updated record
-          content: {application/json: {schema: {$ref: "#/components/schemas/Record"}}}
+          headers:
+            X-Aurora-Confirmed: {$ref: "#/components/headers/Confirmed"}
+            X-Aurora-Unconfirmed: {$ref: "#/components/headers/Unconfirmed"}
+          content:
+            application/json:
+              schema:
+                allOf:
+                  - {$ref: "#/components/schemas/Record"}
+                  - {$ref: "#/components/schemas/Confirmation"}
         "400": {$ref: "#/components/responses/Malformed"}
         "401": {$ref: "#/components/responses/TokenNeeded"}
         "403": {$ref: "#/components/responses/Forbidden"}
@@ -1354,6 +1377,13 @@ components:
       description: Returns only peers with this health. If it is repeated, any of the values matches.
       schema: {type: array, items: {type: string, enum: [healthy, unhealthy, unknown, any]}}
       explode: true
+    Wait:
+      name: wait
+      in: query
+      description: >-
+        The nodes that must show the write before the response is sent. A number includes this node, and 0 means none.
+        The default is the node's --write-wait, normally nearby. The write also succeeds if some nodes do not confirm.
+      schema: {oneOf: [{type: string, enum: [none, nearby, all]}, {type: integer, minimum: 0}]}
     IfNoneMatch: {name: If-None-Match, in: header, schema: {type: string}}
 
   requestBodies:
@@ -1366,6 +1396,12 @@ components:
     Converged:
       description: Whether this node's copy of the registry is complete, as far as it can tell
       schema: {type: string, enum: ["true", "false"]}
+    Confirmed: {description: "The number of nodes that show the write, including this one", schema: {type: integer}}
+    Unconfirmed:
+      description: >-
+        The percent-encoded, comma-separated names of the nodes that did not confirm, if wait=all or wait=N was not
+        reached. After 2 KB, the list ends with "...".
+      schema: {type: string}
     Truncated: {description: More peers matched than the limit allows, schema: {type: string, enum: ["true"]}}
     ETag: {description:
         "Stays the same until the matching peers or the query change. Timestamps do not affect it.",
@@ -1412,7 +1448,9 @@ components:
       headers: {Retry-After: {$ref: "#/components/headers/RetryAfter"}}
       content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}
     NotNow:
-      description: The node has not finished its first sync, is overloaded, or is shutting down
+      description: >-
+        The node has not finished its first sync, is overloaded, or is shutting down. For a heartbeat or DELETE, it may
+        be unable to find out whether the peer exists. A write may be visible, but could not be saved.
       headers: {Retry-After: {$ref: "#/components/headers/RetryAfter"}}
       content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}
     NoReply:
@@ -1533,6 +1571,15 @@ components:
         public_key: {type: string, pattern: "^[0-9a-f]{64}$"}
         peer_version: {type: integer, minimum: 1}
         signature: {type: string, pattern: "^[0-9A-Fa-f]{128}$"}
+    Confirmation:
+      type: object
+      required: [confirmed]
+      properties:
+        confirmed: {type: integer, description: "The number of nodes that show the write, including this one"}
+        unconfirmed:
+          type: array
+          items: {type: string}
+          description: The names of the nodes that did not confirm, if wait=all or wait=N was not reached
     Heartbeat:
       type: object
       additionalProperties: false
