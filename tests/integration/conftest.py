@@ -141,6 +141,19 @@ def nodes(tmp_path_factory):
 
 
 @pytest.fixture(scope="module")
+def degraded(tmp_path_factory):
+    """A node whose only other member, `b,é`, is frozen but not declared dead."""
+    cluster = harness.Cluster(tmp_path_factory.mktemp("degraded"), ["--suspicion-min", "600"])
+    try:
+        node, frozen = cluster.add("a"), cluster.add("b,\u00e9")
+        cluster.wait_all_alive()
+        frozen.freeze()
+        yield node
+    finally:
+        cluster.close()
+
+
+@pytest.fixture(scope="module")
 def driver(kind, authority, tmp_path_factory):
     with Driver(kind, tmp_path_factory.mktemp("home"), authority.file) as made:
         yield made

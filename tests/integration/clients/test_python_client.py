@@ -13,6 +13,7 @@ import requests
 
 from harness import run, wait_until
 from python_stage import (
+    CANNOT_KNOW,
     CLIENT,
     answers,
     aside,
@@ -21,6 +22,7 @@ from python_stage import (
     no_thread_is_left,
     one_each,
     pauses,
+    scripted_node,
     silent,
     takes,
     unused_port,
@@ -101,6 +103,17 @@ def test_as_the_original_only_register_raises():
         aurora_p2p_client.AuroraP2PClient(url)
     with pytest.raises(ValueError):
         client.on("on_nothing", print)
+
+
+def test_program_for_the_original_client_survives_503_for_a_heartbeat(server):
+    """Without a registration of its own, the client must not replace a peer that may exist."""
+    cut_off = scripted_node(lambda request: "heartbeat" in request and CANNOT_KNOW)
+    with aurora_p2p_client.AuroraP2PClient(server(cut_off).url, auto_register=False) as client:
+        assert client.heartbeat() is False
+        assert cut_off.requests == ["POST /heartbeat"]
+        client.register()
+        assert client.heartbeat() is True
+        assert cut_off.requests[2:] == ["POST /heartbeat", "POST /register"]
 
 
 # --- Registering ---

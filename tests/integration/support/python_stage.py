@@ -115,6 +115,26 @@ def answers(text, status="200 OK", head=""):
     return behave
 
 
+REGISTERED = json.dumps({"peer_id": "p", "ttl_expires": "2026-11-22T12:00:00.000000"})
+CANNOT_KNOW = answer('{"error":"cut off"}', "503 Service Unavailable", "Retry-After: 1\r\n")
+
+
+def scripted_node(respond):
+    """Returns a server without WebSockets. respond("METHOD TARGET") returns a response, or None for
+    a success. The server's `requests` lists the arguments of those calls."""
+    def behave(sock, _server):
+        while True:
+            request = read_request(sock).partition(" HTTP/")[0]
+            if "/v1/connect" in request:
+                sock.sendall(answer('{"error":"no such path"}', "404 Not Found"))
+                return
+            behave.requests.append(request)
+            sock.sendall(respond(request) or answer(REGISTERED))
+
+    behave.requests = []
+    return behave
+
+
 def says(data):
     """Sends these bytes and closes the connection."""
 
