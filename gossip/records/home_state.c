@@ -13,6 +13,9 @@
 #include "gossip/records/log.h"
 #include "gossip/records/operation.h"
 
+/* A node that waits to refute its death sends PINGs at least this often. */
+#define RETURNING_MS 3000
+
 bool log_is_ended(const struct log *log)
 {
     return log->epoch < log->member->life->epoch;
@@ -50,6 +53,24 @@ uint64_t home_state_grace_ms(const struct gossip *g, uint32_t ttl_s)
 int64_t home_state_grace_end(const struct gossip *g, const struct log *log, uint32_t ttl_s)
 {
     return log->home_state.gone_since_ms + (int64_t)home_state_grace_ms(g, ttl_s);
+}
+
+int64_t home_state_delay_ms(const struct log *log, const struct entry *entry)
+{
+    const struct home_state *state = &log->home_state;
+    bool is_late = state->late_version != 0 && entry_order(entry).version >= state->late_version;
+    return is_late && state->late_ms > state->gone_since_ms ? state->late_ms - state->gone_since_ms
+                                                            : 0;
+}
+
+/* Returns true if the home node is back, but has not yet refuted its death. Flap damping can delay
+ * that for longer than a TTL. */
+static bool is_returning(const struct gossip *g, const struct log *log)
+{
+    const struct member *home = log->member;
+    return home->state == MEMBER_DEAD && !log_is_ended(log) && home->link != NULL &&
+           home->link->heard_ms + RETURNING_MS > g->now.mono_ms &&
+           (int64_t)home->link->heard_ms > log->home_state.gone_since_ms;
 }
 
 bool home_state_is_final(const struct log *log)
@@ -109,7 +130,12 @@ void home_state_entry_added(struct gossip *g, struct log *log, struct entry *ent
         state->seen_min_s = ttl_s;
     if (state->is != HOME_GONE)
         return;
-    int64_t due = home_state_grace_end(g, log, ttl_s);
+    if (is_returning(g, log)) {
+        if (state->late_version == 0)
+            state->late_version = entry_order(entry).version;
+        state->late_ms = (int64_t)g->now.mono_ms;
+    }
+    int64_t due = home_state_grace_end(g, log, ttl_s) + home_state_delay_ms(log, entry);
     if (due <= (int64_t)g->now.mono_ms) {
         entry->is_hidden = true;
         log->hidden_count++;
@@ -187,6 +213,8 @@ bool home_state_update(struct gossip *g, struct log *log)
     bool is_news = is_gone && (!was_gone || since_ms < log->home_state.gone_since_ms);
     if (is_gone)
         log->home_state.gone_since_ms = since_ms;
+    else
+        log->home_state.late_version = 0;
     if (now != log->home_state.is)
         home_state_set(g, log, now, since_ms);
     if (is_news || (is_gone && log->live_count == 0))

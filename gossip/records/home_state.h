@@ -26,6 +26,10 @@ struct home_state {
     uint32_t seen_min_s; /* shortest TTL that orphans.c has seen in its current pass over the log */
     /* Time at which the home node's peers became orphans. Negative if this was before our start. */
     int64_t gone_since_ms;
+    /* The records from `late_version` on arrived while the home node counted as gone, although we
+     * heard from it. They age from `late_ms`, when the last one arrived. 0 if there are none. */
+    uint64_t late_version;
+    int64_t late_ms;
     /* When the home node was last known to be alive or, if it is present, when it returned. */
     int64_t since_ms;
     struct timer timer; /* TIMER_ORPHANS: hides or drops peers whose home node is gone */
@@ -66,6 +70,8 @@ uint64_t home_state_grace_ms(const struct gossip *, uint32_t ttl_s);
  * after its home node has disappeared. */
 int64_t home_state_grace_end(const struct gossip *, const struct log *, uint32_t ttl_s);
 int64_t home_state_ttl_end(const struct log *, uint32_t ttl_s);
+/* Returns how much later than these times a particular record is hidden and dropped. */
+int64_t home_state_delay_ms(const struct log *, const struct entry *);
 /* Returns the time at which the log itself can be dropped, or INT64_MAX if it must be kept. */
 int64_t home_state_log_end(const struct gossip *, const struct log *);
 void home_state_timer_at(struct gossip *, struct log *, int64_t due);

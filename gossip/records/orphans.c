@@ -32,7 +32,9 @@
  * time at which to check it again, or INT64_MAX if it was dropped. */
 static int64_t entry_step(struct gossip *g, struct log *log, struct entry *entry, uint32_t ttl_s)
 {
-    int64_t gone = home_state_ttl_end(log, ttl_s), hidden = home_state_grace_end(g, log, ttl_s);
+    int64_t delay_ms = home_state_delay_ms(log, entry);
+    int64_t gone = home_state_ttl_end(log, ttl_s) + delay_ms;
+    int64_t hidden = home_state_grace_end(g, log, ttl_s) + delay_ms;
     int64_t now = (int64_t)g->now.mono_ms;
     if (now >= gone) {
         deletes_drop_record(g, entry, PEER_DOWN_ORPHAN_GRACE);

@@ -250,10 +250,6 @@ static bool take_entry(struct gossip *g, struct member *from, const struct entry
                        bool is_first, struct draft *heads)
 {
     const struct member *home = members_find(g, entry->home);
-    /* The sender is about to refute its death. Until then, its new records would count as old
-     * orphans, and hide their peers. */
-    if (!is_first && home == from && home->state == MEMBER_DEAD)
-        return true;
     struct log *log = logs_make(g, entry->home, entry->epoch);
     if (log == NULL) /* the log has expired, or its home node or epoch is unknown */
         return home != NULL && entry->epoch <= home->life->epoch;
