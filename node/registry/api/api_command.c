@@ -243,6 +243,21 @@ static struct span peer_id_of(struct http_exchange *exchange)
     return span_of(pending->peer_id, pending->peer_id_bytes);
 }
 
+/* Includes the lease token, because the peer is registered, and the client needs it to retry. */
+static void answer_unsaved_registration(struct api *api, struct http_exchange *exchange)
+{
+    const struct refusal *refusal = &refusals[RESULT_NOT_SAVED];
+    struct json_writer json;
+
+    api_json_begin(api, &json);
+    writer_put_string(&json, "error", refusal->text);
+    writer_put_string(&json, "lease_token", pending_of(exchange)->token);
+    api_json_end(&json);
+    api_answer_scratch(
+        api, exchange,
+        (struct api_answer){.status = refusal->status, .retry_after_s = refusal->retry_after_s});
+}
+
 static void answer_refusal(struct api *api, struct http_exchange *exchange,
                            enum gossip_result result, const char *field)
 {
@@ -250,6 +265,10 @@ static void answer_refusal(struct api *api, struct http_exchange *exchange,
     char text[TEXT_MAX_BYTES];
 
     assert(refusal.status >= 400);
+    if (result == RESULT_NOT_SAVED && pending_of(exchange)->route == ROUTE_V1_REGISTER) {
+        answer_unsaved_registration(api, exchange);
+        return;
+    }
     /* If the client sent no token, the command contained only zeros, so the node that holds the
      * peer's lease has reported a wrong token. Say that the token is missing instead. */
     if (result == RESULT_WRONG_TOKEN && !pending_of(exchange)->has_shown_token)

@@ -36,16 +36,33 @@ static bool choose(struct api *api, struct http_exchange *exchange, struct span 
     return pending->has_wait;
 }
 
-bool confirmation_read_query(struct api *api, const struct api_call *call)
+static bool find_parameter(struct api *api, const struct api_call *call, struct span *value)
 {
     struct http_query query;
     struct http_parameter parameter;
 
     http_query_begin(&query, call->request->query, api->query.text);
     while (http_query_next(&query, &parameter) == QUERY_PARAMETER)
-        if (span_equal(parameter.name, span_of_text("wait")))
-            return choose(api, call->exchange, parameter.value);
-    return true;
+        if (span_equal(parameter.name, span_of_text("wait"))) {
+            *value = parameter.value;
+            return true;
+        }
+    return false;
+}
+
+bool confirmation_read_query(struct api *api, const struct api_call *call)
+{
+    struct span value;
+
+    return !find_parameter(api, call, &value) || choose(api, call->exchange, value);
+}
+
+void confirmation_read_legacy_query(struct api *api, const struct api_call *call)
+{
+    struct pending *pending = pending_of(call->exchange);
+    struct span value;
+
+    pending->has_wait = find_parameter(api, call, &value) && wait_parse(value, &pending->wait);
 }
 
 bool confirmation_read_json(struct api *api, struct http_exchange *exchange, struct span value)

@@ -12,6 +12,8 @@ bool wait_parse(struct span text, uint32_t *wait);
  * invalid, they respond with 400 and return false. `value` is JSON, or empty if it is missing. */
 bool confirmation_read_query(struct api *, const struct api_call *);
 bool confirmation_read_json(struct api *, struct http_exchange *, struct span value);
+/* Ignores an invalid value, because /register has always ignored unknown query parameters. */
+void confirmation_read_legacy_query(struct api *, const struct api_call *);
 /* Returns what this request's write should wait for. */
 uint32_t confirmation_wait(const struct api *, struct http_exchange *);
 

@@ -22,8 +22,9 @@ void api_legacy_register(struct api *api, const struct api_call *call)
 {
     struct registration_body body;
 
-    if (presync_request_wait(api, call, api_legacy_register) || !confirmation_read_query(api, call))
+    if (presync_request_wait(api, call, api_legacy_register))
         return;
+    confirmation_read_legacy_query(api, call);
     if (!registration_body_read(&body, call->request->body, api->options.ttl_s,
                                 http_request_client(call->request))) {
         api_error(api, call->exchange, body.status, body.error);
