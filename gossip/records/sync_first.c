@@ -153,8 +153,11 @@ static void first_ask_again(struct gossip *g)
         return;
     }
     struct member *seed = members_find(g, g->join->seed), *next = NULL;
-    if (!is_mass_start(g) && rejoin_awaits(g, &next) && next != NULL)
+    bool is_awaited = !is_mass_start(g) && rejoin_awaits(g, &next);
+    if (is_awaited && (next != NULL || members_pick(g, &next, 1, 0) > 0))
         first_begin_with(g, next);
+    else if (is_awaited)
+        first_wait(g, AWAITED_PAUSE_MS);
     else if (!is_mass_start(g) && is_live && sync->is_first_partial && seed != NULL &&
              seed->has_sent_logs)
         first_begin_with(g, partner);
