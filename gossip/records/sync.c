@@ -12,6 +12,7 @@
 #include "gossip/core/core.h"
 #include "gossip/membership/damping.h"
 #include "gossip/membership/detector.h"
+#include "gossip/membership/join.h"
 #include "gossip/membership/life.h"
 #include "gossip/membership/members.h"
 #include "gossip/membership/versions.h"
@@ -173,10 +174,12 @@ static bool has_old_records(const struct gossip *g, const struct member *member)
 
 /* Returns true if this member has restarted and is still re-signing its leases, so we are missing
  * some of its peers. Usually we still have its old records, but not if we have restarted as
- * well. */
+ * well. During our join wait, this includes a member that has stopped again. */
 static bool lacks_leases_of(const struct gossip *g, const struct member *member)
 {
-    if (member->life->whole_at == 0 || !member_is_live(g, member))
+    bool is_waiting = !g->sync->is_complete && !g->sync->was_whole &&
+                      g->now.mono_ms < g->join->started_ms + g->config.join_alone_ms;
+    if (member->life->whole_at == 0 || !(is_waiting || member_is_live(g, member)))
         return false;
     const struct log *log = member_logs(member);
     bool is_here = log != NULL && !log_is_ended(log) && log->applied >= member->life->whole_at;
