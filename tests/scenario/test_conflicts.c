@@ -207,3 +207,39 @@ Test(conflicts, short_partition_unlists_no_peer_on_either_side)
         cr_assert_eq(cluster_peer_downs(c, 2, "p"), 0U, "n%zu was isolated", isolated);
     }
 }
+
+/* Node 2 misses an update, and keeps renewing the old content until the update has expired. */
+static void renew_old_content(struct cluster *c)
+{
+    for (int i = 0; i < 5; i++) {
+        cr_assert_eq(cluster_heartbeat(c, 2, "p"), RESULT_OK);
+        cluster_run_for(c, TTL_MS / 3);
+    }
+}
+
+Test(conflicts, older_content_does_not_outlive_an_expired_orphan)
+{
+    struct cluster *c = three_with_peer();
+
+    cluster_isolate(c, 2);
+    cr_assert_eq(write_port(c, 0, 2), RESULT_OK);
+    cluster_run_for(c, 1000);
+    cluster_crash(c, 0);
+    renew_old_content(c);
+    cluster_heal(c);
+    cr_assert_leq(cluster_wait_everywhere(c, peer_hidden("p"), HEAL_MS), HEAL_MS);
+    cr_assert_eq(cluster_heartbeat(c, 2, "p"), RESULT_UNKNOWN_PEER);
+}
+
+Test(conflicts, older_content_does_not_outlive_a_lease_that_expired_on_disk)
+{
+    struct cluster *c = three_with_peer();
+
+    cluster_isolate(c, 0);
+    cr_assert_eq(write_port(c, 0, 2), RESULT_OK);
+    cluster_crash(c, 0);
+    cluster_heal(c);
+    renew_old_content(c);
+    cluster_restart(c, 0, DISK_LATEST);
+    cr_assert_leq(cluster_wait_everywhere(c, peer_hidden("p"), 5000), 5000U);
+}
