@@ -81,11 +81,8 @@ void check_registry_removed(struct world *world, size_t node, const struct model
     if (home == SIZE_MAX)
         return;
     const struct model_lease *lease = &peer->replicas[home].lease;
-    /* A node that is catching up discards what it has of an interrupted copy of a log. */
-    if (reason == PEER_DOWN_SWEPT && exception_is_cut_off(world, node, home))
-        return;
     if (!exception_may_expire(peer, lease->write) &&
-        !(reason == PEER_DOWN_ORPHAN_GRACE && exception_may_hide(world, peer, lease)))
+        !exception_may_remove(world, node, peer, home, reason))
         peer_failed(world, node, I41, peer->number, "was removed before the end of its lease on",
                     home);
 }

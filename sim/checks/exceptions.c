@@ -31,6 +31,13 @@ bool exception_is_lost(const struct world *world, const struct model_peer *peer,
             replica->write != replica->lease.write);
 }
 
+/* Returns true if a restarting node cannot restore its leases, even from other nodes: it has a new
+ * key, or a wrong clock may make them look expired. */
+bool exception_is_lease_lost(const struct world *world, enum disk disk)
+{
+    return disk == DISK_NONE || world->checks->had_wrong_clock;
+}
+
 /* A deregistration or an expiry is remembered for max(delete_keep, TTL). A node that was frozen or
  * cut off for longer may bring back an older record. */
 bool exception_is_forgotten(const struct world *world, const struct model_peer *peer, size_t write)
@@ -100,6 +107,16 @@ bool exception_is_cut_off(const struct world *world, size_t node, size_t from)
            !has_seen_alive(world, from, node, since_us);
 }
 
+/* Returns true if `node` may remove a peer whose lease is running on `home`. Besides hiding an
+ * orphan, a node that is cut off may discard an interrupted copy of the home node's log. */
+bool exception_may_remove(const struct world *world, size_t node, const struct model_peer *peer,
+                          size_t home, enum peer_down_reason reason)
+{
+    if (reason == PEER_DOWN_ORPHAN_GRACE)
+        return exception_may_hide(world, peer, &peer->replicas[home].lease);
+    return reason == PEER_DOWN_SWEPT && exception_is_cut_off(world, node, home);
+}
+
 /* Each node counts the grace period from when it lost contact with the home node. Returns true if
  * `node` may therefore have hidden a peer that `other` lists: it is cut off from a running home
  * node, or has received as much as `other` from one that is gone. */
@@ -109,6 +126,8 @@ bool exception_is_hidden_sooner(const struct world *world, size_t node, size_t o
     size_t home = world_node_of_tag(world, seen->home);
     struct gossip_log_info here, there;
 
+    if (identity_is_byzantine(world, seen->home)) /* it can send each node a different log */
+        return true;
     if (home != SIZE_MAX && world->nodes[home].core != NULL &&
         world->nodes[home].tag == seen->home && world->nodes[home].epoch == seen->epoch)
         return exception_is_cut_off(world, home, node);

@@ -288,8 +288,7 @@ void model_start(struct world *world, size_t node, enum disk disk)
 
         if (exception_is_lost(world, &model->peers[i], node, disk))
             replica->write = 0;
-        /* Saved leases are dated by the wall clock. */
-        if (disk == DISK_NONE || world->checks->had_wrong_clock)
+        if (exception_is_lease_lost(world, disk))
             replica->lease.write = 0;
         if (disk != DISK_LATEST) {
             replica->lease.renewed_us = replica->lease.began_us;

@@ -94,10 +94,13 @@ void check_registry_second(struct world *);
 bool exception_may_win(const struct model_peer *, size_t write, size_t over);
 bool exception_may_expire(const struct model_peer *, size_t leased);
 bool exception_is_lost(const struct world *, const struct model_peer *, size_t node, enum disk);
+bool exception_is_lease_lost(const struct world *, enum disk);
 bool exception_is_forgotten(const struct world *, const struct model_peer *, size_t write);
 bool exception_may_hide(const struct world *, const struct model_peer *,
                         const struct model_lease *);
 bool exception_is_disconnected(const struct world *, const struct model_peer *, size_t home);
 bool exception_is_remembered_longer(const struct world *, size_t node, size_t number);
 bool exception_is_hidden_sooner(const struct world *, size_t node, size_t other, size_t number);
+bool exception_may_remove(const struct world *, size_t node, const struct model_peer *, size_t home,
+                          enum peer_down_reason);
 bool exception_is_cut_off(const struct world *, size_t node, size_t from);
