@@ -137,6 +137,7 @@ class AuroraP2PClient(Asker, Messenger, Linker):
             token=arguments.token_of(protect, name if peer_id or key else None, key),
             secret=arguments.secret_of(protect),
             check=arguments.check_of(check),
+            random_id=None if peer_id or key else name,
             wait=wait_of(wait),
         )
         seconds, api_key = arguments.seconds("timeout", timeout), arguments.api_key_of(api_key)

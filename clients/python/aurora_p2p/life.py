@@ -284,13 +284,14 @@ class Life:
     async def _renew_over_http(self) -> None:
         """A node that is cut off returns 503 instead of 404 for a peer that it does not know, for
         as long as the outage lasts. It still accepts registrations, so the client registers its
-        own peer again."""
+        own peer again. It does not replace a peer that another program may have described."""
         try:
             await self._nodes.ask("POST", "/heartbeat", {"peer_id": self._registration.peer_id})
         except AuroraError as error:
             errors = [error, *(one for _, one in getattr(error, "attempts", []))]
             has_503 = any(getattr(one, "status", None) == 503 for one in errors)
-            if not has_503 or not (self.is_made or self.has_left or self._is_ours()):
+            is_new = self._has_peer() and self._registration.peer_id == self._registration.random_id
+            if not has_503 or not (self.is_made or self.has_left or self._is_ours() or is_new):
                 raise
             await self._make()
 

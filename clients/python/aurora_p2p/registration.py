@@ -57,6 +57,7 @@ class Registration:
     token: str | None = dataclasses.field(repr=False)
     secret: str | None = dataclasses.field(repr=False)
     check: dict[str, Any] | None = None
+    random_id: str | None = None  # the ID that the client generated, which no other peer has
     wait: Wait = None  # the nodes that must confirm each write; None for the node's default
     # The program's last reports about the peer, which are repeated with every registration.
     health: dict[str, Any] = dataclasses.field(default_factory=dict)

@@ -17,7 +17,7 @@ def test_every_write_reports_its_confirmation(degraded: Node, make: Make, protec
                                               over_websocket: bool) -> None:
     for wait, unconfirmed in (("all", ["b,\u00e9"]), (2, ["b,\u00e9"]), (0, []), (None, [])):
         expected = {"confirmed": 1, "unconfirmed": unconfirmed}
-        client = make([degraded], wait=wait, protect=protect)
+        client = make([degraded], wait=wait, protect=protect, archetypes=["web"])
         assert client.confirmation() is None
         if over_websocket:
             client.start_heartbeat()
@@ -74,6 +74,12 @@ def test_automatic_heartbeats_restore_the_peer_after_503(server, make: Make) -> 
     kept(make, [server(cut_off).url], protect=False, heartbeat_interval=1)
     wait_until(lambda: "POST /register" in " ".join(cut_off.requests).partition("heartbeat")[2],
                SOON_S, "a registration follows the heartbeat")
+
+
+def test_new_client_registers_although_heartbeats_get_503(server, make: Make) -> None:
+    cut_off = scripted_node(lambda request: "heartbeat" in request and CANNOT_KNOW)
+    kept(make, [server(cut_off).url], protect=False, archetypes=[])
+    assert "POST /register" in cut_off.requests
 
 
 def test_delete_that_gets_503_tries_the_next_node(nodes: list[Node], server, make: Make) -> None:

@@ -116,6 +116,13 @@ def test_program_for_the_original_client_survives_503_for_a_heartbeat(server):
         assert cut_off.requests[2:] == ["POST /heartbeat", "POST /register"]
 
 
+def test_heartbeats_do_not_replace_a_peer_that_may_exist(server, made):
+    cut_off = scripted_node(lambda request: "heartbeat" in request and CANNOT_KNOW)
+    made(server(cut_off).url, "shared", port=9000, address=None).start_heartbeat(0.05)
+    wait_until(lambda: len(cut_off.requests) >= 3, 20, "the heartbeat is repeated")
+    assert set(cut_off.requests) == {"POST /heartbeat"}
+
+
 # --- Registering ---
 
 
