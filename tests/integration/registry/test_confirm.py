@@ -281,6 +281,8 @@ async def test_invalid_wait_is_rejected_and_changes_nothing(node):
                                    ("DELETE", "/v1/peers/p", None)):
             response = send(node, method, f"{path}?wait={wait}", body)
             assert response.status == 400 and response.body["error"].startswith("wait:"), wait
+            assert "unknown query" not in response.body["error"], "clients would drop `wait`"
+    assert send(node, "POST", "/v1/peers?wait=all&typo=1", peer("q")).status == 400
     request = await connect(node)
     for wait in ("some", -1, 1.5, True, []):
         response = await request("register", **peer("q"), wait=wait)
