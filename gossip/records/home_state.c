@@ -12,6 +12,7 @@
 #include "gossip/records/conflict.h"
 #include "gossip/records/log.h"
 #include "gossip/records/operation.h"
+#include "gossip/records/sync.h"
 
 /* A node that waits to refute its death sends PINGs at least this often. */
 #define RETURNING_MS 3000
@@ -68,8 +69,8 @@ int64_t home_state_delay_ms(const struct log *log, const struct entry *entry)
 static bool is_returning(const struct gossip *g, const struct log *log)
 {
     const struct member *home = log->member;
-    return home->state == MEMBER_DEAD && !log_is_ended(log) && home->link != NULL &&
-           home->link->heard_ms + RETURNING_MS > g->now.mono_ms &&
+    return g->sync->is_first_done && home->state == MEMBER_DEAD && !log_is_ended(log) &&
+           home->link != NULL && home->link->heard_ms + RETURNING_MS > g->now.mono_ms &&
            (int64_t)home->link->heard_ms > log->home_state.gone_since_ms;
 }
 

@@ -296,6 +296,9 @@ enum gossip_result cluster_deregister(struct cluster *, size_t node, const char 
 /* Returns the reply to the last command that the caller waited for, such as cluster_register. */
 struct answer cluster_last_answer(const struct cluster *);
 
+/* Sets what later writes wait for before the node replies. The default is WAIT_NONE. */
+void cluster_set_wait(struct cluster *, uint32_t wait);
+
 /* Send a command without waiting. Return its request number for cluster_answer. */
 uint64_t cluster_ask_register(struct cluster *, size_t node, const char *peer_id, uint32_t ttl_s);
 uint64_t cluster_ask_register_as(struct cluster *, size_t node, const struct gossip_registration *);

@@ -18,6 +18,11 @@ static struct gossip *core_for(struct cluster *cluster, size_t node)
     return cluster->world->nodes[node].core;
 }
 
+void cluster_set_wait(struct cluster *cluster, uint32_t wait)
+{
+    cluster->wait = wait;
+}
+
 uint64_t cluster_ask_register_all(struct cluster *cluster, size_t node,
                                   const struct gossip_registration *registrations, size_t count)
 {
@@ -31,6 +36,7 @@ uint64_t cluster_ask_register_all(struct cluster *cluster, size_t node,
 
         commands[i] =
             (struct gossip_command){request, GOSSIP_REGISTER, .registration = &registrations[i]};
+        commands[i].wait = cluster->wait;
         all[i] = &commands[i];
         narrate_command(cluster->world, node, request, "register", peer->peer_id, peer->ttl_s);
         checks_on_command(cluster->world, request, CHECK_REGISTER, peer->peer_id, peer->ttl_s);
@@ -73,6 +79,7 @@ uint64_t cluster_ask_home(struct cluster *cluster, size_t node, const struct com
     bool is_ending = command->kind == COMMAND_DEREGISTER || command->is_farewell;
     const char *name = is_ending ? "deregister" : "heartbeat";
 
+    sent.wait = command->kind == COMMAND_DEREGISTER ? cluster->wait : WAIT_NONE;
     narrate_command(cluster->world, node, request, command->is_farewell ? "farewell" : name,
                     command->peer_id, 0);
     checks_on_command(cluster->world, request, is_ending ? CHECK_DEREGISTER : CHECK_HEARTBEAT,

@@ -24,6 +24,7 @@ struct cluster {
     struct random random;
     struct client *clients;
     uint64_t last_request;
+    uint32_t wait; /* see cluster_set_wait */
 };
 
 /* Processes the next event. If there is none before limit_us, advances the time to limit_us and

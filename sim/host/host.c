@@ -187,6 +187,7 @@ static void take_reply(struct world *world, const struct gossip_reply *reply)
                               .at_us = world->now_us,
                               .wall_ms = reply->wall_ms,
                               .expires_in_ms = reply->expires_in_ms,
+                              .confirmed = reply->confirmed,
                               .taken_us = answer->taken_us};
 }
 

@@ -90,7 +90,8 @@ struct answer {
     uint64_t at_us;    /* when the reply arrived */
     uint64_t wall_ms;  /* wall clock of the node that replied */
     uint64_t expires_in_ms;
-    uint64_t taken_us; /* when the letter's receiver or the job's worker got it, or 0 */
+    uint32_t confirmed; /* how many other nodes confirmed the write */
+    uint64_t taken_us;  /* when the letter's receiver or the job's worker got it, or 0 */
 };
 
 /* A service on top of the cores, which receives their events. `hear` handles an event, and returns

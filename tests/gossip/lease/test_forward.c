@@ -101,9 +101,9 @@ Test(forward, back_to_back_deregistrations_wait_for_no_timer)
     }
 }
 
-Test(forward, unknown_peer_is_unknown_at_once)
+Test(forward, lone_node_reports_an_unknown_peer_at_once)
 {
-    struct cluster *cluster = scene_of(2, 1);
+    struct cluster *cluster = scene_of(1, 1);
     uint64_t since_us = cluster_now_us(cluster);
     cr_assert_eq(cluster_heartbeat(cluster, 0, "nobody"), RESULT_UNKNOWN_PEER);
     cr_assert_eq(cluster_deregister(cluster, 0, "nobody"), RESULT_UNKNOWN_PEER);
@@ -136,9 +136,10 @@ Test(forward, unknown_from_the_home_is_never_an_adoption)
     struct cluster *cluster = scene_with_peer(3);
     uint64_t request = cluster_ask_heartbeat(cluster, 0, "a");
     home_answers(cluster, RESULT_UNKNOWN_PEER, 0);
-    cr_assert(cluster_answer(cluster, request).is_done);
-    cr_assert_eq(cluster_answer(cluster, request).result, RESULT_UNKNOWN_PEER);
     cluster_run_for(cluster, 5000);
+    /* The node catches up before it believes that, and finds that the peer exists. */
+    cr_assert(cluster_answer(cluster, request).is_done);
+    cr_assert_eq(cluster_answer(cluster, request).result, RESULT_OK);
     cr_assert_eq(adoptions(cluster), 0U);
     cr_assert_eq(cluster_peer_home(cluster, 0, "a"), 1U);
 }

@@ -34,7 +34,9 @@ static void operate(struct cluster *cluster, struct random *random)
     char id[24];
 
     snprintf(id, sizeof(id), "twin-%" PRIu64, number);
-    switch (random_below(random, 5)) {
+    uint64_t choice = random_below(random, 5);
+    /* A request for an unknown peer would wait for the other nodes. */
+    switch (cluster_sees_peer(cluster, home, id) ? choice : 2) {
     case 0: cluster_ask_deregister(cluster, home, id); break;
     case 1: cluster_ask_heartbeat(cluster, home, id); break;
     default: cluster_ask_register(cluster, home, id, ttl_s); break;

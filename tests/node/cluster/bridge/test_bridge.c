@@ -46,7 +46,8 @@ Test(bridge, a_command_owns_copies_of_all_its_texts)
                                                .token_hash = {1, 2, 3}};
     struct bridge *bridge = bridge_new(1);
     struct gossip_command *command = bridge_command_new(
-        bridge_end_of(bridge, 0), &(struct gossip_command){7, GOSSIP_REGISTER, {&registration}});
+        bridge_end_of(bridge, 0),
+        &(struct gossip_command){7, GOSSIP_REGISTER, .registration = &registration});
 
     memset(id, 'x', sizeof id);
     memset(address, 'x', sizeof address);

@@ -127,7 +127,7 @@ Test(api_v1, deleting)
 {
     stage_peer(stage, STAGE_OWN, "p", "", "");
     cr_assert(answers("DELETE", "/v1/peers/p", NULL, 200,
-                      "{\"message\":\"Peer deregistered\",\"peer_id\":\"p\"}"));
+                      "{\"message\":\"Peer deregistered\",\"peer_id\":\"p\",\"confirmed\":1}"));
     cr_assert(answers("DELETE", "/v1/peers/p", NULL, 404, "unknown peer"));
 }
 

@@ -1,0 +1,203 @@
+// SPDX-License-Identifier: Apache-2.0
+/* test_confirm.c - write confirmation (gossip/lease/confirm.h) and true 404s (lookup.h) in
+ * simulated clusters. A table of ports serves as the reference model. */
+#include <criterion/criterion.h>
+#include <stdio.h>
+
+#include "sim/base/random.h"
+#include "tests/scenario/scene.h"
+
+TestSuite(confirm, .fini = scene_end);
+
+enum { PEERS = 6, TTL_S = 3600, DELAY_MAX_MS = 250, SETTLE_MS = 60000 };
+
+/* What a single database would hold: each peer's port, or 0 if it is not registered. */
+struct database {
+    uint16_t ports[PEERS];
+    uint16_t last_port;
+    struct random random;
+};
+
+static const char *const ids[PEERS] = {"a", "b", "c", "d", "e", "f"};
+
+static struct cluster *boot(struct cluster_options options, uint32_t wait)
+{
+    struct cluster *c = scene_boot(&options);
+
+    cr_assert(scene_settles(c, SETTLE_MS));
+    cluster_run_for(c, 10000); /* so that the nodes know their round-trip times */
+    cluster_set_wait(c, wait);
+    return c;
+}
+
+static unsigned port_at(struct cluster *c, size_t node, const char *id)
+{
+    struct gossip_peer_info info;
+    bool is_listed =
+        gossip_peer_find(cluster_core(c, node), span_of_text(id), &info) && info.visible;
+
+    return is_listed ? peer_contact_of(blob_span(info.record)).port : 0;
+}
+
+/* Sends a random request to a random node, and checks the reply against the database. */
+static void send_request(struct cluster *c, struct database *db)
+{
+    size_t node = random_below(&db->random, cluster_nodes(c));
+    size_t peer = random_below(&db->random, PEERS);
+    enum gossip_result expected = db->ports[peer] != 0 ? RESULT_OK : RESULT_UNKNOWN_PEER;
+    struct gossip_registration registration = cluster_registration(ids[peer], TTL_S);
+
+    switch (random_below(&db->random, 4)) {
+    case 0: cr_assert_eq(cluster_heartbeat(c, node, ids[peer]), expected); break;
+    case 1:
+        cr_assert_eq(cluster_deregister(c, node, ids[peer]), expected);
+        db->ports[peer] = 0;
+        break;
+    default:
+        registration.peer.port = db->ports[peer] = ++db->last_port;
+        cr_assert_eq(cluster_register_as(c, node, &registration), RESULT_OK);
+    }
+}
+
+static size_t stale_reads(struct cluster *c, const struct database *db)
+{
+    size_t count = 0;
+
+    for (size_t node = 0; node < cluster_nodes(c); node++)
+        for (size_t peer = 0; peer < PEERS; peer++)
+            count += port_at(c, node, ids[peer]) != db->ports[peer];
+    return count;
+}
+
+static struct database database_new(const struct cluster *c)
+{
+    cr_log_info("seed %lu", (unsigned long)cluster_seed(c));
+    return (struct database){.random = random_stream(cluster_seed(c), 'c')};
+}
+
+static uint64_t register_ms(struct cluster *c, size_t node, const char *id)
+{
+    uint64_t since_us = cluster_now_us(c);
+
+    cr_assert_eq(cluster_register(c, node, id), RESULT_OK);
+    return (cluster_last_answer(c).at_us - since_us) / 1000;
+}
+
+Test(confirm, every_node_shows_a_write_when_it_returns)
+{
+    for (size_t nodes = 2; nodes <= 7; nodes++) {
+        struct cluster *c = boot(
+            (struct cluster_options){.nodes = nodes, .seed = nodes, .jitter_ms = 3}, WAIT_NEARBY);
+        struct database db = database_new(c);
+
+        for (int i = 0; i < 300; i++) {
+            send_request(c, &db);
+            cr_assert_eq(stale_reads(c, &db), 0U, "%zu nodes, request %d", nodes, i);
+        }
+    }
+}
+
+/* This also shows that the model notices stale reads. */
+Test(confirm, request_that_overtakes_its_registration_succeeds)
+{
+    struct cluster *c = boot((struct cluster_options){.latency_ms = 100}, WAIT_NONE);
+    struct database db = database_new(c);
+
+    for (size_t peer = 0; peer < PEERS; peer++) {
+        cr_assert_eq(register_ms(c, peer % 3, ids[peer]), 0U);
+        db.ports[peer] = 8080;
+        cr_assert_gt(stale_reads(c, &db), 0U);
+        if (peer % 2 == 0) {
+            cr_assert_eq(cluster_heartbeat(c, (peer + 1) % 3, ids[peer]), RESULT_OK);
+        } else {
+            cr_assert_eq(cluster_deregister(c, (peer + 1) % 3, ids[peer]), RESULT_OK);
+            db.ports[peer] = 0;
+        }
+        cr_assert(scene_settles(c, SETTLE_MS));
+        cr_assert_eq(stale_reads(c, &db), 0U);
+    }
+    cr_assert_eq(cluster_heartbeat(c, 0, "nobody"), RESULT_UNKNOWN_PEER);
+}
+
+Test(confirm, write_survives_the_loss_of_the_home_nodes_disk)
+{
+    for (uint64_t seed = 1; seed <= scene_seeds(8); seed++) {
+        struct cluster *c = boot((struct cluster_options){.seed = seed}, WAIT_NEARBY);
+        struct database db = database_new(c);
+
+        for (size_t round = 0; round < 6; round++) {
+            for (int i = 0; i < 10; i++)
+                send_request(c, &db);
+            size_t node = random_below(&db.random, 3);
+            cluster_crash(c, node);
+            cluster_restart(c, node, DISK_KEY_ONLY);
+            cr_assert(scene_settles(c, SETTLE_MS));
+            cr_assert_eq(stale_reads(c, &db), 0U, "seed %lu", (unsigned long)seed);
+        }
+    }
+}
+
+Test(confirm, frozen_node_delays_one_write)
+{
+    struct cluster *c = boot((struct cluster_options){0}, WAIT_NEARBY);
+
+    cluster_pause(c, 2);
+    cr_assert_leq(register_ms(c, 0, "a"), DELAY_MAX_MS);
+    cr_assert_leq(register_ms(c, 0, "b"), 5U);
+    cr_assert_eq(cluster_last_answer(c).confirmed, 1U);
+    cluster_resume(c, 2);
+    cluster_run_for(c, 3000);
+    cr_assert_leq(register_ms(c, 0, "c"), 5U);
+    cr_assert_eq(cluster_last_answer(c).confirmed, 2U);
+}
+
+Test(confirm, node_that_is_cut_off_accepts_writes_but_cannot_say_unknown)
+{
+    struct cluster *c = boot((struct cluster_options){0}, WAIT_NEARBY);
+
+    cluster_isolate(c, 0);
+    cr_assert_leq(register_ms(c, 0, "a"), DELAY_MAX_MS);
+    cr_assert_eq(cluster_last_answer(c).confirmed, 0U);
+    cr_assert_eq(register_ms(c, 0, "b"), 0U);
+    cr_assert_eq(cluster_register(c, 1, "c"), RESULT_OK);
+    cr_assert_eq(cluster_heartbeat(c, 0, "c"), RESULT_UNREACHABLE);
+}
+
+Test(confirm, distant_nodes_are_awaited_only_on_request)
+{
+    struct cluster *c = boot((struct cluster_options){.latency_ms = 80}, WAIT_NEARBY);
+
+    cr_assert_eq(register_ms(c, 0, "a"), 0U);
+    cluster_set_wait(c, WAIT_ALL);
+    cr_assert_geq(register_ms(c, 0, "b"), 160U);
+    cr_assert_eq(cluster_last_answer(c).confirmed, 2U);
+    cr_assert(cluster_holds_everywhere(c, peer_visible("b")));
+}
+
+Test(confirm, large_cluster_asks_a_fixed_number_of_nodes)
+{
+    struct cluster *c = boot((struct cluster_options){.nodes = 40}, WAIT_NEARBY);
+
+    cr_assert_leq(register_ms(c, 0, "a"), 50U);
+    cr_assert_eq(cluster_last_answer(c).confirmed, 6U);
+    cluster_set_wait(c, WAIT_ALL);
+    cr_assert_leq(register_ms(c, 0, "b"), 50U);
+    cr_assert_eq(cluster_last_answer(c).confirmed, 39U);
+}
+
+Test(confirm, unknown_ids_do_not_flood_the_cluster)
+{
+    struct cluster *c = boot((struct cluster_options){.nodes = 5}, WAIT_NEARBY);
+    uint64_t before = cluster_status(c, 0).stats.packets_out, request = 0;
+
+    for (int i = 0; i < 2000; i++) {
+        char id[16];
+
+        snprintf(id, sizeof id, "nobody-%d", i);
+        request = cluster_ask_heartbeat(c, 0, id);
+        cluster_run_for(c, (uint64_t)i % 2);
+    }
+    cluster_run_for(c, 100);
+    cr_assert_eq(cluster_answer(c, request).result, RESULT_UNKNOWN_PEER);
+    cr_assert_leq(cluster_status(c, 0).stats.packets_out - before, 300U);
+}
