@@ -131,6 +131,7 @@ Test(confirm, write_survives_the_loss_of_the_home_nodes_disk)
             size_t node = random_below(&db.random, 3);
             cluster_crash(c, node);
             cluster_restart(c, node, DISK_KEY_ONLY);
+            cr_assert_leq(cluster_wait_everywhere(c, all_alive(), SETTLE_MS), SETTLE_MS);
             cr_assert(scene_settles(c, SETTLE_MS));
             cr_assert_eq(stale_reads(c, &db), 0U, "seed %lu", (unsigned long)seed);
         }

@@ -249,6 +249,16 @@ Test(wire, elements_of_a_proof_land_in_their_fields)
     BIN(m.proof.signature, 103);
 }
 
+Test(wire, elements_of_a_confirmation_land_in_their_fields)
+{
+    struct wire_message m = message_of(WIRE_CONFIRM, "uuuuu");
+    EQ(m.confirm.request, 101U);
+    EQ(m.confirm.home, 102U);
+    EQ(m.confirm.epoch, 103U);
+    EQ(m.confirm.version, 104U);
+    EQ(m.confirm.save_from, 105U);
+}
+
 Test(wire, elements_of_forwarding_land_in_their_fields)
 {
     BIN(message_of(WIRE_FORWARD, "s").forward.statement, 101);
