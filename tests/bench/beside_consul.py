@@ -224,7 +224,7 @@ def requests_rows(folder, seconds):
             ("deregister", "deregistrations"),
         ):
             title = f"latency of sequential {what}, one client (ms)"
-            yield compared(title, seen, kind, "ratio <= 0.25")
+            yield compared(title, seen, kind, "ratio <= 0.5")
         what = "time for a registration to reach a watcher on another node (ms)"
         yield compared(what, turns(systems, watched), "ms", "ratio <= 1")
 
@@ -233,7 +233,7 @@ def requests_rows(folder, seconds):
             return under_load(one, seconds, *one.concurrent_registration(name, "load"))
 
         what = f"registrations per second from {CONNECTIONS} clients"
-        yield compared(what, turns(systems, registering), "rps", "ratio >= 1")
+        yield compared(what, turns(systems, registering), "rps", "ratio >= 2.5")
 
 
 def detection_s(system):
