@@ -34,6 +34,8 @@ struct round {
     uint64_t end_ms;
     uint32_t wait;
     bool has_record, has_deletion;
+    /* The write is health data, which only the home node can save, and whether it has declined. */
+    bool needs_home, has_home_declined;
     /* SAVING_WRITE or SAVING_SYNC while our own barrier is outstanding. */
     enum { SAVING_WRITE = 1, SAVING_SYNC, SAVED, SYNCED, NOT_SAVED, SAVING_ELSEWHERE } disk;
     struct asked *asked;
@@ -148,7 +150,7 @@ static void request_send(struct gossip *g, struct member *to, struct wire_confir
 }
 
 /* Asks the awaited members, and on the first attempt also the lagging ones. */
-static void round_send(struct gossip *g, struct round *round, bool is_first)
+static void round_send_requests(struct gossip *g, struct round *round, bool is_first)
 {
     struct wire_confirm request = {round->request, round->home, round->epoch, round->version,
                                    round->disk == SAVING_ELSEWHERE ? round->first_version : 0};
@@ -171,10 +173,11 @@ static void round_send(struct gossip *g, struct round *round, bool is_first)
 static void round_save(struct gossip *g, struct round *round, bool must_sync)
 {
     round->disk = must_sync ? SAVING_SYNC : SAVING_WRITE;
-    barrier_request(g, (struct gossip_barrier){.request = round->request,
-                                               .saves_records = round->has_record,
-                                               .saves_deletions = round->has_deletion,
-                                               .must_sync = must_sync});
+    barrier_request(
+        g, (struct gossip_barrier){.request = round->request,
+                                   .saves_records = round->has_record && round->home == g->tag,
+                                   .saves_deletions = round->has_deletion,
+                                   .must_sync = must_sync});
 }
 
 static void round_ask(struct gossip *g, struct round *round)
@@ -183,7 +186,7 @@ static void round_ask(struct gossip *g, struct round *round)
     round->asked_count = round->awaited_count = round->confirmed_count = 0;
     round->request = request_new(g);
     round_choose(g, round);
-    round_send(g, round, true);
+    round_send_requests(g, round, true);
 }
 
 /* Returns the tags of the members that have not confirmed, or NULL if the client does not care. */
@@ -215,12 +218,14 @@ static void round_finish(struct gossip *g, struct round *round, enum gossip_resu
 }
 
 /* Takes the round's next step, if the members and our disk have answered. May free the round. */
-static void round_step(struct gossip *g, struct round *round)
+static void round_advance(struct gossip *g, struct round *round)
 {
     bool is_elsewhere = round->disk == SAVING_ELSEWHERE;
     bool is_enough =
         round->confirmed_count + 1 >= round->wait && (!is_elsewhere || round->confirmed_count > 0);
-    if (round->disk == NOT_SAVED) {
+    if (round->needs_home && (round->disk == NOT_SAVED || round->has_home_declined)) {
+        round_finish(g, round, RESULT_NOT_SAVED);
+    } else if (round->disk == NOT_SAVED) {
         round->disk = SAVING_ELSEWHERE;
         round_ask(g, round);
         if (round->awaited_count == 0)
@@ -259,8 +264,8 @@ void confirm_on_timer(struct gossip *g, struct timer *timer)
         round->asked[i].state = ASKED_SKIPPED;
         round->awaited_count--;
     }
-    round_send(g, round, false);
-    round_step(g, round);
+    round_send_requests(g, round, false);
+    round_advance(g, round);
 }
 
 static struct round *round_find(const struct gossip *g, uint64_t request)
@@ -282,9 +287,10 @@ void confirm_on_response(struct gossip *g, struct member *from, const struct wir
         if (asked->tag != from->life->tag || asked->state == ASKED_CONFIRMED)
             continue;
         round->awaited_count -= asked->state == ASKED_AWAITED;
+        round->has_home_declined |= asked->tag == round->home && !message->confirmed.is_shown;
         round->confirmed_count += message->confirmed.is_shown;
         asked->state = message->confirmed.is_shown ? ASKED_CONFIRMED : ASKED_SKIPPED;
-        round_step(g, round);
+        round_advance(g, round);
         return;
     }
 }
@@ -299,7 +305,7 @@ void confirm_on_probe(struct gossip *g, struct member *member)
 
 /* --- Writes --- */
 
-void confirm_reply(struct gossip *g, struct gossip_reply reply)
+static void reply_hold(struct gossip *g, struct gossip_reply reply, bool needs_home)
 {
     const struct peer *peer =
         reply.wait == WAIT_NONE || reply.result != RESULT_OK || reply.record == NULL
@@ -313,12 +319,14 @@ void confirm_reply(struct gossip *g, struct gossip_reply reply)
     const struct log *log = entry_log(g, winner);
     struct round *round = TAILQ_LAST(&g->confirms->rounds, rounds);
     if (round == NULL || round->request != 0 || round->home != log->home ||
-        round->epoch != log->epoch || round->wait != reply.wait) {
+        round->epoch != log->epoch || round->wait != reply.wait ||
+        round->needs_home != needs_home) {
         round = mem_alloc(sizeof *round);
         *round = (struct round){.home = log->home,
                                 .epoch = log->epoch,
                                 .first_version = UINT64_MAX,
-                                .wait = reply.wait};
+                                .wait = reply.wait,
+                                .needs_home = needs_home};
         TAILQ_INSERT_TAIL(&g->confirms->rounds, round, next);
     }
     uint64_t version = entry_version(winner);
@@ -330,13 +338,18 @@ void confirm_reply(struct gossip *g, struct gossip_reply reply)
     round->replies[round->reply_count++] = reply;
 }
 
+void confirm_reply(struct gossip *g, struct gossip_reply reply)
+{
+    reply_hold(g, reply, false);
+}
+
 void confirm_peer(struct gossip *g, const struct gossip_command *command)
 {
     const struct peer *peer = registry_peer(g, command->peer_id);
     struct gossip_reply reply = {.request = command->request, .wait = command->wait};
     if (peer != NULL)
         reply.record = blob_retain(peer_winner(g, peer)->blob);
-    confirm_reply(g, reply);
+    reply_hold(g, reply, true);
 }
 
 /* --- Requests from other members --- */
@@ -354,7 +367,7 @@ void confirm_on_barrier(struct gossip *g, const struct gossip_barrier *barrier, 
     struct round *round = barrier->node == 0 ? round_find(g, barrier->request) : NULL;
     if (round != NULL) {
         round->disk = !is_saved ? NOT_SAVED : barrier->must_sync ? SYNCED : SAVED;
-        round_step(g, round);
+        round_advance(g, round);
     } else if (from != NULL) {
         response_send(g, from, barrier->request, is_saved);
     }

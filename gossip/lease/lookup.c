@@ -62,16 +62,16 @@ enum lookup_outcome lookup_want(struct gossip *g)
 {
     struct lookups *lookups = &g->forwards->lookups;
     const struct health *health = &g->detector->health;
-    /* After the grace period, this node has hidden the other nodes' peers, and works alone. */
-    if (health->is_cut_off)
-        return g->now.mono_ms - health->cut_off_since_ms < g->config.orphan_grace_ms
-                   ? LOOKUP_FAILED
-                   : LOOKUP_CAUGHT_UP;
     size_t at = 0;
     while (at < g->members->count && !must_ask(g, g->members->ring[at]))
         at++;
     if (at == g->members->count)
         return LOOKUP_CAUGHT_UP;
+    /* After the grace period, this node has hidden the other nodes' peers, and works alone. */
+    if (health->is_cut_off)
+        return g->now.mono_ms - health->cut_off_since_ms < g->config.orphan_grace_ms
+                   ? LOOKUP_FAILED
+                   : LOOKUP_CAUGHT_UP;
     if (!lookups->is_running && !lookups->is_wanted)
         lookup_wait(g, lookups->next_ms > g->now.mono_ms ? lookups->next_ms : g->now.mono_ms);
     lookups->is_wanted = true;
@@ -88,7 +88,7 @@ static enum lookup_outcome lookup_end(struct gossip *g, enum lookup_outcome outc
     return outcome;
 }
 
-static bool has_caught_up(struct gossip *g, const struct lookup_member *asked)
+static bool is_log_current(struct gossip *g, const struct lookup_member *asked)
 {
     const struct member *member = members_find(g, asked->tag);
     if (!must_ask(g, member))
@@ -107,7 +107,7 @@ enum lookup_outcome lookup_on_packet(struct gossip *g)
     if (!lookups->is_running || lookups->is_blind)
         return LOOKUP_PENDING;
     for (size_t i = lookups->member_count; i-- > 0;)
-        if (has_caught_up(g, &lookups->members[i]))
+        if (is_log_current(g, &lookups->members[i]))
             lookups->members[i] = lookups->members[--lookups->member_count];
     return lookups->member_count == 0 ? lookup_end(g, LOOKUP_CAUGHT_UP) : LOOKUP_PENDING;
 }

@@ -24,7 +24,7 @@ static bool is_winning(const struct gossip *g, const struct lease *lease)
     return entry_log(g, peer_winner(g, lease->peer)) == g->registry->own;
 }
 
-static bool rewrite(struct gossip *g, struct lease *lease, const struct record *record)
+static bool rewrite_lease(struct gossip *g, struct lease *lease, const struct record *record)
 {
     int64_t left_ms = (int64_t)peer_expires_in_ms(g, lease->peer) +
                       ((int64_t)record->peer.ttl_s - (int64_t)lease->ttl_s) * 1000;
@@ -46,7 +46,7 @@ static void lease_resolve(struct gossip *g, struct lease *lease, bool may_end)
                                   .repeated_seq = lease->repeated_seq};
     statement_record_of(lease_record(g, lease), &losing.record);
     enum conflict_verdict verdict = conflict_judge(g, lease->peer, &losing);
-    if (verdict == CONFLICT_REWRITE && rewrite(g, lease, &losing.record))
+    if (verdict == CONFLICT_REWRITE && rewrite_lease(g, lease, &losing.record))
         return; /* the new record causes another notice */
     if (verdict != CONFLICT_STANDBY && may_end) {
         lease_end(g, lease, DELETE_MOVED);
@@ -86,7 +86,7 @@ static void deletion_queue(struct gossip *g, struct blob *operation)
     deletions_wait(g, deletion_delay_ms(g));
 }
 
-static struct peer *peer_of(const struct gossip *g, const struct blob *operation)
+static struct peer *peer_with_id(const struct gossip *g, const struct blob *operation)
 {
     return registry_peer(g, statement_peer_id_of(blob_span(operation)));
 }
@@ -97,7 +97,7 @@ void resolve_on_deletions_timer(struct gossip *g)
     bool may_write = g->sync->is_first_done;
     for (int i = 0; may_write && i < DELETIONS_A_TICK && leases->due_count > 0; i++) {
         struct blob *operation = leases->due[--leases->due_count];
-        struct peer *peer = peer_of(g, operation);
+        struct peer *peer = peer_with_id(g, operation);
         struct deletion deletion;
         if (peer != NULL && conflict_deletion_is_due(g, peer, &deletion))
             lease_delete(g, peer, &deletion);
@@ -109,7 +109,7 @@ void resolve_on_deletions_timer(struct gossip *g)
 
 void resolve_on_conflict(struct gossip *g, struct blob *operation)
 {
-    struct peer *peer = peer_of(g, operation);
+    struct peer *peer = peer_with_id(g, operation);
     struct deletion deletion;
     if (peer == NULL)
         return;

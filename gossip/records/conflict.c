@@ -27,7 +27,7 @@ static uint64_t stamp_of(uint64_t seq)
     return seq >> TURN_BITS;
 }
 
-static uint64_t seq_of(uint64_t stamp, unsigned turn)
+static uint64_t make_seq(uint64_t stamp, unsigned turn)
 {
     /* Among operations that have reached the maximum, the home node with the higher tag wins. */
     return stamp > stamp_of(STATEMENT_NUMBER_MAX) ? STATEMENT_NUMBER_MAX
@@ -39,7 +39,7 @@ static uint64_t seq_of(uint64_t stamp, unsigned turn)
 static uint64_t end_seq(const struct statement_order *record)
 {
     if (is_stamped(record->seq))
-        return seq_of(stamp_of(record->seq), TURN_ENDED);
+        return make_seq(stamp_of(record->seq), TURN_ENDED);
     uint64_t registered_ms = record->registered_at_ms;
     return registered_ms > 0 && registered_ms <= record->seq ? registered_ms - 1 : record->seq;
 }
@@ -161,7 +161,7 @@ uint64_t conflict_adoption_seq(uint64_t seq)
 
 uint64_t conflict_standby_seq(uint64_t seq)
 {
-    return is_stamped(seq) ? seq_of(stamp_of(seq), TURN_STANDBY) : seq - (seq > 0);
+    return is_stamped(seq) ? make_seq(stamp_of(seq), TURN_STANDBY) : seq - (seq > 0);
 }
 
 uint64_t conflict_write_seq(const struct gossip *g, uint64_t known)
@@ -169,7 +169,7 @@ uint64_t conflict_write_seq(const struct gossip *g, uint64_t known)
     if (!is_stamped(known) && !versions_all_read(g, STAMPS_VERSION))
         return known < g->now.wall_ms ? g->now.wall_ms : known + 1;
     uint64_t now_us = g->now.wall_ms * 1000 + g->now.wall_rest_us;
-    return seq_of(stamp_of(known) < now_us ? now_us : stamp_of(known) + 1, TURN_FIRST);
+    return make_seq(stamp_of(known) < now_us ? now_us : stamp_of(known) + 1, TURN_FIRST);
 }
 
 /* Describes a deletion that overrides `like`. It must be remembered for as long as a record that it

@@ -19,7 +19,8 @@ struct held_barrier {
     uint64_t until_ms;
 };
 
-static enum save_state state_of(const struct barriers *barriers, const struct held_barrier *held)
+static enum save_state barrier_state(const struct barriers *barriers,
+                                     const struct held_barrier *held)
 {
     enum save_state records =
         store_state(barriers->store, held->store_mark, held->barrier.must_sync);
@@ -34,7 +35,7 @@ static void release_due(struct barriers *barriers)
 
     for (struct held_barrier *held = TAILQ_FIRST(&barriers->held), *next; held != NULL;
          held = next) {
-        enum save_state state = state_of(barriers, held);
+        enum save_state state = barrier_state(barriers, held);
 
         next = TAILQ_NEXT(held, next);
         if (state == SAVE_PENDING && now.mono_ms < held->until_ms)
@@ -47,7 +48,7 @@ static void release_due(struct barriers *barriers)
     barriers->on_done(barriers->context);
 }
 
-static void on_progress(void *context)
+static void on_disk_progress(void *context)
 {
     struct barriers *barriers = context;
 
@@ -69,7 +70,7 @@ void barriers_init(struct barriers *barriers, struct loop *loop, struct gossip *
 {
     *barriers = (struct barriers){.gossip = gossip, .on_done = on_done, .context = context};
     TAILQ_INIT(&barriers->held);
-    loop_wake_init(&barriers->progress, loop, on_progress, barriers);
+    loop_wake_init(&barriers->progress, loop, on_disk_progress, barriers);
     loop_timer_init(&barriers->timeout, loop, on_timeout, barriers);
 }
 
@@ -104,7 +105,7 @@ void barriers_add(struct barriers *barriers, const struct gossip_barrier *barrie
             held.store_mark = store_hurry(barriers->store, barrier->must_sync);
         if (barrier->saves_deletions)
             held.deletions_mark = deletion_file_hurry(barriers->deletions);
-        state = state_of(barriers, &held);
+        state = barrier_state(barriers, &held);
     }
     if (state != SAVE_PENDING || barriers->is_stuck) {
         gossip_barrier_done(barriers->gossip, driver_now(), barrier, state == SAVE_DONE);

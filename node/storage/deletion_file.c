@@ -32,14 +32,14 @@ struct deletion_file {
     void *context;
 };
 
-static bool is_needed(struct span payload, uint64_t wall_ms)
+static bool is_deletion_needed(struct span payload, uint64_t wall_ms)
 {
     return payload.len > HEADER_BYTES && number_from_bytes(payload.data) > wall_ms;
 }
 
 static bool copy_if_needed(void *out, const struct journal_record *record)
 {
-    if (is_needed(record->payload, clock_wall_ms()))
+    if (is_deletion_needed(record->payload, clock_wall_ms()))
         journal_record_put(out, record->payload);
     return true;
 }
@@ -65,7 +65,7 @@ static bool load(void *context, const struct journal_record *record)
 
     if (payload.len <= HEADER_BYTES || record->kind != JOURNAL_RECORD)
         return false;
-    if (!is_needed(payload, clock_wall_ms()) ||
+    if (!is_deletion_needed(payload, clock_wall_ms()) ||
         number_from_bytes(payload.data + NUMBER_BYTES) != file->cluster)
         return true;
     file->kept_count++;

@@ -329,8 +329,7 @@ uint64_t store_hurry(struct store *store, bool must_sync)
 {
     pthread_mutex_lock(&store->mutex);
     uint64_t mark = ++store->hurried;
-    if (must_sync)
-        store->sync_wanted = mark;
+    store->sync_wanted = must_sync ? mark : store->sync_wanted;
     pthread_mutex_unlock(&store->mutex);
     pthread_cond_signal(&store->changed);
     return mark;
@@ -395,10 +394,8 @@ static void mark_reached(struct store *store, uint64_t mark, bool is_synced)
 {
     pthread_mutex_lock(&store->mutex);
     bool is_awaited = is_hurried(store);
-    if (mark > store->written)
-        store->written = mark;
-    if (is_synced && mark > store->synced)
-        store->synced = mark;
+    store->written = mark > store->written ? mark : store->written;
+    store->synced = is_synced && mark > store->synced ? mark : store->synced;
     if (is_awaited && store->progress != NULL)
         loop_wake_send(store->progress);
     pthread_mutex_unlock(&store->mutex);
@@ -516,21 +513,17 @@ static void put_unread_last(struct store *store)
         rewrite(store); /* on failure, the old file remains, which has the same content */
 }
 
-/* Waits for `ms`, or until the store is being closed. In the meantime, writes the changes that
- * clients are waiting for, or returns early if that needs a new file. The caller holds the mutex.
- */
+/* Waits for `ms`, or until the store is being closed. Meanwhile, writes the changes that clients
+ * are waiting for, or returns early if that needs a new file. The caller holds the mutex. */
 static void wait_for(struct store *store, uint64_t ms)
 {
+    uint64_t end_ms = clock_mono_ms() + ms;
     struct timespec until;
 
     clock_gettime(CLOCK_MONOTONIC, &until);
-    until.tv_sec += (time_t)(ms / 1000);
-    until.tv_nsec += (long)(ms % 1000) * 1000000;
-    if (until.tv_nsec >= 1000000000) {
-        until.tv_sec++;
-        until.tv_nsec -= 1000000000;
-    }
-    for (uint64_t end_ms = clock_mono_ms() + ms; !store->is_stopping;) {
+    uint64_t ns = (uint64_t)until.tv_nsec + ms * 1000000;
+    until = (struct timespec){until.tv_sec + (time_t)(ns / 1000000000), (long)(ns % 1000000000)};
+    while (!store->is_stopping) {
         if (!is_hurried(store) || store_is_failing(store)) {
             if (pthread_cond_timedwait(&store->changed, &store->mutex, &until) != 0)
                 return;

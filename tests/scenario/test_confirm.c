@@ -162,6 +162,20 @@ Test(confirm, node_that_is_cut_off_accepts_writes_but_cannot_say_unknown)
     cr_assert_eq(register_ms(c, 0, "b"), 0U);
     cr_assert_eq(cluster_register(c, 1, "c"), RESULT_OK);
     cr_assert_eq(cluster_heartbeat(c, 0, "c"), RESULT_UNREACHABLE);
+    cluster_run_for(c, 30000);
+    cr_assert_eq(cluster_heartbeat(c, 0, "c"), RESULT_UNREACHABLE);
+}
+
+Test(confirm, survivor_of_crashes_can_say_unknown)
+{
+    struct cluster *c = boot((struct cluster_options){0}, WAIT_NEARBY);
+
+    cluster_crash(c, 1);
+    cluster_crash(c, 2);
+    for (int i = 0; i < 6; i++) {
+        cluster_run_for(c, 5000);
+        cr_assert_eq(cluster_heartbeat(c, 0, "nobody"), RESULT_UNKNOWN_PEER);
+    }
 }
 
 Test(confirm, distant_nodes_are_awaited_only_on_request)

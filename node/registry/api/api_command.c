@@ -226,7 +226,7 @@ static const struct refusal refusals[RESULTS] = {
                            "a node in the cluster runs a release that does not support this field"},
     [RESULT_NOT_SAVED] =
         {503, 1,
-         "the change is visible, but a crash would lose it, because this node "
+         "the change is visible, but a crash would lose it, because the peer's home node "
          "cannot write to its data directory; free some disk space, or use another node"},
 };
 
@@ -308,7 +308,7 @@ static void put_times(struct api *api, struct json_writer *json, const char *tim
 
 /* Writes the peer that a write has changed. The event with its record always arrives before this
  * reply. If another event has already removed the peer again, writes only its ID. */
-static void put_peer(struct api *api, struct json_writer *json, struct span peer_id)
+static void put_written_peer(struct api *api, struct json_writer *json, struct span peer_id)
 {
     struct view_peer *peer = view_peer_find(&api->view, peer_id);
 
@@ -321,7 +321,7 @@ static void put_peer(struct api *api, struct json_writer *json, struct span peer
 static void put_registered(struct api *api, struct json_writer *json,
                            struct http_exchange *exchange)
 {
-    put_peer(api, json, peer_id_of(exchange));
+    put_written_peer(api, json, peer_id_of(exchange));
     writer_put_string(json, "lease_token", pending_of(exchange)->token);
     if (exchange->note != NULL) /* set by api_register_warn */
         writer_put_string(json, "warning", exchange->note);
@@ -357,7 +357,7 @@ static void put_done(struct api *api, struct json_writer *json, struct http_exch
                                                     : "Another connection keeps the peer");
         writer_put_text(json, "peer_id", peer_id);
         break;
-    case ROUTE_V1_REPORT: put_peer(api, json, peer_id); break;
+    case ROUTE_V1_REPORT: put_written_peer(api, json, peer_id); break;
     case ROUTE_V1_ORDER:
         writer_put_string(json, "message", "The change is being sent to all nodes");
         break;

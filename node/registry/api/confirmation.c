@@ -26,7 +26,7 @@ bool wait_parse(struct span text, uint32_t *wait)
     return true;
 }
 
-static bool choose(struct api *api, struct http_exchange *exchange, struct span text)
+static bool use_wait(struct api *api, struct http_exchange *exchange, struct span text)
 {
     struct pending *pending = pending_of(exchange);
 
@@ -54,7 +54,7 @@ bool confirmation_read_query(struct api *api, const struct api_call *call)
 {
     struct span value;
 
-    return !find_parameter(api, call, &value) || choose(api, call->exchange, value);
+    return !find_parameter(api, call, &value) || use_wait(api, call->exchange, value);
 }
 
 void confirmation_read_legacy_query(struct api *api, const struct api_call *call)
@@ -70,8 +70,8 @@ bool confirmation_read_json(struct api *api, struct http_exchange *exchange, str
     pending_of(exchange)->is_websocket = true;
     if (value.len == 0 || span_equal(value, span_of_text("null")))
         return true;
-    return choose(api, exchange,
-                  value.data[0] == '"' ? span_of(value.data + 1, value.len - 2) : value);
+    return use_wait(api, exchange,
+                    value.data[0] == '"' ? span_of(value.data + 1, value.len - 2) : value);
 }
 
 uint32_t confirmation_wait(const struct api *api, struct http_exchange *exchange)

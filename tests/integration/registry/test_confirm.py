@@ -257,6 +257,26 @@ def test_full_disk_never_makes_a_success_false(cluster, disk, count):  # noqa: F
     cluster.wait_everywhere(lambda node: saved <= set(node.peers()), 15, "restored")
 
 
+@pytest.mark.parametrize("receiver", [0, 1])
+def test_maintenance_fails_if_the_home_node_cannot_save_it(cluster, disk, receiver):  # noqa: F811
+    nodes = start(cluster, 3)
+    fill(disk)
+    for number in range(60):
+        send(nodes[0], "POST", "/register", peer(f"p{number}"))
+    cluster.wait_views_equal()
+    response = send(nodes[receiver], "POST", "/v1/peers/p0/health?wait=all", {"maintenance": True})
+    assert response.status == 503
+
+
+def test_unsaved_registration_returns_its_lease_token(cluster, disk):  # noqa: F811
+    [node] = start(cluster, 1)
+    fill(disk)
+    responses = ((n, node.post("/v1/peers", peer(f"p{n}"))) for n in range(1000))
+    number, refusal = next(pair for pair in responses if pair[1].status_code == 503)
+    headers = {"Authorization": f"Bearer {refusal.json()['lease_token']}"}
+    assert node.post(f"/v1/peers/p{number}/heartbeat", {}, headers=headers).status_code == 200
+
+
 def test_writes_succeed_again_when_the_disk_has_space(cluster, disk):  # noqa: F811
     [node] = start(cluster, 1)
     fill(disk)
