@@ -3,7 +3,6 @@
 #include "node/cluster/driver.h"
 
 #include <assert.h>
-#include <stdlib.h>
 
 #include "base/mem.h"
 #include "crypto/key.h"
@@ -11,6 +10,7 @@
 #include "node/cluster/barriers.h"
 #include "node/cluster/limits.h"
 #include "node/cluster/narrate.h"
+#include "node/cluster/saver.h"
 #include "node/cluster/verifier.h"
 #include "node/storage/deletion_file.h"
 #include "node/system/clock.h"
@@ -39,8 +39,7 @@ struct driver {
     struct gossip *gossip;
     struct udp *udp;
     struct bridge *bridge;
-    struct store *store;
-    struct deletion_file *deletions;
+    struct saver saver;
     struct barriers barriers;
     struct narrator *narrator;
     struct accused accused;
@@ -51,9 +50,6 @@ struct driver {
     /* wakes the loop to continue with commands that did not fit into one iteration */
     struct loop_wake again;
     uint64_t armed_ms;
-    uint64_t self, epoch;
-    /* wall-clock time minus monotonic time */
-    int64_t wall_ahead_ms;
     /* called with the record of each new or changed peer (driver_on_record) */
     void (*hear)(void *context, const struct blob *record);
     void *hear_context;
@@ -78,31 +74,6 @@ static void end_with(struct driver *driver, enum driver_end end)
     loop_stop(driver->loop);
 }
 
-static void driver_save_member(struct driver *driver, const struct gossip_event *event)
-{
-    if (event->member.is_self)
-        return;
-    if (!gossip_must_save_member(driver->gossip, event->member.tag))
-        store_member_end(driver->store, event->member.tag);
-    else if (event->member.alive != NULL)
-        store_member(driver->store, event->member.alive);
-}
-
-/* If the system clock was changed, shifts the times in the store, so that no lease ends early or
- * late after a restart. */
-static void follow_clock(struct driver *driver, const struct gossip_event *event)
-{
-    int64_t before_ms = driver->wall_ahead_ms;
-
-    if (!clock_follow(&driver->wall_ahead_ms, event->mono_ms, event->wall_ms))
-        return;
-    int64_t by_ms = driver->wall_ahead_ms - before_ms;
-    log_say(LOG_LEVEL_INFO, "clock.set", "the system clock was changed; leases are not affected",
-            log_text("direction", by_ms > 0 ? "forward" : "back"),
-            log_number("ms", (uint64_t)llabs(by_ms)));
-    store_clock_set(driver->store, by_ms);
-}
-
 static void follow_size(struct driver *driver, const struct gossip_status *status)
 {
     if (driver->is_large || status->records_held < HUGE_PAGES_FROM_PEERS)
@@ -111,56 +82,19 @@ static void follow_size(struct driver *driver, const struct gossip_status *statu
     huge_pages_start();
 }
 
-static uint64_t driver_wall_ms(const struct driver *driver, const struct gossip_event *event)
-{
-    return event->mono_ms + (uint64_t)driver->wall_ahead_ms;
-}
-
-/* Returns when the client sent its last heartbeat, computed from the lease's remaining time. */
-static uint64_t heartbeat_wall_ms(const struct driver *driver, const struct gossip_event *event)
-{
-    uint64_t ttl_ms = statement_order_of(blob_span(event->peer.record)).ttl_s * 1000ull;
-    uint64_t left_ms = event->peer.expires_in_ms;
-
-    return driver_wall_ms(driver, event) - (ttl_ms > left_ms ? ttl_ms - left_ms : 0);
-}
-
-/* Saves what the node needs after a restart. Stops the driver if the node has left the cluster, or
- * if another node is running with the same identity. */
+/* Stops the driver if the node has left the cluster, or if another node is running with the same
+ * identity. */
 static void act_on(struct driver *driver, const struct gossip_event *event)
 {
     switch (event->kind) {
-    case GOSSIP_EVENT_MEMBER: driver_save_member(driver, event); break;
     case GOSSIP_EVENT_PEER_UP:
     case GOSSIP_EVENT_PEER_UPDATE:
         if (driver->hear != NULL)
             driver->hear(driver->hear_context, event->peer.record);
-        /* Save only leases that this process has signed. Other members may still send older ones,
-         * whose clients have not contacted us since the restart. */
-        if (event->peer.home == driver->self && event->peer.epoch == driver->epoch)
-            store_lease(driver->store, event->peer.record, heartbeat_wall_ms(driver, event));
         break;
     case GOSSIP_EVENT_BARRIER: barriers_add(&driver->barriers, &event->barrier); break;
-    case GOSSIP_EVENT_STANDBY:
-    case GOSSIP_EVENT_HEARTBEAT:
-        store_heartbeat(driver->store, event->heartbeat.record, driver_wall_ms(driver, event));
-        break;
-    case GOSSIP_EVENT_LEASE_END: store_lease_end(driver->store, event->heartbeat.record); break;
-    case GOSSIP_EVENT_DELETION:
-        deletion_file_add(driver->deletions, event->deletion.statement,
-                          event->wall_ms + event->deletion.keep_ms);
-        break;
-    case GOSSIP_EVENT_LOG:
-        if (event->log.live_count == 0 && !gossip_must_save_member(driver->gossip, event->log.tag))
-            store_member_end(driver->store, event->log.tag);
-        break;
-    case GOSSIP_EVENT_EPOCH:
-        driver->epoch = event->epoch.epoch;
-        store_set_epoch(driver->store, driver->epoch);
-        break;
     case GOSSIP_EVENT_STATUS:
         driver->is_synced = event->status->synced;
-        follow_clock(driver, event);
         follow_size(driver, event->status);
         break;
     case GOSSIP_EVENT_ALONE: driver->is_alone = true; break;
@@ -221,6 +155,7 @@ static void drain_events(struct driver *driver)
         if (accused_is_told(&driver->accused, &event))
             continue; /* a repeated accusation; such events hold no memory to release */
         narrate_event(driver->narrator, &event);
+        saver_on_event(&driver->saver, &event);
         act_on(driver, &event);
         if (event.kind == GOSSIP_EVENT_DELETION || event.kind == GOSSIP_EVENT_STANDBY ||
             event.kind == GOSSIP_EVENT_BARRIER)
@@ -319,7 +254,7 @@ static void driver_on_readable(void *context, unsigned ready)
  * failures. */
 static void tell_disk(struct driver *driver, struct gossip_time now)
 {
-    if (driver->store != NULL && store_is_failing(driver->store)) {
+    if (driver->saver.store != NULL && store_is_failing(driver->saver.store)) {
         driver->disk_failed_ms = now.mono_ms;
         gossip_set_disk(driver->gossip, now, DISK_FAILING);
     } else if (driver->disk_failed_ms != 0 &&
@@ -441,13 +376,9 @@ struct driver *driver_new(struct loop *loop, struct gossip *gossip, uint64_t epo
     driver->gossip = gossip;
     driver->udp = udp;
     driver->bridge = bridge;
-    driver->store = store;
-    driver->self = gossip_tag(gossip);
-    driver->epoch = epoch;
-    struct gossip_time now = driver_now();
-    (void)clock_follow(&driver->wall_ahead_ms, now.mono_ms, now.wall_ms);
+    saver_init(&driver->saver, gossip, epoch, store);
     barriers_init(&driver->barriers, loop, gossip, on_barriers_done, driver);
-    driver->narrator = narrator_new(driver->self);
+    driver->narrator = narrator_new(driver->saver.self);
     driver->verifier = verifier_new(loop, on_verdicts, driver);
     loop_timer_init(&driver->timer, loop, on_deadline, driver);
     loop_timer_init(&driver->leaving, loop, on_leaving_takes_too_long, driver);
@@ -469,9 +400,9 @@ static bool restore_deletion(void *gossip, struct span statement, uint64_t until
 
 void driver_restore_deletions(struct driver *driver, const char *cluster)
 {
-    driver->deletions = deletion_file_open(store_directory(driver->store), cluster, driver->loop,
-                                           restore_deletion, driver->gossip);
-    barriers_use(&driver->barriers, driver->store, driver->deletions);
+    driver->saver.deletions = deletion_file_open(store_directory(driver->saver.store), cluster,
+                                                 driver->loop, restore_deletion, driver->gossip);
+    barriers_use(&driver->barriers, driver->saver.store, driver->saver.deletions);
 }
 
 void driver_start(struct driver *driver)
@@ -492,7 +423,7 @@ void driver_free(struct driver *driver)
     loop_wake_stop(&driver->again);
     bridge_detach_gossip(driver->bridge);
     verifier_free(driver->verifier);
-    deletion_file_close(driver->deletions);
+    deletion_file_close(driver->saver.deletions);
     barriers_free(&driver->barriers);
     gossip_free(driver->gossip);
     narrator_free(driver->narrator);
@@ -596,7 +527,7 @@ bool driver_has_peer(const struct driver *driver, struct span peer_id, bool *is_
 
     if (!gossip_peer_find(driver->gossip, peer_id, &info) || !info.visible)
         return false;
-    *is_ours = info.home == driver->self;
+    *is_ours = info.home == driver->saver.self;
     return true;
 }
 

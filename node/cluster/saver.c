@@ -1,0 +1,89 @@
+// SPDX-License-Identifier: Apache-2.0
+/* saver.c - saves what a node needs after a restart, as the gossip core reports it */
+#include "node/cluster/saver.h"
+
+#include <stdlib.h>
+
+#include "node/storage/deletion_file.h"
+#include "node/storage/store.h"
+#include "node/system/clock.h"
+#include "node/system/log.h"
+
+void saver_init(struct saver *saver, struct gossip *gossip, uint64_t epoch, struct store *store)
+{
+    *saver = (struct saver){
+        .gossip = gossip, .store = store, .self = gossip_tag(gossip), .epoch = epoch};
+    (void)clock_follow(&saver->wall_ahead_ms, clock_mono_ms(), clock_wall_us() / 1000);
+}
+
+static void save_member(struct saver *saver, const struct gossip_event *event)
+{
+    if (event->member.is_self)
+        return;
+    if (!gossip_must_save_member(saver->gossip, event->member.tag))
+        store_member_end(saver->store, event->member.tag);
+    else if (event->member.alive != NULL)
+        store_member(saver->store, event->member.alive);
+}
+
+/* If the system clock was changed, shifts the times in the store, so that no lease ends early or
+ * late after a restart. */
+static void follow_clock(struct saver *saver, const struct gossip_event *event)
+{
+    int64_t before_ms = saver->wall_ahead_ms;
+
+    if (!clock_follow(&saver->wall_ahead_ms, event->mono_ms, event->wall_ms))
+        return;
+    int64_t by_ms = saver->wall_ahead_ms - before_ms;
+    log_say(LOG_LEVEL_INFO, "clock.set", "the system clock was changed; leases are not affected",
+            log_text("direction", by_ms > 0 ? "forward" : "back"),
+            log_number("ms", (uint64_t)llabs(by_ms)));
+    store_clock_set(saver->store, by_ms);
+}
+
+static uint64_t event_wall_ms(const struct saver *saver, const struct gossip_event *event)
+{
+    return event->mono_ms + (uint64_t)saver->wall_ahead_ms;
+}
+
+/* Returns when the client sent its last heartbeat, computed from the lease's remaining time. */
+static uint64_t heartbeat_wall_ms(const struct saver *saver, const struct gossip_event *event)
+{
+    uint64_t ttl_ms = statement_order_of(blob_span(event->peer.record)).ttl_s * 1000ull;
+    uint64_t left_ms = event->peer.expires_in_ms;
+
+    return event_wall_ms(saver, event) - (ttl_ms > left_ms ? ttl_ms - left_ms : 0);
+}
+
+void saver_on_event(struct saver *saver, const struct gossip_event *event)
+{
+    switch (event->kind) {
+    case GOSSIP_EVENT_MEMBER: save_member(saver, event); break;
+    case GOSSIP_EVENT_PEER_UP:
+    case GOSSIP_EVENT_PEER_UPDATE:
+        /* Save only leases that this process has signed. Other members may still send older ones,
+         * whose clients have not contacted us since the restart. */
+        if (event->peer.home == saver->self && event->peer.epoch == saver->epoch)
+            store_lease(saver->store, event->peer.record, heartbeat_wall_ms(saver, event));
+        break;
+    case GOSSIP_EVENT_STANDBY:
+    case GOSSIP_EVENT_HEARTBEAT:
+        store_heartbeat(saver->store, event->heartbeat.record, event_wall_ms(saver, event));
+        break;
+    case GOSSIP_EVENT_LEASE_END: store_lease_end(saver->store, event->heartbeat.record); break;
+    case GOSSIP_EVENT_DELETION:
+        deletion_file_add(saver->deletions, event->deletion.statement,
+                          event->wall_ms + event->deletion.keep_ms);
+        break;
+    case GOSSIP_EVENT_LOG:
+        if (event->log.live_count == 0 && !gossip_must_save_member(saver->gossip, event->log.tag))
+            store_member_end(saver->store, event->log.tag);
+        break;
+    case GOSSIP_EVENT_EPOCH:
+        saver->epoch = event->epoch.epoch;
+        store_set_epoch(saver->store, saver->epoch);
+        break;
+    case GOSSIP_EVENT_STATUS: follow_clock(saver, event); break;
+    default: break;
+    }
+}

@@ -1,0 +1,18 @@
+// SPDX-License-Identifier: Apache-2.0
+/* saver.h - saves what a node needs after a restart, as the gossip core reports it */
+#pragma once
+
+#include <stdint.h>
+
+#include "gossip/gossip.h"
+
+struct saver {
+    struct gossip *gossip;
+    struct store *store; /* NULL without a data directory, like `deletions` */
+    struct deletion_file *deletions;
+    uint64_t self, epoch;
+    int64_t wall_ahead_ms; /* wall-clock time minus monotonic time */
+};
+
+void saver_init(struct saver *, struct gossip *, uint64_t epoch, struct store *);
+void saver_on_event(struct saver *, const struct gossip_event *);
