@@ -280,6 +280,9 @@ static bool query_is_fine(struct api *api, const struct route *route, const stru
         return true;
     http_query_begin(&reader, call->request->query, api->query.text);
     enum http_query_next next = http_query_next(&reader, &parameter);
+    while ((route->is & READS_WAIT) && next == QUERY_PARAMETER &&
+           span_equal(parameter.name, span_of_text("wait")))
+        next = http_query_next(&reader, &parameter);
     if (next == QUERY_END)
         return true;
     if (next == QUERY_PARAMETER)

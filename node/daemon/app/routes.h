@@ -46,9 +46,10 @@ enum {
     /* Without --key-file, no access tokens exist, so programs and web pages on this machine may use
      * this route without one. */
     OPEN_ON_HOST = 4096,
+    READS_WAIT = 8192, /* accepts the query parameter `wait`, and no other */
     /* This bit and all higher bits contain the right that the client needs (caller.h). Rights that
      * depend on the peer are checked by the route's function. */
-    NEEDS = 8192,
+    NEEDS = 16384,
     NEEDS_READ = NEEDS * RIGHT_READ,
     NEEDS_REGISTER = NEEDS * RIGHT_REGISTER,
     NEEDS_SEND = NEEDS * RIGHT_SEND,
@@ -67,11 +68,12 @@ enum {
     X(CAN_GET, "/ready", api_ready)                                                                \
     X(CAN_GET | READS_QUERY | NEEDS_READ, "/metrics", api_metrics)                                 \
     X(CAN_GET | READS_QUERY | NEEDS_READ, "/v1/peers", api_v1_peers)                               \
-    X(CAN_POST | NEEDS_REGISTER, "/v1/peers", api_v1_register)                                     \
+    X(CAN_POST | READS_WAIT | NEEDS_REGISTER, "/v1/peers", api_v1_register)                        \
     X(CAN_GET | NEEDS_READ, "/v1/peers/{id}", api_v1_peer)                                         \
-    X(CAN_DELETE | NEEDS_REGISTER, "/v1/peers/{id}", api_v1_delete)                                \
+    X(CAN_DELETE | READS_WAIT | NEEDS_REGISTER, "/v1/peers/{id}", api_v1_delete)                   \
     X(CAN_POST | NEEDS_REGISTER, "/v1/peers/{id}/heartbeat", api_v1_heartbeat)                     \
-    X(CAN_POST | ON_FIRST | NEEDS_REGISTER, "/v1/peers/{id}/health", api_v1_report_health)         \
+    X(CAN_POST | ON_FIRST | READS_WAIT | NEEDS_REGISTER, "/v1/peers/{id}/health",                  \
+      api_v1_report_health)                                                                        \
     X(CAN_POST | TAKES_JOBS | NEEDS_SEND_SOME, "/v1/ask", api_v1_ask)                              \
     X(CAN_POST | TAKES_JOBS | NEEDS_SEND_SOME, "/v1/peers/{id}/ask", api_v1_ask_peer)              \
     X(CAN_POST | TAKES_LETTERS | NEEDS_SEND_SOME, "/v1/peers/{id}/messages", api_v1_write_message) \
