@@ -91,7 +91,7 @@ struct node_config {
     uint32_t http_connections_per_address_max;
     uint32_t write_wait;
     uint32_t orphan_grace_ms;
-    bool is_grace_fixed; /* false for --orphan-grace auto */
+    bool is_grace_fixed; /* the user has set --orphan-grace */
     uint32_t probe_interval_ms;
     uint32_t suspicion_min_ms;
     uint32_t forward_timeout_ms;

@@ -177,11 +177,11 @@ SETTER(nearby)
     return is_valid;
 }
 
-SETTER(grace_auto)
+SETTER(grace_fixed)
 {
-    config->is_grace_fixed = strcasecmp(value, "auto") != 0;
-    config->orphan_grace_ms = ORPHAN_GRACE_MS;
-    return !config->is_grace_fixed;
+    (void)value;
+    config->is_grace_fixed = true;
+    return true;
 }
 
 SETTER(write_wait)
@@ -499,9 +499,9 @@ const struct option options[] = {
 
     {"Timing (rarely needed; use the same values on all nodes)", "orphan-grace", "DURATION",
      "How long the peers of a failed node stay listed, so that their clients have time to switch "
-     "to another node. `auto` is half of a peer's TTL, but at least 90 seconds.",
-     "auto", .expected = "auto, or a duration of 0 to 86400 seconds, such as 1.5 or 500ms",
-     .set = set_grace_auto, SECONDS(orphan_grace_ms, 0, 86400000, ORPHAN_GRACE_MS)},
+     "to another node. Unless you set this option, it grows to half of a peer's TTL if that is "
+     "longer.",
+     .set = set_grace_fixed, SECONDS(orphan_grace_ms, 0, 86400000, ORPHAN_GRACE_MS)},
     {NULL, "probe-interval", "DURATION", "The time between probes of other members.",
      SECONDS(probe_interval_ms, 50, 60000, PROBE_INTERVAL_MS)},
     {NULL, "suspicion-min", "DURATION",

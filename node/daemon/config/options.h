@@ -48,7 +48,7 @@ struct option {
     /* smallest and largest valid value: a text's length in bytes, a number, or milliseconds */
     uint32_t least, most;
     uint32_t usual; /* default value of a number or duration */
-    /* Parses OPTION_OTHER. For a number, it may accept a word instead. */
+    /* Parses OPTION_OTHER. For a number, it is optional, and called after parsing. */
     bool (*set)(struct node_config *, const char *value, bool is_first);
 };
 

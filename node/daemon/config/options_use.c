@@ -136,14 +136,12 @@ static bool set_one(const struct option *option, struct node_config *config, con
     case OPTION_NUMBER:
     case OPTION_WHOLE_SECONDS:
     case OPTION_SECONDS:
-        if (option->set != NULL && option->set(config, value, is_first))
-            return true;
         if (!take_number(field, option, span_of_text(value)))
             return false;
         /* Hash the number instead of its spelling, so that 5m is no change from 300. */
         config->option_hashes[option - options] =
             fnv64_add(FNV64_START, span_of(field, sizeof(uint32_t)));
-        return true;
+        return option->set == NULL || option->set(config, value, is_first);
     case OPTION_OTHER: break;
     }
     return option->set(config, value, is_first);
