@@ -34,8 +34,7 @@ struct round {
     uint64_t end_ms;
     uint32_t wait;
     bool has_record, has_deletion;
-    /* The write is health data, which only the home node can save, and whether it has declined. */
-    bool needs_home, has_home_declined;
+    bool has_home_declined; /* the record is another node's, which cannot save it */
     /* SAVING_WRITE or SAVING_SYNC while our own barrier is outstanding. */
     enum { SAVING_WRITE = 1, SAVING_SYNC, SAVED, SYNCED, NOT_SAVED, SAVING_ELSEWHERE } disk;
     struct asked *asked;
@@ -223,7 +222,7 @@ static void round_advance(struct gossip *g, struct round *round)
     bool is_elsewhere = round->disk == SAVING_ELSEWHERE;
     bool is_enough =
         round->confirmed_count + 1 >= round->wait && (!is_elsewhere || round->confirmed_count > 0);
-    if (round->needs_home && (round->disk == NOT_SAVED || round->has_home_declined)) {
+    if (round->has_record && round->has_home_declined) {
         round_finish(g, round, RESULT_NOT_SAVED);
     } else if (round->disk == NOT_SAVED) {
         round->disk = SAVING_ELSEWHERE;
@@ -305,7 +304,7 @@ void confirm_on_probe(struct gossip *g, struct member *member)
 
 /* --- Writes --- */
 
-static void reply_hold(struct gossip *g, struct gossip_reply reply, bool needs_home)
+void confirm_reply(struct gossip *g, struct gossip_reply reply)
 {
     const struct peer *peer =
         reply.wait == WAIT_NONE || reply.result != RESULT_OK || reply.record == NULL
@@ -319,14 +318,12 @@ static void reply_hold(struct gossip *g, struct gossip_reply reply, bool needs_h
     const struct log *log = entry_log(g, winner);
     struct round *round = TAILQ_LAST(&g->confirms->rounds, rounds);
     if (round == NULL || round->request != 0 || round->home != log->home ||
-        round->epoch != log->epoch || round->wait != reply.wait ||
-        round->needs_home != needs_home) {
+        round->epoch != log->epoch || round->wait != reply.wait) {
         round = mem_alloc(sizeof *round);
         *round = (struct round){.home = log->home,
                                 .epoch = log->epoch,
                                 .first_version = UINT64_MAX,
-                                .wait = reply.wait,
-                                .needs_home = needs_home};
+                                .wait = reply.wait};
         TAILQ_INSERT_TAIL(&g->confirms->rounds, round, next);
     }
     uint64_t version = entry_version(winner);
@@ -338,18 +335,13 @@ static void reply_hold(struct gossip *g, struct gossip_reply reply, bool needs_h
     round->replies[round->reply_count++] = reply;
 }
 
-void confirm_reply(struct gossip *g, struct gossip_reply reply)
-{
-    reply_hold(g, reply, false);
-}
-
 void confirm_peer(struct gossip *g, const struct gossip_command *command)
 {
     const struct peer *peer = registry_peer(g, command->peer_id);
     struct gossip_reply reply = {.request = command->request, .wait = command->wait};
     if (peer != NULL)
         reply.record = blob_retain(peer_winner(g, peer)->blob);
-    reply_hold(g, reply, true);
+    confirm_reply(g, reply);
 }
 
 /* --- Requests from other members --- */

@@ -161,10 +161,13 @@ void lease_operation_made(struct gossip *g)
     sync_operation_seen(g);
 }
 
+/* Declines a record with health data, such as a check or maintenance, which our copy would lack. */
 static bool stand_by_for(struct gossip *g, const struct entry *entry)
 {
     struct record record;
     statement_record_of(entry->blob, &record);
+    if (statement_observed(&record).len > 0)
+        return false;
     record.seq = conflict_standby_seq(record.seq);
     uint64_t ttl_ms = record.peer.ttl_s * 1000ull;
     struct peer *peer = g->leases->count < g->config.records_per_home_max

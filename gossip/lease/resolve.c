@@ -34,6 +34,14 @@ static bool rewrite_lease(struct gossip *g, struct lease *lease, const struct re
     return true;
 }
 
+/* Reports the end in advance, so that a restart before then does not restore the lease. */
+static void announce_end(struct gossip *g, const struct lease *lease)
+{
+    event_push(g, (struct gossip_event){.kind = GOSSIP_EVENT_LEASE_END,
+                                        .heartbeat = {.record = blob_retain(lease_record(g, lease)),
+                                                      .expires_in_ms = MOVED_DELAY_MS}});
+}
+
 /* An outdated lease ends only when the timer fires. By then, the winner has reached the other
  * nodes, so our deletion does not make the peer disappear there for a moment. */
 static void lease_resolve(struct gossip *g, struct lease *lease, bool may_end)
@@ -52,6 +60,8 @@ static void lease_resolve(struct gossip *g, struct lease *lease, bool may_end)
         lease_end(g, lease, DELETE_MOVED);
         return;
     }
+    if (verdict == CONFLICT_END)
+        announce_end(g, lease);
     conn_sets_free(lease); /* their farewells go to the winner's home node */
     if (!timer_is_set(&lease->moved))
         timer_set(&g->timers, &lease->moved, TIMER_MOVED, g->now.mono_ms + MOVED_DELAY_MS);

@@ -69,6 +69,13 @@ static void restore(struct daemon *daemon, struct gossip *gossip)
             members += gossip_restore_member(gossip, entry.bytes);
         mirror_entries_release(&entry, 1);
     }
+    /* The core needs the expired leases too, because other nodes may restore older content. */
+    struct blob *expired;
+    for (size_t i = 0; (expired = store_expired_at(daemon->store, i)) != NULL; i++) {
+        uint64_t ttl_ms = statement_order_of(blob_span(expired)).ttl_s * UINT64_C(1000);
+
+        (void)gossip_restore_lease(gossip, expired, now.wall_ms - ttl_ms - 1000);
+    }
     if (leases + members > 0)
         log_say(LOG_LEVEL_INFO, "restored", "restored the leases and members of the previous run",
                 log_number("leases", leases), log_number("members", members));

@@ -282,6 +282,7 @@ void check_log_event(struct world *world, size_t node, const struct gossip_event
 
 void check_lease_event(struct world *world, size_t node, const struct gossip_event *event)
 {
-    if (event->kind == GOSSIP_EVENT_LEASE_END)
+    /* An end that is announced in advance has no deletion yet. */
+    if (event->kind == GOSSIP_EVENT_LEASE_END && event->heartbeat.expires_in_ms == 0)
         lease_ended(world, node, event);
 }

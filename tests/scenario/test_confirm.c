@@ -172,10 +172,8 @@ Test(confirm, survivor_of_crashes_can_say_unknown)
 
     cluster_crash(c, 1);
     cluster_crash(c, 2);
-    for (int i = 0; i < 6; i++) {
-        cluster_run_for(c, 5000);
-        cr_assert_eq(cluster_heartbeat(c, 0, "nobody"), RESULT_UNKNOWN_PEER);
-    }
+    cr_assert_leq(cluster_wait_at(c, 0, cut_off(), SETTLE_MS), SETTLE_MS);
+    cr_assert_eq(cluster_heartbeat(c, 0, "nobody"), RESULT_UNKNOWN_PEER);
 }
 
 Test(confirm, distant_nodes_are_awaited_only_on_request)

@@ -243,6 +243,29 @@ def fill(folder):
             file.write(bytes(4096))
 
 
+@pytest.mark.parametrize("has_saved_the_loss", [False, True])
+def test_former_home_does_not_restore_a_replaced_record(cluster, has_saved_the_loss):
+    """The newer record expires while its home node is down. The older one must not return."""
+    old, new = start(cluster, 2)
+    write(old, "POST", "/register", peer("p"))
+    if not has_saved_the_loss:
+        old.kill()
+    write(new, "POST", "/register", {**peer("p", "203.0.113.1"), "ttl_seconds": 10})
+    expires = time.monotonic() + 11
+    if has_saved_the_loss:
+        register(old, "later")  # its response shows that all earlier changes are saved
+        old.kill()
+    new.kill()
+    old.options += ["--bind", old.gossip]
+    old.start(old.seeds).wait_converged(20)
+    assert ("p" in old.peers()) != has_saved_the_loss
+    wait_until(lambda: time.monotonic() > expires, 15, "the TTL has passed")
+    new.options += ["--bind", new.gossip]
+    new.start(new.seeds)
+    cluster.wait_all_alive(30)
+    cluster.wait_everywhere(lambda node: node.heartbeat("p").status_code == 404, 20, "removed")
+
+
 @pytest.mark.parametrize("count", [1, 3])
 def test_full_disk_never_makes_a_success_false(cluster, disk, count):  # noqa: F811
     """A lone node reports the failure. In a cluster, other nodes save the write instead."""
@@ -266,6 +289,8 @@ def test_maintenance_fails_if_the_home_node_cannot_save_it(cluster, disk, receiv
     cluster.wait_views_equal()
     response = send(nodes[receiver], "POST", "/v1/peers/p0/health?wait=all", {"maintenance": True})
     assert response.status == 503
+    checked = {**peer("checked"), "address": "127.0.0.1", "check": {"port": free_port()}}
+    assert send(nodes[0], "POST", "/register", checked).status == 503
 
 
 def test_unsaved_registration_returns_its_lease_token(cluster, disk):  # noqa: F811
@@ -295,13 +320,13 @@ def test_writes_succeed_again_when_the_disk_has_space(cluster, disk):  # noqa: F
 async def test_invalid_wait_is_rejected_and_changes_nothing(node):
     register(node, "p")
     for wait in ("", "some", "-1", "1.5", "ALL", "9" * 30):
-        for method, path, body in (("POST", "/register", peer("q")),
-                                   ("POST", "/v1/peers", peer("q")),
+        for method, path, body in (("POST", "/v1/peers", peer("q")),
                                    ("POST", "/v1/peers/p/health", {"maintenance": True}),
                                    ("DELETE", "/v1/peers/p", None)):
             response = send(node, method, f"{path}?wait={wait}", body)
             assert response.status == 400 and response.body["error"].startswith("wait:"), wait
             assert "unknown query" not in response.body["error"], "clients would drop `wait`"
+    assert send(node, "POST", "/register?wait=some", peer("p")).status == 200  # as in 1.4.0
     assert send(node, "POST", "/v1/peers?wait=all&typo=1", peer("q")).status == 400
     request = await connect(node)
     for wait in ("some", -1, 1.5, True, []):
