@@ -475,6 +475,9 @@ Test(sync, silent_partner_is_replaced_within_two_seconds)
     cr_assert_neq(stage->core->sync->first_partner, stage->actors[0].tag);
     cr_assert_not(stage->core->sync->is_first_done);
     cast_run(stage, 10000);
+    cr_assert_not(stage->core->sync->is_first_done, "the seed may still answer");
+    stage->core->config.join_alone_ms = 1;
+    cast_run(stage, 2000);
     cr_assert(stage->core->sync->is_first_done, "the trouble is ours: go on with what we have");
 }
 
