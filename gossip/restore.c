@@ -20,7 +20,7 @@ bool gossip_restore_member(struct gossip *g, struct span alive_statement)
     blob_release(blob);
     if (node_tag(&alive.id) == g->tag)
         return true;
-    g->join->saved_count++;
+    g->join->saved_tags[g->join->saved_count++ % SEEDS_MAX] = node_tag(&alive.id);
     join_add(g, alive.addresses, alive.address_count);
     return true;
 }

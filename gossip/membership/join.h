@@ -39,11 +39,12 @@ struct join {
     size_t seed_count;
     struct addr extra[SEEDS_MAX]; /* addresses from gossip_join() and of restored members */
     size_t extra_count;
-    size_t saved_count; /* number of members that were known before a restart */
-    bool is_own_seed;   /* one of our JOINs has come back to us */
-    bool is_alone;      /* true after telling the host program that no other node was found */
-    bool is_joined;     /* true if a seed has answered, or join_begin_known() was called */
-    bool has_moved;     /* true from a change of our network until any member answers */
+    size_t saved_count;             /* number of members that were known before a restart */
+    uint64_t saved_tags[SEEDS_MAX]; /* the last of them */
+    bool is_own_seed;               /* one of our JOINs has come back to us */
+    bool is_alone;  /* true after telling the host program that no other node was found */
+    bool is_joined; /* true if a seed has answered, or join_begin_known() was called */
+    bool has_moved; /* true from a change of our network until any member answers */
     /* True if we have joined during a mass start, and so have not broadcast our ALIVE. A broadcast
      * costs each member two packets. Comparing tables finds many new members at once. */
     bool is_unannounced;

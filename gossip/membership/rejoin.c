@@ -81,6 +81,20 @@ size_t rejoin_ask_seeds(struct gossip *g)
     return asked;
 }
 
+/* Returns true if a saved member has yet to send its list of logs. It counts even if it is down,
+ * because it may be about to start with peers that no other member has. */
+static bool awaits_saved(const struct gossip *g, struct member **next)
+{
+    bool awaits = g->members->count <= g->join->saved_count;
+    for (size_t i = 0; i < g->join->saved_count && i < SEEDS_MAX; i++) {
+        struct member *member = members_find(g, g->join->saved_tags[i]);
+        awaits |= member == NULL || !member->has_sent_logs;
+        if (*next == NULL && member != NULL && !member->has_sent_logs && member_is_live(g, member))
+            *next = member;
+    }
+    return awaits;
+}
+
 bool rejoin_awaits(struct gossip *g, struct member **next)
 {
     struct join *join = g->join;
@@ -102,7 +116,7 @@ bool rejoin_awaits(struct gossip *g, struct member **next)
             *next = member;
         }
     }
-    return *next != NULL || unknown > join->is_own_seed || g->members->count <= join->saved_count;
+    return awaits_saved(g, next) || *next != NULL || unknown > join->is_own_seed;
 }
 
 bool rejoin_is_seed(const struct gossip *g, const struct member *member)
