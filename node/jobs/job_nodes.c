@@ -11,6 +11,7 @@
 #include "node/cluster/view/choice.h"
 #include "node/cluster/view/selection.h"
 #include "node/jobs/job_peers.h"
+#include "node/jobs/model_jobs.h"
 #include "node/jobs/work.h"
 #include "node/registry/api/api_answer.h"
 #include "node/system/clock.h"
@@ -60,20 +61,27 @@ static struct span peer_named(struct span query)
     return span_of(query.data + 1, query.len - 1);
 }
 
+static bool ends_with(struct span query, const char *mark)
+{
+    size_t len = strlen(mark);
+
+    return !names_peer(query) && query.len >= len &&
+           memcmp(query.data + query.len - len, mark, len) == 0;
+}
+
 struct span job_query_unmarked(struct span query)
 {
-    const struct span mark = span_of_text(JOB_QUERY_OWN);
-
-    if (!names_peer(query) && query.len >= mark.len &&
-        span_equal(span_of(query.data + query.len - mark.len, mark.len), mark))
-        query.len -= mark.len;
+    if (ends_with(query, JOB_QUERY_OWN))
+        query.len -= strlen(JOB_QUERY_OWN);
+    else if (ends_with(query, JOB_QUERY_MODELS))
+        query.len -= strlen(JOB_QUERY_MODELS);
     return query;
 }
 
 static bool job_query_read(struct query *query, struct span text)
 {
     static const char inner[] = JOB_QUERY_OWN "&";
-    bool is_all_own = job_query_unmarked(text).len < text.len;
+    bool is_all_own = ends_with(text, JOB_QUERY_OWN);
     const uint8_t *mark = is_all_own ? NULL : memmem(text.data, text.len, inner, sizeof inner - 1);
     size_t own_count = 0;
 
@@ -93,7 +101,9 @@ bool job_peer_matches(const struct api *api, struct span peer_id, struct span qu
     const struct view_peer *peer = view_peer_find(&api->view, peer_id);
     return peer != NULL && job_query_read(api->work->query, query) &&
            selection_matches(&api->view, &api->work->query->peers, peer) &&
-           choice_allows_worker(&api->view, &api->work->query->peers, peer);
+           choice_allows_worker(&api->view, &api->work->query->peers, peer) &&
+           !(ends_with(query, JOB_QUERY_MODELS) &&
+             model_jobs_is_shadowed(api, &api->work->query->peers, peer));
 }
 
 /* --- Ranking --- */

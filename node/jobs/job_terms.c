@@ -1,13 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 /* job_terms.c - checks and encodes what a client requests, before it becomes a job */
-#include "node/cluster/view/model_archetypes.h"
 #include "node/http/http_query.h"
 #include "node/jobs/job_content.h"
 #include "node/jobs/job_nodes.h"
 #include "node/jobs/job_request.h"
+#include "node/jobs/model_jobs.h"
 #include "node/jobs/work.h"
 #include "node/registry/api/api.h"
-#include "node/registry/api/departures.h"
 
 /* Also checks the peers of continued jobs, because the client can name any peer there. */
 bool job_terms_are_allowed(struct api *api, struct http_exchange *exchange,
@@ -32,16 +31,6 @@ struct letter *job_terms_text(struct api *api, const struct job_content *content
     return letter_of_parts(buffer_span(&api->scratch), content->body);
 }
 
-/* Returns true if a worker has this archetype, or had it when it went away. */
-static bool archetype_has_worker(const struct api *api, struct span name)
-{
-    const struct view_archetype *known = view_archetype_find(&api->view, name);
-
-    return (known != NULL &&
-            model_archetypes_count_peers(known, JOB_SEARCH_MATCHES_MAX) < known->peers.count) ||
-           departures_have_archetype(api->departures, &api->view, name);
-}
-
 /* Returns the archetype that a parameter such as "archetype=gpu" selects, or an empty span. It is
  * valid until the next query is read. */
 static struct span archetype_of(struct query *parsed, struct span parameter)
@@ -61,8 +50,8 @@ static void put_parameter(struct buffer *query, struct span parameter)
  * takes a worker's jobs. Since a model's name grants no access, the caller must also be allowed to
  * send to all peers, or to all workers' archetypes in the query.
  *
- * Writes the workers' archetypes, JOB_QUERY_OWN, and the other parameters. Returns false if no
- * archetype may match a model. */
+ * Writes the workers' archetypes, JOB_QUERY_OWN, the other parameters, and JOB_QUERY_MODELS.
+ * Returns false if no archetype may match a model. */
 static bool put_query_for_models(struct api *api, const struct caller *caller, struct span text,
                                  struct buffer *query)
 {
@@ -74,7 +63,7 @@ static bool put_query_for_models(struct api *api, const struct caller *caller, s
     while (text.len > 0) {
         struct span parameter = take_until(&text, '&');
         struct span name = archetype_of(api->work->query, parameter);
-        bool is_own = name.len > 0 && archetype_has_worker(api, name);
+        bool is_own = name.len > 0 && model_jobs_have_worker(api, name);
 
         has_model |= name.len > 0 && !is_own;
         may_send_to_own &= !is_own || caller_can_send_to_archetype(api, caller, name);
@@ -84,6 +73,7 @@ static bool put_query_for_models(struct api *api, const struct caller *caller, s
     if (has_own)
         buffer_add_text(query, JOB_QUERY_OWN);
     put_parameter(query, buffer_span(&others));
+    buffer_add_text(query, JOB_QUERY_MODELS);
     return has_model && (caller_can_send_to_all(api, caller) || (has_own && may_send_to_own));
 }
 

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* worker_health.c - marks peers as failing in their records if they keep failing their jobs */
+#include "node/jobs/model_jobs.h"
 #include "node/jobs/work.h"
 #include "node/registry/api/api.h"
 #include "node/registry/peers/checks.h"
@@ -43,7 +44,8 @@ void workers_check_health(struct api *api)
             continue;
         /* If the worker's score has changed, match it against the jobs again, because their queries
          * may contain min_reputation. */
-        if (worker_follow_record(api, worker))
+        bool has_new_score = worker_follow_record(api, worker);
+        if (model_jobs_refresh(api, worker) || has_new_score)
             jobs_worker(api->work->jobs, api->http.now_ms, worker->number, worker->slots);
         bool is_failing = jobs_worker_paused(api->work->jobs, worker->number);
         if (!worker->is_known || is_failing != worker->is_failing)

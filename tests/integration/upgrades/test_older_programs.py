@@ -61,6 +61,21 @@ def test_model_takes_no_jobs_of_a_worker_that_is_away(node: Node) -> None:
         node.replace(node.program).wait_converged()
 
 
+def test_model_takes_no_jobs_from_a_node_that_missed_the_worker(cluster: Cluster) -> None:
+    first = cluster.start(1)[0]
+    with model_server("llama", "review") as server:
+        with serving(first, "pc", server.url, "--archetype", "gpu"):
+            assert worker_for(first, "archetype=review") == "pc"  # the node caches this match
+            with worker(first, "kai", "--archetype", "review", "--", "cat"):
+                pass
+            wait_until(lambda: "kai" not in first.peers(), 20, "the worker has gone")
+            late = cluster.add("late")
+            wait_until(lambda: worker_for(late, "archetype=llama") == "pc", 20, "it has joined")
+            wait_until(lambda: worker_for(late, "archetype=review") == 404, 5, "it is refused")
+            assert worker_for(late, "archetype=gpu&archetype=review") == 404
+            assert late.get("/at/review/").status_code == 200
+
+
 def query_of(size: int, last: str) -> str:
     query = "archetype=echo" + "".join(f"&exclude={number:0100}" for number in range(37))
     return query + "&exclude=".ljust(size - len(query) - len(last), "x") + last
