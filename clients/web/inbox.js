@@ -53,6 +53,8 @@ export class Inbox {
   #left = [];
   /** @type {Set<Entry>} messages whose listener has thrown, which ends most processes */
   #failed = new Set();
+  /** @type {Set<Entry>} unacknowledged messages whose handler has started, oldest first */
+  #begun = new Set();
   /** @type {Entry | null} the message whose handler is running, and has not waited for I/O yet */
   #running = null;
   /** @type {Entry | null} the message whose handler has called close() */
@@ -142,12 +144,18 @@ export class Inbox {
   #begin(entry) {
     if (!isNode) return;
     this.#running = entry;
+    if (this.#entries.has(entry.id)) this.#begun.add(entry);
     atExit(this.#onExit);
     queueMicrotask(() => process.nextTick(() => {
       this.#running = null;
-      if (!this.#closer && this.#left.length + this.#failed.size === 0)
-        exitHooks.delete(this.#onExit);
+      this.#releaseExitHook();
     }));
+  }
+
+  /** The hook would keep an unused client from being garbage-collected. */
+  #releaseExitHook() {
+    if (!this.#closer && this.#left.length + this.#failed.size + this.#begun.size === 0)
+      exitHooks.delete(this.#onExit);
   }
 
   /** Ends a turn. After the last one, acknowledges the message, or keeps it for the next loop if
@@ -168,6 +176,8 @@ export class Inbox {
     if (!entry) return;
     if (!this.#handled.has(id)) this.#handled.add(id);
     this.#entries.delete(id);
+    this.#begun.delete(entry);
+    this.#releaseExitHook();
     if (this.isDetached) this.#sending = Promise.allSettled([this.#sending, this.#late(id)]);
     else entry.socket.say('confirm', { message: id });
   }
@@ -184,10 +194,15 @@ export class Inbox {
     if (status === 0) {
       this.#moveOn();
       if (last && !this.#failed.has(last)) this.acknowledge(last.id);
-    } else if (isFinal) {
-      for (const entry of new Set([last, ...this.#left, ...this.#failed]))
-        if (entry && this.#entries.has(entry.id)) this.#handled.addFailure(entry.id);
     }
+    if (!isFinal) return;
+    const suspects = status === 0 ? [] : [last, ...this.#left, ...this.#failed];
+    /* After a handler has waited for I/O, it is unknown who has called process.exit(). Suspect only
+     * the oldest message, so that those of concurrent listeners are not skipped along with it. */
+    if (!last && !suspects.some(Boolean))
+      suspects.push([...this.#begun].find((entry) => entry.turnCount > 0) ?? null);
+    for (const entry of new Set(suspects))
+      if (entry && this.#entries.has(entry.id)) this.#handled.addFailure(entry.id);
   };
 
   /** Returns an iterator over all future messages, queued or not.

@@ -437,7 +437,7 @@ def _abandon(loop: Loop, life: Life, watches: weakref.WeakSet[Watch], *lines: Li
 @atexit.register
 def _at_exit() -> None:
     for one in list(_clients):
-        one._inbox.finish()
+        one._inbox.finish(is_exit=True)
 
 
 def _in_child() -> None:

@@ -31,6 +31,7 @@ current_id: contextvars.ContextVar[Optional[str]] = contextvars.ContextVar("id",
 
 # Instructions that drop an iterator which was kept in a variable.
 _RELEASING = ("RETURN", "DELETE", "STORE_FAST", "STORE_NAME", "STORE_GLOBAL", "STORE_DEREF")
+_GENERATORS = inspect.CO_GENERATOR | inspect.CO_ASYNC_GENERATOR
 
 
 @dataclass(eq=False)
@@ -52,6 +53,7 @@ class Turn(Tuple[str, Any]):
     inbox: Inbox
     entry: Entry
     taken_at: tuple[CodeType, int] | None = None  # the instruction that took it from a loop
+    consumer: CodeType | None = None  # the function that got it, perhaps through generators
     is_left: bool = False  # the program has left the loop without an exception
     has_raised: bool = False  # an exception has ended the loop
 
@@ -208,6 +210,9 @@ class Inbox:
     def lend(self, turn: Turn, owner: object, loop: object, frame: FrameType | None) -> None:
         """Notes that a loop's body is handling a message, in the thread or task `owner`."""
         turn.taken_at = None if frame is None else (frame.f_code, frame.f_lasti)
+        while frame is not None and frame.f_code.co_flags & _GENERATORS:
+            frame = frame.f_back
+        turn.consumer = None if frame is None else frame.f_code
         self._in_hand[id(turn)] = turn, owner, weakref.ref(loop)
 
     def note_dropped(self, turn: Turn, frame: FrameType | None) -> None:
@@ -215,20 +220,23 @@ class Inbox:
         turn.is_left = frame is not None and _is_left_normally(turn, frame)
         turn.has_raised = frame is not None and not turn.is_left and _is_unwinding(turn, frame)
 
-    def finish(self) -> None:
+    def finish(self, is_exit: bool = False) -> None:
         """Call this when the program closes the client or ends. Acknowledges the messages at which
         it has deliberately left a loop. Closing alone proves nothing: it also follows errors."""
         error = sys.exc_info()[1] or getattr(sys, "last_value", None)
         is_clean = error is None or (isinstance(error, SystemExit) and not error.code)
         for key, (turn, _, _) in list(self._in_hand.items()):
-            if (turn.is_left and is_clean) or (
-                turn.taken_at and has_exited(error, turn.taken_at[0])
-            ):
+            codes = (turn.taken_at and turn.taken_at[0], turn.consumer)
+            if (turn.is_left and is_clean) or any(one and has_exited(error, one) for one in codes):
                 if self._in_hand.pop(key, None) is not None:
                     turn.end("handled")
-            elif (turn.has_raised or not is_clean) and not turn.entry.has_failed:
-                turn.entry.has_failed = True
-                self.handled.add_failure(turn.entry.id)
+            elif is_exit or turn.has_raised or not is_clean:
+                self._count_failure(turn.entry)
+
+    def _count_failure(self, entry: Entry) -> None:
+        if not entry.has_failed and entry.id in self._entries:
+            entry.has_failed = True
+            self.handled.add_failure(entry.id)
 
     def move_on(self, asker: object, loop: object = None) -> None:
         """Call this when a thread or task requests the next message from `loop`. It has then
@@ -245,6 +253,7 @@ class Inbox:
                 if source() is None and self._in_hand.pop(key, None) is not None:
                     if turn.entry.id in self._entries:
                         log.warning("message %s stays queued: see acknowledge()", turn.entry.id)
+                    self._count_failure(turn.entry)
                     turn.end("failed")
             for entry in list(self._entries.values()):
                 if entry.turn_count == 0:

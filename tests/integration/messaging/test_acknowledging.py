@@ -124,6 +124,9 @@ ENDINGS = [
      + WITH + "signal.raise_signal(15)", "queued"),
     ("import threading\ndone = threading.Event()\nc.register()\n"
      "c.on('message', lambda *_: (done.set(), sys.exit(0)))\ndone.wait()\nc.close()", "read"),
+    ("def stop(): sys.exit()\nc.register()\nwith c:\n for _ in (m for m in c.messages()): stop()",
+     "read"),
+    ("c.register()\nwith c:\n for _ in (m for m in c.messages()): sys.exit(1)", "queued"),
     (WITH + "c.acknowledge(); 1/0", "read"),
     (LOOP + "c.close()", "read"),
     (LOOP + "break", "handled"),
@@ -162,7 +165,11 @@ def test_ending_acknowledges_only_a_handled_message(node, code, outcome):
     "c.register()\nfor _, n in c.messages(): print(n); 1/(n - 1); break",
     FOR + "{ console.log(m.data); if (m.data === 1) throw new Error(); break; } await c.close();",
     "c.on('message', (m) => { console.log(m.data); process.exit(2 - m.data); });",
-], ids=range(4))  # fmt: skip
+    "c.register()\nfor _, n in (m for m in c.messages()):\n print(n)\n"
+    " if n == 2: c.acknowledge()\n sys.exit(0)",
+    FOR + "{ console.log(m.data); if (m.data === 2) break;"
+    " await new Promise((done) => setTimeout(done)); process.exit(0); } await c.close();",
+], ids=range(6))  # fmt: skip
 def test_message_that_keeps_ending_the_program_does_not_block_later_ones(node, code):
     queue(node, 1, 2)
     web = [PEERS["web"][0], "--input-type=module", "-e", WEB + code]
