@@ -2,6 +2,7 @@
 /* api_mcp.c - POST /mcp and POST /mcp/{name}: handles Model Context Protocol (MCP) messages */
 #include <stdio.h>
 #include <string.h>
+#include <strings.h>
 
 #include "base/json_scan.h"
 #include "base/mcp_clients.h"
@@ -81,22 +82,41 @@ static struct span parameter_of(struct span query, const char *name)
     return query;
 }
 
-/* The URL decides, or else the client's name: in this message, at the start of its session, or in
- * the last message for this agent that had one. */
+/* Reads the query parameter `paged`. Returns false if it is absent or invalid. */
+static bool read_paged(struct span query, bool *is_paged)
+{
+    static const char *const words[] = {"false", "true", "0", "1", "off", "on"};
+    struct span value = parameter_of(query, "paged");
+
+    for (size_t i = 0; i < sizeof words / sizeof words[0]; i++)
+        if (value.len == strlen(words[i]) &&
+            strncasecmp((const char *)value.data, words[i], value.len) == 0) {
+            *is_paged = i % 2 == 1;
+            return true;
+        }
+    return false;
+}
+
+/* The URL decides, or else the client's name: in this message, or at the start of its session.
+ *
+ * Two kinds of clients have no session even if they are coding agents: those of the modern
+ * protocol, and `aurora mcp` up to 1.4.0, which unlike most scripts sends no User-Agent. For them,
+ * the last name that was given for this agent decides. */
 static bool wants_pages(const struct api_call *request, const struct rpc_message *message,
                         const struct agent *agent)
 {
-    struct span paged = parameter_of(request->request->query, "paged");
     struct span session = http_request_agent_header(request->request, "mcp-session-id");
     size_t mark_len = strlen(WHOLE_SESSION);
+    bool is_paged;
 
-    if (paged.len > 0)
-        return span_equal(paged, span_of_text("true"));
+    if (read_paged(request->request->query, &is_paged))
+        return is_paged;
     if (message->client.len > 0)
         return mcp_clients_is_coding_agent(message->client);
     if (session.len > 0)
         return session.len < mark_len || memcmp(session.data, WHOLE_SESSION, mark_len) != 0;
-    return mcp_clients_is_coding_agent(span_of_text(agent->program));
+    return (message->is_modern || request->request->headers[HEADER_USER_AGENT].len == 0) &&
+           mcp_clients_is_coding_agent(span_of_text(agent->program));
 }
 
 /* Handles notifications/cancelled. Cancels nothing if several calls match, as they can if clients
@@ -341,6 +361,11 @@ void api_mcp(struct api *api, const struct api_call *routed)
     if (call->id.len > 0 && !peer_id_is_fine(call->id)) {
         api_error(api, call->exchange, 400,
                   "the path must end with an agent name of at most 128 bytes");
+        return;
+    }
+    struct span query = call->request->query;
+    if (parameter_of(query, "paged").len > 0 && !read_paged(query, &(bool){false})) {
+        api_error(api, call->exchange, 400, "paged: must be true or false");
         return;
     }
     struct rpc_body *body = rpc_body_of(call->request);

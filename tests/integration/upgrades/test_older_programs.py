@@ -124,9 +124,19 @@ def test_only_coding_agents_get_an_answer_in_pages(node: Node) -> None:
         assert is_whole() and not is_whole(query="?paged=true")
         script, agent = session(node, "my-script"), session(node, "codex-mcp-client")
         assert is_whole(script) and not is_whole(agent)
+        assert is_whole({"User-Agent": "curl/7.88.1"}), "a script without a session"
+        assert not is_whole({"User-Agent": ""}), "`aurora mcp` of 1.4.0"
     node.replace(node.program).wait_converged()
     with worker(node, "counter", "--", "seq", "5000"):
         assert is_whole(script) and not is_whole(agent), "sessions survive a restart"
+
+
+def test_paged_is_a_boolean_or_is_rejected(node: Node) -> None:
+    with worker(node, "counter", "--", "seq", "5000"):
+        for value, is_paged in (("1", True), ("TRUE", True), ("on", True), ("0", False)):
+            text = text_of(call(node, "ask", None, f"?paged={value}", to="counter", task="count"))
+            assert (len(text) <= PAGE_MAX_BYTES) == is_paged, value
+    assert node.post("/mcp/mia?paged=yes", rpc("ping")).status_code == 400
 
 
 @pytest.mark.parametrize("client, options, is_paged", [
