@@ -40,9 +40,20 @@ void data_choice_make(struct node_config *config, bool will_run)
         return;
     /* A node that 1.4.0 has started in the variable's directory must keep its identity. */
     bool prefers_file = has_file && (has_identity(of_file) || !has_identity(config->data));
-    if (!prefers_file && !(will_run && is_locked(config->data)))
+    if (!prefers_file && !(will_run && is_locked(config->data))) {
+        /* This may also be a new second node, which would take the stopped first node's place. */
+        if (has_file)
+            config_warn(config,
+                        "AURORA_DATA overrides data in the configuration file, because only "
+                        "its directory contains a node; for a new node, use --data");
         return;
-    config_warn(config, "AURORA_DATA is ignored, because %s; to override this, use --data",
-                has_file ? "the configuration file sets data" : "another node uses that directory");
+    }
+    if (has_file && has_identity(of_file) && has_identity(config->data))
+        config_warn(config, "AURORA_DATA is ignored, although its directory also contains a node; "
+                            "if this node ran there under 1.4.0, use --data to keep its messages");
+    else
+        config_warn(config, "AURORA_DATA is ignored, because %s; to override this, use --data",
+                    has_file ? "the configuration file sets data"
+                             : "another node uses that directory");
     memcpy(config->data, of_file, sizeof config->data);
 }

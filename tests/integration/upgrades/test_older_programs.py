@@ -217,12 +217,18 @@ def test_another_server_on_port_80_gets_no_token() -> None:
 ANY_PORTS = ["--bind", "127.0.0.1:0", "--http", "127.0.0.1:0"]
 
 
-def run_until_ready(*words: Any, **variables: Any) -> None:
+def run_until_ready(*words: Any, **variables: Any) -> str:
+    """Returns the log up to that point."""
     command = [str(word) for word in (NODE, *ANY_PORTS, *words)]
     env = environment(**{name: str(value) for name, value in variables.items()})
     with subprocess.Popen(command, env=env, stderr=subprocess.PIPE, text=True) as process:
         try:
-            assert any(" ready: " in line for line in process.stderr or []), "it has exited"
+            log = ""
+            for line in process.stderr or []:
+                log += line
+                if " ready: " in line:
+                    return log
+            raise AssertionError(f"it has exited: {log}")
         finally:
             process.terminate()
 
@@ -254,6 +260,14 @@ def test_node_keeps_its_directory_if_the_file_and_aurora_data_differ(
     variables = environment(AURORA_DATA=str(tmp_path / "variable"),
                             AURORA_ZONE="eu" if has_other_variable else "")  # fmt: skip
     assert str(tmp_path / chosen) in run(NODE, "--check", "--config", config, env=variables)
+
+
+def test_node_warns_if_aurora_data_overrides_the_file(tmp_path: pathlib.Path) -> None:
+    run_until_ready("--data", tmp_path / "variable")
+    config = config_with(tmp_path, f"data = {tmp_path / 'file'}")
+    assert "config.warning" not in run_until_ready(AURORA_DATA=tmp_path / "variable")
+    log = run_until_ready("--config", config, AURORA_DATA=tmp_path / "variable")
+    assert "config.warning" in log
 
 
 def test_aurora_data_alone_selects_the_directory(tmp_path: pathlib.Path) -> None:
