@@ -96,7 +96,7 @@ static void deletion_queue(struct gossip *g, struct blob *operation)
     deletions_wait(g, deletion_delay_ms(g));
 }
 
-static struct peer *peer_with_id(const struct gossip *g, const struct blob *operation)
+static struct peer *subject_peer(const struct gossip *g, const struct blob *operation)
 {
     return registry_peer(g, statement_peer_id_of(blob_span(operation)));
 }
@@ -107,7 +107,7 @@ void resolve_on_deletions_timer(struct gossip *g)
     bool may_write = g->sync->is_first_done;
     for (int i = 0; may_write && i < DELETIONS_A_TICK && leases->due_count > 0; i++) {
         struct blob *operation = leases->due[--leases->due_count];
-        struct peer *peer = peer_with_id(g, operation);
+        struct peer *peer = subject_peer(g, operation);
         struct deletion deletion;
         if (peer != NULL && conflict_deletion_is_due(g, peer, &deletion))
             lease_delete(g, peer, &deletion);
@@ -119,7 +119,7 @@ void resolve_on_deletions_timer(struct gossip *g)
 
 void resolve_on_conflict(struct gossip *g, struct blob *operation)
 {
-    struct peer *peer = peer_with_id(g, operation);
+    struct peer *peer = subject_peer(g, operation);
     struct deletion deletion;
     if (peer == NULL)
         return;

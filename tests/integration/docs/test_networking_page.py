@@ -28,7 +28,7 @@ def test_checking_all_nodes_prints_what_is_shown(cluster):
     words = [*command.split()[2:], "--node", cluster.start(3)[0].url("")]
 
     def without_figures(text):
-        return re.sub(r"within \d+ ms|release [\d.]+", "", text.strip())
+        return re.sub(r"within \d+ ms|release [\d.]+|peers \d+", "", text.strip())
 
     harness.wait_until(
         lambda: without_figures(harness.ended(harness.AURORA, *words).stdout)

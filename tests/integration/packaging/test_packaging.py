@@ -173,6 +173,6 @@ def test_a_package_of_a_later_commit_has_a_higher_version(tmp_path: pathlib.Path
 def test_the_user_of_a_container_is_a_number() -> None:
     """Kubernetes' runAsNonRoot rejects an image whose USER is a name instead of a numeric id."""
     text = (ROOT / "Containerfile").read_text()
-    (user,) = re.findall("^USER (.*)", text, re.M)
-    assert int(user.split(":")[0]) > 0
+    debian_user, user = re.findall("^USER (.*)", text, re.M)
+    assert int(debian_user) > 0 and int(user.split(":")[0]) > 0
     assert f"aurora:x:{user}:" in (ROOT / "packaging/image").read_text()

@@ -62,8 +62,8 @@ AUTHORITIES = {
 }
 
 
-@pytest.mark.usefixtures("own_network")
-def test_programs_find_hosts_by_name_and_speak_tls(root, cluster):
+# `root` comes first, because it may have to download packages.
+def test_programs_find_hosts_by_name_and_speak_tls(root, own_network, cluster):  # noqa: F811
     authority = Authority(root.folder / "authority")
     chain, key = authority.sign("node", "IP:127.0.0.1,DNS:a.node.aurora")
     (root.folder / "etc" / "resolv.conf").write_text("nameserver 127.0.0.1\n")
