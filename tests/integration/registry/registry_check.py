@@ -3,13 +3,14 @@
 
 A history is a list of events in the order of their `time`. By `kind`, they are:
 
-    setup       `nodes`: their number, and `http`: their addresses
+    setup       `nodes`: their number, `http`: their addresses, and `has_old_nodes`: whether
+                some run a release that does not confirm writes
     fault       `name` begins at `node`
     healed      all nodes have converged since the fault `ended`, or if not `is_whole`, failed to
     register, heartbeat, delete
                 a request for `peer` from `began` to `time`, with its `version`, `ttl_s` and
                 `outcome`: ok, not found, failed (it had no effect) or unknown; `server` has the
-                addresses that were tried
+                addresses that were tried, and `confirmed` the number of nodes that show a write
     read        the client has looked up its `peer`, and got `version` or None
     watch       the watcher of `node` has seen `peer` change to `version`, or to None for a `reason`
     audit       `lists`: each node's peers, or None if it is down or does not claim convergence
@@ -39,12 +40,16 @@ LASTING = {
     "node exited": "a node has stopped by itself",
     "cluster did not recover": "a node did not converge after a fault",
 }
+# These anomalies pass by themselves, but one database would not show them.
+INCONSISTENCIES = ("own write not read (calm)", "404 right after a write (calm)",
+                   "404 for a live peer (calm)")  # fmt: skip
 DISAGREEMENTS = ("nodes differ", "watch differs from list", "node exited",
                  "cluster did not recover")  # fmt: skip
 # The faults during which all running nodes can reach each other.
 CONNECTED = ("none", "kill", "kill-wipe", "term", "kill-all", "upgrade", "rollback")
 # The faults during which one node receives nothing from the others.
 PARTITIONS = ("isolate-4", "isolate-15", "one-way")
+OLD_NODES = "some nodes run a release that does not confirm writes"
 
 CALM_S = 3  # a cluster is calm this long after a fault
 FRESH_S = 0.15  # a write is fresh for this long
@@ -53,7 +58,8 @@ DIFFERENCE_MAX_S = 3
 EXPIRY_DELAY_MAX_S = 1.5
 FAULT_DELAY_MAX_S = 20  # how much later than its client's last request a fault may restart a TTL
 RECONNECT_S = 5  # how long the sides of a partition may stay apart once the network works again
-UNSAVED_S = 1.5  # a node saves a write within a second, and needs some time for the disk
+CATCH_UP_S = 3  # how long a node that has not confirmed a write may lack it, without a fault
+UNSAVED_S = 1.5  # a node saves a heartbeat within a second, and needs some time for the disk
 
 
 class Anomaly(NamedTuple):
@@ -71,6 +77,8 @@ class Expected:
     state: str = "new"  # or live, deleted, or refused if its DELETE got 404
     version: Optional[int] = None
     written: float = 0  # when the last write was acknowledged
+    write: Optional[dict] = None  # the last acknowledged write
+    refusal: Optional[dict] = None  # the DELETE that got 404
     lease_end: float = 0  # the earliest time at which the lease may end
     contacted: float = 0  # the last request that may have renewed the lease
     ttl_s: float = 0
@@ -82,6 +90,10 @@ class Expected:
 def is_unsaved(acknowledged, crash):
     """A response may still be on its way to the client when the nodes are killed."""
     return -FRESH_S < crash - acknowledged < UNSAVED_S
+
+
+def format_counts(counter):
+    return ", ".join(f"{name} {number}" for name, number in counter.most_common())
 
 
 class Checker:
@@ -106,11 +118,13 @@ class Checker:
         if once is not None and (kind, peer, once) in self.reported:
             return
         self.reported.add((kind, peer, once))
-        index = bisect.bisect(self.fault_times, time) - 1
-        fault = self.faults[index]["name"] if index >= 0 else "none"
-        self.anomalies.append(Anomaly(kind, fault, peer, round(time, 3), exception))
+        self.anomalies.append(Anomaly(kind, self.fault_name(time), peer, round(time, 3), exception))
 
     # --- Faults ---
+
+    def fault_name(self, time):
+        index = bisect.bisect(self.fault_times, time) - 1
+        return self.faults[index]["name"] if index >= 0 else "none"
 
     def fault_end(self, time, ignored=("none",)):
         """Returns when the latest fault before `time` ended, or `time` itself during a fault."""
@@ -140,7 +154,10 @@ class Checker:
             if is_open and event["kind"] != "heartbeat":
                 return None
             if event["kind"] == "delete":
-                known.state = "deleted" if event["outcome"] == "ok" else "refused"
+                if event["outcome"] == "ok":
+                    known.state, known.write = "deleted", event
+                else:
+                    known.state, known.refusal = "refused", event
                 known.written = event["time"]
                 continue
             known.contacted, known.ttl_s = event["time"], event["ttl_s"]
@@ -148,6 +165,7 @@ class Checker:
                 continue
             if event["kind"] == "register":
                 known.state, known.version, known.written = "live", event["version"], event["time"]
+                known.write = event
             if event["kind"] == "register" or event["time"] < known.lease_end:
                 known.lease_end = event["began"] + event["ttl_s"]
         return known
@@ -187,28 +205,57 @@ class Checker:
         return None
 
     def crash_limit(self, peer, time):
-        """Returns a reason if only renewals that no node had saved kept the lease alive."""
+        """Returns a reason if only heartbeats that no node had saved kept the lease alive."""
         for crash, _ in self.periods("kill-all"):
             saved_ends = [each["began"] + each["ttl_s"] for each in self.renewals(peer, time)
-                          if not is_unsaved(each["time"], crash)]  # fmt: skip
+                          if each["kind"] == "register"
+                          or not is_unsaved(each["time"], crash)]  # fmt: skip
             if crash < time and max(saved_ends, default=0) - MARGIN_S < time:
                 return "renewed just before all nodes crashed"
         return None
 
+    def is_unconfirmed(self, write):
+        """A missing header excuses nothing, or a node that never sends it would pass."""
+        return write.get("confirmed") in range(self.history[0]["nodes"])
+
+    def refusal_limit(self, known):
+        """Returns why a DELETE may get 404 for a registered peer, or None. A node does not ask
+        members that it considers dead. The isolated node itself must return 503, because no fault
+        outlasts its grace period."""
+        if self.history[0].get("has_old_nodes"):
+            return OLD_NODES
+        index = bisect.bisect(self.fault_times, known.refusal["time"]) - 1
+        if index < 0 or self.faults[index]["name"] not in (*PARTITIONS, "isolate-kill"):
+            return None
+        if known.refusal["began"] > self.healed[index]["time"]:
+            return None
+        isolated, write = self.faults[index]["node"], known.write
+        if write["confirmed"] == 1 and self.node_of(write) == isolated != self.node_of(known.refusal):
+            return "only an unreachable node had the peer"
+        return None
+
+    def inconsistency_limit(self, event, known):
+        """Returns the limit that explains a stale read or a false 404 without a fault, or None."""
+        if self.history[0].get("has_old_nodes"):
+            return OLD_NODES
+        if self.is_unconfirmed(known.write) and event["began"] - known.written < CATCH_UP_S:
+            return "a node had not confirmed the write"
+        if event["kind"] == "read":
+            return None
+        return self.exception("live peer missing", event["peer"], known, event["began"])
+
     def exception(self, kind, peer, known, time):
         """Returns the limit that explains an anomaly in the nodes' lists, or None."""
         if kind == "delete got 404, peer listed":
-            return "the node had not received the peer"
-        if kind == "live peer missing" and (limit := self.partition_limit(peer, known, time)):
+            return self.refusal_limit(known)
+        if kind != "live peer missing":
+            return None
+        if limit := self.partition_limit(peer, known, time):
             return limit
         for crash, _ in self.periods("kill-all"):
-            if crash < time and is_unsaved(known.written, crash):
-                return "written just before all nodes crashed"
-            if kind == "live peer missing" and any(
-                known.contacted < wiped < crash < time for _, wiped in self.periods("kill-wipe")
-            ):
+            if any(known.contacted < wiped < crash < time for _, wiped in self.periods("kill-wipe")):
                 return "no heartbeat since a disk was lost, and then all nodes crashed"
-        return self.crash_limit(peer, time) if kind == "live peer missing" else None
+        return self.crash_limit(peer, time)
 
     # --- Requests and watches ---
 
@@ -233,7 +280,15 @@ class Checker:
             return
         self.checked[name] += 1
         if is_wrong:
-            self.report(name, peer, event["time"])
+            limit = self.inconsistency_limit(event, known) if situation == "calm" else None
+            self.report(name, peer, event["time"], exception=limit)
+
+    def check_confirmation(self, write):
+        """Counts the writes that could excuse an inconsistency, to show how strict the run was."""
+        if write.get("confirmed") is not None and self.is_calm(write["began"], write["time"]):
+            self.checked["write not confirmed by all (calm)"] += 1
+            if self.is_unconfirmed(write):
+                self.report("write not confirmed by all (calm)", write["peer"], write["time"])
 
     def check_watchers_saw(self, write):
         peer, version, later = write["peer"], write["version"], write["time"] + 1
@@ -329,6 +384,7 @@ class Checker:
     def run(self):
         for event in itertools.chain(*self.requests.values()):
             self.check_request(event)
+            self.check_confirmation(event)
         for change in self.events("watch"):
             if change["version"] is None and change["peer"] in self.requests:
                 self.check_removal(change)
@@ -342,20 +398,22 @@ class Checker:
 
     # --- The result ---
 
-    def violations(self, kinds=LASTING):
+    def violations(self, kinds=(*LASTING, *INCONSISTENCIES)):
         return [each for each in self.anomalies if each.kind in kinds and each.exception is None]
 
     def summary(self):
         """Returns a table of all anomalies, with the faults during which they were noticed."""
-        outcomes = [event["outcome"] for event in self.events("register", "heartbeat", "delete")]
-        failed = outcomes.count("failed") + outcomes.count("unknown")
-        lines = [f"{len(outcomes)} writes and heartbeats, of which {failed} failed or timed out"]
+        requests = self.events("register", "heartbeat", "delete")
+        failed = collections.Counter(
+            "calm" if self.is_calm(each["began"], each["time"]) else self.fault_name(each["time"])
+            for each in requests if each["outcome"] in ("failed", "unknown"))  # fmt: skip
+        lines = [f"{len(requests)} writes and heartbeats, of which {failed.total()} failed or timed "
+                 f"out: {format_counts(failed)}".rstrip(": ")]  # fmt: skip
         transient = ({each.kind for each in self.anomalies} | set(self.checked)) - set(LASTING)
         for kind in [*LASTING, *sorted(transient)]:
             causes = collections.Counter(f"[{each.exception}]" if each.exception else each.fault
                                          for each in self.anomalies if each.kind == kind)
             total = f" of {self.checked[kind]}" if self.checked[kind] else ""
             count = f"{sum(causes.values())}{total}"
-            details = ", ".join(f"{cause} {number}" for cause, number in causes.most_common())
-            lines.append(f"{kind:34} {count:14} {details}".rstrip())
+            lines.append(f"{kind:34} {count:14} {format_counts(causes)}".rstrip())
         return "\n".join(lines)

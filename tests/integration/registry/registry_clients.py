@@ -12,8 +12,9 @@ import time
 REQUEST_TIMEOUT_S = 2.5
 ATTEMPTS_MAX = 3
 NOT_SENT, NO_RESPONSE = 0, -1
-# Any other status leaves it open whether the request has taken effect.
-OUTCOMES = {200: "ok", 204: "ok", 404: "not found", 503: "failed", NOT_SENT: "failed"}
+# Any other status leaves it open whether the request has taken effect. That includes 503, since a
+# node may have forwarded or applied the write before it gave up.
+OUTCOMES = {200: "ok", 204: "ok", 404: "not found", NOT_SENT: "failed"}
 
 
 class Recording:
@@ -117,6 +118,8 @@ class Client:
     It sends each request to a random one of `addresses`, or if `is_sticky`, to the same one until
     that fails. A steady client keeps its peer for the whole run."""
 
+    discover = staticmethod(discover)
+
     def __init__(self, recording, seed, number, addresses, is_sticky):
         self.recording, self.addresses, self.is_sticky = recording, addresses, is_sticky
         self.random = random.Random(f"{seed} client {number}")
@@ -129,14 +132,27 @@ class Client:
             return self.addresses[self.turn % len(self.addresses)]
         return self.random.choice(self.addresses)
 
-    def send(self, kind, method, path, body=None):
-        """Repeats a request that has certainly failed. Returns its outcome."""
+    def attempt(self, kind, address):
+        """Sends a request of this kind once. Returns what request() does."""
+        if kind == "heartbeat":
+            return request(address, "POST", "/heartbeat", {"peer_id": self.peer})
+        if kind == "delete":
+            return request(address, "DELETE", f"/v1/peers/{self.peer}")
+        body = {"peer_id": self.peer, "address": "192.0.2.7", "port": 80,
+                "archetypes": ["all", self.name], "ttl_seconds": self.ttl_s,
+                "metadata": {"version": self.version}}  # fmt: skip
+        return request(address, "POST", "/register", body)
+
+    def send(self, kind):
+        """Repeats a heartbeat, or a write that has certainly failed. Returns its outcome. A write
+        with an unknown outcome could still overwrite later ones, so its peer is given up."""
         for _ in range(ATTEMPTS_MAX):
             address, began = self.address(), self.recording.now()
-            status, headers, _ = request(address, method, path, body)
-            outcome = OUTCOMES.get(status, "unknown")
+            status, headers, _ = self.attempt(kind, address)
+            outcome, confirmed = OUTCOMES.get(status, "unknown"), headers.get("X-Aurora-Confirmed")
             self.recording.add(kind, began=began, peer=self.peer, version=self.version,
                                ttl_s=self.ttl_s, outcome=outcome, status=status,
+                               confirmed=None if confirmed is None else int(confirmed),
                                server=headers.get("X-Upstream", address))  # fmt: skip
             if outcome in ("ok", "not found"):
                 break
@@ -150,22 +166,18 @@ class Client:
 
     def register(self):
         self.version += 1
-        body = {"peer_id": self.peer, "address": "192.0.2.7", "port": 80,
-                "archetypes": ["all", self.name], "ttl_seconds": self.ttl_s,
-                "metadata": {"version": self.version}}  # fmt: skip
-        return self.send("register", "POST", "/register", body) == "ok"
+        return self.send("register") == "ok"
 
     def heartbeat(self):
         """Registers again after a 404, as the manual recommends."""
-        outcome = self.send("heartbeat", "POST", "/heartbeat", {"peer_id": self.peer})
-        return outcome != "not found" or self.register()
+        return self.send("heartbeat") != "not found" or self.register()
 
     def delete(self):
-        return self.send("delete", "DELETE", f"/v1/peers/{self.peer}") == "ok"
+        return self.send("delete") == "ok"
 
     def read(self):
         began = self.recording.now()
-        peers = discover(self.address(), self.name)
+        peers = self.discover(self.address(), self.name)
         if peers is not None:
             self.recording.add("read", began=began, peer=self.peer, version=peers.get(self.peer))
         return True

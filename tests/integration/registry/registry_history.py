@@ -8,8 +8,9 @@
 
 Clients behind nginx register, update, renew, read and deregister peers, and each node has a
 watcher. After each fault, clients only send heartbeats. Once all nodes have converged, their lists
-are sampled twice. registry_check.py defines the anomalies. A lasting one fails the run, unless it
-is printed with a known limit in brackets. Transient ones, such as a stale read, are only counted.
+are sampled twice. registry_check.py defines the anomalies. A lasting one fails the run, and so
+does a stale read or a false 404 without a fault, unless it is printed with a known limit in
+brackets. Transient anomalies during a fault are only counted.
 
 With --upgrade-from and --faults, the faults also occur between the steps of the upgrade. Older
 releases lose writes under faults, so the nodes then only have to agree.
@@ -36,7 +37,7 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
 
 from harness import NODE, TimedOut, wait_until
 from partitions import Unavailable, private_network
-from registry_check import DISAGREEMENTS, LASTING, Checker
+from registry_check import DISAGREEMENTS, INCONSISTENCIES, LASTING, Checker
 from registry_clients import Client, Recording, Watcher, discover, request
 from releases import RELEASES, program
 
@@ -47,6 +48,7 @@ CALM_S = 4  # before each fault
 SETTLE_S = 4  # from convergence to the first sample
 RECOVERY_MAX_S = 60
 AUDIT_INTERVAL_S = 0.5
+CONFIRMS_SINCE = (1, 5, 0)  # the first release that confirms writes
 NGINX = """
 daemon off; master_process off; pid nginx.pid;
 events {{}}
@@ -214,7 +216,9 @@ class Trial:
     def run(self, addresses):
         """Returns the history."""
         options, recording = self.options, self.recording
-        recording.add("setup", nodes=len(self.nodes), http=[node.http for node in self.nodes])
+        old = options.upgrade_from and tuple(map(int, options.upgrade_from.split(".")))
+        recording.add("setup", nodes=len(self.nodes), http=[node.http for node in self.nodes],
+                      has_old_nodes=bool(old and old < CONFIRMS_SINCE))  # fmt: skip
         clients = [Client(recording, options.seed, number, addresses, options.via == "sticky")
                    for number in range(options.clients)]  # fmt: skip
         tasks = [self.audit, *(each.run for each in self.watchers + clients)]
@@ -251,11 +255,12 @@ def record(options, folder):
 def judge(history, options):
     """Prints the anomalies, and returns those that fail the run."""
     checker = Checker(history).run()
-    violations = checker.violations(DISAGREEMENTS if options.upgrade_from and options.faults
-                                    else LASTING)  # fmt: skip
+    violations = checker.violations()
+    if options.upgrade_from and options.faults:
+        violations = checker.violations(DISAGREEMENTS)
     if options.strict:
         violations = [each for each in checker.anomalies
-                      if each.kind in LASTING or each.kind.endswith("(calm)")]  # fmt: skip
+                      if each.kind in (*LASTING, *INCONSISTENCIES)]  # fmt: skip
     print(checker.summary())
     for each in violations:
         print(f"FAILED at {each.time} s ({each.fault}): {each.kind}: {each.peer or 'all peers'}")
@@ -274,8 +279,7 @@ def parse(words):
     add("--nodes", type=int, default=3)
     add("--clients", type=int, default=40)
     add("--upgrade-from", choices=[release.version for release in RELEASES])
-    add("--strict", action="store_true",
-        help="also fail on known limits, and on transient anomalies in a calm cluster")
+    add("--strict", action="store_true", help="also fail on known limits")
     add("--keep", action="store_true", help="keep the logs and the history of a run that passes")
     add("--check", type=pathlib.Path, metavar="FILE", help="only check this history")
     options = parser.parse_args(words)

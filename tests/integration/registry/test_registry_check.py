@@ -3,12 +3,14 @@
 
 import pytest
 
-from registry_check import LASTING, Checker
+from registry_check import INCONSISTENCIES, LASTING, Checker
+from registry_clients import Client, Recording
 
 
-def request(kind, time, version=1, outcome="ok", ttl_s=60, server="a"):
+def request(kind, time, version=1, outcome="ok", ttl_s=60, server="a", confirmed=2):
     return {"kind": kind, "began": time - 0.01, "time": time, "peer": "p", "version": version,
-            "ttl_s": ttl_s, "outcome": outcome, "server": server}  # fmt: skip
+            "ttl_s": ttl_s, "outcome": outcome, "server": server,
+            "confirmed": confirmed}  # fmt: skip
 
 
 def watch(time, version, reason=None, nodes=(0, 1)):
@@ -43,16 +45,27 @@ def audits(times, *versions):
     return [{"kind": "audit", "time": time, "lists": lists(versions)} for time in times]
 
 
-def check(events):
+def check(events, **settings):
     """Each history begins with the registration of version 1, with a TTL of 60 s."""
-    setup = {"kind": "setup", "time": 0, "nodes": 2, "http": ["a", "b"]}
+    setup = {"kind": "setup", "time": 0, "nodes": 2, "http": ["a", "b"], **settings}
     start = [setup, request("register", 1), *watch(1, 1)]
     return Checker(sorted(start + events, key=lambda event: event["time"])).run()
 
 
 # The partition outlasts the TTL, and only node 0 receives a heartbeat.
 PARTITION = fault("isolate-15", 5, seconds=70) + [request("heartbeat", 50)]
+REFUSED = [request("delete", 8, outcome="not found")] + checkpoint(2, 2)
+WRITE_AT_NODE_1 = [request("register", 6, 2, server="b", confirmed=1)]
 WRONG = [
+    ("update lost", update(5) + fault("kill-all", 5.01) + checkpoint(1, 1)),
+    ("deleted peer listed", [request("delete", 5)] + fault("kill-all", 5.01) + checkpoint(1, 1)),
+    ("live peer missing", update(59) + fault("kill-all", 59.5) + checkpoint(None, None, time=80)),
+    ("delete got 404, peer listed", fault("loss-30", 5) + WRITE_AT_NODE_1 + REFUSED),
+    ("delete got 404, peer listed", fault("isolate-4", 5, seconds=2) + WRITE_AT_NODE_1 + REFUSED),
+    ("delete got 404, peer listed",
+     fault("isolate-4", 5) + [request("register", 6, 2, server="b")] + REFUSED),
+    ("delete got 404, peer listed", fault("isolate-4", 5) + [request("register", 6, 2, confirmed=1),
+     request("delete", 8, outcome="not found", server="b")] + checkpoint(2, 2)),
     ("update lost", update(5) + checkpoint(1, 1)),
     ("update lost", update(5) + fault("kill-all", 7) + checkpoint(1, 1)),
     ("update lost", update(5) + fault("kill", 5.1) + checkpoint(1, 1)),
@@ -97,7 +110,7 @@ KNOWN_LIMITS = [
     ("live lease destroyed", PARTITION + watch(61, None, "expired", nodes=[1])),
     ("live lease destroyed",
      PARTITION + [request("register", 6, 2, server="b")] + watch(76, None, "expired")),
-    ("update lost", update(5) + fault("kill-all", 5.5) + checkpoint(1, 1)),
+    ("delete got 404, peer listed", fault("isolate-4", 5) + WRITE_AT_NODE_1 + REFUSED),
     ("live peer missing", fault("kill-wipe", 5) + fault("kill-all", 20) + checkpoint(None, None)),
 ]
 
@@ -106,7 +119,7 @@ KNOWN_LIMITS = [
 def test_anomaly_is_detected(kind, events):
     checker = check(events)
     assert [anomaly.kind for anomaly in checker.anomalies if anomaly.kind in LASTING] == [kind]
-    assert bool(checker.violations()) == (kind != "delete got 404, peer listed")
+    assert kind in [anomaly.kind for anomaly in checker.violations()]
 
 
 def test_every_lasting_anomaly_has_an_example():
@@ -126,5 +139,46 @@ def test_correct_history_has_no_anomaly(name):
 @pytest.mark.parametrize("kind, events", KNOWN_LIMITS, ids=[kind for kind, _ in KNOWN_LIMITS])
 def test_known_limit_is_counted_but_is_no_violation(kind, events):
     checker = check(events)
-    assert [anomaly.kind for anomaly in checker.anomalies] == [kind]
+    assert [anomaly.kind for anomaly in checker.anomalies if anomaly.kind in LASTING] == [kind]
     assert checker.violations() == []
+
+
+INCONSISTENT = {
+    "own write not read (calm)": request("read", 5.1),
+    "404 right after a write (calm)": request("heartbeat", 5.1, outcome="not found"),
+    "404 for a live peer (calm)": request("delete", 6, outcome="not found"),
+}
+
+
+@pytest.mark.parametrize("kind", INCONSISTENCIES)
+@pytest.mark.parametrize("confirmed, is_violation", [(2, True), (None, True), (1, False)])
+def test_inconsistency_fails_unless_a_node_missed_the_write(kind, confirmed, is_violation):
+    checker = check([request("register", 5, 2, confirmed=confirmed), INCONSISTENT[kind]])
+    assert kind in [anomaly.kind for anomaly in checker.anomalies]
+    assert [anomaly.kind for anomaly in checker.violations()] == [kind] * is_violation
+
+
+@pytest.mark.parametrize("confirmed, is_violation", [(2, True), (1, False)])
+def test_read_after_a_delete_depends_on_the_confirmation_of_the_delete(confirmed, is_violation):
+    events = [request("delete", 5, confirmed=confirmed), request("read", 5.1)]
+    assert bool(check(events).violations()) == is_violation
+
+
+def test_unconfirmed_write_does_not_excuse_a_much_later_404():
+    events = [request("register", 5, 2, confirmed=1), request("heartbeat", 9, outcome="not found")]
+    assert check(events).violations()
+
+
+@pytest.mark.parametrize("kind", INCONSISTENCIES)
+def test_inconsistency_is_permitted_during_a_fault_or_with_old_nodes(kind):
+    events = update(5) + [INCONSISTENT[kind]]
+    assert check(events + fault("loss-30", 4)).violations() == []
+    assert check(events, has_old_nodes=True).violations() == []
+
+
+def test_client_repeats_a_heartbeat_after_503_but_not_a_write():
+    client = Client(Recording(), 1, 0, ["a"], is_sticky=False)
+    responses = iter([(503, {}, b""), (200, {}, b""), (503, {}, b"")])
+    client.attempt = lambda kind, address: next(responses)
+    assert client.heartbeat() and not client.register()
+    assert [event["outcome"] for event in client.recording.events] == ["unknown", "ok", "unknown"]

@@ -23,7 +23,7 @@ def run_history(*options):
 
 
 def test_acknowledged_writes_and_live_leases_survive_partitions_and_crashes():
-    run_history("--faults", "isolate-15,one-way,kill,kill-all")
+    run_history("--faults", "none,isolate-15,one-way,kill,kill-all")
 
 
 def test_nodes_agree_and_lose_nothing_during_a_rolling_upgrade_and_rollback():
