@@ -4,7 +4,7 @@
 A history is a list of events in the order of their `time`. By `kind`, they are:
 
     setup       `nodes`: their number, `http`: their addresses, and `has_old_nodes`: whether
-                some run a release that does not confirm writes
+                some run a release that does not confirm writes; `system` is aurora or consul
     fault       `name` begins at `node`
     healed      all nodes have converged since the fault `ended`, or if not `is_whole`, failed to
     register, heartbeat, delete
@@ -99,6 +99,7 @@ def format_counts(counter):
 class Checker:
     def __init__(self, history):
         self.history = history
+        self.is_consul = history[0].get("system") == "consul"
         self.faults, self.healed = self.events("fault"), self.events("healed")
         self.fault_times = [fault["time"] for fault in self.faults]
         self.requests = collections.defaultdict(list)
@@ -227,10 +228,11 @@ class Checker:
         index = bisect.bisect(self.fault_times, known.refusal["time"]) - 1
         if index < 0 or self.faults[index]["name"] not in (*PARTITIONS, "isolate-kill"):
             return None
-        if known.refusal["began"] > self.healed[index]["time"]:
+        if known.write is None or known.refusal["began"] > self.healed[index]["time"]:
             return None
         isolated, write = self.faults[index]["node"], known.write
-        if write["confirmed"] == 1 and self.node_of(write) == isolated != self.node_of(known.refusal):
+        is_unshared = write.get("confirmed") == 1 and self.node_of(write) == isolated
+        if is_unshared and self.node_of(known.refusal) != isolated:
             return "only an unreachable node had the peer"
         return None
 
@@ -246,6 +248,8 @@ class Checker:
 
     def exception(self, kind, peer, known, time):
         """Returns the limit that explains an anomaly in the nodes' lists, or None."""
+        if self.is_consul:
+            return None
         if kind == "delete got 404, peer listed":
             return self.refusal_limit(known)
         if kind != "live peer missing":
@@ -253,7 +257,8 @@ class Checker:
         if limit := self.partition_limit(peer, known, time):
             return limit
         for crash, _ in self.periods("kill-all"):
-            if any(known.contacted < wiped < crash < time for _, wiped in self.periods("kill-wipe")):
+            wipes = self.periods("kill-wipe")
+            if any(known.contacted < wiped < crash < time for _, wiped in wipes):
                 return "no heartbeat since a disk was lost, and then all nodes crashed"
         return self.crash_limit(peer, time)
 
@@ -313,6 +318,7 @@ class Checker:
             # A permitted expiry on one side must not hide a later one on the other side.
             exception = (self.partition_limit(peer, known, time, change["node"])
                          or self.crash_limit(peer, time))  # fmt: skip
+            exception = None if self.is_consul else exception
             self.report(kind, peer, time, (known.version, exception), exception)
         elif change["reason"] != "left":
             self.report("live peer hidden from a watcher", peer, time, known.version)
@@ -375,11 +381,15 @@ class Checker:
             if is_wrong:
                 exception = self.exception(kind, peer, known, time)
                 self.report(kind, peer, time, known.version, exception)
-        # A fault may restart the TTL, for example by orphaning the peer, but only once.
-        restarted = min(max(known.contacted, self.fault_end(began)) + EXPIRY_DELAY_MAX_S,
-                        known.contacted + before.ttl_s + FAULT_DELAY_MAX_S)  # fmt: skip
-        if known.state == "live" and began > restarted + before.ttl_s and listed:
+        if known.state == "live" and listed and began > self.latest_expiry(before, known, began):
             self.report("expiry late", peer, time, once=0)
+
+    def latest_expiry(self, before, known, time):
+        restarted = max(known.contacted, self.fault_end(time)) + EXPIRY_DELAY_MAX_S
+        if self.is_consul:  # it waits for twice the TTL, and each new leader starts again
+            return restarted + 2 * before.ttl_s
+        # A fault may restart the TTL, for example by orphaning the peer, but only once.
+        return min(restarted, known.contacted + before.ttl_s + FAULT_DELAY_MAX_S) + before.ttl_s
 
     def run(self):
         for event in itertools.chain(*self.requests.values()):
@@ -407,8 +417,8 @@ class Checker:
         failed = collections.Counter(
             "calm" if self.is_calm(each["began"], each["time"]) else self.fault_name(each["time"])
             for each in requests if each["outcome"] in ("failed", "unknown"))  # fmt: skip
-        lines = [f"{len(requests)} writes and heartbeats, of which {failed.total()} failed or timed "
-                 f"out: {format_counts(failed)}".rstrip(": ")]  # fmt: skip
+        lines = [f"{len(requests)} writes and heartbeats, of which {failed.total()} failed or "
+                 f"timed out: {format_counts(failed)}".rstrip(": ")]  # fmt: skip
         transient = ({each.kind for each in self.anomalies} | set(self.checked)) - set(LASTING)
         for kind in [*LASTING, *sorted(transient)]:
             causes = collections.Counter(f"[{each.exception}]" if each.exception else each.fault

@@ -4,6 +4,7 @@
 
     registry_history.py --passes 5               # all faults; about 4 minutes per pass
     registry_history.py --upgrade-from 1.4.0     # a rolling upgrade to this build, and a rollback
+    registry_history.py --system consul          # the same clients and faults against Consul
     registry_history.py --check history.jsonl    # checks the history of an earlier run again
 
 Clients behind nginx register, update, renew, read and deregister peers, and each node has a
@@ -39,6 +40,7 @@ from harness import NODE, TimedOut, wait_until
 from partitions import Unavailable, private_network
 from registry_check import DISAGREEMENTS, INCONSISTENCIES, LASTING, Checker
 from registry_clients import Client, Recording, Watcher, discover, request
+from registry_consul import Consul
 from releases import RELEASES, program
 
 # A number is a duration in seconds, or for `loss`, a percentage of packets.
@@ -74,7 +76,7 @@ http {{
 
 
 @contextlib.contextmanager
-def load_balancer(network):
+def load_balancer(network, health_path):
     """Runs nginx with round robin in front of the nodes, and yields its address."""
     nginx = shutil.which("nginx") or shutil.which("nginx", path="/usr/sbin")
     if nginx is None:
@@ -85,7 +87,7 @@ def load_balancer(network):
     words = [nginx, "-p", network.folder, "-e", "nginx.log", "-c", config]
     with subprocess.Popen(words, stdin=subprocess.DEVNULL) as process:
         try:
-            wait_until(lambda: request(address, "GET", "/health")[0] == 200, 10, "nginx is up")
+            wait_until(lambda: request(address, "GET", health_path)[0] == 200, 10, "nginx is up")
             yield address
         finally:
             process.kill()
@@ -97,13 +99,29 @@ def eventually(condition, timeout_s):
     return False
 
 
+class Aurora:
+    """Everything that differs between the systems under test."""
+
+    client, watcher, discover = Client, Watcher, staticmethod(discover)
+    health_path = "/health"
+
+    def start(self, network, count):
+        return network.start(count)
+
+    def member_count(self, node):
+        return sum(each["state"] == "alive" for each in node.get("/v1/members").json()["members"])
+
+    def digest(self, node):
+        return node.status()["view"]
+
+
 class Trial:
-    def __init__(self, network, options):
-        self.network, self.options = network, options
+    def __init__(self, system, network, options):
+        self.system, self.network, self.options = system, network, options
         self.random, self.recording = random.Random(options.seed), Recording()
-        self.nodes = network.start(options.nodes)
+        self.nodes = system.start(network, options.nodes)
         self.first_program = network.program
-        self.watchers = [Watcher(self.recording, number, node.http)
+        self.watchers = [system.watcher(self.recording, number, node.http)
                          for number, node in enumerate(self.nodes)]  # fmt: skip
 
     # --- Faults ---
@@ -174,7 +192,7 @@ class Trial:
     # --- Observing the nodes ---
 
     def lists(self):
-        return [discover(node.http) for node in self.nodes]
+        return [self.system.discover(node.http) for node in self.nodes]
 
     def audit(self):
         while not self.recording.is_over.wait(AUDIT_INTERVAL_S):
@@ -182,15 +200,13 @@ class Trial:
 
     def is_whole(self):
         """Counts members, since a node that has lost its disk leaves a dead one of its name."""
-        for node in self.nodes:
-            members = node.get("/v1/members").json()["members"]
-            if sum(member["state"] == "alive" for member in members) != len(self.nodes):
-                return False
+        if any(self.system.member_count(node) != len(self.nodes) for node in self.nodes):
+            return False
         return None not in self.lists()
 
     def digests_match(self):
         """The digest also covers what the lists do not show, such as each peer's home node."""
-        return len({node.status()["view"] for node in self.nodes}) == 1
+        return len({self.system.digest(node) for node in self.nodes}) == 1
 
     def sample(self):
         return {"began": self.recording.now(), "lists": self.lists(),
@@ -218,8 +234,10 @@ class Trial:
         options, recording = self.options, self.recording
         old = options.upgrade_from and tuple(map(int, options.upgrade_from.split(".")))
         recording.add("setup", nodes=len(self.nodes), http=[node.http for node in self.nodes],
+                      system=options.system,
                       has_old_nodes=bool(old and old < CONFIRMS_SINCE))  # fmt: skip
-        clients = [Client(recording, options.seed, number, addresses, options.via == "sticky")
+        is_sticky = options.via == "sticky"
+        clients = [self.system.client(recording, options.seed, number, addresses, is_sticky)
                    for number in range(options.clients)]  # fmt: skip
         tasks = [self.audit, *(each.run for each in self.watchers + clients)]
         with concurrent.futures.ThreadPoolExecutor(len(tasks)) as pool:
@@ -241,12 +259,13 @@ class Trial:
 def record(options, folder):
     with contextlib.ExitStack() as stack:
         old = [program(each) for each in RELEASES if each.version == options.upgrade_from]
+        system = Consul() if options.system == "consul" else Aurora()  # may need the real network
         network = stack.enter_context(private_network(folder))
         network.program = old[0] if old else NODE
-        trial = Trial(network, options)
+        trial = Trial(system, network, options)
         addresses = [node.http for node in network.nodes]
         if options.via == "nginx":
-            addresses = [stack.enter_context(load_balancer(network))]
+            addresses = [stack.enter_context(load_balancer(network, system.health_path))]
         history = trial.run(addresses)
     (folder / "history.jsonl").write_text("".join(json.dumps(event) + "\n" for event in history))
     return history
@@ -271,6 +290,7 @@ def parse(words):
     parser = argparse.ArgumentParser(description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     add = parser.add_argument
+    add("--system", choices=("aurora", "consul"), default="aurora")
     add("--seed", type=int, default=1)
     add("--passes", type=int, default=1, help="how often each fault occurs")
     add("--faults", type=lambda text: text.split(","), help=f"default: {','.join(FAULTS)}")
@@ -287,6 +307,8 @@ def parse(words):
         options.faults = [] if options.upgrade_from else FAULTS
     if not set(options.faults) <= set(FAULTS):
         parser.error(f"--faults: expected some of {','.join(FAULTS)}")
+    if options.upgrade_from and options.system != "aurora":
+        parser.error("--upgrade-from works only with --system aurora")
     if options.nodes < 2 or options.passes < 1 or options.clients < 1:
         parser.error("a run needs at least two nodes, one pass and one client")
     return options

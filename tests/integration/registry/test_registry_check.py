@@ -176,6 +176,15 @@ def test_inconsistency_is_permitted_during_a_fault_or_with_old_nodes(kind):
     assert check(events, has_old_nodes=True).violations() == []
 
 
+@pytest.mark.parametrize("events, is_late", [
+    (checkpoint(1, 1, time=120), False),
+    (checkpoint(1, 1, time=125), True),
+    (fault("kill", 100) + checkpoint(1, 1, time=220), False),
+])  # fmt: skip
+def test_consul_may_expire_a_peer_two_ttls_after_the_last_fault(events, is_late):
+    assert bool(check(events, system="consul").violations()) == is_late
+
+
 def test_client_repeats_a_heartbeat_after_503_but_not_a_write():
     client = Client(Recording(), 1, 0, ["a"], is_sticky=False)
     responses = iter([(503, {}, b""), (200, {}, b""), (503, {}, b"")])
