@@ -307,10 +307,22 @@ class Checker:
         if len(seen_at) < self.history[0]["nodes"]:
             self.report("watch missed a change", peer, write["time"], version)
 
+    def is_delayed_delete(self, change):
+        """Consul gives no reason for a removal, and a watcher may receive a deregistration after
+        the client has registered the peer again."""
+        seen = [each["version"] for each in self.changes[change["peer"]]
+                if each["node"] == change["node"] and each["time"] < change["time"]]  # fmt: skip
+        return bool(seen) and any(
+            each["kind"] == "delete" and each["began"] < change["time"]
+            and each["version"] >= (seen[-1] or 0) for each in self.requests[change["peer"]]
+        )  # fmt: skip
+
     def check_removal(self, change):
         peer, time = change["peer"], change["time"]
         known = self.expected(peer, time)
         if known is None or not known.is_live(time) or time - known.written < FRESH_S:
+            return
+        if self.is_consul and self.is_delayed_delete(change):
             return
         if change["reason"] == "expired":
             is_calm = self.is_calm(time - known.ttl_s, time)

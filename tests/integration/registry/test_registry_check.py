@@ -185,6 +185,13 @@ def test_consul_may_expire_a_peer_two_ttls_after_the_last_fault(events, is_late)
     assert bool(check(events, system="consul").violations()) == is_late
 
 
+def test_delayed_delete_is_not_a_lost_consul_session():
+    events = [request("delete", 5), request("register", 5.1, 2), *watch(5.5, None, "expired")]
+    events += watch(5.6, 2)
+    assert check(events, system="consul").anomalies == []
+    assert check(events + watch(9, None, "expired"), system="consul").violations()
+
+
 def test_client_repeats_a_heartbeat_after_503_but_not_a_write():
     client = Client(Recording(), 1, 0, ["a"], is_sticky=False)
     responses = iter([(503, {}, b""), (200, {}, b""), (503, {}, b"")])
