@@ -52,7 +52,7 @@ struct forward {
     /* True if the home node has deleted the peer's record, but we are still waiting for the
      * deletion to arrive on this node. */
     bool is_settling;
-    TAILQ_ENTRY(forward) settling; /* entry in forwards.settling or forwards.unknown */
+    TAILQ_ENTRY(forward) queued; /* entry in forwards.settling or forwards.unknown */
     /* The home node's answer, held back from the client until the deletion has arrived here. */
     struct gossip_reply settled;
     uint64_t settled_seq;
@@ -122,9 +122,9 @@ static void forward_drop(struct gossip *g, struct forward *forward)
     timer_cancel(&g->timers, &forward->timer);
     blob_release(forward->settled.record);
     if (forward->is_settling)
-        TAILQ_REMOVE(&g->forwards->settling, forward, settling);
+        TAILQ_REMOVE(&g->forwards->settling, forward, queued);
     if (forward->is_looking)
-        TAILQ_REMOVE(&g->forwards->unknown, forward, settling);
+        TAILQ_REMOVE(&g->forwards->unknown, forward, queued);
     LIST_REMOVE(forward, next);
     g->forwards->count--;
     mem_free(forward);
@@ -177,7 +177,7 @@ static void forward_look_up(struct gossip *g, struct forward *forward)
     timer_cancel(&g->timers, &forward->timer);
     forward->lookup = g->forwards->lookups.number + 1;
     forward->is_looking = true;
-    TAILQ_INSERT_TAIL(&g->forwards->unknown, forward, settling);
+    TAILQ_INSERT_TAIL(&g->forwards->unknown, forward, queued);
 }
 
 /* Carries out the command on this node, because the peer has no other live home node. */
@@ -268,7 +268,7 @@ static void forward_on_result(struct gossip *g, struct forward *forward,
                                    : forward->command.seq;
     forward_forget_number(g, forward);
     forward->is_settling = true;
-    TAILQ_INSERT_TAIL(&g->forwards->settling, forward, settling);
+    TAILQ_INSERT_TAIL(&g->forwards->settling, forward, queued);
     forward->began_ms = g->now.mono_ms;
     forward_settle(g, forward);
 }
@@ -390,7 +390,7 @@ void forward_on_lookup(struct gossip *g, enum lookup_outcome outcome)
     struct forward *forward;
     while (outcome != LOOKUP_PENDING && (forward = TAILQ_FIRST(&g->forwards->unknown)) != NULL &&
            forward->lookup <= g->forwards->lookups.number) {
-        TAILQ_REMOVE(&g->forwards->unknown, forward, settling);
+        TAILQ_REMOVE(&g->forwards->unknown, forward, queued);
         forward->is_looking = false;
         if (g->is_leaving)
             forward_fail(g, forward, RESULT_LEAVING);

@@ -69,7 +69,8 @@ static void restore(struct daemon *daemon, struct gossip *gossip)
             members += gossip_restore_member(gossip, entry.bytes);
         mirror_entries_release(&entry, 1);
     }
-    /* The core needs the expired leases too, because other nodes may restore older content. */
+    /* The core needs the expired leases too, because other nodes may restore older content. The
+     * store has dropped their heartbeat times, so pass one that is just over a TTL ago. */
     struct blob *expired;
     for (size_t i = 0; (expired = store_expired_at(daemon->store, i)) != NULL; i++) {
         uint64_t ttl_ms = statement_order_of(blob_span(expired)).ttl_s * UINT64_C(1000);

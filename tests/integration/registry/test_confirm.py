@@ -20,8 +20,8 @@ import pytest
 import websockets
 
 import releases
+from delayed_gossip import SlowNetwork
 from harness import free_port, left_open, wait_until
-from slow_network import SlowNetwork
 from test_journals import disk  # noqa: F401  (a fixture)
 from test_watch import Stream
 
