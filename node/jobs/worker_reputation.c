@@ -75,7 +75,7 @@ static struct gossip_command observe(const struct api *api, const struct record 
     health->by = api->view.own_tag;
     return (struct gossip_command){
         .kind = GOSSIP_OBSERVE,
-        .seen = {record->peer.peer_id, health_write(health, room), record->version},
+        .seen = {record->peer.peer_id, health_write(health, room), record->version, false},
     };
 }
 

@@ -68,7 +68,7 @@ bool health_tell(struct api *api, const struct record *record, struct health *he
     health->since_ms = now_ms;
     struct gossip_command command = {
         .kind = GOSSIP_OBSERVE,
-        .seen = {record->peer.peer_id, health_write(health, room), record->version},
+        .seen = {record->peer.peer_id, health_write(health, room), record->version, false},
     };
     return api_tell_core(api, &command);
 }

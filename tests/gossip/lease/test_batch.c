@@ -67,7 +67,7 @@ Test(batch, health_report_waits_for_no_timer)
     ask("a");
     struct gossip_command command = {
         .kind = GOSSIP_OBSERVE,
-        .seen = {span_of_text("a"), span_of_text("down"), lone_record(lone, "a").version}};
+        .seen = {span_of_text("a"), span_of_text("down"), lone_record(lone, "a").version, false}};
     gossip_command(lone->core, lone->now, &(struct gossip_command *){&command}, 1);
     cr_assert_eq(lone->core->registry->own->applied, 2U);
     cr_assert_eq(pending(), 0U);
