@@ -192,7 +192,7 @@ static void begin(struct scene *scene)
                                    .store = store};
 
     gossip_config_defaults(&config);
-    *scene = (struct scene){.now = {1000000, 1795305600000}};
+    *scene = (struct scene){.now = {.mono_ms = 1000000, .wall_ms = 1795305600000}};
     scene->core = gossip_new(&config, scene->now);
     drain(scene);
     register_peer(scene);

@@ -430,6 +430,15 @@ static void fill_rest(struct wire_message *message, struct some_list *list, stru
         message->forward_reply.expires_in_ms = some_number();
         message->forward_reply.seq = some_number();
         break;
+    case WIRE_CONFIRM:
+        message->confirm = (struct wire_confirm){some_number(), some_tag(), CAST_EPOCH + roll(2),
+                                                 some_number(), roll(2) == 0 ? 0 : some_number()};
+        break;
+    case WIRE_CONFIRMED:
+        message->confirmed.request = some_answer(WIRE_CONFIRM);
+        message->confirmed.version = some_number();
+        message->confirmed.is_shown = roll(4) > 0;
+        break;
     case WIRE_PROOF:
         message->proof.requester = some_tag();
         message->proof.random = some_number();
@@ -489,6 +498,7 @@ static void listen_to(const struct wire_message *message, size_t to)
     case WIRE_PULL: remember(message->type, message->pull.request, to); break;
     case WIRE_SPREAD_BATCH:
     case WIRE_SPREAD_NEWS: remember(message->type, message->spread.token, to); break;
+    case WIRE_CONFIRM: remember(message->type, message->confirm.request, to); break;
     case WIRE_LETTER: remember(message->type, message->letter.number, to); break;
     case WIRE_STREAM:
         remember(WIRE_STREAM, message->stream.session, to);
