@@ -27,6 +27,11 @@ struct key_question {
 };
 #define KEY_QUESTIONS_MAX 16 /* enough if several copies of one disk join at the same time */
 
+struct saved_member {
+    uint64_t tag;
+    struct addr address; /* the first of its addresses */
+};
+
 struct join {
     struct timer timer; /* TIMER_JOIN: continues joining, for example by repeating a JOIN */
     enum join_phase phase;
@@ -39,9 +44,9 @@ struct join {
     size_t seed_count;
     struct addr extra[SEEDS_MAX]; /* addresses from gossip_join() and of restored members */
     size_t extra_count;
-    size_t saved_count;             /* number of members that were known before a restart */
-    uint64_t saved_tags[SEEDS_MAX]; /* the last of them */
-    bool is_own_seed;               /* one of our JOINs has come back to us */
+    size_t saved_count;                   /* number of members that were known before a restart */
+    struct saved_member saved[SEEDS_MAX]; /* the last of them */
+    bool is_own_seed;                     /* one of our JOINs has come back to us */
     bool is_alone;  /* true after telling the host program that no other node was found */
     bool is_joined; /* true if a seed has answered, or join_begin_known() was called */
     bool has_moved; /* true from a change of our network until any member answers */

@@ -81,13 +81,33 @@ size_t rejoin_ask_seeds(struct gossip *g)
     return asked;
 }
 
+/* Returns the saved member, or the live member that has replaced it at its address, such as the
+ * same machine with a new disk. Returns NULL if neither is known. */
+static struct member *saved_or_successor(struct gossip *g, const struct saved_member *saved)
+{
+    struct member *member = members_find(g, saved->tag);
+    if (member != NULL && member_is_live(g, member))
+        return member;
+    if (own_has_address(g, &saved->address))
+        return g->members->self;
+    for (size_t i = 0; i < g->members->count; i++) {
+        struct member *other = g->members->ring[i];
+        if (member_is_live(g, other) && member_is_at(other, &saved->address))
+            return other;
+    }
+    return member;
+}
+
 /* Returns true if a saved member has yet to send its list of logs. It counts even if it is down,
  * because it may be about to start with peers that no other member has. */
-static bool awaits_saved(const struct gossip *g, struct member **next)
+static bool awaits_saved(struct gossip *g, struct member **next)
 {
-    bool awaits = g->members->count <= g->join->saved_count;
-    for (size_t i = 0; i < g->join->saved_count && i < SEEDS_MAX; i++) {
-        struct member *member = members_find(g, g->join->saved_tags[i]);
+    size_t count = g->join->saved_count;
+    bool awaits = count > SEEDS_MAX && g->members->count <= count;
+    for (size_t i = 0; i < count && i < SEEDS_MAX; i++) {
+        struct member *member = saved_or_successor(g, &g->join->saved[i]);
+        if (member == g->members->self)
+            continue;
         awaits |= member == NULL || !member->has_sent_logs;
         if (*next == NULL && member != NULL && !member->has_sent_logs && member_is_live(g, member))
             *next = member;
