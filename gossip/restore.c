@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* restore.c - restores the members, leases and deletions that a node saved before it restarted */
+/* restore.c - restores what a node saved before it restarted */
 #include "gossip/core/signing.h"
 #include "gossip/lease/reissue.h"
 #include "gossip/records/deletes.h"
@@ -20,7 +20,8 @@ bool gossip_restore_member(struct gossip *g, struct span alive_statement)
     blob_release(blob);
     if (node_tag(&alive.id) == g->tag)
         return true;
-    g->join->saved_tags[g->join->saved_count++ % SEEDS_MAX] = node_tag(&alive.id);
+    g->join->saved[g->join->saved_count++ % SEEDS_MAX] =
+        (struct saved_member){node_tag(&alive.id), alive.addresses[0]};
     join_add(g, alive.addresses, alive.address_count);
     return true;
 }
@@ -40,6 +41,16 @@ bool gossip_restore_deletion(struct gossip *g, struct span statement, uint64_t u
         return false;
     if (until_wall_ms > g->now.wall_ms)
         deletes_keep(g, deletion, until_wall_ms - g->now.wall_ms);
+    return true;
+}
+
+bool gossip_restore_orphan(struct gossip *g, struct span statement, uint64_t until_wall_ms)
+{
+    struct record record;
+    if (!statement_read_record(statement, &record))
+        return false;
+    if (until_wall_ms > g->now.wall_ms && record.home != g->tag)
+        reissue_restore_orphan(g, statement, until_wall_ms - g->now.wall_ms);
     return true;
 }
 

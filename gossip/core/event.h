@@ -78,6 +78,9 @@ enum gossip_event_kind {
     GOSSIP_EVENT_NOTE,
     /* A peer was deleted. The host program must save the deletion, for gossip_restore_deletion. */
     GOSSIP_EVENT_DELETION,
+    /* A peer's home node is gone. The host program must save the record, for gossip_restore_orphan.
+     */
+    GOSSIP_EVENT_ORPHAN,
     /* This node has a lease whose record is not the winner. The host program must save it. */
     GOSSIP_EVENT_STANDBY,
     GOSSIP_EVENT_BARRIER, /* the host program must call gossip_barrier_done */
@@ -167,7 +170,7 @@ struct gossip_event {
         struct {
             struct blob *statement;
             uint64_t keep_ms;
-        } deletion;
+        } kept; /* used by GOSSIP_EVENT_DELETION and GOSSIP_EVENT_ORPHAN */
         struct {
             uint64_t tag, epoch, applied, head_version, live_count;
             enum log_state state;

@@ -75,7 +75,8 @@ static struct blob *event_blob(const struct gossip_event *event)
     case GOSSIP_EVENT_HEARTBEAT:
     case GOSSIP_EVENT_STANDBY:
     case GOSSIP_EVENT_LEASE_END: return event->heartbeat.record;
-    case GOSSIP_EVENT_DELETION: return event->deletion.statement;
+    case GOSSIP_EVENT_DELETION:
+    case GOSSIP_EVENT_ORPHAN: return event->kept.statement;
     case GOSSIP_EVENT_CONFLICT: return event->conflict.alive;
     case GOSSIP_EVENT_REPLY: return event->reply.record;
     default: return NULL;

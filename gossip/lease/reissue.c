@@ -214,6 +214,28 @@ bool reissue_restore(struct gossip *g, struct blob *statement, int64_t heartbeat
     return true;
 }
 
+void reissue_restore_orphan(struct gossip *g, struct span record, uint64_t left_ms)
+{
+    struct statement_order order = statement_order_of(record);
+    struct restored *restored = restored_of(g);
+    uint64_t hash = hash_of_peer(g, order.peer_id);
+    struct restored_lease *known = restored_hashed(restored, hash, order.peer_id);
+    if (known != NULL) {
+        struct record held;
+        statement_record_of(known->record, &held);
+        if (held.home == g->tag || held.seq > order.seq)
+            return;
+        restored_remove(g, known);
+    }
+    if (restored->count >= g->config.records_per_home_max)
+        return;
+    int64_t heartbeat_ms = (int64_t)(g->now.mono_ms + left_ms) - order.ttl_s * INT64_C(1000);
+    restored_add(restored, hash,
+                 (struct restored_lease){blob_new(record), heartbeat_ms, heartbeat_ms});
+    if (g->members->own_whole_at == 0)
+        own_say_whole(g, WHOLE_LATER);
+}
+
 /* Returns the remaining time of the lease, or 0 if it has expired. */
 static uint64_t remaining_ms(const struct gossip *g, const struct record *record,
                              const struct restored_lease *lease)
@@ -246,19 +268,15 @@ static void keep_expiry(struct gossip *g, const struct restored_lease *lease, ui
         deletes_keep(g, expiry, (uint64_t)left_ms);
 }
 
-/* Signs the lease again if it is still valid, and removes it from the array. The seq stays the
- * same, because with a higher one, the record would override changes that the client is making on
- * another node. */
-static void reissue_one(struct gossip *g, struct restored_lease *lease)
+/* Signs the lease again if it is still valid. The seq stays the same, because with a higher one,
+ * the record would override changes that the client is making on another node. */
+static void reissue_own(struct gossip *g, struct restored_lease *lease, struct losing_lease *saved)
 {
-    struct losing_lease saved = {.renewed_wall_ms = lease_wall_ms(g, lease->heartbeat_ms)};
-    struct record *record = &saved.record;
-    statement_record_of(lease->record, record);
-    assert(record->home == g->tag);
+    struct record *record = &saved->record;
     registry_drop_outdated(g, record->peer.peer_id, record->seq);
     const struct peer *peer = registry_peer(g, record->peer.peer_id);
     bool is_outdated = conflict_overrides_saved(g, peer, record) &&
-                       (peer->is_leased || conflict_judge(g, peer, &saved) == CONFLICT_END);
+                       (peer->is_leased || conflict_judge(g, peer, saved) == CONFLICT_END);
     uint64_t runs_ms = remaining_ms(g, record, lease);
     if (is_outdated)
         report_superseded(g, lease);
@@ -266,6 +284,27 @@ static void reissue_one(struct gossip *g, struct restored_lease *lease)
         lease_issue(g, record, runs_ms, lease->heartbeat_ms);
     else
         keep_expiry(g, lease, record->peer.ttl_s);
+}
+
+/* Takes a standby lease on a saved orphan, if the cluster has lost it. Its home node wins if it
+ * returns after all. */
+static void reissue_orphan(struct gossip *g, struct restored_lease *lease, struct record *record)
+{
+    uint64_t runs_ms = remaining_ms(g, record, lease);
+    if (runs_ms == 0 || !conflict_is_lost(g, lease->record))
+        return;
+    record->seq = conflict_standby_seq(record->seq);
+    lease_issue(g, record, runs_ms, lease->heartbeat_ms);
+}
+
+static void reissue_one(struct gossip *g, struct restored_lease *lease)
+{
+    struct losing_lease saved = {.renewed_wall_ms = lease_wall_ms(g, lease->heartbeat_ms)};
+    statement_record_of(lease->record, &saved.record);
+    if (saved.record.home == g->tag)
+        reissue_own(g, lease, &saved);
+    else
+        reissue_orphan(g, lease, &saved.record);
     restored_remove(g, lease);
 }
 

@@ -16,6 +16,9 @@ struct wire_batch;
 /* Restores a lease from the snapshot (gossip_restore_lease). Returns false if the record is invalid
  * or not from an earlier epoch of this node. */
 bool reissue_restore(struct gossip *, struct blob *record, int64_t heartbeat_ms);
+/* Restores another node's valid record (gossip_restore_orphan), unless this node has restored a
+ * lease of its own on the peer. */
+void reissue_restore_orphan(struct gossip *, struct span record, uint64_t left_ms);
 /* Restores the peer's lease if its winner is a record from an earlier epoch of this node. The other
  * nodes may have received that record before a crash kept it from reaching our disk. */
 void reissue_recover(struct gossip *, struct peer *);

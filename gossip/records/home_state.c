@@ -16,6 +16,8 @@
 
 /* A node that waits to refute its death sends PINGs at least this often. */
 #define RETURNING_MS 3000
+/* This many live members, which follow a home node on the ring, save its orphans. */
+#define ORPHAN_SAVERS 2
 
 bool log_is_ended(const struct log *log)
 {
@@ -107,13 +109,25 @@ void home_state_log_settle(struct gossip *g, struct log *log)
         home_state_timer_at(g, log, end);
 }
 
+/* A home node that has restarted saves its peers itself. */
+bool home_state_saves_orphans(const struct gossip *g, const struct log *log)
+{
+    const struct members *members = g->members;
+    size_t at = members_index(members, log->home), before = 0;
+    while (before < ORPHAN_SAVERS && (at = (at + 1) % members->count) != members->own_index)
+        before += member_is_live(g, members->ring[at]);
+    return before < ORPHAN_SAVERS && !log_is_ended(log);
+}
+
 /* Sets the timer to the earliest time at which any orphan (a peer whose home node is gone) can
- * expire. When it fires, orphans.c checks all entries. */
+ * expire, or must be saved. When it fires, orphans.c checks all entries. */
 static void timer_restart(struct gossip *g, struct log *log)
 {
     assert(log->home_state.is == HOME_GONE);
     log->home_state.looked = 0;
-    if (log->live_count > 0)
+    if (log->live_count > 0 && home_state_saves_orphans(g, log))
+        home_state_timer_at(g, log, (int64_t)g->now.mono_ms);
+    else if (log->live_count > 0)
         home_state_timer_at(g, log, home_state_grace_end(g, log, log->home_state.ttl_min_s));
     else
         home_state_log_settle(g, log);
@@ -215,7 +229,7 @@ bool home_state_update(struct gossip *g, struct log *log)
     if (is_gone)
         log->home_state.gone_since_ms = since_ms;
     else
-        log->home_state.late_version = 0;
+        log->home_state.late_version = log->home_state.saved = 0;
     if (now != log->home_state.is)
         home_state_set(g, log, now, since_ms);
     if (is_news || (is_gone && log->live_count == 0))

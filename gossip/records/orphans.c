@@ -6,6 +6,8 @@
  * that a client that comes back late can still be adopted. Both periods start when the home
  * disappears. A joining node learns this time from other members.
  *
+ * Two members save the visible orphans, because the home node's disk may never come back.
+ *
  * If the home has restarted, an orphan from its previous epoch is also dropped as soon as the new
  * epoch contains an operation on the same peer (registry.c). */
 #include "gossip/records/orphans.h"
@@ -48,6 +50,18 @@ static int64_t entry_step(struct gossip *g, struct log *log, struct entry *entry
     return gone;
 }
 
+/* Skips a record with health data, such as a check or maintenance, which a restored copy would
+ * lack. */
+static void orphan_save(struct gossip *g, struct entry *entry, int64_t hidden_ms)
+{
+    struct record record;
+    statement_record_of(entry->blob, &record);
+    if (entry->is_shown && statement_observed(&record).len == 0)
+        event_push(g, (struct gossip_event){.kind = GOSSIP_EVENT_ORPHAN,
+                                            .kept = {blob_retain(entry->blob),
+                                                     (uint64_t)hidden_ms - g->now.mono_ms}});
+}
+
 /* Checks the next few entries of the log, and hides or drops orphans (peers whose home node is
  * gone) if it is time to do so. Returns true at the end of the log. The position is stored as a
  * version, because indexes may change before the next call. */
@@ -55,6 +69,7 @@ static bool pass_step(struct gossip *g, struct log *log)
 {
     struct home_state *state = &log->home_state;
     size_t at = entries_after(log, state->looked);
+    bool must_save = home_state_saves_orphans(g, log);
     if (state->looked == 0) {
         state->due = INT64_MAX;
         state->seen_min_s = UINT32_MAX;
@@ -66,6 +81,10 @@ static bool pass_step(struct gossip *g, struct log *log)
             continue;
         uint32_t ttl_s = entry_order(entry).ttl_s;
         int64_t due = entry_step(g, log, entry, ttl_s);
+        if (must_save && state->looked > state->saved && due != INT64_MAX && !entry->is_hidden) {
+            orphan_save(g, entry, due);
+            state->saved = state->looked;
+        }
         if (due < state->due)
             state->due = due;
         if (due != INT64_MAX && ttl_s < state->seen_min_s)

@@ -330,7 +330,7 @@ static void deletion_report(struct gossip *g, const struct entry *entry)
 {
     uint64_t keep_ms = registry_keep_ms(g, entry_order(entry).ttl_s);
     event_push(g, (struct gossip_event){.kind = GOSSIP_EVENT_DELETION,
-                                        .deletion = {blob_retain(entry->blob), keep_ms}});
+                                        .kept = {blob_retain(entry->blob), keep_ms}});
 }
 
 void registry_drop_outdated(struct gossip *g, struct span peer_id, uint64_t seq)

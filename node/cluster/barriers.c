@@ -24,7 +24,7 @@ static enum save_state barrier_state(const struct barriers *barriers,
 {
     enum save_state records =
         store_state(barriers->store, held->store_mark, held->barrier.must_sync);
-    enum save_state deletions = deletion_file_state(barriers->deletions, held->deletions_mark);
+    enum save_state deletions = statement_file_state(barriers->deletions, held->deletions_mark);
 
     return records > deletions ? records : deletions;
 }
@@ -74,12 +74,12 @@ void barriers_init(struct barriers *barriers, struct loop *loop, struct gossip *
     loop_timer_init(&barriers->timeout, loop, on_timeout, barriers);
 }
 
-void barriers_use(struct barriers *barriers, struct store *store, struct deletion_file *deletions)
+void barriers_use(struct barriers *barriers, struct store *store, struct statement_file *deletions)
 {
     barriers->store = store;
     barriers->deletions = deletions;
     store_report_to(store, &barriers->progress);
-    deletion_file_report_to(deletions, &barriers->progress);
+    statement_file_report_to(deletions, &barriers->progress);
 }
 
 void barriers_free(struct barriers *barriers)
@@ -104,7 +104,7 @@ void barriers_add(struct barriers *barriers, const struct gossip_barrier *barrie
         if (barrier->saves_records)
             held.store_mark = store_hurry(barriers->store, barrier->must_sync);
         if (barrier->saves_deletions)
-            held.deletions_mark = deletion_file_hurry(barriers->deletions);
+            held.deletions_mark = statement_file_hurry(barriers->deletions);
         state = barrier_state(barriers, &held);
     }
     if (state != SAVE_PENDING || barriers->is_stuck) {

@@ -12,7 +12,7 @@
 #include "node/cluster/narrate.h"
 #include "node/cluster/saver.h"
 #include "node/cluster/verifier.h"
-#include "node/storage/deletion_file.h"
+#include "node/storage/statement_file.h"
 #include "node/system/clock.h"
 #include "node/system/fresh_random.h"
 #include "node/system/huge_pages.h"
@@ -157,8 +157,8 @@ static void drain_events(struct driver *driver)
         narrate_event(driver->narrator, &event);
         saver_on_event(&driver->saver, &event);
         act_on(driver, &event);
-        if (event.kind == GOSSIP_EVENT_DELETION || event.kind == GOSSIP_EVENT_STANDBY ||
-            event.kind == GOSSIP_EVENT_BARRIER)
+        if (event.kind == GOSSIP_EVENT_DELETION || event.kind == GOSSIP_EVENT_ORPHAN ||
+            event.kind == GOSSIP_EVENT_STANDBY || event.kind == GOSSIP_EVENT_BARRIER)
             gossip_event_release(&event); /* the views have no use for these */
         else
             bridge_push_event(driver->bridge, &event);
@@ -398,10 +398,19 @@ static bool restore_deletion(void *gossip, struct span statement, uint64_t until
     return gossip_restore_deletion(gossip, statement, until_wall_ms);
 }
 
-void driver_restore_deletions(struct driver *driver, const char *cluster)
+static bool restore_orphan(void *gossip, struct span record, uint64_t until_wall_ms)
 {
-    driver->saver.deletions = deletion_file_open(store_directory(driver->saver.store), cluster,
-                                                 driver->loop, restore_deletion, driver->gossip);
+    return gossip_restore_orphan(gossip, record, until_wall_ms);
+}
+
+void driver_restore_statements(struct driver *driver, const char *cluster)
+{
+    int dir = store_directory(driver->saver.store);
+
+    driver->saver.deletions = statement_file_open(dir, FILE_OF_DELETIONS, cluster, driver->loop,
+                                                  restore_deletion, driver->gossip);
+    driver->saver.orphans = statement_file_open(dir, FILE_OF_ORPHANS, cluster, driver->loop,
+                                                restore_orphan, driver->gossip);
     barriers_use(&driver->barriers, driver->saver.store, driver->saver.deletions);
 }
 
@@ -423,7 +432,8 @@ void driver_free(struct driver *driver)
     loop_wake_stop(&driver->again);
     bridge_detach_gossip(driver->bridge);
     verifier_free(driver->verifier);
-    deletion_file_close(driver->saver.deletions);
+    statement_file_close(driver->saver.deletions);
+    statement_file_close(driver->saver.orphans);
     barriers_free(&driver->barriers);
     gossip_free(driver->gossip);
     narrator_free(driver->narrator);

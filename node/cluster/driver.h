@@ -28,8 +28,9 @@ struct driver;
 struct driver *driver_new(struct loop *, struct gossip *, uint64_t epoch, struct udp *,
                           struct bridge *, struct store *);
 void driver_free(struct driver *);
-/* Gives the core the deletions in the store, and saves new ones. Call this before driver_start. */
-void driver_restore_deletions(struct driver *, const char *cluster);
+/* Gives the core the saved deletions and orphans, and saves new ones. Call this after restoring the
+ * leases, and before driver_start. */
+void driver_restore_statements(struct driver *, const char *cluster);
 /* Starts watching the sockets, and runs the gossip core's timers for the first time. */
 void driver_start(struct driver *);
 enum driver_end driver_ended(const struct driver *);

@@ -4,7 +4,7 @@
 
 #include <stdlib.h>
 
-#include "node/storage/deletion_file.h"
+#include "node/storage/statement_file.h"
 #include "node/storage/store.h"
 #include "node/system/clock.h"
 #include "node/system/log.h"
@@ -72,8 +72,9 @@ void saver_on_event(struct saver *saver, const struct gossip_event *event)
         break;
     case GOSSIP_EVENT_LEASE_END: store_lease_end(saver->store, event->heartbeat.record); break;
     case GOSSIP_EVENT_DELETION:
-        deletion_file_add(saver->deletions, event->deletion.statement,
-                          event->wall_ms + event->deletion.keep_ms);
+    case GOSSIP_EVENT_ORPHAN:
+        statement_file_add(event->kind == GOSSIP_EVENT_ORPHAN ? saver->orphans : saver->deletions,
+                           event->kept.statement, event->wall_ms + event->kept.keep_ms);
         break;
     case GOSSIP_EVENT_LOG:
         if (event->log.live_count == 0 && !gossip_must_save_member(saver->gossip, event->log.tag))

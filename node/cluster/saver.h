@@ -8,8 +8,8 @@
 
 struct saver {
     struct gossip *gossip;
-    struct store *store; /* NULL without a data directory, like `deletions` */
-    struct deletion_file *deletions;
+    struct store *store; /* NULL without a data directory, like the next two */
+    struct statement_file *deletions, *orphans;
     uint64_t self, epoch;
     int64_t wall_ahead_ms; /* wall-clock time minus monotonic time */
 };

@@ -130,7 +130,7 @@ static bool start_http_and_restore(struct daemon *daemon, struct gossip *gossip)
     daemon->http_options.remembered = remembered;
     bool is_started = start_http(daemon);
     restore(daemon, gossip);
-    driver_restore_deletions(daemon->driver, daemon->config->cluster);
+    driver_restore_statements(daemon->driver, daemon->config->cluster);
     remembered_end(remembered);
     remembered_release(remembered); /* each thread holds its own reference */
     daemon->http_options.remembered = NULL;

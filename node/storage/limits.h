@@ -12,7 +12,8 @@
 #define UNREAD_BYTES_MAX (64u << 20)
 
 /* Maximum size of journal records that are waiting for a slow disk. The first is enough for all
- * undelivered messages that a node may hold, the second for the whole of any other journal. */
+ * undelivered messages that a node may hold, or the orphans of a full node, the second for the
+ * whole of any other journal. */
 #define JOURNAL_UNWRITTEN_MAX_BYTES   (256u << 20)
 #define JOURNAL_UNWRITTEN_SMALL_BYTES (16u << 20)
 #define JOURNAL_CLOSE_MS              1000 /* time for the last records when the node stops */

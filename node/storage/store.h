@@ -5,7 +5,8 @@
  *  DIR/identity   the key pair (mode 0600)
  *  DIR/epoch      epoch of the last start
  *  DIR/snapshot   see snapshot.h; a damaged file is kept as snapshot.damaged
- *  DIR/deletions  see deletion_file.h
+ *  DIR/deletions  see statement_file.h
+ *  DIR/orphans    see statement_file.h
  *  DIR/ports.json, DIR/control.sock, and files saved by store_save_also
  *
  * The gossip thread reports changes. The store's own thread writes them within STORE_DELAY_MS, and

@@ -256,10 +256,6 @@ class Checker:
             return None
         if limit := self.partition_limit(peer, known, time):
             return limit
-        for crash, _ in self.periods("kill-all"):
-            wipes = self.periods("kill-wipe")
-            if any(known.contacted < wiped < crash < time for _, wiped in wipes):
-                return "no heartbeat since a disk was lost, and then all nodes crashed"
         return self.crash_limit(peer, time)
 
     # --- Requests and watches ---

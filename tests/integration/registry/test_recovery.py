@@ -5,6 +5,7 @@ claim to be ready or converged."""
 import contextlib
 import http.client
 import json
+import shutil
 import time
 
 import pytest
@@ -103,6 +104,47 @@ def test_replicated_writes_survive_a_crash_of_their_home_node(cluster, make_peer
         each.expect(cluster.nodes, port)
     new.expect(cluster.nodes, "live", "status")
     new.send("heartbeat", home)
+
+
+def lose_disk(cluster, node):
+    """Replaces the node with a new one at the same address."""
+    node.kill()
+    shutil.rmtree(node.data)
+    cluster.launch(node)
+
+
+def test_orphans_survive_a_crash_of_all_remaining_nodes(cluster, make_peers):  # noqa: F811
+    home, *others = cluster.start(3)
+    kept, deleted, updated = (make_peers(name) for name in ("kept", "deleted", "updated"))
+    for each in (kept, deleted, updated):
+        each.send("register", home, 1111)
+    lose_disk(cluster, home)
+    kept.expect(cluster.nodes, "orphaned", "status")
+    files = [node.data / "orphans" for node in others]
+    last_id = updated.all["WebSocket"].id.encode()
+    wait_until(lambda: any(file.exists() and last_id in file.read_bytes() for file in files), 15,
+               "the orphans are saved")  # fmt: skip
+    deleted.send("delete", others[0])
+    updated.send("register", others[1], 2222)
+    cluster.kill(*cluster.nodes)
+    cluster.launch(*cluster.nodes)
+    for each, port in ((kept, 1111), (deleted, None), (updated, 2222)):
+        each.expect(cluster.nodes, port)
+    kept.send("heartbeat", home)
+
+
+def test_restarted_cluster_does_not_wait_for_a_replaced_member(cluster):
+    cluster.options += ["--join-wait", "600"]
+    lose_disk(cluster, cluster.start(3)[-1])
+    for node in cluster.nodes:
+        wait_until(lambda node=node: len(node.get("/v1/members").json()["members"]) == 4, 15,
+                   "it knows both the old and the new member")  # fmt: skip
+    for node in cluster.nodes:
+        assert node.register(f"at-{node.name}").ok  # saves the members, too
+    cluster.kill(*cluster.nodes)
+    cluster.launch(*cluster.nodes)
+    for node in cluster.nodes:
+        node.wait_converged()
 
 
 def test_replicated_peer_with_a_health_check_survives_a_crash_of_its_home_node(cluster):

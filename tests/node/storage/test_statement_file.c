@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-/* test_deletion_file.c - DATA/deletions gives a restarted core its deletions back */
-#include "node/storage/deletion_file.h"
+/* test_statement_file.c - DATA/deletions gives a restarted core its deletions back */
+#include "node/storage/statement_file.h"
 
 #include <criterion/criterion.h>
 #include <stdio.h>
@@ -16,7 +16,7 @@
 
 static struct loop *loop;
 static struct gossip *core;
-static struct deletion_file *file;
+static struct statement_file *file;
 
 static bool restore(void *context, struct span statement, uint64_t until_wall_ms)
 {
@@ -27,10 +27,10 @@ static void restart(const char *cluster)
 {
     static const struct addr own = {.family = ADDR_IPV4, .ip = {127, 0, 0, 1}, .port = 1};
 
-    deletion_file_close(file);
+    statement_file_close(file);
     gossip_free(core);
     core = core_sample("node", 0, &own, NULL);
-    file = deletion_file_open(folder_at, cluster, loop, restore, core);
+    file = statement_file_open(folder_at, FILE_OF_DELETIONS, cluster, loop, restore, core);
 }
 
 static void begin(void)
@@ -43,13 +43,13 @@ static void begin(void)
 
 static void end(void)
 {
-    deletion_file_close(file);
+    statement_file_close(file);
     gossip_free(core);
     loop_free(loop);
     folder_end();
 }
 
-TestSuite(deletion_file, .init = begin, .fini = end);
+TestSuite(statement_file, .init = begin, .fini = end);
 
 static void add(const char *peer_id, uint64_t until_wall_ms)
 {
@@ -62,7 +62,7 @@ static void add(const char *peer_id, uint64_t until_wall_ms)
                                 .reason = DELETE_DEREGISTERED};
     struct blob *statement = statement_of_deletion(&deletion, NULL, NULL);
 
-    deletion_file_add(file, statement, until_wall_ms);
+    statement_file_add(file, statement, until_wall_ms);
     blob_release(statement);
 }
 
@@ -73,7 +73,7 @@ static bool has(const char *peer_id)
     return gossip_peer_find(core, span_of_text(peer_id), &info);
 }
 
-Test(deletion_file, restores_only_what_is_still_needed)
+Test(statement_file, restores_only_what_is_still_needed)
 {
     add("needed", clock_wall_ms() + HOUR_MS);
     add("old", clock_wall_ms() - 1);
@@ -82,7 +82,7 @@ Test(deletion_file, restores_only_what_is_still_needed)
     cr_assert_not(has("old"));
 }
 
-Test(deletion_file, another_cluster_does_not_get_them)
+Test(statement_file, another_cluster_does_not_get_them)
 {
     add("p", clock_wall_ms() + HOUR_MS);
     restart("two");
@@ -91,7 +91,7 @@ Test(deletion_file, another_cluster_does_not_get_them)
     cr_assert(has("p"));
 }
 
-Test(deletion_file, start_removes_old_records)
+Test(statement_file, start_removes_old_records)
 {
     for (int i = 0; i < 100; i++)
         add("old", 1);
@@ -102,7 +102,7 @@ Test(deletion_file, start_removes_old_records)
     cr_assert_lt(folder_size("deletions"), 300U);
 }
 
-Test(deletion_file, truncation_loses_only_the_last_record)
+Test(statement_file, truncation_loses_only_the_last_record)
 {
     char bytes[1000];
 
@@ -116,7 +116,7 @@ Test(deletion_file, truncation_loses_only_the_last_record)
 }
 
 /* Changes and cuts a valid payload at random, and gives each result a valid checksum. */
-Test(deletion_file, arbitrary_payloads_do_not_affect_valid_ones)
+Test(statement_file, arbitrary_payloads_do_not_affect_valid_ones)
 {
     static const uint8_t seed[32] = {69};
     char bytes[1000];

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-/* deletion_file.c - DATA/deletions, a journal of the peers that were recently deleted anywhere in
- * the cluster */
-#include "node/storage/deletion_file.h"
+/* statement_file.c - a journal of statements from anywhere in the cluster, each needed for a while
+ */
+#include "node/storage/statement_file.h"
 
 #include "base/mem.h"
 #include "crypto/hash.h"
@@ -13,10 +13,11 @@
 #include "node/system/log.h"
 
 #define HEADER_BYTES ((size_t)2 * NUMBER_BYTES)
-/* The file is compacted after this many new deletions at the earliest. */
+/* The file is compacted after this many new statements at the earliest. */
 #define COMPACT_COUNT_MIN 4096
 
-struct deletion_file {
+struct statement_file {
+    const struct journal_type *type;
     struct journal *journal;
     uint64_t cluster;
     /* Payloads, each preceded by its length. The journal syncs the disk for whatever it is given,
@@ -28,44 +29,44 @@ struct deletion_file {
     uint64_t compacted_ms;
     uint64_t mark; /* the journal's number for the last record, or UINT64_MAX if it was lost */
     struct log_limit losses;
-    deletion_restore *restore;
+    statement_restore *restore;
     void *context;
 };
 
-static bool is_deletion_needed(struct span payload, uint64_t wall_ms)
+static bool is_statement_needed(struct span payload, uint64_t wall_ms)
 {
     return payload.len > HEADER_BYTES && number_from_bytes(payload.data) > wall_ms;
 }
 
 static bool copy_if_needed(void *out, const struct journal_record *record)
 {
-    if (is_deletion_needed(record->payload, clock_wall_ms()))
+    if (is_statement_needed(record->payload, clock_wall_ms()))
         journal_record_put(out, record->payload);
     return true;
 }
 
-static const struct journal_type file_type;
-
-static void compact(const void *context, struct span file, struct buffer *out)
+static void compact(const void *type, struct span file, struct buffer *out)
 {
-    (void)context;
-    (void)journal_parse(&file_type, file, copy_if_needed, out);
+    (void)journal_parse(type, file, copy_if_needed, out);
 }
 
-static const struct journal_type file_type = {
-    .name = "deletions",
-    .unwritten_max_bytes = JOURNAL_UNWRITTEN_SMALL_BYTES,
-    .shorten = compact,
+static const struct journal_type file_types[] = {
+    [FILE_OF_DELETIONS] = {.name = "deletions",
+                           .unwritten_max_bytes = JOURNAL_UNWRITTEN_SMALL_BYTES,
+                           .shorten = compact},
+    [FILE_OF_ORPHANS] = {.name = "orphans",
+                         .unwritten_max_bytes = JOURNAL_UNWRITTEN_MAX_BYTES,
+                         .shorten = compact},
 };
 
 static bool load(void *context, const struct journal_record *record)
 {
-    struct deletion_file *file = context;
+    struct statement_file *file = context;
     struct span payload = record->payload;
 
     if (payload.len <= HEADER_BYTES || record->kind != JOURNAL_RECORD)
         return false;
-    if (!is_deletion_needed(payload, clock_wall_ms()) ||
+    if (!is_statement_needed(payload, clock_wall_ms()) ||
         number_from_bytes(payload.data + NUMBER_BYTES) != file->cluster)
         return true;
     file->kept_count++;
@@ -74,9 +75,9 @@ static bool load(void *context, const struct journal_record *record)
                          number_from_bytes(payload.data));
 }
 
-/* Compacts the file once it has doubled. Nothing expires sooner than DELETE_KEEP_MIN_MS, so doing
- * it more often would only copy the same records. */
-static void compact_if_due(struct deletion_file *file)
+/* Compacts the file once it has doubled. No deletion expires sooner than DELETE_KEEP_MIN_MS, so
+ * doing it more often would only copy the same records. */
+static void compact_if_due(struct statement_file *file)
 {
     if (file->added_count < file->kept_count + COMPACT_COUNT_MIN ||
         clock_mono_ms() - file->compacted_ms < DELETE_KEEP_MIN_MS)
@@ -89,7 +90,7 @@ static void compact_if_due(struct deletion_file *file)
 
 static void flush(void *context)
 {
-    struct deletion_file *file = context;
+    struct statement_file *file = context;
     uint64_t lost = 0, repeated;
 
     for (size_t at = 0; at < file->waiting.len; file->added_count++) {
@@ -105,34 +106,36 @@ static void flush(void *context)
     if (lost > 0)
         file->mark = UINT64_MAX;
     if (lost > 0 && log_limit_pass(&file->losses, clock_mono_ms(), &repeated))
-        log_say(LOG_LEVEL_WARNING, "store.deletions_lost",
-                "the disk is full or too slow to save all deletions; if all nodes restart now, "
-                "deleted peers may return",
-                log_number("deletions", lost));
+        log_say(LOG_LEVEL_WARNING, "store.statements_lost",
+                "the disk is full or too slow to save all deletions or orphans; if all nodes "
+                "restart now, deleted peers may return, or orphans be lost",
+                log_text("file", file->type->name), log_number("statements", lost));
     compact_if_due(file);
 }
 
-struct deletion_file *deletion_file_open(int dir, const char *cluster, struct loop *loop,
-                                         deletion_restore *restore, void *context)
+struct statement_file *statement_file_open(int dir, enum statement_file_kind kind,
+                                           const char *cluster, struct loop *loop,
+                                           statement_restore *restore, void *context)
 {
-    struct deletion_file *file = mem_alloc(sizeof *file);
+    struct statement_file *file = mem_alloc(sizeof *file);
     struct hash name;
 
     hash_of("deletions", cluster, strlen(cluster), &name);
     file->cluster = number_from_bytes(name.bytes);
+    file->type = &file_types[kind];
     file->restore = restore;
     file->context = context;
     file->compacted_ms = clock_mono_ms();
     buffer_init(&file->waiting, SIZE_MAX);
     loop_timer_init(&file->timer, loop, flush, file);
-    struct journal_report report = journal_load(&file_type, dir, load, file);
-    file->journal = journal_open(&file_type, dir, &report, NULL, loop);
+    struct journal_report report = journal_load(file->type, dir, load, file);
+    file->journal = journal_open(file->type, dir, &report, file->type, loop);
     if (report.count > 2 * file->kept_count)
         journal_shorten(file->journal);
     return file;
 }
 
-void deletion_file_close(struct deletion_file *file)
+void statement_file_close(struct statement_file *file)
 {
     if (file == NULL)
         return;
@@ -143,8 +146,8 @@ void deletion_file_close(struct deletion_file *file)
     mem_free(file);
 }
 
-void deletion_file_add(struct deletion_file *file, const struct blob *statement,
-                       uint64_t until_wall_ms)
+void statement_file_add(struct statement_file *file, const struct blob *statement,
+                        uint64_t until_wall_ms)
 {
     if (file == NULL)
         return;
@@ -157,13 +160,13 @@ void deletion_file_add(struct deletion_file *file, const struct blob *statement,
         loop_timer_start(&file->timer, STORE_DELAY_MS);
 }
 
-uint64_t deletion_file_hurry(struct deletion_file *file)
+uint64_t statement_file_hurry(struct statement_file *file)
 {
     flush(file);
     return file->mark;
 }
 
-enum save_state deletion_file_state(struct deletion_file *file, uint64_t mark)
+enum save_state statement_file_state(struct statement_file *file, uint64_t mark)
 {
     struct journal_progress progress = journal_progress(file->journal);
 
@@ -172,7 +175,7 @@ enum save_state deletion_file_state(struct deletion_file *file, uint64_t mark)
     return progress.is_failing || mark == UINT64_MAX ? SAVE_FAILED : SAVE_PENDING;
 }
 
-void deletion_file_report_to(struct deletion_file *file, struct loop_wake *progress)
+void statement_file_report_to(struct statement_file *file, struct loop_wake *progress)
 {
     journal_report_to(file->journal, progress);
 }
