@@ -28,7 +28,7 @@ struct departure_list {
 
 struct departures {
     uint8_t hash_key[HASH_SHORT_KEY_BYTES];
-    struct table by_id;
+    struct table by_id;             /* each peer's latest departure */
     struct departure_list lists[2]; /* indexed by is_rare */
     struct journal *journal;        /* NULL if departures are not saved */
     size_t line_count;              /* records in the journal */
@@ -101,41 +101,72 @@ bool departures_have_archetype(const struct departures *departures, const struct
 
     for (size_t i = 0; i < 2; i++)
         TAILQ_FOREACH(departure, &departures->lists[i].all, in_list)
-    if (departure_has_archetype(departure, name) && view_peer_find(view, id_of(departure)) == NULL)
-        return true;
+    if (departure_has_archetype(departure, name)) {
+        const struct view_peer *peer = view_peer_find(view, id_of(departure));
+
+        if (peer == NULL || !view_peer_has(peer, name))
+            return true;
+    }
     return false;
 }
 
 static void departure_forget(struct departures *departures, struct departure *departure)
 {
-    if (departure == NULL)
-        return;
     struct departure_list *list = &departures->lists[departure->is_rare];
 
     if (list->unsaved == departure)
         list->unsaved = TAILQ_NEXT(departure, in_list);
     TAILQ_REMOVE(&list->all, departure, in_list);
     list->count--;
-    table_remove(&departures->by_id, text_hash(departures, id_of(departure)), departure);
+    if (departure->is_latest)
+        table_remove(&departures->by_id, text_hash(departures, id_of(departure)), departure);
     blob_release(departure->record);
     mem_free(departure);
 }
 
-/* Creates an entry for a peer's departure, and forgets the peer's previous one. The caller fills in
- * the time and the record. */
+/* Creates an entry for a peer's departure. The caller fills in the time and the record. */
 static struct departure *departure_new(struct departures *departures, const struct record *record,
                                        enum peer_down_reason reason, struct span home)
 {
     const struct peer_description *peer = &record->peer;
     struct departure *departure = mem_alloc(sizeof *departure + home.len);
 
-    departure_forget(departures, departure_of(departures, peer->peer_id));
     departure->reason = reason;
     departure->kind =
         (peer->archetype_count > 0 ? text_hash(departures, peer->archetypes[0]) : 0) + reason;
     departure->home_bytes = home.len;
     memcpy(departure->home, home.data, home.len);
     return departure;
+}
+
+static bool has_archetypes_of(const struct departure *departure, const struct departure *other)
+{
+    struct record record;
+
+    statement_record_of(other->record, &record);
+    for (size_t i = model_archetypes_own_count(&record); i-- > 0;)
+        if (departure_has_archetype(other, record.peer.archetypes[i]) &&
+            !departure_has_archetype(departure, record.peer.archetypes[i]))
+            return false;
+    return true;
+}
+
+/* Lets a new departure take the place of its peer's previous one. That one stays in its list if it
+ * has other archetypes, or else any later use of a worker's ID would open its jobs to models. */
+static void departure_supersede(struct departures *departures, struct departure *departure)
+{
+    struct departure *previous = departure_of(departures, id_of(departure));
+
+    /* The journal is in the order of time only within each list. */
+    departure->is_latest = previous == NULL || !departure->is_restored ||
+                           departure->is_rare == previous->is_rare ||
+                           departure->wall_ms >= previous->wall_ms;
+    if (previous == NULL || !departure->is_latest)
+        return;
+    table_remove(&departures->by_id, text_hash(departures, id_of(previous)), previous);
+    previous->is_latest = false;
+    if (has_archetypes_of(departure, previous))
+        departure_forget(departures, previous);
 }
 
 static void departure_insert(struct departures *departures, struct departure *departure)
@@ -146,7 +177,8 @@ static void departure_insert(struct departures *departures, struct departure *de
         departure_forget(departures, TAILQ_FIRST(&list->all));
     TAILQ_INSERT_TAIL(&list->all, departure, in_list);
     list->count++;
-    table_add(&departures->by_id, text_hash(departures, id_of(departure)), departure);
+    if (departure->is_latest)
+        table_add(&departures->by_id, text_hash(departures, id_of(departure)), departure);
     if (list->unsaved == NULL && !departure->is_restored)
         list->unsaved = departure;
 }
@@ -183,6 +215,7 @@ void departures_add(struct departures *departures, const struct view *view,
 
     departure->record = blob_retain(event->peer.record);
     departure->wall_ms = view_wall_ms(view, (int64_t)event->mono_ms);
+    departure_supersede(departures, departure);
     departure->is_rare = is_rare(departures, departure);
     departure_insert(departures, departure);
 }
@@ -235,6 +268,7 @@ static bool departure_read(void *context, const struct journal_record *saved)
     departure->wall_ms = wall_ms;
     departure->is_rare = rare == 1;
     departure->is_restored = true;
+    departure_supersede(departures, departure);
     departure_insert(departures, departure);
     return true;
 }
@@ -297,7 +331,7 @@ void departures_on_time(struct departures *departures)
     departures_save(departures, DEPARTURES_SAVED_PER_S);
     if (departures->line_count > DEPARTURES_LINES_MAX) {
         journal_shorten(departures->journal);
-        departures->line_count = departures->by_id.count;
+        departures->line_count = departures->lists[false].count + departures->lists[true].count;
     }
 }
 

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 /* departures.h - remembers why peers went and what they had registered, also across restarts
  *
- * Only a peer's latest departure is kept. The first few departures of each kind in each hour count
- * as rare, and have their own list, so that a busy hour cannot push them out. Their kind is the
- * reason together with the peer's first archetype.
+ * A peer's departure replaces its previous one, unless that had other archetypes. The first few
+ * departures of each kind in each hour count as rare, and have their own list, so that a busy hour
+ * cannot push them out. Their kind is the reason together with the peer's first archetype.
  *
  * Every HTTP thread has its own copy. The first thread saves it in the journal `departures`. */
 #pragma once
@@ -25,6 +25,7 @@ struct departure {
     uint64_t kind; /* hash of the reason and the peer's first archetype */
     enum peer_down_reason reason;
     bool is_rare;
+    bool is_latest;   /* false if the peer has left again since */
     bool is_restored; /* read from the disk, so it happened before this node last started */
     size_t home_bytes;
     char home[]; /* name of the peer's home node, which the view may have forgotten since */
@@ -42,5 +43,6 @@ void departures_add(struct departures *, const struct view *, const struct gossi
 void departures_on_time(struct departures *);
 /* Returns the peer's latest departure, or NULL. The peer may have come back since. */
 const struct departure *departures_find(const struct departures *, struct span peer_id);
-/* Returns true if a peer that has not come back had this archetype, other than as a model. */
+/* Returns true if a peer left with this archetype, other than as a model, and is not back with
+ * it. */
 bool departures_have_archetype(const struct departures *, const struct view *, struct span name);

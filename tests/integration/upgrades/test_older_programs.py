@@ -61,6 +61,20 @@ def test_model_takes_no_jobs_of_a_worker_that_is_away(node: Node) -> None:
         node.replace(node.program).wait_converged()
 
 
+def test_model_takes_no_jobs_of_a_worker_whose_id_is_used_again(node: Node) -> None:
+    with model_server("review") as server, serving(node, "pc", server.url, "--archetype", "gpu"):
+        with worker(node, "kai", "--archetype", "review", "--", "cat"):
+            pass
+        wait_until(lambda: "kai" not in node.peers(), 20, "the worker has gone")
+        assert node.get("/v1/peers/kai/messages?peek=true").ok
+        wait_until(lambda: "kai" in node.peers(), 20, "the reader is listed")
+        assert worker_for(node, "archetype=review") == 404
+        with worker(node, "kai", "--archetype", "other", "--", "cat"):
+            assert worker_for(node, "archetype=review") == 404
+        wait_until(lambda: "kai" not in node.peers(), 20, "the second worker has gone")
+        assert worker_for(node, "archetype=review") == 404
+
+
 def test_model_takes_no_jobs_from_a_node_that_missed_the_worker(cluster: Cluster) -> None:
     first = cluster.start(1)[0]
     with model_server("llama", "review") as server:

@@ -4,6 +4,8 @@
 #include <sched.h>
 #include <stdio.h>
 
+#include "node/registry/api/api.h"
+#include "node/registry/api/departures.h"
 #include "node/registry/api/limits.h"
 #include "node/system/clock.h"
 
@@ -80,6 +82,25 @@ Test(departures, only_the_latest_departure_of_a_peer_that_is_gone_is_told)
     stage_peer(stage, STAGE_OWN, "lamp", "light", "{}");
     const char *answer = answer_to("GET", "/v1/why/lamp", NULL);
     cr_assert(says(answer, "peer.up") && !says(answer, "peer.down"), "%s", answer);
+}
+
+/* The file has the rare departures first or last, so its order is not that of the events. */
+Test(departures, an_archetype_is_remembered_after_its_peer_has_left_again_with_another)
+{
+    churn(DEPARTURES_RARE_PER_KIND);
+    comes_and_goes("lamp", "busy", PEER_DOWN_DEREGISTERED);
+    stage_wait(stage, 1);
+    comes_and_goes("lamp", "ocr", PEER_DOWN_DEREGISTERED);
+    stage_wait(stage, 1);
+    comes_and_goes("lamp", "light", PEER_DOWN_EXPIRED);
+    for (int i = 0; i < 2; i++) {
+        const struct api *api = &stage->api;
+
+        cr_assert(departures_have_archetype(api->departures, &api->view, span_of_text("ocr")));
+        cr_assert_eq(departures_find(api->departures, span_of_text("lamp"))->reason,
+                     PEER_DOWN_EXPIRED);
+        restarts_cleanly(5000, HTTP_FIRST_THREAD);
+    }
 }
 
 Test(departures, a_busy_day_does_not_push_out_a_rare_departure)
