@@ -162,9 +162,11 @@ class AuroraP2PClient(Asker, Messenger, Linker):
         self._is_listening_later = False
         self._listener: Listener | None = None
         self._mailbox = Mailbox(weakly(self._deliver))
+        # The inbox still needs the peer's id in _abandon, when this object is gone.
+        registration, is_named = self._registration, self._is_named
         self._inbox = Inbox(
-            Handled(weakly(self._lasting_id)), self._loop.soon, weakly(self._wake),
-            weakly(self._acknowledge_late),
+            Handled(lambda: registration.peer_id if is_named else None), self._loop.soon,
+            weakly(self._wake), weakly(self._acknowledge_late),
         )
         self._states = Line()
         worker = Worker(
@@ -180,7 +182,8 @@ class AuroraP2PClient(Asker, Messenger, Linker):
         self._tellers = weakref.WeakSet()
         self._interactions = collections.deque(maxlen=1000)
         self._abandoned = weakref.finalize(
-            self, _abandon, self._loop, self._life, self._watches, self._mailbox, self._states
+            self, _abandon, self._loop, self._life, self._inbox, self._watches, self._mailbox,
+            self._states,
         )
         # No cleanup is needed at exit: the node removes the peer when the program's connection
         # closes.
@@ -188,10 +191,6 @@ class AuroraP2PClient(Asker, Messenger, Linker):
 
     def __repr__(self) -> str:
         return f"<{type(self).__name__} {self.peer_id!r}, {self.state}>"
-
-    def _lasting_id(self) -> str | None:
-        """Returns the peer's id, unless it is random."""
-        return self.peer_id if self._is_named else None
 
     def begin_anew(self) -> None:
         """Starts afresh in a forked child, which has none of the client's threads."""
@@ -418,7 +417,9 @@ class AuroraP2PClient(Asker, Messenger, Linker):
         self.close()
 
 
-def _abandon(loop: Loop, life: Life, watches: weakref.WeakSet[Watch], *lines: Line) -> None:
+def _abandon(
+    loop: Loop, life: Life, inbox: Inbox, watches: weakref.WeakSet[Watch], *lines: Line
+) -> None:
     """Ends a client that was garbage-collected. Must not wait for anything."""
 
     async def finish() -> None:
@@ -427,6 +428,8 @@ def _abandon(loop: Loop, life: Life, watches: weakref.WeakSet[Watch], *lines: Li
         for line in lines:
             line.close()  # drops callbacks that were queued in the meantime
 
+    # After sys.exit(), a function's variables are released before _at_exit can see them.
+    inbox.finish(is_exit=True)
     for watch in list(watches):
         watch.close()
     for line in lines:

@@ -101,6 +101,9 @@ TRY = "c.register()\ntry:\n for _ in c.messages(): "
 ASYNC = "async def f():\n async with a:\n  try:\n   async for _ in a.messages(): {}\n" \
     "  except ZeroDivisionError: pass\nasyncio.run(f())"
 WITH = "c.register()\nwith c:\n for _ in c.messages(): "
+# The client is garbage-collected when main() ends, before any atexit function runs.
+MAIN = "def main():\n c = AuroraP2PClient(sys.argv[1], 'kai', port=0)\n" \
+    " for _, n in c.messages(): {}\nmain()"
 WEB = """const { DiscoveryClient } = await import(process.env.MODULE);
 const c = await DiscoveryClient.create({ endpoints: process.argv[1], peerId: 'kai' });
 await c.startHeartbeat();
@@ -130,6 +133,8 @@ ENDINGS = [
     (WITH + "c.acknowledge(); 1/0", "read"),
     (LOOP + "c.close()", "read"),
     (LOOP + "break", "handled"),
+    (MAIN.format("return"), "handled"),
+    (MAIN.format("c.close(); sys.exit(1)"), "queued"),
     (ASYNC.format("await a.close()"), "read"),
     (FOR + "await c.close();", "read"),
     (FOR + "break; await c.close();", "read"),
@@ -169,7 +174,8 @@ def test_ending_acknowledges_only_a_handled_message(node, code, outcome):
     " if n == 2: c.acknowledge()\n sys.exit(0)",
     FOR + "{ console.log(m.data); if (m.data === 2) break;"
     " await new Promise((done) => setTimeout(done)); process.exit(0); } await c.close();",
-], ids=range(6))  # fmt: skip
+    MAIN.format("print(n); n == 2 and c.acknowledge(); sys.exit(0)"),
+], ids=range(7))  # fmt: skip
 def test_message_that_keeps_ending_the_program_does_not_block_later_ones(node, code):
     queue(node, 1, 2)
     web = [PEERS["web"][0], "--input-type=module", "-e", WEB + code]
