@@ -99,11 +99,13 @@ static bool is_on(struct span value)
 }
 
 /* Reads the query parameters that describe the job. Copies the others, which select peers, to
- * `query`. Leaves `from` percent-encoded. Returns false if the timeout is invalid. */
-static bool read_terms(struct span all, struct buffer *query, struct job_request_terms *ask,
-                       struct span *from)
+ * `query`, followed by the key. Leaves `from` percent-encoded. Returns an error message, or NULL.
+ */
+static const char *read_terms(struct span all, struct buffer *query, struct job_request_terms *ask,
+                              struct span *from)
 {
     uint64_t seconds = ask->patience_ms / 1000;
+    struct span key = span_of("", 0);
 
     while (all.len > 0) {
         struct span one = take_until(&all, '&'), value = one;
@@ -118,15 +120,23 @@ static bool read_terms(struct span all, struct buffer *query, struct job_request
             ask->is_for_all = true;
         } else if (span_equal(name, span_of_text("timeout"))) {
             if (!input_number(value, JOB_PATIENCE_MAX_MS / 1000, &seconds) || seconds == 0)
-                return false;
+                return "timeout: must be a whole number of seconds, up to 86400";
             ask->is_open = false;
+        } else if (span_equal(name, span_of_text("key")) && value.len > 0) {
+            if (value.len > JOB_KEY_MAX_BYTES)
+                return "key: must not exceed 4096 bytes";
+            key = one;
         } else if (one.len > 0) {
             buffer_add(query, "&", query->len > 0);
             buffer_add_span(query, one);
         }
     }
+    if (query->is_full || query->len > JOB_QUERY_MAX_BYTES)
+        return "query: the conditions must not exceed 4096 bytes";
+    buffer_add(query, "&", query->len > 0 && key.len > 0);
+    buffer_add_span(query, key);
     ask->patience_ms = seconds * 1000;
-    return true;
+    return NULL;
 }
 
 /* Decodes `from`, the peer_id that the client wants to appear as the job's sender. Returns false,
@@ -174,17 +184,15 @@ static void ask_whom(struct api *api, const struct api_call *call, bool is_any)
 
     if (!api_is_ready(api, call->exchange) || !api_may_stream(api, call->exchange))
         return;
-    buffer_init(&query, JOB_QUERY_MAX_BYTES);
+    buffer_init(&query, JOB_QUERY_MAX_BYTES + JOB_QUERY_ADDED_MAX_BYTES);
     if (!is_any) {
         buffer_add_text(&query, "=");
         buffer_add_span(&query, call->id);
     }
     size_t id_len = query.len;
-    if (!read_terms(call->request->query, &query, &ask, &from))
-        api_error(api, call->exchange, 400,
-                  "timeout: must be a whole number of seconds, up to 86400");
-    else if (query.is_full)
-        api_error(api, call->exchange, 400, "query: the conditions must not exceed 4096 bytes");
+    const char *error = read_terms(call->request->query, &query, &ask, &from);
+    if (error != NULL)
+        api_error(api, call->exchange, 400, error);
     else if (!is_any && (query.len != id_len || ask.is_for_all))
         api_error(
             api, call->exchange, 400,

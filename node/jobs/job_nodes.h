@@ -19,7 +19,9 @@
  * an empty parameter, but would refuse a new one. Those of 1.4.0 apply it to the first archetype
  * only, unless it ends the query. */
 #define JOB_QUERY_OWN "&exclude="
-static_assert(sizeof JOB_QUERY_OWN <= JOB_QUERY_ADDED_MAX_BYTES, "any query can be marked");
+static_assert(sizeof "&key=" + JOB_KEY_MAX_BYTES + sizeof JOB_QUERY_OWN <=
+                  JOB_QUERY_ADDED_MAX_BYTES,
+              "any query can be marked");
 
 /* Returns the query without JOB_QUERY_OWN at its end. */
 struct span job_query_unmarked(struct span query);

@@ -55,7 +55,7 @@ static void put_parameter(struct buffer *query, struct span parameter)
 static bool put_query_for_models(struct api *api, const struct caller *caller, struct span text,
                                  struct buffer *query)
 {
-    char room[JOB_QUERY_MAX_BYTES];
+    char room[JOB_QUERY_MAX_BYTES + JOB_QUERY_ADDED_MAX_BYTES];
     bool has_model = false, may_send_to_own = true;
     struct buffer others;
 

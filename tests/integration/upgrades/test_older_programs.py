@@ -103,6 +103,11 @@ def test_job_query_is_used_in_full_or_rejected(cluster: Cluster) -> None:
             assert worker_for(node, query_of(4096, "&exclude=ada")) == "bob"
             assert worker_for(node, query_of(4096, "&exclude=bob")) == 404
             assert worker_for(node, query_of(4097, "&exclude=bob")) == 400
+            for key in ("key=k", "key=" + "k" * 100):
+                assert worker_for(node, query_of(4096, "&exclude=ada") + f"&{key}") == "bob"
+                assert worker_for(node, f"{key}&" + query_of(4096, "&exclude=bob")) == 404
+                assert worker_for(node, f"{key}&" + query_of(4097, "&exclude=ada")) == 400
+            assert worker_for(node, "archetype=echo&key=" + "k" * 9000) == 400
     assert nodes[0].post(f"/v1/peers/bob/ask?exclude={'x' * 4096}", {}).status_code == 400
 
 
