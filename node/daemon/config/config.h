@@ -60,7 +60,7 @@ struct node_config {
     enum nearby_mode nearby;
     enum relay_mode relay;
     char data[CONFIG_PATH_MAX_BYTES]; /* data directory, or "" to store nothing */
-    /* `data` comes from AURORA_DATA, and no other variable configures the node (data_choice.h). */
+    /* `data` comes from AURORA_DATA, and no other variable identifies the node (data_choice.h). */
     bool is_data_ambiguous;
     char data_in_file[CONFIG_PATH_MAX_BYTES];
     char key_file[CONFIG_PATH_MAX_BYTES]; /* "" for an open cluster, which anybody can join */

@@ -259,25 +259,26 @@ def config_with(folder: pathlib.Path, text: str) -> pathlib.Path:
 
 def test_aurora_data_of_a_running_node_does_not_stop_a_second(node: Node) -> None:
     own = node.folder / "own"
-    run_until_ready(AURORA_DATA=node.data)
-    run_until_ready("--config", config_with(node.folder, f"data = {own}"), AURORA_DATA=node.data)
+    shared = {"AURORA_DATA": node.data, "AURORA_LOG_LEVEL": "info", "AURORA_ZONE": "eu"}
+    run_until_ready(**shared)
+    run_until_ready("--config", config_with(node.folder, f"data = {own}"), **shared)
     assert (own / "identity").exists()
     variables = environment(AURORA_DATA=str(node.data), AURORA_NAME="configured-by-variables")
     assert ended(NODE, *ANY_PORTS, env=variables).returncode == 1
 
 
-@pytest.mark.parametrize("used, has_other_variable, chosen", [
+@pytest.mark.parametrize("used, has_name, chosen", [
     ([], False, "file"), (["file"], False, "file"), (["file", "variable"], False, "file"),
     (["variable"], False, "variable"), (["file"], True, "variable"),
 ])  # fmt: skip
 def test_node_keeps_its_directory_if_the_file_and_aurora_data_differ(
-    tmp_path: pathlib.Path, used: list[str], has_other_variable: bool, chosen: str
+    tmp_path: pathlib.Path, used: list[str], has_name: bool, chosen: str
 ) -> None:
     for name in used:
         run_until_ready("--data", tmp_path / name)
     config = config_with(tmp_path, f"data = {tmp_path / 'file'}")
-    variables = environment(AURORA_DATA=str(tmp_path / "variable"),
-                            AURORA_ZONE="eu" if has_other_variable else "")  # fmt: skip
+    variables = environment(AURORA_DATA=str(tmp_path / "variable"), AURORA_LOG_LEVEL="info",
+                            AURORA_NAME="n1" if has_name else "")  # fmt: skip
     assert str(tmp_path / chosen) in run(NODE, "--check", "--config", config, env=variables)
 
 
