@@ -13,6 +13,7 @@
 #include "node/adapters/mcp/routes.h"
 #include "node/adapters/mcp/rpc.h"
 #include "node/http/http_query.h"
+#include "node/registry/api/departures.h"
 #include "node/registry/peers/registration_body.h"
 
 /* Begins the session id of a client that gets whole results. The id is the only state that survives
@@ -313,6 +314,22 @@ static void note_program(struct agent *agent, struct span program)
     }
 }
 
+/* Returns the program in the agent's current or last record. A client names its program only once,
+ * perhaps to another node or before a restart, and wants_pages depends on it. */
+static struct span registered_program(const struct api *api, struct span name)
+{
+    const struct view_peer *peer = view_peer_find(&api->view, name);
+    const struct departure *departure = departures_find(api->departures, name);
+    struct record record;
+
+    if (peer == NULL && departure == NULL)
+        return span_of("", 0);
+    statement_record_of(peer != NULL ? peer->record : departure->record, &record);
+    struct span quoted = json_scan_member(record.peer.metadata, "program");
+    struct span program = quoted.len > 2 ? span_of(quoted.data + 1, quoted.len - 2) : quoted;
+    return mcp_clients_is_coding_agent(program) ? program : span_of("", 0);
+}
+
 static void answer_rpc(struct api *api, const struct api_call *call,
                        const struct rpc_message *message)
 {
@@ -323,6 +340,8 @@ static void answer_rpc(struct api *api, const struct api_call *call,
     if (has_name && !agent_is_allowed(api, call))
         return;
     struct agent *agent = agent_get(api, call->id, from != NULL ? from : &nowhere);
+    if (has_name && agent->program[0] == '\0')
+        note_program(agent, registered_program(api, call->id));
     note_program(agent, message->client);
     if (span_equal(message->method, span_of_text("initialize")) ||
         span_equal(message->method, span_of_text("server/discover")))

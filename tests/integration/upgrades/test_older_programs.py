@@ -176,6 +176,27 @@ def test_aurora_mcp_keeps_its_pages_across_a_restart(
         assert (len(text) <= PAGE_MAX_BYTES) == is_paged
 
 
+def test_old_aurora_mcp_keeps_its_pages_on_a_node_that_missed_its_start(cluster: Cluster) -> None:
+    def send(node: Node, name: str, body: Any) -> Any:
+        """Like `aurora mcp` up to 1.4.0, sends neither a session ID nor a User-Agent."""
+        return node.post(f"/mcp/{name}", body, headers={"User-Agent": ""}).json()["result"]
+
+    def is_paged(node: Node, name: str) -> bool:
+        send(node, name, rpc("ping"))
+        assert node.post(f"/v1/peers/{name}/messages", "x" * 30_000).ok
+        result = send(node, name, rpc("tools/call", name="read_messages"))
+        return len(text_of(result)) <= PAGE_MAX_BYTES
+
+    first, second = cluster.start(2)
+    clients = {"moves": "claude-code", "stays": "opencode", "script": "my-script"}
+    for name, client in clients.items():
+        send(first, name, rpc("initialize", clientInfo={"name": client}))
+    wait_until(lambda: set(clients) <= set(second.peers()), 15, "both nodes know the clients")
+    assert is_paged(second, "moves") and not is_paged(second, "script")
+    first.replace(first.program).wait_converged()
+    assert is_paged(first, "stays")
+
+
 def test_script_reads_its_whole_backlog_once(node: Node) -> None:
     call(node, "list_peers")
     messages = ["x" * 500_000, *map(str, range(120))]
