@@ -216,6 +216,8 @@ asan ubsan: packages
 FUZZED := BUILD=$(BUILD)-fuzz CC=clang SANITIZE=fuzzer-no-link,address,undefined
 sanitize: packages
 	$(Q)$(MAKE) $(FUZZED) all build-tests unit
+build-sanitized: packages
+	$(Q)$(MAKE) $(FUZZED) all build-tests fuzz-build
 clang: packages
 	$(Q)$(MAKE) BUILD=$(BUILD)-clang CC=clang all build-tests
 fuzz: packages
@@ -345,7 +347,7 @@ help:
 
 .PHONY: all FORCE test unit scenario integration build-tests asan ubsan sanitize clang fuzz \
     test-agents fuzz-build web cover tidy lint format run sim sim-determinism sim-grid sim-mutants \
-    compatibility guards screenshots reference \
+    build-sanitized compatibility guards screenshots reference \
     bench bench-quick figures bench-programs bench-packages deb static packages clean help
 .SECONDARY:
 -include $(shell find $(BUILD) -name '*.d' -type f 2>/dev/null)
