@@ -85,14 +85,6 @@ static bool has_seen_alive(const struct world *world, size_t node, size_t other,
                              member->epoch == world->nodes[other].epoch);
 }
 
-/* A connection keeps a lease alive only while the home node considers the connection's node alive.
- * Otherwise, closing the client's previous connection ends the lease. */
-bool exception_is_disconnected(const struct world *world, const struct model_peer *peer,
-                               size_t home)
-{
-    return !has_seen_alive(world, home, peer->connected, world->now_us);
-}
-
 /* A node that is cut off serves what it has. Returns false only if it has been in contact with the
  * node `from` for long enough to have caught up. A malicious node can withhold anything. */
 bool exception_is_cut_off(const struct world *world, size_t node, size_t from)

@@ -184,8 +184,6 @@ static void on_reply(struct world *world, size_t node, struct model_peer *peer,
         peer->write_count -= is_write(peer->pending) && !is_forwarded;
         return;
     }
-    if (peer->pending != REQUEST_CLOSE_OLD)
-        peer->connected = node;
     if (peer->pending == REQUEST_HEARTBEAT) {
         check_registry_renewal(world, node, peer);
     } else if (peer->pending == REQUEST_REPEAT && peer->renewed_us == peer->sent_us) {
@@ -228,8 +226,6 @@ static void on_removed(struct world *world, size_t node, struct model_peer *peer
 {
     struct model_replica *replica = &peer->replicas[node];
 
-    if (reason == PEER_DOWN_DEREGISTERED && exception_is_disconnected(world, peer, node))
-        replica->lease.write = 0;
     check_registry_removed(world, node, peer, reason);
     if (reason != PEER_DOWN_DEREGISTERED || peer->has_closed)
         return;

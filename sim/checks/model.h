@@ -50,7 +50,6 @@ struct model_peer {
     size_t write_count, write_capacity;
     struct model_replica *replicas; /* indexed by node */
     bool has_closed;  /* the client has closed a connection, which looks like a deregistration */
-    size_t connected; /* the node that last accepted a registration or a heartbeat */
     enum request_kind pending;    /* the latest request */
     uint64_t sent_us, renewed_us; /* when it was sent, and when any lease was last renewed */
 };
@@ -98,7 +97,6 @@ bool exception_is_lease_lost(const struct world *, enum disk);
 bool exception_is_forgotten(const struct world *, const struct model_peer *, size_t write);
 bool exception_may_hide(const struct world *, const struct model_peer *,
                         const struct model_lease *);
-bool exception_is_disconnected(const struct world *, const struct model_peer *, size_t home);
 bool exception_is_remembered_longer(const struct world *, size_t node, size_t number);
 bool exception_is_hidden_sooner(const struct world *, size_t node, size_t other, size_t number);
 bool exception_may_remove(const struct world *, size_t node, const struct model_peer *, size_t home,

@@ -85,3 +85,13 @@ Test(conn_set, a_node_that_is_dead_keeps_nothing)
     says(cast->core->tag, 1, true);
     cr_assert_not(cast_sees(cast, "p"));
 }
+
+Test(conn_set, newer_set_on_an_unreachable_node_keeps_the_lease)
+{
+    cast_run(cast, 1000);
+    says(cast->actors[0].tag, 1, false);
+    cast_set_state(cast, 0, MEMBER_DEAD);
+    says(cast->core->tag, 1, false);
+    cr_assert_gt(says(cast->core->tag, 1, true).expires_in_ms, 0U);
+    cr_assert(cast_sees(cast, "p"));
+}
