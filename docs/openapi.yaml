@@ -1217,6 +1217,7 @@ paths:
                         until: {$ref: "#/components/schemas/Time"}
                         event: {type: string, enum: [peer.up, peer.moved, peer.down]}
                         reason: {type: string, enum: [left, expired, home-dead, moved, swept]}
+                        check_failed: {$ref: "#/components/schemas/CheckFailed"}
                         node: {type: string, description: The peers' home node, the one before}
                         count: {type: integer}
                         peer_id: {type: string, description: One peer from the group}
@@ -1493,6 +1494,9 @@ components:
       description: The data of an `up` or `update` event
       required: [peer]
       properties: {peer: {$ref: "#/components/schemas/Record"}}
+    CheckFailed:
+      type: boolean
+      description: Present, and true, if the reason is `expired` and the peer's health check was failing
     WatchDown:
       type: object
       description: The data of a `down` event
@@ -1500,6 +1504,7 @@ components:
       properties:
         peer_id: {$ref: "#/components/schemas/PeerId"}
         reason: {type: string, enum: [left, expired, home-dead, moved, swept, filter]}
+        check_failed: {$ref: "#/components/schemas/CheckFailed"}
         home: {type: string}
     WatchHome:
       type: object
@@ -1827,6 +1832,7 @@ components:
         time: {$ref: "#/components/schemas/Time"}
         event: {type: string, example: peer.down}
         reason: {type: string, enum: [left, expired, home-dead, moved, swept]}
+        check_failed: {$ref: "#/components/schemas/CheckFailed"}
         text: {type: string}
         peer_id: {$ref: "#/components/schemas/PeerId"}
         home: {type: string}

@@ -596,6 +596,8 @@ export type Down = {
    * was disconnected.
    */
   reason: string;
+  /** True if the peer expired while its health check was failing. */
+  check_failed?: boolean;
   home?: string;
   /** The peer's last known record. */
   peer: PeerRecord;

@@ -305,7 +305,7 @@ static void narrate_conflict(struct narrator *narrator, const struct gossip_even
 static void narrate_peer(struct narrator *narrator, const struct gossip_event *event)
 {
     struct record record;
-    char id[PEER_ID_MAX_BYTES + 1];
+    char id[PEER_ID_MAX_BYTES + 1], text[HEALTH_TEXT_BYTES];
     const char *home = name_of(narrator, event->peer.home);
 
     if (!log_is_on(LOG_LEVEL_DEBUG) || event->peer.record == NULL ||
@@ -316,7 +316,8 @@ static void narrate_peer(struct narrator *narrator, const struct gossip_event *e
         log_say(LOG_LEVEL_DEBUG, "peer.down", "a peer was removed from the registry",
                 log_text("peer", id), log_text("home", home),
                 log_text("reason", down_reason_of(event->peer.reason)->old_name),
-                log_text("cause", down_reason_of(event->peer.reason)->name));
+                log_text("cause", down_reason_of(event->peer.reason)->name),
+                log_text("detail", down_reason_text(event->peer.reason, event->peer.record, text)));
     else
         log_say(LOG_LEVEL_DEBUG, event->kind == GOSSIP_EVENT_PEER_UP ? "peer.up" : "peer.update",
                 "a peer was registered or updated", log_text("peer", id), log_text("home", home),

@@ -26,6 +26,7 @@ struct group {
     const char *event;  /* name of the event, or NULL if this entry is unused */
     const char *reason; /* why the peers went down, or NULL */
     uint64_t node;      /* the peers' home node, or the previous one if they have moved */
+    bool check_failed;  /* the peers expired while their health checks were failing */
     uint64_t first_ms, last_ms;
     uint64_t count;
     uint64_t saved_count; /* `count` when the group was last saved */
@@ -58,6 +59,8 @@ static void group_put(const struct api *api, struct json_writer *json, const str
     writer_put_string(json, "event", group->event);
     if (group->reason != NULL)
         writer_put_string(json, "reason", group->reason);
+    if (group->check_failed)
+        writer_put_bool(json, "check_failed", true);
     writer_put_text(json, "node", view_node_name(&api->view, group->node, room));
     writer_put_number(json, "count", group->count);
     writer_put_text(json, "peer_id", span_of(group->id, group->id_bytes));
@@ -114,7 +117,7 @@ static struct group *group_of(struct api *api, const struct group *cause)
         struct group *group = &groups[i];
 
         if (group->event == cause->event && group->reason == cause->reason &&
-            group->node == cause->node)
+            group->check_failed == cause->check_failed && group->node == cause->node)
             return group;
         if (group->event == NULL || (oldest->event != NULL && group->first_ms < oldest->first_ms))
             oldest = group;
@@ -176,6 +179,8 @@ void timeline_count(struct api *api, const struct gossip_event *event, const str
         group_add(api, event,
                   &(struct group){.event = "peer.down",
                                   .reason = down_reason_of(event->peer.reason)->name,
+                                  .check_failed = down_reason_is_failed_check(event->peer.reason,
+                                                                              event->peer.record),
                                   .node = event->peer.home});
         break;
     case GOSSIP_EVENT_STATUS: groups_on_time(api); break;

@@ -29,10 +29,10 @@ struct why_event {
     /* Time of the event on the monotonic clock. Negative if it happened before that clock began. */
     int64_t mono_ms;
     enum gossip_event_kind kind;
-    struct words words; /* the event's name and description */
-    const char *reason; /* why the peer went down; only for GOSSIP_EVENT_PEER_DOWN */
-    uint64_t node;      /* the node that the event is about, or the peer's home node */
-    uint64_t accuser;   /* the node that suspects `node`; only for GOSSIP_EVENT_ACCUSED */
+    struct words words;           /* the event's name and description */
+    enum peer_down_reason reason; /* only for GOSSIP_EVENT_PEER_DOWN */
+    uint64_t node;                /* the node that the event is about, or the peer's home node */
+    uint64_t accuser;             /* the node that suspects `node`; only for GOSSIP_EVENT_ACCUSED */
     uint64_t epoch;
     uint64_t number;    /* incarnation or version, depending on `kind` */
     struct blob *last;  /* the last record of a peer that went down, otherwise NULL */
@@ -108,7 +108,7 @@ static void why_peer(struct why *why, const struct gossip_event *event, struct w
     if (event->peer.record == NULL)
         return;
     if (event->kind == GOSSIP_EVENT_PEER_DOWN) {
-        kept.reason = down_reason_of(event->peer.reason)->name;
+        kept.reason = event->peer.reason;
         kept.last = blob_retain(event->peer.record);
     }
     why_keep_id(&kept, statement_peer_id_of(blob_span(event->peer.record)));
@@ -265,7 +265,7 @@ void why_record(struct api *api, enum trouble trouble, const struct gossip_event
         why_peer(why, event, (struct words){"peer.update", "its registration was updated"});
         break;
     case GOSSIP_EVENT_PEER_DOWN:
-        why_peer(why, event, (struct words){"peer.down", down_reason_of(event->peer.reason)->text});
+        why_peer(why, event, (struct words){"peer.down", NULL});
         if (event->peer.record != NULL)
             departures_add(why->departures, view, event);
         break;
@@ -315,6 +315,17 @@ static void put_accused(const struct why_event *event, struct span by, struct js
     writer_put_string(json, "text", text);
 }
 
+static void put_down(enum peer_down_reason reason, const struct blob *last,
+                     struct json_writer *json)
+{
+    char text[HEALTH_TEXT_BYTES];
+
+    writer_put_string(json, "reason", down_reason_of(reason)->name);
+    writer_put_string(json, "text", down_reason_text(reason, last, text));
+    if (down_reason_is_failed_check(reason, last))
+        writer_put_bool(json, "check_failed", true);
+}
+
 static void event_put(const struct why_event *event, const struct view *view,
                       struct json_writer *json)
 {
@@ -326,9 +337,9 @@ static void event_put(const struct why_event *event, const struct view *view,
     uint64_t wall_ms = view_wall_ms(view, event->mono_ms);
     writer_put_string(json, "time", time_text_iso(wall_ms * 1000, time));
     writer_put_string(json, "event", event->words.name);
-    if (event->reason != NULL)
-        writer_put_string(json, "reason", event->reason);
-    if (is_accused)
+    if (event->last != NULL)
+        put_down(event->reason, event->last, json);
+    else if (is_accused)
         put_accused(event, by, json);
     else
         writer_put_string(json, "text", event->words.text);
@@ -489,8 +500,7 @@ static size_t departure_put(const struct why *why, const struct view *view, stru
     writer_object_open(json);
     writer_put_string(json, "time", time_text_iso(departure->wall_ms * 1000, time));
     writer_put_string(json, "event", "peer.down");
-    writer_put_string(json, "reason", down_reason_of(departure->reason)->name);
-    writer_put_string(json, "text", down_reason_of(departure->reason)->text);
+    put_down(departure->reason, departure->record, json);
     writer_put_text(json, "peer_id", peer_id);
     writer_put_text(json, "home", span_of(departure->home, departure->home_bytes));
     writer_put_number(json, "epoch", record.epoch);

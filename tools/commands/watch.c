@@ -242,7 +242,7 @@ const struct command command_watch = {
         "  ~  the peer has changed, or has moved to another home node\n"
         "  -  the peer was removed, for one of these reasons:\n"
         "     left       its client deregistered it\n"
-        "     expired    its TTL ran out without a heartbeat\n"
+        "     expired    its TTL ran out without a heartbeat or a successful health check\n"
         "     home-dead  its home node is down, and no other node received a heartbeat\n"
         "     moved      it has moved to another home node\n"
         "     swept      its home node no longer has a record of it\n"

@@ -71,13 +71,16 @@ const GROUPS = {
   'peer.moved': (they, node) => phrase`${they} moved from ${node} to another node`,
   left: (they, node) => phrase`${they} deregistered from ${node}`,
   expired: (they, node) => phrase`${they} expired on ${node} after missing heartbeats`,
+  'check-failed': (they, node) => phrase`${they} expired on ${node} after failing health checks`,
   'home-dead': (they, node) => phrase`${they} dropped out after ${node} went down`,
 };
 
 /** Describes an event about a group of peers for eventList(). */
-function toldGroup({ time, until, event, reason, node, count: number, peer_id: id }) {
+function toldGroup(group) {
+  const { time, until, event, reason, node, count: number, peer_id: id } = group;
   const they = number === 1 ? peerName(id) : count(number, 'peer');
-  const title = GROUPS[reason ?? event] ?? ((who, where) => phrase`${who} left ${where}`);
+  const title = GROUPS[group.check_failed ? 'check-failed' : reason ?? event]
+    ?? ((who, where) => phrase`${who} left ${where}`);
   const [from, to] = [time ?? until, until].map((one) => clock(new Date(timeOf(one))));
   return { time: until, title: title(they, nodeName(node)),
            text: from === to ? [] : phrase`Between ${from} and ${to}.` };

@@ -87,7 +87,7 @@ function goneSaid(id, end, queued) {
   return { kind: 'gone',
            title: phrase`${nameOf(id)} ${hasLeft ? 'left' : 'was removed'} at ${when}.`,
            text: phrase`It was registered on ${nodeName(end.home)} until ${
-             wentBecause(end.reason)}.${queuedText(queued)}` };
+             wentBecause(end.reason, end.check_failed)}.${queuedText(queued)}` };
 }
 
 function againBox(url) {
@@ -146,8 +146,8 @@ export const peerView = {
     const crumbs = make('p', { class: 'crumbs' }, make('a', { href: '#peers' }, 'Peers'), ' / ',
                         make('bdi', { class: 'id' }, id));
     const end = events.findLast(({ event }) => event === 'peer.down');
-    /* A peer that has left on purpose needs no repair. */
-    const repair = end?.reason === 'left' ? [] : [againBox(url)];
+    /* The advice is about heartbeats, so it fits neither a deregistration nor a failed check. */
+    const repair = end?.reason === 'left' || end?.check_failed ? [] : [againBox(url)];
     const said = record ? headline(hereSaid(record), findBox(id, url, true))
       : headline(goneSaid(id, end, queued),
                  make('div', { class: 'todos' }, ...repair, findBox(id, url, false)));

@@ -8,30 +8,31 @@ import { moment, timeOf, wentBecause } from '../pages/words.js';
 const SPAN_MS = 24 * 3600000;
 const STAYS_MAX = 40;
 
-/** @typedef {{from: number, to: number, home: string|null, reason?: string}} Stay `home` is null
- * while the peer was not registered; `reason` says why. Times are milliseconds since 1970. */
+/** @typedef {{from: number, to: number, home: string|null, reason?: string, checkFailed?: boolean}}
+ * Stay `home` is null while the peer was not registered; `reason` and `checkFailed` say why. Times
+ * are milliseconds since 1970. */
 
 /** Returns at which nodes a peer was registered during the last day, oldest first. Nothing is known
  * about the time before the first event.
  * @param {any[]} events of GET /v1/why, oldest first @returns {Stay[]} */
 export function staysOf(events, now = Date.now()) {
   const stays = /** @type {Stay[]} */ ([]);
-  for (const { time, event, home: node, reason } of events) {
+  for (const { time, event, home: node, reason, check_failed: checkFailed } of events) {
     if (!/^peer\.(up|update|down)$/.test(event)) continue;
     const home = event === 'peer.down' ? null : node;
     const last = stays.at(-1);
     if (last?.home === home) continue;
     const from = Math.min(timeOf(time), now); /* the node's clock may be ahead of ours */
     if (last) last.to = from;
-    stays.push({ from, to: now, home, reason });
+    stays.push({ from, to: now, home, reason, checkFailed });
   }
   return stays.filter(({ to }) => to > now - SPAN_MS).slice(-STAYS_MAX);
 }
 
 /** @param {Stay} stay */
-function stayText({ from, to, home, reason }, isLast) {
+function stayText({ from, to, home, reason, checkFailed }, isLast) {
   const when = isLast ? `since ${moment(from)}` : `from ${moment(from)} to ${moment(to)}`;
-  return home === null ? phrase`offline ${when}: ${wentBecause(reason)}`
+  return home === null ? phrase`offline ${when}: ${wentBecause(reason, checkFailed)}`
     : phrase`on ${nameOf(home)} ${when}`;
 }
 

@@ -78,7 +78,8 @@ const REASONS = {
 };
 
 /** Explains to users why a peer is gone. */
-export function wentBecause(reason) {
+export function wentBecause(reason, checkFailed = false) {
+  if (checkFailed) return 'it expired after failing its health check';
   return REASONS[reason] ?? String(reason ?? 'the reason is unknown');
 }
 

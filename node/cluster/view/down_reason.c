@@ -3,6 +3,7 @@
 #include "node/cluster/view/down_reason.h"
 
 #include <assert.h>
+#include <stdio.h>
 
 static const struct down_reason reasons[] = {
     [PEER_DOWN_EXPIRED] = {"expired", "expired: its home node received no heartbeat within the TTL",
@@ -19,4 +20,32 @@ const struct down_reason *down_reason_of(enum peer_down_reason reason)
 {
     assert((size_t)reason < sizeof reasons / sizeof reasons[0] && reasons[reason].name != NULL);
     return &reasons[reason];
+}
+
+static struct health last_health(const struct blob *last)
+{
+    struct record record;
+    struct health health;
+
+    statement_record_of(last, &record);
+    (void)health_read(&record, &health);
+    return health;
+}
+
+bool down_reason_is_failed_check(enum peer_down_reason reason, const struct blob *last)
+{
+    return reason == PEER_DOWN_EXPIRED && health_is_failed_check(last_health(last).sight);
+}
+
+const char *down_reason_text(enum peer_down_reason reason, const struct blob *last,
+                             char room[HEALTH_TEXT_BYTES])
+{
+    char result[HEALTH_TEXT_BYTES];
+
+    if (!down_reason_is_failed_check(reason, last))
+        return down_reason_of(reason)->text;
+    struct health health = last_health(last);
+    health.report = (struct health_report){0}; /* a report would be described instead */
+    snprintf(room, HEALTH_TEXT_BYTES, "expired: %.300s", health_reason_text(&health, result));
+    return room;
 }

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "gossip/gossip.h"
+#include "node/cluster/view/health.h"
 
 struct down_reason {
     const char *name; /* as shown by /v1/watch, /v1/why and the log; documented in docs/HTTP.md */
@@ -13,3 +14,9 @@ struct down_reason {
 };
 
 const struct down_reason *down_reason_of(enum peer_down_reason);
+/* Returns true if the peer expired while its health check was failing. The gossip core knows only
+ * that the lease ran out, so the cause comes from `last`, the peer's last record. */
+bool down_reason_is_failed_check(enum peer_down_reason, const struct blob *last);
+/* Returns the reason's text, or a description of the failed check, which is written to `room`. */
+const char *down_reason_text(enum peer_down_reason, const struct blob *last,
+                             char room[HEALTH_TEXT_BYTES]);

@@ -307,6 +307,12 @@ enum health_state health_state_of(unsigned sight)
     return sight == SEEN_OPEN || sight / 100 == 2 ? HEALTH_HEALTHY : HEALTH_UNHEALTHY;
 }
 
+bool health_is_failed_check(unsigned result)
+{
+    return health_state_of(result) == HEALTH_UNHEALTHY && result != SEEN_FAILING &&
+           result != SEEN_REPORTED;
+}
+
 enum health_state health_overall(const struct health *health)
 {
     if (health->report.is_in_maintenance || health->report.state == HEALTH_UNHEALTHY)

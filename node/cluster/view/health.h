@@ -88,6 +88,8 @@ struct span health_write(const struct health *, uint8_t room[OBSERVED_MAX_BYTES]
 
 struct reputation reputation_of_record(const struct record *);
 enum health_state health_state_of(unsigned sight);
+/* Returns true if the result is that of a failed check, as opposed to failed jobs or a report. */
+bool health_is_failed_check(unsigned result);
 /* Combines the check's result with the report: the peer is unhealthy if either says so. */
 enum health_state health_overall(const struct health *);
 enum health_state health_of_record(const struct record *);

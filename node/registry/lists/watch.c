@@ -203,7 +203,7 @@ static struct shared_text *peer_text(struct api *api, struct view_peer *peer)
 }
 
 static struct shared_text *down_text(struct api *api, uint64_t number, struct span peer_id,
-                                     const char *reason, uint64_t home)
+                                     const char *reason, bool check_failed, uint64_t home)
 {
     struct json_writer json;
     char room[NUMBER_HEX_SIZE];
@@ -211,6 +211,8 @@ static struct shared_text *down_text(struct api *api, uint64_t number, struct sp
 
     writer_put_text(&json, "peer_id", peer_id);
     writer_put_string(&json, "reason", reason);
+    if (check_failed)
+        writer_put_bool(&json, "check_failed", true);
     writer_put_text(&json, "home", view_node_name(&api->view, home, room));
     return change_end(api, &json, at);
 }
@@ -235,7 +237,7 @@ struct shared_text *watch_left_text(struct api *api, uint64_t number)
     if (change->out != NULL)
         return change->out;
     statement_record_of(change->after->record, &record);
-    change->out = down_text(api, number, change->after->peer_id, "filter", record.home);
+    change->out = down_text(api, number, change->after->peer_id, "filter", false, record.home);
     return change->out;
 }
 
@@ -315,8 +317,11 @@ static void change_note_peer(struct api *api, const struct gossip_event *event,
         change.after = watch_facts_new(peer->record);
         change.text = peer_text(api, peer);
     } else {
-        change.text = down_text(api, api->watch->ring.next, before->peer_id,
-                                down_reason_of(event->peer.reason)->name, event->peer.home);
+        bool check_failed = down_reason_is_failed_check(event->peer.reason, event->peer.record);
+
+        change.text =
+            down_text(api, api->watch->ring.next, before->peer_id,
+                      down_reason_of(event->peer.reason)->name, check_failed, event->peer.home);
     }
     change_add(api->watch, change);
 }
