@@ -55,8 +55,8 @@ export function hereSaid(record) {
   const { peer_id: id, home, status, health, health_reason: reason, maintenance } = record;
   const isOrphaned = status === 'orphaned';
   const where = isOrphaned
-    ? phrase`Its home node, ${nodeName(home)}, is down. The peer will be removed soon unless it
-      sends a heartbeat to another node.`
+    ? phrase`Its home node, ${nodeName(home)}, is down. The peer will be removed soon unless another
+      node ${record.check ? 'takes over its health check or ' : ''}receives its heartbeat.`
     : phrase`Its home node is ${nodeName(home)}. ${leaseText(record)}`;
   const why = reason && reason !== 'in maintenance'
     ? phrase`${nameOf(sentence(reason.replace(/^in maintenance:/, 'reason:')))} ` : '';

@@ -215,9 +215,10 @@ function fateOf(cluster, name, began) {
   /** @type {[number, Phrase][]} */
   const fates = [
     [moved, phrase`moved to other nodes automatically.`],
-    [left, phrase`will stay listed ${within}. A peer moves to another node when it sends a
-      heartbeat there.`],
-    [hidden, phrase`dropped out of the registry, and will return with the next heartbeat.`],
+    [left, phrase`will stay listed ${within}. A peer stays longer only if another node receives its
+      heartbeat or takes over its health check.`],
+    [hidden, phrase`dropped out of the registry. A peer that sends heartbeats returns with the next
+      one; any other may have to register again.`],
   ];
   const said = fates.filter(([number]) => number > 0)
     .flatMap(([number, fate], at) => phrase`${at ? ' ' : ''}${count(number, 'peer')} ${fate}`);

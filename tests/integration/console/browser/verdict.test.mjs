@@ -104,8 +104,8 @@ test('the_peers_of_a_dead_node_are_accounted_for', () => {
              { ...group, event: 'peer.moved', until: '2026-12-20T00:00:00.000000' }],
   });
   assert.equal(textOf(cluster), 'Its process has exited, but its host is still up. 371 peers '
-    + 'moved to other nodes automatically. 41 peers will stay listed for up to 17 s. A peer moves '
-    + 'to another node when it sends a heartbeat there.');
+    + 'moved to other nodes automatically. 41 peers will stay listed for up to 17 s. A peer stays '
+    + 'longer only if another node receives its heartbeat or takes over its health check.');
   assert.match(textOf(clusterWith({ members: cluster.members })), /No peers are registered on it/);
 });
 
