@@ -1051,6 +1051,25 @@ paths:
                       required: [name, peers]
                       properties: {name: {type: string}, peers: {type: integer}}
                   count: {type: integer, description: The total number of archetypes}
+  /v1/services:
+    get:
+      tags: [v1]
+      summary: Count the peers of each archetype by health
+      x-right: read
+      responses:
+        "200":
+          description: >-
+            Up to 1,000 services, sorted by status (worst first) and name. If there are more, those with the best
+            status are omitted.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [services, count]
+                properties:
+                  services: {type: array, items: {$ref: "#/components/schemas/Service"}}
+                  count: {type: integer, description: "The total number of services, including omitted ones"}
+        "503": {$ref: "#/components/responses/NotNow"}
   /v1/history:
     get:
       tags: [v1]
@@ -1771,6 +1790,23 @@ components:
       properties:
         name: {type: string, enum: [address-gone, no-route, forbidden, alone, cut-off, unheard]}
         text: {type: string}
+    Service:
+      type: object
+      required: [name, status, healthy, unknown, failing, maintenance]
+      properties:
+        name: {type: string, description: The archetype}
+        status: {type: string, enum: [down, degraded, maintenance, up]}
+        healthy: {type: integer}
+        unknown: {type: integer, description: Peers without a check result or health report}
+        failing: {type: integer, description: Unhealthy peers that are not in maintenance}
+        maintenance: {type: integer}
+        outage:
+          type: object
+          description: Present if the service has no peers, and lost the last one to a failing check within the last hour
+          required: [since, peer_id]
+          properties:
+            since: {$ref: "#/components/schemas/Time"}
+            peer_id: {$ref: "#/components/schemas/PeerId"}
     Status:
       type: object
       required: [name, id, cluster, converged, view, peers, members, homes]
@@ -1820,6 +1856,7 @@ components:
         view: {type: string}
         peers: {type: integer}
         peers_unhealthy: {type: integer, description: "The number of unhealthy peers, including those in maintenance"}
+        services_down: {type: integer, description: The number of services whose status in /v1/services is `down`}
         members: {type: integer}
         members_alive: {type: integer}
         homes: {type: array, items: {$ref: "#/components/schemas/Home"}}

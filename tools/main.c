@@ -18,13 +18,13 @@
 #define LONGEST_TIMEOUT_S  3600
 
 static const struct command *const commands[] = {
-    &command_members,    &command_peers,  &command_register,    &command_heartbeat,
-    &command_deregister, &command_health, &command_maintenance, &command_listen,
-    &command_send,       &command_read,   &command_publish,     &command_ask,
-    &command_serve,      &command_watch,  &command_status,      &command_why,
-    &command_key,        &command_token,  &command_mcp,         &command_invite,
-    &command_accept,     &command_join,   &command_leave,       &command_drain,
-    &command_forget,     &command_reset,  &command_uninstall,
+    &command_members,   &command_peers,      &command_services, &command_register,
+    &command_heartbeat, &command_deregister, &command_health,   &command_maintenance,
+    &command_listen,    &command_send,       &command_read,     &command_publish,
+    &command_ask,       &command_serve,      &command_watch,    &command_status,
+    &command_why,       &command_key,        &command_token,    &command_mcp,
+    &command_invite,    &command_accept,     &command_join,     &command_leave,
+    &command_drain,     &command_forget,     &command_reset,    &command_uninstall,
 };
 #define COMMAND_COUNT (sizeof commands / sizeof *commands)
 
@@ -99,13 +99,15 @@ static void print_reference(void)
     }
 }
 
-/* `next` is the following argument or NULL, and only improves the suggestion for a wrong name. */
+/* `next` is the following argument or NULL, and only serves to recognize mistyped commands. */
 static const struct command *find_command(const char *name, const char *next)
 {
+    if (mistyped_pair(name, next)) /* first, because Consul has `services register` */
+        return NULL;
     for (size_t i = 0; i < COMMAND_COUNT; i++)
         if (strcmp(commands[i]->name, name) == 0)
             return commands[i];
-    mistyped_command(name, next, commands, COMMAND_COUNT);
+    mistyped_command(name, commands, COMMAND_COUNT);
     return NULL;
 }
 

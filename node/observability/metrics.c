@@ -22,7 +22,7 @@
 #define SECONDS         "%" PRIu64 ".%06" PRIu64 /* prints microseconds as seconds */
 
 /* Appends one or two lines to the response. Does not escape values, so any that users can choose
- * must go through info_text_put. */
+ * must go through label_value_put. */
 __attribute__((format(printf, 2, 3))) static void metrics_put(struct buffer *out,
                                                               const char *format, ...)
 {
@@ -181,12 +181,12 @@ static void put_state(struct buffer *out, const struct api *api)
 }
 
 /* Escapes a label value, since names may contain quotes and backslashes. */
-static void info_text_put(struct buffer *out, const char *text)
+static void label_value_put(struct buffer *out, struct span value)
 {
-    for (; *text != '\0'; text++) {
-        if (*text == '"' || *text == '\\')
+    for (size_t i = 0; i < value.len; i++) {
+        if (value.data[i] == '"' || value.data[i] == '\\')
             buffer_add(out, "\\", 1);
-        buffer_add(out, text, 1);
+        buffer_add(out, &value.data[i], 1);
     }
 }
 
@@ -194,12 +194,38 @@ static void info_put(struct buffer *out, const struct api *api)
 {
     head_put(out, "info", "gauge", "Version, name, cluster and zone of this node");
     buffer_add_text(out, "aurora_info{version=\"" AURORA_VERSION "\",name=\"");
-    info_text_put(out, api->options.name);
+    label_value_put(out, span_of_text(api->options.name));
     buffer_add_text(out, "\",cluster=\"");
-    info_text_put(out, api->options.cluster);
+    label_value_put(out, span_of_text(api->options.cluster));
     buffer_add_text(out, "\",zone=\"");
-    info_text_put(out, api->options.zone);
+    label_value_put(out, span_of_text(api->options.zone));
     buffer_add_text(out, "\"} 1\n");
+}
+
+static void put_services(struct buffer *out, const struct view *view)
+{
+    struct service_row rows[SERVICE_METRICS_MAX];
+    size_t count = service_health_list(view, rows, SERVICE_METRICS_MAX);
+
+    head_put(out, "service_peers", "gauge", "Peers, by archetype and health");
+    for (size_t i = 0; i < count; i++) {
+        for (enum peer_class each = 0; each < PEER_CLASSES; each++) {
+            buffer_add_text(out, "aurora_service_peers{archetype=\"");
+            label_value_put(out, rows[i].name);
+            metrics_put(out, "\",health=\"%s\"} %" PRIu32 "\n", service_health_class_name(each),
+                        rows[i].counts[each]);
+        }
+    }
+    head_put(out, "service_down", "gauge",
+             "1 if failures have left the archetype without a healthy peer");
+    for (size_t i = 0; i < count; i++) {
+        buffer_add_text(out, "aurora_service_down{archetype=\"");
+        label_value_put(out, rows[i].name);
+        metrics_put(out, "\"} %d\n", rows[i].status == SERVICE_DOWN);
+    }
+    gauge_put(out, "services_omitted",
+              "Archetypes that have no series because of the limit on series",
+              service_health_total(view) - count);
 }
 
 /* --- The daemon and HTTP --- */
@@ -368,6 +394,7 @@ void api_metrics(struct api *api, const struct api_call *call)
     buffer_clear(&api->scratch);
     info_put(&api->scratch, api);
     put_state(&api->scratch, api);
+    put_services(&api->scratch, &api->view);
     put_core_counters(&api->scratch, &api->view.status.stats);
     put_daemon(&api->scratch);
     put_http(&api->scratch, api);

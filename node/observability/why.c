@@ -283,6 +283,8 @@ void why_record(struct api *api, enum trouble trouble, const struct gossip_event
             why_own(why, view, event, trouble_event(trouble), trouble_text(trouble));
         why->trouble = trouble;
         departures_on_time(why->departures);
+        if (event->status->synced && !view->status.synced)
+            departures_restore_outages(why->departures, &api->view, (int64_t)event->mono_ms);
         break;
     case GOSSIP_EVENT_NARROW:
         why_keep(why, event,

@@ -113,8 +113,9 @@ enum exit_status request_tell(const struct request *, const char *command, char 
 /* With --json, prints the answer as JSON. Otherwise, prints the text `done`. Frees the answer. */
 void request_conclude(const struct request *, char *said, const char *done);
 
-extern const struct command command_members, command_peers, command_register, command_heartbeat,
-    command_deregister, command_health, command_maintenance, command_listen, command_send,
-    command_read, command_publish, command_ask, command_serve, command_status, command_watch,
-    command_why, command_key, command_token, command_mcp, command_invite, command_accept,
-    command_join, command_leave, command_drain, command_forget, command_reset, command_uninstall;
+extern const struct command command_members, command_peers, command_services, command_register,
+    command_heartbeat, command_deregister, command_health, command_maintenance, command_listen,
+    command_send, command_read, command_publish, command_ask, command_serve, command_status,
+    command_watch, command_why, command_key, command_token, command_mcp, command_invite,
+    command_accept, command_join, command_leave, command_drain, command_forget, command_reset,
+    command_uninstall;

@@ -14,7 +14,7 @@ struct alias {
 };
 
 static const struct alias command_aliases[] = {
-    {"aurora peers", "discover services catalog find search list ls"},
+    {"aurora peers", "discover catalog find search list ls"},
     {"aurora members", "nodes rtt"},
     {"aurora members --all", "reachability"},
     {"aurora status", "info"},
@@ -100,8 +100,7 @@ bool has_option_name(const char *names, const char *name)
     return false;
 }
 
-/* Prints advice and returns true if the words are a known command of another program. */
-static bool advise(const char *typed, const char *next)
+bool mistyped_pair(const char *typed, const char *next)
 {
     for (size_t i = 0; next != NULL && i < sizeof pair_aliases / sizeof *pair_aliases; i++) {
         if (has_option_name(pair_aliases[i].first, typed) &&
@@ -111,20 +110,17 @@ static bool advise(const char *typed, const char *next)
             return true;
         }
     }
-    for (size_t i = 0; i < sizeof command_advice / sizeof *command_advice; i++) {
-        if (has_option_name(command_advice[i].theirs, typed)) {
-            output_say("unknown command \"%s\"; %s", typed, command_advice[i].ours);
-            return true;
-        }
-    }
     return false;
 }
 
-void mistyped_command(const char *typed, const char *next, const struct command *const *commands,
-                      size_t count)
+void mistyped_command(const char *typed, const struct command *const *commands, size_t count)
 {
-    if (advise(typed, next))
-        return;
+    for (size_t i = 0; i < sizeof command_advice / sizeof *command_advice; i++) {
+        if (has_option_name(command_advice[i].theirs, typed)) {
+            output_say("unknown command \"%s\"; %s", typed, command_advice[i].ours);
+            return;
+        }
+    }
     struct suggestion suggestion = suggestion_begin(typed);
     const char *program = "aurora ";
     for (size_t i = 0; i < count; i++)

@@ -14,8 +14,10 @@
 /* Returns true if `names`, which may be NULL, contains `name`. Spaces separate the names. */
 bool has_option_name(const char *names, const char *name);
 
-void mistyped_command(const char *typed, const char *next, const struct command *const *commands,
-                      size_t count);
+/* Prints advice and returns true if the two words are a command of another program. `next` may be
+ * NULL. */
+bool mistyped_pair(const char *typed, const char *next);
+void mistyped_command(const char *typed, const struct command *const *commands, size_t count);
 /* Reports a first argument that is none of `names`, which spaces separate. */
 enum exit_status mistyped_subcommand(const struct request *, const char *names);
 /* `typed` includes its dashes, but no value. */

@@ -25,6 +25,7 @@ SECTIONS = {
     "Membership and failure detection":
         "members|cut_off|mixed|compatible|health|probes|indirect|nacks|accusations|refutations|"
         "deaths|resolve",
+    "Service health": "service",
     "HTTP and WebSocket": "http_|view_",
     "Messages and jobs": "letters|messages|published|jobs",
     "Network": "packets|bytes|udp|drops|outbox|stream|parts|channels",

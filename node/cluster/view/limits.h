@@ -31,3 +31,16 @@
  * with a short TTL are checked three times per TTL. */
 #define CHECK_EVERY_MS 5000
 #define CHECK_MS       2000 /* health check timeout; a slower peer is useless to clients */
+
+/* --- Health of services --- */
+
+/* How long a service without peers is listed as an outage. Long enough for an alert to reach
+ * somebody, yet a service that was retired without deregistering does not stay red for long. */
+#define OUTAGE_KEEP_MS 3600000
+/* Each outage retains a record. When there are more, the oldest is forgotten. */
+#define OUTAGES_MAX 1000
+/* Services in GET /v1/services, which is written in one step of an HTTP thread. */
+#define SERVICE_ROWS_MAX 1000
+/* Services in /metrics. Clients choose archetypes freely, and each one costs Prometheus five series
+ * per node. */
+#define SERVICE_METRICS_MAX 200

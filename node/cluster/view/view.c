@@ -124,13 +124,14 @@ static struct view_archetype *archetype_open(struct view *view, struct span name
 }
 
 static void archetype_leave(struct view *view, struct span name, uint32_t reference,
-                            const uint64_t digest[2])
+                            enum peer_class class, const uint64_t digest[2])
 {
     struct view_archetype *archetype = view_archetype_find(view, name);
 
     assert(archetype != NULL);
     view_digest_subtract(archetype->digest, digest);
     peer_order_remove(&archetype->peers, reference);
+    service_health_count(view, archetype, class, -1);
     archetype_changed(view, archetype);
     if (archetype->peers.count > 0)
         return;
@@ -141,12 +142,13 @@ static void archetype_leave(struct view *view, struct span name, uint32_t refere
 }
 
 static void archetype_join(struct view *view, struct span name, uint32_t reference,
-                           const uint64_t digest[2])
+                           enum peer_class class, const uint64_t digest[2])
 {
     struct view_archetype *archetype = archetype_open(view, name);
 
     view_digest_add(archetype->digest, digest);
     order_add(view, &archetype->peers, reference);
+    service_health_count(view, archetype, class, 1);
     archetype_changed(view, archetype);
 }
 
@@ -213,15 +215,17 @@ static void record_digest(const struct record *record, uint64_t out[2])
     view_digest_of(record->home, record->epoch, record->version, record->peer.peer_id, out);
 }
 
-static void archetypes_change(struct view *view, const struct peer_description *peer,
-                              uint32_t reference,
+static void archetypes_change(struct view *view, const struct record *record, uint32_t reference,
                               void (*change)(struct view *, struct span name, uint32_t reference,
-                                             const uint64_t digest[2]),
+                                             enum peer_class, const uint64_t digest[2]),
                               const uint64_t digest[2])
 {
+    const struct peer_description *peer = &record->peer;
+    enum peer_class class = service_health_class_of(record);
+
     for (size_t i = 0; i < peer->archetype_count; i++)
         if (!archetype_is_repeated(peer, i))
-            change(view, peer->archetypes[i], reference, digest);
+            change(view, peer->archetypes[i], reference, class, digest);
 }
 
 static void peer_remove(struct view *view, uint64_t hash, uint32_t reference)
@@ -234,7 +238,7 @@ static void peer_remove(struct view *view, uint64_t hash, uint32_t reference)
 
     assert(home->peer_count > 0);
     record_digest(&record, digest);
-    archetypes_change(view, &record.peer, reference, archetype_leave, digest);
+    archetypes_change(view, &record, reference, archetype_leave, digest);
     if (peer->is_remembered) {
         view_digest_subtract(view->remembered, digest);
         view->remembered_count--;
@@ -302,7 +306,7 @@ static void peer_add(struct view *view, uint64_t hash, const struct gossip_event
     refs_add(&view->by_id, hash, reference);
     view_names_add_peer(view, record->peer.peer_id);
     order_add(view, &view->peers, reference);
-    archetypes_change(view, &record->peer, reference, archetype_join, digest);
+    archetypes_change(view, record, reference, archetype_join, digest);
 }
 
 /* Updates the digest of all visible peers. The gossip core's digest does not cover peers that this
@@ -348,6 +352,9 @@ void view_apply_peer(struct view *view, const struct gossip_event *event,
         peer_remove(view, hash, known);
     if (event->kind != GOSSIP_EVENT_PEER_DOWN)
         peer_add(view, hash, event, record, false, event->peer.digest);
+    else
+        service_health_on_removal(view, event->peer.record, event->peer.reason,
+                                  (int64_t)event->mono_ms);
     digest_follow(view, event->peer.view_digest);
 }
 
@@ -430,6 +437,7 @@ void view_init(struct view *view, uint64_t own_tag)
     view->peers.cells = &view->cells;
     view->fragments.pointers.item_bytes = sizeof(struct fragment *);
     TAILQ_INIT(&view->fragments.by_age);
+    service_health_init(&view->services);
     key_random(view->hash_key, sizeof view->hash_key);
 }
 
@@ -444,6 +452,7 @@ void view_free(struct view *view)
         peer_remove(view, hash, view_peer_reference(view, hash, view_peer_id(peer)));
         first = (struct peer_order_place){0, 0};
     }
+    service_health_free(view);
     view_names_free(view);
     view_members_free(view);
     peer_order_free(&view->peers);
@@ -469,6 +478,7 @@ void view_apply(struct view *view, const struct gossip_event *event)
     case GOSSIP_EVENT_STATUS:
         view->status = *event->status;
         digest_follow(view, event->status->view_digest);
+        service_health_on_time(view, (int64_t)event->mono_ms);
         break;
     default: break; /* other events do not affect the view */
     }

@@ -25,6 +25,7 @@
 #include "node/cluster/view/limits.h"
 #include "node/cluster/view/mixture.h"
 #include "node/cluster/view/peer_order.h"
+#include "node/cluster/view/service_health.h"
 
 struct view_member;
 
@@ -50,6 +51,8 @@ struct view_archetype {
     uint32_t place;     /* index in view.archetypes, or 0 */
     uint64_t digest[2]; /* digest of the archetype's peers, see gossip/records/view_digest.h */
     struct peer_order peers;
+    uint32_t counts[PEER_CLASSES];           /* number of peers by health */
+    TAILQ_ENTRY(view_archetype) same_status; /* in view.services.by_status */
 };
 
 struct fragment;
@@ -143,6 +146,7 @@ struct view {
     uint64_t generation, changed[VIEW_PARTS + 1];
     /* All archetypes that clients may see. Used to find the largest. */
     struct archetype_order archetypes;
+    struct service_health services;
 };
 
 void view_init(struct view *, uint64_t own_tag);

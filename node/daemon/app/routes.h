@@ -84,6 +84,7 @@ enum {
     X(CAN_DELETE | ON_FIRST | NEEDS_ADMIN, "/v1/messages/{id}", api_v1_delete_message)             \
     X(CAN_DELETE | ON_FIRST | NEEDS_ADMIN, "/v1/peers/{id}/messages", api_v1_delete_messages)      \
     X(CAN_GET | NEEDS_READ, "/v1/archetypes", api_v1_archetypes)                                   \
+    X(CAN_GET | NEEDS_READ, "/v1/services", api_v1_services)                                       \
     X(CAN_GET | ON_FIRST | READS_QUERY | NEEDS_READ, "/v1/watch", api_v1_watch)                    \
     X(CAN_GET | NEEDS_READ, "/v1/ice", api_v1_ice)                                                 \
     X(CAN_GET | READS_QUERY | NEEDS_READ, "/v1/prometheus", api_targets)                           \

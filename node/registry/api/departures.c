@@ -110,6 +110,26 @@ bool departures_have_archetype(const struct departures *departures, const struct
     return false;
 }
 
+void departures_restore_outages(const struct departures *departures, struct view *view,
+                                int64_t now_ms)
+{
+    const struct departure *next[2] = {TAILQ_FIRST(&departures->lists[false].all),
+                                       TAILQ_FIRST(&departures->lists[true].all)};
+
+    while (next[false] != NULL || next[true] != NULL) {
+        bool is_rare_older = next[false] == NULL ||
+                             (next[true] != NULL && next[true]->wall_ms <= next[false]->wall_ms);
+        const struct departure *departure = next[is_rare_older];
+        int64_t removed_ms = (int64_t)departure->wall_ms - view->wall_ahead_ms;
+
+        /* The wall clock may have been set back since the departure was saved. */
+        if (removed_ms + OUTAGE_KEEP_MS > now_ms)
+            service_health_on_removal(view, departure->record, departure->reason,
+                                      removed_ms < now_ms ? removed_ms : now_ms);
+        next[is_rare_older] = TAILQ_NEXT(departure, in_list);
+    }
+}
+
 static void departure_forget(struct departures *departures, struct departure *departure)
 {
     struct departure_list *list = &departures->lists[departure->is_rare];

@@ -41,6 +41,9 @@ void departures_free(struct departures *);
 void departures_add(struct departures *, const struct view *, const struct gossip_event *);
 /* Passes a few new departures to the journal. Call this once a second. */
 void departures_on_time(struct departures *);
+/* Replays the recent departures, so that the view has the outages from before a restart. Call this
+ * after the first sync, because until then any service may seem to have no peers. */
+void departures_restore_outages(const struct departures *, struct view *, int64_t now_ms);
 /* Returns the peer's latest departure, or NULL. The peer may have come back since. */
 const struct departure *departures_find(const struct departures *, struct span peer_id);
 /* Returns true if a peer left with this archetype, other than as a model, and is not back with

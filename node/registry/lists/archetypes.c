@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-/* archetypes.c - GET /v1/archetypes: how many peers there are of each kind */
+/* archetypes.c - GET /v1/archetypes and /v1/services: counts of the peers of each archetype */
 #include "node/registry/api/api_answer.h"
 #include "node/registry/lists/routes.h"
+#include "node/system/time_text.h"
 
 #define ARCHETYPES_SHOWN 1000
 
@@ -21,6 +22,45 @@ void api_v1_archetypes(struct api *api, const struct api_call *call)
     }
     writer_array_close(&json);
     writer_put_number(&json, "count", api->view.archetypes.count);
+    api_json_end(&json);
+    api_answer_scratch(api, call->exchange,
+                       (struct api_answer){.status = 200, .is_about_peers = true});
+}
+
+static void service_put(const struct view *view, const struct service_row *row,
+                        struct json_writer *json)
+{
+    char time[TIME_TEXT_ISO_BYTES];
+
+    writer_object_open(json);
+    writer_put_text(json, "name", row->name);
+    writer_put_string(json, "status", service_health_status_name(row->status));
+    for (enum peer_class each = 0; each < PEER_CLASSES; each++)
+        writer_put_number(json, service_health_class_name(each), row->counts[each]);
+    if (row->outage != NULL) {
+        writer_put_object(json, "outage");
+        writer_put_string(json, "since",
+                          time_text_iso(view_wall_ms(view, row->outage->since_ms) * 1000, time));
+        writer_put_text(json, "peer_id", statement_peer_id_of(blob_span(row->outage->record)));
+        writer_object_close(json);
+    }
+    writer_object_close(json);
+}
+
+void api_v1_services(struct api *api, const struct api_call *call)
+{
+    struct service_row rows[SERVICE_ROWS_MAX];
+    struct json_writer json;
+
+    if (!api_can_list(api, call->exchange))
+        return;
+    size_t count = service_health_list(&api->view, rows, SERVICE_ROWS_MAX);
+    api_json_begin(api, &json);
+    writer_put_array(&json, "services");
+    for (size_t i = 0; i < count; i++)
+        service_put(&api->view, &rows[i], &json);
+    writer_array_close(&json);
+    writer_put_number(&json, "count", service_health_total(&api->view));
     api_json_end(&json);
     api_answer_scratch(api, call->exchange,
                        (struct api_answer){.status = 200, .is_about_peers = true});

@@ -1,0 +1,206 @@
+// SPDX-License-Identifier: Apache-2.0
+/* service_health.c - the health of each service: its peers by health, and recent outages */
+#include "node/cluster/view/service_health.h"
+
+#include <assert.h>
+#include <stdlib.h>
+
+#include "base/mem.h"
+#include "node/cluster/view/health.h"
+#include "node/cluster/view/view.h"
+#include "node/system/unlisted.h"
+
+void service_health_init(struct service_health *services)
+{
+    for (size_t i = 0; i < SERVICE_UP; i++)
+        TAILQ_INIT(&services->by_status[i]);
+    TAILQ_INIT(&services->outages);
+}
+
+/* --- Outages --- */
+
+static void outage_free(struct view *view, struct outage *outage)
+{
+    TAILQ_REMOVE(&view->services.outages, outage, by_age);
+    table_remove(&view->services.outages_by_name, view_hash(view, outage->name), outage);
+    blob_release(outage->record);
+    mem_free(outage);
+}
+
+static void outage_end(struct view *view, struct span name, uint64_t hash)
+{
+    struct outage *outage;
+
+    TABLE_FOREACH(outage, &view->services.outages_by_name, hash)
+        if (span_equal(outage->name, name))
+            break;
+    if (outage != NULL)
+        outage_free(view, outage);
+}
+
+static void outage_begin(struct view *view, struct blob *record, struct span name, int64_t since_ms)
+{
+    struct outage *outage = mem_alloc(sizeof *outage);
+
+    if (view->services.outages_by_name.count == OUTAGES_MAX)
+        outage_free(view, TAILQ_FIRST(&view->services.outages));
+    *outage = (struct outage){.record = blob_retain(record), .name = name, .since_ms = since_ms};
+    TAILQ_INSERT_TAIL(&view->services.outages, outage, by_age);
+    table_add(&view->services.outages_by_name, view_hash(view, name), outage);
+}
+
+/* A deregistration and maintenance are planned, so they cause no outage. */
+static bool is_lost_while_failing(const struct record *record, enum peer_down_reason reason)
+{
+    struct health health;
+
+    return (reason == PEER_DOWN_EXPIRED || reason == PEER_DOWN_ORPHAN_GRACE) &&
+           health_read(record, &health) && health_is_failed_check(health.sight) &&
+           !health.report.is_in_maintenance;
+}
+
+void service_health_on_removal(struct view *view, struct blob *last, enum peer_down_reason reason,
+                               int64_t removed_ms)
+{
+    struct record record;
+
+    statement_record_of(last, &record);
+    bool is_lost = is_lost_while_failing(&record, reason);
+    for (size_t i = 0; i < record.peer.archetype_count; i++) {
+        struct span name = record.peer.archetypes[i];
+
+        outage_end(view, name, view_hash(view, name));
+        if (is_lost && !is_unlisted(&name, 1) && view_archetype_find(view, name) == NULL)
+            outage_begin(view, last, name, removed_ms);
+    }
+}
+
+void service_health_on_time(struct view *view, int64_t now_ms)
+{
+    struct outage *next;
+
+    for (struct outage *oldest = TAILQ_FIRST(&view->services.outages);
+         oldest != NULL && oldest->since_ms + OUTAGE_KEEP_MS <= now_ms; oldest = next) {
+        next = TAILQ_NEXT(oldest, by_age);
+        outage_free(view, oldest);
+    }
+}
+
+void service_health_free(struct view *view)
+{
+    service_health_on_time(view, INT64_MAX);
+    table_free(&view->services.outages_by_name);
+}
+
+/* --- Counts --- */
+
+enum peer_class service_health_class_of(const struct record *record)
+{
+    static const enum peer_class classes[HEALTH_STATES] = {[HEALTH_UNKNOWN] = PEERS_UNKNOWN,
+                                                           [HEALTH_HEALTHY] = PEERS_HEALTHY,
+                                                           [HEALTH_UNHEALTHY] = PEERS_FAILING};
+    struct health health;
+
+    if (!health_read(record, &health))
+        return PEERS_UNKNOWN;
+    return health.report.is_in_maintenance ? PEERS_MAINTENANCE : classes[health_overall(&health)];
+}
+
+/* An archetype without peers is "up", so that it is not linked when it is created or freed. */
+static enum service_status archetype_status(const struct view_archetype *archetype)
+{
+    const uint32_t *counts = archetype->counts;
+    bool has_good_peer = counts[PEERS_HEALTHY] + counts[PEERS_UNKNOWN] > 0;
+
+    if (counts[PEERS_FAILING] > 0)
+        return has_good_peer ? SERVICE_DEGRADED : SERVICE_DOWN;
+    return counts[PEERS_MAINTENANCE] > 0 && !has_good_peer ? SERVICE_MAINTENANCE : SERVICE_UP;
+}
+
+void service_health_count(struct view *view, struct view_archetype *archetype,
+                          enum peer_class class, int change)
+{
+    struct service_health *services = &view->services;
+
+    if (is_unlisted(&archetype->name, 1))
+        return;
+    if (change > 0)
+        outage_end(view, archetype->name, archetype->hash);
+    enum service_status before = archetype_status(archetype);
+    archetype->counts[class] += (uint32_t)change;
+    enum service_status after = archetype_status(archetype);
+    if (before == after)
+        return;
+    if (before != SERVICE_UP)
+        TAILQ_REMOVE(&services->by_status[before], archetype, same_status);
+    if (after != SERVICE_UP)
+        TAILQ_INSERT_TAIL(&services->by_status[after], archetype, same_status);
+    services->down_count -= before == SERVICE_DOWN;
+    services->down_count += after == SERVICE_DOWN;
+}
+
+/* --- The list --- */
+
+size_t service_health_total(const struct view *view)
+{
+    return view->archetypes.count + view->services.outages_by_name.count;
+}
+
+size_t service_health_down_count(const struct view *view)
+{
+    return view->services.down_count + view->services.outages_by_name.count;
+}
+
+static int row_compare(const void *one, const void *other)
+{
+    const struct service_row *a = one, *b = other;
+
+    return a->status != b->status ? (int)a->status - (int)b->status
+                                  : span_compare(a->name, b->name);
+}
+
+/* Appends the services that have peers and this status. Returns the new count. */
+static size_t rows_append(const struct view *view, enum service_status status,
+                          struct service_row *out, size_t count, size_t max)
+{
+    for (const struct view_archetype *each = TAILQ_FIRST(&view->services.by_status[status]);
+         each != NULL && count < max; each = TAILQ_NEXT(each, same_status))
+        out[count++] = (struct service_row){each->name, status, each->counts, NULL};
+    return count;
+}
+
+size_t service_health_list(const struct view *view, struct service_row *out, size_t max)
+{
+    static const uint32_t no_peers[PEER_CLASSES];
+    const struct view_archetype *largest[SERVICE_ROWS_MAX];
+
+    assert(max <= SERVICE_ROWS_MAX);
+    size_t count = rows_append(view, SERVICE_DOWN, out, 0, max);
+    /* Newest first, so that old outages cannot hide a new one. */
+    for (const struct outage *outage = TAILQ_LAST(&view->services.outages, outage_queue);
+         outage != NULL && count < max; outage = TAILQ_PREV(outage, outage_queue, by_age))
+        out[count++] = (struct service_row){outage->name, SERVICE_DOWN, no_peers, outage};
+    count = rows_append(view, SERVICE_DEGRADED, out, count, max);
+    count = rows_append(view, SERVICE_MAINTENANCE, out, count, max);
+    size_t largest_count = archetype_order_largest(&view->archetypes, largest, max);
+    for (size_t i = 0; i < largest_count && count < max; i++)
+        if (archetype_status(largest[i]) == SERVICE_UP)
+            out[count++] =
+                (struct service_row){largest[i]->name, SERVICE_UP, largest[i]->counts, NULL};
+    qsort(out, count, sizeof *out, row_compare);
+    return count;
+}
+
+const char *service_health_class_name(enum peer_class class)
+{
+    static const char *const names[] = {"healthy", "unknown", "failing", "maintenance"};
+
+    return names[class];
+}
+
+const char *service_health_status_name(enum service_status status)
+{
+    static const char *const names[] = {"down", "degraded", "maintenance", "up"};
+
+    return names[status];
+}

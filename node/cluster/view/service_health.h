@@ -1,0 +1,77 @@
+// SPDX-License-Identifier: Apache-2.0
+/* service_health.h - the health of each service: its peers by health, and recent outages
+ *
+ * A service is an archetype. The view updates the counts with each change of a peer, and links the
+ * services that have a problem, so listing them visits neither all peers nor all archetypes.
+ *
+ * An archetype disappears with its last peer. If that peer was lost while its health check was
+ * failing, the service is remembered as an outage, until it has a peer again or for OUTAGE_KEEP_MS.
+ * Each node derives this from the records that it has seen, so nothing is replicated. */
+#pragma once
+
+#include <stddef.h>
+#include <stdint.h>
+#include <sys/queue.h>
+
+#include "base/table.h"
+#include "gossip/gossip.h"
+
+struct view;
+struct view_archetype;
+
+/* Each peer is in exactly one of these classes. */
+enum peer_class { PEERS_HEALTHY, PEERS_UNKNOWN, PEERS_FAILING, PEERS_MAINTENANCE, PEER_CLASSES };
+
+/* Services are listed in this order. Peers of unknown health count as good, since most peers have
+ * no check. */
+enum service_status {
+    SERVICE_DOWN,        /* no good peer: some are failing, or the service is an outage */
+    SERVICE_DEGRADED,    /* both good and failing peers */
+    SERVICE_MAINTENANCE, /* all peers are in maintenance */
+    SERVICE_UP,
+};
+
+struct outage {
+    TAILQ_ENTRY(outage) by_age;
+    struct blob *record; /* the last record of the service's last peer */
+    struct span name;    /* points into `record` */
+    int64_t since_ms;    /* when that peer was removed (monotonic clock) */
+};
+
+struct service_health {
+    TAILQ_HEAD(, view_archetype) by_status[SERVICE_UP]; /* services that are up are not linked */
+    size_t down_count;                                  /* length of by_status[SERVICE_DOWN] */
+    TAILQ_HEAD(outage_queue, outage) outages;           /* oldest first */
+    struct table outages_by_name;
+};
+
+/* One entry of the list of services. It is valid until the view changes. */
+struct service_row {
+    struct span name;
+    enum service_status status;
+    const uint32_t *counts;      /* indexed by enum peer_class */
+    const struct outage *outage; /* NULL if the service has peers */
+};
+
+void service_health_init(struct service_health *);
+void service_health_free(struct view *);
+
+enum peer_class service_health_class_of(const struct record *);
+/* Counts a peer that joins (`change` is 1) or leaves (-1) the archetype. */
+void service_health_count(struct view *, struct view_archetype *, enum peer_class, int change);
+/* Decides for each archetype of a removed peer, if it has no other peers, whether that is an
+ * outage. Calls must be in the order of `removed_ms`, and may be repeated. */
+void service_health_on_removal(struct view *, struct blob *record, enum peer_down_reason,
+                               int64_t removed_ms);
+/* Forgets the outages that are older than OUTAGE_KEEP_MS. */
+void service_health_on_time(struct view *, int64_t now_ms);
+
+/* These return the number of all services, and of those that are down. Both include outages. */
+size_t service_health_total(const struct view *);
+size_t service_health_down_count(const struct view *);
+/* Writes up to `max` services to `out`, sorted by status and name, and returns their number. If
+ * there are more, omits those with the best status, and among those that are up the smallest. */
+size_t service_health_list(const struct view *, struct service_row *out, size_t max);
+
+const char *service_health_class_name(enum peer_class);
+const char *service_health_status_name(enum service_status);

@@ -1,0 +1,258 @@
+// SPDX-License-Identifier: Apache-2.0
+/* test_service_health.c - counts and outages of services, and the cause of an expiry */
+#include <criterion/criterion.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/prng.h"
+#include "node/cluster/view/health.h"
+
+#include "tests/node/restarts.h"
+
+TestSuite(service_health, .init = restarts_begin, .fini = restarts_end);
+
+static const struct health passing = {.sight = 200}, unchecked = {0}, failing = {.sight = 503},
+                           failing_jobs = {.sight = SEEN_FAILING},
+                           paused = {.sight = 503, .report.is_in_maintenance = true};
+
+/* Adds or updates a peer of another node. `archetypes` are separated by spaces. */
+static void peer_set(const char *id, const char *archetypes, struct health health)
+{
+    uint8_t room[OBSERVED_MAX_BYTES], tail[OBSERVED_MAX_BYTES + OBSERVED_HEADER_BYTES];
+    struct record record = {
+        .home = STAGE_OTHER,
+        .epoch = STAGE_EPOCH,
+        .version = ++stage->version,
+        .seq = stage->version,
+        .peer = {.peer_id = span_of_text(id),
+                 .address = span_of_text("192.0.2.7"),
+                 .metadata = span_of_text("{}"),
+                 .ttl_s = 300},
+    };
+
+    for (struct span rest = span_of_text(archetypes); rest.len > 0;)
+        record.peer.archetypes[record.peer.archetype_count++] = take_until(&rest, ' ');
+    health.by = STAGE_OTHER;
+    health.at = (struct addr){.family = ADDR_IPV4, .ip = {192, 0, 2, 7}, .port = 80};
+    statement_observe(&record, health_write(&health, room), tail, sizeof tail);
+    bool is_known = view_peer_find(&stage->api.view, record.peer.peer_id) != NULL;
+    stage_event(
+        stage, (struct gossip_event){
+                   .kind = is_known ? GOSSIP_EVENT_PEER_UPDATE : GOSSIP_EVENT_PEER_UP,
+                   .peer = {.record = statement_of_record(&record, &stage->identity, &stage->scope),
+                            .home = STAGE_OTHER,
+                            .epoch = STAGE_EPOCH,
+                            .version = record.version}});
+}
+
+/* Adds a peer, and removes it again. */
+static void peer_visit(const char *id, const char *archetypes, struct health health,
+                       enum peer_down_reason reason)
+{
+    peer_set(id, archetypes, health);
+    stage_wait(stage, 1);
+    stage_peer_gone(stage, id, reason);
+}
+
+static json_t *array_at(const char *target, const char *key)
+{
+    return json_object_get(ask_json("GET", target, NULL), key);
+}
+
+static const json_t *service_in(const json_t *services, const char *name)
+{
+    for (size_t i = 0; i < json_array_size(services); i++) {
+        const json_t *service = json_array_get(services, i);
+
+        if (strcmp(json_string_value(json_object_get(service, "name")), name) == 0)
+            return service;
+    }
+    return NULL;
+}
+
+static bool is_outage(const char *name)
+{
+    const json_t *service = service_in(array_at("/v1/services", "services"), name);
+
+    return json_object_get(service, "outage") != NULL && json_has(service, "{\"status\":\"down\"}");
+}
+
+/* --- Counts --- */
+
+#define MODEL_PEERS    6
+#define MODEL_SERVICES 3
+
+/* A peer has archetype number i if bit i of `archetypes` is set. With none, it is absent. */
+struct model {
+    unsigned archetypes[MODEL_PEERS], kinds[MODEL_PEERS];
+    bool is_lost[MODEL_SERVICES]; /* the latest change to the service was a failing peer's expiry */
+};
+
+static void model_change(struct model *model, struct prng *prng)
+{
+    static const char *const lists[] = {"", "a", "b", "a b", "c", "a c", "b c", "a b c"};
+    const struct health kinds[] = {passing, unchecked, failing, paused};
+    size_t peer = prng_below(prng, MODEL_PEERS);
+    const char id[] = {(char)('p' + peer), '\0'};
+    unsigned before = model->archetypes[peer];
+    bool is_lost = false;
+
+    if (before != 0 && prng_below(prng, 4) > 0) {
+        bool expires = prng_below(prng, 2) == 0;
+
+        stage_peer_gone(stage, id, expires ? PEER_DOWN_EXPIRED : PEER_DOWN_DEREGISTERED);
+        is_lost = expires && model->kinds[peer] == 2;
+        model->archetypes[peer] = 0;
+    } else {
+        model->archetypes[peer] = 1 + (unsigned)prng_below(prng, 7);
+        model->kinds[peer] = (unsigned)prng_below(prng, 4);
+        peer_set(id, lists[model->archetypes[peer]], kinds[model->kinds[peer]]);
+    }
+    for (size_t i = 0; i < MODEL_SERVICES; i++)
+        if ((before | model->archetypes[peer]) >> i & 1)
+            model->is_lost[i] = is_lost;
+}
+
+/* Compares one service with the model. Returns true if it is down. */
+static bool model_check(const struct model *model, size_t index, const json_t *services)
+{
+    const json_t *service = service_in(services, (const char[]){(char)('a' + index), '\0'});
+    unsigned counts[4] = {0};
+    char expected[128];
+
+    for (size_t peer = 0; peer < MODEL_PEERS; peer++)
+        counts[model->kinds[peer]] += model->archetypes[peer] >> index & 1;
+    unsigned good = counts[0] + counts[1], all = good + counts[2] + counts[3];
+    if (all == 0 && !model->is_lost[index]) {
+        cr_assert_null(service);
+        return false;
+    }
+    bool is_down = all == 0 || (good == 0 && counts[2] > 0);
+    const char *status = counts[2] > 0 ? "degraded" : good > 0 ? "up" : "maintenance";
+    snprintf(expected, sizeof expected,
+             "{\"status\":\"%s\",\"healthy\":%u,\"unknown\":%u,\"failing\":%u,\"maintenance\":%u}",
+             is_down ? "down" : status, counts[0], counts[1], counts[2], counts[3]);
+    cr_assert(json_has(service, expected), "expected %s", expected);
+    cr_assert_eq(json_object_get(service, "outage") != NULL, all == 0);
+    return is_down;
+}
+
+Test(service_health, counts_match_a_recount_after_random_changes)
+{
+    struct model model = {0};
+    struct prng prng;
+
+    prng_seed(&prng, (uint8_t[32]){7});
+    for (unsigned step = 0; step < 600; step++) {
+        json_int_t down_count = 0;
+
+        model_change(&model, &prng);
+        const json_t *services = array_at("/v1/services", "services");
+        for (size_t i = 0; i < MODEL_SERVICES; i++)
+            down_count += model_check(&model, i, services);
+        const json_t *status = ask_json("GET", "/v1/status", NULL);
+        cr_assert_eq(json_integer_value(json_object_get(status, "services_down")), down_count);
+    }
+}
+
+Test(service_health, limits_omit_healthy_services_first)
+{
+    char name[16], omitted[64];
+
+    for (unsigned i = 0; i < SERVICE_ROWS_MAX; i++) {
+        snprintf(name, sizeof name, "s%u", i);
+        peer_set(name, name, passing);
+    }
+    peer_set("p", "z-failing", failing);
+    peer_visit("q", "z-lost", failing, PEER_DOWN_EXPIRED);
+    const json_t *list = ask_json("GET", "/v1/services", NULL);
+    const json_t *services = json_object_get(list, "services");
+    cr_assert_eq(json_integer_value(json_object_get(list, "count")), SERVICE_ROWS_MAX + 2);
+    cr_assert_eq(json_array_size(services), SERVICE_ROWS_MAX);
+    cr_assert(json_has(json_array_get(services, 0), "{\"name\":\"z-failing\"}"));
+    cr_assert(json_has(json_array_get(services, 1), "{\"name\":\"z-lost\"}"));
+
+    const char *metrics = answer_to("GET", "/metrics", NULL);
+    cr_assert_eq(count_of(metrics, "\naurora_service_"), (size_t)5 * SERVICE_METRICS_MAX);
+    cr_assert(says(metrics, "\naurora_service_down{archetype=\"z-lost\"} 1\n"));
+    snprintf(omitted, sizeof omitted, "\naurora_services_omitted %d\n",
+             SERVICE_ROWS_MAX + 2 - SERVICE_METRICS_MAX);
+    cr_assert(says(metrics, omitted));
+}
+
+/* --- Outages --- */
+
+Test(service_health, only_a_failing_check_causes_an_outage)
+{
+    peer_visit("p1", "orphaned", failing, PEER_DOWN_ORPHAN_GRACE);
+    peer_visit("p2", "worker", failing_jobs, PEER_DOWN_EXPIRED);
+    peer_visit("p3", "aurora-order", failing, PEER_DOWN_EXPIRED);
+    cr_assert(is_outage("orphaned"));
+    cr_assert_eq(json_array_size(array_at("/v1/services", "services")), 1);
+}
+
+Test(service_health, an_outage_survives_a_restart_and_ends_on_time)
+{
+    peer_visit("p1", "lost", failing, PEER_DOWN_EXPIRED);
+    uint64_t end_ms = stage->wall_ms + OUTAGE_KEEP_MS;
+    peer_visit("p2", "retired", failing, PEER_DOWN_EXPIRED);
+    peer_visit("p3", "retired", passing, PEER_DOWN_DEREGISTERED);
+    restarts_cleanly(5000, HTTP_FIRST_THREAD);
+    cr_assert(is_outage("lost") && !is_outage("retired"));
+    restarts_cleanly(5000, 1);
+    stage_wait(stage, end_ms - stage->wall_ms - 1);
+    stage_status(stage, true, true);
+    cr_assert(is_outage("lost"));
+    stage_wait(stage, 1);
+    stage_status(stage, true, true);
+    cr_assert(!is_outage("lost"));
+}
+
+Test(service_health, the_oldest_outage_makes_room)
+{
+    char name[16];
+
+    for (unsigned i = 0; i <= OUTAGES_MAX; i++) {
+        snprintf(name, sizeof name, "s%u", i);
+        peer_visit(name, name, failing, PEER_DOWN_EXPIRED);
+    }
+    cr_assert_eq(service_health_total(&stage->api.view), OUTAGES_MAX);
+    cr_assert(!is_outage("s0") && is_outage("s1"));
+    cr_assert(says(answer_to("GET", "/metrics", NULL), name), "the newest has series");
+}
+
+/* --- The cause of an expiry --- */
+
+#define FAILED_CHECK "{\"reason\":\"expired\",\"check_failed\":true}"
+
+static const json_t *last_event_of(const char *target)
+{
+    const json_t *events = array_at(target, "events");
+
+    for (size_t i = json_array_size(events); i-- > 0;)
+        if (json_object_get(json_array_get(events, i), "reason") != NULL)
+            return json_array_get(events, i);
+    return NULL;
+}
+
+Test(service_health, an_expiry_names_a_failed_check)
+{
+    struct http_conn *watcher = conn_told("GET /v1/watch HTTP/1.1\r\nHost: n1\r\n\r\n");
+
+    peer_visit("checked", "web", paused, PEER_DOWN_EXPIRED);
+    peer_visit("silent", "web", failing_jobs, PEER_DOWN_EXPIRED);
+    peer_visit("left", "web", failing, PEER_DOWN_DEREGISTERED);
+    cr_assert_eq(count_of(answer_heard(watcher), "\"check_failed\":true"), 1);
+    const char *groups = answer_to("GET", "/v1/events", NULL);
+    cr_assert_eq(count_of(groups, "\"reason\":\"expired\""), 2);
+    cr_assert_eq(count_of(groups, "\"check_failed\":true"), 1);
+    for (unsigned run = 0; run < 2; run++) {
+        const json_t *event = last_event_of("/v1/why/checked");
+
+        cr_assert(json_has(event, FAILED_CHECK));
+        cr_assert(says(json_string_value(json_object_get(event, "text")), "503"));
+        cr_assert_null(json_object_get(last_event_of("/v1/why/silent"), "check_failed"));
+        cr_assert_null(json_object_get(last_event_of("/v1/why/left"), "check_failed"));
+        restarts_cleanly(5000, HTTP_FIRST_THREAD);
+    }
+}
