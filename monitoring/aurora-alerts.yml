@@ -23,6 +23,15 @@ groups:
         annotations:
           summary: "{{ $value }} node(s) are dead and have not rejoined or been removed"
           runbook_url: docs/MONITORING.md#node-down
+      # Every node reports every service. Half of them must agree, so that one node that is out of
+      # sync can neither raise nor suppress the alert.
+      - alert: AuroraServiceDown
+        expr: avg by (job, archetype) (aurora_service_down) >= 0.5
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Service {{ $labels.archetype }} has no healthy peer"
+          runbook_url: docs/MONITORING.md#service-down
       - alert: AuroraNotConverged
         expr: aurora_converged == 0
         for: 2m

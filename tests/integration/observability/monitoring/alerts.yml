@@ -3,6 +3,26 @@
 rule_files: [../../../../monitoring/aurora-alerts.yml]
 evaluation_interval: 1m
 tests:
+  # `payments` is down, which node c has missed. Only c sees `web` as down, and `blip` recovers.
+  - interval: 1m
+    input_series:
+      - {series: 'aurora_service_down{job="aurora",instance="a",archetype="payments"}', values: '0 0 1 1 1 0'}
+      - {series: 'aurora_service_down{job="aurora",instance="b",archetype="payments"}', values: '0 0 1 1 1 0'}
+      - {series: 'aurora_service_down{job="aurora",instance="c",archetype="payments"}', values: '0x5'}
+      - {series: 'aurora_service_down{job="aurora",instance="a",archetype="web"}', values: '0x5'}
+      - {series: 'aurora_service_down{job="aurora",instance="b",archetype="web"}', values: '0x5'}
+      - {series: 'aurora_service_down{job="aurora",instance="c",archetype="web"}', values: '1x5'}
+      - {series: 'aurora_service_down{job="aurora",instance="a",archetype="blip"}', values: '0 0 1 0 0 0'}
+    alert_rule_test:
+      - {eval_time: 2m, alertname: AuroraServiceDown, exp_alerts: []}
+      - eval_time: 3m
+        alertname: AuroraServiceDown
+        exp_alerts:
+          - exp_labels: {severity: critical, job: aurora, archetype: payments}
+            exp_annotations:
+              summary: Service payments has no healthy peer
+              runbook_url: docs/MONITORING.md#service-down
+      - {eval_time: 5m, alertname: AuroraServiceDown, exp_alerts: []}
   - interval: 1m
     input_series:
       - {series: 'up{job="aurora",instance="a"}', values: '1x9 0x20'}
