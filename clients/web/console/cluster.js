@@ -61,9 +61,9 @@ export async function askMore(path, from = HERE) {
 
 /** @returns {Promise<import('./services.js').Unhealthy>} */
 async function askUnhealthy() {
-  const [{ peers, cursor }, { archetypes }] = await Promise.all([
-    ask(`v1/peers?health=unhealthy&limit=${UNHEALTHY_MAX}`), ask('v1/archetypes')]);
-  return { peers, archetypes, isPartial: Boolean(cursor) };
+  const [{ peers }, { services }] = await Promise.all([
+    ask(`v1/peers?health=unhealthy&limit=${UNHEALTHY_MAX}`), ask('v1/services')]);
+  return { peers, services };
 }
 
 export class Cluster {
@@ -87,8 +87,8 @@ export class Cluster {
   failure = null;
   /** @type {any} the answer to GET /v1/usage, or null if it is refused */
   usage = null;
-  /** @type {import('./services.js').Unhealthy|null} null if there are no such peers, or until they
-   * are loaded */
+  /** @type {import('./services.js').Unhealthy|null} null if there are no unhealthy peers and no
+   * outages, or until they are loaded */
   unhealthy = null;
   /** @type {Map<string, any>} how each node was started, by id. Unlike `others`, this outlasts a
    * node's death, which is when the page needs it. */
@@ -130,7 +130,7 @@ export class Cluster {
       this.status = status;
       this.members = heard(members, status.cut_off, status.trouble_since);
       this.#noteLaunch(status, this.usage);
-      if (!status.peers_unhealthy) this.unhealthy = null;
+      if (!status.peers_unhealthy && !status.services_down) this.unhealthy = null;
       this.failure = null;
       this.#failures = 0;
       this.#lookSlowly();
@@ -174,10 +174,10 @@ export class Cluster {
       this.usage = await askMore('v1/usage');
       this.#noteLaunch(this.status, this.usage);
     });
-    const { peers_unhealthy: unhealthy, view } = this.status;
+    const { peers_unhealthy: unhealthy, services_down: down, view } = this.status;
     /* A list of few peers is cheap, so it follows every change in the registry. */
-    this.#refresh('unhealthy', `${unhealthy} ${unhealthy < 20 ? view : ''}`, async () => {
-      this.unhealthy = unhealthy ? await askUnhealthy() : null;
+    this.#refresh('unhealthy', `${unhealthy} ${down} ${unhealthy < 20 ? view : ''}`, async () => {
+      this.unhealthy = unhealthy || down ? await askUnhealthy() : null;
     });
   }
 

@@ -14,6 +14,7 @@ import { headline } from './parts.js';
 import { chooseWay, peerView } from './peer.js';
 import { peersView } from './peers.js';
 import { phrase, shown } from './phrase.js';
+import { servicesView } from './service_list.js';
 import { findings } from './verdict.js';
 import { reasonOf } from '../pages/words.js';
 import { workView } from './work.js';
@@ -28,7 +29,8 @@ const LOAD_MS = 3000;
  * for a single item, as in #peers/agent-7.
  * @type {Record<string, [View, View?]>} */
 const VIEWS = {
-  '': [overview], peers: [peersView, peerView], nodes: [nodesView, nodeView], work: [workView],
+  '': [overview], services: [servicesView], peers: [peersView, peerView],
+  nodes: [nodesView, nodeView], work: [workView],
 };
 
 const cluster = new Cluster(onClusterChange);
@@ -94,11 +96,12 @@ function drawView() {
   if (document.getElementById('scrub')) readFigure();
 }
 
-/* The list of peers is costly to draw, and is drawn anyway with each load of its data. So a poll
- * redraws it only to show or remove the warning that the node does not answer. */
+/* The lists of peers and services are costly to draw, and are drawn anyway with each load of their
+ * data. So a poll redraws them only to show or remove the warning that the node does not answer. */
 function onClusterChange() {
-  const isCurrent = route.view === peersView && !cluster.failure &&
-    view.querySelector('form.filter') && !view.querySelector('.trouble');
+  const isList = route.view === peersView ? view.querySelector('form.filter')
+    : route.view === servicesView && view.querySelector('[aria-label="Services by archetype"]');
+  const isCurrent = isList && !cluster.failure && !view.querySelector('.trouble');
   if (!isCurrent) drawView();
 }
 

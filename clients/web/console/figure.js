@@ -89,11 +89,12 @@ function peersRow(samples) {
   const all = valuesOf(samples, ({ peers }) => peers);
   const names = archetypesIn(samples);
   const series = names.map((name) => valuesOf(samples, peersIn(name)));
-  /* A peer counts for each of its archetypes, so the stack may be higher than the total. */
-  const rest = all.map((total, at) => (
-    Math.max(0, series.reduce((left, values) => left - values[at], total))));
-  const bands = stacked([...series, rest]);
-  const most = mostOf(bands.at(-1).high);
+  /* A peer counts for each of its archetypes, so shrink the bands if they exceed the total. */
+  const sums = all.map((_, at) => series.reduce((sum, values) => sum + values[at], 0));
+  const fit = (value, at) => (sums[at] > all[at] ? (value * all[at]) / sums[at] : value);
+  const rest = all.map((total, at) => Math.max(0, total - sums[at]));
+  const bands = stacked([...series.map((values) => values.map(fit)), rest]);
+  const most = mostOf(all);
   const link = (name) => make('a', { href: `#peers?archetype=${encodeURIComponent(name)}` },
                               make('bdi', { class: 'id' }, name));
   const marks = bands.map((band, at) => area(figure.slots, band, most, PEERS_PX,

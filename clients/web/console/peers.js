@@ -7,7 +7,6 @@ import { nodeName, peerName, shown } from './phrase.js';
 import { count, hueOf, sentence } from '../pages/words.js';
 
 const PAGE_PEERS = 50;
-const ARCHETYPES_SHOWN = 60;
 
 /** Returns links that show the peers with each of these archetypes. */
 export function archetypeLinks(archetypes) {
@@ -17,16 +16,6 @@ export function archetypeLinks(archetypes) {
     tag.style.setProperty('--hue', hueOf(name));
     return [tag, ' '];
   });
-}
-
-/* `archetypes` contains only the most common ones. `total` is the number of all archetypes. */
-function archetypesCard(archetypes, total) {
-  const shownOnes = archetypes.slice(0, ARCHETYPES_SHOWN);
-  const more = total - shownOnes.length;
-  return card('Archetypes', [muted(total.toLocaleString('en'))], make('ul', { class: 'kinds' },
-    ...shownOnes.map(({ name, peers }) => make('li', { 'data-key': name },
-      ...archetypeLinks([name]), peers.toLocaleString('en'))),
-    ...(more > 0 ? [make('li', {}, muted(`and ${more.toLocaleString('en')} more`))] : [])));
 }
 
 /** @param {{address: string, port: number}} peer */
@@ -102,11 +91,10 @@ export const peersView = {
     for (const [name, value] of STATES[query.get('state')] ?? []) asked.append(name, value);
     for (const word of query.get('contains')?.split(/\s+/) ?? []) asked.append('contains', word);
     asked.set('limit', String(PAGE_PEERS));
-    const [page, kinds] = await Promise.all([ask(`v1/peers?${asked}`), ask('v1/archetypes')]);
-    return { ...page, archetypes: kinds.archetypes, kinds: kinds.count };
+    return ask(`v1/peers?${asked}`);
   },
 
-  draw(cluster, _, query, { peers, cursor, archetypes, kinds }) {
+  draw(cluster, _, query, { peers, cursor }) {
     const links = [...(query.get('cursor') ? [pageLink('First page', query, null)] : []),
                    ...(cursor ? [pageLink('Next page', query, cursor)] : [])];
     const isAll = !['archetype', 'contains', 'home', 'state'].some((name) => query.get(name));
@@ -116,7 +104,6 @@ export const peersView = {
     const rows = peers.length === 0 ? make('p', { class: 'empty' }, nobody)
       : table(['Peer', 'Archetypes', 'Node', 'State', 'Address'], peers.map(peerRow));
     return { title: 'Peers', nodes: [make('h1', { class: 'plain' }, 'Peers'), filterForm(query),
-      card('Registered peers', [muted(total)], rows, make('p', { class: 'pages' }, ...links)),
-      ...(kinds ? [archetypesCard(archetypes, kinds)] : [])] };
+      card('Registered peers', [muted(total)], rows, make('p', { class: 'pages' }, ...links))] };
   },
 };

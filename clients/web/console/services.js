@@ -1,101 +1,141 @@
 // SPDX-License-Identifier: Apache-2.0
-/* services.js - reports services whose peers are unhealthy
+/* services.js - turns the services that are down or degraded into the overview's problems
  *
- * A service is an archetype. A peer with several archetypes counts for each of them. */
+ * A service is an archetype, and the node computes its counts. Archetypes also serve as tags, so
+ * one failing peer may affect many services. Those are reported together, as one problem. */
 import { quoted } from './commands.js';
 import { listed, nameOf, peerName, phrase } from './phrase.js';
-import { count } from '../pages/words.js';
+import { count, moment, timeOf } from '../pages/words.js';
 
 /** @typedef {import('./verdict.js').Finding} Finding */
-/** @typedef {{peers: any[], isPartial: boolean, archetypes: {name: string, peers: number}[]}}
- * Unhealthy The unhealthy peers, including those in maintenance, and the size of each archetype.
- * `isPartial` is set if there are more such peers than the page has loaded. */
-/** @typedef {{name: string|null, failing: any[], resting: any[], total: number|undefined}} Service
- * `name` is null for the peers without an archetype. `resting` are those in maintenance. */
+/** @typedef {import('./phrase.js').Phrase} Phrase */
+/** @typedef {{name: string, status: string, healthy: number, unknown: number, failing: number,
+ *   maintenance: number, outage?: {since: string, peer_id: string}}} Service of GET /v1/services */
+/** @typedef {{peers: any[], services: Service[]}} Unhealthy `peers` are the unhealthy ones,
+ * including those in maintenance. There may be more than the page has loaded. */
+/** @typedef {{service: Service, peers: any[], related: Service[]}} Problem `peers` cause it, and
+ * `related` are the other services that they affect. */
 
-const SERVICES_MAX = 5;
+const PROBLEMS_MAX = 5;
+const NAMES_MAX = 5;
+const SEVERITIES = ['down', 'degraded', 'maintenance'];
 
-/** @param {Unhealthy} unhealthy @returns {Service[]} */
-function servicesOf({ peers, archetypes }) {
-  const totals = new Map(archetypes.map(({ name, peers: total }) => [name, total]));
-  /** @type {Map<string|null, Service>} */
-  const services = new Map();
+/** @param {Service} service @returns {number} */
+function sizeOf({ healthy, unknown, failing, maintenance }) {
+  return healthy + unknown + failing + maintenance;
+}
+
+/** Returns the problems, the worst first. A service gets its own only if it has a peer that no
+ * worse or smaller service accounts for, so a tag such as `prod` does not displace a real service.
+ * @param {Unhealthy} unhealthy @returns {Problem[]} */
+function problemsOf({ peers, services }) {
+  /** @type {Map<string, any[]>} */
+  const peersByName = new Map(services.map(({ name }) => [name, []]));
   for (const peer of peers)
-    for (const name of peer.archetypes.length ? peer.archetypes : [null]) {
-      /** @type {Service} */
-      const service = services.get(name)
-        ?? { name, failing: [], resting: [], total: totals.get(name) };
-      service[peer.maintenance ? 'resting' : 'failing'].push(peer);
-      services.set(name, service);
-    }
-  return [...services.values()];
+    for (const name of peer.archetypes) peersByName.get(name)?.push(peer);
+  /** @type {(service: Service) => any[]} */
+  const causesOf = ({ name, outage, failing }) => (outage ? [outage]
+    : peersByName.get(name)?.filter((peer) => !failing || !peer.maintenance) ?? []);
+  /** @type {(problem: Problem) => number} A peer usually lists its service before its tags. */
+  const position = ({ service, peers: [first] }) => first?.archetypes?.indexOf(service.name) ?? 0;
+  /** @type {Problem[]} */
+  const candidates = services.filter(({ status }) => SEVERITIES.includes(status))
+    .map((service) => ({ service, peers: causesOf(service), related: [] }))
+    .sort((a, b) => SEVERITIES.indexOf(a.service.status) - SEVERITIES.indexOf(b.service.status)
+      || sizeOf(a.service) - sizeOf(b.service) || position(a) - position(b));
+  /** @type {Map<string, Problem>} */
+  const byPeer = new Map();
+  return candidates.filter((problem) => {
+    const ids = problem.peers.map(({ peer_id: id }) => id);
+    const fresh = ids.filter((id) => !byPeer.has(id));
+    for (const id of fresh) byPeer.set(id, problem);
+    if (fresh.length > 0 || ids.length === 0) return true;
+    byPeer.get(ids[0])?.related.push(problem.service);
+    return false;
+  });
 }
 
-/** @param {Service} service @returns {boolean} */
-function isDown({ failing, resting, total }) {
-  return total !== undefined && failing.length + resting.length >= total;
+/** @param {Service[]} services @returns {Phrase} */
+function serviceLinks(services) {
+  const links = services.slice(0, NAMES_MAX)
+    .map(({ name }) => nameOf(name, `#peers?archetype=${encodeURIComponent(name)}`));
+  const more = services.length - links.length;
+  return listed(more > 0 ? [...links, nameOf(`${more} more`, '#services')] : links);
 }
 
-/** @param {Service} service @param {boolean} isPartial @returns {import('./phrase.js').Phrase} */
-function serviceTitle(service, isPartial) {
-  const { name, failing, total } = service;
-  const verb = failing.length === 1 ? 'is' : 'are';
-  if (name === null)
-    return phrase`${count(failing.length, 'peer')} without an archetype ${verb} unhealthy.`;
-  const link = nameOf(name, `#peers?archetype=${encodeURIComponent(name)}`);
-  if (isDown(service)) return phrase`${link} has no healthy peers.`;
-  return phrase`${link} has ${isPartial ? 'at least ' : ''}${
-    count(failing.length, 'unhealthy peer')}${total ? phrase` out of ${total}` : ''}.`;
+/** @param {any} peer @returns {Phrase} */
+function unhealthyText({ peer_id: id, health_reason: reason }) {
+  const cause = reason?.replace(/^reported as unhealthy(: |$)/, '');
+  return phrase`${peerName(id)} is unhealthy${cause ? phrase`: ${nameOf(cause)}` : ''}.`;
 }
 
-/** @param {Service} service @param {boolean} isPartial @param {string} url @returns {Finding} */
-function serviceFinding(service, isPartial, url) {
-  const { failing, resting } = service;
-  const [first] = failing.length ? failing : resting;
-  const cause = first.health_reason?.replace(/^reported as unhealthy(: |$)/, '');
-  const reason = cause ? phrase`: ${nameOf(cause)}` : '';
-  const more = failing.length < 2 ? ''
-    : ` ${count(failing.length - 1, 'other peer is', 'other peers are')} also unhealthy.`;
-  const paused = resting.length === 0 ? ''
-    : ` ${count(resting.length, 'peer is', 'peers are')} in maintenance.`;
-  const node = `aurora --node ${quoted(url)}`;
+/** @param {Problem} problem @returns {Phrase} */
+function causeOfProblem({ service: { outage, failing, maintenance }, peers: [first] }) {
+  if (outage)
+    return phrase`The last peer, ${peerName(outage.peer_id)}, was removed at ${
+      moment(timeOf(outage.since))} while failing its health check.`;
+  if (!failing) return phrase`All peers are in maintenance, and receive no traffic.`;
+  if (!first) return phrase`${count(failing, 'peer is', 'peers are')} unhealthy.`;
+  const more = failing < 2 ? ''
+    : ` ${count(failing - 1, 'other peer is', 'other peers are')} also unhealthy.`;
+  const paused = !maintenance ? ''
+    : ` ${count(maintenance, 'peer is', 'peers are')} in maintenance.`;
+  return phrase`${unhealthyText(first)}${more}${paused}`;
+}
+
+/** @param {Problem} problem @param {string} node @returns {Finding['advice']} */
+function adviceForProblem({ service: { status, outage }, peers: [first] }, node) {
+  if (!first) return { title: 'Check the services', command: `${node} services` };
+  if (status === 'maintenance')
+    return { title: 'End the maintenance', text: phrase`When the peer is ready again, run:`,
+             command: `${node} maintenance ${quoted(first.peer_id)} off` };
+  const note = outage ? phrase`Once the service works, its peers must register again.`
+    : status === 'down' ? undefined : phrase`In the meantime, traffic goes to the healthy peers.`;
+  return { title: 'Check the service', text: phrase`Show the history of the unhealthy peer:`,
+           command: `${node} why ${quoted(first.peer_id)}`, note };
+}
+
+/** @param {Problem} problem @param {string} node the start of a command @returns {Finding} */
+function problemFinding(problem, node) {
+  const { service, related } = problem;
+  const isDegraded = service.status === 'degraded';
+  const named = [service, ...related.filter(({ status }) => !isDegraded && status !== 'degraded')];
+  const others = related.filter((one) => !named.includes(one));
   return {
-    kind: isDown(service) && failing.length ? 'bad' : 'warn',
-    title: serviceTitle(service, isPartial),
-    text: failing.length ? phrase`${peerName(first.peer_id)} is unhealthy${reason}.${more}${paused}`
-      : phrase`All of its peers are in maintenance, so it receives no traffic.`,
-    advice: failing.length
-      ? { title: 'Check the service', text: phrase`Show the history of the unhealthy peer:`,
-          command: `${node} why ${quoted(first.peer_id)}`,
-          note: isDown(service) || service.name === null ? undefined
-            : phrase`In the meantime, traffic goes to the healthy peers.` }
-      : { title: 'End the maintenance', text: phrase`When the peer is ready again, run:`,
-          command: `${node} maintenance ${quoted(first.peer_id)} off` },
+    kind: service.status === 'down' ? 'bad' : 'warn',
+    title: phrase`${serviceLinks(named)} ${named.length > 1 ? 'have' : 'has'} ${isDegraded
+      ? phrase`${count(service.failing, 'unhealthy peer')} out of ${sizeOf(service)}`
+      : 'no healthy peers'}.`,
+    text: phrase`${causeOfProblem(problem)}${
+      others.length ? phrase` This also affects ${serviceLinks(others)}.` : ''}`,
+    advice: adviceForProblem(problem, node),
   };
 }
 
-/** Returns a finding for each service with failing peers, the worst first. Maintenance is planned,
- * so it counts only if it leaves a service without peers.
+/** Returns a finding for each problem, the worst first. Maintenance is planned, so it counts only
+ * if it leaves a service without peers.
  * @param {import('./cluster.js').Cluster} cluster @returns {Finding[]} */
 export function failingServices({ status, unhealthy }) {
-  const advice = { title: 'Check the peers',
-                   text: phrase`${nameOf('List the unhealthy peers', '#peers?state=unhealthy')}.` };
+  const advice = { title: 'Check the services',
+                   text: phrase`${nameOf('List the services', '#services')}.` };
   if (!unhealthy)
-    return !status.peers_unhealthy ? [] : [{
+    return !status.peers_unhealthy && !status.services_down ? [] : [{
       kind: 'warn', text: phrase`Loading the details.`, advice,
-      title: phrase`${count(status.peers_unhealthy, 'peer is', 'peers are')} unhealthy or in
-        maintenance.` }];
-  /** @type {(service: Service) => number} */
-  const rank = (service) => Number(isDown(service) && service.failing.length > 0);
-  const services = servicesOf(unhealthy)
-    .filter((service) => service.failing.length > 0 || isDown(service))
-    .sort((a, b) => rank(b) - rank(a) || b.failing.length - a.failing.length);
-  const found = services.slice(0, SERVICES_MAX)
-    .map((service) => serviceFinding(service, unhealthy.isPartial, status.http));
-  const more = services.length - found.length;
+      title: phrase`Some peers or services are unhealthy or in maintenance.` }];
+  const node = `aurora --node ${quoted(status.http)}`;
+  const problems = problemsOf(unhealthy);
+  const found = problems.slice(0, PROBLEMS_MAX).map((problem) => problemFinding(problem, node));
+  const more = problems.length - found.length;
   if (more > 0)
     found.push({ kind: 'warn', advice, text: advice.text,
                  title: phrase`${count(more, 'more service is', 'more services are')} affected.` });
+  const untagged = unhealthy.peers.filter((peer) => !peer.archetypes.length && !peer.maintenance);
+  if (untagged.length > 0)
+    found.push({ kind: 'warn', text: unhealthyText(untagged[0]),
+                 title: phrase`${count(untagged.length, 'peer without an archetype is',
+                                       'peers without an archetype are')} unhealthy.`,
+                 advice: { title: 'Check the peer',
+                           command: `${node} why ${quoted(untagged[0].peer_id)}` } });
   return found;
 }
 

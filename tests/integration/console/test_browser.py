@@ -196,6 +196,24 @@ def test_failing_services_are_in_the_headline(browser, cluster):
     assert node.get("/v1/status").json()["peers_unhealthy"] == 1
 
 
+def test_a_service_that_lost_all_peers_stays_an_outage(browser, cluster):
+    """The console and the command use n1, which is not the node that runs the checks."""
+    home, other = cluster.start(2)
+    home.register("web-1", ["web", "prod"])
+    with socket.socket() as closed:
+        closed.bind(("127.0.0.1", 0))
+        home.register("payments-1", ["payments", "prod", "go", "eu", "v2"], closed.getsockname()[1],
+                      "127.0.0.1", ttl_seconds=10, check={"path": "/"})  # fmt: skip
+
+        def expire():
+            harness.wait_until(lambda: list(other.peers()) == ["web-1"], 30, "it has expired")
+            table = harness.aurora("--node", other.url(""), "services").splitlines()
+            assert ["payments", "down", "0", "0", "0", "0"] in [row.split()[:6] for row in table]
+            assert other.metric("aurora_service_down") == 4
+
+        browser.run("a_service_that_lost_all_peers_stays_an_outage", cluster, mend=expire)
+
+
 def test_only_administrators_learn_the_paths_of_a_node(cluster):
     node = cluster.add("n0")
     status = node.get("/v1/status")

@@ -129,6 +129,34 @@ export async function failing_services_are_in_the_headline(visit) {
   await says(page, 'payments-1 is in maintenance.');
 }
 
+export async function a_service_that_lost_all_peers_stays_an_outage(visit) {
+  const page = await visit.console('n1');
+  const verdict = page.locator('.verdict');
+  const isOneProblem = async () => {
+    await verdict.locator('h1').getByRole('link', { name: 'payments', exact: true }).waitFor();
+    assert.equal(await verdict.locator('.sign.is-bad').count(), 1);
+    assert.equal(await verdict.locator('.also li:not(.is-good)').count(), 0);
+  };
+  await isOneProblem();
+  await visit.mend('n0'); /* here, this waits until payments-1 has expired */
+  await page.reload(); /* the node must know of the outage, not only an open page */
+  await isOneProblem();
+  await page.locator('.events li', { hasText: 'expired' }).getByText('health check').waitFor();
+
+  await page.getByRole('link', { name: 'Services', exact: true }).click();
+  const shows = (name, expected) => visit.until(async () => {
+    const cells = await page.locator(`tr[data-key="${name}"] td`).allTextContents();
+    return cells.slice(0, 5).join(' ') === expected;
+  }, `${name} is ${expected}`);
+  await shows('payments', 'down 0 0 0 0');
+  await shows('prod', 'up 0 1 0 0');
+  assert.equal(await page.locator('#view tbody tr').count(), 6);
+  await register(visit, 'n0', 'payments-2', { archetypes: ['payments', 'go', 'eu', 'v2'],
+                                              health_report: { health: 'healthy' } });
+  await page.getByRole('link', { name: 'Overview' }).click();
+  await verdict.locator('.sign.is-good').waitFor();
+}
+
 /** Checks the history's time ranges and its CSV export. Nodes take a sample only every five
  * minutes, so this fakes one from two hours ago, with an archetype that no longer has peers. */
 async function showsThePast(page) {
@@ -279,7 +307,7 @@ const WINDOWS = [[2560, 1300], [640, 450], [360, 740]];
 
 /** Shows one view after the other. */
 async function* viewsOf(page, peerId) {
-  for (const view of ['', 'peers', `peers/${peerId}`, 'nodes', 'nodes/n0', 'work']) {
+  for (const view of ['', 'services', 'peers', `peers/${peerId}`, 'nodes', 'nodes/n0', 'work']) {
     await page.evaluate((hash) => { location.hash = hash; }, view);
     await page.locator('#view h1').waitFor();
     yield view;

@@ -143,11 +143,13 @@ test('while_cut_off_no_other_node_is_blamed', () => {
 
 /* --- Services -------------------------------------------------------------------------------- */
 
-/** Returns a cluster with these unhealthy peers, and four peers in each archetype. */
-function clusterFailing(...peers) {
-  const archetypes = ['web', 'db'].map((name) => ({ name, peers: 4 }));
-  return clusterWith({ status: { peers_unhealthy: peers.length },
-                       unhealthy: { peers, archetypes, isPartial: false } });
+/** Returns an entry of GET /v1/services. */
+function service(name, status, counts = {}) {
+  return { name, status, healthy: 0, unknown: 0, failing: 0, maintenance: 0, ...counts };
+}
+
+function clusterFailing(services, ...peers) {
+  return clusterWith({ status: { peers_unhealthy: peers.length }, unhealthy: { peers, services } });
 }
 
 function unhealthy(archetype, number, more = {}) {
@@ -157,8 +159,9 @@ function unhealthy(archetype, number, more = {}) {
 }
 
 test('a_service_without_healthy_peers_comes_before_a_degraded_one', () => {
-  const cluster = clusterFailing(...unhealthy('web', 3), ...unhealthy('db', 4),
-                                 ...unhealthy('', 1));
+  const cluster = clusterFailing(
+    [service('web', 'degraded', { failing: 3, healthy: 1 }), service('db', 'down', { failing: 4 })],
+    ...unhealthy('web', 3), ...unhealthy('db', 4), ...unhealthy('', 1));
   assert.deepEqual(titles(cluster), ['db has no healthy peers.',
                                      'web has 3 unhealthy peers out of 4.',
                                      '1 peer without an archetype is unhealthy.']);
@@ -167,16 +170,47 @@ test('a_service_without_healthy_peers_comes_before_a_degraded_one', () => {
 });
 
 test('maintenance_is_a_problem_only_if_no_peer_is_left', () => {
-  const some = clusterFailing(...unhealthy('web', 1, { maintenance: true }));
+  const some = clusterFailing([service('web', 'up', { maintenance: 1, healthy: 3 })],
+                              ...unhealthy('web', 1, { maintenance: true }));
   assert.equal(findings(some)[0].kind, 'good');
   assert.match(textOf(some), /web-0 is in maintenance\.$/);
-  const all = clusterFailing(...unhealthy('web', 4, { maintenance: true }));
+  const all = clusterFailing([service('web', 'maintenance', { maintenance: 4 })],
+                             ...unhealthy('web', 4, { maintenance: true }));
   assert.deepEqual(titles(all), ['web has no healthy peers.']);
   assert.match(findings(all)[0].advice.command, /maintenance web-0 off$/);
 });
 
+/** Returns the names in each finding's title. */
+function namesInTitles(cluster) {
+  return findings(cluster).map(({ title }) => title.flatMap((part) => part.name ?? []));
+}
+
+test('tags_of_failing_peers_are_not_problems_of_their_own', () => {
+  const names = ['a', 'b', 'c', 'd', 'e'];
+  const cluster = clusterFailing(
+    [service('go', 'degraded', { failing: 1, healthy: 2 }),
+     service('prod', 'degraded', { failing: 5, healthy: 100 }),
+     ...names.map((name) => service(name, 'degraded', { failing: 1, healthy: 2 }))],
+    ...names.flatMap((name) => unhealthy(name, 1, {
+      archetypes: ['prod', name, ...(name === 'e' ? ['go'] : [])] })));
+  assert.deepEqual(namesInTitles(cluster), names.map((name) => [name]));
+});
+
+test('outages_with_the_same_last_peer_are_one_problem', () => {
+  const lost = (name, id) => service(name, 'down', { outage: { since: TIME, peer_id: id } });
+  const cluster = clusterFailing([lost('db', 'db-0'), lost('go', 'web-0'), lost('web', 'web-0')]);
+  assert.deepEqual(namesInTitles(cluster), [['db'], ['go', 'web']]);
+  assert.deepEqual(findings(cluster).map(({ kind }) => kind), ['bad', 'bad']);
+});
+
+test('a_service_is_reported_even_if_its_peers_were_not_loaded', () => {
+  const cluster = clusterFailing([service('db', 'down', { failing: 2 })]);
+  assert.deepEqual(namesInTitles(cluster), [['db']]);
+});
+
 test('the_cluster_is_not_called_healthy_while_unhealthy_peers_are_loading', () => {
   assert.equal(findings(clusterWith({ status: { peers_unhealthy: 2 } }))[0].kind, 'warn');
+  assert.equal(findings(clusterWith({ status: { services_down: 1 } }))[0].kind, 'warn');
 });
 
 /* --- Commands -------------------------------------------------------------------------------- */
