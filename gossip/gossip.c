@@ -13,6 +13,7 @@
 #include "gossip/host_note.h"
 #include "gossip/inbox.h"
 #include "gossip/lease/batch.h"
+#include "gossip/lease/observe.h"
 #include "gossip/lease/register.h"
 #include "gossip/lease/reissue.h"
 #include "gossip/lease/resolve.h"
@@ -363,7 +364,7 @@ void gossip_command(struct gossip *g, struct gossip_time now,
         case GOSSIP_PUBLISH: publish(g, command->request, &command->publication); break;
         case GOSSIP_COUNT: publish_count(g, command->request, &command->group); break;
         case GOSSIP_TELL_HOST: host_note_send(g, command->request, &command->note); break;
-        case GOSSIP_OBSERVE: lease_observe(g, &command->seen); break;
+        case GOSSIP_OBSERVE: observe_enter(g, &command->seen); break;
         case GOSSIP_CONFIRM: confirm_peer(g, command); break;
         }
         effects_run(g);

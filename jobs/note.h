@@ -51,8 +51,11 @@ enum note_kind {
     NOTE_JOB_KINDS,
 
     /* These kinds are not about jobs. The modules that handle them define what follows. */
-    NOTE_HEALTH = 242, /* asks a peer's home node to record a report (health_reports.c) */
-    NOTE_POLL = 243,   /* asks which workers can serve a request (worker_poll.h) */
+    NOTE_FETCH = 239, /* asks a peer's home node for copies of its messages (fetch.c) */
+    NOTE_COPIES = 240,
+    NOTE_HEALTH_STAMPED = 241, /* like NOTE_HEALTH, for nodes of protocol version 8 */
+    NOTE_HEALTH = 242,         /* asks a peer's home node to record a report (health_reports.c) */
+    NOTE_POLL = 243,           /* asks which workers can serve a request (worker_poll.h) */
     NOTE_STATUS = 244,
     NOTE_SERVED = 245,
     NOTE_NODE_QUERY = 246, /* asks for a node's status or clock (node_report.c) */

@@ -141,6 +141,8 @@ export interface PeerRecord extends Peer {
   health?: 'healthy' | 'unhealthy' | 'unknown';
   /** The target of the health check, such as `http://192.0.2.7:8080/health`. */
   check?: string;
+  /** True if the peer was adopted by a node that does not run its check. */
+  check_paused?: boolean;
   /** True for a service that is declared in a node's configuration. */
   static?: boolean;
   issued_by: 'self' | 'home';

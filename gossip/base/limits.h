@@ -75,8 +75,8 @@ static_assert(STATEMENT_MAX_BYTES + SPREAD_OVERHEAD_MAX_BYTES <= MESSAGE_MAX_BYT
 #define HEARTBEAT_NUMBERS(X)
 
 /* A peer's home node can add the result of its health check to the peer's record. The result takes
- * 32 bytes plus the path that was checked. */
-#define OBSERVED_MAX_BYTES    160
+ * 32 bytes plus the path that was checked. The last byte is reserved for pausing the check. */
+#define OBSERVED_MAX_BYTES    161
 #define OBSERVED_HEADER_BYTES 2 /* MessagePack header of the health check result */
 
 /* --- Fields of a member --- */

@@ -56,16 +56,27 @@ struct gossip_registration {
      * is then the token's hash. */
     bool has_shown;
     uint8_t shown_hash[LEASE_TOKEN_HASH_BYTES];
+    /* True if the node registers the peer on its own initiative. That is not a client's write, so
+     * it must not override one that this node does not know of yet (conflict.h). */
+    bool is_automatic;
     struct span seen; /* observations about the peer (struct gossip_observed) */
 };
 
-/* An observation of the host program about a peer on this node, such as the result of a health
+/* A client's request to change a peer's health data. */
+struct gossip_write {
+    uint64_t seq;       /* seq of the record that the change is about */
+    uint64_t wall_ms;   /* when another node passed the request on, or 0 if this one received it */
+    uint64_t waited_ms; /* for how long the peer's home node has not made the change */
+};
+
+/* An observation of the host program about a peer, such as the result of a health
  * check. At most OBSERVED_MAX_BYTES long. The core adds it to the peer's record, so that all nodes
  * receive it, unless the record has been replaced in the meantime. */
 struct gossip_observed {
     struct span peer_id, text;
-    uint64_t version; /* version of the record that the observation is about */
-    bool is_write;    /* true if a client has requested the change (conflict.h) */
+    uint64_t version;          /* version of the record that the observation is about */
+    bool is_write;             /* true if a client has requested the change (conflict.h) */
+    struct gossip_write write; /* only if `is_write` is set */
 };
 
 /* A letter from one peer to another, with any content of up to LETTER_MAX_BYTES. The host program

@@ -16,6 +16,7 @@
 #include "gossip/records/entries.h"
 #include "gossip/records/head.h"
 #include "gossip/records/sync.h"
+#include "gossip/wire/health_data.h"
 
 #define LEASES_FIRST_CAPACITY 16
 /* How often to check whether a postponed expiry is due. */
@@ -98,16 +99,6 @@ static struct peer *lease_append(struct gossip *g, struct blob *statement, uint6
     return log_append(g, g->registry->own, statement, runs_ms);
 }
 
-/* Removes what another home node has observed about the peer, such as its health. Otherwise, a
- * malicious home could name this node as the observer, and we would trust the observation and send
- * health checks to any address that it chose. */
-static void drop_foreign_observed(const struct gossip *g, struct record *record,
-                                  uint8_t room[STATEMENT_MAX_BYTES])
-{
-    if (record->home != g->tag)
-        statement_observe(record, span_of(NULL, 0), room, STATEMENT_MAX_BYTES);
-}
-
 void lease_sign(struct gossip *g, struct issue *const *issues, size_t count)
 {
     struct statement_draft drafts[SIGNED_TOGETHER_MAX];
@@ -149,7 +140,8 @@ struct peer *lease_issue(struct gossip *g, const struct record *record, uint64_t
 {
     struct issue issue = {.record = *record, .runs_ms = runs_ms, .heartbeat_ms = heartbeat_ms};
     uint8_t tail[STATEMENT_MAX_BYTES];
-    drop_foreign_observed(g, &issue.record, tail);
+    if (record->home != g->tag)
+        health_data_adopt(&issue.record, g->tag, NULL, tail);
     lease_sign(g, &(struct issue *){&issue}, 1);
     return lease_begin(g, &issue);
 }
@@ -161,7 +153,7 @@ void lease_operation_made(struct gossip *g)
     sync_operation_seen(g);
 }
 
-/* Declines a record with health data, such as a check or maintenance, which our copy would lack. */
+/* Declines a record with health data, because our copy could not run its check. */
 static bool stand_by_for(struct gossip *g, const struct entry *entry)
 {
     struct record record;
@@ -254,34 +246,6 @@ void lease_heartbeat(struct gossip *g, struct peer *peer, const struct command *
                .kind = GOSSIP_EVENT_HEARTBEAT,
                .heartbeat = {blob_retain(reply->record), reply->expires_in_ms, command->heartbeat},
            });
-}
-
-/* Adds the host program's observation, such as a health check result, to the peer's record and
- * signs it again. Unless a client has requested this, the seq stays the same. With a higher seq,
- * the record would override changes that the client is making on another node. */
-void lease_observe(struct gossip *g, const struct gossip_observed *seen)
-{
-    struct peer *peer = registry_peer(g, seen->peer_id);
-    uint64_t runs_ms = peer == NULL ? 0 : peer_expires_in_ms(g, peer);
-    struct record record;
-    uint8_t tail[STATEMENT_MAX_BYTES];
-    assert(seen->text.len <= OBSERVED_MAX_BYTES);
-    if (runs_ms == 0 || g->is_leaving || g->is_stopped)
-        return;
-    struct lease *lease = peer_lease(g, peer);
-    /* Keep a reference, because our log drops this record when the new one is added. */
-    struct blob *known = blob_retain(lease_record(g, lease));
-    statement_record_of(known, &record);
-    if (record.version == seen->version) {
-        statement_observe(&record, seen->text, tail, sizeof tail);
-        if (seen->is_write && peer_winner(g, peer)->blob == known)
-            record.seq = conflict_write_seq(g, lease_known_seq(g, peer));
-        if (lease_issue(g, &record, runs_ms, lease->heartbeat_ms) != NULL) {
-            lease_operation_made(g);
-            batch_hurry(g); /* a client of another node may be waiting for the new record */
-        }
-    }
-    blob_release(known);
 }
 
 void lease_delete(struct gossip *g, struct peer *peer, struct deletion *deletion)

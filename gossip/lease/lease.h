@@ -106,9 +106,6 @@ void lease_farewell(struct gossip *, struct peer *, const struct command *, stru
  * RESULT_OK, RESULT_WRONG_TOKEN or RESULT_TOKEN_NEEDED. */
 enum gossip_result lease_token_check(const struct record *, const uint8_t *token_hash,
                                      bool is_needed);
-/* Adds the host program's observation, such as a health check result, to the peer's record, which
- * is signed again. This does not extend the lease. */
-void lease_observe(struct gossip *, const struct gossip_observed *);
 void lease_on_timer(struct gossip *, struct lease *);
 /* Call this after the process was paused for `ms`. Extends the leases that clients could not renew
  * in the meantime. */
@@ -129,7 +126,8 @@ void lease_sign(struct gossip *, struct issue *const *, size_t count);
 /* Appends the signed record to our log and starts its lease. Returns NULL if the record is too
  * large. Afterwards, call lease_operation_made, or batch_skip if there were many records. */
 struct peer *lease_begin(struct gossip *, struct issue *);
-/* Signs a single record and starts its lease. Combines lease_sign and lease_begin. */
+/* Signs a single record and starts its lease. Combines lease_sign and lease_begin. If the record
+ * is another home node's, pauses its health check (health_data.h). */
 struct peer *lease_issue(struct gossip *, const struct record *, uint64_t runs_ms,
                          int64_t heartbeat_ms);
 void lease_operation_made(struct gossip *);

@@ -101,7 +101,9 @@ static void issue_fill(const struct gossip *g, const struct peer *peer,
                        const struct gossip_registration *registration, struct issue *issue)
 {
     struct record *record = &issue->record;
-    record->seq = conflict_write_seq(g, lease_known_seq(g, peer));
+    uint64_t known = lease_known_seq(g, peer);
+    record->seq = registration->is_automatic ? conflict_automatic_seq(g, known)
+                                             : conflict_write_seq(g, known);
     record->registered_at_ms = g->now.wall_ms;
     record->has_token = registration->has_token;
     memcpy(record->token_hash, registration->token_hash, sizeof record->token_hash);
@@ -144,7 +146,8 @@ static bool entrant_check(struct gossip *g, struct entrant *entrant, size_t othe
         peer_description_is_same(&known->peer, fresh) && is_same_token(known, registration) &&
         span_equal(statement_observed(known), registration->seen)) {
         lease_heartbeat(g, peer, &(struct command){0}, reply);
-        peer_lease(g, peer)->repeated_seq = conflict_write_seq(g, lease_known_seq(g, peer));
+        if (!registration->is_automatic)
+            peer_lease(g, peer)->repeated_seq = conflict_write_seq(g, lease_known_seq(g, peer));
         conn_set_registered(g, peer_lease(g, peer), registration->conn_set);
         return false;
     }
@@ -225,22 +228,33 @@ size_t register_all(struct gossip *g, struct gossip_command *const *commands, si
     return done;
 }
 
+enum gossip_result register_adopt_as(struct gossip *g, struct peer *peer,
+                                     const struct record *record)
+{
+    enum gossip_result result = quota_check(g, peer, 0, 0);
+    if (result != RESULT_OK)
+        return result;
+    if (!lease_issue(g, record, record->peer.ttl_s * 1000ull, (int64_t)g->now.mono_ms))
+        return RESULT_TOO_LARGE;
+    g->stats.adoptions++;
+    lease_operation_made(g);
+    return RESULT_OK;
+}
+
 bool register_adopt(struct gossip *g, struct peer *peer, enum gossip_result *why)
 {
+    uint8_t tail[STATEMENT_MAX_BYTES];
     struct record record;
     if (!winner_read(g, peer, &record)) {
         *why = RESULT_UNKNOWN_PEER;
         return false;
     }
-    *why = quota_check(g, peer, 0, 0);
-    if (*why != RESULT_OK)
-        return false;
     record.seq = conflict_adoption_seq(record.seq);
-    if (!lease_issue(g, &record, record.peer.ttl_s * 1000ull, (int64_t)g->now.mono_ms)) {
-        *why = RESULT_TOO_LARGE;
-        return false;
+    *why = register_adopt_as(g, peer, &record);
+    /* A report may have used up the record's slack. Losing it is better than losing the peer. */
+    if (*why == RESULT_TOO_LARGE) {
+        statement_observe(&record, span_of(NULL, 0), tail, sizeof tail);
+        *why = register_adopt_as(g, peer, &record);
     }
-    g->stats.adoptions++;
-    lease_operation_made(g);
-    return true;
+    return *why == RESULT_OK;
 }

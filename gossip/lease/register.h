@@ -18,3 +18,5 @@ size_t register_all(struct gossip *, struct gossip_command *const *, size_t coun
  * signing the record with our key and the next turn. Whatever the peer itself has signed stays the
  * same. If there is no record or no room, returns false and sets *why. */
 bool register_adopt(struct gossip *, struct peer *, enum gossip_result *why);
+/* Adopts the peer with this changed copy of its record. */
+enum gossip_result register_adopt_as(struct gossip *, struct peer *, const struct record *);

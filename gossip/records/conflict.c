@@ -8,6 +8,7 @@
 #include "gossip/membership/detector.h"
 #include "gossip/membership/versions.h"
 #include "gossip/records/registry.h"
+#include "gossip/wire/health_data.h"
 
 #define TURN_BITS 10
 enum { TURN_ENDED = 0, TURN_STANDBY, TURN_FIRST };
@@ -172,12 +173,35 @@ uint64_t conflict_standby_seq(uint64_t seq)
     return is_stamped(seq) ? make_seq(stamp_of(seq), TURN_STANDBY) : seq - (seq > 0);
 }
 
+static bool counts_milliseconds(const struct gossip *g, uint64_t known)
+{
+    return !is_stamped(known) && !versions_all_read(g, STAMPS_VERSION);
+}
+
+static uint64_t seq_after(uint64_t known, uint64_t least_stamp)
+{
+    return make_seq(stamp_of(known) < least_stamp ? least_stamp : stamp_of(known) + 1, TURN_FIRST);
+}
+
+uint64_t conflict_write_seq_at(const struct gossip *g, uint64_t known, uint64_t wall_ms)
+{
+    uint64_t at_us = g->now.wall_ms * 1000 + g->now.wall_rest_us;
+    if (wall_ms != 0 && wall_ms < g->now.wall_ms)
+        at_us = wall_ms * 1000;
+    if (counts_milliseconds(g, known))
+        return known < at_us / 1000 ? at_us / 1000 : known + 1;
+    return seq_after(known, at_us);
+}
+
 uint64_t conflict_write_seq(const struct gossip *g, uint64_t known)
 {
-    if (!is_stamped(known) && !versions_all_read(g, STAMPS_VERSION))
-        return known < g->now.wall_ms ? g->now.wall_ms : known + 1;
-    uint64_t now_us = g->now.wall_ms * 1000 + g->now.wall_rest_us;
-    return make_seq(stamp_of(known) < now_us ? now_us : stamp_of(known) + 1, TURN_FIRST);
+    return conflict_write_seq_at(g, known, 0);
+}
+
+uint64_t conflict_automatic_seq(const struct gossip *g, uint64_t known)
+{
+    return counts_milliseconds(g, known) ? conflict_write_seq(g, known)
+                                         : seq_after(known, stamp_of(STAMPED_FROM));
 }
 
 /* Describes a deletion that overrides `like`. It must be remembered for as long as a record that it
@@ -293,13 +317,36 @@ bool conflict_deletion_is_due(const struct gossip *g, const struct peer *peer, s
 
 /* --- A lease whose record has lost --- */
 
+static bool is_same_registration(const struct record *a, const struct record *b)
+{
+    return a->registered_at_ms == b->registered_at_ms &&
+           peer_description_is_same(&a->peer, &b->peer);
+}
+
 /* Compares more than the stamps, because a write at an older node only increments seq. */
 static bool is_same_content(const struct record *a, const struct record *b)
 {
     bool is_stamp_same =
         stamp_of(a->seq) == stamp_of(b->seq) || (!is_stamped(a->seq) && !is_stamped(b->seq));
-    return is_stamp_same && a->registered_at_ms == b->registered_at_ms &&
-           peer_description_is_same(&a->peer, &b->peer);
+    return is_stamp_same && is_same_registration(a, b);
+}
+
+/* Continues the lease with the winner's content. Its check runs if it is the lease's own. */
+static enum conflict_verdict rewrite_as(const struct gossip *g, struct losing_lease *lease,
+                                        struct record winner, uint64_t seq)
+{
+    health_data_adopt(&winner, g->tag, &lease->record, lease->tail);
+    lease->record = winner;
+    lease->record.seq = seq;
+    return CONFLICT_REWRITE;
+}
+
+static bool must_resume_check(const struct gossip *g, const struct losing_lease *lease,
+                              const struct record *winner)
+{
+    return !g->is_leaving && winner->seq < STATEMENT_NUMBER_MAX &&
+           is_same_registration(&lease->record, winner) &&
+           health_data_can_resume(winner, &lease->record);
 }
 
 enum conflict_verdict conflict_judge(const struct gossip *g, const struct peer *peer,
@@ -311,23 +358,23 @@ enum conflict_verdict conflict_judge(const struct gossip *g, const struct peer *
     bool is_record = entry_is_record(entry);
     if (is_record)
         statement_record_of(entry->blob, &winner);
+    bool resumes = is_record && must_resume_check(g, lease, &winner);
     if (is_record && is_same_content(&lease->record, &winner)) {
         /* Take the lead if the winner's home node is gone, or the peer would be hidden with its
          * orphans. */
-        if (!log_is_over(entry_log(g, entry)) || g->detector->health.is_cut_off ||
-            winner.seq == STATEMENT_NUMBER_MAX)
+        if (!resumes && (!log_is_over(entry_log(g, entry)) || g->detector->health.is_cut_off ||
+                         winner.seq == STATEMENT_NUMBER_MAX))
             return CONFLICT_STANDBY;
-        lease->record.seq = conflict_adoption_seq(winner.seq);
-        return CONFLICT_REWRITE;
+        return rewrite_as(g, lease, winner, conflict_adoption_seq(winner.seq));
     }
     if (lease->repeated_seq > order.seq && lease->record.peer.peer_version == order.peer_version) {
         lease->record.seq = lease->repeated_seq;
         return CONFLICT_REWRITE;
     }
+    if (resumes)
+        return rewrite_as(g, lease, winner, conflict_adoption_seq(winner.seq));
     if (!is_record || !is_stamped(winner.seq) ||
         lease->renewed_wall_ms <= winner.registered_at_ms + ROUNDING_MS)
         return CONFLICT_END;
-    lease->record = winner;
-    lease->record.seq = conflict_standby_seq(winner.seq);
-    return CONFLICT_REWRITE;
+    return rewrite_as(g, lease, winner, conflict_standby_seq(winner.seq));
 }

@@ -7,7 +7,8 @@
  *
  *     seq = stamp (microseconds) << 10 | turn
  *
- *  1. Only a client's write takes a new stamp. The highest stamp decides the content.
+ *  1. Only a client's write takes its stamp from the clock. The highest stamp decides the content.
+ *     A registration that a node makes by itself takes the next stamp after those that it knows.
  *  2. Adoption keeps the stamp and takes the next turn. The highest turn decides the home node.
  *  3. An expiry or a closed connection ends only one node's lease. It takes turn 0, which is above
  *     all older content and below all other leases on the same content. A lease that has lost only
@@ -19,6 +20,8 @@
  *     and the record is signed with that stamp if an earlier write turns up.
  *  6. A deletion outlives its log (deletes.h). If it overrides a record that other nodes may still
  *     list, any node writes it again.
+ *  7. Adoption pauses a health check. The node that was running it takes the peer back with the
+ *     winner's content and the next turn, unless the peer has been registered again.
  *
  * Nodes older than STAMPS_VERSION count seq in milliseconds. While one of them is a member, new
  * peers do the same, because that node's writes would otherwise always lose. */
@@ -58,6 +61,11 @@ uint64_t conflict_highest_seq(const struct gossip *, const struct peer *);
 uint64_t conflict_highest_peer_version(const struct gossip *, const struct peer *);
 /* Returns the seq for a client's write, which is higher than `known`. */
 uint64_t conflict_write_seq(const struct gossip *, uint64_t known);
+/* The same for a write that another node received at `wall_ms`, or this one now if that is 0. If it
+ * took its stamp on arrival, a delayed write would override those that have followed it. */
+uint64_t conflict_write_seq_at(const struct gossip *, uint64_t known, uint64_t wall_ms);
+/* Returns the seq for a registration that no client has requested (rule 1). */
+uint64_t conflict_automatic_seq(const struct gossip *, uint64_t known);
 /* Returns the seq for adopting the record that has this one. */
 uint64_t conflict_adoption_seq(uint64_t seq);
 /* Returns the seq for a lease that stands by for the record with this one. */
@@ -78,7 +86,8 @@ bool conflict_deletion_is_due(const struct gossip *, const struct peer *, struct
 struct losing_lease {
     struct record record;
     uint64_t renewed_wall_ms;
-    uint64_t repeated_seq; /* the seq of the last repeated registration, or 0 */
+    uint64_t repeated_seq;             /* the seq of the last repeated registration, or 0 */
+    uint8_t tail[STATEMENT_MAX_BYTES]; /* memory for the rewritten record's health data */
 };
 
 enum conflict_verdict {
@@ -86,6 +95,6 @@ enum conflict_verdict {
     CONFLICT_STANDBY, /* keep the lease, because it may outlast the winner's */
     CONFLICT_REWRITE, /* continue the lease with the changed `record` */
 };
-/* After CONFLICT_REWRITE, `record` may be another home node's, and point into the winner. */
+/* After CONFLICT_REWRITE, `record` may point into the winner. */
 enum conflict_verdict conflict_judge(const struct gossip *, const struct peer *,
                                      struct losing_lease *);

@@ -183,6 +183,3 @@ void worker_tell_reputation(struct api *, struct connected_worker *, bool is_las
  * the peer has another owner. Returns true if the record's score has changed since the last call.
  */
 bool worker_follow_record(struct api *, struct connected_worker *);
-/* When this node takes over a peer from another node, keeps the peer's reputation, which the gossip
- * core would drop. Call this before the event has been applied to the view. */
-void workers_on_adoption(struct api *, const struct gossip_event *);

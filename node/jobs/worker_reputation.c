@@ -12,7 +12,7 @@
 #include "node/jobs/work.h"
 #include "node/registry/api/api.h"
 #include "node/registry/api/api_command.h"
-#include "node/registry/peers/checks.h"
+#include "node/registry/peers/peer_record.h"
 #include "node/system/clock.h"
 
 /* Returns a hash that identifies the peer's id and its owner. Anybody can take over an id that has
@@ -69,16 +69,6 @@ static bool urgent_take(struct connected_worker *worker, uint64_t now_ms)
     return true;
 }
 
-static struct gossip_command observe(const struct api *api, const struct record *record,
-                                     struct health *health, uint8_t room[OBSERVED_MAX_BYTES])
-{
-    health->by = api->view.own_tag;
-    return (struct gossip_command){
-        .kind = GOSSIP_OBSERVE,
-        .seen = {record->peer.peer_id, health_write(health, room), record->version, false},
-    };
-}
-
 bool worker_update_reputation(const struct api *api, const struct connected_worker *worker,
                               const struct record *record, struct reputation *told)
 {
@@ -106,7 +96,6 @@ void worker_tell_reputation(struct api *api, struct connected_worker *worker, bo
     struct reputation now = jobs_worker_reputation(api->work->jobs, worker->number, &traffic_bytes);
     bool is_idle = (int64_t)now_ms - now.last_ms >= REPUTATION_PAUSE_MS;
     uint64_t wait_ms = is_last ? 0 : is_idle ? REPUTATION_PAUSE_MS : REPUTATION_EVERY_MS;
-    uint8_t room[OBSERVED_MAX_BYTES];
     struct record record;
     struct health health;
 
@@ -123,10 +112,7 @@ void worker_tell_reputation(struct api *api, struct connected_worker *worker, bo
                   worker->told_bytes + cost_bytes <= traffic_bytes * REPUTATION_SHARE_PCT / 100;
     if (!is_due && !(may_not_wait(&told, &health.reputation) && urgent_take(worker, now_ms)))
         return;
-    struct gossip_command command = observe(api, &record, &health, room);
-    /* Skip a write that would not change the record. This happens if a long health check path
-     * leaves no room for the reputation. */
-    if (span_equal(command.seen.text, statement_observed(&record)) || !api_tell_core(api, &command))
+    if (!peer_record_observe(api, &record, &health, NULL))
         return;
     worker->told_bytes += cost_bytes;
     worker->told_ms = now_ms;
@@ -164,27 +150,4 @@ bool worker_follow_record(struct api *api, struct connected_worker *worker)
         peer->is_unhealthy &&
         (!worker->is_failing || choice_grade_of(&api->view, peer) == CHOICE_NEVER);
     return worker->score != before || worker->is_unhealthy || was_unhealthy;
-}
-
-void workers_on_adoption(struct api *api, const struct gossip_event *event)
-{
-    struct record before, after;
-    struct health health;
-    uint8_t room[OBSERVED_MAX_BYTES];
-
-    if (!checks_run_here(api) || event->kind != GOSSIP_EVENT_PEER_UPDATE ||
-        event->peer.home != api->view.own_tag || event->peer.expires_in_ms == 0 ||
-        !statement_read_record(blob_span(event->peer.record), &after))
-        return;
-    const struct view_peer *peer = view_peer_find(&api->view, after.peer.peer_id);
-    if (peer == NULL || !statement_read_record(blob_span(peer->record), &before) ||
-        before.home == after.home || before.registered_at_ms != after.registered_at_ms)
-        return;
-    struct reputation reputation = reputation_of_record(&before);
-    (void)health_read(&after, &health);
-    if (reputation.jobs == 0 || health.reputation.jobs > 0)
-        return;
-    health.reputation = reputation;
-    struct gossip_command command = observe(api, &after, &health, room);
-    (void)api_tell_core(api, &command);
 }

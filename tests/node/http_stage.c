@@ -213,8 +213,8 @@ static void peer_event_at(struct http_stage *stage, uint64_t home,
     stage_event(stage, event);
 }
 
-static void peer_event(struct http_stage *stage, uint64_t home,
-                       const struct gossip_registration *registration)
+void stage_peer_as(struct http_stage *stage, uint64_t home,
+                   const struct gossip_registration *registration)
 {
     peer_event_at(stage, home, registration, stage->wall_ms);
 }
@@ -240,7 +240,7 @@ void stage_peer(struct http_stage *stage, uint64_t home, const char *peer_id,
         peer->archetypes[peer->archetype_count++] = span_of(archetypes, len);
         archetypes += len + (archetypes[len] == ' ');
     }
-    peer_event(stage, home, &registration);
+    stage_peer_as(stage, home, &registration);
 }
 
 static void peer_gone(struct http_stage *stage, struct span peer_id, enum peer_down_reason reason)
@@ -343,7 +343,7 @@ static enum gossip_result enter(struct http_stage *stage,
     if (!token_fits(stage, registration->peer.peer_id, registration->has_shown,
                     registration->shown_hash))
         return RESULT_WRONG_TOKEN;
-    peer_event(stage, STAGE_OWN, registration);
+    stage_peer_as(stage, STAGE_OWN, registration);
     return RESULT_OK;
 }
 

@@ -63,6 +63,7 @@ void stage_home(struct http_stage *, uint64_t tag, enum home_presence, uint64_t 
 /* Adds or updates a peer. `archetypes` is a list separated by spaces. */
 void stage_peer(struct http_stage *, uint64_t home, const char *peer_id, const char *archetypes,
                 const char *metadata);
+void stage_peer_as(struct http_stage *, uint64_t home, const struct gossip_registration *);
 void stage_peer_gone(struct http_stage *, const char *peer_id, enum peer_down_reason);
 /* Reports a heartbeat from one of this node's peers. */
 void stage_heartbeat(struct http_stage *, const char *peer_id);

@@ -14,7 +14,6 @@
 #include "node/adapters/connect/connect.h"
 #include "node/messaging/groups/local_groups.h"
 #include "node/registry/api/api_command.h"
-#include "node/registry/peers/checks.h"
 #include "node/registry/peers/lease.h"
 
 /* --- Connections to this node --- */
@@ -333,21 +332,18 @@ static void ask_taking(struct connect *connect, struct http_exchange *exchange,
     const struct view_peer *peer = view_peer_find(&api->view, connect->heartbeat.peer_id);
     struct gossip_registration registration = {.has_shown = true,
                                                .conn_set = connect->heartbeat.conn_set};
-    uint8_t seen[OBSERVED_MAX_BYTES];
-    struct record record;
+    struct record_change change = {.kind = RECORD_MOVE,
+                                   .registration = &registration,
+                                   .from = connect->has_from ? &connect->from : NULL};
 
     (void)message;
     if (peer == NULL) {
         api_error(api, exchange, 404, "unknown peer");
         return;
     }
-    statement_record_of(peer->record, &record);
-    registration.peer = record.peer;
-    registration.has_token = record.has_token;
-    memcpy(registration.token_hash, record.token_hash, sizeof record.token_hash);
-    memcpy(registration.shown_hash, connect->heartbeat.token_hash, sizeof record.token_hash);
-    checks_carry_over(&record, connect->has_from ? &connect->from : NULL, &registration, seen);
-    api_register(api, exchange, ROUTE_V1_REGISTER, &registration);
+    registration.peer.peer_id = connect->heartbeat.peer_id;
+    memcpy(registration.shown_hash, connect->heartbeat.token_hash, sizeof registration.shown_hash);
+    api_change_record(api, exchange, ROUTE_V1_REGISTER, &change);
 }
 
 /* Always returns false, because the client must not get an answer to a request that the node itself

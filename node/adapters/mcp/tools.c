@@ -276,7 +276,7 @@ static void set_status(struct mcp_call *call, const struct api_call *request,
     } else {
         memcpy(call->agent->doing, doing.data, doing.len);
         call->agent->doing[doing.len] = '\0';
-        agent_list(call->api, request, call->agent);
+        agent_list(call->api, request, call->agent, true);
         mcp_return_format(call, false, "Your status has been updated.");
     }
 }

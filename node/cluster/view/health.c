@@ -28,7 +28,9 @@
  *   | check result | flags | interval, timeout | length, reason |
  *   +--------------+-------+-------------------+----------------+
  *
- * The last two parts are present only with FLAG_TIMES and FLAG_REASON. */
+ * The last two parts are present only with HEALTH_FLAG_TIMES and HEALTH_FLAG_REASON.
+ *
+ * If the check is paused, the IP version in "4, 6" is 0, and the real one precedes the address. */
 #include "node/cluster/view/health.h"
 
 #include <assert.h>
@@ -36,26 +38,18 @@
 
 #include "base/utf8.h"
 #include "crypto/number.h"
+#include "gossip/wire/health_data.h"
 #include "jobs/limits.h"
 #include "node/system/net.h"
 
-#define ADDRESS_AT       21
-#define HAS_REPUTATION   0x10
-#define HAS_MORE         0x20
-#define REPUTATION_BYTES 11
-#define MORE_BYTES       3
-static_assert(ADDRESS_AT + MORE_BYTES + 16 + HEALTH_PATH_MAX_BYTES <= OBSERVED_MAX_BYTES,
+#define ADDRESS_AT       HEALTH_DATA_HEAD_BYTES
+#define HAS_REPUTATION   HEALTH_DATA_HAS_REPUTATION
+#define HAS_MORE         HEALTH_DATA_HAS_MORE
+#define REPUTATION_BYTES HEALTH_DATA_REPUTATION_BYTES
+#define MORE_BYTES       HEALTH_DATA_MORE_BYTES
+#define USABLE_BYTES     (OBSERVED_MAX_BYTES - 1) /* the last one is for pausing the check */
+static_assert(ADDRESS_AT + MORE_BYTES + 16 + HEALTH_PATH_MAX_BYTES <= USABLE_BYTES,
               "room for any path");
-
-enum {
-    FLAG_REPORTED = 3, /* these two bits are an enum health_state, or HEALTH_KEPT */
-    FLAG_MAINTENANCE = 4,
-    FLAG_STATIC = 8,
-    FLAG_TLS = 16,
-    FLAG_KEEPS_OPEN = 32,
-    FLAG_TIMES = 64,
-    FLAG_REASON = 128,
-};
 
 bool health_path_is_fine(struct span path)
 {
@@ -142,19 +136,19 @@ static bool more_read(struct span *rest, struct health *health)
         return false;
     unsigned flags = at[2];
     health->sight = short_read(at);
-    health->report.is_kept = (flags & FLAG_REPORTED) == HEALTH_KEPT;
-    health->report.state = health->report.is_kept ? HEALTH_UNHEALTHY : flags & FLAG_REPORTED;
-    health->report.is_in_maintenance = (flags & FLAG_MAINTENANCE) != 0;
-    health->is_static = (flags & FLAG_STATIC) != 0;
-    health->uses_tls = (flags & FLAG_TLS) != 0;
-    health->keeps_open = (flags & FLAG_KEEPS_OPEN) != 0;
-    if ((flags & FLAG_TIMES) != 0) {
+    health->report.is_kept = (flags & HEALTH_FLAG_REPORTED) == HEALTH_KEPT;
+    health->report.state = health->report.is_kept ? HEALTH_UNHEALTHY : flags & HEALTH_FLAG_REPORTED;
+    health->report.is_in_maintenance = (flags & HEALTH_FLAG_MAINTENANCE) != 0;
+    health->is_static = (flags & HEALTH_FLAG_STATIC) != 0;
+    health->uses_tls = (flags & HEALTH_FLAG_TLS) != 0;
+    health->keeps_open = (flags & HEALTH_FLAG_KEEPS_OPEN) != 0;
+    if ((flags & HEALTH_FLAG_TIMES) != 0) {
         if ((at = field_take(rest, 2)) == NULL)
             return false;
         health->interval_s = at[0];
         health->timeout_s = at[1];
     }
-    if ((flags & FLAG_REASON) == 0)
+    if ((flags & HEALTH_FLAG_REASON) == 0)
         return true;
     const uint8_t *len = field_take(rest, 1);
     if (len == NULL || (at = field_take(rest, *len)) == NULL)
@@ -180,6 +174,11 @@ static bool fields_read(struct span rest, struct health *health)
         return true;
     if ((head[20] & HAS_MORE) != 0 && !more_read(&rest, health))
         return false;
+    if (family == ADDR_NONE && (at = field_take(&rest, 1)) != NULL) {
+        health->is_paused = true;
+        family = *at;
+        ip_bytes = address_bytes(family);
+    }
     if (ip_bytes == 0)
         return true;
     if ((at = field_take(&rest, ip_bytes)) == NULL)
@@ -188,7 +187,8 @@ static bool fields_read(struct span rest, struct health *health)
     health->at.family = family;
     memcpy(health->at.ip, at, ip_bytes);
     health->path = rest;
-    return health_path_is_fine(rest);
+    return health_path_is_fine(rest) &&
+           (rest.len <= HEALTH_TIMED_PATH_MAX_BYTES || health->interval_s + health->timeout_s == 0);
 }
 
 bool health_of_seen(struct span seen, uint64_t by, struct health *health)
@@ -215,10 +215,11 @@ bool health_read(const struct record *record, struct health *health)
 static unsigned health_flags(const struct health *health)
 {
     return (health->report.is_kept ? HEALTH_KEPT : (unsigned)health->report.state) |
-           (health->report.is_in_maintenance ? FLAG_MAINTENANCE : 0u) |
-           (health->is_static ? FLAG_STATIC : 0u) | (health->uses_tls ? FLAG_TLS : 0u) |
-           (health->keeps_open ? FLAG_KEEPS_OPEN : 0u) |
-           (health->interval_s > 0 || health->timeout_s > 0 ? FLAG_TIMES : 0u);
+           (health->report.is_in_maintenance ? HEALTH_FLAG_MAINTENANCE : 0u) |
+           (health->is_static ? HEALTH_FLAG_STATIC : 0u) |
+           (health->uses_tls ? HEALTH_FLAG_TLS : 0u) |
+           (health->keeps_open ? HEALTH_FLAG_KEEPS_OPEN : 0u) |
+           (health->interval_s > 0 || health->timeout_s > 0 ? HEALTH_FLAG_TIMES : 0u);
 }
 
 /* Writes the part that HAS_MORE announces, and returns its length. The reason may take up to
@@ -230,7 +231,7 @@ static size_t more_write(const struct health *health, uint8_t *at, size_t spare_
 
     short_write(health->sight, at);
     at[2] = (uint8_t)health_flags(health);
-    if ((at[2] & FLAG_TIMES) != 0) {
+    if ((at[2] & HEALTH_FLAG_TIMES) != 0) {
         at[len++] = health->interval_s;
         at[len++] = health->timeout_s;
     }
@@ -238,7 +239,7 @@ static size_t more_write(const struct health *health, uint8_t *at, size_t spare_
         reason.len--;
     if (reason.len == 0)
         return len;
-    at[2] |= FLAG_REASON;
+    at[2] |= HEALTH_FLAG_REASON;
     at[len++] = (uint8_t)reason.len;
     memcpy(at + len, reason.data, reason.len);
     return len + reason.len;
@@ -258,12 +259,13 @@ struct span health_write(const struct health *health, uint8_t room[OBSERVED_MAX_
 {
     unsigned flags = health_flags(health);
     size_t ip_bytes = address_bytes(health->at.family), len = ADDRESS_AT;
-    size_t more_bytes = (flags != 0 ? MORE_BYTES : 0u) + ((flags & FLAG_TIMES) != 0 ? 2u : 0u);
+    size_t more_bytes =
+        (flags != 0 ? MORE_BYTES : 0u) + ((flags & HEALTH_FLAG_TIMES) != 0 ? 2u : 0u);
     size_t needed_bytes = len + more_bytes + ip_bytes + health->path.len;
     bool has_reputation =
-        health->reputation.jobs > 0 && needed_bytes + REPUTATION_BYTES <= OBSERVED_MAX_BYTES;
+        health->reputation.jobs > 0 && needed_bytes + REPUTATION_BYTES <= USABLE_BYTES;
 
-    assert(needed_bytes <= OBSERVED_MAX_BYTES);
+    assert(needed_bytes <= USABLE_BYTES);
     if (health->sight == SEEN_NOTHING && ip_bytes == 0 && flags == 0) {
         number_to_bytes(~health->by, room);
         if (has_reputation)
@@ -274,7 +276,7 @@ struct span health_write(const struct health *health, uint8_t room[OBSERVED_MAX_
     number_to_bytes(health->since_ms, room + 8);
     short_write(sight_for_older(health), room + 16);
     short_write(health->at.port, room + 18);
-    room[20] = health->at.family;
+    room[20] = health->is_paused ? (uint8_t)ADDR_NONE : health->at.family;
     if (has_reputation) {
         room[20] |= HAS_REPUTATION;
         reputation_write(&health->reputation, room + len);
@@ -283,13 +285,20 @@ struct span health_write(const struct health *health, uint8_t room[OBSERVED_MAX_
     }
     if (flags != 0) {
         room[20] |= HAS_MORE;
-        len += more_write(health, room + len, OBSERVED_MAX_BYTES - needed_bytes);
+        len += more_write(health, room + len, USABLE_BYTES - needed_bytes);
     }
+    if (health->is_paused)
+        room[len++] = health->at.family;
     memcpy(room + len, health->at.ip, ip_bytes);
     len += ip_bytes;
     if (health->path.len > 0)
         memcpy(room + len, health->path.data, health->path.len);
     return span_of(room, len + health->path.len);
+}
+
+bool health_is_same_check(const struct health *a, const struct health *b)
+{
+    return addr_equal(&a->at, &b->at) && span_equal(a->path, b->path) && a->uses_tls == b->uses_tls;
 }
 
 struct reputation reputation_of_record(const struct record *record)

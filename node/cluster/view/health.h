@@ -58,6 +58,9 @@ struct health {
     /* The peer is a static service. `at` is then the resolved form of the peer's own address. */
     bool is_static;
     bool uses_tls;
+    /* The home node has adopted the peer. It neither runs this check nor declares this static
+     * service, and `sight` is the last result on the node that did. */
+    bool is_paused;
     struct health_report report;
     /* How well the peer's recent jobs went. `last_ms` is wall-clock time, in whole seconds. */
     struct reputation reputation;
@@ -86,6 +89,8 @@ bool health_of_seen(struct span seen, uint64_t by, struct health *);
  * beside a long path. Shortens the report's reason to the room that is left. */
 struct span health_write(const struct health *, uint8_t room[OBSERVED_MAX_BYTES]);
 
+/* Returns true if both send the same request to the same address. */
+bool health_is_same_check(const struct health *, const struct health *);
 struct reputation reputation_of_record(const struct record *);
 enum health_state health_state_of(unsigned sight);
 /* Returns true if the result is that of a failed check, as opposed to failed jobs or a report. */

@@ -224,13 +224,16 @@ static void on_note(struct api *api, uint64_t node, const struct letter *note)
     }
     struct span text = letter_text(note);
     switch (text.len > 0 ? text.data[0] : 0) {
+    case NOTE_FETCH:
+    case NOTE_COPIES:
     case NOTE_INQUIRY:
     case NOTE_REPORT:
     case NOTE_WAS_READ:
     case NOTE_IS_READ: messages_on_note(api, node, text); break;
     case NOTE_NODE_QUERY:
     case NOTE_NODE_ANSWER: node_reports_on_note(api, node, text); break;
-    case NOTE_HEALTH: checks_on_note(api, text); break;
+    case NOTE_HEALTH:
+    case NOTE_HEALTH_STAMPED: checks_on_note(api, text); break;
     case NOTE_CHANNEL: channels_on_note(api, node, text); break;
     case NOTE_HOME_ENDS:
     case NOTE_HOME_HAS:
@@ -259,9 +262,6 @@ void api_on_event(struct api *api, const struct gossip_event *event)
     }
     why_record(api, trouble_now(api), event);
     history_note(api, event);
-    workers_on_adoption(api, event);
-    if (record != NULL)
-        checks_before_update(api, event, record);
     timeline_count(api, event, record);
     bool is_lost = has_lost_node(api, event);
     if (record != NULL)

@@ -314,10 +314,8 @@ static bool read_reading_terms(struct api *api, const struct api_call *call,
     return error == NULL;
 }
 
-/* Registers the peer on this node, so that its messages arrive here. If the peer is already
- * registered, keeps its description. Otherwise registers it as an agent, because that is what an
- * agent's access token allows. Returns false, after answering with an error, if the client may not
- * do this. */
+/* A peer that does not exist is registered as an agent, because that is what an agent's access
+ * token allows. Returns false, after answering with an error, if the client may not do this. */
 static bool open_mailbox(struct api *api, const struct api_call *call)
 {
     const struct view_peer *peer = view_peer_find(&api->view, call->id);
@@ -339,10 +337,9 @@ static bool open_mailbox(struct api *api, const struct api_call *call)
         statement_record_of(peer->record, &record);
         registration.peer = record.peer;
     }
-    mailbox_keep_token(api, &registration, caller_bearer(call->request));
     if (!caller_may_register(api, call->exchange, &call->caller, &registration))
         return false;
-    mailbox_open(api, &registration);
+    mailbox_open(api, &registration, caller_bearer(call->request), false);
     return true;
 }
 

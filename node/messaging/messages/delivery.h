@@ -2,6 +2,7 @@
 /* delivery.h - internal functions that the files of this folder share */
 #pragma once
 
+#include "node/messaging/messages/message_head.h"
 #include "node/messaging/messages/messages.h"
 
 /* Flags in the request numbers of commands that this module sends to the gossip core. The remaining
@@ -67,6 +68,7 @@ void message_note_sender(struct api *, const struct letter *);
 
 /* Updates receiver->home from the view. */
 void transfer_follow(struct api *, struct receiver *);
+struct message_head transfer_head_of(const struct message *);
 void transfer_continue(struct api *, struct receiver *);
 void transfer_on_reply(struct api *, struct receiver *, const struct gossip_reply *);
 
@@ -86,9 +88,25 @@ void hold_back_end(struct receiver *);
 /* Accepts the letters whose messages have reached the disk. Gives up on the others if they have
  * waited too long, or if `must_end` is true. */
 void intakes_turn(struct api *, bool must_end);
+/* Stores copies from the receiver's home node. Returns false if there was no room for all. */
+bool intake_add_copies(struct api *, struct receiver *, struct message_batch *);
+
+/* --- fetch.c --- */
+
+/* Asks the receiver's home node for the messages that this node lacks. */
+void fetch_send(struct api *, const struct receiver *, bool may_wait);
+/* `text` is a valid NOTE_FETCH. */
+void fetch_on_request(struct api *, uint64_t node, struct span text);
+void fetch_on_copies(struct api *, const struct message_note *);
 
 /* --- mailbox.c --- */
 
+/* Returns true if the receiver is registered on another node, but is being read here. */
+bool mailbox_is_remote(const struct receiver *);
+/* Opens the mailbox of a peer that is registered on this node, for a reader on another one. */
+void mailbox_open_at_home(struct api *, struct span peer_id);
+/* Call this when the home node has answered a fetch. */
+void mailbox_on_fetched(struct api *, struct receiver *, bool has_more);
 /* Returns true if the receiver is registered on this node, and has a mailbox here. */
 bool mailbox_is_listed(const struct receiver *);
 /* Wakes the mailbox's readers if it has messages for them. */

@@ -107,6 +107,12 @@ void messages_on_note(struct api *api, uint64_t node, struct span text)
         return;
     if (text.data[0] == NOTE_IS_READ || text.data[0] == NOTE_WAS_READ)
         on_old_note(api, node, text.data[0], span_of(text.data + 1, text.len - 1));
-    else if (message_note_read(text, &note))
+    else if (!message_note_read(text, &note))
+        return;
+    else if (note.kind == NOTE_FETCH)
+        fetch_on_request(api, node, text);
+    else if (note.kind == NOTE_COPIES)
+        fetch_on_copies(api, &note);
+    else
         (note.kind == NOTE_INQUIRY ? on_inquiry : on_report)(api, node, &note);
 }

@@ -114,6 +114,22 @@ static bool intake_add_all(struct api *api, struct receiver *receiver, struct in
     return has_room && !batch.messages.is_short;
 }
 
+bool intake_add_copies(struct api *api, struct receiver *receiver, struct message_batch *batch)
+{
+    struct intake intake = {0};
+    struct message_head head;
+    struct span data;
+
+    while (message_batch_next(batch, &head, &data)) {
+        if (head.id.len == 0 || !intake_add(api, receiver, &intake, &head, data, batch->source))
+            return false;
+        struct message *message = message_find(&api->messages->store, head.id);
+        if (message != NULL && message->to == receiver && receiver->home == batch->source)
+            message_set_at_home(&api->messages->store, message, true);
+    }
+    return true;
+}
+
 /* Accepts and drops a batch that was meant for the receiver's previous home. It may lack older
  * messages that only that home has, and its source sends them all again. */
 static bool intake_discard(const struct api *api, const struct gossip_event *event)

@@ -8,6 +8,7 @@
 #include "node/http/http_query.h"
 #include "node/messaging/messages/delivery.h"
 #include "node/registry/api/api_command.h"
+#include "node/registry/peers/peer_record.h"
 
 /* A response whose messages count as read once it has reached the client. */
 struct response {
@@ -25,8 +26,12 @@ struct mailbox {
     struct peer_description peer;
     uint8_t *room;
     bool is_listed;
+    bool is_remote;   /* the peer is registered on another node, so its messages are fetched */
+    bool is_renewing; /* a heartbeat is under way, whose result shows where the peer is */
+    /* When readers stop waiting for the current fetch, or 0; and when to fetch again for them. */
+    uint64_t fetch_until_ms, fetch_again_ms;
     const struct response *response; /* holds back other readers until it has arrived, or NULL */
-    uint64_t seq; /* sequence number of the record that this registration has created */
+    uint64_t listed_at_ms; /* registered_at_ms of the record for which the mailbox is listed */
     /* Monotonic times of the first and the last read request, and of the last registration. */
     uint64_t opened_ms, asked_ms, registered_ms;
 };
@@ -38,16 +43,24 @@ bool mailbox_is_listed(const struct receiver *receiver)
     return receiver->mailbox != NULL && receiver->mailbox->is_listed;
 }
 
+bool mailbox_is_remote(const struct receiver *receiver)
+{
+    return receiver->mailbox != NULL && receiver->mailbox->is_remote;
+}
+
 /* Returns true while the mailbox shows nothing, because it will soon know better what to show. */
 static bool mailbox_is_held(const struct receiver *receiver)
 {
-    return receiver->inquiry != NULL || receiver->mailbox->response != NULL;
+    const struct mailbox *mailbox = receiver->mailbox;
+
+    return receiver->inquiry != NULL || mailbox->response != NULL || mailbox->fetch_until_ms != 0 ||
+           (mailbox->is_renewing && !mailbox->is_listed);
 }
 
 /* Returns this message or the next one that readers may get, or NULL. */
 static struct message *next_shown(const struct receiver *receiver, struct message *message)
 {
-    if (!mailbox_is_listed(receiver) || mailbox_is_held(receiver))
+    if (!(mailbox_is_listed(receiver) || mailbox_is_remote(receiver)) || mailbox_is_held(receiver))
         return NULL;
     while (message != NULL && (message->is_taken || message->state == MESSAGE_NEW))
         message = TAILQ_NEXT(message, next);
@@ -104,6 +117,51 @@ void mailbox_continue(struct api *api, struct receiver *receiver)
     }
 }
 
+static void wake_due(struct api *api, struct receiver *receiver)
+{
+    struct mailbox_reader *reader, *next;
+
+    for (reader = TAILQ_FIRST(&receiver->mailbox->readers); reader != NULL; reader = next) {
+        next = TAILQ_NEXT(reader, next);
+        if (api->http.now_ms < reader->until_ms || mailbox_is_held(receiver))
+            continue;
+        mailbox_leave(reader);
+        reader->wake(api, reader, RESULT_OK);
+    }
+}
+
+/* Holds the readers back until the home node has said what it has. */
+static void remote_refresh(struct api *api, const struct receiver *receiver)
+{
+    if (receiver->mailbox->fetch_until_ms != 0)
+        return;
+    receiver->mailbox->fetch_until_ms = api->http.now_ms + FETCH_TIMEOUT_MS;
+    receiver->mailbox->fetch_again_ms = 0;
+    fetch_send(api, receiver, false);
+}
+
+/* Keeps a request open at the home node while readers are waiting here. */
+static void remote_follow(struct api *api, const struct receiver *receiver)
+{
+    struct mailbox *mailbox = receiver->mailbox;
+
+    if (!mailbox->is_remote || TAILQ_EMPTY(&mailbox->readers) || mailbox->fetch_until_ms != 0 ||
+        api->http.now_ms < mailbox->fetch_again_ms)
+        return;
+    mailbox->fetch_again_ms = api->http.now_ms + FETCH_PAUSE_MS;
+    fetch_send(api, receiver, true);
+}
+
+void mailbox_on_fetched(struct api *api, struct receiver *receiver, bool has_more)
+{
+    receiver->mailbox->fetch_until_ms = 0;
+    if (has_more)
+        remote_refresh(api, receiver);
+    receiver_continue(api, receiver);
+    wake_due(api, receiver);
+    remote_follow(api, receiver);
+}
+
 /* Waits for messages to the peer. The first request waits for at least MAILBOX_FIRST_MS, because
  * messages that were stored on other nodes take a moment to arrive. */
 void mailbox_wait(struct api *api, struct span peer_id, struct mailbox_reader *reader,
@@ -113,6 +171,8 @@ void mailbox_wait(struct api *api, struct span peer_id, struct mailbox_reader *r
     struct mailbox *mailbox = receiver->mailbox;
     uint64_t first_ms = mailbox->opened_ms + MAILBOX_FIRST_MS;
 
+    if (mailbox->is_remote)
+        remote_refresh(api, receiver);
     reader->mailbox = NULL;
     reader->until_ms = until_ms > first_ms ? until_ms : first_ms;
     if (has_any(receiver) || (mailbox->is_listed && !mailbox_is_held(receiver) &&
@@ -212,48 +272,101 @@ static struct mailbox *mailbox_of(struct api *api, struct receiver *receiver)
 /* Call this when the peer is registered on this node. Collects its messages from other nodes. */
 static void mailbox_list(struct api *api, struct receiver *receiver)
 {
-    if (receiver->mailbox->is_listed)
+    const struct view_peer *peer = view_peer_find(&api->view, receiver_name(receiver));
+    struct mailbox *mailbox = receiver->mailbox;
+
+    mailbox->listed_at_ms = peer != NULL ? view_peer_registered_ms(peer) : 0;
+    mailbox->is_remote = false;
+    mailbox->fetch_until_ms = 0;
+    if (mailbox->is_listed)
         return;
-    receiver->mailbox->is_listed = receiver->is_unsettled = true;
+    mailbox->is_listed = receiver->is_unsettled = true;
     inquiry_begin(api, receiver, true);
 }
 
-void mailbox_keep_token(const struct api *api, struct gossip_registration *registration,
-                        struct span shown)
+void mailbox_open_at_home(struct api *api, struct span peer_id)
 {
-    const struct view_peer *peer = view_peer_find(&api->view, registration->peer.peer_id);
-    struct record record;
+    struct receiver *receiver = receiver_get(&api->messages->store, peer_id);
 
-    if (peer != NULL) {
-        statement_record_of(peer->record, &record);
-        registration->has_token = record.has_token;
-        memcpy(registration->token_hash, record.token_hash, sizeof record.token_hash);
-    }
-    if (shown.len > 0) {
-        registration->has_shown = true;
-        token_hash(shown, registration->shown_hash);
-    }
+    mailbox_of(api, receiver)->asked_ms = api->http.now_ms;
+    mailbox_list(api, receiver);
+    receiver_continue(api, receiver);
 }
 
-void mailbox_open(struct api *api, const struct gossip_registration *registration)
+/* Returns true if the record is one that reading a mailbox creates. */
+static bool is_listing(const struct view_peer *peer)
 {
-    struct receiver *receiver = receiver_get(&api->messages->store, registration->peer.peer_id);
-    struct mailbox *mailbox = mailbox_of(api, receiver);
-    uint64_t now_ms = api->http.now_ms;
-    bool is_new =
-        mailbox->room == NULL || !peer_description_is_same(&mailbox->peer, &registration->peer);
+    struct record record;
+    struct health health;
 
-    mailbox->asked_ms = now_ms;
-    if (!is_new &&
-        (receiver->registrations > 0 || now_ms < mailbox->registered_ms + MAILBOX_RENEW_MS))
+    statement_record_of(peer->record, &record);
+    (void)health_read(&record, &health);
+    return record.peer.archetype_count == 1 && record.peer.port == 0 &&
+           span_equal(record.peer.archetypes[0], span_of_text(AGENT_ARCHETYPE)) &&
+           record.peer.ttl_s == MAILBOX_TTL_S && health.at.family == ADDR_NONE && !health.is_static;
+}
+
+/* Returns true if the peer's home node is another one that can be asked for its messages. */
+static bool can_fetch(const struct api *api, const struct view_peer *peer)
+{
+    uint64_t home = view_home_of(&api->view, peer)->tag;
+
+    return home != api->options.tag &&
+           view_member_reads(view_member_find(&api->view, home), MESSAGE_FETCH_VERSION);
+}
+
+static bool command_send(struct api *api, struct receiver *receiver, struct gossip_command command)
+{
+    command.request = REPLY_TO_REGISTRATION | receiver->number;
+    if (!api_tell_core(api, &command))
+        return false;
+    receiver->registrations++;
+    return true;
+}
+
+/* Like any heartbeat, this adopts the peer if its home node does not respond. */
+static void mailbox_renew(struct api *api, struct receiver *receiver)
+{
+    struct gossip_command command = {
+        .kind = GOSSIP_TELL_HOME,
+        .to_home = {.kind = COMMAND_HEARTBEAT, .peer_id = receiver_name(receiver)}};
+
+    if (receiver->registrations == 0)
+        receiver->mailbox->is_renewing = command_send(api, receiver, command);
+}
+
+void mailbox_open(struct api *api, struct gossip_registration *listing, struct span shown,
+                  bool must_describe)
+{
+    const struct view_peer *peer = view_peer_find(&api->view, listing->peer.peer_id);
+    struct receiver *receiver = receiver_get(&api->messages->store, listing->peer.peer_id);
+    struct mailbox *mailbox = mailbox_of(api, receiver);
+    struct record_change change = {.kind = RECORD_DESCRIBE, .registration = listing};
+    bool is_due = api->http.now_ms >= mailbox->registered_ms + MAILBOX_RENEW_MS;
+
+    mailbox->asked_ms = api->http.now_ms;
+    if (peer != NULL && !must_describe && !is_listing(peer)) {
+        bool is_orphaned = view_peer_is_orphaned(&api->view, peer);
+
+        if (is_orphaned || can_fetch(api, peer) ||
+            view_is_home_of(&api->view, view_peer_id(peer))) {
+            if (is_due || is_orphaned || !(mailbox->is_listed || mailbox->is_remote))
+                mailbox_renew(api, receiver);
+            return;
+        }
+        change.kind = RECORD_MOVE; /* only that makes an older home node give up the messages */
+    }
+    if (shown.len > 0) {
+        listing->has_shown = true;
+        token_hash(shown, listing->shown_hash);
+    }
+    (void)peer_record_change(api, &change);
+    if (mailbox->room != NULL && peer_description_is_same(&mailbox->peer, &listing->peer) &&
+        (receiver->registrations > 0 || !is_due))
         return;
-    mailbox_describe(mailbox, &registration->peer);
-    if (api_tell_core(api, &(struct gossip_command){
-                               .request = REPLY_TO_REGISTRATION | receiver->number,
-                               .kind = GOSSIP_REGISTER,
-                               .registration = registration,
-                           }))
-        receiver->registrations++;
+    mailbox_describe(mailbox, &listing->peer);
+    (void)command_send(api, receiver,
+                       (struct gossip_command){.kind = GOSSIP_REGISTER, .registration = listing});
 }
 
 /* Takes back the messages that the peer has not acknowledged. They are then sent to the node where
@@ -269,7 +382,8 @@ static void mailbox_empty(struct api *api, struct receiver *receiver)
     }
     withdrawals_clear(&receiver->withdrawals);
     receiver->mailbox->connection = NULL;
-    receiver->mailbox->is_listed = false;
+    receiver->mailbox->is_listed = receiver->mailbox->is_remote = false;
+    receiver->mailbox->fetch_until_ms = 0;
     receiver->must_ask = true;
     receiver->retry_ms = 0;
     inquiry_schedule(api, receiver);
@@ -309,50 +423,73 @@ void mailbox_on_update(struct api *api, struct receiver *receiver, const struct 
     struct mailbox *mailbox = receiver->mailbox;
     bool is_here = record != NULL && record->home == api->options.tag;
 
-    if (mailbox == NULL)
+    if (mailbox == NULL || receiver->registrations > 0)
         return;
-    if (receiver->registrations > 0)
-        mailbox->seq = is_here ? record->seq : 0;
-    else if (!is_here || (record->seq != mailbox->seq && mailbox->connection == NULL))
+    if (mailbox->is_remote && is_here && !TAILQ_EMPTY(&mailbox->readers))
+        mailbox_list(api, receiver);
+    else if (mailbox->is_remote && record != NULL && !is_here)
+        return;
+    else if (!is_here || mailbox->is_remote ||
+             (record->registered_at_ms != mailbox->listed_at_ms && mailbox->connection == NULL))
         mailbox_unlisted(api, receiver);
+}
+
+/* Call this when the peer is still on another node after a heartbeat. */
+static void remote_begin(struct api *api, struct receiver *receiver)
+{
+    struct mailbox *mailbox = receiver->mailbox;
+
+    if (mailbox->is_listed)
+        mailbox_empty(api, receiver);
+    mem_free(mailbox->room);
+    mailbox->room = NULL;
+    if (!mailbox->is_remote)
+        remote_refresh(api, receiver);
+    mailbox->is_remote = true;
+    messages_due(api, 0);
 }
 
 void mailbox_on_registered(struct api *api, struct receiver *receiver,
                            const struct gossip_reply *reply)
 {
+    const struct view_peer *peer = view_peer_find(&api->view, receiver_name(receiver));
     struct mailbox *mailbox = receiver->mailbox;
 
     receiver->registrations--;
     if (mailbox == NULL)
         return;
+    mailbox->is_renewing = false;
     if (reply->result == RESULT_OK) {
-        mailbox_list(api, receiver);
+        if (peer != NULL && !view_is_home_of(&api->view, view_peer_id(peer)))
+            remote_begin(api, receiver);
+        else
+            mailbox_list(api, receiver);
         mailbox->registered_ms = api->http.now_ms;
         return;
     }
-    wake_all(api, mailbox, reply->result);
-    if (!mailbox->is_listed)
+    /* If the peer has just gone, the next request registers it. */
+    wake_all(api, mailbox, reply->result == RESULT_UNKNOWN_PEER ? RESULT_OK : reply->result);
+    if (!mailbox->is_listed || reply->result == RESULT_UNKNOWN_PEER)
         mailbox_close(api, receiver);
 }
 
 void mailbox_on_time(struct api *api, struct receiver *receiver)
 {
     struct mailbox *mailbox = receiver->mailbox;
-    struct mailbox_reader *reader, *next;
     uint64_t now_ms = api->http.now_ms;
 
     if (mailbox->response != NULL && now_ms >= mailbox->response->until_ms) {
         mailbox->response = NULL;
         mailbox_continue(api, receiver);
     }
-    for (reader = TAILQ_FIRST(&mailbox->readers); reader != NULL; reader = next) {
-        next = TAILQ_NEXT(reader, next);
-        mailbox->asked_ms = now_ms; /* an open request shows that the peer is still there */
-        if (now_ms < reader->until_ms || mailbox_is_held(receiver))
-            continue;
-        mailbox_leave(reader);
-        reader->wake(api, reader, RESULT_OK);
+    if (mailbox->fetch_until_ms != 0 && now_ms >= mailbox->fetch_until_ms) {
+        mailbox->fetch_until_ms = 0;
+        mailbox_renew(api, receiver);
     }
+    if (!TAILQ_EMPTY(&mailbox->readers))
+        mailbox->asked_ms = now_ms; /* an open request shows that the peer is still there */
+    wake_due(api, receiver);
+    remote_follow(api, receiver);
     if (mailbox->connection == NULL && now_ms >= mailbox->asked_ms + MAILBOX_TTL_S * 1000)
         mailbox_close(api, receiver);
 }

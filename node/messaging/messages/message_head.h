@@ -16,6 +16,7 @@
 /* First protocol versions that support the header, and batches and inquiries (inquiry.h). */
 #define MESSAGE_HEAD_VERSION   5
 #define MESSAGE_BATCH_VERSION  6
+#define MESSAGE_FETCH_VERSION  8 /* and the first that supports fetch.c */
 #define MESSAGE_HEAD_MAX_BYTES (2 + UINT8_MAX + 16)
 
 struct message_head {

@@ -29,8 +29,9 @@ bool message_note_read(struct span text, struct message_note *note)
     note->number = bytes_take_number(reader, 8);
     note->seen_ms = bytes_take_number(reader, 8);
     note->receiver = bytes_take_text(reader, 1);
-    return (note->kind == NOTE_INQUIRY || note->kind == NOTE_REPORT) && note->receiver.len > 0 &&
-           note->receiver.len <= PEER_ID_MAX_BYTES;
+    return (note->kind == NOTE_INQUIRY || note->kind == NOTE_REPORT || note->kind == NOTE_FETCH ||
+            note->kind == NOTE_COPIES) &&
+           note->receiver.len > 0 && note->receiver.len <= PEER_ID_MAX_BYTES;
 }
 
 bool message_note_next(struct message_note *note, enum message_outcome *outcome, struct span *id)

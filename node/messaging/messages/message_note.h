@@ -8,6 +8,7 @@
 
 enum {
     INQUIRY_OPENS = 1, /* the receiver has just opened a mailbox on the asking node */
+    FETCH_WAITS = 1,   /* if the mailbox is empty, the home node may wait for a message */
     REPORT_SENDS = 1,  /* the reporting node is about to send messages to that mailbox */
     REPORT_LACKS = 2,  /* it has never seen some of the messages that it was asked about */
     /* The reporting home has refused the listed message, because its sender's or its client's share
@@ -34,7 +35,7 @@ struct message_note {
 
 void message_note_begin(struct buffer *, const struct message_note *);
 void message_note_add(struct buffer *, enum message_outcome, struct span id);
-/* Returns false if the text is neither an inquiry nor a report. */
+/* Returns false if the text is another kind of note. In NOTE_COPIES, `entries` is a batch. */
 bool message_note_read(struct span text, struct message_note *);
 /* Returns false at the end. An outcome from a later release is returned as MESSAGE_OUTCOME_NONE. */
 bool message_note_next(struct message_note *, enum message_outcome *, struct span *id);

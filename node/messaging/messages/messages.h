@@ -111,13 +111,13 @@ struct mailbox_reader {
  * registered. */
 #define AGENT_ARCHETYPE "agent"
 
-/* Copies the peer's current lease token into the registration, so that the token does not change.
- * `shown` is the token that the client has sent, or empty. */
-void mailbox_keep_token(const struct api *, struct gossip_registration *, struct span shown);
-/* Registers the peer on this node for MAILBOX_TTL_S, so that its messages arrive here. Call this
- * for each read request: it only registers the peer again if its description has changed, or the
- * registration is about to expire. */
-void mailbox_open(struct api *, const struct gossip_registration *);
+/* Makes the peer's messages readable on this node. Call this for each read request.
+ *
+ * A peer that does not exist is registered as `listing` for MAILBOX_TTL_S, and such a listing
+ * follows its reader from node to node. Any other peer stays where and as it is, and only gets a
+ * heartbeat, unless `must_describe` is set. `shown` is the client's lease token, or empty. */
+void mailbox_open(struct api *, struct gossip_registration *listing, struct span shown,
+                  bool must_describe);
 /* Calls reader->wake as soon as the peer has an unread message, or at `until_ms` if there is none.
  * Call mailbox_open first. */
 void mailbox_wait(struct api *, struct span peer_id, struct mailbox_reader *, uint64_t until_ms);

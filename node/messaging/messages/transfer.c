@@ -33,7 +33,7 @@ void transfer_follow(struct api *api, struct receiver *receiver)
 
 /* --- Sending --- */
 
-static struct message_head head_of(const struct message *message)
+struct message_head transfer_head_of(const struct message *message)
 {
     return (struct message_head){.id = span_of_text(message->id),
                                  .written_ms = message->written_ms,
@@ -67,7 +67,7 @@ static uint32_t put_as_batch(const struct api *api, struct buffer *text, struct 
                                                       .target = first->to->home,
                                                       .has_more = end != NULL});
     for (struct message *one = first; one != end; one = next_unsent(TAILQ_NEXT(one, next))) {
-        const struct message_head head = head_of(one);
+        const struct message_head head = transfer_head_of(one);
 
         message_batch_add(text, &head, letter_text(one->letter));
         one->is_sent = one->was_passed = true;
@@ -77,7 +77,7 @@ static uint32_t put_as_batch(const struct api *api, struct buffer *text, struct 
 
 static void put_as_single(struct buffer *text, struct message *message, bool has_head)
 {
-    const struct message_head head = head_of(message);
+    const struct message_head head = transfer_head_of(message);
     uint8_t room[MESSAGE_HEAD_MAX_BYTES];
 
     if (has_head)

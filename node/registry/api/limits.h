@@ -273,7 +273,12 @@ static_assert(HTTP_JOB_MAX_BYTES + 1024 <= STREAM_TEXT_MAX_BYTES, "a job does, t
 /* Minimum interval at which a peer's requests for messages also renew its registration. */
 #define MAILBOX_RENEW_MS 30000
 /* How long a peer's first request waits for messages that are stored on other nodes. */
-#define MAILBOX_FIRST_MS   1000
+#define MAILBOX_FIRST_MS 1000
+/* While a client waits for the messages of a peer on another node, how often that node is asked,
+ * and how long it may take to respond before it gets a heartbeat, which replaces a node that has
+ * failed. */
+#define FETCH_PAUSE_MS     500
+#define FETCH_TIMEOUT_MS   2000
 #define MAILBOX_WAIT_MAX_S 60 /* maximum time that one request waits for a message */
 /* The file of stored messages is rewritten once it has grown by this much and most of it is
  * outdated. */

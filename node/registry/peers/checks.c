@@ -13,6 +13,7 @@
 #include "node/registry/api/api_command.h"
 #include "node/registry/peers/check_answer.h"
 #include "node/registry/peers/check_tls.h"
+#include "node/registry/peers/peer_record.h"
 #include "node/system/clock.h"
 #include "node/system/net.h"
 
@@ -58,19 +59,13 @@ bool health_tell(struct api *api, const struct record *record, struct health *he
                  unsigned sight)
 {
     uint64_t now_ms = clock_wall_ms();
-    uint8_t room[OBSERVED_MAX_BYTES];
 
     if (health_state_of(health->sight) == HEALTH_UNHEALTHY &&
         now_ms - health->since_ms < HEALTH_KEEP_MS)
         return false;
-    health->by = api->view.own_tag;
     health->sight = sight;
     health->since_ms = now_ms;
-    struct gossip_command command = {
-        .kind = GOSSIP_OBSERVE,
-        .seen = {record->peer.peer_id, health_write(health, room), record->version, false},
-    };
-    return api_tell_core(api, &command);
+    return peer_record_observe(api, record, health, NULL);
 }
 
 /* Renews the lease if the check has passed, and reports the result if it differs from the recorded
@@ -423,12 +418,7 @@ static bool event_has_check(const struct api *api, const struct gossip_event *ev
 {
     return event->kind != GOSSIP_EVENT_PEER_DOWN && event->peer.home == api->view.own_tag &&
            event->peer.expires_in_ms > 0 && health_read(record, health) &&
-           health->at.family != ADDR_NONE;
-}
-
-static bool is_same_check(const struct health *a, const struct health *b)
-{
-    return addr_equal(&a->at, &b->at) && span_equal(a->path, b->path) && a->uses_tls == b->uses_tls;
+           health->at.family != ADDR_NONE && !health->is_paused;
 }
 
 /* Adds or updates the peer's health check. A new or changed check runs immediately. */
@@ -444,7 +434,7 @@ static void check_take(struct api *api, struct check *check, struct blob *record
     } else {
         (void)check_record(check, &known);
     }
-    bool is_same = is_same_check(&known, wanted) && known.interval_s == wanted->interval_s;
+    bool is_same = health_is_same_check(&known, wanted) && known.interval_s == wanted->interval_s;
     blob_retain(record);
     blob_release(check->record);
     check->record = record;
@@ -488,13 +478,6 @@ void checks_on_note(struct api *api, struct span note)
 {
     if (checks_run_here(api))
         health_reports_on_note(&api->checks->reports, note);
-}
-
-void checks_before_update(struct api *api, const struct gossip_event *event,
-                          const struct record *record)
-{
-    if (checks_run_here(api) && event->kind == GOSSIP_EVENT_PEER_UPDATE)
-        health_reports_on_adoption(&api->checks->reports, record);
 }
 
 void checks_set_services(struct api *api, const struct service_list *list)
@@ -541,55 +524,4 @@ void checks_free(struct api *api)
     check_schedule_free(&checks->turns);
     table_free(&checks->by_id);
     mem_free(checks);
-}
-
-void checks_carry_over(const struct record *record, const struct addr *from,
-                       struct gossip_registration *registration, uint8_t room[OBSERVED_MAX_BYTES])
-{
-    struct health known;
-
-    (void)health_read(record, &known);
-    struct health wanted = {.report = known.report};
-    if (from != NULL && from->family == known.at.family &&
-        memcmp(from->ip, known.at.ip, sizeof from->ip) == 0) {
-        wanted.at = known.at;
-        wanted.path = known.path;
-        wanted.interval_s = known.interval_s;
-        wanted.timeout_s = known.timeout_s;
-        wanted.keeps_open = known.keeps_open;
-    }
-    registration->seen = health_write(&wanted, room);
-}
-
-bool checks_enter(struct api *api, struct gossip_registration *registration,
-                  uint8_t room[OBSERVED_MAX_BYTES])
-{
-    const struct view_peer *peer = view_peer_find(&api->view, registration->peer.peer_id);
-    struct health wanted = {0}, known = {0};
-    struct record record = {0};
-
-    (void)health_of_seen(registration->seen, 0, &wanted);
-    bool is_known = peer != NULL && statement_read_record(blob_span(peer->record), &record) &&
-                    health_read(&record, &known) && record.home == api->view.own_tag &&
-                    is_same_check(&known, &wanted);
-    if (is_known && known.sight != SEEN_FAILING) {
-        wanted.since_ms = known.since_ms;
-        wanted.sight = known.sight;
-    } else if (wanted.at.family != ADDR_NONE) {
-        if (!is_known && !api->options.knows_proxies && !net_is_own(&wanted.at))
-            return false;
-        wanted.since_ms = clock_wall_ms();
-    }
-    health_report_inherit(&wanted.report, &known.report);
-    if (wanted.since_ms == 0)
-        wanted.since_ms = clock_wall_ms();
-    /* Keep the reputation only if a lease token or a signature proves that it is the same peer. */
-    if (peer == NULL)
-        wanted.reputation = ended_peers_find(&api->checks->ended, registration);
-    else if (record.has_token || record.peer.is_signed)
-        wanted.reputation = known.reputation;
-    reputation_fade(&wanted.reputation, (int64_t)(api->http.wall_us / 1000));
-    wanted.by = api->view.own_tag;
-    registration->seen = health_write(&wanted, room);
-    return true;
 }

@@ -47,27 +47,9 @@ void checks_on_update(struct api *, const struct gossip_event *, const struct re
 void checks_report(struct api *, struct http_exchange *, struct span peer_id,
                    const struct health_change *);
 void checks_on_note(struct api *, struct span note);
-/* Call this before the view applies the event. */
-void checks_before_update(struct api *, const struct gossip_event *, const struct record *);
 void checks_set_services(struct api *, const struct service_list *);
 
 /* Writes the peer's new health into its record, which all nodes receive. To avoid flapping, an
  * unhealthy peer keeps its state for at least HEALTH_KEEP_MS. Returns false if the caller must try
  * again later. */
 bool health_tell(struct api *, const struct record *, struct health *, unsigned sight);
-
-/* Encodes what the peer's record says about its check and its report, for registering it again on
- * this node. Keeps the check only if it goes to `from`, the client's address, which may be NULL. */
-void checks_carry_over(const struct record *, const struct addr *from, struct gossip_registration *,
-                       uint8_t room[OBSERVED_MAX_BYTES]);
-
-/* Adds the peer's health to its registration. Keeps the last result if the peer asks for the same
- * check as before. If the peer was failing its jobs, starts afresh, because the peer may have been
- * fixed since. A peer in maintenance stays in maintenance. `room` must live as long as the
- * registration.
- *
- * Returns false if the node refuses to run this check. Load balancers, NATs and container port
- * mappings replace the client's address with their own, so the client could make the node probe any
- * port there. Unless the operator has named the proxies (--trust-proxy), the node therefore only
- * checks programs on its own host, and peers whose record already has this check. */
-bool checks_enter(struct api *, struct gossip_registration *, uint8_t room[OBSERVED_MAX_BYTES]);

@@ -5,25 +5,35 @@
 #include "base/input.h"
 #include "base/json_scan.h"
 #include "base/mem.h"
+#include "crypto/number.h"
 #include "jobs/note.h"
 #include "node/registry/api/api_answer.h"
 #include "node/registry/api/api_command.h"
+#include "node/registry/peers/peer_record.h"
 #include "node/system/clock.h"
 
-#define NOTES_VERSION 6 /* protocol version from which nodes may know NOTE_HEALTH */
-#define REPEAT_MS     250
-#define WAIT_MS       3000 /* less than the clients' timeout of 5 s, so that they get the error */
-#define OPEN_MAX      4096 /* each change of a peer walks over all open reports */
-/* A note has its kind, the state, the maintenance and the reason's length in one byte each, then
- * the reason and the peer's id. */
-#define NOTE_HEAD_BYTES 4
+/* Protocol versions from which nodes may know NOTE_HEALTH, and know NOTE_HEALTH_STAMPED. */
+#define NOTES_VERSION   6
+#define STAMPED_VERSION 8
+#define REPEAT_MS       250  /* for notes */
+#define OVERDUE_MS      25   /* for the core, which gives a distant home node more time */
+#define WAIT_MS         3000 /* less than the clients' timeout of 5 s, so that they get the error */
+#define OPEN_MAX        4096 /* each change of a peer walks over all open reports */
+/* A note has its kind, the state, the maintenance and the reason's length in one byte each. If it
+ * is stamped, the record's seq and the time follow. Then come the reason and the peer's id. */
+#define NOTE_HEAD_BYTES    4
+#define STAMPED_HEAD_BYTES (NOTE_HEAD_BYTES + 2 * NUMBER_BYTES)
 
 struct open_report {
     TAILQ_ENTRY(open_report) next;
-    struct http_exchange *exchange; /* NULL if no client waits for the result */
+    struct http_exchange *exchange;
     struct health_reports *reports;
+    struct loop_timer timer;
     struct health_change change;
-    uint64_t until_ms;
+    /* The record for which the change was last requested, or NULL. Owned. */
+    struct blob *record;
+    uint64_t asked_ms; /* when it was first requested for that record */
+    uint64_t repeat_ms, until_ms;
     size_t id_len;
     uint8_t id[PEER_ID_MAX_BYTES];
 };
@@ -109,64 +119,75 @@ void health_change_apply(const struct health_change *change, struct health_repor
         report->reason.len = 0;
 }
 
-void health_report_inherit(struct health_report *report, const struct health_report *before)
+/* Decodes the record's health, with the change applied. Returns false if that changes nothing. */
+static bool health_after(const struct record *record, const struct health_change *change,
+                         struct health *health)
 {
-    if (before->is_kept) {
-        report->state = HEALTH_UNHEALTHY;
-        report->is_kept = true;
-    }
-    /* Maintenance outlasts a restart of the service, which is often the reason for it. */
-    if (!report->is_in_maintenance && (before->is_in_maintenance || before->is_kept)) {
-        report->is_in_maintenance = before->is_in_maintenance;
-        report->reason = before->reason;
-    }
+    uint8_t room[OBSERVED_MAX_BYTES], before[OBSERVED_MAX_BYTES];
+
+    (void)health_read(record, health);
+    struct span known = health_write(health, before);
+    health_change_apply(change, &health->report);
+    bool is_changed = !span_equal(health_write(health, room), known);
+    health->since_ms = clock_wall_ms();
+    return is_changed;
 }
 
-static void note_send(struct api *api, const struct record *record,
-                      const struct health_change *change)
-{
-    uint8_t text[NOTE_HEAD_BYTES + HEALTH_REASON_MAX_BYTES + PEER_ID_MAX_BYTES] = {
-        NOTE_HEALTH, (uint8_t)(change->is_kept ? HEALTH_KEPT : change->state),
-        (uint8_t)change->maintenance, (uint8_t)change->reason_len};
-    struct span id = record->peer.peer_id;
-    size_t id_at = NOTE_HEAD_BYTES + change->reason_len;
+/* --- Notes --- */
 
-    memcpy(text + NOTE_HEAD_BYTES, change->reason, change->reason_len);
-    memcpy(text + id_at, id.data, id.len);
+/* A home node that was frozen or cut off gets the note late. The stamp keeps it from overriding the
+ * changes that other nodes have made since. */
+static void note_send(struct api *api, const struct record *record,
+                      const struct health_change *change, bool is_stamped)
+{
+    uint8_t text[STAMPED_HEAD_BYTES + HEALTH_REASON_MAX_BYTES + PEER_ID_MAX_BYTES] = {
+        is_stamped ? NOTE_HEALTH_STAMPED : NOTE_HEALTH,
+        (uint8_t)(change->is_kept ? HEALTH_KEPT : change->state), (uint8_t)change->maintenance,
+        (uint8_t)change->reason_len};
+    struct span id = record->peer.peer_id;
+    size_t len = NOTE_HEAD_BYTES;
+
+    if (is_stamped) {
+        number_to_bytes(record->seq, text + len);
+        number_to_bytes(clock_wall_ms(), text + len + NUMBER_BYTES);
+        len = STAMPED_HEAD_BYTES;
+    }
+    memcpy(text + len, change->reason, change->reason_len);
+    len += change->reason_len;
+    memcpy(text + len, id.data, id.len);
     (void)api_tell_core(api,
                         &(struct gossip_command){
                             .kind = GOSSIP_TELL_HOST,
-                            .note = {.node = record->home, .text = span_of(text, id_at + id.len)}});
+                            .note = {.node = record->home, .text = span_of(text, len + id.len)}});
 }
 
-/* Returns true if the peer's record already shows the change. Otherwise asks for the change, unless
- * `is_quiet` is set. `is_write` is false if the change only restores what an adoption has dropped.
- */
-static bool change_make(struct api *api, const struct view_peer *peer,
-                        const struct health_change *change, bool is_quiet, bool is_write)
+void health_reports_on_note(struct health_reports *reports, struct span note)
 {
-    uint8_t room[OBSERVED_MAX_BYTES], before[OBSERVED_MAX_BYTES];
+    bool is_stamped = note.len > 0 && note.data[0] == NOTE_HEALTH_STAMPED;
+    size_t head_bytes = is_stamped ? STAMPED_HEAD_BYTES : NOTE_HEAD_BYTES;
     struct record record;
     struct health health;
 
-    statement_record_of(peer->record, &record);
-    (void)health_read(&record, &health);
-    health.by = record.home;
-    struct span known = health_write(&health, before);
-    health_change_apply(change, &health.report);
-    if (span_equal(health_write(&health, room), known))
-        return true;
-    if (is_quiet)
-        return false;
-    health.since_ms = clock_wall_ms();
-    if (record.home == api->view.own_tag)
-        (void)api_tell_core(
-            api, &(struct gossip_command){.kind = GOSSIP_OBSERVE,
-                                          .seen = {record.peer.peer_id, health_write(&health, room),
-                                                   record.version, is_write}});
-    else if (view_member_reads(view_member_find(&api->view, record.home), NOTES_VERSION))
-        note_send(api, &record, change);
-    return false;
+    if (note.len <= head_bytes || note.len <= head_bytes + note.data[3] ||
+        note.data[1] > HEALTH_KEPT || note.data[2] > MAINTENANCE_OFF)
+        return;
+    struct span reason = span_of(note.data + head_bytes, note.data[3]);
+    struct span id = span_of(reason.data + reason.len, note.len - head_bytes - reason.len);
+    bool is_kept = note.data[1] == HEALTH_KEPT;
+    struct health_change change = {
+        is_kept ? HEALTH_UNHEALTHY : note.data[1], note.data[2], reason.len, {0}, is_kept};
+
+    if (!health_reason_is_fine(reason) || !view_is_home_of(&reports->api->view, id))
+        return;
+    memcpy(change.reason, reason.data, reason.len);
+    statement_record_of(view_peer_find(&reports->api->view, id)->record, &record);
+    struct gossip_write write = {.seq = record.seq};
+    if (is_stamped) {
+        write.seq = number_from_bytes(note.data + NOTE_HEAD_BYTES);
+        write.wall_ms = number_from_bytes(note.data + NOTE_HEAD_BYTES + NUMBER_BYTES);
+    }
+    if (health_after(&record, &change, &health))
+        (void)peer_record_observe(reports->api, &record, &health, &write);
 }
 
 /* --- Open reports --- */
@@ -175,8 +196,9 @@ static void report_free(struct open_report *report)
 {
     TAILQ_REMOVE(&report->reports->open, report, next);
     report->reports->count--;
-    if (report->exchange != NULL)
-        pending_end(report->exchange);
+    loop_timer_stop(&report->timer);
+    pending_end(report->exchange);
+    blob_release(report->record);
     mem_free(report);
 }
 
@@ -193,8 +215,8 @@ static void report_answer(struct api *api, struct http_exchange *exchange, struc
         api_error(api, exchange, 404, "unknown peer");
     } else if (!is_made) {
         api_error(api, exchange, 503,
-                  "the peer's home node did not confirm the change; it may be down or older than "
-                  "release 1.4, or the peer's record may have no room for the reason");
+                  "the peer's home node did not confirm the change; it may run an older release, "
+                  "or the peer's record may have no room for the reason");
     } else {
         struct span peer_id = statement_peer_id_of(blob_span(peer->record));
 
@@ -203,130 +225,95 @@ static void report_answer(struct api *api, struct http_exchange *exchange, struc
     }
 }
 
-/* Ends the report if its change is made or has failed, and otherwise asks for the change again. */
-static void report_go_on(struct api *api, struct open_report *report, bool is_quiet)
+/* Requests the change from the peer's home node, and from this node's core, which makes it if the
+ * home node does not. An older home node would not resume its check afterwards, so it is replaced
+ * only when it is gone. */
+static void report_request(struct open_report *report, const struct view_peer *peer,
+                           const struct record *record, struct health *health)
 {
+    struct api *api = report->reports->api;
+    const struct view_member *home = view_member_find(&api->view, record->home);
+    bool is_here = record->home == api->view.own_tag;
+    bool is_stamped = view_member_reads(home, STAMPED_VERSION);
+    bool is_new = report->record != peer->record;
+    uint64_t now_ms = clock_mono_ms();
+
+    if (is_new) {
+        blob_release(report->record);
+        report->record = blob_retain(peer->record);
+        report->asked_ms = report->repeat_ms = now_ms;
+    }
+    if (!is_here && now_ms >= report->repeat_ms && view_member_reads(home, NOTES_VERSION)) {
+        note_send(api, record, &report->change, is_stamped);
+        report->repeat_ms = now_ms + REPEAT_MS;
+    }
+    if (is_here || is_stamped || view_peer_is_orphaned(&api->view, peer))
+        (void)peer_record_observe(
+            api, record, health,
+            &(struct gossip_write){.seq = record->seq, .waited_ms = now_ms - report->asked_ms});
+    loop_timer_start(&report->timer, is_new ? CONFIRM_TIMEOUT_MS : OVERDUE_MS);
+}
+
+/* Ends the report if its change is made or has failed, and otherwise requests the change again. */
+static void report_go_on(void *context)
+{
+    struct open_report *report = context;
+    struct api *api = report->reports->api;
     struct view_peer *peer = view_peer_find(&api->view, span_of(report->id, report->id_len));
     struct http_exchange *exchange = report->exchange;
-    bool is_late = clock_mono_ms() >= report->until_ms;
-    bool is_made = peer != NULL &&
-                   change_make(api, peer, &report->change, is_quiet || is_late, exchange != NULL);
+    struct record record;
+    struct health health;
+    bool is_made = false;
 
-    if (peer != NULL && !is_made && !is_late)
-        return;
-    report_free(report);
-    if (exchange != NULL)
-        report_answer(api, exchange, peer, is_made);
-}
-
-static void reports_on_time(void *context)
-{
-    struct health_reports *reports = context;
-
-    /* Answering may cancel other requests, so hold no pointer to the next report. */
-    for (size_t left = reports->count; left > 0 && reports->count > 0; left--) {
-        struct open_report *report = TAILQ_FIRST(&reports->open);
-
-        TAILQ_REMOVE(&reports->open, report, next);
-        TAILQ_INSERT_TAIL(&reports->open, report, next);
-        report_go_on(reports->api, report, false);
+    if (peer != NULL) {
+        statement_record_of(peer->record, &record);
+        is_made = !health_after(&record, &report->change, &health);
     }
-    if (reports->count > 0)
-        loop_timer_start(&reports->timer, REPEAT_MS);
-}
-
-static struct open_report *report_new(struct health_reports *reports, struct span peer_id,
-                                      const struct health_change *change)
-{
-    if (reports->count == OPEN_MAX)
-        return NULL;
-    struct open_report *report = mem_alloc(sizeof *report);
-    report->reports = reports;
-    report->change = *change;
-    report->until_ms = clock_mono_ms() + WAIT_MS;
-    report->id_len = peer_id.len;
-    memcpy(report->id, peer_id.data, peer_id.len);
-    TAILQ_INSERT_TAIL(&reports->open, report, next);
-    if (reports->count++ == 0)
-        loop_timer_start(&reports->timer, REPEAT_MS);
-    return report;
+    if (peer != NULL && !is_made && clock_mono_ms() < report->until_ms) {
+        report_request(report, peer, &record, &health);
+        return;
+    }
+    report_free(report);
+    report_answer(api, exchange, peer, is_made);
 }
 
 void health_reports_add(struct health_reports *reports, struct http_exchange *exchange,
                         struct span peer_id, const struct health_change *change)
 {
-    struct open_report *report = report_new(reports, peer_id, change);
-
-    if (report == NULL) {
+    if (reports->count == OPEN_MAX) {
         api_error(reports->api, exchange, 503,
                   "too many health reports are in progress; try again");
         return;
     }
+    struct open_report *report = mem_alloc(sizeof *report);
     report->exchange = exchange;
+    report->reports = reports;
+    report->change = *change;
+    report->until_ms = clock_mono_ms() + WAIT_MS;
+    report->id_len = peer_id.len;
+    memcpy(report->id, peer_id.data, peer_id.len);
+    loop_timer_init(&report->timer, reports->loop, report_go_on, report);
+    TAILQ_INSERT_TAIL(&reports->open, report, next);
+    reports->count++;
     pending_begin(exchange, report_cancel, report);
-    report_go_on(reports->api, report, false);
+    report_go_on(report);
 }
 
+/* The reports continue from their timers, because answering one may cancel others. */
 void health_reports_on_update(struct health_reports *reports, const struct record *record)
 {
     struct open_report *report;
 
-    /* Only the peer's oldest report continues here; the timer continues any others. One without a
-     * client has not asked for its change yet. */
     TAILQ_FOREACH(report, &reports->open, next)
-    if (span_equal(span_of(report->id, report->id_len), record->peer.peer_id)) {
-        report_go_on(reports->api, report, report->exchange != NULL);
-        return;
-    }
-}
-
-void health_reports_on_note(struct health_reports *reports, struct span note)
-{
-    if (note.len <= NOTE_HEAD_BYTES || note.len <= NOTE_HEAD_BYTES + (size_t)note.data[3] ||
-        note.data[1] > HEALTH_KEPT || note.data[2] > MAINTENANCE_OFF)
-        return;
-    struct span reason = span_of(note.data + NOTE_HEAD_BYTES, note.data[3]);
-    struct span id = span_of(reason.data + reason.len, note.len - NOTE_HEAD_BYTES - reason.len);
-    bool is_kept = note.data[1] == HEALTH_KEPT;
-    struct health_change change = {
-        is_kept ? HEALTH_UNHEALTHY : note.data[1], note.data[2], reason.len, {0}, is_kept};
-
-    if (!health_reason_is_fine(reason) || !view_is_home_of(&reports->api->view, id))
-        return;
-    memcpy(change.reason, reason.data, reason.len);
-    (void)change_make(reports->api, view_peer_find(&reports->api->view, id), &change, false, true);
-}
-
-void health_reports_on_adoption(struct health_reports *reports, const struct record *after)
-{
-    const struct view *view = &reports->api->view;
-    struct record before;
-    struct health health;
-
-    if (after->home != view->own_tag)
-        return;
-    const struct view_peer *peer = view_peer_find(view, after->peer.peer_id);
-    if (peer == NULL || !statement_read_record(blob_span(peer->record), &before) ||
-        before.home == after->home || before.registered_at_ms != after->registered_at_ms ||
-        !health_read(&before, &health))
-        return;
-    struct health_change change = {
-        .state = health.report.state,
-        .maintenance = health.report.is_in_maintenance ? MAINTENANCE_ON : MAINTENANCE_UNCHANGED,
-        .reason_len = health.report.reason.len,
-        .is_kept = health.report.is_kept,
-    };
-    if (change.reason_len > 0)
-        memcpy(change.reason, health.report.reason.data, change.reason_len);
-    if (change.state != HEALTH_UNKNOWN || change.maintenance == MAINTENANCE_ON)
-        (void)report_new(reports, after->peer.peer_id, &change);
+    if (span_equal(span_of(report->id, report->id_len), record->peer.peer_id))
+        loop_timer_start(&report->timer, 0);
 }
 
 void health_reports_begin(struct health_reports *reports, struct api *api, struct loop *loop)
 {
     reports->api = api;
+    reports->loop = loop;
     TAILQ_INIT(&reports->open);
-    loop_timer_init(&reports->timer, loop, reports_on_time, reports);
 }
 
 void health_reports_free(struct health_reports *reports)
@@ -338,5 +325,4 @@ void health_reports_free(struct health_reports *reports)
         next = TAILQ_NEXT(report, next);
         report_free(report);
     }
-    loop_timer_stop(&reports->timer);
 }

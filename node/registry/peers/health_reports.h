@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 /* health_reports.h - peers and operators report a peer as healthy, unhealthy or in maintenance
  *
- * Only the peer's home node can change its record, so other nodes send it a note. The note may be
- * lost, and the gossip core ignores a change if the record has been replaced meanwhile. A change is
- * therefore repeated until this node's view shows it, and only then is the request answered. */
+ * The peer's home node changes its record, so other nodes send it a note. The note may be lost, and
+ * the gossip core ignores a change if the record has been replaced meanwhile. A change is therefore
+ * repeated until this node's view shows it, and only then is the request answered. If the home node
+ * does not make the change in time, this node's core makes it, and adopts the peer. */
 #pragma once
 
 #include <sys/queue.h>
@@ -29,14 +30,12 @@ struct health_change {
 const char *health_change_read(struct health_change *, struct span text);
 /* The report's reason may then point into the change. */
 void health_change_apply(const struct health_change *, struct health_report *);
-/* Adds to a new registration's report what outlasts it from the previous one. */
-void health_report_inherit(struct health_report *, const struct health_report *before);
 
 struct health_reports {
     struct api *api; /* NULL before health_reports_begin */
     TAILQ_HEAD(, open_report) open;
     size_t count;
-    struct loop_timer timer;
+    struct loop *loop;
 };
 
 void health_reports_begin(struct health_reports *, struct api *, struct loop *);
@@ -46,6 +45,3 @@ void health_reports_add(struct health_reports *, struct http_exchange *, struct 
                         const struct health_change *);
 void health_reports_on_update(struct health_reports *, const struct record *);
 void health_reports_on_note(struct health_reports *, struct span note);
-/* When this node adopts a peer, the gossip core drops all that the previous home node had observed.
- * Restores the report. Call this while the view still has the previous record. */
-void health_reports_on_adoption(struct health_reports *, const struct record *);

@@ -9,8 +9,8 @@
 #include "base/json_scan.h"
 #include "base/mem.h"
 #include "node/registry/api/api_answer.h"
-#include "node/registry/peers/checks.h"
 #include "node/registry/peers/registration_body.h"
+#include "node/registry/peers/service.h"
 #include "node/system/log.h"
 
 #define TEXT_MAX_BYTES 160
@@ -40,6 +40,23 @@ static bool heartbeat_read(struct api *api, struct http_exchange *exchange, stru
     return true;
 }
 
+/* POST /heartbeat needs no lease token. If it reached the core while a static service's node is
+ * down, any client could move the service, and keep it listed. */
+static void heartbeat_send(struct api *api, struct http_exchange *exchange,
+                           const struct command *command)
+{
+    struct pending *pending = pending_of(exchange);
+
+    if (!view_is_static_service(&api->view, command->peer_id)) {
+        api_tell_home(api, exchange, command);
+        return;
+    }
+    pending->route = ROUTE_HEARTBEAT;
+    pending->peer_id_bytes = command->peer_id.len;
+    memcpy(pending->peer_id, command->peer_id.data, command->peer_id.len);
+    api_reply(api, exchange, &(struct gossip_reply){.expires_in_ms = SERVICE_TTL_S * 1000ull});
+}
+
 void api_heartbeat(struct api *api, struct http_exchange *exchange, const struct caller *caller,
                    struct span said, struct command *command)
 {
@@ -53,7 +70,7 @@ void api_heartbeat(struct api *api, struct http_exchange *exchange, const struct
         api_error(api, exchange, body.status, body.error);
     } else if (caller_may_renew(api, exchange, caller, body.peer_id)) {
         command->peer_id = body.peer_id;
-        api_tell_home(api, exchange, command);
+        heartbeat_send(api, exchange, command);
     }
     registration_body_free(&body);
 }
@@ -103,9 +120,15 @@ void api_register_warn(struct api *api, struct http_exchange *exchange,
 void api_register(struct api *api, struct http_exchange *exchange, enum pending_route route,
                   struct gossip_registration *registration)
 {
-    uint8_t seen[OBSERVED_MAX_BYTES];
+    api_change_record(api, exchange, route, &(struct record_change){.registration = registration});
+}
 
-    if (!checks_enter(api, registration, seen)) {
+void api_change_record(struct api *api, struct http_exchange *exchange, enum pending_route route,
+                       struct record_change *change)
+{
+    struct gossip_registration *registration = change->registration;
+
+    if (!peer_record_change(api, change)) {
         api_error(
             api, exchange, 400,
             "check: the node cannot tell whether the request came from the peer's host or from "

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "node/registry/api/api_command.h"
+#include "node/registry/peers/peer_record.h"
 
 struct registration_body;
 
@@ -11,6 +12,9 @@ void api_register_warn(struct api *, struct http_exchange *, const struct regist
 /* Registers the peer on this node, and sets up the health check that it asks for. */
 void api_register(struct api *, struct http_exchange *, enum pending_route,
                   struct gossip_registration *);
+/* Like api_register, for any kind of change. */
+void api_change_record(struct api *, struct http_exchange *, enum pending_route,
+                       struct record_change *);
 /* Sends a heartbeat to the peer's home node. `said` is the client's JSON object. If `command` has
  * no peer_id, takes it from that object and checks that the caller may renew the peer. */
 void api_heartbeat(struct api *, struct http_exchange *, const struct caller *, struct span said,

@@ -13,9 +13,6 @@
 #include "node/system/net.h"
 
 #define BLANKS " \t"
-/* The node renews the lease itself, so the TTL only matters if the node is stuck. It must be three
- * times the longest check interval, or checks would run more often than requested. */
-#define SERVICE_TTL_S (3 * HEALTH_INTERVAL_MAX_S)
 /* What the description may take of a record, so that the check and a report still fit. */
 #define DESCRIPTION_MAX_BYTES 600
 

@@ -8,6 +8,10 @@
 #include "node/cluster/resolver.h"
 #include "node/cluster/view/health.h"
 
+/* The node renews the lease itself, so the TTL only matters if the node is stuck. It must be three
+ * times the longest check interval, or checks would run more often than requested. */
+#define SERVICE_TTL_S (3 * HEALTH_INTERVAL_MAX_S)
+
 #define SERVICES_MAX           256
 #define SERVICE_TEXT_MAX_BYTES 1000
 #define SERVICE_LIST_MAX_BYTES 32768

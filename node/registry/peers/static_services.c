@@ -8,6 +8,7 @@
 #include "crypto/hash.h"
 #include "node/registry/api/api_command.h"
 #include "node/registry/peers/check_tls.h"
+#include "node/registry/peers/peer_record.h"
 #include "node/system/clock.h"
 #include "node/system/log.h"
 #include "node/system/net.h"
@@ -51,19 +52,11 @@ static const struct view_peer *peer_read(const struct api *api, const char *id,
 
 /* --- Registering --- */
 
-/* Returns the check that the service should have, with the result and report that it has now. The
- * result outlasts a change of address, so that a failing service does not look usable in between.
- */
-static struct health health_wanted(const struct static_service *entry, const struct health *known,
-                                   uint64_t own_tag)
+/* Returns the check that the configuration asks for. */
+static struct health health_wanted(const struct static_service *entry)
 {
     const struct service *service = &entry->service;
-    struct health health = {
-        .by = own_tag,
-        .since_ms = known->is_static ? known->since_ms : clock_wall_ms(),
-        .is_static = true,
-        .report = known->is_static ? known->report : (struct health_report){0},
-    };
+    struct health health = {.is_static = true};
 
     if (service->check == SERVICE_UNCHECKED)
         return health;
@@ -71,8 +64,6 @@ static struct health health_wanted(const struct static_service *entry, const str
         health.sight = SEEN_NO_ADDRESS;
         return health;
     }
-    health.sight =
-        known->is_static && known->sight != SEEN_NO_ADDRESS ? known->sight : SEEN_NOTHING;
     health.at = entry->addr;
     health.at.port = service->check_port;
     health.path = span_of_text(service->path);
@@ -88,13 +79,14 @@ static void service_keep(struct api *api, struct static_service *entry, uint64_t
 {
     struct gossip_registration registration = {
         .peer = service_describe(&entry->service), .has_token = true, .has_shown = true};
+    struct record_change change = {.kind = RECORD_DECLARE, .registration = &registration};
     uint8_t room[OBSERVED_MAX_BYTES];
     struct record record;
     struct health known;
     struct hash hash;
     const struct view_peer *peer = peer_read(api, entry->service.id, &record, &known);
 
-    if (known.is_static && record.home != api->view.own_tag &&
+    if (known.is_static && !known.is_paused && record.home != api->view.own_tag &&
         !view_peer_is_orphaned(&api->view, peer))
         return; /* another node declares it too, and holds it */
     if (entry->addr.family == ADDR_NONE && !entry->is_unresolved)
@@ -103,8 +95,9 @@ static void service_keep(struct api *api, struct static_service *entry, uint64_t
     if (entry->addr.family == ADDR_NONE && known.is_static &&
         span_equal(record.peer.address, registration.peer.address))
         entry->addr = known.at;
-    struct health health = health_wanted(entry, &known, api->view.own_tag);
+    struct health health = health_wanted(entry);
     registration.seen = health_write(&health, room);
+    (void)peer_record_change(api, &change);
     statement_peer_unique(&registration.peer);
     if (peer != NULL && view_lease_of(&api->view, peer) != NULL && now_ms < entry->renew_ms &&
         peer_description_is_same(&record.peer, &registration.peer) &&
@@ -129,7 +122,8 @@ static void leftover_remove(struct static_services *services, const struct recor
     struct health health;
 
     if (record->home != services->api->view.own_tag || !health_read(record, &health) ||
-        !health.is_static || service_find(services, record->peer.peer_id) != NULL ||
+        !health.is_static || health.is_paused ||
+        service_find(services, record->peer.peer_id) != NULL ||
         !view_is_home_of(&services->api->view, record->peer.peer_id))
         return;
     memcpy(command.to_home.token_hash, record->token_hash, LEASE_TOKEN_HASH_BYTES);
@@ -286,11 +280,16 @@ void static_services_free(struct static_services *services)
 }
 
 /* A restart restores the leases of the previous run, including services that have been removed from
- * the configuration since. */
+ * the configuration since. It also remembers expiries, which remove a service that another node has
+ * declared in the meantime, so register a missing service at once. */
 void static_services_on_update(struct static_services *services, const struct record *record)
 {
-    if (services->api != NULL)
-        leftover_remove(services, record);
+    if (services->api == NULL)
+        return;
+    leftover_remove(services, record);
+    if (services->count > 0 && view_peer_find(&services->api->view, record->peer.peer_id) == NULL &&
+        service_find(services, record->peer.peer_id) != NULL)
+        loop_timer_start(&services->timer, 0);
 }
 
 struct ssl_ctx_st *static_services_tls(const struct static_services *services, struct span peer_id)

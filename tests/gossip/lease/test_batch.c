@@ -65,9 +65,10 @@ Test(batch, back_to_back_operations_wait_for_no_timer)
 Test(batch, health_report_waits_for_no_timer)
 {
     ask("a");
-    struct gossip_command command = {
-        .kind = GOSSIP_OBSERVE,
-        .seen = {span_of_text("a"), span_of_text("down"), lone_record(lone, "a").version, false}};
+    struct gossip_command command = {.kind = GOSSIP_OBSERVE,
+                                     .seen = {.peer_id = span_of_text("a"),
+                                              .text = span_of_text("down"),
+                                              .version = lone_record(lone, "a").version}};
     gossip_command(lone->core, lone->now, &(struct gossip_command *){&command}, 1);
     cr_assert_eq(lone->core->registry->own->applied, 2U);
     cr_assert_eq(pending(), 0U);

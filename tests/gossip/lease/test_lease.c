@@ -89,7 +89,8 @@ Test(lease, heartbeat_costs_no_gossip)
 static void see(const char *text, uint64_t version)
 {
     struct gossip_command command = {
-        .kind = GOSSIP_OBSERVE, .seen = {span_of_text("a"), span_of_text(text), version, false}};
+        .kind = GOSSIP_OBSERVE,
+        .seen = {.peer_id = span_of_text("a"), .text = span_of_text(text), .version = version}};
     gossip_command(lone->core, lone->now, &(struct gossip_command *){&command}, 1);
 }
 

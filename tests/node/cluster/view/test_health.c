@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* test_health.c - the health check results in a peer's record, which its home node writes */
+#include "gossip/wire/health_data.h"
 #include "node/cluster/view/health.h"
 
 #include <criterion/criterion.h>
@@ -161,5 +162,86 @@ Test(health, reason_is_shortened_to_fit_beside_any_path)
         cr_assert(read.path.len == len && read.report.state == HEALTH_UNHEALTHY &&
                   read.report.is_kept);
         cr_assert(len > 110 || read.report.reason.len == written.report.reason.len);
+    }
+}
+
+static struct record record_with(const struct health *health, uint8_t tail[STATEMENT_MAX_BYTES])
+{
+    struct record record = {.home = health->by};
+    uint8_t room[OBSERVED_MAX_BYTES];
+
+    statement_observe(&record, health_write(health, room), tail, STATEMENT_MAX_BYTES);
+    return record;
+}
+
+/* Lets node 2, whose own record has `own`, adopt a peer. Asserts that nothing else changes than the
+ * author and whether the check is paused. */
+static bool is_paused_by_adoption(struct health health, struct health own)
+{
+    uint8_t tails[3][STATEMENT_MAX_BYTES], room[OBSERVED_MAX_BYTES];
+    struct health adopted;
+
+    own.by = 2;
+    struct record record = record_with(&health, tails[0]), known = record_with(&own, tails[1]);
+    health_data_adopt(&record, 2, &known, tails[2]);
+    (void)health_read(&record, &adopted);
+    health.by = 2;
+    health.is_paused = adopted.is_paused;
+    cr_assert(span_equal(statement_observed(&record), health_write(&health, room)));
+    return adopted.is_paused;
+}
+
+Test(health, adopted_check_is_paused_unless_it_is_the_nodes_own)
+{
+    uint8_t path[HEALTH_TIMED_PATH_MAX_BYTES];
+
+    memset(path, '/', sizeof path);
+    const struct health checks[] = {
+        {.by = 1, .at = {.family = ADDR_IPV4, .ip = {192, 0, 2, 1}, .port = 80}},
+        {.by = 1, .at = {.family = ADDR_IPV4, .ip = {192, 0, 2, 2}, .port = 80}},
+        {.by = 1, .at = {.family = ADDR_IPV4, .ip = {192, 0, 2, 1}, .port = 81}},
+        {.by = 1, .at = {.family = ADDR_IPV4, .ip = {192, 0, 2, 1}, .port = 80}, .is_static = true},
+        {.by = 1, .at.family = ADDR_IPV6, .path = span_of(path, sizeof path), .interval_s = 9},
+        {.by = 1,
+         .at.family = ADDR_IPV6,
+         .path = span_of(path, 1),
+         .reputation = {.jobs = 3},
+         .report = {.is_in_maintenance = true, .reason = span_of_text("new disk")}},
+        {.by = 1, .is_static = true},
+    };
+    size_t count = sizeof checks / sizeof checks[0];
+
+    for (size_t i = 0; i < count; i++) {
+        struct health paused = checks[i];
+
+        paused.is_paused = true;
+        for (size_t k = 0; k < count; k++) {
+            cr_assert_eq(is_paused_by_adoption(checks[i], checks[k]), i != k);
+            cr_assert_eq(is_paused_by_adoption(paused, checks[k]), i != k);
+        }
+        cr_assert(is_paused_by_adoption(checks[i], paused));
+    }
+    cr_assert_not(is_paused_by_adoption((struct health){.by = 1, .reputation.jobs = 3}, checks[0]));
+}
+
+Test(health, truncated_data_does_not_start_a_check_after_adoption)
+{
+    const struct health whole = {
+        .by = 1,
+        .at = {.family = ADDR_IPV4, .ip = {192, 0, 2, 1}, .port = 80},
+        .interval_s = 1,
+        .reputation.jobs = 3,
+        .report = {.state = HEALTH_UNHEALTHY, .reason = span_of_text("x")}};
+    uint8_t room[OBSERVED_MAX_BYTES], tails[2][STATEMENT_MAX_BYTES];
+    struct span data = health_write(&whole, room);
+    struct health health;
+
+    for (size_t len = 0; len <= data.len; len++) {
+        struct record record = {.home = 1};
+
+        statement_observe(&record, span_of(data.data, len), tails[0], sizeof tails[0]);
+        health_data_adopt(&record, 2, NULL, tails[1]);
+        (void)health_read(&record, &health);
+        cr_assert(health.is_paused || health.at.family == ADDR_NONE);
     }
 }

@@ -1,0 +1,148 @@
+// SPDX-License-Identifier: Apache-2.0
+/* peer_record.c - decides what a peer's next record keeps from its current one */
+#include "node/registry/peers/peer_record.h"
+
+#include <string.h>
+
+#include "node/registry/api/api_command.h"
+#include "node/registry/peers/checks.h"
+#include "node/system/clock.h"
+#include "node/system/net.h"
+
+/* The peer's current record. All zeros if there is none. */
+struct current {
+    bool exists;
+    bool is_checked_here;
+    struct record record;
+    struct health health;
+};
+
+static struct current current_read(const struct api *api, struct span peer_id)
+{
+    const struct view_peer *peer = view_peer_find(&api->view, peer_id);
+    struct current current = {.exists = peer != NULL};
+
+    if (peer != NULL) {
+        statement_record_of(peer->record, &current.record);
+        current.is_checked_here = health_read(&current.record, &current.health) &&
+                                  current.record.home == api->view.own_tag &&
+                                  !current.health.is_paused;
+    }
+    return current;
+}
+
+static bool may_check(const struct api *api, const struct addr *client)
+{
+    return api->options.knows_proxies || net_is_own(client);
+}
+
+/* Keeps the last result if the check is the same. A peer that was failing its jobs starts afresh,
+ * because it may have been fixed. Maintenance outlasts a restart of the service, which is often the
+ * reason for it. */
+static bool health_register(const struct api *api, const struct current *current,
+                            struct health *health)
+{
+    const struct health *known = &current->health;
+    struct health_report *report = &health->report;
+    bool is_same = current->is_checked_here && health_is_same_check(known, health);
+
+    if (!is_same && health->at.family != ADDR_NONE && !may_check(api, &health->at))
+        return false;
+    if (is_same && known->sight != SEEN_FAILING) {
+        health->since_ms = known->since_ms;
+        health->sight = known->sight;
+    }
+    if (known->report.is_kept) {
+        report->state = HEALTH_UNHEALTHY;
+        report->is_kept = true;
+    }
+    if (!report->is_in_maintenance && (known->report.is_in_maintenance || known->report.is_kept)) {
+        report->is_in_maintenance = known->report.is_in_maintenance;
+        report->reason = known->report.reason;
+    }
+    return true;
+}
+
+/* The result outlasts a change of address, so that a failing service does not look usable in
+ * between. Nothing is kept from a client's peer that had the same ID. */
+static void health_declare(const struct health *known, struct health *health)
+{
+    if (!known->is_static)
+        return;
+    health->since_ms = known->since_ms;
+    health->report = known->report;
+    if (health->at.family != ADDR_NONE && known->sight != SEEN_NO_ADDRESS)
+        health->sight = known->sight;
+}
+
+static struct health health_keep(const struct api *api, const struct current *current,
+                                 const struct addr *from)
+{
+    struct health health = current->health;
+    bool is_clients = !health.is_static && from != NULL && from->family == health.at.family &&
+                      memcmp(from->ip, health.at.ip, sizeof from->ip) == 0 && may_check(api, from);
+
+    health.is_paused = (health.is_static || health.at.family != ADDR_NONE) &&
+                       !current->is_checked_here && !is_clients;
+    return health;
+}
+
+/* Keeps the reputation only if a lease token or a signature proves that it is the same peer. */
+static struct reputation reputation_next(const struct api *api, const struct current *current,
+                                         const struct gossip_registration *registration)
+{
+    struct reputation reputation = {0};
+
+    if (!current->exists)
+        reputation = ended_peers_find(&api->checks->ended, registration);
+    else if (current->record.has_token || current->record.peer.is_signed)
+        reputation = current->health.reputation;
+    reputation_fade(&reputation, (int64_t)(api->http.wall_us / 1000));
+    return reputation;
+}
+
+bool peer_record_change(struct api *api, struct record_change *change)
+{
+    struct gossip_registration *registration = change->registration;
+    const struct current current = current_read(api, registration->peer.peer_id);
+    struct health health;
+
+    (void)health_of_seen(registration->seen, 0, &health);
+    if (change->kind == RECORD_REGISTER) {
+        if (!health_register(api, &current, &health))
+            return false;
+        health.reputation = reputation_next(api, &current, registration);
+    } else if (change->kind == RECORD_DECLARE) {
+        health_declare(&current.health, &health);
+    } else if (current.exists) {
+        health = health_keep(api, &current, change->from);
+        registration->has_token = current.record.has_token;
+        memcpy(registration->token_hash, current.record.token_hash, LEASE_TOKEN_HASH_BYTES);
+        if (change->kind == RECORD_MOVE)
+            registration->peer = current.record.peer;
+    }
+    if (health.since_ms == 0)
+        health.since_ms = clock_wall_ms();
+    health.by = api->view.own_tag;
+    registration->seen = health_write(&health, change->room);
+    registration->is_automatic =
+        change->kind == RECORD_DECLARE || (change->kind == RECORD_MOVE && current.exists);
+    return true;
+}
+
+bool peer_record_observe(struct api *api, const struct record *record, struct health *health,
+                         const struct gossip_write *write)
+{
+    uint8_t room[OBSERVED_MAX_BYTES];
+
+    health->by = record->home;
+    struct gossip_command command = {.kind = GOSSIP_OBSERVE,
+                                     .seen = {.peer_id = record->peer.peer_id,
+                                              .text = health_write(health, room),
+                                              .version = record->version,
+                                              .is_write = write != NULL}};
+    if (write != NULL)
+        command.seen.write = *write;
+    return !span_equal(command.seen.text, statement_observed(record)) &&
+           api_tell_core(api, &command);
+}
