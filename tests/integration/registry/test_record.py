@@ -1,0 +1,202 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A peer keeps its check, its report, maintenance and `static` until a client changes them."""
+
+import concurrent.futures
+import socket
+
+import pytest
+
+import harness
+from aurora_p2p import AuroraP2PClient
+from harness import wait_until
+from lease_kinds import network  # noqa: F401  (fixture)
+from releases import RELEASES, program
+
+
+@pytest.fixture
+def port():
+    """A port that passes TCP checks."""
+    with socket.create_server(("127.0.0.1", 0), backlog=500) as server:
+        yield server.getsockname()[1]
+
+
+def record(node, peer_id):
+    return node.get(f"/v1/peers/{peer_id}").json()
+
+
+def fields(node, peer_id, *names):
+    found = record(node, peer_id)
+    return {name: found.get(name) for name in names}
+
+
+def wait_for(node, peer_id, **wanted):
+    wait_until(lambda: fields(node, peer_id, *wanted) == wanted, 15, f"{peer_id} has {wanted}")
+
+
+def report(node, peer_id, **body):
+    response = node.post(f"/v1/peers/{peer_id}/health", body)
+    assert response.status_code == 200, response.text
+    return response
+
+
+def restart(cluster, node, *seeds):
+    node.start(seeds)
+    cluster.wait_all_alive()
+
+
+def call_tool(node, name, tool, **arguments):
+    response = node.post(f"/mcp/{name}", {"jsonrpc": "2.0", "id": 1, "method": "tools/call",
+                                          "params": {"name": tool, "arguments": arguments}})
+    assert response.status_code == 200, response.text
+    return response.text
+
+
+def send(node, recipient, data):
+    return node.post(f"/v1/peers/{recipient}/messages?from=mia", data)
+
+
+def read(node, peer_id, **query):
+    response = node.get(f"/v1/peers/{peer_id}/messages", params=query)
+    assert response.status_code == 200, response.text
+    return [message["data"] for message in response.json()["messages"]]
+
+
+# --- Adoption and restarts ---
+
+
+def test_adoption_pauses_a_check_until_its_node_returns(cluster):
+    home, other = cluster.start(2)
+    with socket.socket() as server:
+        server.bind(("127.0.0.1", 0))
+        port = server.getsockname()[1]
+        assert home.register("web", address="127.0.0.1", port=port, check={"interval_seconds": 1}).ok
+        wait_for(other, "web", health="unhealthy")
+        assert home.stop() == 0
+        assert other.heartbeat("web").ok
+        assert fields(other, "web", "home", "health", "check", "check_paused") == {
+            "home": "n1", "health": "unhealthy", "check": f"tcp://127.0.0.1:{port}",
+            "check_paused": True}  # fmt: skip
+        server.listen()
+        restart(cluster, home, other)
+        wait_for(other, "web", home="n0", health="healthy", check_paused=None)
+
+
+def test_heartbeat_does_not_take_a_static_service(cluster, port):
+    home = cluster.add("home", ["--service", f"postgres 127.0.0.1:{port} id=db"])
+    other = cluster.add("other")
+    cluster.wait_all_alive()
+    wait_for(other, "db", health="healthy")
+    report(other, "db", maintenance=True)
+    assert home.stop() == 0
+    wait_for(other, "db", status="orphaned")
+    assert other.heartbeat("db").json()["peer_id"] == "db"
+    assert fields(other, "db", "home", "static") == {"home": "home", "static": True}
+    restart(cluster, home, other)
+    wait_for(other, "db", home="home", status="live", static=True, maintenance=True)
+
+
+def test_maintenance_survives_when_the_standby_node_starts_first(cluster, port):
+    options = ["--service", f"postgres 127.0.0.1:{port} id=db", "--join-wait", "0.1"]
+    holder = cluster.add("holder", options)
+    wait_for(holder, "db", health="healthy")
+    standby = cluster.add("standby", options)
+    cluster.wait_all_alive()
+    report(holder, "db", maintenance=True)
+    assert standby.stop() == 0 and holder.stop() == 0
+    standby.start()
+    wait_for(standby, "db", home="standby", health="healthy")
+    restart(cluster, holder, standby)
+    for node in cluster.nodes:
+        wait_for(node, "db", static=True, maintenance=True, check_paused=None)
+
+
+def test_release_1_4_reads_the_maintenance_of_an_adopted_peer(cluster, port):
+    home, other = cluster.start(2)
+    cluster.program = program(RELEASES[4])
+    old = cluster.add("old")
+    cluster.wait_all_alive()
+    assert home.register("web", address="127.0.0.1", port=port, check={}).ok
+    report(home, "web", maintenance=True, reason="new disk")
+    assert home.stop() == 0
+    assert other.heartbeat("web").ok
+    wait_for(old, "web", home="n1", maintenance=True, check=None)
+    report(old, "web", maintenance=False)
+    wait_for(other, "web", home="n1", maintenance=None, check_paused=True)
+
+
+# --- Reading ---
+
+
+def test_reading_messages_changes_nothing(cluster, port):
+    home, other = cluster.start(2)
+    assert home.register("web", address="127.0.0.1", port=port, check={}).ok
+    wait_for(home, "web", health="healthy")
+    report(home, "web", maintenance=True)
+    names = "home", "archetypes", "port", "check", "check_paused", "maintenance", "registered_at"
+    before = fields(home, "web", *names)
+    for number, node in enumerate((home, other)):
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            waiting = pool.submit(harness.aurora, "--node", node.url(""), "read", "web",
+                                  "--wait", "10s")  # fmt: skip
+            assert send(home, "web", f"text {number}").ok
+            assert waiting.result().endswith(f"text {number}")
+        assert send(other, "web", "for the agent").status_code == 200
+        assert "for the agent" in call_tool(node, "web", "read_messages")
+        assert fields(node, "web", *names) == before
+
+
+def test_large_mailbox_is_read_once_and_in_order_on_another_node(cluster):
+    home, reader, sender = cluster.start(3)
+    assert home.register("web").ok and read(home, "web") == []
+    texts = [letter * 600_000 for letter in "abc"]
+    for text in texts:
+        assert send(sender, "web", text).status_code == 200
+    received = []
+    while len(received) < len(texts):
+        page = read(reader, "web")
+        assert page, "the next page is there at once"
+        received += page
+    assert received == texts
+    wait_until(lambda: read(home, "web", peek="true") == [], 5, "the home node's copies are gone")
+    assert record(reader, "web")["home"] == "n0"
+
+
+def test_peek_on_another_node_leaves_a_worker_in_service(cluster):
+    home, other = cluster.start(2)
+    with AuroraP2PClient(home.http, "kai", 0, ["echo"]) as worker:
+        worker.answer(lambda job: "done")
+        wait_until(lambda: other.post("/v1/ask?archetype=echo", 1).ok, 10, "the worker serves")
+        assert read(other, "kai", peek="true") == []
+        assert record(other, "kai")["home"] == "n0"
+        assert other.post("/v1/ask?archetype=echo", 1).status_code == 200
+
+
+# --- Reports while the home node is unreachable ---
+
+
+@pytest.mark.parametrize("fault", ["killed", "frozen", "isolated"])
+def test_report_succeeds_without_the_home_node_and_wins_later(network, port, fault):  # noqa: F811
+    home, other, third = network.plan(3)
+    home.options += ["--service", f"postgres 127.0.0.1:{port} id=db"]
+    network.launch(home, other, third)
+    network.wait_all_alive()
+    assert home.register("web", address="127.0.0.1", port=port, check={}).ok
+    assert home.register("plain").ok
+    for peer_id in "web", "db":
+        wait_for(other, peer_id, health="healthy")
+    network.wait_in_sync()
+
+    {"killed": home.kill, "frozen": home.freeze, "isolated": lambda: network.isolate(home)}[fault]()
+    # A frozen node gets the first request late, and must not let it undo the second.
+    responses = [report(other, "web", maintenance=True), report(other, "web", maintenance=False),
+                 report(other, "db", maintenance=True), report(third, "plain", health="unhealthy")]
+    print("seconds:", [response.elapsed.total_seconds() for response in responses])
+    assert fields(third, "db", "static", "maintenance") == {"static": True, "maintenance": True}
+    {"killed": lambda: network.launch(home), "frozen": home.thaw, "isolated": network.heal}[fault]()
+
+    network.wait_in_sync()
+    check = {"home": "n0", "check": f"tcp://127.0.0.1:{port}", "check_paused": None}
+    for node in network.nodes:
+        wait_for(node, "web", **check, health="healthy", maintenance=None)
+        wait_for(node, "db", **check, static=True, maintenance=True)
+        wait_for(node, "plain", port=9000, health="unhealthy")
