@@ -519,7 +519,7 @@ paths:
     get:
       tags: [v1]
       summary: Read a peer's queued messages
-      description: Without `peek`, the returned messages are acknowledged once the response has reached the client. HEAD acknowledges nothing. The peer is listed for 5 minutes after this request.
+      description: Without `peek`, the returned messages are acknowledged once the response has reached the client. HEAD acknowledges nothing. The request renews a registered peer, and lists any other for 5 minutes.
       x-right: register
       parameters:
         - {name: wait, in: query, description:
@@ -1640,6 +1640,7 @@ components:
         health_reason: &health_reason {type: string, description: The reason why the peer is unhealthy}
         maintenance: &maintenance {type: boolean, description: Present while the peer is in maintenance}
         check: &check {type: string, description: "The target of the health check, such as tcp://192.0.2.7:5432"}
+        check_paused: &check_paused {type: boolean, description: Present if the peer was adopted by a node that does not run its check}
         static: &static {type: boolean, description: Present if a node's configuration declares the peer}
     HealthReport:
       type: object
@@ -1706,6 +1707,7 @@ components:
         health_reason: *health_reason
         maintenance: *maintenance
         check: *check
+        check_paused: *check_paused
         static: *static
         reputation_hint:
           allOf: [{$ref: "#/components/schemas/Reputation"}]
