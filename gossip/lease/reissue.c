@@ -286,8 +286,8 @@ static void reissue_own(struct gossip *g, struct restored_lease *lease, struct l
         keep_expiry(g, lease, record->peer.ttl_s);
 }
 
-/* Takes a standby lease on a saved orphan, if the cluster has lost it. Its home node wins if it
- * returns after all. */
+/* Takes a standby lease on a saved orphan, if the cluster has lost it. Its check is paused, and its
+ * home node wins if it returns after all. */
 static void reissue_orphan(struct gossip *g, struct restored_lease *lease, struct record *record)
 {
     uint64_t runs_ms = remaining_ms(g, record, lease);

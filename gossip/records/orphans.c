@@ -50,13 +50,9 @@ static int64_t entry_step(struct gossip *g, struct log *log, struct entry *entry
     return gone;
 }
 
-/* Skips a record with health data, such as a check or maintenance, which a restored copy would
- * lack. */
 static void orphan_save(struct gossip *g, struct entry *entry, int64_t hidden_ms)
 {
-    struct record record;
-    statement_record_of(entry->blob, &record);
-    if (entry->is_shown && statement_observed(&record).len == 0)
+    if (entry->is_shown)
         event_push(g, (struct gossip_event){.kind = GOSSIP_EVENT_ORPHAN,
                                             .kept = {blob_retain(entry->blob),
                                                      (uint64_t)hidden_ms - g->now.mono_ms}});

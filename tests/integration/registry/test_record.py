@@ -2,6 +2,7 @@
 """A peer keeps its check, its report, maintenance and `static` until a client changes them."""
 
 import concurrent.futures
+import shutil
 import socket
 
 import pytest
@@ -108,6 +109,22 @@ def test_maintenance_survives_when_the_standby_node_starts_first(cluster, port):
     restart(cluster, holder, standby)
     for node in cluster.nodes:
         wait_for(node, "db", static=True, maintenance=True, check_paused=None)
+
+
+def test_saved_orphan_keeps_its_maintenance_and_its_paused_check(cluster, port):
+    home, other = cluster.start(2)
+    assert home.register("web", address="127.0.0.1", port=port, check={}).ok
+    report(home, "web", maintenance=True, reason="new disk")
+    wait_for(other, "web", maintenance=True)
+    home.kill()
+    shutil.rmtree(home.data)
+    cluster.launch(home)
+    file = other.data / "orphans"
+    wait_until(lambda: file.exists() and b"new disk" in file.read_bytes(), 15, "the orphan is saved")
+    cluster.kill(home, other)
+    cluster.launch(home, other)
+    for node in cluster.nodes:
+        wait_for(node, "web", maintenance=True, check=f"tcp://127.0.0.1:{port}", check_paused=True)
 
 
 def test_release_1_4_reads_the_maintenance_of_an_adopted_peer(cluster, port):
