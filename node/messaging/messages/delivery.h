@@ -103,10 +103,10 @@ void fetch_on_copies(struct api *, const struct message_note *);
 
 /* Returns true if the receiver is registered on another node, but is being read here. */
 bool mailbox_is_remote(const struct receiver *);
-/* Opens the mailbox of a peer that is registered on this node, for a reader on another one. */
-void mailbox_open_at_home(struct api *, struct span peer_id);
+/* Opens the mailbox of a peer that is registered on this node, for a reader on `node`. */
+void mailbox_open_at_home(struct api *, struct span peer_id, uint64_t node, bool is_new_reader);
 /* Call this when the home node has answered a fetch. */
-void mailbox_on_fetched(struct api *, struct receiver *, bool has_more);
+void mailbox_on_fetched(struct api *, struct receiver *, bool has_waited, bool has_more);
 /* Returns true if the receiver is registered on this node, and has a mailbox here. */
 bool mailbox_is_listed(const struct receiver *);
 /* Wakes the mailbox's readers if it has messages for them. */

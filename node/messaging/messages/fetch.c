@@ -33,7 +33,7 @@ void fetch_send(struct api *api, const struct receiver *receiver, bool may_wait)
     buffer_free(&text);
 }
 
-/* Reports the listed messages that are finished, and sets the mark of the others. */
+/* Sets or clears the mark of the listed messages. Clearing also reports the finished ones. */
 static void listed_mark(struct api *api, const struct fetch *fetch, bool is_marked)
 {
     struct message_note note = fetch->note;
@@ -46,7 +46,7 @@ static void listed_mark(struct api *api, const struct fetch *fetch, bool is_mark
         if (message == NULL || !span_equal(letter_to(message->letter), note.receiver))
             continue;
         message->is_marked = is_marked;
-        if (is_marked && message_is_over(message))
+        if (!is_marked && message_is_over(message))
             report_add(api, fetch->node, message);
     }
 }
@@ -81,7 +81,9 @@ static void on_ready(struct api *api, struct mailbox_reader *reader, enum gossip
     }
     listed_mark(api, fetch, false);
     buffer_init(&text, SIZE_MAX);
-    message_note_begin(&text, &(struct message_note){.kind = NOTE_COPIES, .receiver = peer_id});
+    message_note_begin(&text, &(struct message_note){.kind = NOTE_COPIES,
+                                                     .flags = fetch->note.flags & FETCH_WAITS,
+                                                     .receiver = peer_id});
     message_batch_begin(&text, &(struct message_batch){.source = api->options.tag,
                                                        .target = fetch->node,
                                                        .has_more = message != NULL});
@@ -105,9 +107,12 @@ void fetch_on_request(struct api *api, uint64_t node, struct span text)
         on_ready(api, &fetch->reader, RESULT_UNKNOWN_PEER);
         return;
     }
-    mailbox_open_at_home(api, fetch->note.receiver);
+    /* If the response is late, the other node shows its own copies, so correct those at once. */
+    listed_mark(api, fetch, false);
+    bool may_wait = (fetch->note.flags & FETCH_WAITS) != 0;
+    mailbox_open_at_home(api, fetch->note.receiver, node, !may_wait);
     mailbox_wait(api, fetch->note.receiver, &fetch->reader,
-                 api->http.now_ms + ((fetch->note.flags & FETCH_WAITS) ? 2 * FETCH_PAUSE_MS : 0));
+                 api->http.now_ms + (may_wait ? 2 * FETCH_PAUSE_MS : 0));
 }
 
 void fetch_on_copies(struct api *api, const struct message_note *note)
@@ -120,5 +125,5 @@ void fetch_on_copies(struct api *api, const struct message_note *note)
         return;
     transfer_follow(api, receiver);
     bool has_room = intake_add_copies(api, receiver, &batch);
-    mailbox_on_fetched(api, receiver, has_room && batch.has_more);
+    mailbox_on_fetched(api, receiver, (note->flags & FETCH_WAITS) != 0, has_room && batch.has_more);
 }

@@ -30,6 +30,7 @@ struct mailbox {
     bool is_renewing; /* a heartbeat is under way, whose result shows where the peer is */
     /* When readers stop waiting for the current fetch, or 0; and when to fetch again for them. */
     uint64_t fetch_until_ms, fetch_again_ms;
+    uint64_t reading_node; /* the other node where the peer has last read its messages, or 0 */
     const struct response *response; /* holds back other readers until it has arrived, or NULL */
     uint64_t listed_at_ms; /* registered_at_ms of the record for which the mailbox is listed */
     /* Monotonic times of the first and the last read request, and of the last registration. */
@@ -152,9 +153,10 @@ static void remote_follow(struct api *api, const struct receiver *receiver)
     fetch_send(api, receiver, true);
 }
 
-void mailbox_on_fetched(struct api *api, struct receiver *receiver, bool has_more)
+void mailbox_on_fetched(struct api *api, struct receiver *receiver, bool has_waited, bool has_more)
 {
-    receiver->mailbox->fetch_until_ms = 0;
+    if (!has_waited) /* a waiting fetch may be older than the readers that are held back */
+        receiver->mailbox->fetch_until_ms = 0;
     if (has_more)
         remote_refresh(api, receiver);
     receiver_continue(api, receiver);
@@ -284,11 +286,24 @@ static void mailbox_list(struct api *api, struct receiver *receiver)
     inquiry_begin(api, receiver, true);
 }
 
-void mailbox_open_at_home(struct api *api, struct span peer_id)
+/* Call this for each reader, with its node, or 0 for this one. If the last reader was on another
+ * node, its acknowledgements may still be under way, so this one would get the messages again. */
+static void reader_follow(struct api *api, struct receiver *receiver, uint64_t node)
+{
+    struct mailbox *mailbox = receiver->mailbox;
+
+    if (mailbox->is_listed && mailbox->reading_node != 0 && mailbox->reading_node != node)
+        inquiry_begin(api, receiver, true);
+    mailbox->reading_node = node;
+}
+
+void mailbox_open_at_home(struct api *api, struct span peer_id, uint64_t node, bool is_new_reader)
 {
     struct receiver *receiver = receiver_get(&api->messages->store, peer_id);
 
     mailbox_of(api, receiver)->asked_ms = api->http.now_ms;
+    if (is_new_reader || receiver->mailbox->reading_node == 0)
+        reader_follow(api, receiver, node);
     mailbox_list(api, receiver);
     receiver_continue(api, receiver);
 }
@@ -345,6 +360,7 @@ void mailbox_open(struct api *api, struct gossip_registration *listing, struct s
     bool is_due = api->http.now_ms >= mailbox->registered_ms + MAILBOX_RENEW_MS;
 
     mailbox->asked_ms = api->http.now_ms;
+    reader_follow(api, receiver, 0);
     if (peer != NULL && !must_describe && !is_listing(peer)) {
         bool is_orphaned = view_peer_is_orphaned(&api->view, peer);
 
@@ -502,6 +518,7 @@ void mailbox_attach(struct api *api, struct span peer_id, struct http_stream *co
 
     mailbox_of(api, receiver)->connection = connection;
     receiver->withdrawals.connection = connection;
+    reader_follow(api, receiver, 0);
     mailbox_list(api, receiver);
     receiver_continue(api, receiver);
 }
