@@ -111,19 +111,19 @@ def test_maintenance_survives_when_the_standby_node_starts_first(cluster, port):
         wait_for(node, "db", static=True, maintenance=True, check_paused=None)
 
 
-def test_saved_orphan_keeps_its_maintenance_and_its_paused_check(cluster, port):
-    home, other = cluster.start(2)
+def test_saved_orphan_keeps_its_maintenance_and_its_paused_check(network, port):  # noqa: F811
+    home, other = network.start(2)
     assert home.register("web", address="127.0.0.1", port=port, check={}).ok
     report(home, "web", maintenance=True, reason="new disk")
     wait_for(other, "web", maintenance=True)
     home.kill()
     shutil.rmtree(home.data)
-    cluster.launch(home)
+    network.launch(home)
     file = other.data / "orphans"
     wait_until(lambda: file.exists() and b"new disk" in file.read_bytes(), 15, "the orphan is saved")
-    cluster.kill(home, other)
-    cluster.launch(home, other)
-    for node in cluster.nodes:
+    network.kill(home, other)
+    network.launch(home, other)
+    for node in network.nodes:
         wait_for(node, "web", maintenance=True, check=f"tcp://127.0.0.1:{port}", check_paused=True)
 
 
