@@ -105,6 +105,8 @@ void fetch_on_copies(struct api *, const struct message_note *);
 bool mailbox_is_remote(const struct receiver *);
 /* Opens the mailbox of a peer that is registered on this node, for a reader on `node`. */
 void mailbox_open_at_home(struct api *, struct span peer_id, uint64_t node, bool is_new_reader);
+/* Call this on the home node when it responds to a fetch from `node`. */
+void mailbox_on_copied(struct api *, struct span peer_id, uint64_t node);
 /* Call this when the home node has answered a fetch. */
 void mailbox_on_fetched(struct api *, struct receiver *, bool has_waited, bool has_more);
 /* Returns true if the receiver is registered on this node, and has a mailbox here. */

@@ -80,6 +80,7 @@ static void on_ready(struct api *api, struct mailbox_reader *reader, enum gossip
         message->was_passed = true;
     }
     listed_mark(api, fetch, false);
+    mailbox_on_copied(api, peer_id, fetch->node);
     buffer_init(&text, SIZE_MAX);
     message_note_begin(&text, &(struct message_note){.kind = NOTE_COPIES,
                                                      .flags = fetch->note.flags & FETCH_WAITS,

@@ -10,6 +10,8 @@
 #include "node/registry/api/api_command.h"
 #include "node/registry/peers/peer_record.h"
 
+#define SEVERAL_NODES UINT64_MAX /* for reading_node, if fetches have overlapped */
+
 /* A response whose messages count as read once it has reached the client. */
 struct response {
     struct http_receipt receipt; /* must be first, because on_receipt casts it to this struct */
@@ -297,12 +299,21 @@ static void reader_follow(struct api *api, struct receiver *receiver, uint64_t n
     mailbox->reading_node = node;
 }
 
+void mailbox_on_copied(struct api *api, struct span peer_id, uint64_t node)
+{
+    const struct receiver *receiver = receiver_find(&api->messages->store, peer_id);
+    struct mailbox *mailbox = receiver != NULL ? receiver->mailbox : NULL;
+
+    if (mailbox != NULL && mailbox->reading_node != node)
+        mailbox->reading_node = mailbox->reading_node == 0 ? node : SEVERAL_NODES;
+}
+
 void mailbox_open_at_home(struct api *api, struct span peer_id, uint64_t node, bool is_new_reader)
 {
     struct receiver *receiver = receiver_get(&api->messages->store, peer_id);
 
     mailbox_of(api, receiver)->asked_ms = api->http.now_ms;
-    if (is_new_reader || receiver->mailbox->reading_node == 0)
+    if (is_new_reader)
         reader_follow(api, receiver, node);
     mailbox_list(api, receiver);
     receiver_continue(api, receiver);
