@@ -97,16 +97,15 @@ class Run:
 
     def exchange(self, connection, **message):
         async def respond():
-            await connection.send(json.dumps({**message, "id": "test"}))
-            while (response := json.loads(await connection.recv())).get("id") != "test":
-                pass
-            return response
+            await connection.send(json.dumps(message))
+            return json.loads(await connection.recv())
 
         return self.loop.run_until_complete(asyncio.wait_for(respond(), TIMEOUT_S))
 
-    def call_mcp(self, node, name, method, **params):
+    def call_mcp(self, node, name, method, /, **params):
         body = {"jsonrpc": "2.0", "id": 1, "method": method, "params": params}
-        return node.post(f"/mcp/{name}", body, headers=self.bearer(name)).status_code
+        status = node.post(f"/mcp/{name}", body, headers=self.bearer(name)).status_code
+        return 401 if status == 403 else status  # a 401 would make an MCP client start OAuth
 
     def wait_listed(self, node, name):
         """Mailboxes register their listing in the background, which must not overtake the next
@@ -191,11 +190,11 @@ class Run:
         check = self.dice.choice(self.checks)
         description, token = Description(["cli"], check.port, {}), self.model.token(name)
         is_locked = self.model.is_locked(name, token)
-        token = self.command(node, lambda: self.model.register(name, description, check, token),
+        lines = self.command(node, lambda: self.model.register(name, description, check, token),
                              "register", name, "--archetype", "cli", "--check", "tcp",
                              "--address", f"127.0.0.1:{check.port}")  # fmt: skip
         if not is_locked:
-            self.model.protect(name, token)
+            self.model.protect(name, lines.split()[-1])
 
     def command_report(self, node, name):
         health = self.dice.choice(["healthy", "unhealthy"])
