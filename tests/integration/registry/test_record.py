@@ -70,7 +70,8 @@ def test_adoption_pauses_a_check_until_its_node_returns(cluster):
     with socket.socket() as server:
         server.bind(("127.0.0.1", 0))
         port = server.getsockname()[1]
-        assert home.register("web", address="127.0.0.1", port=port, check={"interval_seconds": 1}).ok
+        check = {"interval_seconds": 1}
+        assert home.register("web", address="127.0.0.1", port=port, check=check).ok
         wait_for(other, "web", health="unhealthy")
         assert home.stop() == 0
         assert other.heartbeat("web").ok
@@ -120,7 +121,7 @@ def test_saved_orphan_keeps_its_maintenance_and_its_paused_check(network, port):
     shutil.rmtree(home.data)
     network.launch(home)
     file = other.data / "orphans"
-    wait_until(lambda: file.exists() and b"new disk" in file.read_bytes(), 15, "the orphan is saved")
+    wait_until(lambda: file.exists() and b"new disk" in file.read_bytes(), 15, "it is saved")
     network.kill(home, other)
     network.launch(home, other)
     for node in network.nodes:
@@ -176,6 +177,20 @@ def test_large_mailbox_is_read_once_and_in_order_on_another_node(cluster):
     assert received == texts
     wait_until(lambda: read(home, "web", peek="true") == [], 5, "the home node's copies are gone")
     assert record(reader, "web")["home"] == "n0"
+
+
+def test_reader_alternates_between_this_release_and_1_4(cluster):
+    new = cluster.add("new")
+    cluster.program = program(RELEASES[4])
+    old = cluster.add("old")
+    cluster.wait_all_alive()
+    assert old.register("web", port=1234).ok
+    wait_for(new, "web", port=1234)
+    for number, node in enumerate((new, old, new, new, old)):
+        assert send(cluster.nodes[number % 2], "web", number).ok
+        assert read(node, "web", wait=10) == [number]
+        for each in cluster.nodes:
+            wait_for(each, "web", home=node.name, port=1234)
 
 
 def test_peek_on_another_node_leaves_a_worker_in_service(cluster):

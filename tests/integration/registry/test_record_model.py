@@ -21,7 +21,7 @@ from lease_kinds import FAST_TIMERS
 from record_model import FIELDS, Check, Description, Model
 
 SEEDS = [int(seed) for seed in os.environ.get("AURORA_MODEL_SEEDS", "1").split(",")]
-STEPS = int(os.environ.get("AURORA_MODEL_STEPS", "300"))
+STEPS = int(os.environ.get("AURORA_MODEL_STEPS", "500"))
 # The first node declares "sometimes" now and then, and the two others always declare "shared".
 NAMES = ("a", "b", "c", "sometimes", "shared")
 TIMEOUT_S = 15
@@ -36,7 +36,7 @@ def observed(peer):
 
 
 class Run:
-    """Applies each operation to the cluster and to the model. Its methods take a node and a name."""
+    """Applies each operation to the cluster and the model. Its methods take a node and a name."""
 
     def __init__(self, cluster, loop, seed, checks):
         self.cluster, self.loop, self.checks = cluster, loop, checks
@@ -260,7 +260,7 @@ class Run:
 WEIGHTS = {
     Run.register_open: 3, Run.register_protected: 2, Run.heartbeat: 4, Run.deregister: 2,
     Run.report: 3, Run.maintain: 3, Run.read: 3, Run.connect: 1, Run.call_as_agent: 2,
-    Run.set_status: 1, Run.command_register: 1, Run.command_report: 1, Run.command_maintain: 1,
+    Run.set_status: 2, Run.command_register: 1, Run.command_report: 1, Run.command_maintain: 1,
     Run.command_deregister: 1, Run.reconfigure: 1, Run.stop_or_start: 1.5,
 }  # fmt: skip
 
