@@ -21,6 +21,7 @@
 #include "gossip/core/stats.h"
 #include "gossip/records/view_digest.h"
 #include "gossip/wire/blob.h"
+#include "gossip/wire/health_data.h"
 #include "gossip/wire/sealed.h"
 
 void gossip_config_defaults(struct gossip_config *);
