@@ -184,7 +184,7 @@ def test_reader_alternates_between_this_release_and_1_4(cluster):
     cluster.program = program(RELEASES[4])
     old = cluster.add("old")
     cluster.wait_all_alive()
-    assert old.register("web", port=1234).ok
+    assert old.register("web", port=1234).ok and read(old, "web") == []
     wait_for(new, "web", port=1234)
     for number, node in enumerate((new, old, new, new, old)):
         assert send(cluster.nodes[number % 2], "web", number).ok
