@@ -74,7 +74,9 @@ struct gossip_write {
  * receive it, unless the record has been replaced in the meantime. */
 struct gossip_observed {
     struct span peer_id, text;
-    uint64_t version;          /* version of the record that the observation is about */
+    uint64_t version; /* version of the record that the observation is about */
+    /* If not 0, the home node of that record. This node adopts the peer from it. */
+    uint64_t adopts_from;
     bool is_write;             /* true if a client has requested the change (conflict.h) */
     struct gossip_write write; /* only if `is_write` is set */
 };

@@ -66,6 +66,22 @@ static void observe_by_adoption(struct gossip *g, struct peer *peer, struct memb
     batch_hurry(g);
 }
 
+/* An adoption is not a write, so it cannot override what a client does on another node. */
+static void observe_by_takeover(struct gossip *g, struct peer *peer,
+                                const struct gossip_observed *seen)
+{
+    uint8_t tail[STATEMENT_MAX_BYTES];
+    struct record record;
+    if (peer == NULL || !peer_is_visible(g, peer) || peer_winner(g, peer)->is_newer)
+        return;
+    statement_record_of(peer_winner(g, peer)->blob, &record);
+    if (record.home != seen->adopts_from || !record_change(g, peer, seen, &record, tail))
+        return;
+    record.home = g->tag;
+    record.seq = conflict_adoption_seq(record.seq);
+    (void)register_adopt_as(g, peer, &record);
+}
+
 void observe_enter(struct gossip *g, const struct gossip_observed *seen)
 {
     struct peer *peer = registry_peer(g, seen->peer_id);
@@ -75,7 +91,9 @@ void observe_enter(struct gossip *g, const struct gossip_observed *seen)
         return;
     enum command_route route =
         seen->is_write ? command_route(g, seen->peer_id, &peer, &home) : ROUTE_LOCAL;
-    if (route == ROUTE_LOCAL)
+    if (seen->adopts_from != 0)
+        observe_by_takeover(g, peer, seen);
+    else if (route == ROUTE_LOCAL)
         observe_at_home(g, peer, seen);
     else if (route != ROUTE_UNKNOWN && entry_is_record(peer_winner(g, peer)))
         observe_by_adoption(g, peer, home, seen);

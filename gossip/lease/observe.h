@@ -7,6 +7,6 @@
 struct gossip;
 
 /* Handles GOSSIP_OBSERVE. On the peer's home node, this does not extend the lease. Any other node
- * acts only on a client's write, and only if the home node is gone or too slow: it then adopts the
- * peer. */
+ * adopts the peer if it is told to, or for a client's write if the home node is gone or too
+ * slow. */
 void observe_enter(struct gossip *, const struct gossip_observed *);

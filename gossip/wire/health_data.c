@@ -51,7 +51,7 @@ static bool parts_read(const struct record *record, struct parts *parts)
     parts->family = data.data[FAMILY_AT] & (uint8_t)~PARTS_MASK;
     parts->is_paused = parts->family == ADDR_NONE && at < data.len;
     if (parts->is_paused)
-        parts->family = data.data[at++];
+        parts->family = data.data[at++] & (uint8_t)~HEALTH_DATA_TAKEN_OVER;
     parts->target = span_of(data.data + at, data.len - at);
     return parts->head.len + parts->target.len < OBSERVED_MAX_BYTES &&
            (parts->family == ADDR_IPV4 || parts->family == ADDR_IPV6 ||

@@ -3,8 +3,8 @@
  *
  * The host program writes and reads this data (node/cluster/view/health.c has the layout). The core
  * only changes its author, and pauses or resumes its health check. A paused check stays in the
- * record, but no node runs it. Without that, a member could make an adopting node send requests to
- * any address. */
+ * record, but does not run unless the host program takes it over. Without that, a member could make
+ * an adopting node send requests to any address. */
 #pragma once
 
 #include <stdbool.h>
@@ -16,6 +16,7 @@
 #define HEALTH_DATA_HEAD_BYTES       21
 #define HEALTH_DATA_HAS_REPUTATION   0x10
 #define HEALTH_DATA_HAS_MORE         0x20
+#define HEALTH_DATA_TAKEN_OVER       0x80 /* in the family of a paused check */
 #define HEALTH_DATA_REPUTATION_BYTES 11
 #define HEALTH_DATA_MORE_BYTES       3 /* ends with the flags */
 

@@ -316,6 +316,7 @@ static struct api_options api_options_of(const struct http_options *options)
     out.has_pages = config->has_pages;
     out.has_signalling = config->has_signalling;
     out.knows_proxies = config->knows_proxies;
+    out.takes_over_checks = config->takes_over_checks;
     out.ttl_s = config->ttl_s;
     out.write_wait = config->write_wait;
     out.orphan_grace_ms = config->orphan_grace_ms;

@@ -83,6 +83,16 @@ bool net_is_loopback(const struct addr *addr)
                                      : addr->ip[0] == 127;
 }
 
+bool net_is_routable(const struct addr *addr)
+{
+    const uint8_t *ip = addr->ip;
+
+    if (addr->family == ADDR_IPV6) /* global unicast (2000::/3) or unique local (fc00::/7) */
+        return (ip[0] & 0xe0) == 0x20 || (ip[0] & 0xfe) == 0xfc;
+    return addr->family == ADDR_IPV4 && ip[0] != 0 && ip[0] != 127 && ip[0] < 224 &&
+           !(ip[0] == 169 && ip[1] == 254);
+}
+
 /* If the address is our own, packets to it have the same source address. */
 bool net_is_own(const struct addr *addr)
 {

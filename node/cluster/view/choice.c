@@ -35,7 +35,7 @@ static bool is_check_recent(const struct view *view, const struct view_peer *pee
         (home->member->state != MEMBER_LEFT && home->member->epoch <= home->epoch))
         return false;
     struct health health = health_of_peer(peer);
-    return health.at.family != ADDR_NONE && !health.is_paused &&
+    return health.at.family != ADDR_NONE && !health_is_paused(&health) &&
            health_state_of(health.sight) == HEALTH_HEALTHY &&
            gone_ms < (health.interval_s > 0 ? health.interval_s * 1000 : CHECK_EVERY_MS) +
                          (health.timeout_s > 0 ? health.timeout_s * 1000 : CHECK_MS);

@@ -175,8 +175,9 @@ static bool fields_read(struct span rest, struct health *health)
     if ((head[20] & HAS_MORE) != 0 && !more_read(&rest, health))
         return false;
     if (family == ADDR_NONE && (at = field_take(&rest, 1)) != NULL) {
-        health->is_paused = true;
-        family = *at;
+        health->is_adopted = true;
+        health->is_taken_over = (*at & HEALTH_DATA_TAKEN_OVER) != 0;
+        family = *at & (uint8_t)~HEALTH_DATA_TAKEN_OVER;
         ip_bytes = address_bytes(family);
     }
     if (ip_bytes == 0)
@@ -276,7 +277,7 @@ struct span health_write(const struct health *health, uint8_t room[OBSERVED_MAX_
     number_to_bytes(health->since_ms, room + 8);
     short_write(sight_for_older(health), room + 16);
     short_write(health->at.port, room + 18);
-    room[20] = health->is_paused ? (uint8_t)ADDR_NONE : health->at.family;
+    room[20] = health->is_adopted ? (uint8_t)ADDR_NONE : health->at.family;
     if (has_reputation) {
         room[20] |= HAS_REPUTATION;
         reputation_write(&health->reputation, room + len);
@@ -287,8 +288,8 @@ struct span health_write(const struct health *health, uint8_t room[OBSERVED_MAX_
         room[20] |= HAS_MORE;
         len += more_write(health, room + len, USABLE_BYTES - needed_bytes);
     }
-    if (health->is_paused)
-        room[len++] = health->at.family;
+    if (health->is_adopted)
+        room[len++] = health->at.family | (health->is_taken_over ? HEALTH_DATA_TAKEN_OVER : 0u);
     memcpy(room + len, health->at.ip, ip_bytes);
     len += ip_bytes;
     if (health->path.len > 0)

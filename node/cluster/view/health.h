@@ -31,6 +31,7 @@ enum health_result {
     SEEN_NO_ADDRESS,      /* a static service's host name does not resolve */
     SEEN_NO_TLS,          /* the TLS handshake failed */
     SEEN_BAD_CERTIFICATE, /* the server's certificate could not be verified */
+    SEEN_STATUS_MIN = 100,
 };
 
 #define HEALTH_REASON_MAX_BYTES 100
@@ -58,13 +59,20 @@ struct health {
     /* The peer is a static service. `at` is then the resolved form of the peer's own address. */
     bool is_static;
     bool uses_tls;
-    /* The home node has adopted the peer. It neither runs this check nor declares this static
-     * service, and `sight` is the last result on the node that did. */
-    bool is_paused;
+    /* The home node has adopted the peer, so another node has accepted this check, or declares this
+     * static service. That node takes the peer back when it returns. */
+    bool is_adopted;
+    bool is_taken_over; /* the home node runs the check of an adopted peer (takeover.h) */
     struct health_report report;
     /* How well the peer's recent jobs went. `last_ms` is wall-clock time, in whole seconds. */
     struct reputation reputation;
 };
+
+/* Returns true if no node runs the check. `sight` is then the last result on the node that did. */
+static inline bool health_is_paused(const struct health *health)
+{
+    return health->is_adopted && !health->is_taken_over;
+}
 
 #define HEALTH_PATH_MAX_BYTES 120
 /* An interval or timeout takes two bytes, which a path of the full length does not leave free. */

@@ -80,7 +80,7 @@ static void put_health_fields(struct json_writer *json, bool is_orphaned,
         writer_put_bool(json, "maintenance", true);
     if (health->at.family != ADDR_NONE)
         writer_put_string(json, "check", health_check_text(health, text));
-    if (health->at.family != ADDR_NONE && health->is_paused)
+    if (health->at.family != ADDR_NONE && health_is_paused(health))
         writer_put_bool(json, "check_paused", true);
     if (health->is_static)
         writer_put_bool(json, "static", true);

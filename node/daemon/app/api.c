@@ -295,6 +295,8 @@ void api_on_event(struct api *api, const struct gossip_event *event)
         workers_check_health(api), api_v1_status_note(api);
     if (record != NULL)
         checks_on_update(api, event, record);
+    if (event->kind == GOSSIP_EVENT_HOME)
+        checks_on_home(api, event);
     signal_clients_on_event(api, event);
     if (event->kind != GOSSIP_EVENT_REPLY || messages_on_reply(api, &event->reply) ||
         note_queue_on_reply(api, event->reply.request))

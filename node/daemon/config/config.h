@@ -83,7 +83,8 @@ struct node_config {
     /* allowed CORS origin: "*", or a single one in the form that browsers send */
     char cors_origin[CONFIG_HOST_MAX_BYTES + 1];
     bool has_cors_origin; /* the user has set --cors-origin */
-    bool has_signalling;  /* serve the signalling protocols at /peerjs, /y-webrtc and /tracker */
+    bool takes_over_checks;
+    bool has_signalling; /* serve the signalling protocols at /peerjs, /y-webrtc and /tracker */
     /* serve the console at /, the simulator at /sim and the files they need */
     bool has_pages;
     uint32_t http_threads;

@@ -207,6 +207,11 @@ SETTER(signalling)
     return take_switch(&config->has_signalling, value);
 }
 
+SETTER(check_takeover)
+{
+    return take_switch(&config->takes_over_checks, value);
+}
+
 SETTER(access)
 {
     static const char *const modes[] = {
@@ -435,6 +440,9 @@ const struct option options[] = {
      "or \"web 10.0.0.5:8080 check=http path=/health\". Repeat the option for more services.",
      .absent = "none", .expected = "ARCHETYPE HOST:PORT, followed by settings such as check=http",
      .is_list = true, .is_live = true, .set = set_service},
+    {NULL, "check-takeover", "on|off",
+     "Take over the health checks of nodes that fail or leave. This needs a cluster key.", "on",
+     .expected = "on or off", .set = set_check_takeover},
     {NULL, "turn-secret-file", "FILE",
      "A file with the secret shared with your TURN servers. The node uses it to issue credentials "
      "at /v1/ice.",

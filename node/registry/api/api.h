@@ -70,6 +70,7 @@ struct api_options {
     /* True if --trust-proxy was given. All proxies are then known, so any other address is a
      * client's own. */
     bool knows_proxies;
+    bool takes_over_checks;
     uint32_t ttl_s;           /* default lease time */
     uint32_t write_wait;      /* default for gossip_command.wait */
     uint32_t orphan_grace_ms; /* how long the peers of a dead node stay listed */

@@ -93,7 +93,10 @@
 /* Maximum length of the response to a health check. Only the status matters, so we close the
  * connection if more arrives. */
 #define CHECK_ANSWER_MAX_BYTES 16384
-#define CHECKS_IN_A_TURN       16  /* health checks to start per iteration, which takes 0.5 ms */
+#define TAKEOVER_NODES_MAX     16   /* nodes that try an unattended check */
+#define TAKEOVER_TURN_MS       1000 /* time that each of them gets before the next one joins in */
+#define TAKEOVER_GATHER_MS     10 /* delay between a node's failure and the search for its checks */
+#define CHECKS_IN_A_TURN       16 /* health checks to start per iteration, which takes 0.5 ms */
 #define CHECKS_DUE_IN_A_TURN   256 /* due health checks to queue per iteration, which takes 50 us */
 /* Time limit for updating the health of connected workers. The next call continues with the
  * remaining ones. */

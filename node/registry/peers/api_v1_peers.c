@@ -188,6 +188,17 @@ static bool lease_hash(struct api *api, const struct api_call *call,
     return record.has_token;
 }
 
+/* The node that declared a taken-over service may never return to remove it. */
+static bool may_delete_static(const struct api *api, const struct api_call *call)
+{
+    struct record record;
+    struct health health;
+
+    statement_record_of(view_peer_find(&api->view, call->id)->record, &record);
+    return health_read(&record, &health) && health.is_taken_over && call->caller.claims != NULL &&
+           claims_can(call->caller.claims, "admin");
+}
+
 void api_v1_delete(struct api *api, const struct api_call *call)
 {
     struct command command = {.kind = COMMAND_DEREGISTER, .peer_id = call->id};
@@ -196,7 +207,7 @@ void api_v1_delete(struct api *api, const struct api_call *call)
     if (presync_request_wait(api, call, api_v1_delete) || !confirmation_read_query(api, call) ||
         !may_act(api, call, &token))
         return;
-    if (view_is_static_service(&api->view, call->id)) {
+    if (view_is_static_service(&api->view, call->id) && !may_delete_static(api, call)) {
         api_error(api, call->exchange, 409,
                   "this peer is a static service; remove it from its node's configuration and "
                   "reload the node, or put it in maintenance");

@@ -14,6 +14,7 @@
 #include "node/registry/peers/check_answer.h"
 #include "node/registry/peers/check_tls.h"
 #include "node/registry/peers/peer_record.h"
+#include "node/registry/peers/takeover.h"
 #include "node/system/clock.h"
 #include "node/system/net.h"
 
@@ -26,6 +27,7 @@ struct check {
     /* The current check runs early, because the kept connection has closed. Its own connection is
      * not kept, so a server that closes every connection gets only one more check per interval. */
     bool is_early;
+    bool is_trial; /* the check is unattended, and this node tries to take it over (takeover.h) */
 };
 
 struct visit {
@@ -80,6 +82,10 @@ static void check_tell(struct api *api, const struct check *check, unsigned sigh
         .to_home = {.kind = COMMAND_HEARTBEAT, .peer_id = record.peer.peer_id},
     };
 
+    if (check->is_trial) {
+        takeover_on_result(api, &record, &health, sight);
+        return;
+    }
     if (is_healthy)
         (void)api_tell_core(api, &command);
     bool is_known =
@@ -364,6 +370,21 @@ static uint64_t sooner(uint64_t a, uint64_t b)
     return a < b ? a : b;
 }
 
+static void check_free(struct api *, struct check *);
+
+/* Queues a check that is due. A trial ends here if the peer's home node has returned. */
+static void check_queue(struct api *api, struct check *check)
+{
+    struct health health;
+    struct record record = check_record(check, &health);
+    uint64_t delay_ms;
+
+    if (check->is_trial && !takeover_turn(api, &record, &health, &delay_ms))
+        check_free(api, check);
+    else
+        check_schedule_wait(&api->checks->turns, &check->turn);
+}
+
 static void checks_go_on(struct api *api)
 {
     struct checks *checks = api->checks;
@@ -375,7 +396,7 @@ static void checks_go_on(struct api *api)
         visit_end(visit);
     for (int i = 0;
          i < CHECKS_DUE_IN_A_TURN && (timer = timers_pop(&checks->timers, now_ms)) != NULL; i++)
-        check_schedule_wait(&checks->turns, &TIMER_OWNER(timer, struct check, due)->turn);
+        check_queue(api, TIMER_OWNER(timer, struct check, due));
     uint64_t next_ms = checks_begin_next(api, now_ms);
     next_ms = sooner(next_ms, timers_next_ms(&checks->timers));
     if ((visit = TAILQ_FIRST(&checks->under_way)) != NULL)
@@ -411,19 +432,9 @@ static void check_free(struct api *api, struct check *check)
     mem_free(check);
 }
 
-/* Returns true if this node is the peer's home node and the peer's record asks for health
- * checks. */
-static bool event_has_check(const struct api *api, const struct gossip_event *event,
-                            const struct record *record, struct health *health)
-{
-    return event->kind != GOSSIP_EVENT_PEER_DOWN && event->peer.home == api->view.own_tag &&
-           event->peer.expires_in_ms > 0 && health_read(record, health) &&
-           health->at.family != ADDR_NONE && !health->is_paused;
-}
-
-/* Adds or updates the peer's health check. A new or changed check runs immediately. */
-static void check_take(struct api *api, struct check *check, struct blob *record,
-                       const struct health *wanted)
+/* Adds or updates the peer's health check. A new or changed check runs after `delay_ms`. */
+static struct check *check_take(struct api *api, struct check *check, struct blob *record,
+                                const struct health *wanted, uint64_t delay_ms)
 {
     struct health known = {0};
 
@@ -439,33 +450,77 @@ static void check_take(struct api *api, struct check *check, struct blob *record
     blob_release(check->record);
     check->record = record;
     if (is_same)
-        return;
+        return check;
     check_close(api, check);
     timer_cancel(&api->checks->timers, &check->due);
     if (check->turn.client != NULL)
         check_schedule_remove(&api->checks->turns, &check->turn);
     check_schedule_add(&api->checks->turns, &check->turn, &wanted->at);
-    check_schedule_wait(&api->checks->turns, &check->turn);
+    check_wait(api, check, delay_ms);
     checks_go_on_soon(api);
+    return check;
+}
+
+/* Starts, updates or ends the peer's check. `blob` is its record, or NULL if it was removed. */
+static void check_update(struct api *api, struct blob *blob, const struct record *record)
+{
+    struct check *check =
+        api->checks->by_id.count == 0 ? NULL : check_find(api, record->peer.peer_id);
+    struct health health;
+    uint64_t delay_ms = 0;
+    bool has_check = blob != NULL && health_read(record, &health) && health.at.family != ADDR_NONE;
+    const struct view_peer *peer =
+        has_check ? view_peer_find(&api->view, record->peer.peer_id) : NULL;
+    bool is_own =
+        peer != NULL && view_lease_of(&api->view, peer) != NULL && !health_is_paused(&health);
+
+    if (is_own && health.is_taken_over && !takeover_is_allowed(api, record, &health)) {
+        health.is_taken_over = is_own = false; /* the node has restarted with other settings */
+        (void)peer_record_observe(api, record, &health, NULL);
+    }
+    if (is_own || (has_check && takeover_turn(api, record, &health, &delay_ms)))
+        check_take(api, check, blob, &health, delay_ms)->is_trial = !is_own;
+    else if (check != NULL)
+        check_free(api, check);
+}
+
+static void on_orphans_time(void *context)
+{
+    struct api *api = context;
+    struct peer_order_place place = {0};
+    struct record record;
+
+    for (size_t i = 0; i < api->view.peers.count; i++) {
+        const struct view_peer *peer = peer_order_any(&api->view.peers, &place);
+
+        if (!view_peer_is_orphaned(&api->view, peer))
+            continue;
+        statement_record_of(peer->record, &record);
+        check_update(api, peer->record, &record);
+    }
+}
+
+/* Waits a moment, so that one pass over the peers serves all nodes that fail together. */
+void checks_on_home(struct api *api, const struct gossip_event *event)
+{
+    const struct view_home *home = view_home_find(&api->view, event->home.tag, event->home.epoch);
+
+    if (api->checks->loop != NULL && api->options.takes_over_checks &&
+        event->home.presence == HOME_GONE && home != NULL && home->peer_count > 0 &&
+        !loop_timer_is_running(&api->checks->orphans_timer))
+        loop_timer_start(&api->checks->orphans_timer, TAKEOVER_GATHER_MS);
 }
 
 void checks_on_update(struct api *api, const struct gossip_event *event,
                       const struct record *record)
 {
-    struct health wanted;
-
     if (event->kind == GOSSIP_EVENT_PEER_DOWN)
         ended_peers_add(&api->checks->ended, event->peer.record);
     if (api->checks->loop == NULL)
         return;
     health_reports_on_update(&api->checks->reports, record);
     static_services_on_update(&api->checks->services, record);
-    struct check *check =
-        api->checks->by_id.count == 0 ? NULL : check_find(api, record->peer.peer_id);
-    if (event_has_check(api, event, record, &wanted))
-        check_take(api, check, event->peer.record, &wanted);
-    else if (check != NULL)
-        check_free(api, check);
+    check_update(api, event->kind == GOSSIP_EVENT_PEER_DOWN ? NULL : event->peer.record, record);
 }
 
 void checks_report(struct api *api, struct http_exchange *exchange, struct span peer_id,
@@ -499,6 +554,7 @@ void checks_begin(struct api *api, struct loop *loop)
     check_schedule_init(&api->checks->turns, http_team_capacity(api->http.team)->checks);
     TAILQ_INIT(&api->checks->under_way);
     loop_timer_init(&api->checks->timer, loop, on_checks_time, api);
+    loop_timer_init(&api->checks->orphans_timer, loop, on_orphans_time, api);
     health_reports_begin(&api->checks->reports, api, loop);
     ended_peers_save(&api->checks->ended, api->options.store, loop);
 }
@@ -515,8 +571,10 @@ void checks_free(struct api *api)
     for (size_t i = 0; i < checks->by_id.capacity; i++)
         while (checks->by_id.slots[i].item != NULL)
             check_free(api, checks->by_id.slots[i].item);
-    if (checks->loop != NULL)
+    if (checks->loop != NULL) {
         loop_timer_stop(&checks->timer);
+        loop_timer_stop(&checks->orphans_timer);
+    }
     health_reports_free(&checks->reports);
     static_services_free(&checks->services);
     ended_peers_free(&checks->ended);

@@ -25,9 +25,10 @@ struct visit;
 struct checks {
     struct loop *loop; /* NULL if another thread runs the checks */
     struct loop_timer timer;
-    struct table by_id;          /* struct check by peer ID */
-    struct timers timers;        /* checks that are not due yet */
-    struct check_schedule turns; /* checks that are due or running */
+    struct loop_timer orphans_timer; /* looks for checks to take over */
+    struct table by_id;              /* struct check by peer ID */
+    struct timers timers;            /* checks that are not due yet */
+    struct check_schedule turns;     /* checks that are due or running */
     TAILQ_HEAD(visits, visit) under_way;
     size_t kept_count; /* connections that are kept open between checks */
     struct ended_peers ended;
@@ -42,6 +43,8 @@ bool checks_run_here(const struct api *);
 void checks_free(struct api *);
 /* Updates the health checks after a peer has appeared, changed or disappeared in the view. */
 void checks_on_update(struct api *, const struct gossip_event *, const struct record *);
+/* Call this for GOSSIP_EVENT_HOME. Starts to take over the checks of a node that is gone. */
+void checks_on_home(struct api *, const struct gossip_event *);
 
 /* These pass a call on to health_reports.h and static_services.h. */
 void checks_report(struct api *, struct http_exchange *, struct span peer_id,

@@ -26,7 +26,7 @@ static struct current current_read(const struct api *api, struct span peer_id)
         statement_record_of(peer->record, &current.record);
         current.is_checked_here = health_read(&current.record, &current.health) &&
                                   current.record.home == api->view.own_tag &&
-                                  !current.health.is_paused;
+                                  !health_is_paused(&current.health);
     }
     return current;
 }
@@ -82,8 +82,10 @@ static struct health health_keep(const struct api *api, const struct current *cu
     bool is_clients = !health.is_static && from != NULL && from->family == health.at.family &&
                       memcmp(from->ip, health.at.ip, sizeof from->ip) == 0 && may_check(api, from);
 
-    health.is_paused = (health.is_static || health.at.family != ADDR_NONE) &&
-                       !current->is_checked_here && !is_clients;
+    if (current->is_checked_here)
+        return health;
+    health.is_adopted = (health.is_static || health.at.family != ADDR_NONE) && !is_clients;
+    health.is_taken_over = false;
     return health;
 }
 

@@ -50,6 +50,34 @@ static const struct view_peer *peer_read(const struct api *api, const char *id,
     return peer;
 }
 
+/* No lease token has this hash, so no client can replace or remove the service. It includes the
+ * declaring node's name, so that the node recognises the service even if it has lost its disk.
+ * Releases before 1.5 hash only the ID, which an empty name gives here. */
+static void token_hash_make(struct span id, const char *node_name,
+                            uint8_t out[LEASE_TOKEN_HASH_BYTES])
+{
+    char text[PEER_ID_MAX_BYTES + NODE_NAME_MAX_BYTES + 2];
+    struct hash hash;
+    int len = snprintf(text, sizeof text, "%.*s%s%s", (int)id.len, (const char *)id.data,
+                       node_name[0] != '\0' ? "\n" : "", node_name);
+
+    hash_of("static-service", text, (size_t)len, &hash);
+    memcpy(out, hash.bytes, LEASE_TOKEN_HASH_BYTES);
+}
+
+static bool is_declared_by(const struct record *record, const char *node_name)
+{
+    uint8_t hash[LEASE_TOKEN_HASH_BYTES];
+
+    token_hash_make(record->peer.peer_id, node_name, hash);
+    return memcmp(hash, record->token_hash, sizeof hash) == 0;
+}
+
+bool static_service_may_move(const struct api *api, const struct record *record)
+{
+    return !is_declared_by(record, "") && !is_declared_by(record, api->options.name);
+}
+
 /* --- Registering --- */
 
 /* Returns the check that the configuration asks for. */
@@ -83,10 +111,9 @@ static void service_keep(struct api *api, struct static_service *entry, uint64_t
     uint8_t room[OBSERVED_MAX_BYTES];
     struct record record;
     struct health known;
-    struct hash hash;
     const struct view_peer *peer = peer_read(api, entry->service.id, &record, &known);
 
-    if (known.is_static && !known.is_paused && record.home != api->view.own_tag &&
+    if (known.is_static && !known.is_adopted && record.home != api->view.own_tag &&
         !view_peer_is_orphaned(&api->view, peer))
         return; /* another node declares it too, and holds it */
     if (entry->addr.family == ADDR_NONE && !entry->is_unresolved)
@@ -103,31 +130,50 @@ static void service_keep(struct api *api, struct static_service *entry, uint64_t
         peer_description_is_same(&record.peer, &registration.peer) &&
         span_equal(statement_observed(&record), registration.seen))
         return;
-    /* No lease token has this hash, so no client can replace or remove the service. */
-    hash_of("static-service", entry->service.id, strlen(entry->service.id), &hash);
-    memcpy(registration.token_hash, hash.bytes, LEASE_TOKEN_HASH_BYTES);
+    token_hash_make(registration.peer.peer_id, api->options.name, registration.token_hash);
     memcpy(registration.shown_hash, record.token_hash, LEASE_TOKEN_HASH_BYTES);
     if (api_tell_core(
             api, &(struct gossip_command){.kind = GOSSIP_REGISTER, .registration = &registration}))
         entry->renew_ms = now_ms + RENEW_MS;
 }
 
-/* Deregisters the peer if it is a static service that this node holds, but no longer declares. */
+/* Deregisters the peer if it is a static service that this node no longer declares, and that it
+ * holds itself or another node has taken over from it. */
 static void leftover_remove(struct static_services *services, const struct record *record)
 {
+    struct api *api = services->api;
     struct gossip_command command = {
         .kind = GOSSIP_TELL_HOME,
         .to_home = {.kind = COMMAND_DEREGISTER, .peer_id = record->peer.peer_id, .has_token = true},
     };
     struct health health;
 
-    if (record->home != services->api->view.own_tag || !health_read(record, &health) ||
-        !health.is_static || health.is_paused ||
+    if (!health_read(record, &health) || !health.is_static ||
         service_find(services, record->peer.peer_id) != NULL ||
-        !view_is_home_of(&services->api->view, record->peer.peer_id))
+        view_peer_find(&api->view, record->peer.peer_id) == NULL)
+        return;
+    if (health.is_adopted ? !health.is_taken_over || !is_declared_by(record, api->options.name)
+                          : record->home != api->view.own_tag)
         return;
     memcpy(command.to_home.token_hash, record->token_hash, LEASE_TOKEN_HASH_BYTES);
-    (void)api_tell_core(services->api, &command);
+    (void)api_tell_core(api, &command);
+    if (!api->view.status.synced) { /* the core may refuse the command */
+        services->has_leftovers = true;
+        loop_timer_start(&services->timer, SOON_MS);
+    }
+}
+
+static void leftovers_remove(struct static_services *services)
+{
+    const struct peer_order *peers = &services->api->view.peers;
+    struct peer_order_place place = {0};
+    struct record record;
+
+    services->has_leftovers = false;
+    for (size_t i = 0; i < peers->count; i++) {
+        statement_record_of(peer_order_any(peers, &place)->record, &record);
+        leftover_remove(services, &record);
+    }
 }
 
 /* --- Host names --- */
@@ -197,7 +243,9 @@ static void services_on_time(void *context)
         if (is_synced)
             service_keep(services->api, &services->all[i], now_ms);
     }
-    if (services->count > 0)
+    if (is_synced && services->has_leftovers)
+        leftovers_remove(services);
+    if (services->count > 0 || services->has_leftovers)
         loop_timer_start(&services->timer, is_synced ? COMPARE_MS : SOON_MS);
 }
 

@@ -18,6 +18,7 @@ struct static_services {
     struct resolver *resolver;     /* NULL if there are no services */
     struct ssl_ctx_st *system_tls; /* shared, because loading the system's authorities is slow */
     struct loop_timer timer;
+    bool has_leftovers; /* services that are no longer declared wait for the first sync */
 };
 
 /* Replaces the services. */
@@ -25,5 +26,8 @@ void static_services_set(struct static_services *, struct api *, struct loop *,
                          const struct service_list *);
 void static_services_free(struct static_services *);
 void static_services_on_update(struct static_services *, const struct record *);
+/* Returns true if another node has declared this static service, and would take it back or remove
+ * it on its return. Releases before 1.5 do neither. */
+bool static_service_may_move(const struct api *, const struct record *);
 /* Returns the TLS settings for a service's HTTPS check, or NULL if it has none. */
 struct ssl_ctx_st *static_services_tls(const struct static_services *, struct span peer_id);

@@ -186,9 +186,9 @@ static bool is_paused_by_adoption(struct health health, struct health own)
     health_data_adopt(&record, 2, &known, tails[2]);
     (void)health_read(&record, &adopted);
     health.by = 2;
-    health.is_paused = adopted.is_paused;
+    health.is_adopted = adopted.is_adopted;
     cr_assert(span_equal(statement_observed(&record), health_write(&health, room)));
-    return adopted.is_paused;
+    return adopted.is_adopted;
 }
 
 Test(health, adopted_check_is_paused_unless_it_is_the_nodes_own)
@@ -214,7 +214,7 @@ Test(health, adopted_check_is_paused_unless_it_is_the_nodes_own)
     for (size_t i = 0; i < count; i++) {
         struct health paused = checks[i];
 
-        paused.is_paused = true;
+        paused.is_adopted = true;
         for (size_t k = 0; k < count; k++) {
             cr_assert_eq(is_paused_by_adoption(checks[i], checks[k]), i != k);
             cr_assert_eq(is_paused_by_adoption(paused, checks[k]), i != k);
@@ -242,6 +242,6 @@ Test(health, truncated_data_does_not_start_a_check_after_adoption)
         statement_observe(&record, span_of(data.data, len), tails[0], sizeof tails[0]);
         health_data_adopt(&record, 2, NULL, tails[1]);
         (void)health_read(&record, &health);
-        cr_assert(health.is_paused || health.at.family == ADDR_NONE);
+        cr_assert(health.is_adopted || health.at.family == ADDR_NONE);
     }
 }

@@ -1,0 +1,106 @@
+// SPDX-License-Identifier: Apache-2.0
+/* takeover.c - decides which node takes over a health check that no node runs */
+#include "node/registry/peers/takeover.h"
+
+#include "crypto/hash.h"
+#include "node/registry/api/api_command.h"
+#include "node/registry/peers/static_services.h"
+#include "node/system/clock.h"
+#include "node/system/net.h"
+
+#define TAKEOVER_VERSION 8 /* the first protocol version whose nodes take over checks */
+
+/* A check of another address than the listed one may be aimed at a container network, where the
+ * same address belongs to a different service on each host. */
+static bool is_listed_address(const struct record *record, const struct addr *target)
+{
+    char text[PEER_ADDRESS_MAX_BYTES + 1] = {0};
+    struct addr listed;
+
+    memcpy(text, record->peer.address.data, record->peer.address.len);
+    return !net_parse(text, 0, &listed) || (listed.family == target->family &&
+                                            memcmp(listed.ip, target->ip, sizeof listed.ip) == 0);
+}
+
+bool takeover_is_allowed(const struct api *api, const struct record *record,
+                         const struct health *health)
+{
+    return api->options.takes_over_checks && net_is_routable(&health->at) &&
+           is_listed_address(record, &health->at) && access_has_keys(api->options.access) &&
+           (!health->is_static || static_service_may_move(api, record));
+}
+
+/* The peer's home node comes first, then the members in its zone. Rendezvous hashing orders the
+ * members within these groups, which spreads a node's checks evenly. */
+static uint64_t takeover_priority(const struct view_member *member, const struct view_member *home,
+                                  struct span peer_id)
+{
+    uint8_t key[HASH_SHORT_KEY_BYTES] = {0};
+
+    if (member == home)
+        return UINT64_MAX;
+    number_to_bytes(member->tag, key);
+    uint64_t is_near = home != NULL && span_equal(member->dns_zone, home->dns_zone);
+    return is_near << 62 | hash_short(peer_id.data, peer_id.len, key) >> 2;
+}
+
+static size_t rank_of(const struct view *view, const struct record *record)
+{
+    const struct view_member *home = view_member_find(view, record->home);
+    const struct view_member *self = view_member_find(view, view->own_tag);
+    size_t rank = 0;
+
+    if (self == NULL)
+        return TAKEOVER_NODES_MAX;
+    uint64_t own = takeover_priority(self, home, record->peer.peer_id);
+    for (size_t i = 0; i < view->member_count && rank < TAKEOVER_NODES_MAX; i++) {
+        const struct view_member *member = view->members[i];
+
+        if (member->state == MEMBER_ALIVE && view_member_reads(member, TAKEOVER_VERSION) &&
+            takeover_priority(member, home, record->peer.peer_id) > own)
+            rank++;
+    }
+    return rank;
+}
+
+bool takeover_turn(const struct api *api, const struct record *record, const struct health *health,
+                   uint64_t *delay_ms)
+{
+    if (health->at.family == ADDR_NONE)
+        return false;
+    const struct view_peer *peer = view_peer_find(&api->view, record->peer.peer_id);
+    if (peer == NULL || peer->is_remembered || api->view.status.leaving)
+        return false;
+    /* This node's own orphans are about to be restored. */
+    bool is_unattended = view_peer_is_orphaned(&api->view, peer) ? record->home != api->view.own_tag
+                                                                 : health_is_paused(health);
+    if (!is_unattended || !takeover_is_allowed(api, record, health))
+        return false;
+    size_t rank = rank_of(&api->view, record);
+    *delay_ms = rank * TAKEOVER_TURN_MS;
+    return rank < TAKEOVER_NODES_MAX;
+}
+
+void takeover_on_result(struct api *api, const struct record *record, struct health *health,
+                        unsigned result)
+{
+    uint8_t room[OBSERVED_MAX_BYTES];
+    uint64_t delay_ms;
+
+    /* A refusal, a timeout or a failed handshake may be due to this node's firewall or trust store.
+     */
+    if ((result != SEEN_OPEN && result < SEEN_STATUS_MIN) ||
+        !takeover_turn(api, record, health, &delay_ms))
+        return;
+    if (health_state_of(result) != health_state_of(health->sight)) {
+        health->sight = result;
+        health->since_ms = clock_wall_ms();
+    }
+    health->by = api->view.own_tag;
+    health->is_adopted = health->is_taken_over = true;
+    (void)api_tell_core(api, &(struct gossip_command){.kind = GOSSIP_OBSERVE,
+                                                      .seen = {.peer_id = record->peer.peer_id,
+                                                               .text = health_write(health, room),
+                                                               .version = record->version,
+                                                               .adopts_from = record->home}});
+}

@@ -1,0 +1,22 @@
+// SPDX-License-Identifier: Apache-2.0
+/* takeover.h - decides which node takes over a health check that no node runs
+ *
+ * A check is unattended if its peer's home node is gone, or has adopted the peer and paused the
+ * check. All nodes rank the live members in the same way for each such peer. Each node waits for
+ * its turn, tries the check, and takes over only if the service responds. checks.c runs these
+ * trials like any other check. */
+#pragma once
+
+#include "node/cluster/view/health.h"
+
+struct api;
+
+/* Returns true if this node may run a check that another node has accepted. */
+bool takeover_is_allowed(const struct api *, const struct record *, const struct health *);
+/* Returns true if the peer's check is unattended and this node should try it. `delay_ms` is then
+ * the time that the nodes with a better rank get first. */
+bool takeover_turn(const struct api *, const struct record *, const struct health *,
+                   uint64_t *delay_ms);
+/* Adopts the peer and resumes its check, if the result of a trial shows that this node can reach
+ * the service. */
+void takeover_on_result(struct api *, const struct record *, struct health *, unsigned result);

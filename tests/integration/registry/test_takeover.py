@@ -1,0 +1,236 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Other nodes take over the health checks of a node that dies or leaves."""
+
+import collections
+import contextlib
+import http.client
+import http.server
+import json
+import shutil
+import threading
+
+import pytest
+
+from harness import aurora, run, secret_file, wait_until
+from lease_kinds import network  # noqa: F401  (fixture)
+from releases import RELEASES, program
+
+SERVICE = "192.0.2.7"  # like the other addresses here, it exists only in the test's namespace
+CHECK = {"path": "/", "interval_seconds": 1, "timeout_seconds": 1}
+
+
+class Handler(http.server.BaseHTTPRequestHandler):
+    def do_GET(self):
+        self.server.requests[self.path] += 1
+        self.send_response(self.server.status)
+        self.send_header("Content-Length", "0")
+        self.end_headers()
+
+    def log_message(self, *_words):
+        pass
+
+
+class Server(http.server.ThreadingHTTPServer):
+    request_queue_size = 128
+    status = 200
+
+    def __init__(self, host):
+        super().__init__((host, 0), Handler)
+        self.host, self.port = self.server_address
+        self.requests = collections.Counter()
+
+
+@pytest.fixture
+def serve(network):  # noqa: F811
+    with contextlib.ExitStack() as stack:
+
+        def start(host=SERVICE):
+            run("ip", "address", "replace", f"{host}/32", "dev", "lo")
+            server = stack.enter_context(Server(host))
+            threading.Thread(target=server.serve_forever, args=(0.05,), daemon=True).start()
+            stack.callback(server.shutdown)
+            return server
+
+        yield start
+
+
+@pytest.fixture
+def keyed(network, tmp_path):  # noqa: F811
+    keys = secret_file(tmp_path / "keys", aurora("key", "new") + "\n")
+    network.options = [*network.options, "--key-file", str(keys), "--trust-proxy", "none"]
+    return network
+
+
+def register(node, server, peer_id, **fields):
+    """Registers from the server's address, because that is the address that gets checked."""
+    body = {"peer_id": peer_id, "port": server.port, "archetypes": ["web"],
+            "check": {**CHECK, "path": f"/{peer_id}"}, **fields}  # fmt: skip
+    link = http.client.HTTPConnection(node.http, source_address=(server.host, 0), timeout=10)
+    with contextlib.closing(link):
+        link.request("POST", "/register", json.dumps(body))
+        assert link.getresponse().status == 200
+
+
+def declare(node, server):
+    node.options += ["--service", f"db {server.host}:{server.port} id=db path=/db interval=1"]
+
+
+def listed(node):
+    peers = node.get("/v1/peers", params={"limit": 1000}).json()["peers"]
+    return {peer["peer_id"]: peer for peer in peers}
+
+
+def wait_for(node, peer_ids, **wanted):
+    def holds():
+        peers = listed(node)
+        return all(peers.get(one, {}).get(name) == value
+                   for one in peer_ids for name, value in wanted.items())  # fmt: skip
+
+    wait_until(holds, 30, f"{node.name} lists {wanted}")
+
+
+def wait_removed(node, *peer_ids):
+    wait_until(lambda: not set(peer_ids) & set(listed(node)), 30, f"{peer_ids} are removed")
+
+
+@pytest.mark.parametrize("fault", ["kill", "stop"])
+def test_survivors_share_the_checks_until_the_node_returns(keyed, serve, fault):
+    server = serve()
+    home, *survivors = keyed.plan(4)
+    declare(home, server)
+    keyed.launch(*keyed.nodes)
+    keyed.wait_all_alive()
+    names = {"db", *(f"web-{number}" for number in range(60))}
+    for name in names - {"db"}:
+        register(home, server, name)
+    for node in survivors:
+        wait_for(node, names, health="healthy")
+    assert home.post("/v1/peers/web-0/health", {"maintenance": True}).ok
+    getattr(home, fault)()
+
+    def all_have_moved():
+        lists = [listed(node) for node in survivors]
+        for peers in lists:
+            healthy = {name for name in peers if peers[name]["health"] == "healthy"}
+            assert healthy == names - {"web-0"}
+        return all(peer["home"] != home.name for peers in lists for peer in peers.values())
+
+    wait_until(all_have_moved, 30, "the survivors hold all peers")
+    peers = listed(survivors[0])
+    shares = collections.Counter(peer["home"] for peer in peers.values())
+    assert len(shares) == 3 and max(shares.values()) < 45, shares
+    assert peers["db"]["static"] and peers["web-0"]["maintenance"]
+    assert not any("check_paused" in peer for peer in peers.values())
+
+    server.status = 500
+    wait_for(survivors[0], names, health="unhealthy")
+    server.status = 200
+    survivors.pop().stop()
+    wait_for(survivors[0], names - {"web-0"}, health="healthy", status="live")
+    keyed.launch(home)
+    wait_for(survivors[0], names, home=home.name, check_paused=None)
+    wait_for(survivors[0], ["web-0"], maintenance=True)
+
+
+def test_node_that_cannot_reach_the_service_leaves_it_to_the_next(keyed, serve):
+    reachable, firewalled = serve(), serve("192.0.2.8")
+    home, blind, sighted = keyed.plan(3)
+    for group, node in enumerate(keyed.nodes, 4320):  # so that the firewall can tell them apart
+        node.prefix = ["setpriv", f"--regid={group}", "--clear-groups"]
+        node.options += ["--orphan-grace", "6"]
+    keyed.launch(*keyed.nodes)
+    keyed.wait_all_alive()
+    names = [f"web-{number}" for number in range(12)]
+    for name in names:
+        register(home, reachable, name)
+    register(home, firewalled, "hidden")
+    wait_for(sighted, [*names, "hidden"], health="healthy")
+    run("nft", "add chain ip faults output { type filter hook output priority 0; }")
+    run("nft", f"add rule ip faults output meta skgid 4321 ip daddr {SERVICE} reject")
+    run("nft", f"add rule ip faults output meta skgid != 4320 ip daddr {firewalled.host} drop")
+    home.stop()
+    wait_for(blind, names, home=sighted.name, health="healthy")
+    wait_removed(blind, "hidden")
+
+
+def test_failing_service_is_taken_over_as_unhealthy(keyed, serve):
+    server = serve()
+    home, other = keyed.start(2)
+    register(home, server, "web", check={**CHECK, "interval_seconds": 100})
+    wait_for(other, ["web"], health="healthy")
+    server.status = 503
+    home.kill()
+    wait_for(other, ["web"], home=other.name, health="unhealthy")
+
+
+def test_check_that_an_adoption_has_paused_is_resumed(keyed, serve):
+    server = serve()
+    home, passive, other = keyed.plan(3)
+    passive.options += ["--check-takeover", "off"]
+    keyed.launch(*keyed.nodes)
+    keyed.wait_all_alive()
+    register(home, server, "web")
+    wait_for(passive, ["web"], health="healthy")
+    home.kill()
+    assert passive.post("/v1/peers/web/health", {"maintenance": True}).ok
+    wait_for(passive, ["web"], home=other.name, maintenance=True, check_paused=None)
+
+
+@pytest.mark.parametrize("reason", ["no_key", "option", "address"])
+def test_check_is_not_taken_over(request, network, serve, reason):  # noqa: F811
+    if reason != "no_key":
+        request.getfixturevalue("keyed")
+    network.options = [*network.options, "--trust-proxy", "none", "--orphan-grace", "2"]
+    home, other = network.plan(2)
+    if reason == "option":
+        other.options += ["--check-takeover", "off"]
+    network.launch(home, other)
+    network.wait_all_alive()
+    servers = {"web": serve()}
+    if reason == "address":
+        servers.update(loopback=serve("127.0.0.9"), link=serve("169.254.7.7"))
+    for name, server in servers.items():
+        is_other = (name, reason) == ("web", "address")
+        register(home, server, name, address="192.0.2.99" if is_other else server.host,
+                 check={**CHECK, "interval_seconds": 100})  # fmt: skip
+    wait_for(other, servers, health="healthy")
+    home.stop()
+    wait_removed(other, *servers)
+    assert [server.requests["/"] for server in servers.values()] == [1] * len(servers)
+
+
+@pytest.mark.parametrize("remover", ["node", "node_without_disk", "administrator"])
+def test_taken_over_static_service_can_be_removed(keyed, serve, remover):
+    home, other = keyed.plan(2)
+    declare(home, serve())
+    keyed.launch(home, other)
+    wait_for(other, ["db"], health="healthy")
+    home.stop()
+    wait_for(other, ["db"], home=other.name, static=True)
+    assert other.session.delete(other.url("/v1/peers/db")).status_code == 409
+    del home.options[-2:]
+    if remover == "administrator":
+        token = aurora("token", "new", "--data", other.data, "--can", "admin")
+        aurora("--node", other.url(""), "--api-key", token, "deregister", "db")
+    else:
+        if remover == "node_without_disk":
+            shutil.rmtree(home.data)
+        keyed.launch(home)
+    wait_removed(other, "db")
+
+
+def test_node_of_release_1_4_keeps_its_static_services(keyed, serve):
+    server = serve()
+    home, other = keyed.plan(2)
+    home.program = program(RELEASES[4])
+    declare(home, server)
+    keyed.launch(home, other)
+    keyed.wait_all_alive()
+    register(home, server, "web")
+    wait_for(other, ["web", "db"], health="healthy")
+    home.stop()
+    wait_for(other, ["web"], home=other.name)
+    keyed.launch(home)
+    wait_for(other, ["db"], home=home.name, status="live")
+    server.status = 500
+    wait_for(home, ["web", "db"], health="unhealthy")
