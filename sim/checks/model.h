@@ -49,7 +49,7 @@ struct model_peer {
     struct model_write *writes; /* indexed by number */
     size_t write_count, write_capacity;
     struct model_replica *replicas; /* indexed by node */
-    bool has_closed;  /* the client has closed a connection, which looks like a deregistration */
+    bool has_closed; /* the client has closed a connection, which looks like a deregistration */
     enum request_kind pending;    /* the latest request */
     uint64_t sent_us, renewed_us; /* when it was sent, and when any lease was last renewed */
 };
