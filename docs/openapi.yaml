@@ -1591,6 +1591,18 @@ components:
             timeout_seconds: {type: integer, minimum: 1, maximum: 10, default: 2}
             keep_open: {type: boolean, default: false, description:
                 "Keeps the connection open, and checks again as soon as it closes"}
+            failure_threshold: {type: integer, minimum: 1, maximum: 100, default: 1, description:
+                "How many consecutive failures make the peer unhealthy"}
+            success_threshold: {type: integer, minimum: 1, maximum: 100, default: 1, description:
+                "How many consecutive successes make the peer healthy"}
+            host:
+              type: string
+              pattern: '^([A-Za-z0-9._-]+|\[[0-9A-Fa-f:.]+\])(:[0-9]{1,5})?$'
+              description: >-
+                The Host header, and the name that the certificate must have. Requires `path`. With this field or a
+                threshold, `path` and `host` can have 110 bytes together.
+            tls: {type: boolean, default: false, description: "Uses HTTPS. Requires `path`."}
+            verify: {type: boolean, default: true, description: "If false, an HTTPS check accepts any certificate"}
         health_report: {$ref: "#/components/schemas/HealthReport"}
         public_key: {type: string, pattern: "^[0-9a-f]{64}$"}
         peer_version: {type: integer, minimum: 1}
@@ -1641,6 +1653,8 @@ components:
         maintenance: &maintenance {type: boolean, description: Present while the peer is in maintenance}
         check: &check {type: string, description: "The target of the health check, such as tcp://192.0.2.7:5432"}
         check_paused: &check_paused {type: boolean, description: Present if the peer was adopted by a node that does not run its check}
+        check_pending: &check_pending {type: boolean, description: Present until the health check has its first result}
+        replaced: &replaced {type: boolean, description: "Present if the peer went down, and another one has registered at its address and port"}
         static: &static {type: boolean, description: Present if a node's configuration declares the peer}
     HealthReport:
       type: object
@@ -1708,6 +1722,8 @@ components:
         maintenance: *maintenance
         check: *check
         check_paused: *check_paused
+        check_pending: *check_pending
+        replaced: *replaced
         static: *static
         reputation_hint:
           allOf: [{$ref: "#/components/schemas/Reputation"}]

@@ -95,6 +95,10 @@ export interface Peer {
   /** Why the peer is unhealthy. */
   health_reason?: string;
   maintenance?: boolean;
+  /** True until the peer's health check has its first result. */
+  check_pending?: boolean;
+  /** True if the peer went down, and another one has registered at its address and port. */
+  replaced?: boolean;
 }
 
 export type Health = 'healthy' | 'unhealthy' | 'unknown';
@@ -111,6 +115,16 @@ export interface Check {
   timeoutSeconds?: number;
   /** Keeps the connection open between checks, so that a crash is detected immediately. */
   keepOpen?: boolean;
+  /** Uses HTTPS. Requires `path`. */
+  tls?: boolean;
+  /** If false, an HTTPS check accepts any certificate. */
+  verify?: boolean;
+  /** The `Host` header, and the name that the certificate must have. Requires `path`. */
+  host?: string;
+  /** The number of consecutive failures that make the peer unhealthy, up to 100. Default 1. */
+  failureThreshold?: number;
+  /** The number of consecutive successes that make the peer healthy, up to 100. Default 1. */
+  successThreshold?: number;
 }
 
 export interface Reputation {

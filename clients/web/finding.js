@@ -11,11 +11,12 @@ import { PeerWatch } from './watch.js';
 
 const DEADLINE_MS = 15000;
 
-const gradeOf = (peer) => (peer.health === 'unhealthy' ? 2 : peer.status === 'orphaned' ? 1 : 0);
+const gradeOf = (peer) => (peer.health === 'unhealthy' ? 3 : peer.check_pending ? 2
+  : peer.status === 'orphaned' ? 1 : 0);
 
 /* Returns a random peer by the nodes' rule (node/cluster/view/choice.h), or null. */
 function oneOf(peers) {
-  const usable = peers.filter((peer) => !peer.maintenance);
+  const usable = peers.filter((peer) => !peer.maintenance && !peer.replaced);
   const grade = usable.reduce((least, peer) => Math.min(least, gradeOf(peer)), Infinity);
   const best = usable.filter((peer) => gradeOf(peer) === grade);
   return best[Math.floor(Math.random() * best.length)] ?? null;

@@ -70,7 +70,9 @@ export function warnOfNames(given, names) {
 }
 
 const CHECK_FIELDS = { path: 'path', port: 'port', intervalSeconds: 'interval_seconds',
-                       timeoutSeconds: 'timeout_seconds', keepOpen: 'keep_open' };
+                       timeoutSeconds: 'timeout_seconds', keepOpen: 'keep_open', tls: 'tls',
+                       verify: 'verify', host: 'host', failureThreshold: 'failure_threshold',
+                       successThreshold: 'success_threshold' };
 
 /** Converts the option `check` to the HTTP API's names. The node validates the values.
  * @param {any} check */

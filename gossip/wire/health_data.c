@@ -11,12 +11,13 @@
 #define PARTS_MASK (HEALTH_DATA_HAS_REPUTATION | HEALTH_DATA_HAS_MORE)
 
 /* Health data, split where its check begins. A paused check has ADDR_NONE in the head, and its real
- * family in front of `target`. Older releases therefore read everything except the check. */
+ * family in front of `target`. Older releases therefore read everything except the check. The same
+ * goes for a check with options that they do not know, even if it is running. */
 struct parts {
     struct span head;
-    struct span target; /* the address and the path */
+    struct span target; /* the address, the options and the path */
     uint8_t family, flags;
-    bool is_paused;
+    bool is_paused, has_options;
 };
 
 /* Returns the length of what precedes the check. If the data is truncated, that is more than its
@@ -49,9 +50,12 @@ static bool parts_read(const struct record *record, struct parts *parts)
         return false;
     parts->head = span_of(data.data, at);
     parts->family = data.data[FAMILY_AT] & (uint8_t)~PARTS_MASK;
-    parts->is_paused = parts->family == ADDR_NONE && at < data.len;
-    if (parts->is_paused)
-        parts->family = data.data[at++] & (uint8_t)~HEALTH_DATA_TAKEN_OVER;
+    if (parts->family == ADDR_NONE && at < data.len) {
+        uint8_t real = data.data[at++];
+        parts->is_paused = (real & HEALTH_DATA_IS_RUNNING) == 0;
+        parts->has_options = (real & HEALTH_DATA_HAS_OPTIONS) != 0;
+        parts->family = real & HEALTH_DATA_FAMILY;
+    }
     parts->target = span_of(data.data + at, data.len - at);
     return parts->head.len + parts->target.len < OBSERVED_MAX_BYTES &&
            (parts->family == ADDR_IPV4 || parts->family == ADDR_IPV6 ||
@@ -62,7 +66,8 @@ static bool is_run_by(const struct parts *check, const struct record *own)
 {
     struct parts known;
     return own != NULL && parts_read(own, &known) && !known.is_paused &&
-           known.family == check->family && span_equal(known.target, check->target) &&
+           known.family == check->family && known.has_options == check->has_options &&
+           span_equal(known.target, check->target) &&
            memcmp(known.head.data + PORT_AT, check->head.data + PORT_AT, 2) == 0 &&
            ((known.flags ^ check->flags) & (HEALTH_FLAG_STATIC | HEALTH_FLAG_TLS)) == 0;
 }
@@ -81,7 +86,10 @@ static size_t parts_write(const struct parts *parts, uint64_t tag, bool may_run,
     memcpy(out, parts->head.data, len);
     number_to_bytes(tag, out);
     out[FAMILY_AT] &= PARTS_MASK;
-    if (may_run)
+    if (parts->has_options)
+        out[len++] =
+            parts->family | HEALTH_DATA_HAS_OPTIONS | (may_run ? HEALTH_DATA_IS_RUNNING : 0);
+    else if (may_run)
         out[FAMILY_AT] |= parts->family;
     else if (parts->family != ADDR_NONE || (parts->flags & HEALTH_FLAG_STATIC) != 0)
         out[len++] = parts->family;

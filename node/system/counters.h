@@ -18,6 +18,7 @@
     X(store_dropped, "Changes whose write was postponed because the disk was too slow")       \
     X(resolve_failures, "Seed host names that could not be resolved")                         \
     X(commands_refused, "Requests refused because the command queue was full")                \
+    X(checks_delayed, "Health checks that had to wait for over a second to start")            \
     X(stun_answers, "STUN requests answered")                                                 \
     X(stun_malformed, "STUN datagrams dropped because they were not Binding requests")        \
     X(stun_limited, "STUN requests dropped by the per-address rate limit")                    \

@@ -93,6 +93,11 @@ static void check(const struct registration_body *body)
     require(peer->metadata.len <= PEER_METADATA_MAX_BYTES);
     if (peer->metadata.len > 0)
         require(peer->metadata.data[0] == '{' && json_scan_is_valid(peer->metadata, NULL));
+    struct health health;
+    require(body->registration.seen.len == 0 ||
+            health_of_seen(body->registration.seen, 0, &health));
+    for (size_t i = 0; body->registration.seen.len > 0 && i < health.host.len; i++)
+        require(health.host.data[i] > ' ' && health.host.data[i] <= '~');
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

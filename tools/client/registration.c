@@ -12,6 +12,7 @@
 #include "tools/client/write.h"
 
 #define ABOUT_MAX_BYTES   200
+#define THRESHOLD_MAX     100
 #define JOBS_MEMBER_BYTES (sizeof "\"jobs\":1024,")
 
 bool request_add_number(const struct request *request, json_t *body, const char *option,
@@ -62,10 +63,29 @@ static bool add_endpoint(const struct request *request, json_t *body)
     return true;
 }
 
+/* Returns false if the option is given without the one that it depends on. */
+static bool option_needs(const struct request *request, const char *name, bool has_other,
+                         const char *other)
+{
+    if (has_other || request_option(request, name) == NULL)
+        return true;
+    request_refuse(request, "--%s requires %s", name, other);
+    return false;
+}
+
 /* Adds --check, after the port. Validates it here, because the node's errors name JSON fields. */
 static bool add_check(const struct request *request, json_t *body)
 {
     const char *path = request_option(request, "check");
+    const char *host = request_option(request, "check-host");
+    bool is_http = path != NULL && strcmp(path, "tcp") != 0;
+    bool uses_tls = request_option(request, "check-tls") != NULL;
+    if (!option_needs(request, "check-failures", path != NULL, "--check") ||
+        !option_needs(request, "check-successes", path != NULL, "--check") ||
+        !option_needs(request, "check-host", is_http, "--check PATH") ||
+        !option_needs(request, "check-tls", is_http, "--check PATH") ||
+        !option_needs(request, "check-no-verify", uses_tls, "--check-tls"))
+        return false;
     if (path == NULL)
         return true;
     if (path[0] != '/' && strcmp(path, "tcp") != 0) {
@@ -77,10 +97,19 @@ static bool add_check(const struct request *request, json_t *body)
         return false;
     }
     json_t *check = json_object();
-    if (strcmp(path, "tcp") != 0)
+    if (is_http)
         json_object_set_new(check, "path", json_string(path));
+    if (host != NULL)
+        json_object_set_new(check, "host", json_string(host));
+    if (uses_tls)
+        json_object_set_new(check, "tls", json_true());
+    if (request_option(request, "check-no-verify") != NULL)
+        json_object_set_new(check, "verify", json_false());
     json_object_set_new(body, "check", check);
-    return true;
+    return request_add_number(request, check, "check-failures", "failure_threshold", 1,
+                              THRESHOLD_MAX) &&
+           request_add_number(request, check, "check-successes", "success_threshold", 1,
+                              THRESHOLD_MAX);
 }
 
 /* --- Metadata --- */

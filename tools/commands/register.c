@@ -63,11 +63,21 @@ const struct command command_register = {
     "  --check PATH     add a health check: the node requests PATH from this machine at the\n"
     "                   peer's port, and a 2xx response counts as a heartbeat. Use `tcp` to\n"
     "                   check only that the port accepts connections\n"
+    "  --check-failures N\n"
+    "                   consecutive failures that make the peer unhealthy (default: 1)\n"
+    "  --check-successes N\n"
+    "                   consecutive successes that make the peer healthy (default: 1)\n"
+    "  --check-host HOST\n"
+    "                   the check's Host header, and the name in the server's certificate\n"
+    "  --check-tls      use HTTPS for the check\n"
+    "  --check-no-verify\n"
+    "                   accept any certificate\n"
     "\n"
     "Prints a lease token, which you need for `aurora heartbeat` and `aurora deregister`.\n"
     "\n"
     "example: aurora register printer-1 --archetype printer --port 9100 --ttl 5m",
-    .options = "check " REGISTRATION_OPTIONS,
+    .options = "check check-failures check-successes check-host " REGISTRATION_OPTIONS,
+    .flags = "check-tls check-no-verify ",
     .words_min = 1,
     .words_max = 1,
     .run = run_register,

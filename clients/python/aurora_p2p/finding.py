@@ -91,8 +91,9 @@ class Finder(Hearer):
         min_reputation: float | None = None,
         health: Texts = None,
     ) -> PeerInfo | None:
-        """Returns a random matching peer, or None. Chooses an unhealthy peer only if there is no
-        other, and never one in maintenance. Filters as in discover(). Raises AuroraError."""
+        """Returns a random matching peer, or None. Chooses a peer that is unhealthy or awaits its
+        first check only if there is no other, and never one in maintenance. Filters as in
+        discover(). Raises AuroraError."""
         params = arguments.filters(archetype, metadata, self.peer_id, min_reputation, health)
         found = _best_of(await self._discover([*params, WITH_HEALTH]))
         return random.choice(found) if found else None
@@ -178,9 +179,11 @@ def _best_of(peers: list[PeerInfo]) -> list[PeerInfo]:
     """Returns the peers to choose from, by the nodes' rule (node/cluster/view/choice.h)."""
 
     def grade(peer: PeerInfo) -> int:
-        return 2 if peer.health == "unhealthy" else 1 if peer.status == "orphaned" else 0
+        if peer.health == "unhealthy":
+            return 3
+        return 2 if peer.check_pending else 1 if peer.status == "orphaned" else 0
 
-    usable = [peer for peer in peers if not peer.maintenance]
+    usable = [peer for peer in peers if not peer.maintenance and not peer.replaced]
     best = min(map(grade, usable), default=0)
     return [peer for peer in usable if grade(peer) == best]
 

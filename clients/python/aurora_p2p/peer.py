@@ -46,6 +46,8 @@ class PeerInfo:
     health = cast("str | None", None)
     health_reason = cast("str | None", None)  # why the peer is unhealthy
     maintenance = cast(bool, False)
+    check_pending = cast(bool, False)  # the peer's health check has no result yet
+    replaced = cast(bool, False)  # the peer went down, and another one has taken its address
     status = cast("str | None", None)  # "live", or "orphaned" if the peer's node is gone
 
     def __post_init__(self) -> None:
@@ -75,5 +77,6 @@ class PeerInfo:
         for name in ("health", "health_reason", "status"):
             if isinstance(data.get(name), str):
                 setattr(peer, name, data[name])
-        peer.maintenance = data.get("maintenance") is True
+        for name in ("maintenance", "check_pending", "replaced"):
+            setattr(peer, name, data.get(name) is True)
         return peer

@@ -43,10 +43,14 @@ static bool is_check_recent(const struct view *view, const struct view_peer *pee
 
 enum choice_grade choice_grade_of(const struct view *view, const struct view_peer *peer)
 {
+    if (!peer->is_unhealthy && peer->is_pending)
+        return CHOICE_PENDING;
     if (!peer->is_unhealthy)
         return view_peer_is_orphaned(view, peer) && !is_check_recent(view, peer) ? CHOICE_ORPHANED
                                                                                  : CHOICE_GOOD;
-    return health_of_peer(peer).report.is_in_maintenance ? CHOICE_NEVER : CHOICE_FAILING;
+    struct health health = health_of_peer(peer);
+    return health.report.is_in_maintenance || health.sight == SEEN_REPLACED ? CHOICE_NEVER
+                                                                            : CHOICE_FAILING;
 }
 
 /* Clients add `jobs` to the metadata of a peer that takes jobs. */
@@ -72,8 +76,8 @@ bool choice_allows_worker(const struct view *view, const struct peer_query *quer
         return true;
     selection_begin(&selection, view, query, span_of("", 0));
     for (size_t i = 0; i < LOOKS_MAX && (other = selection_next(&selection)) != NULL; i++)
-        if (choice_grade_of(view, other) == CHOICE_GOOD && !view_peer_is_orphaned(view, other) &&
-            is_worker(other) && selection_takes(&selection, other))
+        if (!other->is_unhealthy && !view_peer_is_orphaned(view, other) && is_worker(other) &&
+            selection_takes(&selection, other))
             return false;
     return true;
 }

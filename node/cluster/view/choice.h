@@ -11,10 +11,11 @@
 #include "node/cluster/view/view.h"
 
 enum choice_grade {
-    CHOICE_GOOD = 0, /* healthy, or of unknown health */
+    CHOICE_GOOD = 0, /* healthy, or without a check */
     CHOICE_ORPHANED, /* was good, but its home node is gone, so nothing checks it any more */
+    CHOICE_PENDING,  /* its check has no result yet */
     CHOICE_FAILING,
-    CHOICE_NEVER, /* in maintenance */
+    CHOICE_NEVER, /* in maintenance, or another peer has taken its address */
 };
 
 enum choice_grade choice_grade_of(const struct view *, const struct view_peer *);

@@ -30,12 +30,19 @@
  *
  * The last two parts are present only with HEALTH_FLAG_TIMES and HEALTH_FLAG_REASON.
  *
- * If the check is paused, the IP version in "4, 6" is 0, and the real one precedes the address. */
+ * If the check is paused, the IP version in "4, 6" is 0, and the real one precedes the address.
+ * The same is done for a check with options that release 1.4.0 lacks, which follow the address:
+ *
+ *    0                   1                   2
+ *   +-------------------+-------------------+--------------+
+ *   | failure threshold | success threshold | length, host |
+ *   +-------------------+-------------------+--------------+ */
 #include "node/cluster/view/health.h"
 
 #include <assert.h>
 #include <stdio.h>
 
+#include "base/digits.h"
 #include "base/utf8.h"
 #include "crypto/number.h"
 #include "gossip/wire/health_data.h"
@@ -50,6 +57,46 @@
 #define USABLE_BYTES     (OBSERVED_MAX_BYTES - 1) /* the last one is for pausing the check */
 static_assert(ADDRESS_AT + MORE_BYTES + 16 + HEALTH_PATH_MAX_BYTES <= USABLE_BYTES,
               "room for any path");
+#define OPTIONS_BYTES 3
+static_assert(ADDRESS_AT + MORE_BYTES + 2 + 1 + 16 + OPTIONS_BYTES + HEALTH_TARGET_MAX_BYTES <=
+                  USABLE_BYTES,
+              "room for any path and host");
+/* These bits share the byte of the timeout. As options, they would hide the check of an existing
+ * static service from release 1.4.0, and take room from its path. */
+#define SKIPS_VERIFY 0x80
+#define HAS_OWN_CA   0x40
+
+bool health_host_is_fine(struct span host)
+{
+    static const char letters[] =
+        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-._";
+    char text[HEALTH_TARGET_MAX_BYTES + 1];
+    uint64_t port;
+
+    if (host.len == 0 || host.len >= sizeof text)
+        return false;
+    memcpy(text, host.data, host.len);
+    text[host.len] = '\0';
+    size_t len = strspn(text, letters);
+    if (text[0] == '[') {
+        len = 1 + strspn(text + 1, "0123456789abcdefABCDEF:.");
+        if (len == 1 || text[len++] != ']')
+            return false;
+    }
+    return len == host.len ||
+           (len > 0 && text[len] == ':' &&
+            digits_read(span_of(text + len + 1, host.len - len - 1), UINT16_MAX, &port));
+}
+
+static bool has_options(const struct health *health)
+{
+    return health->host.len > 0 || health->failure_threshold > 1 || health->success_threshold > 1;
+}
+
+bool health_target_fits(const struct health *health)
+{
+    return !has_options(health) || health->path.len + health->host.len <= HEALTH_TARGET_MAX_BYTES;
+}
 
 bool health_path_is_fine(struct span path)
 {
@@ -146,7 +193,9 @@ static bool more_read(struct span *rest, struct health *health)
         if ((at = field_take(rest, 2)) == NULL)
             return false;
         health->interval_s = at[0];
-        health->timeout_s = at[1];
+        health->timeout_s = at[1] & (uint8_t) ~(SKIPS_VERIFY | HAS_OWN_CA);
+        health->skips_verify = (at[1] & SKIPS_VERIFY) != 0;
+        health->has_own_ca = (at[1] & HAS_OWN_CA) != 0;
     }
     if ((flags & HEALTH_FLAG_REASON) == 0)
         return true;
@@ -157,11 +206,30 @@ static bool more_read(struct span *rest, struct health *health)
     return health_reason_is_fine(health->report.reason);
 }
 
+static bool options_read(struct span *rest, struct health *health)
+{
+    const uint8_t *at = field_take(rest, OPTIONS_BYTES), *host;
+
+    if (at == NULL || (host = field_take(rest, at[2])) == NULL)
+        return false;
+    health->failure_threshold = at[0];
+    health->success_threshold = at[1];
+    health->host = span_of(host, at[2]);
+    return health->host.len == 0 || health_host_is_fine(health->host);
+}
+
+static bool has_times(const struct health *health)
+{
+    return health->interval_s > 0 || health->timeout_s > 0 || health->skips_verify ||
+           health->has_own_ca;
+}
+
 static bool fields_read(struct span rest, struct health *health)
 {
     const uint8_t *head = field_take(&rest, ADDRESS_AT), *at;
     uint8_t family = head[20] & (uint8_t) ~(HAS_REPUTATION | HAS_MORE);
     size_t ip_bytes = address_bytes(family);
+    bool reads_options = false;
 
     health->since_ms = number_from_bytes(head + 8);
     health->sight = short_read(head + 16);
@@ -175,9 +243,10 @@ static bool fields_read(struct span rest, struct health *health)
     if ((head[20] & HAS_MORE) != 0 && !more_read(&rest, health))
         return false;
     if (family == ADDR_NONE && (at = field_take(&rest, 1)) != NULL) {
-        health->is_adopted = true;
-        health->is_taken_over = (*at & HEALTH_DATA_TAKEN_OVER) != 0;
-        family = *at & (uint8_t)~HEALTH_DATA_TAKEN_OVER;
+        health->is_adopted = (*at & HEALTH_DATA_IS_RUNNING) == 0;
+        health->is_taken_over = health->is_adopted && (*at & HEALTH_DATA_TAKEN_OVER) != 0;
+        reads_options = (*at & HEALTH_DATA_HAS_OPTIONS) != 0;
+        family = *at & HEALTH_DATA_FAMILY;
         ip_bytes = address_bytes(family);
     }
     if (ip_bytes == 0)
@@ -187,9 +256,11 @@ static bool fields_read(struct span rest, struct health *health)
     health->at.port = (uint16_t)short_read(head + 18);
     health->at.family = family;
     memcpy(health->at.ip, at, ip_bytes);
+    if (reads_options && !options_read(&rest, health))
+        return false;
     health->path = rest;
-    return health_path_is_fine(rest) &&
-           (rest.len <= HEALTH_TIMED_PATH_MAX_BYTES || health->interval_s + health->timeout_s == 0);
+    return health_path_is_fine(rest) && health_target_fits(health) &&
+           (rest.len <= HEALTH_TIMED_PATH_MAX_BYTES || !has_times(health));
 }
 
 bool health_of_seen(struct span seen, uint64_t by, struct health *health)
@@ -220,7 +291,7 @@ static unsigned health_flags(const struct health *health)
            (health->is_static ? HEALTH_FLAG_STATIC : 0u) |
            (health->uses_tls ? HEALTH_FLAG_TLS : 0u) |
            (health->keeps_open ? HEALTH_FLAG_KEEPS_OPEN : 0u) |
-           (health->interval_s > 0 || health->timeout_s > 0 ? HEALTH_FLAG_TIMES : 0u);
+           (has_times(health) ? HEALTH_FLAG_TIMES : 0u);
 }
 
 /* Writes the part that HAS_MORE announces, and returns its length. The reason may take up to
@@ -234,7 +305,8 @@ static size_t more_write(const struct health *health, uint8_t *at, size_t spare_
     at[2] = (uint8_t)health_flags(health);
     if ((at[2] & HEALTH_FLAG_TIMES) != 0) {
         at[len++] = health->interval_s;
-        at[len++] = health->timeout_s;
+        at[len++] = (uint8_t)(health->timeout_s | (health->skips_verify ? SKIPS_VERIFY : 0) |
+                              (health->has_own_ca ? HAS_OWN_CA : 0));
     }
     while (reason.len > 0 && (reason.len >= spare_bytes || !utf8_is_valid(reason)))
         reason.len--;
@@ -256,13 +328,40 @@ static unsigned sight_for_older(const struct health *health)
     return state == HEALTH_HEALTHY ? SEEN_OPEN : SEEN_REPORTED;
 }
 
+/* Writes the check's address, options and path, and returns their length. */
+static size_t target_write(const struct health *health, bool writes_options, uint8_t *at)
+{
+    size_t len = 0, ip_bytes = address_bytes(health->at.family);
+    unsigned bits = health->is_taken_over ? HEALTH_DATA_TAKEN_OVER : 0u;
+
+    if (writes_options)
+        bits |= HEALTH_DATA_HAS_OPTIONS | (health->is_adopted ? 0u : HEALTH_DATA_IS_RUNNING);
+    if (writes_options || health->is_adopted)
+        at[len++] = (uint8_t)(health->at.family | bits);
+    memcpy(at + len, health->at.ip, ip_bytes);
+    len += ip_bytes;
+    if (writes_options) {
+        at[len++] = health->failure_threshold;
+        at[len++] = health->success_threshold;
+        at[len++] = (uint8_t)health->host.len;
+        if (health->host.len > 0)
+            memcpy(at + len, health->host.data, health->host.len);
+        len += health->host.len;
+    }
+    if (health->path.len > 0)
+        memcpy(at + len, health->path.data, health->path.len);
+    return len + health->path.len;
+}
+
 struct span health_write(const struct health *health, uint8_t room[OBSERVED_MAX_BYTES])
 {
     unsigned flags = health_flags(health);
     size_t ip_bytes = address_bytes(health->at.family), len = ADDRESS_AT;
     size_t more_bytes =
         (flags != 0 ? MORE_BYTES : 0u) + ((flags & HEALTH_FLAG_TIMES) != 0 ? 2u : 0u);
-    size_t needed_bytes = len + more_bytes + ip_bytes + health->path.len;
+    bool writes_options = ip_bytes > 0 && has_options(health);
+    size_t needed_bytes = len + more_bytes + ip_bytes + health->path.len +
+                          (writes_options ? 1 + OPTIONS_BYTES + health->host.len : 0);
     bool has_reputation =
         health->reputation.jobs > 0 && needed_bytes + REPUTATION_BYTES <= USABLE_BYTES;
 
@@ -277,7 +376,7 @@ struct span health_write(const struct health *health, uint8_t room[OBSERVED_MAX_
     number_to_bytes(health->since_ms, room + 8);
     short_write(sight_for_older(health), room + 16);
     short_write(health->at.port, room + 18);
-    room[20] = health->is_adopted ? (uint8_t)ADDR_NONE : health->at.family;
+    room[20] = health->is_adopted || writes_options ? (uint8_t)ADDR_NONE : health->at.family;
     if (has_reputation) {
         room[20] |= HAS_REPUTATION;
         reputation_write(&health->reputation, room + len);
@@ -288,18 +387,14 @@ struct span health_write(const struct health *health, uint8_t room[OBSERVED_MAX_
         room[20] |= HAS_MORE;
         len += more_write(health, room + len, USABLE_BYTES - needed_bytes);
     }
-    if (health->is_adopted)
-        room[len++] = health->at.family | (health->is_taken_over ? HEALTH_DATA_TAKEN_OVER : 0u);
-    memcpy(room + len, health->at.ip, ip_bytes);
-    len += ip_bytes;
-    if (health->path.len > 0)
-        memcpy(room + len, health->path.data, health->path.len);
-    return span_of(room, len + health->path.len);
+    return span_of(room, len + target_write(health, writes_options, room + len));
 }
 
 bool health_is_same_check(const struct health *a, const struct health *b)
 {
-    return addr_equal(&a->at, &b->at) && span_equal(a->path, b->path) && a->uses_tls == b->uses_tls;
+    return addr_equal(&a->at, &b->at) && span_equal(a->path, b->path) &&
+           a->uses_tls == b->uses_tls && span_equal(a->host, b->host) &&
+           a->skips_verify == b->skips_verify;
 }
 
 struct reputation reputation_of_record(const struct record *record)
@@ -323,10 +418,17 @@ bool health_is_failed_check(unsigned result)
            result != SEEN_REPORTED;
 }
 
+bool health_is_pending(const struct health *health)
+{
+    return health->at.family != ADDR_NONE && health->sight == SEEN_NOTHING;
+}
+
 enum health_state health_overall(const struct health *health)
 {
     if (health->report.is_in_maintenance || health->report.state == HEALTH_UNHEALTHY)
         return HEALTH_UNHEALTHY;
+    if (health_is_pending(health))
+        return HEALTH_UNKNOWN;
     return health->sight == SEEN_NOTHING ? health->report.state : health_state_of(health->sight);
 }
 
@@ -391,6 +493,8 @@ char *health_reason_text(const struct health *health, char out[HEALTH_TEXT_BYTES
     }
     if (health->sight == SEEN_FAILING)
         text = "it failed several jobs in a row, or did not finish them in time";
+    else if (health->sight == SEEN_REPLACED)
+        text = "it stopped accepting connections, and another peer has registered at its address";
     else if (health->sight == SEEN_NO_ADDRESS)
         text = "its host name does not resolve";
     else if (health->at.family == ADDR_NONE)

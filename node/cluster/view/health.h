@@ -31,6 +31,7 @@ enum health_result {
     SEEN_NO_ADDRESS,      /* a static service's host name does not resolve */
     SEEN_NO_TLS,          /* the TLS handshake failed */
     SEEN_BAD_CERTIFICATE, /* the server's certificate could not be verified */
+    SEEN_REPLACED,        /* the peer went down, and another one has registered at its address */
     SEEN_STATUS_MIN = 100,
 };
 
@@ -58,7 +59,11 @@ struct health {
     bool keeps_open; /* leave the check's connection open, to notice at once when the peer exits */
     /* The peer is a static service. `at` is then the resolved form of the peer's own address. */
     bool is_static;
-    bool uses_tls;
+    bool uses_tls, skips_verify;
+    bool has_own_ca;  /* a static service trusts a file that only its declaration names */
+    struct span host; /* the Host header and TLS server name, or empty for the default */
+    /* How many consecutive results it takes to change the peer's health. 0 means 1. */
+    uint8_t failure_threshold, success_threshold;
     /* The home node has adopted the peer, so another node has accepted this check, or declares this
      * static service. That node takes the peer back when it returns. */
     bool is_adopted;
@@ -79,6 +84,13 @@ static inline bool health_is_paused(const struct health *health)
 #define HEALTH_TIMED_PATH_MAX_BYTES (HEALTH_PATH_MAX_BYTES - 2)
 #define HEALTH_INTERVAL_MAX_S       120
 #define HEALTH_TIMEOUT_MAX_S        10 /* a running check occupies one of a few places */
+#define HEALTH_THRESHOLD_MAX        100
+/* The room for the path and the host together, in a check that has a host or a threshold. */
+#define HEALTH_TARGET_MAX_BYTES 110
+/* Returns true for a host name or IP address with an optional port, as in a Host header. */
+bool health_host_is_fine(struct span host);
+/* Returns false if the path and the host exceed HEALTH_TARGET_MAX_BYTES where that applies. */
+bool health_target_fits(const struct health *);
 /* Returns true if the path is valid in an HTTP request line. An empty path is also valid: the check
  * then only opens a TCP connection. */
 bool health_path_is_fine(struct span path);
@@ -103,6 +115,8 @@ struct reputation reputation_of_record(const struct record *);
 enum health_state health_state_of(unsigned sight);
 /* Returns true if the result is that of a failed check, as opposed to failed jobs or a report. */
 bool health_is_failed_check(unsigned result);
+/* Returns true if the peer has a check that has no result yet. */
+bool health_is_pending(const struct health *);
 /* Combines the check's result with the report: the peer is unhealthy if either says so. */
 enum health_state health_overall(const struct health *);
 enum health_state health_of_record(const struct record *);

@@ -82,6 +82,10 @@ static void put_health_fields(struct json_writer *json, bool is_orphaned,
         writer_put_string(json, "check", health_check_text(health, text));
     if (health->at.family != ADDR_NONE && health_is_paused(health))
         writer_put_bool(json, "check_paused", true);
+    if (health_is_pending(health))
+        writer_put_bool(json, "check_pending", true);
+    if (health->sight == SEEN_REPLACED)
+        writer_put_bool(json, "replaced", true);
     if (health->is_static)
         writer_put_bool(json, "static", true);
 }

@@ -292,7 +292,10 @@ static void peer_add(struct view *view, uint64_t hash, const struct gossip_event
     peer->home = home->reference & VIEW_SLOT_MAX(VIEW_HOME_BITS);
     peer->is_remembered = is_remembered;
     peer->is_unlisted = is_unlisted(record->peer.archetypes, record->peer.archetype_count);
-    peer->is_unhealthy = health_of_record(record) == HEALTH_UNHEALTHY;
+    struct health health;
+    (void)health_read(record, &health);
+    peer->is_unhealthy = health_overall(&health) == HEALTH_UNHEALTHY;
+    peer->is_pending = health_is_pending(&health);
     home->peer_count++;
     view->unlisted_count += peer->is_unlisted;
     view->unhealthy_count += peer->is_unhealthy && !peer->is_unlisted;

@@ -67,7 +67,7 @@ struct view_lease {
 
 /* Widths of the slot numbers in struct view_peer. */
 #define VIEW_HOME_BITS      20
-#define VIEW_LEASE_BITS     22
+#define VIEW_LEASE_BITS     21
 #define VIEW_FRAGMENT_BITS  19
 #define VIEW_SLOT_MAX(bits) ((UINT32_C(1) << (bits)) - 1)
 
@@ -82,6 +82,7 @@ struct view_peer {
     uint64_t fragment : VIEW_FRAGMENT_BITS; /* slot number of the cached JSON, or 0 (fragment.h) */
     uint64_t is_unlisted : 1;
     uint64_t is_unhealthy : 1; /* the peer's health check or its last jobs have failed (health.h) */
+    uint64_t is_pending : 1;   /* the peer's health check has no result yet */
     /* Set if the peer was saved before the last restart (remembered.h), and no event has confirmed
      * it yet. */
     uint64_t is_remembered : 1;

@@ -29,6 +29,8 @@
       "Bytes of messages and job data that clients have not read yet")                           \
     X(bodies_bytes, http_bodies_bytes, "Bytes of response bodies that are cached or being sent") \
     X(fragments_bytes, view_fragments_bytes, "Bytes of cached JSON for peer records")            \
+    X(checks_overdue, checks_overdue,                                                            \
+      "Health checks that have been waiting to start for over a second")                         \
     X(channels, channels, "Open TCP connections to and from other nodes")                        \
     X(messages_only_here, messages_only_here,                                                    \
       "Queued messages not yet known to be replicated to another node")                          \

@@ -90,6 +90,11 @@
  * one by one, so its port may still accept a connection for a moment. */
 #define CHECK_EARLY_MS 10
 #define CHECK_AGAIN_MS 100 /* health check retry delay if no file descriptors are left */
+/* A check that has waited this long to start counts as overdue. */
+#define CHECK_OVERDUE_MS 1000
+/* A service usually listens before it registers. For this long after an outage, a check that passes
+ * may therefore have reached a new service at the same address. */
+#define CHECK_REUSE_MS 10000
 /* Maximum length of the response to a health check. Only the status matters, so we close the
  * connection if more arrives. */
 #define CHECK_ANSWER_MAX_BYTES 16384

@@ -13,7 +13,7 @@ struct check_client {
     TAILQ_ENTRY(check_client) next;
     TAILQ_HEAD(, check_entry) waiting;
     uint64_t hash;
-    struct addr key; /* the client's IPv4 address or IPv6 prefix (net_client_of) */
+    struct addr key; /* the client's IPv4 address or IPv6 prefix, with the lane as its port */
     size_t checks, taken;
     uint64_t pace_ms; /* start of the current rate-limit interval (CHECKS_PACE_MS) */
     unsigned begun;   /* checks started since pace_ms */
@@ -40,6 +40,7 @@ void check_schedule_add(struct check_schedule *turns, struct check_entry *turn,
     struct check_client *client;
 
     assert(turn->client == NULL);
+    key.port = (uint16_t)turn->lane;
     TABLE_FOREACH(client, &turns->clients, hash)
         if (addr_equal(&client->key, &key))
             break;
@@ -77,6 +78,18 @@ void check_schedule_remove(struct check_schedule *turns, struct check_entry *tur
         return;
     table_remove(&turns->clients, client->hash, client);
     mem_free(client);
+}
+
+void check_schedule_set_lane(struct check_schedule *turns, struct check_entry *turn,
+                             enum check_lane lane)
+{
+    struct addr key = turn->client->key;
+
+    if (lane == turn->lane)
+        return;
+    check_schedule_remove(turns, turn);
+    turn->lane = lane;
+    check_schedule_add(turns, turn, &key);
 }
 
 void check_schedule_wait(struct check_schedule *turns, struct check_entry *turn)

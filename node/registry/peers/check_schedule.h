@@ -5,7 +5,10 @@
  * here, grouped by the client that they connect to, and clients take turns. A client may start
  * another check only while it has fewer checks running than there are free places. So a client
  * whose hosts do not respond takes at most half of the places, and two such clients take two
- * thirds. One place always remains for the next client. */
+ * thirds. One place always remains for the next client.
+ *
+ * Each lane of a client counts as a client of its own, so that its hung checks do not delay those
+ * that respond. */
 #pragma once
 
 #include <stdbool.h>
@@ -19,10 +22,17 @@
 
 struct check_client;
 
+enum check_lane {
+    LANE_NEW = 0, /* the check has not run yet */
+    LANE_RESPONSIVE,
+    LANE_HUNG, /* the last run timed out */
+};
+
 /* Embedded in each check. Initialise it with zeros. */
 struct check_entry {
     TAILQ_ENTRY(check_entry) next;
     struct check_client *client;
+    enum check_lane lane;
     bool is_waiting, has_place;
 };
 
@@ -40,6 +50,8 @@ void check_schedule_free(struct check_schedule *);
  * is called. */
 void check_schedule_add(struct check_schedule *, struct check_entry *, const struct addr *);
 void check_schedule_remove(struct check_schedule *, struct check_entry *);
+/* Moves a check that is neither waiting nor running to a lane. */
+void check_schedule_set_lane(struct check_schedule *, struct check_entry *, enum check_lane);
 /* Queues a check that is due, to run as soon as the limits allow. */
 void check_schedule_wait(struct check_schedule *, struct check_entry *);
 /* Returns the next check to run and counts it as running, or returns NULL if no check may start

@@ -11,24 +11,15 @@
 #include "node/http/http_capacity.h"
 #include "node/http/http_team.h"
 #include "node/registry/api/api_command.h"
+#include "node/registry/peers/check.h"
 #include "node/registry/peers/check_answer.h"
 #include "node/registry/peers/check_tls.h"
 #include "node/registry/peers/peer_record.h"
 #include "node/registry/peers/takeover.h"
 #include "node/system/clock.h"
+#include "node/system/counters.h"
+#include "node/system/log.h"
 #include "node/system/net.h"
-
-struct check {
-    struct timer due;
-    struct check_entry turn;
-    struct blob *record;
-    struct visit *visit; /* the connection of the running check, or NULL */
-    struct visit *kept;  /* the last check's connection if it is kept open, or NULL */
-    /* The current check runs early, because the kept connection has closed. Its own connection is
-     * not kept, so a server that closes every connection gets only one more check per interval. */
-    bool is_early;
-    bool is_trial; /* the check is unattended, and this node tries to take it over (takeover.h) */
-};
 
 struct visit {
     TAILQ_ENTRY(visit) next; /* link in checks.under_way, which is sorted by until_ms */
@@ -45,55 +36,6 @@ struct visit {
     struct check_answer answer;
     size_t read_bytes;
 };
-
-/* --- Reporting results --- */
-
-static struct record check_record(const struct check *check, struct health *health)
-{
-    struct record record;
-
-    statement_record_of(check->record, &record);
-    (void)health_read(&record, health);
-    return record;
-}
-
-bool health_tell(struct api *api, const struct record *record, struct health *health,
-                 unsigned sight)
-{
-    uint64_t now_ms = clock_wall_ms();
-
-    if (health_state_of(health->sight) == HEALTH_UNHEALTHY &&
-        now_ms - health->since_ms < HEALTH_KEEP_MS)
-        return false;
-    health->sight = sight;
-    health->since_ms = now_ms;
-    return peer_record_observe(api, record, health, NULL);
-}
-
-/* Renews the lease if the check has passed, and reports the result if it differs from the recorded
- * one. Errors are ignored: the next check tries again. */
-static void check_tell(struct api *api, const struct check *check, unsigned sight)
-{
-    struct health health;
-    struct record record = check_record(check, &health);
-    bool is_healthy = health_state_of(sight) == HEALTH_HEALTHY;
-    struct gossip_command command = {
-        .kind = GOSSIP_TELL_HOME,
-        .to_home = {.kind = COMMAND_HEARTBEAT, .peer_id = record.peer.peer_id},
-    };
-
-    if (check->is_trial) {
-        takeover_on_result(api, &record, &health, sight);
-        return;
-    }
-    if (is_healthy)
-        (void)api_tell_core(api, &command);
-    bool is_known =
-        is_healthy ? health_state_of(health.sight) == HEALTH_HEALTHY || health.sight == SEEN_FAILING
-                   : health.sight == sight;
-    if (!is_known)
-        (void)health_tell(api, &record, &health, sight);
-}
 
 /* Returns the check interval, which is at most a third of the TTL. So if one check fails, there is
  * time for two more to renew the lease. */
@@ -158,8 +100,11 @@ static void visit_end(struct visit *visit)
     struct check *check = visit->check;
     struct api *api = visit->api;
     unsigned sight = visit->sight;
+    bool has_connected = visit->is_connected;
 
     visit_unlist(visit);
+    check_schedule_set_lane(&api->checks->turns, &check->turn,
+                            clock_mono_ms() >= visit->until_ms ? LANE_HUNG : LANE_RESPONSIVE);
     if (visit->may_keep && health_state_of(sight) == HEALTH_HEALTHY &&
         api->checks->kept_count < api->checks->turns.places / 2) {
         check->kept = visit;
@@ -169,7 +114,7 @@ static void visit_end(struct visit *visit)
         visit_close(visit);
     }
     check->is_early = false;
-    check_tell(api, check, sight);
+    check_tell(api, check, sight, has_connected);
     check_wait(api, check, check_every_ms(check));
     checks_go_on_soon(api);
 }
@@ -181,7 +126,9 @@ static void visit_ask(struct visit *visit)
     struct span name = check_record(visit->check, &health).peer.address;
 
     net_text(&visit->at, host);
-    if (health.is_static && memchr(name.data, ':', name.len) == NULL)
+    if (health.host.len > 0)
+        snprintf(host, sizeof host, "%.*s", (int)health.host.len, (const char *)health.host.data);
+    else if (health.is_static && memchr(name.data, ':', name.len) == NULL)
         snprintf(host, sizeof host, "%.*s:%u", (int)name.len, (const char *)name.data,
                  visit->at.port);
     int len = snprintf(text, sizeof text,
@@ -210,6 +157,30 @@ static bool visit_greet(struct visit *visit)
     return visit->sight != SEEN_SILENT;
 }
 
+/* Returns the settings of an HTTPS check, or NULL if it trusts a file that this node lacks. */
+static struct ssl_ctx_st *tls_settings(struct checks *checks, struct span peer_id,
+                                       const struct health *health)
+{
+    struct ssl_ctx_st **shared = &checks->tls[health->skips_verify];
+    struct ssl_ctx_st *own =
+        health->is_static ? static_services_tls(&checks->services, peer_id) : NULL;
+
+    if (own != NULL || health->has_own_ca)
+        return own;
+    if (*shared == NULL)
+        *shared = check_tls_settings_new(!health->skips_verify, "");
+    return *shared;
+}
+
+/* Returns a valid Host header's name or IP address, without brackets or port. */
+static struct span host_name(struct span host)
+{
+    size_t from = host.data[0] == '[' ? 1 : 0;
+    const uint8_t *end = memchr(host.data, from > 0 ? ']' : ':', host.len);
+
+    return end == NULL ? host : span_of(host.data + from, (size_t)(end - host.data) - from);
+}
+
 /* Handles a new connection. Returns true if the check is complete, or false if it still needs an
  * HTTP response. */
 static bool visit_connected(struct visit *visit)
@@ -230,8 +201,8 @@ static bool visit_connected(struct visit *visit)
     if (health.uses_tls) {
         visit->sight = SEEN_NO_TLS;
         visit->tls =
-            check_tls_new(static_services_tls(&visit->api->checks->services, record.peer.peer_id),
-                          visit->fd, record.peer.address);
+            check_tls_new(tls_settings(visit->api->checks, record.peer.peer_id, &health), visit->fd,
+                          health.host.len > 0 ? host_name(health.host) : record.peer.address);
         if (visit->tls == NULL)
             return true;
     }
@@ -276,7 +247,7 @@ static void kept_read(struct visit *visit)
     if (len > 0 && (visit->read_bytes += (size_t)len) < CHECK_ANSWER_MAX_BYTES)
         return;
     check_close(api, check);
-    if (len > 0 || !timer_is_set(&check->due))
+    if (len > 0 || check->turn.is_waiting)
         return;
     check->is_early = true;
     check_wait(api, check, CHECK_EARLY_MS);
@@ -323,6 +294,7 @@ static bool visit_begin(struct api *api, struct check *check)
     int fd = socket(system.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     if (fd < 0)
         return false;
+    timer_cancel(&checks->timers, &check->due);
     struct visit *visit = mem_alloc(sizeof *visit);
     *visit = (struct visit){
         .api = api,
@@ -345,6 +317,35 @@ static bool visit_begin(struct api *api, struct check *check)
 
 /* --- Scheduling --- */
 
+static void check_set_overdue(struct api *api, struct check *check, bool is_overdue)
+{
+    api->checks->overdue_count += (size_t)is_overdue - (size_t)check->is_overdue;
+    check->is_overdue = is_overdue;
+    api_stat_now(api, checks_overdue, api->checks->overdue_count);
+}
+
+/* Queues a check that is due. If it is still queued when its timer fires again, it is overdue. */
+static void check_on_due(struct api *api, struct check *check)
+{
+    static struct log_limit limit;
+    uint64_t repeated;
+
+    if (!check->turn.is_waiting) {
+        check_schedule_wait(&api->checks->turns, &check->turn);
+        check_wait(api, check, CHECK_OVERDUE_MS);
+        return;
+    }
+    if (!check->is_overdue)
+        counter_add(checks_delayed, 1);
+    check_set_overdue(api, check, true);
+    check_excuse(api, check);
+    check_wait(api, check, check_every_ms(check));
+    if (log_limit_pass(&limit, clock_mono_ms(), &repeated))
+        log_say(LOG_LEVEL_WARNING, "check.backlog",
+                "health checks are delayed, because too many are due or waiting for a timeout",
+                log_number("running", api->checks->turns.taken), log_number("repeated", repeated));
+}
+
 /* Starts as many waiting checks as the limits allow. Returns when to call this again. */
 static uint64_t checks_begin_next(struct api *api, uint64_t now_ms)
 {
@@ -361,6 +362,9 @@ static uint64_t checks_begin_next(struct api *api, uint64_t now_ms)
             check_schedule_wait(turns, turn);
             return now_ms + CHECK_AGAIN_MS;
         }
+        if (check->is_overdue)
+            check_excuse(api, check);
+        check_set_overdue(api, check, false);
     }
     return now_ms;
 }
@@ -382,7 +386,7 @@ static void check_queue(struct api *api, struct check *check)
     if (check->is_trial && !takeover_turn(api, &record, &health, &delay_ms))
         check_free(api, check);
     else
-        check_schedule_wait(&api->checks->turns, &check->turn);
+        check_on_due(api, check);
 }
 
 static void checks_go_on(struct api *api)
@@ -420,21 +424,45 @@ static struct check *check_find(const struct api *api, struct span peer_id)
     return check;
 }
 
+static void check_stop(struct api *api, struct check *check)
+{
+    check_close(api, check);
+    timer_cancel(&api->checks->timers, &check->due);
+    check_set_overdue(api, check, false);
+    check_schedule_remove(&api->checks->turns, &check->turn);
+    address_reuse_remove(&api->checks->reuse, &check->user);
+}
+
 static void check_free(struct api *api, struct check *check)
 {
     struct span peer_id = statement_peer_id_of(blob_span(check->record));
 
-    check_close(api, check);
-    timer_cancel(&api->checks->timers, &check->due);
-    check_schedule_remove(&api->checks->turns, &check->turn);
+    check_stop(api, check);
     table_remove(&api->checks->by_id, view_hash(&api->view, peer_id), check);
     blob_release(check->record);
     mem_free(check);
 }
 
+/* Starts a check from the result in its record, which may be from before a restart. */
+static void check_start(struct api *api, struct check *check, const struct health *health,
+                        uint64_t delay_ms)
+{
+    check->failures = check->successes = 0;
+    check->replaced_ms = health->sight == SEEN_REPLACED ? clock_mono_ms() : 0;
+    address_reuse_add(&api->checks->reuse, &check->user, &health->at);
+    if (health->sight != SEEN_NOTHING)
+        check->user.passed_ms = clock_wall_ms();
+    check->turn.lane =
+        health_state_of(health->sight) == HEALTH_HEALTHY ? LANE_RESPONSIVE : LANE_NEW;
+    check_schedule_add(&api->checks->turns, &check->turn, &health->at);
+    check_wait(api, check, delay_ms);
+    checks_go_on_soon(api);
+}
+
 /* Adds or updates the peer's health check. A new or changed check runs after `delay_ms`. */
 static struct check *check_take(struct api *api, struct check *check, struct blob *record,
-                                const struct health *wanted, uint64_t delay_ms)
+                                uint64_t registered_ms, const struct health *wanted,
+                                uint64_t delay_ms)
 {
     struct health known = {0};
 
@@ -442,8 +470,8 @@ static struct check *check_take(struct api *api, struct check *check, struct blo
         check = mem_alloc(sizeof *check);
         table_add(&api->checks->by_id,
                   view_hash(&api->view, statement_peer_id_of(blob_span(record))), check);
-    } else {
-        (void)check_record(check, &known);
+    } else if (check_record(check, &known).registered_at_ms != registered_ms) {
+        check_trust(check);
     }
     bool is_same = health_is_same_check(&known, wanted) && known.interval_s == wanted->interval_s;
     blob_retain(record);
@@ -451,13 +479,9 @@ static struct check *check_take(struct api *api, struct check *check, struct blo
     check->record = record;
     if (is_same)
         return check;
-    check_close(api, check);
-    timer_cancel(&api->checks->timers, &check->due);
     if (check->turn.client != NULL)
-        check_schedule_remove(&api->checks->turns, &check->turn);
-    check_schedule_add(&api->checks->turns, &check->turn, &wanted->at);
-    check_wait(api, check, delay_ms);
-    checks_go_on_soon(api);
+        check_stop(api, check);
+    check_start(api, check, wanted, delay_ms);
     return check;
 }
 
@@ -474,12 +498,15 @@ static void check_update(struct api *api, struct blob *blob, const struct record
     bool is_own =
         peer != NULL && view_lease_of(&api->view, peer) != NULL && !health_is_paused(&health);
 
+    if (has_check && api->checks->by_id.count > 0)
+        check_claim_address(api, check, record);
     if (is_own && health.is_taken_over && !takeover_is_allowed(api, record, &health)) {
         health.is_taken_over = is_own = false; /* the node has restarted with other settings */
         (void)peer_record_observe(api, record, &health, NULL);
     }
     if (is_own || (has_check && takeover_turn(api, record, &health, &delay_ms)))
-        check_take(api, check, blob, &health, delay_ms)->is_trial = !is_own;
+        check_take(api, check, blob, record->registered_at_ms, &health, delay_ms)->is_trial =
+            !is_own;
     else if (check != NULL)
         check_free(api, check);
 }
@@ -537,6 +564,8 @@ void checks_on_note(struct api *api, struct span note)
 
 void checks_set_services(struct api *api, const struct service_list *list)
 {
+    check_tls_settings_free(api->checks->tls[false]); /* a reload reads the system's CAs again */
+    api->checks->tls[false] = NULL;
     static_services_set(&api->checks->services, api, api->checks->loop, list);
 }
 
@@ -552,6 +581,7 @@ void checks_begin(struct api *api, struct loop *loop)
 {
     api->checks->loop = loop;
     check_schedule_init(&api->checks->turns, http_team_capacity(api->http.team)->checks);
+    address_reuse_init(&api->checks->reuse);
     TAILQ_INIT(&api->checks->under_way);
     loop_timer_init(&api->checks->timer, loop, on_checks_time, api);
     loop_timer_init(&api->checks->orphans_timer, loop, on_orphans_time, api);
@@ -580,6 +610,9 @@ void checks_free(struct api *api)
     ended_peers_free(&checks->ended);
     timers_free(&checks->timers);
     check_schedule_free(&checks->turns);
+    address_reuse_free(&checks->reuse);
+    check_tls_settings_free(checks->tls[false]);
+    check_tls_settings_free(checks->tls[true]);
     table_free(&checks->by_id);
     mem_free(checks);
 }

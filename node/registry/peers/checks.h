@@ -13,6 +13,7 @@
 #include "base/table.h"
 #include "base/timers.h"
 #include "node/cluster/view/health.h"
+#include "node/registry/peers/address_reuse.h"
 #include "node/registry/peers/check_schedule.h"
 #include "node/registry/peers/ended_peers.h"
 #include "node/registry/peers/health_reports.h"
@@ -27,10 +28,13 @@ struct checks {
     struct loop_timer timer;
     struct loop_timer orphans_timer; /* looks for checks to take over */
     struct table by_id;              /* struct check by peer ID */
-    struct timers timers;            /* checks that are not due yet */
+    struct timers timers;            /* when checks are due, or overdue if they are waiting */
     struct check_schedule turns;     /* checks that are due or running */
     TAILQ_HEAD(visits, visit) under_way;
     size_t kept_count; /* connections that are kept open between checks */
+    size_t overdue_count;
+    struct address_reuse reuse;
+    struct ssl_ctx_st *tls[2]; /* settings of HTTPS checks, by skips_verify; NULL until needed */
     struct ended_peers ended;
     struct health_reports reports;
     struct static_services services;

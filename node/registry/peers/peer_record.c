@@ -37,8 +37,8 @@ static bool may_check(const struct api *api, const struct addr *client)
 }
 
 /* Keeps the last result if the check is the same. A peer that was failing its jobs starts afresh,
- * because it may have been fixed. Maintenance outlasts a restart of the service, which is often the
- * reason for it. */
+ * because it may have been fixed, and so does one that seemed to be replaced. Maintenance outlasts
+ * a restart of the service, which is often the reason for it. */
 static bool health_register(const struct api *api, const struct current *current,
                             struct health *health)
 {
@@ -48,7 +48,7 @@ static bool health_register(const struct api *api, const struct current *current
 
     if (!is_same && health->at.family != ADDR_NONE && !may_check(api, &health->at))
         return false;
-    if (is_same && known->sight != SEEN_FAILING) {
+    if (is_same && known->sight != SEEN_FAILING && known->sight != SEEN_REPLACED) {
         health->since_ms = known->since_ms;
         health->sight = known->sight;
     }

@@ -15,6 +15,7 @@
 #include "base/utf8.h"
 #include "crypto/hex.h"
 #include "node/cluster/view/health.h"
+#include "node/registry/peers/check_options.h"
 #include "node/registry/peers/metadata_check.h"
 #include "node/registry/peers/peer_address.h"
 
@@ -29,8 +30,12 @@ static const char *field_name(enum body_field field)
 
 #define KEY_ID_PREFIX "ed25519:"
 
-__attribute__((format(printf, 3, 4))) static bool refuse(struct registration_body *body,
-                                                         unsigned status, const char *format, ...)
+/* Short names for the two functions that check_options.c shares. */
+#define refuse      registration_body_refuse
+#define string_read registration_body_string
+
+bool registration_body_refuse(struct registration_body *body, unsigned status, const char *format,
+                              ...)
 {
     va_list arguments;
 
@@ -123,7 +128,7 @@ static bool members_read(struct registration_body *body)
 
 /* Decodes a JSON string. Strings with escapes are decoded into body->room, which has space for all
  * of them, because decoding never makes a string longer. */
-static bool string_read(struct registration_body *body, struct span value, struct span *out)
+bool registration_body_string(struct registration_body *body, struct span value, struct span *out)
 {
     if (value.len > 0 && memchr(value.data, '\\', value.len) != NULL && body->room == NULL)
         body->room = mem_alloc(body->text.len);
@@ -266,22 +271,16 @@ static bool optional_read(struct registration_body *body, struct peer_descriptio
 
 /* --- Health check --- */
 
-/* Reads a member of the `check` object. If it is absent or null, yields an empty string. */
-static bool check_text(struct registration_body *body, const char *key, struct span *out)
-{
-    *out = json_scan_member(body->values[BODY_CHECK], key);
-    if (span_equal(*out, span_of("null", 4)))
-        out->len = 0;
-    return out->len == 0 || out->data[0] != '"' || string_read(body, *out, out);
-}
-
-#define CHECK_FIELDS         "path, port, interval_seconds, timeout_seconds and keep_open"
+#define CHECK_FIELDS                                                                \
+    "path, port, interval_seconds, timeout_seconds, keep_open, tls, verify, host, " \
+    "failure_threshold and success_threshold"
 #define SHOWN_NAME_MAX_BYTES 40
 
 static bool is_check_field(struct span key)
 {
-    static const char *const names[] = {"path", "port", "interval_seconds", "timeout_seconds",
-                                        "keep_open"};
+    static const char *const names[] = {
+        "path",   "port", "interval_seconds",  "timeout_seconds",  "keep_open", "tls",
+        "verify", "host", "failure_threshold", "success_threshold"};
 
     for (size_t i = 0; i < sizeof names / sizeof *names; i++)
         if (json_scan_equals(key, span_of_text(names[i])))
@@ -375,38 +374,6 @@ bool registration_body_warning(const struct registration_body *body, enum body_w
     return true;
 }
 
-static bool check_seconds(struct registration_body *body, const char *key, unsigned most,
-                          uint8_t *out)
-{
-    struct span text;
-    uint64_t seconds = 0;
-
-    if (!check_text(body, key, &text) ||
-        (text.len > 0 && (!input_number(text, most, &seconds) || seconds == 0)))
-        return refuse(body, 400, "check.%s: must be a whole number from 1 to %u", key, most);
-    *out = (uint8_t)seconds;
-    return true;
-}
-
-static bool check_options_read(struct registration_body *body, struct health *health)
-{
-    struct span text;
-
-    if (!check_seconds(body, "interval_seconds", HEALTH_INTERVAL_MAX_S, &health->interval_s) ||
-        !check_seconds(body, "timeout_seconds", HEALTH_TIMEOUT_MAX_S, &health->timeout_s))
-        return false;
-    if ((health->interval_s > 0 || health->timeout_s > 0) &&
-        health->path.len > HEALTH_TIMED_PATH_MAX_BYTES)
-        return refuse(body, 400, "check.path: must be at most %d bytes with an interval or timeout",
-                      HEALTH_TIMED_PATH_MAX_BYTES);
-    bool is_read = check_text(body, "keep_open", &text);
-    health->keeps_open = is_read && span_equal(text, span_of_text("true"));
-    if (!is_read ||
-        (text.len > 0 && !health->keeps_open && !span_equal(text, span_of_text("false"))))
-        return refuse(body, 400, "check.keep_open: must be true or false");
-    return true;
-}
-
 static bool check_read(struct registration_body *body, const struct addr *from,
                        struct health *health)
 {
@@ -423,14 +390,14 @@ static bool check_read(struct registration_body *body, const struct addr *from,
         return refuse(body, 400,
                       "check: the request came through a proxy, so the peer's address is unknown; "
                       "name the proxy in the node's --trust-proxy option");
-    if (!check_text(body, "path", &health->path) || !health_path_is_fine(health->path))
+    if (!check_options_text(body, "path", &health->path) || !health_path_is_fine(health->path))
         return refuse(body, 400,
                       "check.path: must begin with /, contain no spaces, and be at most %d bytes "
                       "of ASCII",
                       HEALTH_PATH_MAX_BYTES);
     if (!check_names_read(body, health->path.len > 0))
         return false;
-    if (!check_text(body, "port", &text) ||
+    if (!check_options_text(body, "port", &text) ||
         (text.len > 0 && !input_number(text, UINT16_MAX, &port)) || port == 0)
         return refuse(body, 400, "check.port: must be a whole number from 1 to 65535");
     body->is_checked_elsewhere = is_listed_elsewhere(body->registration.peer.address, from);

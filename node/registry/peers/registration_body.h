@@ -14,7 +14,7 @@
 #include "node/registry/peers/health_reports.h"
 #include "node/system/net.h"
 
-#define BODY_ERROR_MAX_BYTES   240
+#define BODY_ERROR_MAX_BYTES   280
 #define BODY_WARNING_MAX_BYTES 320
 
 enum body_field {
@@ -75,6 +75,13 @@ enum body_warning {
 bool registration_body_warning(const struct registration_body *, enum body_warning,
                                char out[BODY_WARNING_MAX_BYTES]);
 void registration_body_free(struct registration_body *);
+
+/* Sets `status` and `error`, and returns false. */
+__attribute__((format(printf, 3, 4))) bool registration_body_refuse(struct registration_body *,
+                                                                    unsigned status,
+                                                                    const char *format, ...);
+/* Decodes a JSON string in the body. Returns false if the value is not a string. */
+bool registration_body_string(struct registration_body *, struct span value, struct span *out);
 
 /* Returns true if a peer can be registered with this id. */
 bool peer_id_is_fine(struct span peer_id);

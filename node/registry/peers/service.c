@@ -65,6 +65,16 @@ static bool seconds_take(uint8_t *out, unsigned most, const char *key, const cha
     return true;
 }
 
+static bool threshold_take(uint8_t *out, const char *key, const char *value, char *error)
+{
+    uint64_t count;
+
+    if (!digits_read(span_of_text(value), HEALTH_THRESHOLD_MAX, &count) || count == 0)
+        return refuse(error, "%s must be a whole number from 1 to %d", key, HEALTH_THRESHOLD_MAX);
+    *out = (uint8_t)count;
+    return true;
+}
+
 static bool switch_take(bool *out, bool when_on, const char *key, const char *value, char *error)
 {
     bool is_on = strcasecmp(value, "on") == 0 || strcasecmp(value, "true") == 0;
@@ -158,6 +168,12 @@ static bool setting_take(struct service_reader *reader, const char *key, const c
         return seconds_take(&service->interval_s, HEALTH_INTERVAL_MAX_S, key, value, error);
     if (strcasecmp(key, "timeout") == 0)
         return seconds_take(&service->timeout_s, HEALTH_TIMEOUT_MAX_S, key, value, error);
+    if (strcasecmp(key, "failure-threshold") == 0)
+        return threshold_take(&service->failure_threshold, key, value, error);
+    if (strcasecmp(key, "success-threshold") == 0)
+        return threshold_take(&service->success_threshold, key, value, error);
+    if (strcasecmp(key, "host") == 0)
+        return service_text_take(service->host, sizeof service->host, key, value, error);
     if (strcasecmp(key, "keep-open") == 0)
         return switch_take(&service->keeps_open, true, key, value, error);
     if (strcasecmp(key, "verify") == 0)
@@ -167,7 +183,8 @@ static bool setting_take(struct service_reader *reader, const char *key, const c
                                  error);
     return refuse(error,
                   "unknown setting \"%.40s\"; the settings are check, path, check-port, interval, "
-                  "timeout, keep-open, ca, verify, id, archetype and meta.KEY",
+                  "timeout, failure-threshold, success-threshold, host, keep-open, ca, verify, id, "
+                  "archetype and meta.KEY",
                   key);
 }
 
@@ -190,6 +207,38 @@ static void id_make(struct service *service)
     snprintf(service->id, sizeof service->id, "%.63s", whole);
 }
 
+struct health service_health(const struct service *service)
+{
+    return (struct health){
+        .is_static = true,
+        .path = span_of_text(service->path),
+        .host = span_of_text(service->host),
+        .uses_tls = service->check == SERVICE_HTTPS,
+        .skips_verify = service->skips_verify,
+        .has_own_ca = service->authorities[0] != '\0',
+        .keeps_open = service->keeps_open,
+        .interval_s = service->interval_s,
+        .timeout_s = service->timeout_s,
+        .failure_threshold = service->failure_threshold,
+        .success_threshold = service->success_threshold,
+    };
+}
+
+static bool target_is_fine(const struct service *service, char *error)
+{
+    struct health health = service_health(service);
+
+    if (health.host.len > 0 && health.path.len == 0)
+        return refuse(error, "host needs check=http or check=https");
+    if (health.host.len > 0 && !health_host_is_fine(health.host))
+        return refuse(error,
+                      "host must be a host name with an optional port, such as example.com:8443");
+    return health_target_fits(&health) ||
+           refuse(error,
+                  "with a host or a threshold, path and host must be at most %d bytes in total",
+                  HEALTH_TARGET_MAX_BYTES);
+}
+
 /* Fills in the defaults, and refuses settings that contradict each other. */
 static bool service_finish(const struct service_reader *reader)
 {
@@ -209,6 +258,8 @@ static bool service_finish(const struct service_reader *reader)
         return refuse(reader->error, "ca has no effect with verify=off; remove one of them");
     if (is_http && !has_path)
         service->path[0] = '/';
+    if (!target_is_fine(service, reader->error))
+        return false;
     if (service->check_port == 0)
         service->check_port = service->endpoint.port;
     if (!service->has_id)

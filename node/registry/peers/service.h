@@ -15,7 +15,7 @@
 #define SERVICES_MAX           256
 #define SERVICE_TEXT_MAX_BYTES 1000
 #define SERVICE_LIST_MAX_BYTES 32768
-#define SERVICE_ERROR_BYTES    200
+#define SERVICE_ERROR_BYTES    240
 
 enum service_check { SERVICE_TCP = 0, SERVICE_HTTP, SERVICE_HTTPS, SERVICE_UNCHECKED };
 
@@ -31,7 +31,8 @@ struct service {
     enum service_check check;
     uint16_t check_port;
     char path[HEALTH_TIMED_PATH_MAX_BYTES + 1];
-    uint8_t interval_s, timeout_s;
+    char host[HEALTH_TARGET_MAX_BYTES + 1]; /* the Host header, or "" for the default */
+    uint8_t interval_s, timeout_s, failure_threshold, success_threshold;
     bool keeps_open, skips_verify;
     char authorities[256]; /* file with trusted certificates, or "" for the system's */
 };
@@ -47,5 +48,7 @@ bool service_read(struct service *, const char *text, char error[SERVICE_ERROR_B
 /* Like service_read, but also refuses a duplicate id, and a file of certificates that is unusable.
  */
 bool service_list_add(struct service_list *, const char *text, char error[SERVICE_ERROR_BYTES]);
+/* Returns the service's check, without its address. The result points into `service`. */
+struct health service_health(const struct service *);
 /* Describes the service as a peer. The result points into `service`. */
 struct peer_description service_describe(const struct service *);

@@ -92,13 +92,9 @@ static struct health health_wanted(const struct static_service *entry)
         health.sight = SEEN_NO_ADDRESS;
         return health;
     }
+    health = service_health(service);
     health.at = entry->addr;
     health.at.port = service->check_port;
-    health.path = span_of_text(service->path);
-    health.uses_tls = service->check == SERVICE_HTTPS;
-    health.keeps_open = service->keeps_open;
-    health.interval_s = service->interval_s;
-    health.timeout_s = service->timeout_s;
     return health;
 }
 

@@ -66,7 +66,7 @@ static size_t rank_of(const struct view *view, const struct record *record)
 bool takeover_turn(const struct api *api, const struct record *record, const struct health *health,
                    uint64_t *delay_ms)
 {
-    if (health->at.family == ADDR_NONE)
+    if (health->at.family == ADDR_NONE || health->has_own_ca || health->sight == SEEN_REPLACED)
         return false;
     const struct view_peer *peer = view_peer_find(&api->view, record->peer.peer_id);
     if (peer == NULL || peer->is_remembered || api->view.status.leaving)
@@ -82,7 +82,7 @@ bool takeover_turn(const struct api *api, const struct record *record, const str
 }
 
 void takeover_on_result(struct api *api, const struct record *record, struct health *health,
-                        unsigned result)
+                        unsigned result, bool counts)
 {
     uint8_t room[OBSERVED_MAX_BYTES];
     uint64_t delay_ms;
@@ -92,7 +92,7 @@ void takeover_on_result(struct api *api, const struct record *record, struct hea
     if ((result != SEEN_OPEN && result < SEEN_STATUS_MIN) ||
         !takeover_turn(api, record, health, &delay_ms))
         return;
-    if (health_state_of(result) != health_state_of(health->sight)) {
+    if (counts && health_state_of(result) != health_state_of(health->sight)) {
         health->sight = result;
         health->since_ms = clock_wall_ms();
     }

@@ -18,5 +18,6 @@ bool takeover_is_allowed(const struct api *, const struct record *, const struct
 bool takeover_turn(const struct api *, const struct record *, const struct health *,
                    uint64_t *delay_ms);
 /* Adopts the peer and resumes its check, if the result of a trial shows that this node can reach
- * the service. */
-void takeover_on_result(struct api *, const struct record *, struct health *, unsigned result);
+ * the service. `counts` is false if the check's threshold has not been reached. */
+void takeover_on_result(struct api *, const struct record *, struct health *, unsigned result,
+                        bool counts);

@@ -2,6 +2,7 @@
 /* test_health.c - the health check results in a peer's record, which its home node writes */
 #include "gossip/wire/health_data.h"
 #include "node/cluster/view/health.h"
+#include "tests/support/guard.h"
 
 #include <criterion/criterion.h>
 
@@ -165,6 +166,61 @@ Test(health, reason_is_shortened_to_fit_beside_any_path)
     }
 }
 
+static struct health sample_with_options(void)
+{
+    struct health health = sample(200);
+
+    health.host = span_of_text("example.com:8443");
+    health.failure_threshold = 3;
+    health.success_threshold = HEALTH_THRESHOLD_MAX;
+    health.timeout_s = HEALTH_TIMEOUT_MAX_S;
+    health.uses_tls = health.skips_verify = health.has_own_ca = true;
+    health.reputation.jobs = 3;
+    health.report = (struct health_report){.is_in_maintenance = true, .reason = span_of_text("x")};
+    return health;
+}
+
+Test(health, options_fit_beside_any_permitted_path)
+{
+    uint8_t room[OBSERVED_MAX_BYTES], path[HEALTH_PATH_MAX_BYTES];
+    struct health written = sample_with_options(), read;
+
+    memset(path, '/', sizeof path);
+    for (written.path = span_of(path, 0); health_target_fits(&written); written.path.len++) {
+        written.is_adopted = written.path.len % 2 == 0;
+        cr_assert(health_of_seen(health_write(&written, room), 7, &read));
+        cr_assert(health_is_same_check(&read, &written) && read.is_adopted == written.is_adopted);
+        cr_assert(read.failure_threshold == 3 && read.success_threshold == HEALTH_THRESHOLD_MAX);
+        cr_assert(read.timeout_s == HEALTH_TIMEOUT_MAX_S && read.has_own_ca &&
+                  read.report.is_in_maintenance);
+    }
+    cr_assert_eq(written.path.len + written.host.len, HEALTH_TARGET_MAX_BYTES + 1);
+}
+
+/* Another node may write anything. Whatever is accepted must be safe to send and to write back. */
+Test(health, damaged_options_are_rejected_or_harmless)
+{
+    uint8_t room[OBSERVED_MAX_BYTES], again[OBSERVED_MAX_BYTES];
+    struct health written = sample_with_options(), read;
+    size_t whole = health_write(&written, room).len;
+
+    for (size_t len = 1; len <= whole; len++)
+        for (size_t at = 0; at < len; at++) {
+            uint8_t *data = guard_copy(room, len);
+
+            for (unsigned value = 0; value <= UINT8_MAX; value++) {
+                data[at] = (uint8_t)value;
+                if (!health_of_seen(span_of(data, len), 7, &read))
+                    continue;
+                for (size_t i = 0; i < read.host.len; i++)
+                    if (read.host.data[i] <= ' ')
+                        cr_assert_fail("byte %zu is %u", at, value);
+                (void)health_write(&read, again);
+            }
+            guard_free(data, len);
+        }
+}
+
 static struct record record_with(const struct health *health, uint8_t tail[STATEMENT_MAX_BYTES])
 {
     struct record record = {.home = health->by};
@@ -208,6 +264,13 @@ Test(health, adopted_check_is_paused_unless_it_is_the_nodes_own)
          .reputation = {.jobs = 3},
          .report = {.is_in_maintenance = true, .reason = span_of_text("new disk")}},
         {.by = 1, .is_static = true},
+        {.by = 1, .at.family = ADDR_IPV4, .failure_threshold = 3},
+        {.by = 1, .at.family = ADDR_IPV4, .path = span_of(path, 1), .host = span_of_text("a")},
+        {.by = 1,
+         .at.family = ADDR_IPV6,
+         .path = span_of(path, HEALTH_TARGET_MAX_BYTES - 1),
+         .host = span_of_text("b"),
+         .skips_verify = true},
     };
     size_t count = sizeof checks / sizeof checks[0];
 

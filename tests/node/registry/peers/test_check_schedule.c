@@ -63,6 +63,21 @@ Test(check_schedule, a_silent_client_leaves_places_to_those_who_come)
     cr_assert_geq(begin_all(2), 1);
 }
 
+Test(check_schedule, hung_checks_leave_places_to_the_same_clients_others)
+{
+    const struct addr addr = {.family = ADDR_IPV4, .ip = {192, 0, 2, 0}};
+
+    for (size_t i = 0; i < CHECKS; i++) {
+        check_schedule_add(&turns, &checks[0][i], &addr);
+        check_schedule_set_lane(&turns, &checks[0][i], LANE_HUNG);
+        check_schedule_wait(&turns, &checks[0][i]);
+    }
+    cr_assert_eq(begin_all(0), PLACES / 2);
+    check_schedule_add(&turns, &checks[1][0], &addr);
+    check_schedule_wait(&turns, &checks[1][0]);
+    cr_assert_eq(begin_all(1), 1);
+}
+
 Test(check_schedule, clients_take_turns)
 {
     uint64_t again_ms;

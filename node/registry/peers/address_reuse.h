@@ -1,0 +1,39 @@
+// SPDX-License-Identifier: Apache-2.0
+/* address_reuse.h - detects that another service has taken the address and port of a dead peer
+ *
+ * A check cannot tell which service responds, and one server may be registered under many IDs. A
+ * peer therefore counts as replaced only if it passed its check, then stopped accepting
+ * connections, and another peer has registered a check of the same address and port since that
+ * pass. All times are wall-clock times, like those in records. */
+#pragma once
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/table.h"
+#include "crypto/hash.h"
+#include "gossip/base/addr.h"
+
+struct checked_address;
+
+struct address_reuse {
+    uint8_t hash_key[HASH_SHORT_KEY_BYTES];
+    struct table addresses; /* struct checked_address, for each address that this node checks */
+};
+
+/* Embedded in each check. */
+struct address_user {
+    struct checked_address *address;
+    uint64_t passed_ms; /* the last pass that was certainly this peer's, or 0 */
+    uint64_t failed_ms; /* the last failure since the peer went down, or 0 if it is up */
+};
+
+void address_reuse_init(struct address_reuse *);
+void address_reuse_free(struct address_reuse *);
+void address_reuse_add(struct address_reuse *, struct address_user *, const struct addr *);
+void address_reuse_remove(struct address_reuse *, struct address_user *);
+/* Records that a peer has registered a check of this address, on any node. */
+void address_reuse_claim(struct address_reuse *, const struct addr *, uint64_t registered_ms);
+/* Records the result of a check. Returns true if the peer has been replaced. */
+bool address_reuse_detect(struct address_user *, bool has_connected, bool has_passed,
+                          uint64_t now_ms);

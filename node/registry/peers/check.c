@@ -1,0 +1,125 @@
+// SPDX-License-Identifier: Apache-2.0
+/* check.c - one peer's health check, and how its results change the peer's health and lease */
+#include "node/registry/peers/check.h"
+
+#include "node/registry/api/api_command.h"
+#include "node/registry/peers/peer_record.h"
+#include "node/registry/peers/takeover.h"
+#include "node/system/clock.h"
+#include "node/system/net.h"
+
+struct record check_record(const struct check *check, struct health *health)
+{
+    struct record record;
+
+    statement_record_of(check->record, &record);
+    (void)health_read(&record, health);
+    return record;
+}
+
+bool health_tell(struct api *api, const struct record *record, struct health *health,
+                 unsigned sight)
+{
+    uint64_t now_ms = clock_wall_ms();
+
+    if (health_state_of(health->sight) == HEALTH_UNHEALTHY && sight != SEEN_REPLACED &&
+        now_ms - health->since_ms < HEALTH_KEEP_MS)
+        return false;
+    health->sight = sight;
+    health->since_ms = now_ms;
+    return peer_record_observe(api, record, health, NULL);
+}
+
+static void check_renew(struct api *api, const struct record *record)
+{
+    struct gossip_command command = {
+        .kind = GOSSIP_TELL_HOME,
+        .to_home = {.kind = COMMAND_HEARTBEAT, .peer_id = record->peer.peer_id},
+    };
+
+    (void)api_tell_core(api, &command);
+}
+
+/* Counts a result. Returns true if enough consecutive ones agree to change the peer's health. */
+static bool check_count(struct check *check, const struct health *health, bool has_passed)
+{
+    uint8_t *count = has_passed ? &check->successes : &check->failures;
+
+    *(has_passed ? &check->failures : &check->successes) = 0;
+    if (*count < HEALTH_THRESHOLD_MAX)
+        ++*count;
+    return *count >= (has_passed ? health->success_threshold : health->failure_threshold);
+}
+
+void check_trust(struct check *check)
+{
+    check->replaced_ms = check->user.passed_ms = check->user.failed_ms = 0;
+}
+
+/* Returns true if another service has the peer's address. This node then stops renewing the lease,
+ * so a later heartbeat must be the peer's own, and proves that it is alive after all. */
+static bool check_is_replaced(struct api *api, struct check *check, bool has_connected,
+                              bool has_passed)
+{
+    if (check->replaced_ms > 0) {
+        const struct view_peer *peer =
+            view_peer_find(&api->view, statement_peer_id_of(blob_span(check->record)));
+        const struct view_lease *lease = peer != NULL ? view_lease_of(&api->view, peer) : NULL;
+
+        if (lease == NULL || lease->heartbeat_ms <= (int64_t)check->replaced_ms + CHECK_AGAIN_MS)
+            return true;
+        check_trust(check);
+    }
+    if (address_reuse_detect(&check->user, has_connected, has_passed, clock_wall_ms()))
+        check->replaced_ms = clock_mono_ms();
+    return check->replaced_ms > 0;
+}
+
+void check_tell(struct api *api, struct check *check, unsigned sight, bool has_connected)
+{
+    struct health health;
+    struct record record = check_record(check, &health);
+
+    if (!health.is_static &&
+        check_is_replaced(api, check, has_connected, health_state_of(sight) == HEALTH_HEALTHY))
+        sight = SEEN_REPLACED;
+    bool is_healthy = health_state_of(sight) == HEALTH_HEALTHY;
+    bool counts = check_count(check, &health, is_healthy) || sight == SEEN_REPLACED;
+
+    if (check->is_trial) {
+        takeover_on_result(api, &record, &health, sight, counts);
+        return;
+    }
+    if (is_healthy || (!counts && health_state_of(health.sight) != HEALTH_UNHEALTHY))
+        check_renew(api, &record);
+    bool is_known =
+        is_healthy ? health_state_of(health.sight) == HEALTH_HEALTHY || health.sight == SEEN_FAILING
+                   : health.sight == sight;
+    if (counts && !is_known)
+        (void)health_tell(api, &record, &health, sight);
+}
+
+void check_excuse(struct api *api, const struct check *check)
+{
+    struct health health;
+    struct record record = check_record(check, &health);
+
+    if (!check->is_trial && check->replaced_ms == 0 &&
+        (check->successes > 0 || health_state_of(health.sight) != HEALTH_UNHEALTHY))
+        check_renew(api, &record);
+}
+
+void check_claim_address(struct api *api, const struct check *check, const struct record *record)
+{
+    struct health health, known = {0};
+    uint64_t now_ms = clock_wall_ms();
+
+    if (!health_read(record, &health) || health.is_static ||
+        (record->home != api->view.own_tag && net_is_loopback(&health.at)))
+        return;
+    if (check != NULL)
+        (void)check_record(check, &known);
+    if (!addr_equal(&known.at, &health.at))
+        address_reuse_claim(&api->checks->reuse, &health.at,
+                            record->registered_at_ms < now_ms ? record->registered_at_ms : now_ms);
+}
