@@ -1601,7 +1601,7 @@ components:
               description: >-
                 The Host header, and the name that the certificate must have. Requires `path`. With this field or a
                 threshold, `path` and `host` can have 110 bytes together.
-            tls: {type: boolean, default: false, description: "Uses HTTPS. Requires `path`."}
+            https: {type: boolean, default: false, description: "Uses HTTPS. Requires `path`."}
             verify: {type: boolean, default: true, description: "If false, an HTTPS check accepts any certificate"}
         health_report: {$ref: "#/components/schemas/HealthReport"}
         public_key: {type: string, pattern: "^[0-9a-f]{64}$"}

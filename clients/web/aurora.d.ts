@@ -116,7 +116,7 @@ export interface Check {
   /** Keeps the connection open between checks, so that a crash is detected immediately. */
   keepOpen?: boolean;
   /** Uses HTTPS. Requires `path`. */
-  tls?: boolean;
+  https?: boolean;
   /** If false, an HTTPS check accepts any certificate. */
   verify?: boolean;
   /** The `Host` header, and the name that the certificate must have. Requires `path`. */

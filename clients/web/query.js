@@ -70,7 +70,7 @@ export function warnOfNames(given, names) {
 }
 
 const CHECK_FIELDS = { path: 'path', port: 'port', intervalSeconds: 'interval_seconds',
-                       timeoutSeconds: 'timeout_seconds', keepOpen: 'keep_open', tls: 'tls',
+                       timeoutSeconds: 'timeout_seconds', keepOpen: 'keep_open', https: 'https',
                        verify: 'verify', host: 'host', failureThreshold: 'failure_threshold',
                        successThreshold: 'success_threshold' };
 

@@ -79,12 +79,12 @@ static bool add_check(const struct request *request, json_t *body)
     const char *path = request_option(request, "check");
     const char *host = request_option(request, "check-host");
     bool is_http = path != NULL && strcmp(path, "tcp") != 0;
-    bool uses_tls = request_option(request, "check-tls") != NULL;
+    bool uses_tls = request_option(request, "check-https") != NULL;
     if (!option_needs(request, "check-failures", path != NULL, "--check") ||
         !option_needs(request, "check-successes", path != NULL, "--check") ||
         !option_needs(request, "check-host", is_http, "--check PATH") ||
-        !option_needs(request, "check-tls", is_http, "--check PATH") ||
-        !option_needs(request, "check-no-verify", uses_tls, "--check-tls"))
+        !option_needs(request, "check-https", is_http, "--check PATH") ||
+        !option_needs(request, "check-no-verify", uses_tls, "--check-https"))
         return false;
     if (path == NULL)
         return true;
@@ -102,7 +102,7 @@ static bool add_check(const struct request *request, json_t *body)
     if (host != NULL)
         json_object_set_new(check, "host", json_string(host));
     if (uses_tls)
-        json_object_set_new(check, "tls", json_true());
+        json_object_set_new(check, "https", json_true());
     if (request_option(request, "check-no-verify") != NULL)
         json_object_set_new(check, "verify", json_false());
     json_object_set_new(body, "check", check);

@@ -69,7 +69,7 @@ const struct command command_register = {
     "                   consecutive successes that make the peer healthy (default: 1)\n"
     "  --check-host HOST\n"
     "                   the check's Host header, and the name in the server's certificate\n"
-    "  --check-tls      use HTTPS for the check\n"
+    "  --check-https    use HTTPS for the check\n"
     "  --check-no-verify\n"
     "                   accept any certificate\n"
     "\n"
@@ -77,7 +77,7 @@ const struct command command_register = {
     "\n"
     "example: aurora register printer-1 --archetype printer --port 9100 --ttl 5m",
     .options = "check check-failures check-successes check-host " REGISTRATION_OPTIONS,
-    .flags = "check-tls check-no-verify ",
+    .flags = "check-https check-no-verify ",
     .words_min = 1,
     .words_max = 1,
     .run = run_register,

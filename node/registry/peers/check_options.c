@@ -45,7 +45,7 @@ static bool check_http_read(struct registration_body *body, struct health *healt
 {
     struct span host = json_scan_member(body->values[BODY_CHECK], "host");
 
-    if (!check_switch(body, "tls", false, &health->uses_tls) ||
+    if (!check_switch(body, "https", false, &health->uses_tls) ||
         !check_switch(body, "verify", true, &health->skips_verify))
         return false;
     if (host.len > 0 && !span_equal(host, span_of_text("null")) &&
@@ -58,9 +58,9 @@ static bool check_http_read(struct registration_body *body, struct health *healt
             HEALTH_TARGET_MAX_BYTES);
     if (health->path.len == 0 && (health->uses_tls || health->host.len > 0))
         return registration_body_refuse(body, 400, "check.%s: requires check.path",
-                                        health->uses_tls ? "tls" : "host");
+                                        health->uses_tls ? "https" : "host");
     if (health->skips_verify && !health->uses_tls)
-        return registration_body_refuse(body, 400, "check.verify: requires \"tls\":true");
+        return registration_body_refuse(body, 400, "check.verify: requires \"https\":true");
     return health_target_fits(health) ||
            registration_body_refuse(
                body, 400,

@@ -271,15 +271,15 @@ static bool optional_read(struct registration_body *body, struct peer_descriptio
 
 /* --- Health check --- */
 
-#define CHECK_FIELDS                                                                \
-    "path, port, interval_seconds, timeout_seconds, keep_open, tls, verify, host, " \
+#define CHECK_FIELDS                                                                  \
+    "path, port, interval_seconds, timeout_seconds, keep_open, https, verify, host, " \
     "failure_threshold and success_threshold"
 #define SHOWN_NAME_MAX_BYTES 40
 
 static bool is_check_field(struct span key)
 {
     static const char *const names[] = {
-        "path",   "port", "interval_seconds",  "timeout_seconds",  "keep_open", "tls",
+        "path",   "port", "interval_seconds",  "timeout_seconds",  "keep_open", "https",
         "verify", "host", "failure_threshold", "success_threshold"};
 
     for (size_t i = 0; i < sizeof names / sizeof *names; i++)

@@ -140,15 +140,15 @@ def test_every_route_declares_https_and_a_host(cluster, serve, tmp_path, monkeyp
     static = (f"web 127.0.0.1:{server.port} id=static check=https host=web.test:1 "
               "failure-threshold=3 success-threshold=1")  # fmt: skip
     node = cluster.add("n0", ["--service", static]).wait_converged()
-    https = {"path": "/", "tls": True}
+    https = {"path": "/", "https": True}
     register(node, "http", server.port, {**https, "host": "web.test:2"})
     register(node, "misnamed", server.port, {**https, "host": "other.test"})
     register(node, "unnamed", server.port, https)
     harness.aurora("--node", node.url(""), "register", "command", "--port", str(server.port),
-                   "--check", "/", "--check-tls", "--check-no-verify", "--check-host", "cli.test",
+                   "--check", "/", "--check-https", "--check-no-verify", "--check-host", "cli.test",
                    "--check-failures", "3", "--check-successes", "1")  # fmt: skip
     javascript(node, f"""const client = await DiscoveryClient.create(process.argv[1]);
-        await client.register({{ port: {server.port}, check: {{ path: '/', tls: true, verify: false,
+        await client.register({{ port: {server.port}, check: {{ path: '/', https: true, verify: false,
           host: 'js.test', failureThreshold: 3, successThreshold: 1 }} }});
         while ((await client.peer(client.peerId)).health !== 'healthy');""")
     check = {**https, "verify": False, "host": "[::1]:3", "failure_threshold": 3,
@@ -169,21 +169,21 @@ def test_invalid_option_is_rejected_by_name(cluster):
                  "é", "a" * 110, 5, True, ["a"]],
         "failure_threshold": [0, 101, -1, 1.5, "many"],
         "success_threshold": [0, 101],
-        "tls": [1, "yes"],
+        "https": [1, "yes"],
         "verify": [0, False],
     }.items():  # fmt: skip
         for check in [{"path": "/", field: value} for value in values]:
             response = node.post("/register", {"peer_id": "p", "port": 1, "check": check})
             assert response.status_code == 400, check
             assert response.json()["error"].startswith(f"check.{field}:"), check
-    for field, check in [("tls", {"tls": True}), ("host", {"host": "a"}),
+    for field, check in [("https", {"https": True}), ("host", {"host": "a"}),
                          ("path", {"path": "/" * 111, "failure_threshold": 2})]:  # fmt: skip
         response = node.post("/register", {"peer_id": "p", "port": 1, "check": check})
         assert response.json()["error"].startswith(f"check.{field}:")
     for setting in "path=/ host=a/b", "host=a", "failure-threshold=0", "success-threshold=101":
         done = harness.ended(harness.NODE, "--check", "--service", f"web 127.0.0.1:1 {setting}")
         assert done.returncode == 2 and f"{setting.split()[-1].split('=')[0]} " in done.stderr
-    for words in "--check-tls", "--check tcp --check-host=a", "--check / --check-failures=0":
+    for words in "--check-https", "--check tcp --check-host=a", "--check / --check-failures=0":
         done = harness.ended(harness.AURORA, "--node", node.url(""), "register", "p", "--port", "1",
                              *words.split())  # fmt: skip
         assert done.returncode == 1 and words.split()[-1].split("=")[0] in done.stderr
