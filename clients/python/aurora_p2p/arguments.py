@@ -25,8 +25,8 @@ LOOPBACK = "127.0.0.1"
 SECRET_FILE = "lease.key"
 TOKEN_MAX = 128
 HEALTH_STATES = ("healthy", "unhealthy", "unknown")
-CHECK_FIELDS = ("path", "port", "interval_seconds", "timeout_seconds", "keep_open", "https", "verify",
-                "host", "failure_threshold", "success_threshold")
+CHECK_FIELDS = ("path", "port", "interval_seconds", "timeout_seconds", "keep_open", "https",
+                "verify", "host", "failure_threshold", "success_threshold")
 REASON_MAX_BYTES = 100
 # An address reserved for documentation. We look up the route to it, to find the local address that
 # the machine uses for the internet, but never send anything there.

@@ -148,8 +148,8 @@ def test_every_route_declares_https_and_a_host(cluster, serve, tmp_path, monkeyp
                    "--check", "/", "--check-https", "--check-no-verify", "--check-host", "cli.test",
                    "--check-failures", "3", "--check-successes", "1")  # fmt: skip
     javascript(node, f"""const client = await DiscoveryClient.create(process.argv[1]);
-        await client.register({{ port: {server.port}, check: {{ path: '/', https: true, verify: false,
-          host: 'js.test', failureThreshold: 3, successThreshold: 1 }} }});
+        await client.register({{ port: {server.port}, check: {{ path: '/', https: true,
+          verify: false, host: 'js.test', failureThreshold: 3, successThreshold: 1 }} }});
         while ((await client.peer(client.peerId)).health !== 'healthy');""")
     check = {**https, "verify": False, "host": "[::1]:3", "failure_threshold": 3,
              "success_threshold": 1}  # fmt: skip
