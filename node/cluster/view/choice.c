@@ -67,7 +67,7 @@ bool choice_allows_worker(const struct view *view, const struct peer_query *quer
     struct selection selection;
     const struct view_peer *other;
 
-    if (!peer->is_unhealthy)
+    if (!peer->is_unhealthy && !peer->is_pending)
         return true;
     struct health health = health_of_peer(peer);
     if (health.report.is_in_maintenance)
@@ -76,7 +76,8 @@ bool choice_allows_worker(const struct view *view, const struct peer_query *quer
         return true;
     selection_begin(&selection, view, query, span_of("", 0));
     for (size_t i = 0; i < LOOKS_MAX && (other = selection_next(&selection)) != NULL; i++)
-        if (!other->is_unhealthy && !view_peer_is_orphaned(view, other) && is_worker(other) &&
+        if (!other->is_unhealthy && (!other->is_pending || peer->is_unhealthy) &&
+            !view_peer_is_orphaned(view, other) && is_worker(other) &&
             selection_takes(&selection, other))
             return false;
     return true;

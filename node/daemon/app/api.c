@@ -32,6 +32,7 @@
 #include "node/registry/lists/watch.h"
 #include "node/registry/peers/checks.h"
 #include "node/registry/peers/delayed_removal.h"
+#include "node/registry/peers/takeover.h"
 
 static const char stopping[] = "this node is stopping; try another node";
 
@@ -296,7 +297,7 @@ void api_on_event(struct api *api, const struct gossip_event *event)
     if (record != NULL)
         checks_on_update(api, event, record);
     if (event->kind == GOSSIP_EVENT_HOME)
-        checks_on_home(api, event);
+        takeover_on_home(api, event);
     signal_clients_on_event(api, event);
     if (event->kind != GOSSIP_EVENT_REPLY || messages_on_reply(api, &event->reply) ||
         note_queue_on_reply(api, event->reply.request))

@@ -485,8 +485,7 @@ static struct check *check_take(struct api *api, struct check *check, struct blo
     return check;
 }
 
-/* Starts, updates or ends the peer's check. `blob` is its record, or NULL if it was removed. */
-static void check_update(struct api *api, struct blob *blob, const struct record *record)
+void checks_update(struct api *api, struct blob *blob, const struct record *record)
 {
     struct check *check =
         api->checks->by_id.count == 0 ? NULL : check_find(api, record->peer.peer_id);
@@ -511,33 +510,6 @@ static void check_update(struct api *api, struct blob *blob, const struct record
         check_free(api, check);
 }
 
-static void on_orphans_time(void *context)
-{
-    struct api *api = context;
-    struct peer_order_place place = {0};
-    struct record record;
-
-    for (size_t i = 0; i < api->view.peers.count; i++) {
-        const struct view_peer *peer = peer_order_any(&api->view.peers, &place);
-
-        if (!view_peer_is_orphaned(&api->view, peer))
-            continue;
-        statement_record_of(peer->record, &record);
-        check_update(api, peer->record, &record);
-    }
-}
-
-/* Waits a moment, so that one pass over the peers serves all nodes that fail together. */
-void checks_on_home(struct api *api, const struct gossip_event *event)
-{
-    const struct view_home *home = view_home_find(&api->view, event->home.tag, event->home.epoch);
-
-    if (api->checks->loop != NULL && api->options.takes_over_checks &&
-        event->home.presence == HOME_GONE && home != NULL && home->peer_count > 0 &&
-        !loop_timer_is_running(&api->checks->orphans_timer))
-        loop_timer_start(&api->checks->orphans_timer, TAKEOVER_GATHER_MS);
-}
-
 void checks_on_update(struct api *api, const struct gossip_event *event,
                       const struct record *record)
 {
@@ -547,7 +519,7 @@ void checks_on_update(struct api *api, const struct gossip_event *event,
         return;
     health_reports_on_update(&api->checks->reports, record);
     static_services_on_update(&api->checks->services, record);
-    check_update(api, event->kind == GOSSIP_EVENT_PEER_DOWN ? NULL : event->peer.record, record);
+    checks_update(api, event->kind == GOSSIP_EVENT_PEER_DOWN ? NULL : event->peer.record, record);
 }
 
 void checks_report(struct api *api, struct http_exchange *exchange, struct span peer_id,
@@ -584,7 +556,7 @@ void checks_begin(struct api *api, struct loop *loop)
     address_reuse_init(&api->checks->reuse);
     TAILQ_INIT(&api->checks->under_way);
     loop_timer_init(&api->checks->timer, loop, on_checks_time, api);
-    loop_timer_init(&api->checks->orphans_timer, loop, on_orphans_time, api);
+    loop_timer_init(&api->checks->orphans_timer, loop, takeover_search, api);
     health_reports_begin(&api->checks->reports, api, loop);
     ended_peers_save(&api->checks->ended, api->options.store, loop);
 }

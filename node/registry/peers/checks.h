@@ -47,8 +47,8 @@ bool checks_run_here(const struct api *);
 void checks_free(struct api *);
 /* Updates the health checks after a peer has appeared, changed or disappeared in the view. */
 void checks_on_update(struct api *, const struct gossip_event *, const struct record *);
-/* Call this for GOSSIP_EVENT_HOME. Starts to take over the checks of a node that is gone. */
-void checks_on_home(struct api *, const struct gossip_event *);
+/* Starts, updates or ends the peer's check. `blob` is its record, or NULL if it was removed. */
+void checks_update(struct api *, struct blob *, const struct record *);
 
 /* These pass a call on to health_reports.h and static_services.h. */
 void checks_report(struct api *, struct http_exchange *, struct span peer_id,

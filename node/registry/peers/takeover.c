@@ -4,6 +4,7 @@
 
 #include "crypto/hash.h"
 #include "node/registry/api/api_command.h"
+#include "node/registry/peers/checks.h"
 #include "node/registry/peers/static_services.h"
 #include "node/system/clock.h"
 #include "node/system/net.h"
@@ -103,4 +104,31 @@ void takeover_on_result(struct api *api, const struct record *record, struct hea
                                                                .text = health_write(health, room),
                                                                .version = record->version,
                                                                .adopts_from = record->home}});
+}
+
+void takeover_search(void *context)
+{
+    struct api *api = context;
+    struct peer_order_place place = {0};
+    struct record record;
+
+    for (size_t i = 0; i < api->view.peers.count; i++) {
+        const struct view_peer *peer = peer_order_any(&api->view.peers, &place);
+
+        if (!view_peer_is_orphaned(&api->view, peer))
+            continue;
+        statement_record_of(peer->record, &record);
+        checks_update(api, peer->record, &record);
+    }
+}
+
+/* Waits a moment, so that one pass over the peers serves all nodes that fail together. */
+void takeover_on_home(struct api *api, const struct gossip_event *event)
+{
+    const struct view_home *home = view_home_find(&api->view, event->home.tag, event->home.epoch);
+
+    if (api->checks->loop != NULL && api->options.takes_over_checks &&
+        event->home.presence == HOME_GONE && home != NULL && home->peer_count > 0 &&
+        !loop_timer_is_running(&api->checks->orphans_timer))
+        loop_timer_start(&api->checks->orphans_timer, TAKEOVER_GATHER_MS);
 }

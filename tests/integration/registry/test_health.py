@@ -216,6 +216,20 @@ def test_jobs_avoid_unhealthy_workers(cluster):
         wait_until(lambda: workers() == {"a"}, 10, "the unhealthy one is the last resort")
 
 
+def test_jobs_avoid_a_worker_before_its_first_check(cluster):
+    node = cluster.add("n0").wait_converged()
+    with socket.create_server(("127.0.0.1", 0)) as silent, \
+            AuroraP2PClient(node.http, "old", 0, ["w"]) as old, \
+            AuroraP2PClient(node.http, "new", silent.getsockname()[1], ["w"],
+                            check={"path": "/", "timeout_seconds": 10}) as new:  # fmt: skip
+        new.answer(lambda job: "new")
+        wait_until(lambda: node.post("/v1/ask?archetype=w", 1).ok, 10, "it is the last resort")
+        old.answer(lambda job: "old")
+        wait_until(lambda: all("old" in node.post("/v1/ask?archetype=w", 1).text
+                               for _ in range(20)), 5, "only the older one works")  # fmt: skip
+        assert node.get("/v1/peers/new").json()["check_pending"]
+
+
 def test_unknown_fields_of_a_check_are_reported(cluster):
     node = cluster.add("n0").wait_converged()
 

@@ -76,8 +76,9 @@ def declare(node, server):
 
 
 def listed(node):
-    peers = node.get("/v1/peers", params={"limit": 1000}).json()["peers"]
-    return {peer["peer_id"]: peer for peer in peers}
+    response = node.get("/v1/peers", params={"limit": 1000})
+    response.raise_for_status()  # wait_until tries again while the node is starting
+    return {peer["peer_id"]: peer for peer in response.json()["peers"]}
 
 
 def wait_for(node, peer_ids, **wanted):
