@@ -5,14 +5,18 @@
 
 /* --- Queues --- */
 
-/* Counts open probes. Excludes two kinds that are always open: probes of members that are gone, and
- * the one that waits for the next scheduled PING. */
-static uint32_t count_probes(const struct detector *detector)
+/* Counts open probes. Excludes two kinds that are always open: probes of members that are gone, at
+ * any of their addresses, and the one that waits for the next scheduled PING. */
+static uint32_t count_probes(const struct gossip *g)
 {
     uint32_t count = 0;
-    for (size_t i = 0; i < PROBES_MAX && detector->probes[i] != NULL; i++) {
-        const struct probe *probe = detector->probes[i];
-        count += probe->is_used && probe->purpose != PROBE_OLD && probe->purpose != PROBE_ASKER;
+    for (size_t i = 0; i < PROBES_MAX && g->detector->probes[i] != NULL; i++) {
+        const struct probe *probe = g->detector->probes[i];
+        const struct member *target = probe->is_used ? members_find(g, probe->target) : NULL;
+        bool is_of_gone =
+            probe->purpose == PROBE_OLD ||
+            (probe->purpose == PROBE_MOVED && target != NULL && !member_is_live(g, target));
+        count += probe->is_used && !is_of_gone && probe->purpose != PROBE_ASKER;
     }
     return count;
 }
@@ -43,7 +47,7 @@ void gossip_queues_now(const struct gossip *g, struct gossip_queues *out)
         .hops = (uint32_t)g->spread->hop_count,
         .announcements = (uint32_t)g->puller->pending_count,
         .member_updates = (uint32_t)g->spread->member_update_count,
-        .probes = count_probes(g->detector),
+        .probes = count_probes(g),
         .suspicions =
             (uint32_t)(g->members->counts[MEMBER_SUSPECT] + g->members->counts[MEMBER_UNREACHABLE]),
         .gaps = (uint32_t)g->puller->gap_count,
