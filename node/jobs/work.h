@@ -55,7 +55,7 @@ struct connected_worker {
     bool brings_jobs;
     /* is_failing: the peer's record says that the worker keeps failing; only valid if is_known */
     bool is_known, is_failing;
-    bool is_unhealthy; /* by its check or a report, when worker_follow_record last looked */
+    bool is_unhealthy; /* or unchecked so far, when worker_follow_record last looked */
     /* Set when this worker's own connection has registered the peer. The worker then keeps its job
      * history, although the new registration may look like a change of owner. */
     bool has_registered;

@@ -147,7 +147,8 @@ bool worker_follow_record(struct api *api, struct connected_worker *worker)
     /* Whether an unhealthy worker gets jobs also depends on the other workers (choice.h). */
     bool was_unhealthy = worker->is_unhealthy;
     worker->is_unhealthy =
-        peer->is_unhealthy &&
-        (!worker->is_failing || choice_grade_of(&api->view, peer) == CHOICE_NEVER);
+        peer->is_pending ||
+        (peer->is_unhealthy &&
+         (!worker->is_failing || choice_grade_of(&api->view, peer) == CHOICE_NEVER));
     return worker->score != before || worker->is_unhealthy || was_unhealthy;
 }
