@@ -509,7 +509,8 @@ const struct option options[] = {
      "How long the peers of a failed node stay listed, so that their clients have time to switch "
      "to another node. Unless you set this option, it grows to half of a peer's TTL if that is "
      "longer.",
-     .set = set_grace_fixed, SECONDS(orphan_grace_ms, 0, 86400000, ORPHAN_GRACE_MS)},
+     .says_more = true, .set = set_grace_fixed,
+     SECONDS(orphan_grace_ms, 0, 86400000, ORPHAN_GRACE_MS)},
     {NULL, "probe-interval", "DURATION", "The time between probes of other members.",
      SECONDS(probe_interval_ms, 50, 60000, PROBE_INTERVAL_MS)},
     {NULL, "suspicion-min", "DURATION",

@@ -214,6 +214,8 @@ void option_set_default(const struct option *option, struct node_config *config)
     bool is_set = option_set(option, config, option_default(option, text), true);
     assert(is_set);
     (void)is_set;
+    if (option->field == offsetof(struct node_config, orphan_grace_ms))
+        config->is_grace_fixed = false; /* only an explicit value is fixed */
     if (option->says_more)
         /* Reset the hash to 0, which means "not set", so that a reload notices if somebody sets the
          * option explicitly to its default. */

@@ -52,6 +52,7 @@ Test(config, defaults_are_loopback)
     cr_assert_str_eq(config.data, "");
     cr_assert_eq(config.ttl_s, 300);
     cr_assert_eq(config.orphan_grace_ms, 90000);
+    cr_assert_not(config.is_grace_fixed);
     cr_assert_eq(config.http_prefix_count, 3);
 }
 
@@ -235,6 +236,7 @@ Test(config, seconds_take_three_decimals)
     cr_assert_eq(PARSE("--orphan-grace", "1.5", "--probe-interval", "0.123"), CONFIG_RUN, "%s",
                  error);
     cr_assert_eq(config.orphan_grace_ms, 1500);
+    cr_assert(config.is_grace_fixed);
     cr_assert_eq(config.probe_interval_ms, 123);
     cr_assert_eq(PARSE("--orphan-grace", "1.2345"), CONFIG_WRONG);
     cr_assert_eq(PARSE("--orphan-grace", "1e3"), CONFIG_WRONG);
