@@ -222,9 +222,8 @@ static void round_advance(struct gossip *g, struct round *round)
     bool is_elsewhere = round->disk == SAVING_ELSEWHERE;
     bool is_enough =
         round->confirmed_count + 1 >= round->wait && (!is_elsewhere || round->confirmed_count > 0);
-    if (round->has_record && round->has_home_declined) {
-        round_finish(g, round, RESULT_NOT_SAVED);
-    } else if (round->disk == NOT_SAVED) {
+    bool has_declined = round->has_record && round->has_home_declined && !is_elsewhere;
+    if (round->disk == NOT_SAVED || has_declined) {
         round->disk = SAVING_ELSEWHERE;
         round_ask(g, round);
         if (round->awaited_count == 0)

@@ -153,13 +153,19 @@ void lease_operation_made(struct gossip *g)
     sync_operation_seen(g);
 }
 
+void lease_report_standby(struct gossip *g, const struct lease *lease)
+{
+    event_push(g, (struct gossip_event){
+                      .kind = GOSSIP_EVENT_STANDBY,
+                      .heartbeat = {.record = blob_retain(lease_record(g, lease)),
+                                    .expires_in_ms = peer_expires_in_ms(g, lease->peer)}});
+}
+
 /* Declines a record with health data, because our copy could not run its check. */
 static bool stand_by_for(struct gossip *g, const struct entry *entry)
 {
     struct record record;
     statement_record_of(entry->blob, &record);
-    if (statement_observed(&record).len > 0)
-        return false;
     record.seq = conflict_standby_seq(record.seq);
     uint64_t ttl_ms = record.peer.ttl_s * 1000ull;
     struct peer *peer = g->leases->count < g->config.records_per_home_max
@@ -168,9 +174,7 @@ static bool stand_by_for(struct gossip *g, const struct entry *entry)
     if (peer == NULL)
         return false;
     lease_operation_made(g);
-    event_push(g, (struct gossip_event){.kind = GOSSIP_EVENT_STANDBY,
-                                        .heartbeat.record =
-                                            blob_retain(lease_record(g, peer_lease(g, peer)))});
+    lease_report_standby(g, peer_lease(g, peer));
     return true;
 }
 

@@ -131,6 +131,8 @@ struct peer *lease_begin(struct gossip *, struct issue *);
 struct peer *lease_issue(struct gossip *, const struct record *, uint64_t runs_ms,
                          int64_t heartbeat_ms);
 void lease_operation_made(struct gossip *);
+/* Tells the host program to save a lease whose record is not the winner. */
+void lease_report_standby(struct gossip *, const struct lease *);
 /* Takes standby leases on the winning records with these versions, so that our host saves them.
  * Returns false if there is no room. */
 bool lease_stand_by(struct gossip *, const struct log *, uint64_t first_version, uint64_t version);

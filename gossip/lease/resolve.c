@@ -31,6 +31,8 @@ static bool rewrite_lease(struct gossip *g, struct lease *lease, const struct re
     if (left_ms <= 0 || lease_issue(g, record, (uint64_t)left_ms, lease->heartbeat_ms) == NULL)
         return false;
     lease_operation_made(g);
+    if (!is_winning(g, lease)) /* or a restart would bring back the outdated content */
+        lease_report_standby(g, lease);
     return true;
 }
 

@@ -47,10 +47,10 @@ static uint64_t event_wall_ms(const struct saver *saver, const struct gossip_eve
 }
 
 /* Returns when the client sent its last heartbeat, computed from the lease's remaining time. */
-static uint64_t heartbeat_wall_ms(const struct saver *saver, const struct gossip_event *event)
+static uint64_t heartbeat_wall_ms(const struct saver *saver, const struct gossip_event *event,
+                                  const struct blob *record, uint64_t left_ms)
 {
-    uint64_t ttl_ms = statement_order_of(blob_span(event->peer.record)).ttl_s * 1000ull;
-    uint64_t left_ms = event->peer.expires_in_ms;
+    uint64_t ttl_ms = statement_order_of(blob_span(record)).ttl_s * 1000ull;
 
     return event_wall_ms(saver, event) - (ttl_ms > left_ms ? ttl_ms - left_ms : 0);
 }
@@ -64,9 +64,15 @@ void saver_on_event(struct saver *saver, const struct gossip_event *event)
         /* Save only leases that this process has signed. Other members may still send older ones,
          * whose clients have not contacted us since the restart. */
         if (event->peer.home == saver->self && event->peer.epoch == saver->epoch)
-            store_lease(saver->store, event->peer.record, heartbeat_wall_ms(saver, event));
+            store_lease(
+                saver->store, event->peer.record,
+                heartbeat_wall_ms(saver, event, event->peer.record, event->peer.expires_in_ms));
         break;
     case GOSSIP_EVENT_STANDBY:
+        store_heartbeat(saver->store, event->heartbeat.record,
+                        heartbeat_wall_ms(saver, event, event->heartbeat.record,
+                                          event->heartbeat.expires_in_ms));
+        break;
     case GOSSIP_EVENT_HEARTBEAT:
         store_heartbeat(saver->store, event->heartbeat.record, event_wall_ms(saver, event));
         break;
