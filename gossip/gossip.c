@@ -358,6 +358,7 @@ void gossip_command(struct gossip *g, struct gossip_time now,
         size_t done = 1;
         switch (command->kind) {
         case GOSSIP_REGISTER: done = register_all(g, commands, count); break;
+        case GOSSIP_LOOK_UP:
         case GOSSIP_TELL_HOME: forward_enter(g, command); break;
         case GOSSIP_SEND: sending_enter(g, command->request, &command->letter); break;
         case GOSSIP_SET_GROUP: presence_set(g, command->request, &command->attendance); break;

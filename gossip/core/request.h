@@ -134,6 +134,8 @@ enum gossip_command_kind {
     GOSSIP_TELL_HOST,
     GOSSIP_OBSERVE, /* adds a health check's result to a peer's record; there is no reply */
     GOSSIP_CONFIRM, /* replies once the current state of a peer is confirmed */
+    /* Replies once this node knows whether a peer exists. Uses only `to_home.peer_id`. */
+    GOSSIP_LOOK_UP,
 };
 
 /* What a write waits for. Other values are a number of nodes, including this one. */

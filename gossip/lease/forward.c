@@ -48,7 +48,8 @@ struct forward {
     uint32_t wait; /* from the host program's command */
     /* Number of the lookup that was requested because the peer is unknown, or 0. */
     uint64_t lookup;
-    bool is_looking; /* the command is in forwards.unknown */
+    bool is_lookup_only; /* for GOSSIP_LOOK_UP */
+    bool is_looking;     /* the command is in forwards.unknown */
     /* True if the home node has deleted the peer's record, but we are still waiting for the
      * deletion to arrive on this node. */
     bool is_settling;
@@ -105,6 +106,7 @@ static struct forward *forward_make(struct gossip *g, const struct gossip_comman
     struct span *peer_id = &forward->command.peer_id;
     forward->request = asked->request;
     forward->wait = asked->wait;
+    forward->is_lookup_only = asked->kind == GOSSIP_LOOK_UP;
     forward->command = asked->to_home;
     forward->command.origin = g->tag;
     assert(peer_id->len <= sizeof forward->peer_id);
@@ -374,6 +376,8 @@ static void forward_route(struct gossip *g, struct forward *forward, enum gossip
         forward_fail(g, forward, if_unknown);
     } else if (route == ROUTE_UNKNOWN) {
         forward_look_up(g, forward);
+    } else if (forward->is_lookup_only) {
+        forward_fail(g, forward, RESULT_OK);
     } else if (route != ROUTE_FORWARD ||
                (is_deletion && home->is_lagging && peer_is_visible(g, peer))) {
         forward_end_here(g, forward);
@@ -415,7 +419,8 @@ void forward_enter(struct gossip *g, const struct gossip_command *asked)
         reply.result = RESULT_UNKNOWN_PEER;
     } else if ((route = command_route(g, command.peer_id, &peer, &home)) == ROUTE_LOCAL ||
                route == ROUTE_ADOPT) {
-        command_run(g, peer, &command, &reply);
+        if (asked->kind != GOSSIP_LOOK_UP)
+            command_run(g, peer, &command, &reply);
     } else if (g->forwards->count >= FORWARDS_MAX) {
         reply.result = RESULT_BUSY;
     } else {

@@ -101,6 +101,7 @@ static size_t command_tail_bytes(const struct gossip_command *command)
         return sizeof *command->registration +
                peer_description_bytes(&command->registration->peer) +
                command->registration->seen.len;
+    case GOSSIP_LOOK_UP:
     case GOSSIP_TELL_HOME: return command->to_home.peer_id.len;
     case GOSSIP_SEND: return letter->from.len + letter->to.len + letter->text.len;
     case GOSSIP_PUBLISH: return publication->from.len + publication->text.len;
@@ -130,6 +131,7 @@ struct gossip_command *bridge_command_new(struct bridge_end *end,
         peer_description_copy(&registration->peer, tail);
         copy->registration = registration;
         break;
+    case GOSSIP_LOOK_UP:
     case GOSSIP_TELL_HOME: span_take(&copy->to_home.peer_id, &tail); break;
     case GOSSIP_SEND:
         span_take(&copy->letter.from, &tail);

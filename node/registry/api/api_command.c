@@ -92,6 +92,7 @@ static struct span command_subject(const struct gossip_command *command)
 {
     switch (command->kind) {
     case GOSSIP_REGISTER: return command->registration->peer.peer_id;
+    case GOSSIP_LOOK_UP:
     case GOSSIP_TELL_HOME: return command->to_home.peer_id;
     case GOSSIP_CONFIRM: return command->peer_id;
     case GOSSIP_SEND: return command->letter.to;
@@ -381,6 +382,8 @@ void api_reply(struct api *api, struct http_exchange *exchange, const struct gos
     struct json_writer json;
 
     assert(reply->result < RESULTS);
+    if (pending->route == ROUTE_LOOK_UP && presync_request_on_lookup(api, exchange, reply->result))
+        return;
     if (reply->result != RESULT_OK) {
         answer_refusal(api, exchange, reply->result, reply->field);
         return;

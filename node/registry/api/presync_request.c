@@ -7,6 +7,7 @@
 
 #include "base/mem.h"
 #include "node/registry/api/api_answer.h"
+#include "node/registry/api/api_command.h"
 
 /* A copy of a request, including everything it points to. */
 struct presync_request {
@@ -79,6 +80,32 @@ void presync_request_answer(struct api *api, struct http_exchange *exchange,
     assert(api->view.status.synced && presync->call.exchange == exchange);
     presync->answer(api, &presync->call);
     presync_request_free(presync);
+}
+
+void presync_request_look_up(struct api *api, const struct api_call *call,
+                             void (*answer)(struct api *, const struct api_call *))
+{
+    struct presync_request *again = copy_of(call);
+    struct gossip_command command = {.kind = GOSSIP_LOOK_UP, .to_home.peer_id = call->id};
+
+    again->answer = answer;
+    if (api_command_now(api, call->exchange, ROUTE_LOOK_UP, call->id, &command))
+        pending_of(call->exchange)->again = again;
+    else
+        presync_request_free(again);
+}
+
+bool presync_request_on_lookup(struct api *api, struct http_exchange *exchange,
+                               enum gossip_result result)
+{
+    struct presync_request *again = pending_of(exchange)->again;
+    bool knows = result == RESULT_OK || result == RESULT_UNKNOWN_PEER;
+
+    if (knows)
+        presync_request_answer(api, exchange, again);
+    else
+        presync_request_free(again);
+    return knows;
 }
 
 size_t presync_request_bytes(const struct presync_request *presync)

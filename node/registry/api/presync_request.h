@@ -9,6 +9,8 @@
 #include <stdbool.h>
 #include <stddef.h>
 
+#include "gossip/gossip.h"
+
 struct api;
 struct api_call;
 struct http_exchange;
@@ -21,5 +23,12 @@ bool presync_request_wait(struct api *, const struct api_call *,
                           void (*answer)(struct api *, const struct api_call *));
 /* Answers the request and frees it. */
 void presync_request_answer(struct api *, struct http_exchange *, struct presync_request *);
+/* Likewise for a request about a peer that is unknown here, which may have overtaken its
+ * registration: calls `answer` once this node has caught up. If it cannot, the client gets a 503.
+ */
+void presync_request_look_up(struct api *, const struct api_call *,
+                             void (*answer)(struct api *, const struct api_call *));
+/* Handles the core's reply to that. Returns false if the request must be refused. */
+bool presync_request_on_lookup(struct api *, struct http_exchange *, enum gossip_result);
 size_t presync_request_bytes(const struct presync_request *);
 void presync_request_free(struct presync_request *); /* accepts NULL */

@@ -61,6 +61,7 @@ bool waiting_add(struct waiting *waiting, struct http_exchange *exchange, uint64
     client->other_count++;
     pending_begin(exchange, waiting_cancel, NULL);
     pending->is_in_window = false;
+    pending->again = NULL;
     pending->number = ++waiting->next_number;
     pending->deadline_ms = now_ms + WAITING_TIMEOUT_MS;
     TAILQ_INSERT_TAIL(&waiting->by_age, pending, by_age);
@@ -208,6 +209,7 @@ static struct http_exchange *waiting_take_out(struct waiting *waiting, struct pe
 void waiting_remove(struct waiting *waiting, struct http_exchange *exchange)
 {
     (void)waiting_take_out(waiting, pending_of(exchange));
+    presync_request_free(pending_of(exchange)->again);
 }
 
 struct presync_request *waiting_take_presync(struct waiting *waiting,
@@ -235,8 +237,10 @@ struct http_exchange *waiting_expire(struct waiting *waiting, uint64_t now_ms)
 {
     struct pending *oldest = TAILQ_FIRST(&waiting->by_age);
 
-    return oldest == NULL || oldest->deadline_ms > now_ms ? NULL
-                                                          : waiting_take_out(waiting, oldest);
+    if (oldest == NULL || oldest->deadline_ms > now_ms)
+        return NULL;
+    waiting_remove(waiting, pending_exchange(oldest));
+    return pending_exchange(oldest);
 }
 
 /* Before the first sync, no commands are sent, so the oldest waiting request is always one that

@@ -41,7 +41,8 @@ enum pending_route {
     ROUTE_V1_PUBLISH,
     ROUTE_V1_ORDER,
     ROUTE_V1_REPORT,
-    ROUTE_COUNT /* not an HTTP route: the internal request of group_answer_count */
+    ROUTE_LOOK_UP, /* see presync_request_look_up */
+    ROUTE_COUNT    /* not an HTTP route: the internal request of group_answer_count */
 };
 
 /* A request that is waiting. Stored in http_exchange.room. */
@@ -59,6 +60,7 @@ struct pending {
     uint32_t wait; /* what the client has asked its write to wait for, if has_wait is set */
     uint64_t number, deadline_ms;
     struct gossip_command *command; /* owned; NULL once the command has been sent */
+    struct presync_request *again;  /* owned; only for ROUTE_LOOK_UP */
     struct fair_work turn;
     TAILQ_ENTRY(pending) by_age;
     size_t peer_id_bytes;

@@ -148,7 +148,7 @@ static bool may_report(struct api *api, const struct api_call *call, struct span
     return false;
 }
 
-void api_v1_report_health(struct api *api, const struct api_call *call)
+static void report_health(struct api *api, const struct api_call *call)
 {
     struct health_change change;
     struct span token;
@@ -166,6 +166,15 @@ void api_v1_report_health(struct api *api, const struct api_call *call)
                         call->id);
     else if (may_report(api, call, token))
         checks_report(api, call->exchange, call->id, &change);
+}
+
+void api_v1_report_health(struct api *api, const struct api_call *call)
+{
+    if (view_is_complete(&api->view) && view_peer_find(&api->view, call->id) == NULL &&
+        call->id.len <= PEER_ID_MAX_BYTES)
+        presync_request_look_up(api, call, report_health);
+    else
+        report_health(api, call);
 }
 
 /* Lets an administrator deregister a peer without its lease token: copies the token's hash from the

@@ -281,16 +281,42 @@ def test_full_disk_never_makes_a_success_false(cluster, disk, count):  # noqa: F
 
 
 @pytest.mark.parametrize("receiver", [0, 1])
-def test_maintenance_fails_if_the_home_node_cannot_save_it(cluster, disk, receiver):  # noqa: F811
+def test_other_nodes_save_health_data_that_the_home_node_cannot(cluster, disk, receiver):  # noqa: F811
     nodes = start(cluster, 3)
     fill(disk)
     for number in range(60):
         send(nodes[0], "POST", "/register", peer(f"p{number}"))
-    cluster.wait_views_equal()
-    response = send(nodes[receiver], "POST", "/v1/peers/p0/health?wait=all", {"maintenance": True})
-    assert response.status == 503
     checked = {**peer("checked"), "address": "127.0.0.1", "check": {"port": free_port()}}
-    assert send(nodes[0], "POST", "/register", checked).status == 503
+    wait_until(lambda: send(nodes[0], "POST", "/register", checked).status == 200, 15, "saved")
+    report = "POST", "/v1/peers/checked/health?wait=all", {"maintenance": True}
+    assert send_until_known(nodes[receiver], *report) == 200
+    crash(cluster, while_down=lambda: os.unlink(disk / "ballast"))
+    cluster.wait_everywhere(
+        lambda node: {"check", "maintenance"} <= set(node.get("/v1/peers/checked").json()), 15,
+        "restored")
+
+
+def test_standby_lease_is_saved_with_the_newer_content(cluster):
+    """A heartbeat at the former home node keeps a lease there, which a restart restores."""
+    old, new = start(cluster, 2, *PATIENT)
+    names = [f"p{number}" for number in range(20)]
+    for name in names:
+        register(old, name)
+        write(old, "POST", f"/v1/peers/{name}/health", {"maintenance": True})
+    for name in names:
+        write(old, "POST", "/heartbeat", {"peer_id": name})
+    old.freeze()
+    for name in names:
+        write(new, "POST", f"/v1/peers/{name}/health", {"maintenance": False})
+    old.thaw()
+    cluster.wait_views_equal()
+    register(old, "later")  # its response shows that all earlier changes are saved
+    new.kill()
+    old.kill()
+    old.options += ["--join-wait", "0.1"]
+    old.start().wait_converged(20)
+    peers = old.get("/v1/peers").json()["peers"]
+    assert len(peers) == 21 and not any("maintenance" in one for one in peers)
 
 
 def test_unsaved_registration_returns_its_lease_token(cluster, disk):  # noqa: F811
@@ -412,6 +438,7 @@ def test_older_node_is_unconfirmed_and_delays_nothing(cluster):
 def about(peer_id):
     """Returns the requests that get 404 if the peer is unknown."""
     return [("POST", "/heartbeat", {"peer_id": peer_id}),
+            ("POST", f"/v1/peers/{peer_id}/health", {"maintenance": True}),
             ("POST", f"/v1/peers/{peer_id}/heartbeat"), ("DELETE", f"/v1/peers/{peer_id}")]
 
 
@@ -424,16 +451,17 @@ def send_until_known(node, *request):
     return wait_until(attempt, 15, request)[0]
 
 
-def test_heartbeat_and_delete_may_overtake_their_registration(cluster, network):
+def test_requests_may_overtake_their_registration(cluster, network):
     nodes = [network.add(name) for name in "abc"]
     cluster.wait_all_alive(30)
     statuses = []
-    for number in range(6):
+    for number in range(8):
         register(nodes[number % 3], f"p{number}", "none")
         statuses.append(send(nodes[(number + 1) % 3], *about(f"p{number}")[number // 2]).status)
     assert set(statuses) <= {200, 503} and statuses.count(200) >= MOST * len(statuses), statuses
-    listed = {f"p{n}" for n, status in enumerate(statuses) if n < 4 or status != 200}
-    cluster.wait_everywhere(lambda node: {"p0", "p1", "p2", "p3"} <= set(node.peers()) <= listed,
+    kept = {f"p{n}" for n in range(6)}
+    listed = {f"p{n}" for n, status in enumerate(statuses) if n < 6 or status != 200}
+    cluster.wait_everywhere(lambda node: kept <= set(node.peers()) <= listed,
                             10, "the deleted peers are gone")
     assert send_until_known(nodes[0], *about("unknown")[0]) == 404
 
@@ -446,7 +474,7 @@ def test_node_that_cannot_know_returns_503(cluster):
             assert response.status == 503 and int(response.headers["Retry-After"]) > 0
     write(node, "POST", "/heartbeat", {"peer_id": register(node, "p").body["peer_id"]})
     frozen.thaw()
-    assert [send_until_known(node, *request) for request in about("unknown")] == [404] * 3
+    assert [send_until_known(node, *request) for request in about("unknown")] == [404] * 4
 
 
 def test_unknown_ids_do_not_flood_the_cluster(cluster):
