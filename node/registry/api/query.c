@@ -101,14 +101,26 @@ static bool contains_read(struct query *query, struct span word)
     return true;
 }
 
-static bool meta_read(struct query *query, const struct http_parameter *parameter)
+/* Returns the KEY of a parameter named meta.KEY or meta[KEY], or else an empty span. OpenAPI cannot
+ * describe the first form, so generated clients send the second. */
+static struct span meta_key(struct span name)
 {
     size_t prefix = strlen(META_PREFIX);
 
+    if (name.len > prefix && memcmp(name.data, META_PREFIX, prefix) == 0)
+        return span_of(name.data + prefix, name.len - prefix);
+    if (name.len > prefix && memcmp(name.data, "meta[", prefix) == 0 &&
+        name.data[name.len - 1] == ']')
+        return span_of(name.data + prefix, name.len - prefix - 1);
+    return span_of("", 0);
+}
+
+static bool meta_read(struct query *query, const struct http_parameter *parameter)
+{
     if (query->peers.meta_count == PEER_QUERY_META_MAX)
         return query_refuse(query, "meta: at most %d values are allowed", PEER_QUERY_META_MAX);
     query->peers.meta[query->peers.meta_count++] = (struct peer_query_meta){
-        .key = span_of(parameter->name.data + prefix, parameter->name.len - prefix),
+        .key = meta_key(parameter->name),
         .value = parameter->value,
     };
     return true;
@@ -250,7 +262,6 @@ static bool parameter_read(struct query *query, const struct http_parameter *par
                            enum query_kind kind, struct span *cursor)
 {
     struct span name = parameter->name, value = parameter->value;
-    size_t prefix = strlen(META_PREFIX);
 
     if (!utf8_is_valid(name) || !utf8_is_valid(value))
         return query_refuse(query, "query: a parameter is not valid UTF-8");
@@ -258,7 +269,7 @@ static bool parameter_read(struct query *query, const struct http_parameter *par
         return archetype_read(query, value);
     if (span_is(name, "exclude"))
         return exclude_read(query, value);
-    if (name.len > prefix && memcmp(name.data, META_PREFIX, prefix) == 0)
+    if (meta_key(name).len > 0)
         return meta_read(query, parameter);
     if (kind == QUERY_ASK && span_is(name, "key")) {
         query->key = value;

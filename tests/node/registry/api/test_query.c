@@ -36,6 +36,15 @@ Test(query, everything_is_decoded)
     cr_assert_eq(query.peers.limit, 12);
 }
 
+Test(query, a_metadata_key_may_be_in_brackets)
+{
+    cr_assert(reads("meta[env]=prod&meta%5Ba.b%5B0%5D%5D=1&meta.[c]=2", true));
+    cr_assert(says(query.peers.meta[0].key, "env") && says(query.peers.meta[0].value, "prod"));
+    cr_assert(says(query.peers.meta[1].key, "a.b[0]") && says(query.peers.meta[2].key, "[c]"));
+    cr_assert_not(reads("meta[]=1", true));
+    cr_assert_not(reads("meta[env=1", true));
+}
+
 Test(query, a_peer_may_have_any_of_several_healths)
 {
     cr_assert(reads("health=healthy&health=&health=unknown", true));
