@@ -41,6 +41,19 @@ Test(ready, it_is_503_with_the_reason_when_they_may_not)
     }
 }
 
+Test(ready, allow_isolated_accepts_only_a_node_that_is_cut_off_or_behind)
+{
+    for (int why = READY; why <= UNREADY_LEAVING; why++) {
+        bool is_accepted = why == READY || why == UNREADY_CUT_OFF || why == UNREADY_BEHIND;
+
+        sign.why = (enum unready)why;
+        cr_assert(answers("GET", "/ready?allow_isolated=true", NULL, is_accepted ? 200 : 503, ""));
+        cr_assert(
+            answers("GET", "/ready?allow_isolated=false", NULL, why == READY ? 200 : 503, ""));
+    }
+    cr_assert_eq(sign.asked_ms, STAGE_MONO_MS, "a shutdown waits for this probe too");
+}
+
 Test(ready, a_balancer_that_asks_for_options_is_told_the_same)
 {
     cr_assert(answers("OPTIONS", "/ready", NULL, 200, "{\"ready\":true}"));
