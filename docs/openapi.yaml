@@ -15,6 +15,8 @@ servers:
       host: {default: 127.0.0.1}
       port: {default: "4780"}
       prefix: {default: "", enum: ["", /dev, /staging, /prod]}
+# The access token is optional, because only nodes that run with --access require it.
+security: [{accessToken: []}, {}]
 tags:
   - {name: core, description: "These routes stay backward compatible, and ignore unknown query parameters."}
   - {name: v1, description: These routes reject unknown query parameters with 400.}
@@ -26,6 +28,7 @@ tags:
 paths:
   /register:
     post:
+      operationId: register
       tags: [core]
       summary: Register or update a peer
       x-right: register
@@ -60,6 +63,7 @@ paths:
         "504": {$ref: "#/components/responses/NoReply"}
   /heartbeat:
     post:
+      operationId: heartbeat
       tags: [core]
       summary: Renew a peer's lease
       x-right: register
@@ -78,6 +82,7 @@ paths:
         "504": {$ref: "#/components/responses/NoReply"}
   /discover:
     get:
+      operationId: discover
       tags: [core]
       summary: List matching peers, sorted by ID
       x-right: read
@@ -121,6 +126,7 @@ paths:
         "503": {$ref: "#/components/responses/NotNow"}
   /health:
     get:
+      operationId: getHealth
       tags: [core]
       summary: Check that the node is running
       responses:
@@ -135,8 +141,14 @@ paths:
                 properties: {status: {type: string, enum: [healthy]}}
   /ready:
     get:
+      operationId: getReadiness
       tags: [v1]
       summary: Check that the node is ready for traffic
+      parameters:
+        - name: allow_isolated
+          in: query
+          description: Also returns 200 while the node is cut off from the cluster, or is catching up afterwards
+          schema: {type: boolean, default: false}
       responses:
         "200": {description:
             "The node is ready", content: {application/json: {schema: {$ref: "#/components/schemas/Ready"}}}}
@@ -145,6 +157,7 @@ paths:
           content: {application/json: {schema: {$ref: "#/components/schemas/Ready"}}}
   /v1/peers:
     get:
+      operationId: listPeers
       tags: [v1]
       summary: List full peer records
       x-right: read
@@ -198,12 +211,13 @@ paths:
         "400": {$ref: "#/components/responses/Malformed"}
         "503": {$ref: "#/components/responses/NotNow"}
     post:
+      operationId: registerPeer
       tags: [v1]
       summary: Register a peer with a protected lease
       x-right: register
       parameters: [{$ref: "#/components/parameters/Wait"}]
       description: Updating a protected peer requires its lease token, which stays the same.
-      security: [{}, {leaseToken: []}]
+      security: &tokens [{accessToken: [], leaseToken: []}, {accessToken: []}, {leaseToken: []}, {}]
       requestBody: {$ref: "#/components/requestBodies/Registration"}
       responses:
         "200":
@@ -235,6 +249,7 @@ paths:
   "/v1/peers/{id}":
     parameters: [{$ref: "#/components/parameters/Id"}]
     get:
+      operationId: getPeer
       tags: [v1]
       summary: Get a peer's record, including its signed statement
       x-right: read
@@ -251,11 +266,12 @@ paths:
         "404": {$ref: "#/components/responses/UnknownPeer"}
         "503": {$ref: "#/components/responses/NotNow"}
     delete:
+      operationId: deregisterPeer
       tags: [v1]
       summary: Deregister a peer
       x-right: register
       parameters: [{$ref: "#/components/parameters/Wait"}]
-      security: [{}, {leaseToken: []}]
+      security: *tokens
       responses:
         "200":
           description: The peer is deregistered
@@ -282,9 +298,11 @@ paths:
     parameters:
       - {name: id, in: path, required: true, schema: {$ref: "#/components/schemas/PeerId"}}
     post:
+      operationId: reportHealth
       tags: [v1]
       summary: Report a peer as healthy or unhealthy, or start or end its maintenance
       x-right: register
+      security: *tokens
       parameters: [{$ref: "#/components/parameters/Wait"}]
       requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/HealthReport"}}}}
       responses:
@@ -307,10 +325,11 @@ paths:
   "/v1/peers/{id}/heartbeat":
     parameters: [{$ref: "#/components/parameters/Id"}]
     post:
+      operationId: renewLease
       tags: [v1]
       summary: Renew a protected lease
       x-right: register
-      security: [{}, {leaseToken: []}]
+      security: *tokens
       responses:
         "200": {description:
             "The lease is renewed", content: {application/json: {schema: {$ref: "#/components/schemas/Heartbeat"}}}}
@@ -322,6 +341,7 @@ paths:
         "504": {$ref: "#/components/responses/NoReply"}
   /v1/watch:
     get:
+      operationId: watchPeers
       tags: [v1]
       summary: Stream changes to the registry
       x-right: read
@@ -365,6 +385,7 @@ paths:
         "503": {$ref: "#/components/responses/NotNow"}
   /v1/ice:
     get:
+      operationId: listIceServers
       tags: [v1]
       summary: List STUN and TURN servers for an RTCPeerConnection
       x-right: read
@@ -392,6 +413,7 @@ paths:
         "503": {$ref: "#/components/responses/NotNow"}
   /v1/connect:
     get:
+      operationId: openWebSocket
       tags: [v1]
       summary: Open a WebSocket for registration, watches, messages and jobs
       description: >-
@@ -409,18 +431,22 @@ paths:
         "503": {$ref: "#/components/responses/NotNow"}
   /v1/ask:
     post:
+      operationId: ask
       tags: [v1]
       summary: Submit a job to an idle worker and return its answer
       x-right: send
+      security: *tokens
       parameters:
-        - {name: archetype, in: query, description:
-            "Selects the workers. archetype, meta.KEY, exclude, health and min_reputation work as in /v1/peers.",
-            schema: {type: string}}
+        - {$ref: "#/components/parameters/Archetype"}
+        - {$ref: "#/components/parameters/Meta"}
+        - {$ref: "#/components/parameters/Exclude"}
+        - {$ref: "#/components/parameters/Health"}
+        - {$ref: "#/components/parameters/MinReputation"}
         - {name: key, in: query, description:
             "Jobs with the same key go to the same worker for as long as it is registered", schema: {type: string}}
         - {name: to, in: query, description:
             "Sends the job to every matching worker. Each answer is a line of JSON, and the last line is a count.",
-            schema: {enum: [all]}}
+            schema: {type: string, enum: [all]}}
         - &from {name: from, in: query, description:
             "The caller's name, which is passed to the worker. The name of a protected peer requires its lease
             token.", schema: {type: string, maxLength: 128}}
@@ -432,7 +458,9 @@ paths:
             run for any length of time.", schema: {type: integer, minimum: 1, maximum: 86400}}
       requestBody: &job
         description: Any content of up to 1 MiB, which the worker receives unchanged
-        content: {"*/*": {}}
+        content:
+          application/json: {schema: {}}
+          "*/*": {schema: {type: string, format: binary}}
       responses: &answered
         "200":
           description: The worker's answer, with the content type and status that the worker set
@@ -448,13 +476,18 @@ paths:
             "All matching workers were busy and the job did not start (outcome `busy`), or the client has too many
             unread answers (outcome `lost`)"}
         "504": {description: "The worker disconnected or timed out, and the job may have run (outcome `lost`)"}
+        default:
+          description: The worker reported an error (outcome `failed`), with status 500 or one of its own
+          content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}
   /v1/peers/{id}/ask:
     parameters:
       - {name: id, in: path, required: true, schema: {type: string}}
     post:
+      operationId: askPeer
       tags: [v1]
       summary: Submit a job to a specific worker and return its answer
       x-right: send
+      security: *tokens
       parameters: [*from, *wait, *repeat, *timeout]
       requestBody: *job
       responses: *answered
@@ -464,6 +497,7 @@ paths:
       - &path {name: path, in: path, required: true, description:
           "The path on the upstream server. It can be empty or contain slashes.", schema: {type: string}}
     get:
+      operationId: proxyToArchetype
       tags: [urls]
       summary: Forward a request to an idle worker with this archetype
       x-right: send
@@ -484,6 +518,7 @@ paths:
       - {name: id, in: path, required: true, schema: {type: string}}
       - *path
     get:
+      operationId: proxyToPeer
       tags: [urls]
       summary: Forward a request to a specific worker
       x-right: send
@@ -492,9 +527,11 @@ paths:
     parameters:
       - {name: id, in: path, required: true, description: The recipient, schema: {type: string, maxLength: 128}}
     post:
+      operationId: sendMessage
       tags: [v1]
       summary: Queue a message for a peer
       x-right: send
+      security: *tokens
       parameters:
         - {name: from, in: query, description:
             "The sender's name (default: anonymous)", schema: {type: string, maxLength: 128}}
@@ -517,10 +554,12 @@ paths:
         "429": {$ref: "#/components/responses/Quota"}
         "503": {$ref: "#/components/responses/NotNow"}
     get:
+      operationId: readMessages
       tags: [v1]
       summary: Read a peer's queued messages
       description: Without `peek`, the returned messages are acknowledged once the response has reached the client. HEAD acknowledges nothing. The request renews a registered peer, and lists any other for 5 minutes.
       x-right: register
+      security: *tokens
       parameters:
         - {name: wait, in: query, description:
             "The number of seconds to wait if the mailbox is empty",
@@ -551,12 +590,13 @@ paths:
                       properties:
                         message: {type: string, description: The message ID}
                         from: {type: string}
-                        sent: {type: string, description: The time at which the message was sent, in UTC}
+                        sent: {type: string, description: "The time at which the message was sent, in UTC"}
                         data: {}
         "400": {$ref: "#/components/responses/Malformed"}
         "403": {$ref: "#/components/responses/Forbidden"}
         "503": {$ref: "#/components/responses/NotNow"}
     delete:
+      operationId: deleteMessages
       tags: [v1]
       summary: Delete the messages that this node has queued for a peer
       description: Copies on other nodes are also deleted. Messages that exist only on other nodes are not affected.
@@ -572,10 +612,12 @@ paths:
     parameters:
       - {name: id, in: path, required: true, description: The recipient, schema: {type: string, maxLength: 128}}
     post:
+      operationId: acknowledgeMessages
       tags: [v1]
       summary: Acknowledge messages so that they are not delivered again
       description: Unknown IDs and repeated acknowledgements are ignored.
       x-right: register
+      security: *tokens
       requestBody:
         required: true
         content:
@@ -589,6 +631,7 @@ paths:
     parameters:
       - {name: id, in: path, required: true, schema: {type: string}}
     get:
+      operationId: getMessage
       tags: [v1]
       summary: Get the state of a message that was sent through this node
       x-right: send
@@ -597,6 +640,7 @@ paths:
             "The message's state", content: {application/json: {schema: {$ref: "#/components/schemas/Receipt"}}}}
         "404": {$ref: "#/components/responses/NotFound"}
     delete:
+      operationId: deleteMessage
       tags: [v1]
       summary: Delete a queued message
       description: Copies on other nodes are also deleted. A message that is no longer queued keeps its state.
@@ -613,6 +657,7 @@ paths:
     parameters:
       - {name: name, in: path, required: true, schema: {type: string, maxLength: 128}}
     get:
+      operationId: subscribeToGroup
       tags: [v1]
       summary: Subscribe to a group
       x-right: read
@@ -626,6 +671,7 @@ paths:
         "400": {$ref: "#/components/responses/Malformed"}
         "503": {$ref: "#/components/responses/NotNow"}
     post:
+      operationId: publishToGroup
       tags: [v1]
       summary: Publish a message of up to 1 MiB to a group
       x-right: send
@@ -651,6 +697,7 @@ paths:
   "/v1/peers/{id}/card":
     parameters: [{$ref: "#/components/parameters/Id"}]
     get:
+      operationId: getAgentCard
       tags: [v1]
       summary: Get a peer's A2A 1.0 agent card
       x-right: read
@@ -659,11 +706,12 @@ paths:
         "404": {$ref: "#/components/responses/UnknownPeer"}
         "503": {$ref: "#/components/responses/NotNow"}
   /.well-known/ard.json:
-    get: &catalogue
+    get:
+      operationId: getArdCatalogue
       tags: [v1]
       summary: List the first 200 peers in Agentic Resource Discovery format
       x-right: read
-      responses:
+      responses: &catalogue
         "200":
           description: The catalogue, whose first entry describes the search endpoint
           content:
@@ -677,9 +725,15 @@ paths:
                   entries: {type: array, items: {$ref: "#/components/schemas/CatalogueEntry"}}
         "503": {$ref: "#/components/responses/NotNow"}
   /.well-known/ai-catalog.json:
-    get: *catalogue
+    get:
+      operationId: getAiCatalogue
+      tags: [v1]
+      summary: Get the same catalogue as /.well-known/ard.json
+      x-right: read
+      responses: *catalogue
   /search:
     post:
+      operationId: searchPeers
       tags: [v1]
       summary: Search for peers with a plain-language query
       x-right: read
@@ -730,18 +784,21 @@ paths:
     parameters:
       - &paged {name: paged, in: query, schema: {type: boolean},
                 description: Whether to split long results into pages. By default only coding agents get pages.}
-    post: &mcp
+    post:
+      operationId: callMcp
       tags: [v1]
       summary: Call the Model Context Protocol server
       description: Accepts one JSON-RPC message. `ask` and `read_messages` may respond with an event stream.
       x-right: read
       requestBody: {required: true, content: {application/json: {schema: {type: object}}}}
-      responses:
+      responses: &mcp
         "200": {description:
             "The JSON-RPC response",
             content: {application/json: {schema: {type: object}}, text/event-stream: {schema: {type: string}}}}
         "202": {description: The notification was accepted}
-        "400": {$ref: "#/components/responses/Malformed"}
+        "400":
+          description: The request is malformed. `error` is a JSON-RPC error object, or a string.
+          content: {application/json: {schema: {type: object, required: [error], properties: {error: {}}}}}
         "403": {$ref: "#/components/responses/Forbidden"}
         "404": {description: The method does not exist}
         "503": {$ref: "#/components/responses/NotNow"}
@@ -750,9 +807,17 @@ paths:
       - {name: name, in: path, required: true, description: The agent's peer ID, schema: {type: string, maxLength: 128}}
       - *had
       - *paged
-    post: *mcp
+    post:
+      operationId: callMcpAsAgent
+      tags: [v1]
+      summary: Call the Model Context Protocol server as a named agent
+      x-right: read
+      security: *tokens
+      requestBody: {required: true, content: {application/json: {schema: {type: object}}}}
+      responses: *mcp
   /peerjs:
     get:
+      operationId: openPeerjs
       tags: [signalling]
       summary: Open a PeerJS signalling connection
       parameters:
@@ -767,27 +832,32 @@ paths:
         "503": {$ref: "#/components/responses/NotNow"}
   /peerjs/id:
     get:
+      operationId: createPeerjsId
       tags: [signalling]
       summary: Generate an ID for a PeerJS client
       responses: {"200": {description: A UUID, content: {text/plain: {schema: {type: string}}}}}
   /peerjs/peers:
     get:
+      operationId: listPeerjsPeers
       tags: [signalling]
       summary: Reject a PeerJS client's request to list peers
       x-right: read
       responses: {"401": {description: Listing PeerJS IDs is not supported}}
   /y-webrtc:
     get:
+      operationId: openYWebrtc
       tags: [signalling]
       summary: Open a y-webrtc signalling connection
       responses: *signalling
   /tracker:
     get:
+      operationId: openTracker
       tags: [signalling]
       summary: Open a WebTorrent tracker connection
       responses: *signalling
   /v1/members:
     get:
+      operationId: listMembers
       tags: [v1]
       summary: List the cluster's nodes, as this node sees them
       x-right: read
@@ -806,6 +876,7 @@ paths:
   "/v1/members/{name}":
     parameters: [{name: name, in: path, required: true, schema: {type: string}, description: The node's name or ID}]
     delete:
+      operationId: forgetMember
       tags: [v1]
       summary: Remove a dead or departed node from the cluster
       x-right: admin
@@ -821,6 +892,7 @@ paths:
   "/v1/members/{name}/report":
     parameters: [{name: name, in: path, required: true, schema: {type: string}, description: The node's name or ID}]
     get:
+      operationId: getMemberReport
       tags: [v1]
       summary: Fetch another node's status, members, keys and clock through the cluster
       description: If that node runs with `--access all`, the request needs a token even if this node does not.
@@ -846,6 +918,7 @@ paths:
           content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}
   /v1/accept:
     post:
+      operationId: acceptInvitation
       tags: [v1]
       summary: Exchange an invitation for the cluster's keys
       description: >-
@@ -880,6 +953,7 @@ paths:
           content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}
   /install:
     get:
+      operationId: getInstallScript
       tags: [v1]
       summary: Download a shell script that installs Aurora and joins this cluster
       description: >-
@@ -899,6 +973,7 @@ paths:
           content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}
   /install/programs:
     get:
+      operationId: getInstallPrograms
       tags: [v1]
       summary: Download the programs that the installation script needs
       parameters:
@@ -911,10 +986,11 @@ paths:
           description: "`aurora-node` and `aurora`, concatenated"
           content: {application/octet-stream: {schema: {type: string, format: binary}}}
         "404":
-          description: The CPU architecture, as for /install
+          description: The programs are unavailable, as for /install
           content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}
   /v1/keys:
     get:
+      operationId: listKeys
       tags: [v1]
       summary: List the cluster keys that this node has
       x-right: read
@@ -940,6 +1016,7 @@ paths:
         "401": {$ref: "#/components/responses/TokenNeeded"}
   /v1/tokens:
     get:
+      operationId: listTokens
       tags: [v1]
       summary: List access tokens
       x-right: admin
@@ -970,6 +1047,7 @@ paths:
         "401": {$ref: "#/components/responses/TokenNeeded"}
         "403": {$ref: "#/components/responses/Forbidden"}
     post:
+      operationId: createToken
       tags: [v1]
       summary: Create an access token
       x-right: admin
@@ -1010,6 +1088,7 @@ paths:
   "/v1/tokens/{id}":
     parameters: [{name: id, in: path, required: true, schema: {type: string}, description: The token's ID}]
     delete:
+      operationId: revokeToken
       tags: [v1]
       summary: Revoke an access token on all nodes
       x-right: admin
@@ -1024,6 +1103,7 @@ paths:
           content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}
   /v1/status:
     get:
+      operationId: getStatus
       tags: [v1]
       summary: Get this node's status
       x-right: read
@@ -1032,6 +1112,7 @@ paths:
             "The node's status", content: {application/json: {schema: {$ref: "#/components/schemas/Status"}}}}
   /v1/archetypes:
     get:
+      operationId: listArchetypes
       tags: [v1]
       summary: Count the peers of each archetype
       x-right: read
@@ -1053,6 +1134,7 @@ paths:
                   count: {type: integer, description: The total number of archetypes}
   /v1/services:
     get:
+      operationId: listServices
       tags: [v1]
       summary: Count the peers of each archetype by health
       x-right: read
@@ -1072,6 +1154,7 @@ paths:
         "503": {$ref: "#/components/responses/NotNow"}
   /v1/history:
     get:
+      operationId: getHistory
       tags: [v1]
       summary: Get this node's statistics for the last day or week
       x-right: read
@@ -1116,6 +1199,7 @@ paths:
                         mean_ms: {type: number, nullable: true}
   /v1/usage:
     get:
+      operationId: getUsage
       tags: [v1]
       summary: List this node's busiest clients, recent jobs and message queues
       description: >-
@@ -1169,6 +1253,7 @@ paths:
                       user_unit: {type: boolean, description: "Whether the unit needs `systemctl --user`"}
   /v1/jobs:
     get:
+      operationId: listJobs
       tags: [v1]
       summary: List the jobs on this node that are waiting for a worker, oldest first
       description: >-
@@ -1207,6 +1292,7 @@ paths:
         "400": {$ref: "#/components/responses/Malformed"}
   /v1/events:
     get:
+      operationId: listEvents
       tags: [v1]
       summary: List past cluster events, grouped by cause
       x-right: read
@@ -1237,11 +1323,12 @@ paths:
                         event: {type: string, enum: [peer.up, peer.moved, peer.down]}
                         reason: {type: string, enum: [left, expired, home-dead, moved, swept]}
                         check_failed: {$ref: "#/components/schemas/CheckFailed"}
-                        node: {type: string, description: The peers' home node, the one before}
+                        node: {type: string, description: "The peers' home node, or the previous one if they moved"}
                         count: {type: integer}
                         peer_id: {type: string, description: One peer from the group}
   /v1/prometheus:
     get:
+      operationId: listPrometheusTargets
       tags: [v1]
       summary: List peers as Prometheus http_sd targets
       x-right: read
@@ -1272,6 +1359,7 @@ paths:
     parameters: [{name: archetypes, in: path, required: true, schema: {type: string}, description:
         "A comma-separated list of archetypes"}]
     get:
+      operationId: getTraefikServices
       tags: [v1]
       summary: List peers as servers for Traefik's HTTP provider
       x-right: read
@@ -1283,6 +1371,7 @@ paths:
         "503": {$ref: "#/components/responses/NotNow"}
   "/v1/why/{name}":
     get:
+      operationId: explain
       tags: [v1]
       summary: List this node's recent events for a peer or node
       x-right: read
@@ -1314,6 +1403,7 @@ paths:
         "404": {$ref: "#/components/responses/NotFound"}
   /metrics:
     get:
+      operationId: getMetrics
       tags: [operation]
       summary: Get Prometheus metrics
       x-right: read
@@ -1326,6 +1416,7 @@ paths:
           "The metrics, in Prometheus text format 0.0.4", content: {text/plain: {schema: {type: string}}}}}
   /:
     get:
+      operationId: getConsole
       tags: [operation]
       summary: Open the web console, or get the same response as /v1 if JSON is requested or --pages is off
       responses:
@@ -1334,16 +1425,19 @@ paths:
           content: {text/html: {schema: {type: string}}, application/json: {schema: {type: object}}}
   /demo:
     get:
+      operationId: getDemo
       tags: [operation]
       summary: Open the console's "Try it" view, which registers the browser as a peer
       responses: {"200": {description: The web page, content: {text/html: {schema: {type: string}}}}}
   /sim:
     get:
+      operationId: getSimulator
       tags: [operation]
       summary: Open a simulation of 50 nodes, which also works offline once saved
       responses: {"200": {description: The web page, content: {text/html: {schema: {type: string}}}}}
   /v1:
     get:
+      operationId: listRoutes
       tags: [operation]
       summary: Get the server's version and routes
       responses:
@@ -1368,7 +1462,7 @@ components:
       name: id
       in: path
       required: true
-      description: The worker's ID, percent-encoded
+      description: The peer's ID
       schema: {$ref: "#/components/schemas/PeerId"}
     Archetype:
       name: archetype
@@ -1379,7 +1473,11 @@ components:
     Meta:
       name: meta
       in: query
-      description: Up to 8 filters of the form meta.KEY=VALUE. Write strings without quotes, and other values as JSON.
+      description: >-
+        Up to 8 metadata filters, sent as meta[KEY]=VALUE or meta.KEY=VALUE. Write strings without quotes, and other
+        values as JSON. Nodes older than 1.5.0 support only the second form.
+      style: deepObject
+      explode: true
       schema: {type: object, additionalProperties: {type: string}}
     Exclude:
       name: exclude
@@ -1436,12 +1534,12 @@ components:
       description: The request is malformed; the error names the invalid field
       content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}
     TokenNeeded:
-      description: The lease is protected, and the request has no lease token
+      description: The request has no valid access token, or the lease is protected and it has no lease token
       content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}
     Forbidden:
       description: >-
-        The lease token is wrong, a self-certifying ID lacks a valid signature, or --cors-origin does not allow the
-        request's origin
+        The access token lacks a permission, the lease token is wrong, a self-certifying ID lacks a valid signature, or
+        --cors-origin does not allow the request's origin
       content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}
     NotFound:
       description: The resource does not exist
@@ -1546,7 +1644,7 @@ components:
       properties:
         identifier: {type: string, description:
             "urn:air:HOST:PEER, or urn:air:HOST:hex:DIGITS if the peer ID is not valid in an ARD identifier"}
-        displayName: {type: string, description: The `name` field of the peer's metadata, or its id}
+        displayName: {type: string, description: "The `name` field of the peer's metadata, or its ID"}
         type: {type: string, enum: [application/a2a-agent-card+json, application/ai-registry+json]}
         url: {type: string, format: uri, description: The URL of the agent card}
         description: {type: string, description: The `about` field of the peer's metadata}
@@ -1576,8 +1674,9 @@ components:
         archetypes: {type: array, nullable: true, maxItems: 16, items: {type: string, minLength: 1, maxLength: 64}}
         metadata: {type: object, nullable: true, description: "Up to 512 bytes of JSON, returned exactly as sent"}
         ttl_seconds:
-          nullable: true
-          oneOf: [{type: integer, minimum: 10, maximum: 86400}, {type: string, pattern: '^\d{2,5}(\.0)?$'}]
+          oneOf:
+            - {type: integer, nullable: true, minimum: 10, maximum: 86400}
+            - {type: string, pattern: '^\d{2,5}(\.0)?$'}
         check:
           type: object
           nullable: true

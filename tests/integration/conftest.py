@@ -190,6 +190,7 @@ ONLY_IN_CI = (
     "test_real_model_servers",
     "test_model_clients",
     "test_mcp_clients",
+    "test_openapi",
     "test_packages",
     "test_packaging",
     "test_python_rtc",

@@ -121,3 +121,15 @@ def test_parameters_are_described(node):
                 if answer.status_code != 400 or "unknown query parameter" not in answer.text:
                     taken.add(name)
         assert taken == known, path
+
+
+def test_each_operation_has_its_own_method_name():
+    names = {route: said.get("operationId", "") for route, said in operations().items()}
+    unnamed = [route for route, name in names.items() if not re.fullmatch("[a-z][A-Za-z]+", name)]
+    assert unnamed == [], "operationId in docs/openapi.yaml"
+    assert len(set(names.values())) == len(names)
+
+
+def test_operations_that_need_a_permission_declare_the_access_token():
+    assert [route for route, said in operations().items() if "x-right" in said and not any(
+        "accessToken" in choice for choice in said.get("security", API.get("security", [])))] == []
