@@ -69,9 +69,20 @@ spec:
       topologySpreadConstraints:
         - maxSkew: 1
           topologyKey: kubernetes.io/hostname
-          whenUnsatisfiable: ScheduleAnyway
+          whenUnsatisfiable: DoNotSchedule
+          # Otherwise, a tainted host would count as empty, and block pods in a small cluster.
+          nodeTaintsPolicy: Honor
           labelSelector:
             matchLabels: {app.kubernetes.io/name: aurora}
+      # Prefers different zones, if hosts have zone labels.
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: topology.kubernetes.io/zone
+                labelSelector:
+                  matchLabels: {app.kubernetes.io/name: aurora}
       containers:
         - name: aurora
           image: localhost/aurora
@@ -92,8 +103,9 @@ spec:
             - {name: gossip-tcp, containerPort: 4747, protocol: TCP}
             - {name: dns-udp, containerPort: 4753, protocol: UDP}
             - {name: dns-tcp, containerPort: 4753, protocol: TCP}
+          # With plain /ready, the last pod would leave the Service when the other two crash.
           readinessProbe:
-            httpGet: {path: /ready, port: http}
+            httpGet: {path: "/ready?allow_isolated=true", port: http}
             periodSeconds: 2
           # Not /ready: a restart does not help a node that is cut off or still joining.
           livenessProbe:

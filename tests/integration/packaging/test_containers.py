@@ -16,7 +16,8 @@ import tempfile
 import conda
 import pytest
 import yaml
-from harness import BUILD, ended, run, wait_until
+from harness import BUILD, ended, free_port, run, wait_until
+from own_network import own_network  # noqa: F401
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 PAGE = ROOT / "docs/CONTAINERS.md"
@@ -101,6 +102,11 @@ def from_conda(*arguments):
     return conda.program(*arguments) or pytest.skip("needs micromamba")
 
 
+@pytest.fixture(scope="module")
+def coredns_program():
+    return from_conda("coredns", "1.8.4")
+
+
 def documented(section):
     """Returns the commands in a section of the page, each with the output shown below it."""
     text = PAGE.read_text().split(f"\n## {section}\n")[1].split("\n## ")[0]
@@ -143,7 +149,7 @@ def podman(machine):
     machine.do("podman", "rm", "--all", "--force", "--time", "0")
 
 
-@pytest.fixture
+@pytest.fixture(scope="module")
 def compose(machine, podman):
     """Makes `docker compose` work, with podman as its engine. Returns a function that runs it."""
     docker = machine.folder / "bin/docker"
@@ -217,6 +223,35 @@ def test_compose_starts_protected_nodes_that_survive_being_recreated(machine, po
     compose("down", "--volumes", "--timeout", "0")
 
 
+def test_containers_in_compose_resolve_services_through_the_last_node(machine, podman, compose,
+                                                                      coredns_program):
+    """The program from conda-forge stands in for the CoreDNS image."""
+    overlay = yaml.safe_load((ROOT / "deploy/compose/dns.yaml").read_text())["services"]["dns"]
+    archive = machine.folder / "coredns.tar"
+    run("tar", "-C", coredns_program.parent, "-cf", archive, "coredns")
+    podman("import", "--change", 'ENTRYPOINT ["/coredns"]', archive, overlay["image"])
+    run_documented(machine, "DNS in Compose")
+    resolver = overlay["networks"]["default"]["ipv4_address"]
+
+    def resolve(name):
+        return machine.attempt("dig", "+short", "+tries=1", f"@{resolver}", name).stdout.split()
+
+    try:
+        last = ("exec", "aurora-node-3-1", "aurora")
+        podman(*last, "status", "--wait")
+        (address,), _ = wait_until(lambda: resolve("node-3.node.aurora"), 30, "CoreDNS forwards")
+        podman(*last, "register", "web-1", "--archetype", "web", "--address", address,
+               "--port", "4780")
+        podman("stop", "--time", "0", "aurora-node-1-1", "aurora-node-2-1")
+        wait_until(lambda: resolve("web.aurora") == [address], 30, "CoreDNS uses the last node")
+        for host in ("web.aurora", "aurora"):
+            assert "web-1" in podman(
+                "run", "--rm", "--network", "aurora_default", "--dns", resolver,
+                "--entrypoint", "aurora", IMAGE, "--node", f"http://{host}:4780", "peers")
+    finally:
+        compose("down", "--volumes", "--remove-orphans", "--timeout", "0")
+
+
 def test_the_documented_single_container_starts_protected(machine, podman):
     run_documented(machine, "One container per host")
     podman("rm", "--force", "--time", "0", "aurora")
@@ -228,6 +263,57 @@ def test_the_documented_single_container_starts_protected(machine, podman):
 def manifest_of(kind):
     documents = yaml.safe_load_all((ROOT / "deploy/kubernetes/aurora.yaml").read_text())
     return next(document for document in documents if document and document["kind"] == kind)
+
+
+@pytest.fixture
+def coredns(coredns_program, own_network, tmp_path):  # noqa: F811
+    """Returns a function that starts CoreDNS with the page's stub domain, and returns its port."""
+    started = []
+
+    def start(service_address):
+        port = free_port()
+        (block,) = re.findall(r"```corefile\n(.*?)```", PAGE.read_text(), re.DOTALL)
+        text = block.replace(":53", f":{port}").replace("10.96.0.47", service_address)
+        (tmp_path / "Corefile").write_text(text)
+        started.append(subprocess.Popen([coredns_program], cwd=tmp_path))
+        return port
+
+    yield start
+    for process in started:
+        process.kill()
+        process.wait()
+
+
+def test_the_last_pod_stays_ready_and_resolves_names_through_coredns(coredns, cluster):
+    (container,) = manifest_of("StatefulSet")["spec"]["template"]["spec"]["containers"]
+    probe = container["readinessProbe"]["httpGet"]["path"]
+    address = f"127.0.0.1:{free_port()}"
+    cluster.options = ["--probe-interval", "0.2"]
+    last = cluster.add("n0", ["--dns", address])
+    others = [cluster.add("n1"), cluster.add("n2")]
+    cluster.wait_all_alive()
+    port = coredns(address)
+    others[0].register("web-1", ["web"], address="192.0.2.1")
+    wait_until(lambda: "web-1" in last.peers(), 10, "the peer is replicated")
+    for node in others:
+        node.kill()
+    wait_until(lambda: last.get("/ready").json().get("reason") == "cut-off", 30, "it is cut off")
+
+    assert last.get(probe).status_code == 200
+    assert last.register("web-2", ["web"], address="192.0.2.2").status_code == 200
+    assert last.heartbeat("web-1").status_code == 200
+    for transport in ("+notcp", "+tcp"):
+        dig = ("dig", "+short", transport, "@127.0.0.1", "-p", port, "web.aurora")
+        wait_until(lambda: sorted(ended(*dig).stdout.split()) == ["192.0.2.1", "192.0.2.2"], 10,
+                   "CoreDNS returns both peers")
+
+    def has_recovered():
+        assert last.get(probe).status_code == 200, "also while the other pods return"
+        return last.get("/ready").ok
+
+    for node in others:
+        node.start([last], wait=False)
+    wait_until(has_recovered, 30, "it has caught up")
 
 
 def test_the_pod_works_with_its_variables_probes_and_stop_hook(machine, podman):
@@ -257,7 +343,7 @@ def test_the_pod_works_with_its_variables_probes_and_stop_hook(machine, podman):
     assert " stopped: " in log and not re.search("keys.exposed|config.warning|[.]open", log)
 
 
-@pytest.fixture
+@pytest.fixture(scope="module")
 def kubectl(machine):
     """Starts a real API server. Returns a function that runs kubectl against it."""
     folder = machine.folder
@@ -293,3 +379,48 @@ def test_an_api_server_accepts_the_manifests_under_the_restricted_policy(machine
     assert pod["spec"]["containers"][0]["image"] == "example.net/aurora:2"
     mistyped = (ROOT / "deploy/kubernetes/aurora.yaml").read_text().replace("fsGroup:", "fsgroup:")
     assert "unknown field" in kubectl("apply", "-f", "-", input=mistyped, status=1)
+
+
+def test_the_scheduler_spreads_pods_over_hosts_and_zones(machine, kubectl):
+    """The hosts are Node objects without a kubelet. Each case has its own hosts and namespace."""
+    template = manifest_of("StatefulSet")["spec"]["template"]
+    template["spec"]["volumes"].append({"name": "data", "emptyDir": {}})
+    programs = from_conda("kube-apiserver", "1.34.3", "kubernetes-server").parent
+    machine.serve(programs / "kube-scheduler", f"--kubeconfig={machine.folder}/.kube/config",
+                  "--leader-elect=false", "--secure-port=0")
+
+    def host(name, cpu="1", zone=None, taints=()):
+        zones = {"topology.kubernetes.io/zone": zone} if zone else {}
+        return {"kind": "Node", "spec": {"taints": taints},
+                "metadata": {"name": name, "labels": {"kubernetes.io/hostname": name, **zones}},
+                "status": {"allocatable": {"cpu": cpu, "memory": "1Gi", "pods": "9"}}}
+
+    def create(*items):
+        listed = [{"apiVersion": "v1", **item} for item in items]
+        kubectl("create", "--validate=false", "-f", "-",
+                input=json.dumps({"apiVersion": "v1", "kind": "List", "items": listed}))
+
+    def placement(case, *hosts):
+        """Returns the hosts of the three pods, with "" for a pod that stays pending."""
+        for each in hosts:
+            each["metadata"]["labels"]["case"] = case
+        create(*hosts, {"kind": "Namespace", "metadata": {"name": case}},
+               {"kind": "ServiceAccount", "metadata": {"name": "default", "namespace": case}})
+        kubectl("taint", "nodes", "-l", f"case={case}", "node.kubernetes.io/not-ready-")
+        create(*({"kind": "Pod", "spec": {**template["spec"], "nodeSelector": {"case": case}},
+                  "metadata": {**template["metadata"], "name": f"aurora-{i}", "namespace": case}}
+                 for i in range(3)))
+
+        def decided():
+            pods = json.loads(kubectl("get", "pods", "-n", case, "-o", "json"))["items"]
+            return all(pod["status"].get("conditions") for pod in pods) and pods
+
+        pods, _ = wait_until(decided, 60, "the scheduler has seen every pod")
+        return sorted(pod["spec"].get("nodeName", "") for pod in pods)
+
+    assert placement("full", host("a"), host("b"), host("c", cpu="1m")) == ["", "a", "b"]
+    tainted = host("control", taints=[{"key": "control-plane", "effect": "NoSchedule"}])
+    assert placement("small", host("worker"), tainted) == ["worker"] * 3
+    large = [host(f"x{i}", cpu="64", zone="x") for i in range(3)]
+    small = [host(zone, cpu="100m", zone=zone) for zone in "yz"]
+    assert placement("zones", *large, *small)[1:] == ["y", "z"]
