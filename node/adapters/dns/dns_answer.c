@@ -97,11 +97,9 @@ static void add_addresses(struct dns_sources *sources, struct dns_writer *writer
     uint8_t room[DNS_NAME_MAX_BYTES];
     struct span alias = span_of(NULL, 0);
     struct dns_pick *pick;
-    size_t count = sources->list->count;
     bool has_address = false;
 
-    dns_seen_begin(&sources->peers.seen, count < DNS_PEERS_MAX ? count : DNS_PEERS_MAX);
-    for (size_t i = 0; !writer->is_cut && (pick = pick_at(sources, i)) != NULL; i++) {
+    for (size_t i = 0; !writer->is_partial && (pick = pick_at(sources, i)) != NULL; i++) {
         const struct addr *addr = pick_address(pick);
 
         has_address |= addr->family != ADDR_NONE;
@@ -140,13 +138,14 @@ static void add_services(struct dns_sources *sources, struct dns_writer *writer)
     uint8_t room[DNS_NAME_MAX_BYTES];
     struct span target;
     struct dns_pick *pick;
-    bool has_room;
+    size_t count = 0; /* number of peers up to the last one that has a record */
 
-    for (size_t i = 0; !writer->is_cut && (pick = pick_at(sources, i)) != NULL; i++)
-        if ((target = target_of(sources, pick, room)).len > 0)
-            dns_writer_add_service(writer, pick->class, pick->addr.port, target, DNS_PEER_TTL_S);
-    has_room = !writer->is_cut;
-    for (size_t i = 0; has_room && (pick = pick_at(sources, i)) != NULL; i++)
+    for (size_t i = 0; !writer->is_partial && (pick = pick_at(sources, i)) != NULL; i++)
+        if ((target = target_of(sources, pick, room)).len > 0 &&
+            dns_writer_add_service(writer, pick->class, pick->addr.port, target, DNS_PEER_TTL_S))
+            count = i + 1;
+    bool has_room = !writer->is_cut;
+    for (size_t i = 0; has_room && i < count && (pick = pick_at(sources, i)) != NULL; i++)
         if (pick_address(pick)->family != ADDR_NONE &&
             (target = target_of(sources, pick, room)).len > 0)
             has_room =
@@ -209,12 +208,12 @@ static void add_peer_texts(struct dns_sources *sources, struct dns_writer *write
     struct texts texts;
     size_t bytes = 0;
 
-    for (size_t i = 0; !writer->is_cut && (pick = pick_at(sources, i)) != NULL; i++) {
+    for (size_t i = 0; !writer->is_partial && (pick = pick_at(sources, i)) != NULL; i++) {
         struct peer_contact contact = pick_contact(pick);
 
         bytes += contact.metadata.len;
         if (bytes > DNS_METADATA_MAX_BYTES) {
-            writer->is_cut = true;
+            writer->is_cut = writer->is_partial = true;
             return;
         }
         texts.count = texts.len = 0;
@@ -229,6 +228,8 @@ static void add_peer_texts(struct dns_sources *sources, struct dns_writer *write
 static bool answer_peers(struct dns_sources *sources, struct dns_writer *writer)
 {
     sources->list = dns_peers_find(&sources->peers, &sources->name, sources->now_ms);
+    size_t count = sources->list->count;
+    dns_seen_begin(&sources->peers.seen, count <= DNS_PEERS_MAX ? count : DNS_PEERS_MAX + 1);
     switch (writer->question.type) {
     case DNS_TYPE_A:
     case DNS_TYPE_AAAA:
@@ -237,7 +238,7 @@ static bool answer_peers(struct dns_sources *sources, struct dns_writer *writer)
     case DNS_TYPE_TXT: add_peer_texts(sources, writer); break;
     default: break;
     }
-    return sources->list->count > 0;
+    return count > 0;
 }
 
 static void add_member(struct dns_writer *writer, const struct alive *alive)

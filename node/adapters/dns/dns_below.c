@@ -22,8 +22,6 @@ static bool has_spelling_below(const struct spellings *spellings, struct span ab
     const struct spelling_group *group;
     size_t at = 0;
 
-    if (spellings == NULL || spellings->groups.count > DNS_LOOKS_MAX)
-        return false;
     while ((group = spellings_next(spellings, &at)) != NULL)
         if (is_below(group->canonical, above))
             return true;
@@ -35,7 +33,7 @@ static bool has_archetype_below(const struct view *view, struct span above)
     const struct view_archetype *archetype;
     size_t at = 0;
 
-    if (view->by_archetype.count > DNS_LOOKS_MAX)
+    if (!spellings_may_end_with(view_archetype_names(view), above))
         return false;
     while ((archetype = view_archetype_next(view, &at)) != NULL)
         if (is_below(archetype->name, above))
@@ -48,7 +46,7 @@ static bool has_peer_below(const struct view *view, struct span above)
     struct peer_order_place place = {0, 0};
     const struct view_peer *peer;
 
-    if (view->peers.count > DNS_LOOKS_MAX)
+    if (!spellings_may_end_with(view_peer_names(view), above))
         return false;
     while ((peer = peer_order_next(&view->peers, &place)) != NULL)
         if (!peer->is_unlisted && is_below(view_peer_id(peer), above))
@@ -105,14 +103,21 @@ bool dns_has_encoded_below(const struct view *view, struct span asked,
     struct peer_order_place place = {0, 0};
     const struct view_peer *peer;
     uint8_t name[DNS_NAME_MAX_BYTES];
-    size_t len;
+    size_t len, last_len = 0;
 
-    if (view->peers.count > DNS_LOOKS_MAX)
-        return false;
+    /* The name of the empty id is what follows the digits. */
+    dns_name_of_encoded(span_of("", 0), domain, name, &len);
+    for (size_t at = 0; at + len < asked.len; at += 1 + last_len)
+        last_len = asked.data[at];
     while ((peer = peer_order_next(&view->peers, &place)) != NULL) {
-        if (peer->is_unlisted || BASE32_LENGTH(view_peer_id(peer).len) <= DNS_LABEL_MAX_BYTES)
+        struct span id = view_peer_id(peer);
+        size_t digit_count = BASE32_LENGTH(id.len);
+
+        /* Encoding is slow, so first compare the length of the last label of digits. */
+        if (peer->is_unlisted || digit_count <= DNS_LABEL_MAX_BYTES ||
+            (digit_count - 1) % DNS_LABEL_MAX_BYTES + 1 != last_len)
             continue;
-        dns_name_of_peer(view_peer_id(peer), domain, name, &len);
+        dns_name_of_encoded(id, domain, name, &len);
         if (len > asked.len &&
             ascii_equal_nocase(span_of(name + len - asked.len, asked.len), asked))
             return true;

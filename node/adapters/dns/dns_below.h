@@ -11,9 +11,7 @@
 #include "node/adapters/dns/dns_name.h"
 #include "node/cluster/view/view.h"
 
-/* Returns true if this name has subdomains. If there are too many names to search (DNS_LOOKS_MAX),
- * returns false. That does little harm: few resolvers ask label by label, and most of those
- * continue even after being told that a name does not exist. */
+/* Returns true if this name has subdomains. */
 bool dns_has_below(const struct view *, const struct dns_name *);
 /* Returns true if `asked`, in wire format, is the end of a peer's name in base32. A long id takes
  * several labels. */

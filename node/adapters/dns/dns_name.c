@@ -285,7 +285,8 @@ static_assert(BASE32_LENGTH(PEER_ID_MAX_BYTES) + 4 + sizeof ENCODED_BRANCH - 1 +
                   DNS_NAME_MAX_BYTES,
               "room for any id");
 
-static void encoded_write(struct span peer_id, uint8_t *out, size_t *len)
+void dns_name_of_encoded(struct span peer_id, const struct dns_domain *domain,
+                         uint8_t out[DNS_NAME_MAX_BYTES], size_t *len)
 {
     char digits[BASE32_LENGTH(PEER_ID_MAX_BYTES)];
     size_t left = BASE32_LENGTH(peer_id.len), part;
@@ -299,6 +300,7 @@ static void encoded_write(struct span peer_id, uint8_t *out, size_t *len)
         memcpy(out + *len + 1, at, part);
         *len += 1 + part;
     }
+    finish(ENCODED_BRANCH, domain, out, len);
 }
 
 void dns_name_of_peer(struct span peer_id, const struct dns_domain *domain,
@@ -313,8 +315,7 @@ void dns_name_of_peer(struct span peer_id, const struct dns_domain *domain,
         if (name.kind == DNS_PEER && span_equal(name.text, peer_id))
             return;
     }
-    encoded_write(peer_id, out, len);
-    finish(ENCODED_BRANCH, domain, out, len);
+    dns_name_of_encoded(peer_id, domain, out, len);
 }
 
 void dns_name_of_node(struct span node_name, const struct dns_domain *domain,

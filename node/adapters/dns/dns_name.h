@@ -66,6 +66,9 @@ void dns_name_map(struct dns_name *);
 /* Writes a peer's DNS name in wire format. */
 void dns_name_of_peer(struct span peer_id, const struct dns_domain *,
                       uint8_t out[DNS_NAME_MAX_BYTES], size_t *len);
+/* Writes a peer's name in base32, which every peer has, in wire format. */
+void dns_name_of_encoded(struct span peer_id, const struct dns_domain *,
+                         uint8_t out[DNS_NAME_MAX_BYTES], size_t *len);
 /* Writes a node's DNS name in wire format. If the node's own name is not a valid host name, leaves
  * it out, which gives a name such as "node.aurora.". */
 void dns_name_of_node(struct span node_name, const struct dns_domain *,

@@ -43,38 +43,32 @@ static void list_add(struct dns_list *list, const struct view_peer *peer)
     list->all[list->count++] = (struct dns_pick){.peer = peer};
 }
 
-/* Adds up to `most` peers of an archetype, and returns how many it has checked. If there are more,
- * starts at a random position, so that each answer can contain different ones. */
-static size_t list_add_archetype(struct dns_peers *peers, struct dns_list *list,
-                                 const struct peer_order *order, bool is_repeated, size_t most)
-{
-    struct peer_order_place place = {0, 0};
-    size_t count = order->count < most ? order->count : most;
-
-    if (count < order->count)
-        place.block = prng_below(&peers->prng, (uint32_t)order->block_count);
-    for (size_t i = 0; i < count; i++) {
-        const struct view_peer *peer = peer_order_any(order, &place);
-
-        if (!is_repeated || dns_seen_add(&peers->seen, (uintptr_t)peer))
-            list_add(list, peer);
-    }
-    return count;
-}
-
 /* Adds the peers of all archetypes with this canonical name, such as "Web" and "WEB". Adds a peer
- * only once, even if it has several of them. Starts with a random archetype, so that a search that
- * reaches DNS_LOOKS_MAX does not always leave out the same ones. */
+ * only once, even if it has several of them. A sample would be faster, but could miss the only peer
+ * that is healthy, or in the requested zone. */
 static void list_fill(struct dns_peers *peers, struct dns_list *list, const struct dns_name *name)
 {
-    const struct view_archetype *spellings[DNS_SPELLINGS_MAX];
-    size_t count = view_archetypes_like(peers->view, name->canonical, spellings, DNS_SPELLINGS_MAX);
-    size_t first = count > 0 ? prng_below(&peers->prng, (uint32_t)count) : 0, looks = 0;
+    size_t count = view_archetypes_like(peers->view, name->canonical, NULL, 0), total = 0;
 
-    dns_seen_begin(&peers->seen, DNS_LOOKS_MAX);
+    if (count == 0)
+        return;
+    const struct view_archetype **spellings = mem_alloc(count * sizeof(struct view_archetype *));
+    view_archetypes_like(peers->view, name->canonical, spellings, count);
     for (size_t i = 0; i < count; i++)
-        looks += list_add_archetype(peers, list, &spellings[(first + i) % count]->peers, count > 1,
-                                    DNS_LOOKS_MAX - looks);
+        total += spellings[i]->peers.count;
+    if (count > 1)
+        dns_seen_begin(&peers->seen, total);
+    for (size_t i = 0; i < count; i++) {
+        struct peer_order_place place = {0, 0};
+
+        for (size_t left = spellings[i]->peers.count; left > 0; left--) {
+            const struct view_peer *peer = peer_order_any(&spellings[i]->peers, &place);
+
+            if (count == 1 || dns_seen_add(&peers->seen, (uintptr_t)peer))
+                list_add(list, peer);
+        }
+    }
+    mem_free(spellings);
 }
 
 static unsigned peer_score(const struct view_peer *peer)
@@ -181,6 +175,9 @@ static struct dns_list *find_archetype(struct dns_peers *peers, const struct dns
     memcpy(list->zone, name->canonical_zone.data, name->canonical_zone.len);
     list_fill(peers, list, name);
     list_finish(peers, list, name);
+    /* Shrink the list, or every cached one could keep the size of the largest archetype. */
+    list->capacity = list->count + 1;
+    list->all = mem_resize(list->all, list->capacity * sizeof list->all[0]);
     return list;
 }
 
@@ -226,7 +223,7 @@ static void list_settle(struct dns_peers *peers, struct dns_list *list)
 
 struct dns_pick *dns_peers_at(struct dns_peers *peers, struct dns_list *list, size_t index)
 {
-    if (index >= list->count || index >= DNS_PEERS_MAX)
+    if (index >= list->count)
         return NULL;
     while (list->settled < list->count && list->settled <= index + DNS_PREFETCH)
         list_settle(peers, list);
@@ -252,4 +249,5 @@ void dns_peers_free(struct dns_peers *peers)
     for (size_t i = 0; i < DNS_LISTS; i++)
         mem_free(peers->lists[i].all);
     mem_free(peers->one.all);
+    mem_free(peers->seen.all);
 }

@@ -46,8 +46,9 @@ static bool desk_apply(struct dns_responder *desk)
  * events, so this checks for new events after each name. */
 void dns_responder_catch_up(struct dns_responder *desk)
 {
-    uint64_t until_us = clock_mono_us() + DNS_EVENTS_SHARE_US;
+    uint64_t until_us = clock_mono_us() + DNS_EVENTS_SHARE_US + desk->busy_us;
 
+    desk->busy_us = 0;
     do {
         int applied = 0;
 
@@ -118,7 +119,9 @@ static struct span answer_whole(struct dns_responder *desk, struct span question
         counter_add(dns_malformed, 1);
         return span_of(NULL, 0);
     }
+    uint64_t begun_us = clock_mono_us();
     dns_answer(&desk->sources, &desk->writer);
+    desk->busy_us += clock_mono_us() - begun_us;
     desk->writer.is_cut &= is_udp;
     answer = dns_writer_end(&desk->writer);
     if (answer.len > 0 && desk->writer.has_question)

@@ -29,6 +29,7 @@ struct dns_responder {
     struct dns_writer writer;
     struct meter meter; /* bytes sent to each client over UDP */
     struct dns_cache repeats;
+    uint64_t busy_us; /* time spent on answers since events were last applied */
 };
 
 void dns_responder_init(struct dns_responder *, const struct dns_options *, struct bridge_end *);

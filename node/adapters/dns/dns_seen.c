@@ -3,15 +3,16 @@
 #include "node/adapters/dns/dns_seen.h"
 
 #include <assert.h>
-#include <string.h>
+
+#include "base/mem.h"
 
 void dns_seen_begin(struct dns_seen *seen, size_t most)
 {
-    assert(most <= DNS_LOOKS_MAX);
     /* At least half of the slots stay empty, which keeps searches short. */
     for (seen->bits = 1; (size_t)1 << seen->bits < 2 * most; seen->bits++)
         ;
-    memset(seen->all, 0, sizeof seen->all[0] << seen->bits);
+    mem_free(seen->all);
+    seen->all = mem_alloc(sizeof seen->all[0] << seen->bits);
 }
 
 bool dns_seen_add(struct dns_seen *seen, uint64_t number)

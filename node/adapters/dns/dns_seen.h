@@ -6,16 +6,14 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "node/adapters/dns/limits.h"
-
 struct dns_seen {
     /* multiplier of the hash function; odd, and random so that clients cannot cause collisions */
     uint64_t factor;
-    unsigned bits;                   /* the hash table has 2^bits slots */
-    uint64_t all[2 * DNS_LOOKS_MAX]; /* hash table; 0 marks an empty slot */
+    unsigned bits; /* the hash table has 2^bits slots */
+    uint64_t *all; /* hash table, which the owner frees; 0 marks an empty slot */
 };
 
-/* Empties the set, and makes room for `most` numbers, which must not exceed DNS_LOOKS_MAX. */
+/* Empties the set, and makes room for `most` numbers. */
 void dns_seen_begin(struct dns_seen *, size_t most);
 /* Adds a number, which must not be 0. Returns false if it is already in the set. */
 bool dns_seen_add(struct dns_seen *, uint64_t number);

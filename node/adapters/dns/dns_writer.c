@@ -10,6 +10,11 @@
 #define EDNS_BYTES    11 /* length of an OPT record without options */
 #define POINTER_BYTES 2
 
+/* The EDNS option for an answer that lacks records but is not marked as truncated: an Extended DNS
+ * Error (RFC 8914, option 15) of 16 bytes, with the code 0, "Other", and a text. */
+#define PARTIAL_OPTION "\0\17\0\20\0\0partial answer"
+#define PARTIAL_BYTES  (sizeof PARTIAL_OPTION - 1)
+
 /* Intervals for secondary servers in the SOA record. There are no such servers, but the fields are
  * mandatory. */
 #define ZONE_REFRESH_S 3600
@@ -60,7 +65,8 @@ static void limit_set(struct dns_writer *writer, bool is_udp, size_t most)
     if (accepted < DNS_PLAIN_MAX_BYTES)
         accepted = DNS_PLAIN_MAX_BYTES;
     writer->most = is_udp && accepted < most ? accepted : most;
-    writer->most -= writer->question.has_edns ? EDNS_BYTES : 0;
+    if (writer->question.has_edns)
+        writer->most -= EDNS_BYTES + (writer->most > DNS_UDP_MAX_BYTES ? PARTIAL_BYTES : 0);
 }
 
 bool dns_writer_begin(struct dns_writer *writer, struct span message, bool is_udp, size_t most)
@@ -70,7 +76,7 @@ bool dns_writer_begin(struct dns_writer *writer, struct span message, bool is_ud
     if (message.len < DNS_HEADER_BYTES || (message.data[2] & DNS_IS_ANSWER) != 0)
         return false;
     writer->question = (struct dns_question){.has_edns = false};
-    writer->has_question = writer->is_cut = false;
+    writer->has_question = writer->is_cut = writer->is_partial = false;
     memset(writer->counts, 0, sizeof writer->counts);
     memset(writer->bytes, 0, DNS_HEADER_BYTES);
     memcpy(writer->bytes, message.data, 2); /* copy the question's id */
@@ -109,8 +115,10 @@ struct span dns_writer_end(struct dns_writer *writer)
     if (writer->question.has_edns) {
         short_to_wire(DNS_UDP_MAX_BYTES, edns + 3);
         edns[5] = (uint8_t)(writer->result >> 4);
-        writer->most += EDNS_BYTES;
+        edns[10] = writer->is_partial && !writer->is_cut ? PARTIAL_BYTES : 0;
+        writer->most += EDNS_BYTES + edns[10];
         bytes_put(writer, edns, sizeof edns);
+        bytes_put(writer, PARTIAL_OPTION, edns[10]);
         writer->counts[DNS_ADDITIONAL]++;
     }
     writer->bytes[2] |= writer->is_cut ? DNS_IS_CUT : 0;
@@ -156,6 +164,11 @@ static bool record_add(struct dns_writer *writer, enum dns_section section, stru
     size_t skip = place > 0 ? 0 : POINTER_BYTES;
     if (own + sizeof head - skip + data.len > writer->most - writer->len) {
         writer->is_cut |= section != DNS_ADDITIONAL;
+        writer->is_partial |= writer->is_cut;
+        return false;
+    }
+    if (section == DNS_ANSWERS && writer->counts[section] == DNS_PEERS_MAX) {
+        writer->is_partial = true;
         return false;
     }
     short_to_wire(DNS_POINTER << 8 | (unsigned)place, head);

@@ -19,6 +19,7 @@ struct dns_writer {
     struct dns_question question; /* its name is stored in `bytes` */
     bool has_question;            /* false if the question could not be parsed */
     bool is_cut;                  /* some records did not fit, so the client should use TCP */
+    bool is_partial;              /* some records were left out, even if TCP would not help */
     enum dns_result result;
     unsigned counts[DNS_SECTIONS]; /* number of records in each section */
     size_t len, most;              /* current and maximum length of the answer */

@@ -2,6 +2,8 @@
 /* limits.h - limits of the DNS server */
 #pragma once
 
+#include "gossip/base/limits.h"
+
 #define DNS_NAME_MAX_BYTES  255 /* RFC 1035, section 2.3.4 */
 #define DNS_LABEL_MAX_BYTES 63
 #define DNS_LABELS_MAX      128
@@ -16,16 +18,11 @@
 /* How long caches may keep any other answer, including a negative one. */
 #define DNS_TTL_S 1
 
-/* Maximum number of peers to check per answer about an archetype. Checking this many takes 0.2
- * ms. */
-#define DNS_LOOKS_MAX 4096
 /* How many peers ahead of the current one to prefetch into the CPU cache. */
 #define DNS_PREFETCH 8
 /* How many bytes of each peer's record to prefetch. The address is usually within them. */
 #define DNS_PREFETCH_BYTES 256
-/* Maximum number of archetypes with the same canonical name, such as "Web" and "WEB". */
-#define DNS_SPELLINGS_MAX 32
-/* Number of cached peer lists. The largest list takes 128 KiB. */
+/* Number of cached peer lists. A list takes 32 bytes for each of its peers. */
 #define DNS_LISTS 64
 /* How long a cached peer list stays valid. */
 #define DNS_LIST_MS 1000
@@ -34,11 +31,12 @@
  * which makes nginx drop a server. Resolvers repeat a query after a second at the earliest. */
 #define DNS_START_HOLD_MS 800
 #define DNS_START_LOOK_MS 10
-/* Maximum number of peers in an answer. Hardly any more would fit into 64 KiB, the longest DNS
+/* Maximum number of records in an answer. Hardly any more would fit into 64 KiB, the longest DNS
  * message. */
 #define DNS_PEERS_MAX 1024
-/* Maximum number of strings in a TXT record. They come from the peer's metadata. */
-#define DNS_TEXTS_MAX 32
+/* Maximum number of strings in a TXT record: the peer's id, and as many members as fit into its
+ * metadata. The shortest member, with its comma, takes 6 bytes. */
+#define DNS_TEXTS_MAX (1 + PEER_METADATA_MAX_BYTES / 6)
 
 /* How many bytes of metadata to read for the TXT records of one answer. An answer has no room for
  * more, unless the metadata contains values that TXT records leave out. */
@@ -104,6 +102,6 @@
 /* --- The thread --- */
 
 /* How long to process events from the gossip core per loop iteration. Events come first, so that a
- * flood of questions cannot hold them up. */
+ * flood of questions cannot hold them up. After slow answers, events get as much extra time. */
 #define DNS_EVENTS_SHARE_US 1000
 #define DNS_EVENTS_BATCH    64

@@ -5,12 +5,36 @@
 #include <assert.h>
 #include <string.h>
 
+#include "base/ascii.h"
 #include "base/mem.h"
 #include "node/cluster/view/canonical_name.h"
 
 static uint64_t hash_of_name(const struct spellings *all, struct span name)
 {
     return hash_short(name.data, name.len, all->key);
+}
+
+static size_t suffix_index(const struct spellings *all, struct span suffix)
+{
+    uint8_t lower[CANONICAL_NAME_MAX_BYTES];
+    size_t len = suffix.len < sizeof lower ? suffix.len : sizeof lower;
+
+    for (size_t i = 0; i < len; i++)
+        lower[i] = ascii_lower(suffix.data[i]);
+    return hash_of_name(all, span_of(lower, len)) % SPELLINGS_SUFFIX_COUNTERS;
+}
+
+static void suffixes_count(struct spellings *all, struct span name, int change)
+{
+    for (size_t at = 1; at < name.len; at++)
+        if (name.data[at - 1] == '.')
+            all->suffixes[suffix_index(all, span_of(name.data + at, name.len - at))] +=
+                (uint32_t)change;
+}
+
+bool spellings_may_end_with(const struct spellings *all, struct span suffix)
+{
+    return all->suffixes[suffix_index(all, suffix)] != 0;
 }
 
 void spellings_init(struct spellings *all, const uint8_t key[HASH_SHORT_KEY_BYTES])
@@ -72,6 +96,7 @@ static void spelling_join(struct spellings *all, struct spelling *spelling, stru
         group->canonical = span_of(group + 1, canonical.len);
         TAILQ_INIT(&group->spellings);
         table_add(&all->groups, hash_of_name(all, canonical), group);
+        suffixes_count(all, canonical, 1);
     }
     TAILQ_INSERT_TAIL(&group->spellings, spelling, next);
     spelling->group = group;
@@ -89,6 +114,7 @@ static void spelling_leave(struct spellings *all, struct spelling *spelling)
     if (!TAILQ_EMPTY(&group->spellings))
         return;
     table_remove(&all->groups, hash_of_name(all, group->canonical), group);
+    suffixes_count(all, group->canonical, -1);
     mem_free(group);
 }
 
@@ -104,6 +130,7 @@ const struct spelling *spellings_add(struct spellings *all, struct span name)
     bool is_ascii = name_is_ascii(name);
     struct span canonical = name;
 
+    suffixes_count(all, name, 1);
     if (is_ascii)
         canonical = span_of(room, canonical_name(name, room));
     if (is_ascii && span_equal(canonical, name))
@@ -123,6 +150,7 @@ void spellings_remove(struct spellings *all, struct span name)
 {
     struct spelling *spelling = all->names.count == 0 ? NULL : spelling_find(all, name);
 
+    suffixes_count(all, name, -1);
     if (spelling == NULL)
         return;
     spelling_leave(all, spelling);

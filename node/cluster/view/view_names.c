@@ -106,10 +106,11 @@ size_t view_archetypes_like(const struct view *view, struct span canonical,
 
     /* Skip an archetype in another part (VIEW_PARTS), because its changes would not invalidate the
      * cached answer. */
-    if (same != NULL && same->part == view_hash(view, canonical) % VIEW_PARTS)
-        out[count++] = same;
-    for (; like != NULL && count < most; like = TAILQ_NEXT(like, next))
-        out[count++] = view_archetype_find(view, like->name);
+    if (same != NULL && same->part == view_hash(view, canonical) % VIEW_PARTS && count++ < most)
+        out[0] = same;
+    for (; like != NULL; like = TAILQ_NEXT(like, next), count++)
+        if (count < most)
+            out[count] = view_archetype_find(view, like->name);
     return count;
 }
 

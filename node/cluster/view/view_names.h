@@ -28,8 +28,8 @@ void view_names_remove_peer(struct view *, struct span peer_id);
 /* Returns the index of archetype names, or NULL if this view has none. */
 const struct spellings *view_archetype_names(const struct view *);
 const struct spellings *view_peer_names(const struct view *);
-/* Writes up to `most` archetypes with this canonical name to `out`, and returns their number. They
- * are all in the same part (VIEW_PARTS), so one view_stamp is enough to tell whether a cached
+/* Writes up to `most` archetypes with this canonical name to `out`, and returns how many exist.
+ * They are all in the same part (VIEW_PARTS), so one view_stamp is enough to tell whether a cached
  * answer about them is still valid. */
 size_t view_archetypes_like(const struct view *, struct span canonical,
                             const struct view_archetype **out, size_t most);
