@@ -4,6 +4,7 @@
 
 #include <string.h>
 
+#include "base/ascii.h"
 #include "base/json_scan.h"
 #include "node/adapters/dns/dns_below.h"
 #include "node/cluster/view/health.h"
@@ -127,8 +128,28 @@ static struct span target_of(const struct dns_sources *sources, struct dns_pick 
         return span_of(NULL, 0);
     if (pick->addr.family == ADDR_NONE)
         return pick_host(pick, room);
-    dns_name_of_peer(view_peer_id(pick->peer), &sources->domain, room, &len);
+    /* Resolvers ignore case, so "Api-1" needs its name in base32 if there is also an "api-1". */
+    struct span id = view_peer_id(pick->peer);
+    struct span canonical = span_of(room, name_is_ascii(id) ? canonical_name(id, room) : 0);
+    if (!span_equal(id, canonical) && view_peer_is_ambiguous(sources->view, canonical))
+        dns_name_of_encoded(id, &sources->domain, room, &len);
+    else
+        dns_name_of_peer(id, &sources->domain, room, &len);
     return span_of(room, len);
+}
+
+/* Returns true if the answer has no SRV record with this target and port yet. Only host names can
+ * repeat, because other targets are the peers' own names. */
+static bool is_new_service(struct dns_peers *peers, const struct dns_pick *pick, struct span target)
+{
+    uint8_t key[2 + DNS_NAME_MAX_BYTES] = {(uint8_t)(pick->addr.port >> 8),
+                                           (uint8_t)pick->addr.port};
+
+    if (pick->addr.family != ADDR_NONE)
+        return true;
+    for (size_t i = 0; i < target.len; i++)
+        key[2 + i] = ascii_lower(target.data[i]);
+    return dns_seen_add(&peers->seen, hash_short(key, 2 + target.len, peers->key) | 1);
 }
 
 /* Adds the SRV records. Then adds the addresses of their targets while there is room, which saves
@@ -142,6 +163,7 @@ static void add_services(struct dns_sources *sources, struct dns_writer *writer)
 
     for (size_t i = 0; !writer->is_partial && (pick = pick_at(sources, i)) != NULL; i++)
         if ((target = target_of(sources, pick, room)).len > 0 &&
+            is_new_service(&sources->peers, pick, target) &&
             dns_writer_add_service(writer, pick->class, pick->addr.port, target, DNS_PEER_TTL_S))
             count = i + 1;
     bool has_room = !writer->is_cut;
@@ -322,9 +344,11 @@ static void answer_no(struct dns_sources *sources, struct dns_writer *writer, bo
                         (uint32_t)sources->view->generation, DNS_TTL_S);
 }
 
-static bool is_internet(const struct dns_question *question)
+/* Returns false for other classes than the Internet's, and for zone transfers (RFC 5936). */
+static bool is_served(const struct dns_question *question)
 {
-    return question->class == DNS_CLASS_IN || question->class == DNS_CLASS_ANY;
+    return (question->class == DNS_CLASS_IN || question->class == DNS_CLASS_ANY) &&
+           question->type != DNS_TYPE_AXFR && question->type != DNS_TYPE_IXFR;
 }
 
 void dns_answer(struct dns_sources *sources, struct dns_writer *writer)
@@ -333,7 +357,7 @@ void dns_answer(struct dns_sources *sources, struct dns_writer *writer)
         return;
     dns_name_read(&sources->name, writer->question.name, &sources->domain);
     dns_name_map(&sources->name);
-    if (sources->name.kind == DNS_OUTSIDE || !is_internet(&writer->question)) {
+    if (sources->name.kind == DNS_OUTSIDE || !is_served(&writer->question)) {
         dns_writer_set_result(writer, DNS_REFUSED);
         return;
     }

@@ -12,6 +12,9 @@
 #define DNS_IS_AUTHORITATIVE 0x04
 #define DNS_IS_CUT           0x02
 #define DNS_WANTS_RECURSION  0x01
+/* The CD flag in the fourth byte of the header, and the DO flag in the first byte of EDNS flags. */
+#define DNS_CHECKING_DISABLED 0x10
+#define DNS_WANTS_DNSSEC      0x80
 
 /* If both of these bits are set in a label's length, it is not a length but a pointer to an earlier
  * name. */
@@ -31,6 +34,8 @@ enum dns_type {
     DNS_TYPE_AAAA = 28,
     DNS_TYPE_SRV = 33,
     DNS_TYPE_OPT = 41,
+    DNS_TYPE_IXFR = 251,
+    DNS_TYPE_AXFR = 252,
     DNS_TYPE_ANY = 255,
 };
 

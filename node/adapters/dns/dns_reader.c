@@ -74,6 +74,7 @@ static bool read_record(struct span *rest, bool is_additional, struct dns_questi
     question->has_edns = true;
     question->edns_bytes = short_at(head + 2);
     question->edns_version = head[5];
+    question->wants_dnssec = (head[6] & DNS_WANTS_DNSSEC) != 0;
     return is_valid;
 }
 

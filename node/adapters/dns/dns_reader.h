@@ -10,7 +10,8 @@
 struct dns_question {
     struct span name; /* in uncompressed wire format; points into the message */
     unsigned type, class;
-    bool has_edns; /* the message contains an EDNS record (RFC 6891) */
+    bool has_edns;     /* the message contains an EDNS record (RFC 6891) */
+    bool wants_dnssec; /* the DO flag (RFC 3225) */
     unsigned edns_version;
     size_t edns_bytes; /* maximum length of an answer that the client accepts over UDP */
 };

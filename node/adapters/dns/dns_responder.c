@@ -124,7 +124,10 @@ static struct span answer_whole(struct dns_responder *desk, struct span question
     desk->busy_us += clock_mono_us() - begun_us;
     desk->writer.is_cut &= is_udp;
     answer = dns_writer_end(&desk->writer);
-    if (answer.len > 0 && desk->writer.has_question)
+    /* The cache ignores case, so it would confuse the peers "Api-1" and "api-1". */
+    const struct dns_name *name = &desk->sources.name;
+    if (desk->writer.has_question &&
+        (name->kind != DNS_PEER || !view_peer_is_ambiguous(desk->sources.view, name->canonical)))
         dns_cache_add(&desk->repeats, desk->sources.view, question, answer, state,
                       desk_moment(desk));
     return answer;

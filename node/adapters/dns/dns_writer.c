@@ -75,25 +75,24 @@ bool dns_writer_begin(struct dns_writer *writer, struct span message, bool is_ud
     /* Ignore answers: if two servers answered each other's answers, they would never stop. */
     if (message.len < DNS_HEADER_BYTES || (message.data[2] & DNS_IS_ANSWER) != 0)
         return false;
-    writer->question = (struct dns_question){.has_edns = false};
-    writer->has_question = writer->is_cut = writer->is_partial = false;
+    writer->is_cut = writer->is_partial = false;
     memset(writer->counts, 0, sizeof writer->counts);
     memset(writer->bytes, 0, DNS_HEADER_BYTES);
     memcpy(writer->bytes, message.data, 2); /* copy the question's id */
     writer->bytes[2] = DNS_IS_ANSWER | (message.data[2] & (DNS_OPCODE | DNS_WANTS_RECURSION));
+    writer->bytes[3] = message.data[3] & DNS_CHECKING_DISABLED; /* RFC 4035, section 3.1.6 */
     writer->len = DNS_HEADER_BYTES;
-    writer->result = DNS_NOTIMP;
-    if ((message.data[2] & DNS_OPCODE) == 0) {
-        bool is_valid = dns_question_read(&writer->question, message);
-
-        limit_set(writer, is_udp, most);
-        writer->result = is_valid ? DNS_NOERROR : DNS_FORMERR;
-        if (is_valid)
-            question_put(writer);
-        if (is_valid && writer->question.edns_version > 0)
-            writer->result = DNS_BADVERS;
-        writer->has_question = writer->result == DNS_NOERROR;
+    bool is_valid = dns_question_read(&writer->question, message);
+    limit_set(writer, is_udp, most);
+    if ((message.data[2] & DNS_OPCODE) != 0) {
+        writer->result = DNS_NOTIMP;
+    } else if (!is_valid) {
+        writer->result = DNS_FORMERR;
+    } else {
+        question_put(writer);
+        writer->result = writer->question.edns_version > 0 ? DNS_BADVERS : DNS_NOERROR;
     }
+    writer->has_question = writer->result == DNS_NOERROR;
     return true;
 }
 
@@ -108,13 +107,14 @@ void dns_writer_set_result(struct dns_writer *writer, enum dns_result result)
 
 struct span dns_writer_end(struct dns_writer *writer)
 {
-    /* The OPT record: empty name, type, accepted length, upper bits of the result code, and
-     * zeros. */
+    /* The OPT record: empty name, type, accepted length, upper bits of the result code, version,
+     * flags, and length of the options. */
     uint8_t edns[EDNS_BYTES] = {0, 0, DNS_TYPE_OPT};
 
     if (writer->question.has_edns) {
         short_to_wire(DNS_UDP_MAX_BYTES, edns + 3);
         edns[5] = (uint8_t)(writer->result >> 4);
+        edns[7] = writer->question.wants_dnssec ? DNS_WANTS_DNSSEC : 0;
         edns[10] = writer->is_partial && !writer->is_cut ? PARTIAL_BYTES : 0;
         writer->most += EDNS_BYTES + edns[10];
         bytes_put(writer, edns, sizeof edns);
@@ -122,7 +122,7 @@ struct span dns_writer_end(struct dns_writer *writer)
         writer->counts[DNS_ADDITIONAL]++;
     }
     writer->bytes[2] |= writer->is_cut ? DNS_IS_CUT : 0;
-    writer->bytes[3] = writer->result & 0xf;
+    writer->bytes[3] |= writer->result & 0xf;
     for (size_t i = 0; i < DNS_SECTIONS; i++)
         short_to_wire(writer->counts[i], writer->bytes + 4 + 2 * i);
     return span_of(writer->bytes, writer->len);

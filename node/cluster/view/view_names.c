@@ -114,6 +114,14 @@ size_t view_archetypes_like(const struct view *view, struct span canonical,
     return count;
 }
 
+bool view_peer_is_ambiguous(const struct view *view, struct span canonical)
+{
+    const struct spelling *like = first_like(view_peer_names(view), canonical);
+
+    return like != NULL &&
+           (TAILQ_NEXT(like, next) != NULL || view_peer_find(view, canonical) != NULL);
+}
+
 struct view_peer *view_peer_like(const struct view *view, struct span peer_id,
                                  struct span canonical)
 {

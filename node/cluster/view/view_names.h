@@ -33,6 +33,8 @@ const struct spellings *view_peer_names(const struct view *);
  * answer about them is still valid. */
 size_t view_archetypes_like(const struct view *, struct span canonical,
                             const struct view_archetype **out, size_t most);
+/* Returns true if the ids of several peers have this canonical form. */
+bool view_peer_is_ambiguous(const struct view *, struct span canonical);
 /* Returns the peer with this id. If there is none, returns a peer whose id has this canonical form,
  * or NULL. */
 struct view_peer *view_peer_like(const struct view *, struct span peer_id, struct span canonical);
