@@ -93,6 +93,9 @@ static bool start_dns(struct daemon *daemon)
         .zone = config->zone,
         .tag = daemon->http_options.api.tag,
         .ready = &daemon->ready_sign,
+        .peer_ttl_s = config->dns_ttl_s,
+        .rate_kib = config->dns_rate_kib,
+        .is_healthy_only = !config->has_dns_fallback,
     };
 
     return daemon->dns == NULL ||

@@ -25,7 +25,7 @@
     X(stun_send_errors, "Errors while sending STUN responses")                                \
     X(dns_answers, "DNS queries answered")                                                    \
     X(dns_failures, "DNS queries answered with SERVFAIL because the registry was incomplete") \
-    X(dns_limited, "UDP DNS queries truncated or dropped by the rate limit")                  \
+    X(dns_limited, "UDP DNS queries truncated by the rate limit")                             \
     X(dns_malformed, "DNS messages dropped because they were not valid queries")              \
     X(dns_send_errors, "Errors while sending DNS responses")                                  \
     X(log_lines_lost, "Log lines dropped because the log was read too slowly")

@@ -107,7 +107,8 @@ static void add_addresses(struct dns_sources *sources, struct dns_writer *writer
         if (!has_address && alias.len == 0)
             alias = pick_host(pick, room);
         if (type_takes(writer->question.type, addr) && is_new(&sources->peers, addr))
-            dns_writer_add_address(writer, DNS_ANSWERS, span_of(NULL, 0), addr, DNS_PEER_TTL_S);
+            dns_writer_add_address(writer, DNS_ANSWERS, span_of(NULL, 0), addr,
+                                   sources->peer_ttl_s);
     }
     if (!has_address && alias.len > 0)
         dns_writer_add_name(writer, DNS_TYPE_CNAME, alias, ALIAS_TTL_S);
@@ -164,14 +165,15 @@ static void add_services(struct dns_sources *sources, struct dns_writer *writer)
     for (size_t i = 0; !writer->is_partial && (pick = pick_at(sources, i)) != NULL; i++)
         if ((target = target_of(sources, pick, room)).len > 0 &&
             is_new_service(&sources->peers, pick, target) &&
-            dns_writer_add_service(writer, pick->class, pick->addr.port, target, DNS_PEER_TTL_S))
+            dns_writer_add_service(writer, pick->class, pick->addr.port, target,
+                                   sources->peer_ttl_s))
             count = i + 1;
     bool has_room = !writer->is_cut;
     for (size_t i = 0; has_room && i < count && (pick = pick_at(sources, i)) != NULL; i++)
         if (pick_address(pick)->family != ADDR_NONE &&
             (target = target_of(sources, pick, room)).len > 0)
-            has_room =
-                dns_writer_add_address(writer, DNS_ADDITIONAL, target, &pick->addr, DNS_PEER_TTL_S);
+            has_room = dns_writer_add_address(writer, DNS_ADDITIONAL, target, &pick->addr,
+                                              sources->peer_ttl_s);
 }
 
 /* --- TXT records --- */
@@ -369,6 +371,10 @@ void dns_answer(struct dns_sources *sources, struct dns_writer *writer)
     bool is_there = answer_name(sources, writer) || dns_has_below(sources->view, &sources->name) ||
                     (sources->name.is_encoded &&
                      dns_has_encoded_below(sources->view, writer->question.name, &sources->domain));
+    /* An archetype that is really called "web.nearest" keeps its name. */
+    if (view_archetypes_like(sources->view, sources->name.canonical, NULL, 0) == 0 &&
+        dns_name_take_nearest(&sources->name))
+        is_there |= answer_peers(sources, writer) || dns_has_below(sources->view, &sources->name);
     if (is_there && writer->question.type == DNS_TYPE_ANY)
         answer_any(writer);
     if (writer->counts[DNS_ANSWERS] == 0 && !writer->is_cut)

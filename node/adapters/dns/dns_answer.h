@@ -24,6 +24,7 @@ struct dns_sources {
     struct dns_server_name server; /* name of this node */
     enum unready why;              /* READY, or the reason why the node's data may be incomplete */
     uint64_t now_ms;
+    uint32_t peer_ttl_s; /* TTL of peers' addresses and ports */
     struct dns_peers peers;
     /* State of the current question. It is stored here because it is too large for the stack. */
     struct dns_name name;

@@ -97,6 +97,15 @@ static bool is_reputation_branch(struct span name)
             digits_read(span_of(name.data, name.len - last.len - 1), 100, &score));
 }
 
+/* Returns true for "nearest" and "_tcp.nearest", which are above every archetype's names. */
+static bool is_nearest_branch(const struct dns_name *name)
+{
+    if (!name->is_nearest)
+        return name->zone.len == 0 && span_equal(name->canonical, span_of_text("nearest"));
+    return span_equal(name->canonical, span_of_text("_tcp")) ||
+           span_equal(name->canonical, span_of_text("_udp"));
+}
+
 bool dns_has_encoded_below(const struct view *view, struct span asked,
                            const struct dns_domain *domain)
 {
@@ -133,7 +142,8 @@ bool dns_has_below(const struct view *view, const struct dns_name *name)
         return false;
     switch (name->kind) {
     case DNS_ARCHETYPE:
-        return is_reputation_branch(name->canonical) || has_archetype_below(view, name->canonical);
+        return is_reputation_branch(name->canonical) || is_nearest_branch(name) ||
+               has_archetype_below(view, name->canonical);
     case DNS_PEER:
         return (name->is_encoded && span_equal(name->canonical, span_of_text("id"))) ||
                has_peer_below(view, name->canonical);

@@ -24,26 +24,15 @@ static uint32_t *bytes_of_network(struct meter *meter, const struct addr *addr, 
     return meter_of(meter, network, sizeof network, now_ms);
 }
 
-static enum dns_share share_left(uint32_t bytes, uint32_t times)
+bool dns_meter_has_room(struct meter *meter, const struct addr *addr, uint32_t limit_bytes,
+                        uint64_t now_ms)
 {
-    if (bytes < times * DNS_WHOLE_BYTES_PER_S)
-        return DNS_WHOLE;
-    return bytes < times * DNS_BYTES_PER_S ? DNS_CUT : DNS_SILENCE;
-}
-
-enum dns_share dns_meter_ask(struct meter *meter, const struct addr *addr, uint64_t now_ms)
-{
-    if (net_is_loopback(addr))
-        return DNS_WHOLE;
-    enum dns_share own = share_left(*bytes_of(meter, addr, now_ms), 1);
-    enum dns_share network = share_left(*bytes_of_network(meter, addr, now_ms), DNS_NETWORK_SHARE);
-    return network > own ? network : own;
+    return *bytes_of(meter, addr, now_ms) < limit_bytes &&
+           *bytes_of_network(meter, addr, now_ms) < DNS_NETWORK_SHARE * limit_bytes;
 }
 
 void dns_meter_add(struct meter *meter, const struct addr *addr, size_t bytes, uint64_t now_ms)
 {
-    if (net_is_loopback(addr))
-        return;
     *bytes_of(meter, addr, now_ms) += (uint32_t)bytes;
     *bytes_of_network(meter, addr, now_ms) += (uint32_t)bytes;
 }

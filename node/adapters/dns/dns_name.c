@@ -13,6 +13,7 @@
 
 /* Marks a name whose first labels are a peer id in base32, as in "meqge.id.peer.aurora.". */
 #define ENCODED_LABEL "id"
+#define NEAREST_LABEL "nearest"
 
 static bool label_is(struct span label, const char *word)
 {
@@ -170,6 +171,9 @@ static enum dns_kind read_labels(struct dns_name *name, const struct span *label
         return read_peer(name, labels, count - 1);
     if (label_is(last, "zone"))
         return read_zone(name, labels, count - 1);
+    name->is_nearest = count == 3 && is_service(labels, count) && label_is(last, NEAREST_LABEL);
+    if (name->is_nearest)
+        return read_archetype(name, labels, 2);
     if (!label_is(last, "node"))
         return read_archetype(name, labels, count);
     name->text = labels_join(name, labels, count - 1);
@@ -184,7 +188,7 @@ void dns_name_read(struct dns_name *name, struct span asked, const struct dns_do
     name->kind = DNS_OUTSIDE;
     name->text = name->zone = span_of(NULL, 0);
     name->room_len = name->min_score = 0;
-    name->is_encoded = false;
+    name->is_encoded = name->is_nearest = false;
     if (asked.len > DNS_NAME_MAX_BYTES || !labels_of(asked, labels, &count) ||
         !labels_of(span_of(domain->wire, domain->len), own, &own_count) || count < own_count)
         return;
@@ -201,6 +205,20 @@ void dns_name_map(struct dns_name *name)
 
     name->canonical = span_of(room[0], canonical_name(name->text, room[0]));
     name->canonical_zone = span_of(room[1], canonical_name(name->zone, room[1]));
+}
+
+bool dns_name_take_nearest(struct dns_name *name)
+{
+    size_t len = name->text.len, suffix_len = strlen("." NEAREST_LABEL);
+
+    if (name->kind != DNS_ARCHETYPE || name->zone.len > 0 || name->is_nearest ||
+        len <= suffix_len ||
+        !label_is(span_of(name->text.data + len - suffix_len, suffix_len), "." NEAREST_LABEL))
+        return false;
+    name->text.len -= suffix_len;
+    name->is_nearest = true;
+    dns_name_map(name);
+    return true;
 }
 
 /* --- Writing names --- */

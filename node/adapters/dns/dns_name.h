@@ -6,6 +6,8 @@
  *   printer.eu.zone.aurora.        the same, limited to one zone
  *   _printer._tcp.eu.zone.aurora.  the same
  *   printer.80.reputation.aurora.  the same, limited to peers with a reputation of 0.8 or more
+ *   printer.nearest.aurora.        the same, limited to this node's zone if that has any
+ *   _printer._tcp.nearest.aurora.  the same
  *   agent-7.peer.aurora.           one peer
  *   one.node.aurora.               one node
  *   meqge.id.peer.aurora.          the peer "a b"; base32 can express any id
@@ -39,6 +41,7 @@ struct dns_name {
     struct span zone;   /* empty if the name is not limited to a zone; stored in `room` */
     unsigned min_score; /* minimum reputation_score, or 0 for any */
     bool is_encoded;    /* the name is "id.peer" or below it, where peers have names in base32 */
+    bool is_nearest;    /* the name is limited to the nearest peers */
     size_t room_len;
     /* large, because a label can become longer when "xn--" is decoded */
     uint8_t room[4 * DNS_NAME_MAX_BYTES];
@@ -62,6 +65,9 @@ bool dns_domain_read(const char *text, struct dns_domain *);
 void dns_name_read(struct dns_name *, struct span asked, const struct dns_domain *);
 /* Sets the canonical forms, which are the keys of the view's index. */
 void dns_name_map(struct dns_name *);
+/* Reinterprets the archetype "web.nearest" as the nearest peers of "web", and maps the name again.
+ * Returns false, and changes nothing, for any other name. */
+bool dns_name_take_nearest(struct dns_name *);
 
 /* Writes a peer's DNS name in wire format. */
 void dns_name_of_peer(struct span peer_id, const struct dns_domain *,

@@ -102,7 +102,7 @@ static enum dns_class class_of(const struct dns_peers *peers, const struct view_
 static void list_finish(const struct dns_peers *peers, struct dns_list *list,
                         const struct dns_name *name)
 {
-    enum choice_grade best = CHOICE_FAILING;
+    enum choice_grade best = peers->is_healthy_only ? CHOICE_GOOD : CHOICE_FAILING;
     size_t at = 0;
 
     /* Prefetch the peers: they are scattered in memory, and waiting for each of them would take
@@ -200,6 +200,9 @@ struct dns_list *dns_peers_find(struct dns_peers *peers, const struct dns_name *
         list_finish(peers, list, name);
     }
     list->settled = 0;
+    /* All peers in a list have the same grade, so its first class is the nearest. */
+    list->eligible =
+        name->is_nearest && list->count > 0 ? list->ends[list->all[0].class] : list->count;
     return list;
 }
 
@@ -223,7 +226,7 @@ static void list_settle(struct dns_peers *peers, struct dns_list *list)
 
 struct dns_pick *dns_peers_at(struct dns_peers *peers, struct dns_list *list, size_t index)
 {
-    if (index >= list->count)
+    if (index >= list->eligible)
         return NULL;
     while (list->settled < list->count && list->settled <= index + DNS_PREFETCH)
         list_settle(peers, list);

@@ -42,6 +42,7 @@ struct dns_list {
     struct dns_pick *all; /* sorted by class */
     size_t count, capacity;
     size_t ends[DNS_CLASSES]; /* for each class, the index after its last peer */
+    size_t eligible;          /* number of peers that the current answer may contain */
     size_t settled;           /* number of peers that have been shuffled for the current answer */
     /* Part of the view that the list was made from, and its version at that time. */
     struct view_stamp moment;
@@ -55,6 +56,7 @@ struct dns_peers {
     const struct view *view;
     struct span own_zone; /* canonical name of this node's zone; stored in own_room */
     uint8_t own_room[CANONICAL_NAME_MAX_BYTES];
+    bool is_healthy_only; /* archetypes list only peers of the grade CHOICE_GOOD */
     struct prng prng;
     uint8_t key[HASH_SHORT_KEY_BYTES];
     /* detects duplicates: first of peers in a list, then of addresses in the answer */

@@ -16,6 +16,9 @@ void dns_responder_init(struct dns_responder *desk, const struct dns_options *op
     desk->bridge = bridge;
     dns_sources_init(&desk->sources, &desk->view, &options->domain, options->node_name,
                      options->zone);
+    desk->sources.peer_ttl_s = options->peer_ttl_s;
+    desk->sources.peers.is_healthy_only = options->is_healthy_only;
+    desk->rate_bytes = options->rate_kib * 1024;
     key_random(desk->meter.key, sizeof desk->meter.key);
     dns_cache_init(&desk->repeats);
 }
@@ -133,7 +136,8 @@ static struct span answer_whole(struct dns_responder *desk, struct span question
     return answer;
 }
 
-/* Returns an empty answer that is marked as truncated, so that the client asks again over TCP. */
+/* Returns an empty answer that is marked as truncated, so that the client asks again over TCP. It
+ * only repeats parts of the question, so it is never longer, and cannot amplify an attack. */
 static struct span answer_cut(struct dns_responder *desk, struct span question)
 {
     if (!dns_writer_begin(&desk->writer, question, true, DNS_UDP_MAX_BYTES))
@@ -152,13 +156,19 @@ struct span dns_responder_datagram(struct dns_responder *desk, struct span quest
         counter_add(dns_malformed, 1);
         return span_of(NULL, 0);
     }
-    enum dns_share share = dns_meter_ask(&desk->meter, from, state.now_ms);
-    counter_add(dns_limited, share != DNS_WHOLE);
-    if (share == DNS_SILENCE)
-        return span_of(NULL, 0);
-    struct span answer = share == DNS_WHOLE ? answer_whole(desk, question, true, &state)
-                                            : answer_cut(desk, question);
-    dns_meter_add(&desk->meter, from, answer.len, state.now_ms);
+    bool is_metered = desk->rate_bytes > 0 && !net_is_loopback(from);
+    if (is_metered && !dns_meter_has_room(&desk->meter, from, desk->rate_bytes, state.now_ms)) {
+        /* Answers to this host's own addresses cannot reach a third party. The check takes system
+         * calls, so it comes last. */
+        if (!net_is_own(from)) {
+            counter_add(dns_limited, 1);
+            return answer_counted(answer_cut(desk, question));
+        }
+        is_metered = false;
+    }
+    struct span answer = answer_whole(desk, question, true, &state);
+    if (is_metered)
+        dns_meter_add(&desk->meter, from, answer.len, state.now_ms);
     return answer_counted(answer);
 }
 

@@ -19,6 +19,9 @@ struct dns_options {
     const char *node_name, *zone;
     uint64_t tag;                   /* this node's tag (first 8 bytes of its public key) */
     const struct ready_sign *ready; /* NULL to treat the node as always ready */
+    uint32_t peer_ttl_s;            /* --dns-ttl */
+    uint32_t rate_kib;              /* --dns-rate-limit, or 0 for none */
+    bool is_healthy_only;           /* --dns-fallback off */
 };
 
 struct dns_responder {
@@ -27,7 +30,8 @@ struct dns_responder {
     struct bridge_end *bridge; /* source of the view's events, or NULL for none */
     struct dns_sources sources;
     struct dns_writer writer;
-    struct meter meter; /* bytes sent to each client over UDP */
+    struct meter meter;  /* bytes sent to each client over UDP */
+    uint32_t rate_bytes; /* limit per client and second, or 0 for none */
     struct dns_cache repeats;
     uint64_t busy_us; /* time spent on answers since events were last applied */
 };

@@ -12,9 +12,9 @@
 
 /* --- Answers --- */
 
-/* How long caches may keep the addresses and ports of peers. Caches round up, so with a TTL of 1
- * nginx would use a failed peer for up to 2 s. */
-#define DNS_PEER_TTL_S 0
+/* Maximum of --dns-ttl, the TTL of peers' addresses and ports. The default is 0, because caches
+ * round up: with a TTL of 1, nginx would use a failed peer for up to 2 s. */
+#define DNS_PEER_TTL_MAX_S 86400
 /* How long caches may keep any other answer, including a negative one. */
 #define DNS_TTL_S 1
 
@@ -71,12 +71,12 @@
 #define DNS_BATCH    32
 #define DNS_BATCH_US 300
 
-/* Bytes per second of UDP answers to one client, as described in docs/DNS.md. The limit is low
- * because an attacker can forge a victim's address to direct answers at it. Real clients that need
- * more can use TCP, where addresses cannot be forged. The last quarter of the limit is reserved for
- * truncated answers, which tell clients to retry over TCP. */
-#define DNS_BYTES_PER_S       65536
-#define DNS_WHOLE_BYTES_PER_S (DNS_BYTES_PER_S / 4 * 3)
+/* Default and maximum of --dns-rate-limit, the KiB per second of UDP answers to one client. The
+ * default is low because an attacker can forge a victim's address to direct answers at it. Real
+ * clients that need more can use TCP, where addresses cannot be forged. The maximum keeps a
+ * network's count of bytes within 32 bits. */
+#define DNS_RATE_KIB     64
+#define DNS_RATE_MAX_KIB 524288
 /* Limit for a whole network, as a multiple of the limit for one client. It is needed because an
  * attacker may spread a flood across all addresses of the network. */
 #define DNS_NETWORK_SHARE 4

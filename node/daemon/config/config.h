@@ -54,6 +54,8 @@ struct node_config {
     struct addr dns[NODE_ADDRESSES_MAX]; /* empty if the DNS server is off */
     size_t dns_count;
     struct dns_domain dns_domain;
+    uint32_t dns_ttl_s, dns_rate_kib;
+    bool has_dns_fallback;
     char turn_secret_file[CONFIG_PATH_MAX_BYTES]; /* "" if the node issues no TURN credentials */
     struct config_endpoint seeds[SEEDS_MAX];
     size_t seed_count;

@@ -164,6 +164,11 @@ static bool take_switch(bool *field, const char *value)
     return *field || strcasecmp(value, "off") == 0 || strcasecmp(value, "false") == 0;
 }
 
+SETTER(dns_fallback)
+{
+    return take_switch(&config->has_dns_fallback, value);
+}
+
 SETTER(pages)
 {
     return take_switch(&config->has_pages, value);
@@ -401,6 +406,19 @@ const struct option options[] = {
      .expected = "a domain of at most 36 letters, digits, dashes and dots, such as "
                  "aurora.example.net",
      .set = set_dns_domain},
+    {NULL, "dns-ttl", "DURATION",
+     "How long resolvers may cache the addresses and ports of peers. A failed peer gets traffic "
+     "for that much longer.",
+     "0s", .kind = OPTION_WHOLE_SECONDS, FIELD(dns_ttl_s), .least = 0, .most = DNS_PEER_TTL_MAX_S},
+    {NULL, "dns-rate-limit", "KIB",
+     "How many KiB of DNS responses one address gets per second over UDP. Beyond that, responses "
+     "are truncated, and clients retry over TCP. 0 removes the limit, which lets anyone who can "
+     "spoof an address use the node for amplification attacks.",
+     NUMBER(dns_rate_kib, 0, DNS_RATE_MAX_KIB, DNS_RATE_KIB)},
+    {NULL, "dns-fallback", "on|off",
+     "Whether DNS returns orphaned, unchecked or unhealthy peers if an archetype has no healthy "
+     "ones. Turn it off if a wrong peer is worse than none, as for a database's primary.",
+     "on", .expected = "on or off", .set = set_dns_fallback},
     {NULL, "seed", "HOST[:PORT]",
      "The gossip address of a node to join; the default port is 4747. Repeat the option for up to "
      "16 seeds. Host names are resolved periodically, and all their addresses are tried.",
