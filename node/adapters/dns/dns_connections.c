@@ -4,7 +4,10 @@
 
 #include <assert.h>
 #include <errno.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -23,6 +26,7 @@ struct dns_connection {
     struct loop_fd watcher;
     struct addr client; /* the client's IPv4 address or IPv6 network (net_client_of) */
     uint64_t used_ms;
+    bool has_asked; /* at least one question has been answered */
     bool has_ended; /* the client has closed its end of the connection */
     size_t in_len;
     uint8_t in[LENGTH_BYTES + DNS_QUESTION_MAX_BYTES];
@@ -53,6 +57,18 @@ static void connection_use(struct dns_connection *connection)
     TAILQ_INSERT_TAIL(&all->by_use, connection, by_use);
 }
 
+static bool is_flushed(const struct dns_connection *connection)
+{
+    return connection->out.len == 0;
+}
+
+static bool has_unread_input(const struct dns_connection *connection)
+{
+    int len = 0;
+
+    return ioctl(connection->fd, FIONREAD, &len) == 0 && len > 0;
+}
+
 /* Closes idle connections, and resumes accepting new ones if that was paused. The timer runs only
  * while there is something to do. */
 static void on_idle_time(void *context)
@@ -61,8 +77,13 @@ static void on_idle_time(void *context)
     uint64_t now_ms = clock_mono_ms();
     struct dns_connection *oldest;
 
-    while ((oldest = TAILQ_FIRST(&all->by_use)) != NULL && now_ms - oldest->used_ms >= DNS_IDLE_MS)
-        connection_end(oldest);
+    while ((oldest = TAILQ_FIRST(&all->by_use)) != NULL &&
+           oldest->used_ms + DNS_IDLE_MS <= now_ms) {
+        if (is_flushed(oldest) && has_unread_input(oldest))
+            connection_use(oldest);
+        else
+            connection_end(oldest);
+    }
     if (oldest != NULL)
         loop_timer_start(&all->timer, oldest->used_ms + DNS_IDLE_MS - now_ms);
     for (size_t i = 0; i < all->listener_count; i++)
@@ -89,11 +110,6 @@ static bool connection_flush(struct dns_connection *connection)
     return true;
 }
 
-static bool is_flushed(const struct dns_connection *connection)
-{
-    return connection->out.len == 0;
-}
-
 /* Returns the length of the first buffered question, including its length field, or 0 if the
  * question is incomplete. */
 static size_t question_bytes(const struct dns_connection *connection)
@@ -117,6 +133,7 @@ static bool connection_answer_first(struct dns_connection *connection, size_t le
         return false;
     buffer_add(&connection->out, length, sizeof length);
     buffer_add(&connection->out, answer.data, answer.len);
+    connection->has_asked = true;
     connection->in_len -= len;
     memmove(connection->in, connection->in + len, connection->in_len);
     connection_use(connection);
@@ -170,31 +187,74 @@ static void on_dns_connection_ready(void *context, unsigned ready)
 
 /* --- New connections --- */
 
-/* Makes room for a new connection. If this client has too many, closes its least recently used one;
- * if there are too many in total, closes the least recently used of all. */
-static void make_room(struct dns_connections *all, const struct addr *client)
+static bool is_busy(const struct dns_connection *connection)
 {
-    struct dns_connection *connection, *oldest = NULL;
+    return !is_flushed(connection) || question_bytes(connection) > 0 ||
+           has_unread_input(connection);
+}
+
+/* Returns true if closing the connection loses no question: all that it sent has been answered, or
+ * it has had enough time to complete one. */
+static bool is_replaceable(const struct dns_connection *connection, uint64_t now_ms)
+{
+    return ((connection->has_asked && connection->in_len == 0) ||
+            connection->used_ms + DNS_INCOMPLETE_MS <= now_ms) &&
+           !is_busy(connection);
+}
+
+/* Returns the least recently used connection that a new one may replace, or NULL. Considers only
+ * those of `client`, unless that is NULL. */
+static struct dns_connection *replaceable_find(struct dns_connections *all,
+                                               const struct addr *client)
+{
+    struct dns_connection *connection;
+    uint64_t now_ms = clock_mono_ms();
+
+    TAILQ_FOREACH(connection, &all->by_use, by_use)
+    {
+        if ((client == NULL || addr_equal(&connection->client, client)) &&
+            is_replaceable(connection, now_ms))
+            break;
+    }
+    return connection;
+}
+
+/* Returns false if new connections must wait in the listener's backlog. Otherwise sets *spare to
+ * the connection that the next one can replace, or to NULL if there is a free slot. */
+static bool room_find(struct dns_connections *all, struct dns_connection **spare)
+{
+    *spare = all->count < all->most ? NULL : replaceable_find(all, NULL);
+    if (all->count < all->most || *spare != NULL) {
+        all->full_ms = 0;
+        return true;
+    }
+    *spare = TAILQ_FIRST(&all->by_use);
+    return all->full_ms != 0 && clock_mono_ms() - all->full_ms >= DNS_FULL_MS;
+}
+
+/* Closes an idle connection of this client if it has its share of them, and otherwise `spare`. */
+static void make_room(struct dns_connections *all, const struct addr *client,
+                      struct dns_connection *spare)
+{
+    struct dns_connection *connection;
     size_t own = 0;
 
     TAILQ_FOREACH(connection, &all->by_use, by_use)
     {
-        if (!addr_equal(&connection->client, client))
-            continue;
-        if (own++ == 0)
-            oldest = connection;
+        own += addr_equal(&connection->client, client);
     }
-    if (own >= all->most / DNS_CLIENT_SHARE)
-        connection_end(oldest);
-    else if (all->count >= all->most)
-        connection_end(TAILQ_FIRST(&all->by_use));
+    if (own >= all->most / DNS_CLIENT_SHARE && (connection = replaceable_find(all, client)) != NULL)
+        spare = connection;
+    if (spare != NULL)
+        connection_end(spare);
 }
 
-static void connection_open(struct dns_connections *all, int fd, const struct addr *from)
+static void connection_open(struct dns_connections *all, int fd, const struct addr *from,
+                            struct dns_connection *spare)
 {
     struct addr client = net_client_of(from);
 
-    make_room(all, &client);
+    make_room(all, &client, spare);
     struct dns_connection *connection = mem_alloc(sizeof *connection);
     connection->all = all;
     connection->fd = fd;
@@ -202,10 +262,18 @@ static void connection_open(struct dns_connections *all, int fd, const struct ad
     connection->used_ms = clock_mono_ms();
     buffer_init(&connection->out, LENGTH_BYTES + DNS_MAX_BYTES);
     loop_fd_init(&connection->watcher, all->loop, fd, on_dns_connection_ready, connection);
-    loop_fd_watch(&connection->watcher, LOOP_READ);
     TAILQ_INSERT_TAIL(&all->by_use, connection, by_use);
-    if (all->count++ == 0)
-        loop_timer_start(&all->timer, DNS_IDLE_MS);
+    if (all->count++ == 0) /* not DNS_IDLE_MS, because another listener may be paused */
+        loop_timer_start(&all->timer, DNS_ACCEPT_AGAIN_MS);
+    /* The first question has usually arrived (TCP_DEFER_ACCEPT). Answering it frees the slot. */
+    on_dns_connection_ready(connection, LOOP_READ);
+}
+
+/* Pauses a listener that cannot accept. It stays readable, and would keep the event loop busy. */
+static void listener_pause(struct dns_listener *listener)
+{
+    loop_fd_watch(&listener->watcher, 0);
+    loop_timer_start(&listener->all->timer, DNS_ACCEPT_AGAIN_MS);
 }
 
 static void on_listener_ready(void *context, unsigned ready)
@@ -215,20 +283,26 @@ static void on_listener_ready(void *context, unsigned ready)
 
     (void)ready;
     for (int i = 0; i < DNS_ACCEPT_BATCH; i++) {
+        struct dns_connection *spare;
+
+        if (!room_find(listener->all, &spare)) {
+            if (i > 0) /* the backlog may be empty; if not, the listener is reported again */
+                return;
+            if (listener->all->full_ms == 0)
+                listener->all->full_ms = clock_mono_ms();
+            listener_pause(listener);
+            return;
+        }
         socklen_t len = sizeof name;
         int fd =
             accept4(listener->fd, (struct sockaddr *)&name, &len, SOCK_NONBLOCK | SOCK_CLOEXEC);
 
-        /* If there are no more file descriptors, pause. The listener stays readable, and would
-         * otherwise keep the event loop busy. */
-        if (fd < 0 && (errno == EMFILE || errno == ENFILE)) {
-            loop_fd_watch(&listener->watcher, 0);
-            loop_timer_start(&listener->all->timer, DNS_ACCEPT_AGAIN_MS);
-        }
+        if (fd < 0 && (errno == EMFILE || errno == ENFILE))
+            listener_pause(listener);
         if (fd < 0)
             return;
         struct addr from = net_from_system((struct sockaddr *)&name);
-        connection_open(listener->all, fd, &from);
+        connection_open(listener->all, fd, &from, spare);
     }
 }
 
@@ -260,6 +334,8 @@ void dns_connections_listen(struct dns_connections *all, int fd)
     assert(all->listener_count <= NODE_ADDRESSES_MAX);
     listener->all = all;
     listener->fd = fd;
+    /* Connections that have sent nothing yet stay in the kernel, where they take no slot. */
+    (void)setsockopt(fd, IPPROTO_TCP, TCP_DEFER_ACCEPT, &(int){DNS_DEFER_S}, sizeof(int));
     loop_fd_init(&listener->watcher, all->loop, fd, on_listener_ready, listener);
     loop_fd_watch(&listener->watcher, LOOP_READ);
 }

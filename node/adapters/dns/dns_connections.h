@@ -25,6 +25,7 @@ struct dns_connections {
     size_t listener_count;
     TAILQ_HEAD(, dns_connection) by_use; /* least recently used first */
     size_t count, most;
+    uint64_t full_ms; /* since when new connections have had to wait for room, or 0 */
     struct loop_timer timer;
 };
 

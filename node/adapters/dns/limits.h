@@ -83,19 +83,26 @@
 
 /* --- TCP --- */
 
-/* Maximum number of TCP connections. A new one replaces the least recently used, because most
- * clients only ask a question or two. */
+/* Maximum number of TCP connections. A new one replaces an idle one, because most clients only ask
+ * a question or two. */
 #define DNS_CONNECTIONS_MAX 128
 /* If the limit on file descriptors is low, DNS connections may use one in 256 of them, because HTTP
  * needs the others. */
 #define DNS_DESCRIPTORS_SHARE 256
 #define DNS_CONNECTIONS_MIN   4
-/* One client may use at most a quarter of the connections. */
+/* A client that has a quarter of the connections replaces its own idle ones first. */
 #define DNS_CLIENT_SHARE 4
 /* How long a connection may stay open without sending a complete question. RFC 7766, section 6.2.3,
  * recommends a few seconds. */
 #define DNS_IDLE_MS 10000
-/* How long to pause accepting connections after running out of file descriptors. */
+/* How long the kernel holds back a new connection that has not sent anything. */
+#define DNS_DEFER_S 3
+/* How long a client has to complete a question before a new connection may replace its own. */
+#define DNS_INCOMPLETE_MS 250
+/* How long new connections wait while all others have questions waiting. After that, they replace
+ * those, so that a client that never reads its answers cannot lock out everyone else. */
+#define DNS_FULL_MS 2000
+/* How long to pause accepting connections after running out of slots or file descriptors. */
 #define DNS_ACCEPT_AGAIN_MS 100
 #define DNS_ACCEPT_BATCH    16
 
