@@ -16,7 +16,8 @@ static struct dns_responder *desk_of_peers(void)
 {
     static struct dns_responder *desk;
     static struct http_stage *stage;
-    struct dns_options options = {.node_name = "n1", .zone = "here", .tag = STAGE_OWN};
+    struct dns_options options = {
+        .node_name = "n1", .zone = "here", .tag = STAGE_OWN, .rate_kib = 1};
 
     if (desk != NULL)
         return desk;
@@ -64,6 +65,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     else
         answer = dns_responder_datagram(desk, question, &from);
     require(data[0] % 3 != 1 || answer.len <= DNS_UDP_MAX_BYTES);
+    /* A rate-limited client's answer, which is truncated and empty, must not amplify. */
+    if (answer.len > 0 && (answer.data[2] & 2) != 0 && answer.data[6] == 0 && answer.data[7] == 0)
+        require(answer.len <= question.len);
     if (answer.len > 0)
         check_answer(desk, question, answer);
     guard_free(input, size - 1);

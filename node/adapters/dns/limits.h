@@ -103,7 +103,7 @@
  * those, so that a client that never reads its answers cannot lock out everyone else. */
 #define DNS_FULL_MS 2000
 /* How long to pause accepting connections after running out of slots or file descriptors. */
-#define DNS_ACCEPT_AGAIN_MS 100
+#define DNS_ACCEPT_AGAIN_MS 10
 #define DNS_ACCEPT_BATCH    16
 
 /* --- The thread --- */

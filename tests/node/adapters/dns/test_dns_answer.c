@@ -410,28 +410,89 @@ Test(dns_answer, that_is_too_long_is_cut_and_says_so)
     ldns_pkt_free(answer);
 }
 
-/* Each answer considers only DNS_LOOKS_MAX peers, but different ones each time, so that every peer
- * is eventually included. */
-Test(dns_answer, of_too_many_peers_forgets_none_forever)
+#define FLEET 10000
+
+static void fleet_add(const char *archetype)
 {
     char id[16];
-    bool is_found = false;
 
-    for (unsigned i = 0; i <= DNS_LOOKS_MAX; i++) {
+    for (unsigned i = 0; i < FLEET; i++) {
         snprintf(id, sizeof id, "p%u", i);
-        stage_peer(stage, STAGE_OWN, id, "printer", "");
+        stage_peer(stage, STAGE_OTHER, id, archetype, "");
     }
-    stage_peer(stage, STAGE_OWN, "other", "PRINTER", "{\"own\":1}");
-    for (int i = 0; i < 300 && !is_found; i++) {
-        ldns_pkt *answer = asked("printer.aurora.", TXT, false, 0);
+}
 
-        cr_assert_eq(ldns_pkt_ancount(answer), DNS_PEERS_MAX);
-        for (size_t j = 0; j < DNS_PEERS_MAX; j++)
-            is_found |= ldns_rr_rd_count(ldns_rr_list_rr(ldns_pkt_answer(answer), j)) == 2;
-        ldns_pkt_free(answer);
+Test(dns_answer, finds_the_one_matching_peer_of_a_fleet)
+{
+    fleet_add("printer");
+    has_member(STAGE_OTHER, "n2", "there");
+    registered("six", "\"PRINTER\"", "2001:db8::6", 9000);
+    for (int i = 0; i < 20; i++) {
+        TOLD("printer.here.zone.aurora.", SRV, "0 1 9000 six.peer.aurora.");
+        TOLD("printer.aurora.", AAAA, "2001:db8::6");
         stage_wait(stage, DNS_LIST_MS);
     }
-    cr_assert(is_found);
+    stage_home(stage, STAGE_OTHER, HOME_GONE, stage->wall_ms);
+    for (int i = 0; i < 20; i++) {
+        TOLD("printer.aurora.", SRV, "0 1 9000 six.peer.aurora.");
+        stage_wait(stage, DNS_LIST_MS);
+    }
+}
+
+Test(dns_answer, finds_names_below_in_a_fleet)
+{
+    char id[16], archetype[16];
+
+    for (unsigned i = 0; i < FLEET / 2; i++) {
+        snprintf(id, sizeof id, "P%u", i);
+        snprintf(archetype, sizeof archetype, "A%u", i);
+        stage_peer(stage, STAGE_OWN, id, archetype, "");
+    }
+    stage_peer(stage, STAGE_OWN, "a.B.c", "db.main db.Süd db.ÜBER", "");
+    /* In base32, 40 spaces are 63 digits and an "a". */
+    stage_peer(stage, STAGE_OWN, "                                        ", "odd", "");
+    TOLD("main.aurora.", A, "");
+    TOLD("xn--sd-xka.aurora.", A, "");
+    TOLD("xn--ber-goa.aurora.", A, "");
+    TOLD("b.c.peer.aurora.", A, "");
+    TOLD("a.id.peer.aurora.", A, "");
+    TOLD("b.id.peer.aurora.", A, "NXDOMAIN");
+    stage_peer(stage, STAGE_OWN, "x.c", "odd", "");
+    stage_peer_gone(stage, "a.B.c", PEER_DOWN_DEREGISTERED);
+    TOLD("main.aurora.", A, "NXDOMAIN");
+    TOLD("b.c.peer.aurora.", A, "NXDOMAIN");
+    TOLD("c.peer.aurora.", A, "");
+}
+
+Test(dns_answer, includes_every_spelling_of_an_archetype)
+{
+    for (unsigned i = 0; i < 128; i++) {
+        char name[] = "printer", id[16];
+
+        for (unsigned at = 0; at < 7; at++)
+            name[at] = (i >> at & 1) != 0 ? "PRINTER"[at] : name[at];
+        snprintf(id, sizeof id, "p%u", i);
+        stage_peer(stage, STAGE_OWN, id, name, "");
+    }
+    ldns_pkt *answer = asked("printer.aurora.", SRV, false, 0);
+    cr_assert_eq(ldns_pkt_ancount(answer), 128);
+    ldns_pkt_free(answer);
+}
+
+Test(dns_answer, reports_that_it_has_reached_the_maximum_of_records)
+{
+    for (unsigned count = DNS_PEERS_MAX; count <= DNS_PEERS_MAX + 1; count++) {
+        many_registered(count);
+        ldns_pkt *answer = asked("printer.aurora.", A, false, 1232);
+        const ldns_rdf *options = ldns_pkt_edns_data(answer);
+
+        cr_assert_eq(ldns_pkt_ancount(answer), DNS_PEERS_MAX);
+        cr_assert_not(ldns_pkt_tc(answer));
+        cr_assert_eq(options != NULL, count > DNS_PEERS_MAX);
+        if (options != NULL) /* an Extended DNS Error */
+            cr_assert_eq(ldns_read_uint16(ldns_rdf_data(options)), 15);
+        ldns_pkt_free(answer);
+    }
 }
 
 /* Nested metadata is left out of TXT records, but skipping it takes time. So the node reads only a

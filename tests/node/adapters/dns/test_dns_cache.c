@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "node/adapters/dns/dns_responder.h"
+#include "node/cluster/view/view_names.h"
 #include "tests/node/asking.h"
 
 #define ASKED 100 /* number of questions in a row, most of which are answered from the cache */
@@ -18,6 +19,7 @@ static void repeats_begin(void)
     struct dns_options options = {.node_name = "n1", .zone = "", .tag = STAGE_OWN};
 
     stage_begin();
+    view_names_begin(&stage->api.view);
     cr_assert(dns_domain_read("aurora", &options.domain));
     dns_responder_init(&desk, &options, NULL);
     desk.view.status.synced = true;

@@ -11,7 +11,7 @@
 #include "tests/support/guard.h"
 
 #define ROUNDS      2000
-#define RECORDS_MAX 40
+#define WRITTEN_MAX 40
 #define TTL_S       7
 
 static struct prng prng;
@@ -127,7 +127,7 @@ static void is_same(const ldns_rr *read, const struct written *record)
 
 Test(dns_packets, that_we_write_are_read_by_ldns)
 {
-    static struct written all[RECORDS_MAX];
+    static struct written all[WRITTEN_MAX];
     uint8_t room[DNS_NAME_MAX_BYTES];
 
     for (unsigned round = 0; round < ROUNDS; round++) {
@@ -138,7 +138,7 @@ Test(dns_packets, that_we_write_are_read_by_ldns)
         ldns_pkt *packet = NULL;
 
         cr_assert(dns_writer_begin(&writer, question, true, DNS_MAX_BYTES));
-        for (unsigned i = 0, answers = below(RECORDS_MAX); i < RECORDS_MAX; i++)
+        for (unsigned i = 0, answers = below(WRITTEN_MAX); i < WRITTEN_MAX; i++)
             count += record_write(&all[count], asked, i >= answers);
         struct span answer = dns_writer_end(&writer);
         cr_assert_leq(answer.len, most);

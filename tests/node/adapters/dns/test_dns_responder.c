@@ -14,14 +14,16 @@
 #define NAME "077072696e746572066175726f726100" /* "printer.aurora" in wire format */
 
 /* A question for an A record, with the flag "recursion desired". */
-#define QUESTION "123401000001000000000000" NAME "00010001"
-#define EDNS     "00002904d0000000000000"
+#define QUESTION    "123401000001000000000000" NAME "00010001"
+#define LIMIT_BYTES (DNS_RATE_KIB * 1024)
+#define EDNS        "00002904d0000000000000"
 
 static struct dns_responder desk;
 
 static void desk_begin(void)
 {
-    struct dns_options options = {.node_name = "n1", .zone = "", .tag = 1};
+    struct dns_options options = {
+        .node_name = "n1", .zone = "", .tag = 1, .rate_kib = DNS_RATE_KIB};
 
     cr_assert(key_library_init());
     cr_assert(dns_domain_read("aurora", &options.domain));
@@ -109,32 +111,30 @@ Test(dns_responder, answers_no_answer_and_nothing_that_is_too_short_or_long)
 }
 
 /* Since attackers can spoof the sender's address, each address has a limit per second. Above it,
- * clients first get truncated answers no larger than the question, and then none. */
+ * clients get truncated answers that are no larger than the question. */
 Test(dns_responder, gives_an_address_so_much_a_second_and_no_other_less)
 {
     static const char *const questions[] = {QUESTION,
                                             "123401000001000000000001" NAME "00010001" EDNS};
-    size_t whole = 0, cut = 0, silent = 0, bytes = 0;
+    size_t whole = 0, cut = 0, bytes = 0;
     uint64_t begun_s = clock_mono_ms() / 1000;
 
     for (size_t i = 0; i < 5000; i++) {
         const char *question = questions[i % 2];
         struct span answer = ask(question, "192.0.2.1");
 
-        bytes += answer.len;
-        if (answer.len == 0) {
-            silent++;
-        } else if ((answer.data[2] & 2) != 0) {
+        cr_assert_gt(answer.len, 0);
+        if ((answer.data[2] & 2) != 0) {
             cut++;
             cr_assert_leq(answer.len, strlen(question) / 2);
         } else {
             whole++;
+            bytes += answer.len;
         }
     }
     size_t seconds = (size_t)(clock_mono_ms() / 1000 - begun_s + 1);
     cr_assert(whole >= 500 && cut >= 300, "%zu %zu", whole, cut);
-    cr_assert_leq(bytes, seconds * (DNS_BYTES_PER_S + 100));
-    cr_assert_eq(whole + cut + silent, 5000);
+    cr_assert_leq(bytes, seconds * (LIMIT_BYTES + 100));
     cr_assert_gt(ask(QUESTION, "192.0.2.2").len, 50);
     cr_assert_eq(ask(QUESTION, "192.0.2.2").data[2] & 2, 0);
 }
@@ -147,11 +147,12 @@ Test(dns_responder, gives_a_network_a_few_times_as_much)
     char from[32];
 
     for (size_t i = 0; i < 12000; i++) {
-        snprintf(from, sizeof from, "192.0.2.%zu", i % 250);
-        bytes += ask(QUESTION, from).len;
+        snprintf(from, sizeof from, "203.0.113.%zu", i % 250);
+        struct span answer = ask(QUESTION, from);
+        bytes += (answer.data[2] & 2) == 0 ? answer.len : 0;
     }
     size_t seconds = (size_t)(clock_mono_ms() / 1000 - begun_s + 1);
-    cr_assert_leq(bytes, seconds * (DNS_NETWORK_SHARE * DNS_BYTES_PER_S + 100));
+    cr_assert_leq(bytes, seconds * (DNS_NETWORK_SHARE * LIMIT_BYTES + 100));
     cr_assert_gt(ask(QUESTION, "198.51.100.1").len, 50, "others have theirs");
 }
 

@@ -94,6 +94,15 @@ Test(config, dns_is_off_and_has_a_port_and_a_domain_of_its_own)
     REFUSED("--dns-domain", "aurora.example.net", "--dns-domain", "a b");
 }
 
+Test(config, dns_has_no_ttl_but_a_rate_limit_and_a_fallback_by_default)
+{
+    cr_assert_eq(PARSE("--name=a"), CONFIG_RUN, "%s", error);
+    cr_assert(config.dns_ttl_s == 0 && config.dns_rate_kib == 64 && config.has_dns_fallback);
+    REFUSED("--dns-ttl", "86400", "--dns-ttl", "25h");
+    REFUSED("--dns-rate-limit", "524288", "--dns-rate-limit", "524289");
+    REFUSED("--dns-fallback", "on or off", "--dns-fallback", "maybe");
+}
+
 Test(config, the_name_defaults_to_the_host_name)
 {
     char host[256] = "";
