@@ -251,8 +251,12 @@ static void add_peer_texts(struct dns_sources *sources, struct dns_writer *write
 
 static bool answer_peers(struct dns_sources *sources, struct dns_writer *writer)
 {
-    sources->list = dns_peers_find(&sources->peers, &sources->name, sources->now_ms);
-    size_t count = sources->list->count;
+    struct dns_list *list = dns_peers_find(&sources->peers, &sources->name, sources->now_ms);
+    size_t count = list->count;
+
+    if (list->lacking_type == writer->question.type && list->lacking_count == list->eligible)
+        return count > 0;
+    sources->list = list;
     dns_seen_begin(&sources->peers.seen, count <= DNS_PEERS_MAX ? count : DNS_PEERS_MAX + 1);
     switch (writer->question.type) {
     case DNS_TYPE_A:
@@ -260,7 +264,11 @@ static bool answer_peers(struct dns_sources *sources, struct dns_writer *writer)
     case DNS_TYPE_CNAME: add_addresses(sources, writer); break;
     case DNS_TYPE_SRV: add_services(sources, writer); break;
     case DNS_TYPE_TXT: add_peer_texts(sources, writer); break;
-    default: break;
+    default: return count > 0;
+    }
+    if (writer->counts[DNS_ANSWERS] == 0 && !writer->is_partial) {
+        list->lacking_type = writer->question.type;
+        list->lacking_count = list->eligible;
     }
     return count > 0;
 }

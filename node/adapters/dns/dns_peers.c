@@ -132,6 +132,7 @@ static void list_finish(const struct dns_peers *peers, struct dns_list *list,
         list->ends[class] = at;
     }
     list->count = at;
+    list->lacking_count = 0;
 }
 
 /* --- Cached lists --- */

@@ -44,6 +44,10 @@ struct dns_list {
     size_t ends[DNS_CLASSES]; /* for each class, the index after its last peer */
     size_t eligible;          /* number of peers that the current answer may contain */
     size_t settled;           /* number of peers that have been shuffled for the current answer */
+    /* A record type that the first `lacking_count` peers do not have. Finding that out reads all of
+     * them, and most clients ask for AAAA every time, even if all peers use IPv4. */
+    unsigned lacking_type;
+    size_t lacking_count;
     /* Part of the view that the list was made from, and its version at that time. */
     struct view_stamp moment;
     uint64_t made_ms;

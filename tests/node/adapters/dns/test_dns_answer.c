@@ -464,6 +464,18 @@ Test(dns_answer, finds_names_below_in_a_fleet)
     TOLD("c.peer.aurora.", A, "");
 }
 
+Test(dns_answer, remembers_a_missing_type_only_for_the_same_peers)
+{
+    stage_peer(stage, STAGE_OWN, "near", "printer", "");
+    TOLD("printer.aurora.", AAAA, "");
+    registered("near", "\"printer\"", "2001:db8::6", 9000);
+    TOLD("printer.aurora.", AAAA, "2001:db8::6");
+    has_member(STAGE_OTHER, "n2", "there");
+    stage_peer(stage, STAGE_OTHER, "far", "printer", "");
+    TOLD("printer.nearest.aurora.", A, "");
+    TOLD("printer.aurora.", A, "192.0.2.7");
+}
+
 Test(dns_answer, includes_every_spelling_of_an_archetype)
 {
     for (unsigned i = 0; i < 128; i++) {
