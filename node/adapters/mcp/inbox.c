@@ -181,11 +181,14 @@ static struct inbox_place put_unread(const struct mcp_call *call, struct page *p
         if (!page_add(page, &SHOWN(message), &place.at))
             break;
     }
+    size_t rest = mcp_unread_count(call) + mailbox_rest_count(call->api, agent_name(call->agent)) -
+                  page->count;
+    if (rest > 0)
+        put_rest_note(page, page->count == 0 ? "This message continues." : "This result is full.",
+                      rest);
     if (message == NULL)
         return (struct inbox_place){.at = 0};
     memcpy(place.id, message->id, sizeof place.id);
-    put_rest_note(page, page->count == 0 ? "This message continues." : "This result is full.",
-                  mcp_unread_count(call) - page->count);
     return place;
 }
 
@@ -206,6 +209,7 @@ static void take_unread(const struct mcp_call *call, struct page *page)
         taken->written_ms = message->written_ms;
         page->out.bytes += letter_size(message->letter);
     }
+    count += mailbox_rest_count(call->api, agent_name(call->agent));
     if (page->taken_count < count)
         put_rest_note(page, "This result is full.", count - page->taken_count);
 }

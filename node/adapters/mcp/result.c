@@ -194,7 +194,9 @@ void mcp_return_answer(struct mcp_call *call, struct span from, struct span text
 
     buffer_add_span(&result->from, from);
     result->is_error = is_error;
-    result->unread = call->reader.wake != NULL ? 0 : mcp_unread_count(call);
+    if (call->reader.wake == NULL)
+        result->unread =
+            mcp_unread_count(call) + mailbox_copy_count(call->api, agent_name(call->agent));
     result_return(call, result, text.len);
 }
 

@@ -222,7 +222,7 @@ static void put_mailbox(struct api *api, struct json_writer *json, struct span p
         message = mailbox_next(api, peer_id, message);
     }
     writer_array_close(json);
-    if (message != NULL)
+    if (message != NULL || mailbox_rest_count(api, peer_id) > 0)
         writer_put_bool(json, "more", true);
 }
 

@@ -88,27 +88,17 @@ void hold_back_end(struct receiver *);
 /* Accepts the letters whose messages have reached the disk. Gives up on the others if they have
  * waited too long, or if `must_end` is true. */
 void intakes_turn(struct api *, bool must_end);
-/* Stores copies from the receiver's home node. Returns false if there was no room for all. */
-bool intake_add_copies(struct api *, struct receiver *, struct message_batch *);
+/* Stores copies from the receiver's home node, as far as there is room, and sets their is_lent.
+ * Returns their number, including those that turn out to be finished. */
+size_t intake_add_copies(struct api *, struct receiver *, struct message_batch *);
 
 /* --- fetch.c --- */
 
-/* Asks the receiver's home node for the messages that this node lacks. */
-void fetch_send(struct api *, const struct receiver *, bool may_wait);
-/* `text` is a valid NOTE_FETCH. */
-void fetch_on_request(struct api *, uint64_t node, struct span text);
-void fetch_on_copies(struct api *, const struct message_note *);
+void fetch_on_request(struct api *, uint64_t node, const struct message_note *);
+void fetch_on_copies(struct api *, uint64_t node, const struct message_note *);
 
 /* --- mailbox.c --- */
 
-/* Returns true if the receiver is registered on another node, but is being read here. */
-bool mailbox_is_remote(const struct receiver *);
-/* Opens the mailbox of a peer that is registered on this node, for a reader on `node`. */
-void mailbox_open_at_home(struct api *, struct span peer_id, uint64_t node, bool is_new_reader);
-/* Call this on the home node when it responds to a fetch from `node`. */
-void mailbox_on_copied(struct api *, struct span peer_id, uint64_t node);
-/* Call this when the home node has answered a fetch. */
-void mailbox_on_fetched(struct api *, struct receiver *, bool has_waited, bool has_more);
 /* Returns true if the receiver is registered on this node, and has a mailbox here. */
 bool mailbox_is_listed(const struct receiver *);
 /* Wakes the mailbox's readers if it has messages for them. */

@@ -110,9 +110,9 @@ void messages_on_note(struct api *api, uint64_t node, struct span text)
     else if (!message_note_read(text, &note))
         return;
     else if (note.kind == NOTE_FETCH)
-        fetch_on_request(api, node, text);
+        fetch_on_request(api, node, &note);
     else if (note.kind == NOTE_COPIES)
-        fetch_on_copies(api, &note);
+        fetch_on_copies(api, node, &note);
     else
         (note.kind == NOTE_INQUIRY ? on_inquiry : on_report)(api, node, &note);
 }

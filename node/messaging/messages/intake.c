@@ -114,20 +114,27 @@ static bool intake_add_all(struct api *api, struct receiver *receiver, struct in
     return has_room && !batch.messages.is_short;
 }
 
-bool intake_add_copies(struct api *api, struct receiver *receiver, struct message_batch *batch)
+size_t intake_add_copies(struct api *api, struct receiver *receiver, struct message_batch *batch)
 {
     struct intake intake = {0};
     struct message_head head;
     struct span data;
+    size_t count = 0;
 
-    while (message_batch_next(batch, &head, &data)) {
-        if (head.id.len == 0 || !intake_add(api, receiver, &intake, &head, data, batch->source))
-            return false;
+    while (message_batch_next(batch, &head, &data) && head.id.len > 0 &&
+           intake_add(api, receiver, &intake, &head, data, batch->source)) {
         struct message *message = message_find(&api->messages->store, head.id);
-        if (message != NULL && message->to == receiver && receiver->home == batch->source)
+
+        if (message == NULL || !span_equal(letter_to(message->letter), receiver_name(receiver)))
+            continue;
+        count++;
+        if (message->to == NULL)
+            continue;
+        message->is_lent = message->was_passed = true;
+        if (receiver->home == batch->source)
             message_set_at_home(&api->messages->store, message, true);
     }
-    return true;
+    return count;
 }
 
 /* Accepts and drops a batch that was meant for the receiver's previous home. It may lack older

@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 /* mailbox.c - keeps a peer's messages until it has read them: by polling this node, or over a
  * connection */
+#include "node/messaging/messages/mailbox.h"
+
 #include <string.h>
 
 #include "base/mem.h"
 #include "node/http/http_conn.h"
 #include "node/http/http_query.h"
-#include "node/messaging/messages/delivery.h"
 #include "node/registry/api/api_command.h"
 #include "node/registry/peers/peer_record.h"
 
@@ -21,34 +22,11 @@ struct response {
     uint8_t room[];
 };
 
-struct mailbox {
-    TAILQ_HEAD(, mailbox_reader) readers;
-    struct http_stream *connection; /* set by mailbox_attach, or NULL if the peer only polls */
-    /* data from the last registration; its strings are stored in `room` */
-    struct peer_description peer;
-    uint8_t *room;
-    bool is_listed;
-    bool is_remote;   /* the peer is registered on another node, so its messages are fetched */
-    bool is_renewing; /* a heartbeat is under way, whose result shows where the peer is */
-    /* When readers stop waiting for the current fetch, or 0; and when to fetch again for them. */
-    uint64_t fetch_until_ms, fetch_again_ms;
-    uint64_t reading_node; /* the other node where the peer has last read its messages, or 0 */
-    const struct response *response; /* holds back other readers until it has arrived, or NULL */
-    uint64_t listed_at_ms; /* registered_at_ms of the record for which the mailbox is listed */
-    /* Monotonic times of the first and the last read request, and of the last registration. */
-    uint64_t opened_ms, asked_ms, registered_ms;
-};
-
 /* --- Readers --- */
 
 bool mailbox_is_listed(const struct receiver *receiver)
 {
     return receiver->mailbox != NULL && receiver->mailbox->is_listed;
-}
-
-bool mailbox_is_remote(const struct receiver *receiver)
-{
-    return receiver->mailbox != NULL && receiver->mailbox->is_remote;
 }
 
 /* Returns true while the mailbox shows nothing, because it will soon know better what to show. */
@@ -57,13 +35,20 @@ static bool mailbox_is_held(const struct receiver *receiver)
     const struct mailbox *mailbox = receiver->mailbox;
 
     return receiver->inquiry != NULL || mailbox->response != NULL || mailbox->fetch_until_ms != 0 ||
-           (mailbox->is_renewing && !mailbox->is_listed);
+           mailbox->borrower != 0 || (mailbox->is_renewing && !mailbox->is_listed);
 }
 
 /* Returns this message or the next one that readers may get, or NULL. */
 static struct message *next_shown(const struct receiver *receiver, struct message *message)
 {
-    if (!(mailbox_is_listed(receiver) || mailbox_is_remote(receiver)) || mailbox_is_held(receiver))
+    const struct mailbox *mailbox = receiver->mailbox;
+
+    if (mailbox != NULL && mailbox->lender != 0 && mailbox->response == NULL) {
+        while (message != NULL && (message->is_taken || !message->is_lent))
+            message = TAILQ_NEXT(message, next);
+        return message;
+    }
+    if (!mailbox_is_listed(receiver) || mailbox_is_held(receiver))
         return NULL;
     while (message != NULL && (message->is_taken || message->state == MESSAGE_NEW))
         message = TAILQ_NEXT(message, next);
@@ -78,6 +63,22 @@ struct message *mailbox_next(const struct api *api, struct span peer_id, const s
         return NULL;
     return next_shown(receiver,
                       last != NULL ? TAILQ_NEXT(last, next) : TAILQ_FIRST(&receiver->messages));
+}
+
+size_t mailbox_rest_count(const struct api *api, struct span peer_id)
+{
+    const struct receiver *receiver = receiver_find(&api->messages->store, peer_id);
+
+    return receiver != NULL && receiver->mailbox != NULL ? receiver->mailbox->rest_count : 0;
+}
+
+size_t mailbox_copy_count(const struct api *api, struct span peer_id)
+{
+    const struct receiver *receiver = receiver_find(&api->messages->store, peer_id);
+
+    return receiver != NULL && receiver->mailbox != NULL && receiver->mailbox->is_remote
+               ? receiver->count
+               : 0;
 }
 
 static bool has_any(const struct receiver *receiver)
@@ -118,9 +119,10 @@ void mailbox_continue(struct api *api, struct receiver *receiver)
         mailbox_leave(reader);
         reader->wake(api, reader, RESULT_OK);
     }
+    fetch_release(api, receiver);
 }
 
-static void wake_due(struct api *api, struct receiver *receiver)
+void mailbox_wake_due(struct api *api, struct receiver *receiver)
 {
     struct mailbox_reader *reader, *next;
 
@@ -133,39 +135,6 @@ static void wake_due(struct api *api, struct receiver *receiver)
     }
 }
 
-/* Holds the readers back until the home node has said what it has. */
-static void remote_refresh(struct api *api, const struct receiver *receiver)
-{
-    if (receiver->mailbox->fetch_until_ms != 0)
-        return;
-    receiver->mailbox->fetch_until_ms = api->http.now_ms + FETCH_TIMEOUT_MS;
-    receiver->mailbox->fetch_again_ms = 0;
-    fetch_send(api, receiver, false);
-}
-
-/* Keeps a request open at the home node while readers are waiting here. */
-static void remote_follow(struct api *api, const struct receiver *receiver)
-{
-    struct mailbox *mailbox = receiver->mailbox;
-
-    if (!mailbox->is_remote || TAILQ_EMPTY(&mailbox->readers) || mailbox->fetch_until_ms != 0 ||
-        api->http.now_ms < mailbox->fetch_again_ms)
-        return;
-    mailbox->fetch_again_ms = api->http.now_ms + FETCH_PAUSE_MS;
-    fetch_send(api, receiver, true);
-}
-
-void mailbox_on_fetched(struct api *api, struct receiver *receiver, bool has_waited, bool has_more)
-{
-    if (!has_waited) /* a waiting fetch may be older than the readers that are held back */
-        receiver->mailbox->fetch_until_ms = 0;
-    if (has_more)
-        remote_refresh(api, receiver);
-    receiver_continue(api, receiver);
-    wake_due(api, receiver);
-    remote_follow(api, receiver);
-}
-
 /* Waits for messages to the peer. The first request waits for at least MAILBOX_FIRST_MS, because
  * messages that were stored on other nodes take a moment to arrive. */
 void mailbox_wait(struct api *api, struct span peer_id, struct mailbox_reader *reader,
@@ -176,7 +145,7 @@ void mailbox_wait(struct api *api, struct span peer_id, struct mailbox_reader *r
     uint64_t first_ms = mailbox->opened_ms + MAILBOX_FIRST_MS;
 
     if (mailbox->is_remote)
-        remote_refresh(api, receiver);
+        fetch_refresh(api, receiver);
     reader->mailbox = NULL;
     reader->until_ms = until_ms > first_ms ? until_ms : first_ms;
     if (has_any(receiver) || (mailbox->is_listed && !mailbox_is_held(receiver) &&
@@ -203,6 +172,8 @@ static void on_receipt(struct http_receipt *receipt, bool is_received)
     }
     if (is_received)
         mailbox_note_had(api, response->peer_id, response->ids);
+    if (receiver != NULL && receiver->mailbox != NULL)
+        fetch_release(api, receiver);
     mem_free(response);
 }
 
@@ -299,12 +270,11 @@ static void reader_follow(struct api *api, struct receiver *receiver, uint64_t n
     mailbox->reading_node = node;
 }
 
-void mailbox_on_copied(struct api *api, struct span peer_id, uint64_t node)
+void mailbox_lend(struct api *api, struct mailbox *mailbox, uint64_t node)
 {
-    const struct receiver *receiver = receiver_find(&api->messages->store, peer_id);
-    struct mailbox *mailbox = receiver != NULL ? receiver->mailbox : NULL;
-
-    if (mailbox != NULL && mailbox->reading_node != node)
+    mailbox->borrower = node;
+    mailbox->loan_until_ms = api->http.now_ms + FETCH_LOAN_MS;
+    if (mailbox->reading_node != node)
         mailbox->reading_node = mailbox->reading_node == 0 ? node : SEVERAL_NODES;
 }
 
@@ -410,7 +380,7 @@ static void mailbox_empty(struct api *api, struct receiver *receiver)
     withdrawals_clear(&receiver->withdrawals);
     receiver->mailbox->connection = NULL;
     receiver->mailbox->is_listed = receiver->mailbox->is_remote = false;
-    receiver->mailbox->fetch_until_ms = 0;
+    receiver->mailbox->fetch_until_ms = receiver->mailbox->borrower = 0;
     receiver->must_ask = true;
     receiver->retry_ms = 0;
     inquiry_schedule(api, receiver);
@@ -471,9 +441,9 @@ static void remote_begin(struct api *api, struct receiver *receiver)
     mem_free(mailbox->room);
     mailbox->room = NULL;
     if (!mailbox->is_remote)
-        remote_refresh(api, receiver);
+        fetch_refresh(api, receiver);
     mailbox->is_remote = true;
-    messages_due(api, 0);
+    mailbox_wake_due(api, receiver);
 }
 
 void mailbox_on_registered(struct api *api, struct receiver *receiver,
@@ -509,14 +479,18 @@ void mailbox_on_time(struct api *api, struct receiver *receiver)
         mailbox->response = NULL;
         mailbox_continue(api, receiver);
     }
+    if (mailbox->borrower != 0 && now_ms >= mailbox->loan_until_ms) {
+        mailbox->borrower = 0;
+        mailbox_continue(api, receiver);
+    }
     if (mailbox->fetch_until_ms != 0 && now_ms >= mailbox->fetch_until_ms) {
         mailbox->fetch_until_ms = 0;
         mailbox_renew(api, receiver);
     }
     if (!TAILQ_EMPTY(&mailbox->readers))
         mailbox->asked_ms = now_ms; /* an open request shows that the peer is still there */
-    wake_due(api, receiver);
-    remote_follow(api, receiver);
+    mailbox_wake_due(api, receiver);
+    fetch_follow(api, receiver);
     if (mailbox->connection == NULL && now_ms >= mailbox->asked_ms + MAILBOX_TTL_S * 1000)
         mailbox_close(api, receiver);
 }

@@ -7,10 +7,11 @@
 #include "node/messaging/messages/bytes.h"
 
 enum {
-    INQUIRY_OPENS = 1, /* the receiver has just opened a mailbox on the asking node */
-    FETCH_WAITS = 1,   /* if the mailbox is empty, the home node may wait for a message */
-    REPORT_SENDS = 1,  /* the reporting node is about to send messages to that mailbox */
-    REPORT_LACKS = 2,  /* it has never seen some of the messages that it was asked about */
+    INQUIRY_OPENS = 1,  /* the receiver has just opened a mailbox on the asking node */
+    FETCH_WAITS = 1,    /* if the mailbox is empty, the home node may wait for a message */
+    FETCH_RELEASES = 2, /* ends the loan of the mailbox, and requests nothing */
+    REPORT_SENDS = 1,   /* the reporting node is about to send messages to that mailbox */
+    REPORT_LACKS = 2,   /* it has never seen some of the messages that it was asked about */
     /* The reporting home has refused the listed message, because its sender's or its client's share
      * of the mailbox is full. */
     REPORT_SENDER_FULL = 4,

@@ -67,7 +67,7 @@ struct message {
     bool is_sent;                  /* part of the letter that is in flight */
     bool is_at_home;               /* the receiver's current home, another node, has accepted it */
     bool was_passed;               /* the receiver may acknowledge it at another node */
-    bool is_marked;                /* set only while fetch.c compares two lists of messages */
+    bool is_lent;                  /* set only while fetch.c shows this copy to readers */
     enum message_excess excess;    /* if set, it is held back from the home (hold_back.c) */
     char token_id[CLAIMS_ID_SIZE]; /* of the sender's access token, an ADDRESS_ID, or "" */
     struct message_hold *hold;     /* owned; NULL unless it is queued and has a token_id */

@@ -125,6 +125,13 @@ void mailbox_leave(struct mailbox_reader *);
 /* Returns the message after `last` in the peer's mailbox, or the oldest one if `last` is NULL.
  * Returns NULL at the end. Skips messages that a connection has got. */
 struct message *mailbox_next(const struct api *, struct span peer_id, const struct message *last);
+/* For a reader that is being woken: returns the number of further messages that mailbox_next does
+ * not return, because they are still on the peer's home node. */
+size_t mailbox_rest_count(const struct api *, struct span peer_id);
+/* If the peer has another home node, mailbox_next returns messages only to a reader that is being
+ * woken. Returns the number of copies on this node in that case, as an estimate, and otherwise 0.
+ */
+size_t mailbox_copy_count(const struct api *, struct span peer_id);
 /* Acknowledges messages, like mailbox_note_had, once the exchange's response has reached the client
  * (http_receipt.h). If it does not, they stay in the mailbox. Call this before answering. */
 void mailbox_read_with(struct api *, struct http_exchange *, struct span peer_id, struct span ids);

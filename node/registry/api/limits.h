@@ -285,8 +285,11 @@ static_assert(HTTP_JOB_MAX_BYTES + 1024 <= STREAM_TEXT_MAX_BYTES, "a job does, t
 /* While a client waits for the messages of a peer on another node, how often that node is asked,
  * and how long it may take to respond before it gets a heartbeat, which replaces a node that has
  * failed. */
-#define FETCH_PAUSE_MS     500
-#define FETCH_TIMEOUT_MS   2000
+#define FETCH_PAUSE_MS   500
+#define FETCH_TIMEOUT_MS 2000
+/* How long a home node waits for a reading node to return a mailbox: that node's own wait for its
+ * client, and a round trip. It exceeds FETCH_TIMEOUT_MS, so a failed node gets only one loan. */
+#define FETCH_LOAN_MS      (MAILBOX_RESPONSE_MS + 1000)
 #define MAILBOX_WAIT_MAX_S 60 /* maximum time that one request waits for a message */
 /* The file of stored messages is rewritten once it has grown by this much and most of it is
  * outdated. */

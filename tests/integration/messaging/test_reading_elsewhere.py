@@ -1,0 +1,84 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A registered peer's mailbox behaves the same on every node as on its home node."""
+
+import concurrent.futures
+import re
+import signal
+
+import pytest
+import requests
+
+from aurora_p2p import AuroraP2PClient
+from harness import wait_until
+
+
+def send(node, number, to="web"):
+    response = node.post(f"/v1/peers/{to}/messages?from=mia", f"<{number}>")
+    assert response.ok, response.text
+    return response.json()["message"]
+
+
+def numbers_in(response):
+    assert response.status_code == 200, response.text
+    return [int(one) for one in re.findall(r"<(\d+)>", response.text)]
+
+
+def read(node, name="web", **query):
+    return numbers_in(requests.get(node.url(f"/v1/peers/{name}/messages"), query, timeout=40))
+
+
+def read_tool(node, name="web", wait=0):
+    call = {"name": "read_messages", "arguments": {"wait": wait > 0}}
+    body = {"jsonrpc": "2.0", "id": 1, "method": "tools/call", "params": call}
+    return numbers_in(requests.post(node.url(f"/mcp/{name}"), json=body, timeout=40))
+
+
+def register(home, nodes, name="web", **fields):
+    assert home.register(name, **fields).ok
+    wait_until(lambda: all(one.get(f"/v1/peers/{name}").json().get("home") == home.name
+                           for one in nodes), 10, "all nodes know the peer")  # fmt: skip
+
+
+def start_waiting(pool, node):
+    """Returns a poll once the node has it, which its acknowledgement of a message proves."""
+    assert read(node) == []
+    first = send(node, 0)
+    assert read(node, peek="true", wait=10) == [0]
+    waiting = pool.submit(read, node, wait=25, had=first)
+    wait_until(lambda: node.get(f"/v1/messages/{first}").json()["state"] == "read", 10, "it waits")
+    return waiting
+
+
+@pytest.fixture
+def pool():
+    with concurrent.futures.ThreadPoolExecutor(8) as executor:
+        yield executor
+
+
+def test_readers_on_different_nodes_get_each_message_once(cluster, pool):
+    nodes = cluster.start(3)
+    register(nodes[0], nodes)
+    assert read(nodes[0]) == []
+    received = []
+
+    def keep_reading(reader, node, **query):
+        while len(set(received)) < 30:
+            received.extend(reader(node, **query))
+
+    readers = [pool.submit(keep_reading, read, node, wait=1, limit=2) for node in nodes]
+    readers += [pool.submit(keep_reading, read_tool, node) for node in nodes[1:]]
+    for number in range(30):
+        send(nodes[number % 3], number)
+    for reader in readers:
+        reader.result(30)
+    assert sorted(received) == list(range(30))
+
+
+def test_response_from_another_node_reports_more_messages(cluster):
+    home, other = cluster.start(2)
+    register(home, [other])
+    assert read(home) == []
+    for _ in range(2):
+        assert home.post("/v1/peers/web/messages", "x" * 600_000).ok
+    pages = [other.get("/v1/peers/web/messages?wait=10").json() for _ in range(2)]
+    assert [(len(one["messages"]), one.get("more")) for one in pages] == [(1, True), (1, None)]
