@@ -311,6 +311,13 @@ static bool can_fetch(const struct api *api, const struct view_peer *peer)
            view_member_reads(view_member_find(&api->view, home), MESSAGE_FETCH_VERSION);
 }
 
+/* Returns true if reading leaves the peer's record as it is, and only sends a heartbeat. */
+static bool is_read_in_place(const struct api *api, const struct view_peer *peer)
+{
+    return !is_listing(peer) && (view_peer_is_orphaned(&api->view, peer) || can_fetch(api, peer) ||
+                                 view_is_home_of(&api->view, view_peer_id(peer)));
+}
+
 static bool command_send(struct api *api, struct receiver *receiver, struct gossip_command command)
 {
     command.request = REPLY_TO_REGISTRATION | receiver->number;
@@ -331,6 +338,17 @@ static void mailbox_renew(struct api *api, struct receiver *receiver)
         receiver->mailbox->is_renewing = command_send(api, receiver, command);
 }
 
+/* Sends a heartbeat if one is due, or if the mailbox has lost track of the peer. */
+static void mailbox_renew_if_due(struct api *api, struct receiver *receiver,
+                                 const struct view_peer *peer)
+{
+    const struct mailbox *mailbox = receiver->mailbox;
+
+    if (api->http.now_ms >= mailbox->registered_ms + MAILBOX_RENEW_MS ||
+        view_peer_is_orphaned(&api->view, peer) || !(mailbox->is_listed || mailbox->is_remote))
+        mailbox_renew(api, receiver);
+}
+
 void mailbox_open(struct api *api, struct gossip_registration *listing, struct span shown,
                   bool must_describe)
 {
@@ -343,12 +361,8 @@ void mailbox_open(struct api *api, struct gossip_registration *listing, struct s
     mailbox->asked_ms = api->http.now_ms;
     reader_follow(api, receiver, 0);
     if (peer != NULL && !must_describe && !is_listing(peer)) {
-        bool is_orphaned = view_peer_is_orphaned(&api->view, peer);
-
-        if (is_orphaned || can_fetch(api, peer) ||
-            view_is_home_of(&api->view, view_peer_id(peer))) {
-            if (is_due || is_orphaned || !(mailbox->is_listed || mailbox->is_remote))
-                mailbox_renew(api, receiver);
+        if (is_read_in_place(api, peer)) {
+            mailbox_renew_if_due(api, receiver, peer);
             return;
         }
         change.kind = RECORD_MOVE; /* only that makes an older home node give up the messages */
@@ -401,7 +415,8 @@ void mailbox_close(struct api *api, struct receiver *receiver)
 
 /* Call this when the peer is no longer registered on this node. If it still has open read requests,
  * these continue until they time out. If they ended now, their client would immediately repeat
- * them, and two sessions on different nodes would keep taking the mailbox from each other. */
+ * them, and two sessions on different nodes would keep taking a listing from each other. For any
+ * other peer, mailbox_on_time finds its new home node. */
 static void mailbox_unlisted(struct api *api, struct receiver *receiver)
 {
     struct mailbox *mailbox = receiver->mailbox;
@@ -487,8 +502,13 @@ void mailbox_on_time(struct api *api, struct receiver *receiver)
         mailbox->fetch_until_ms = 0;
         mailbox_renew(api, receiver);
     }
-    if (!TAILQ_EMPTY(&mailbox->readers))
+    if (!TAILQ_EMPTY(&mailbox->readers)) {
+        const struct view_peer *peer = view_peer_find(&api->view, receiver_name(receiver));
+
         mailbox->asked_ms = now_ms; /* an open request shows that the peer is still there */
+        if (peer != NULL && (mailbox->is_remote || is_read_in_place(api, peer)))
+            mailbox_renew_if_due(api, receiver, peer);
+    }
     mailbox_wake_due(api, receiver);
     fetch_follow(api, receiver);
     if (mailbox->connection == NULL && now_ms >= mailbox->asked_ms + MAILBOX_TTL_S * 1000)

@@ -82,3 +82,25 @@ def test_response_from_another_node_reports_more_messages(cluster):
         assert home.post("/v1/peers/web/messages", "x" * 600_000).ok
     pages = [other.get("/v1/peers/web/messages?wait=10").json() for _ in range(2)]
     assert [(len(one["messages"]), one.get("more")) for one in pages] == [(1, True), (1, None)]
+
+
+@pytest.mark.parametrize("how", [signal.SIGTERM, signal.SIGKILL])
+def test_waiting_poll_outlives_the_home_node(cluster, pool, how):
+    home, reader, sender = cluster.start(3)
+    register(home, [reader, sender])
+    waiting = start_waiting(pool, reader)
+    home.process.send_signal(how)
+    home.process.wait(15)
+    send(sender, 1)
+    assert waiting.result() == [1]
+
+
+def test_waiting_poll_follows_the_peer(cluster, pool):
+    nodes = cluster.start(3)
+    register(nodes[0], nodes)
+    for home in nodes[1], nodes[2], nodes[0], nodes[0]:
+        waiting = start_waiting(pool, nodes[0])
+        register(home, nodes)
+        send(home, 1)
+        assert waiting.result() == [1]
+        assert nodes[0].get("/v1/peers/web").json()["home"] == home.name
