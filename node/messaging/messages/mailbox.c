@@ -344,7 +344,7 @@ static void mailbox_renew_if_due(struct api *api, struct receiver *receiver,
 {
     const struct mailbox *mailbox = receiver->mailbox;
 
-    if (api->http.now_ms >= mailbox->registered_ms + MAILBOX_RENEW_MS ||
+    if (api->http.now_ms >= mailbox->registered_ms + MAILBOX_HEARTBEAT_MS ||
         view_peer_is_orphaned(&api->view, peer) || !(mailbox->is_listed || mailbox->is_remote))
         mailbox_renew(api, receiver);
 }

@@ -278,8 +278,12 @@ static_assert(HTTP_JOB_MAX_BYTES + 1024 <= STREAM_TEXT_MAX_BYTES, "a job does, t
 #define INQUIRIES_AT_ONCE    16 /* scheduled inquiries per half second; spares the core's queue */
 /* How long a peer that fetches its messages over HTTP stays registered after its last request. */
 #define MAILBOX_TTL_S 300
-/* Minimum interval at which a peer's requests for messages also renew its registration. */
+/* Minimum interval at which those requests renew that registration. */
 #define MAILBOX_RENEW_MS 30000
+/* Minimum interval of the heartbeats that reading or waiting sends for a peer that has registered
+ * itself. A read without a heartbeat shortens the TTL by this much, so it is far below
+ * PEER_TTL_MIN_S. */
+#define MAILBOX_HEARTBEAT_MS 1000
 /* How long a peer's first request waits for messages that are stored on other nodes. */
 #define MAILBOX_FIRST_MS 1000
 /* While a client waits for the messages of a peer on another node, how often that node is asked,

@@ -104,3 +104,27 @@ def test_waiting_poll_follows_the_peer(cluster, pool):
         send(home, 1)
         assert waiting.result() == [1]
         assert nodes[0].get("/v1/peers/web").json()["home"] == home.name
+
+
+def test_reading_and_waiting_count_as_heartbeats(cluster, pool):
+    home, other = nodes = cluster.start(2)
+    waiters = {f"{reader.__name__}-{node.name}": (reader, node)
+               for reader in (read, read_tool) for node in nodes}  # fmt: skip
+    for name in *waiters, home.name, other.name:
+        register(home, nodes, name, ttl_seconds=10, port=80)
+    waits = [pool.submit(reader, node, name, wait=30) for name, (reader, node) in waiters.items()]
+    for node in nodes:
+        read(node, node.name)
+    register(home, nodes, "idle", ttl_seconds=10)
+
+    def has_idle_peer_expired():
+        for node in nodes:
+            read(node, node.name)
+        return home.get("/v1/peers/idle").status_code == 404
+
+    wait_until(has_idle_peer_expired, 20, "a peer that does not read expires")
+    ports = [home.get(f"/v1/peers/{name}").json().get("port") for name in (*waiters, "n0", "n1")]
+    for name in waiters:
+        send(home, 1, name)
+    assert ports == [80] * 6
+    assert [one.result() for one in waits] == [[1]] * 4
