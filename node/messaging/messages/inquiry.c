@@ -80,6 +80,17 @@ static struct report *report_for(struct api *api, uint64_t node, struct span rec
     return report;
 }
 
+void report_add_read(struct api *api, struct span peer_id, struct span id)
+{
+    const struct view_peer *peer = view_peer_find(&api->view, peer_id);
+    uint64_t home = peer != NULL ? view_home_of(&api->view, peer)->tag : api->options.tag;
+
+    /* The note for older nodes names no recipient, so it could finish another peer's message. */
+    if (home != api->options.tag &&
+        view_member_reads(view_member_find(&api->view, home), MESSAGE_BATCH_VERSION))
+        message_note_add(&report_for(api, home, peer_id)->text, MESSAGE_OUTCOME_READ, id);
+}
+
 void report_add(struct api *api, uint64_t node, const struct message *message)
 {
     const struct view_member *member = view_member_find(&api->view, node);

@@ -43,4 +43,6 @@ void inquiry_send_old(struct api *, uint64_t node, uint8_t kind, struct span id)
 enum message_outcome message_outcome_of(const struct message *);
 /* Tells a node the outcome of a finished message. Does nothing for 0 or this node's own tag. */
 void report_add(struct api *, uint64_t node, const struct message *);
+/* Passes the acknowledgement of a message that is not on this node to the peer's home node. */
+void report_add_read(struct api *, struct span peer_id, struct span id);
 void reports_send(struct api *);

@@ -214,8 +214,10 @@ void mailbox_note_had(struct api *api, struct span peer_id, struct span ids)
         struct span id = take_until(&ids, ',');
         struct message *message = message_find(&api->messages->store, id);
 
-        if (message == NULL && id.len > 0 && id.len < TOKEN_TEXT_BYTES)
+        if (message == NULL && id.len > 0 && id.len < TOKEN_TEXT_BYTES) {
             early_acks_add(&api->messages->early_acks, &api->view, peer_id, id);
+            report_add_read(api, peer_id, id);
+        }
         if (message == NULL || !span_equal(letter_to(message->letter), peer_id))
             continue;
         if (message->to != NULL)

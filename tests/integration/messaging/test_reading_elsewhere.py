@@ -128,3 +128,14 @@ def test_reading_and_waiting_count_as_heartbeats(cluster, pool):
         send(home, 1, name)
     assert ports == [80] * 6
     assert [one.result() for one in waits] == [[1]] * 4
+
+
+def test_any_node_accepts_an_acknowledgement(cluster):
+    home, other, sender = cluster.start(3)
+    register(home, [other, sender])
+    assert read(home) == []
+    message = send(sender, 1)
+    assert read(home, peek="true") == [1]
+    assert other.post("/v1/peers/web/messages/ack", {"messages": [message]}).status_code == 204
+    wait_until(lambda: sender.get(f"/v1/messages/{message}").json()["state"] == "read", 5, "read")
+    assert read(home, peek="true") == []
