@@ -45,6 +45,7 @@ from .peer import PeerInfo  # noqa: F401
 Me = TypeVar("Me", bound="AuroraP2PClient")
 
 TIMEOUT_S = 5.0
+EXIT_S = 2.0  # how long the end of the program waits for the callback of a queued message
 ACKNOWLEDGE_S = 0.5  # how long close() lets a callback finish before the connection ends
 DEFAULT_PORT = 9000
 
@@ -440,6 +441,7 @@ def _abandon(
 @atexit.register
 def _at_exit() -> None:
     for one in list(_clients):
+        one._inbox.await_callbacks(EXIT_S)
         one._inbox.finish(is_exit=True)
 
 

@@ -270,16 +270,20 @@ def is_due(callback: Callback, arguments: tuple[Any, ...]) -> bool:
 def ending(arguments: tuple[Any, ...]) -> Iterator[None]:
     """If the arguments are a queued message, reports whether the block has handled it."""
     outcome: Outcome = "failed"
+    is_exit = False
+    if isinstance(arguments, Turn):
+        arguments.inbox.in_callbacks[id(arguments)] = arguments
     try:
         yield
         outcome = "handled"
     except SystemExit as error:
         outcome = "handled" if has_exited(error) else "failed"
+        is_exit = True
         raise
     finally:
         if isinstance(arguments, Turn):
             current_id.set(None)
-            arguments.end(outcome)
+            arguments.inbox.end_callback(arguments, outcome, is_exit)
 
 
 def _call(event: str, callback: Callback, arguments: tuple[Any, ...]) -> None:

@@ -140,6 +140,8 @@ class Inbox:
         self._entries: dict[str, Entry] = {}  # oldest first
         # For each message that a loop's body has: the thread or task, and the loop's iterator.
         self._in_hand: dict[int, tuple[Turn, object, weakref.ref[Any]]] = {}
+        self.in_callbacks: dict[int, Turn] = {}  # the turns of the callbacks that are running
+        self.delivering = threading.RLock()  # held by the thread that passes on a message
 
     def __bool__(self) -> bool:
         return bool(self._entries)
@@ -232,6 +234,22 @@ class Inbox:
                     turn.end("handled")
             elif is_exit or turn.has_raised or not is_clean:
                 self._count_failure(turn.entry)
+
+    def end_callback(self, turn: Turn, outcome: Outcome, is_exit: bool) -> None:
+        """Call this when a callback has ended. If it has failed and also ends the program, it could
+        block the later messages at every start."""
+        if outcome == "failed" and (is_exit or self.is_closed):
+            self._count_failure(turn.entry)
+        self.in_callbacks.pop(id(turn), None)
+        turn.end(outcome)
+
+    def await_callbacks(self, timeout_s: float) -> None:
+        """Call this at exit, which would kill a callback's thread just before it returns, if the
+        callback has made the main thread end. One that needs longer counts as a failure."""
+        if self.delivering.acquire(timeout=timeout_s):
+            self.delivering.release()
+        for turn in list(self.in_callbacks.values()):
+            self._count_failure(turn.entry)
 
     def _count_failure(self, entry: Entry) -> None:
         if not entry.has_failed and entry.id in self._entries:

@@ -138,7 +138,8 @@ class Messenger(Finder):
         the mailbox's thread."""
         while self._callbacks.listed["on_message"] and (entry := self._inbox.take()) is not None:
             try:
-                self._deliver_entry(entry)
+                with self._inbox.delivering:
+                    self._deliver_entry(entry)
             except SystemExit:  # must not hold up the other messages
                 log.exception("a callback raised an exception")
 

@@ -108,6 +108,10 @@ WEB = """const { DiscoveryClient } = await import(process.env.MODULE);
 const c = await DiscoveryClient.create({ endpoints: process.argv[1], peerId: 'kai' });
 await c.startHeartbeat();
 """
+# The main thread ends as soon as the callback has closed the client.
+CLOSING = "import threading\ndone = threading.Event()\nc.register()\ndef f(_, n):\n" \
+    " print(n, flush=True); c.close(); done.set(); threading.main_thread().join(); {}\n" \
+    "c.on('message', f)\ndone.wait()"
 FOR = "for await (const m of c.messages()) "
 # How a program ends at its first message, and whether that is then `queued`, `read`, or `handled`:
 # known to be a duplicate at the next start.
@@ -133,6 +137,9 @@ ENDINGS = [
     (WITH + "c.acknowledge(); 1/0", "read"),
     (LOOP + "c.close()", "read"),
     (LOOP + "break", "handled"),
+    (CLOSING.format("return"), "handled"),
+    (CLOSING.format("sys.exit(0)"), "handled"),
+    (CLOSING.format("sys.exit(1)"), "queued"),
     (MAIN.format("return"), "handled"),
     (MAIN.format("c.close(); sys.exit(1)"), "queued"),
     (ASYNC.format("await a.close()"), "read"),
@@ -175,7 +182,9 @@ def test_ending_acknowledges_only_a_handled_message(node, code, outcome):
     FOR + "{ console.log(m.data); if (m.data === 2) break;"
     " await new Promise((done) => setTimeout(done)); process.exit(0); } await c.close();",
     MAIN.format("print(n); n == 2 and c.acknowledge(); sys.exit(0)"),
-], ids=range(7))  # fmt: skip
+    CLOSING.format("sys.exit(2 - n)"),
+    CLOSING.format("n == 2 or threading.Event().wait()"),
+], ids=range(9))  # fmt: skip
 def test_message_that_keeps_ending_the_program_does_not_block_later_ones(node, code):
     queue(node, 1, 2)
     web = [PEERS["web"][0], "--input-type=module", "-e", WEB + code]
