@@ -177,6 +177,14 @@ void connect_drop_peer(struct connect *connect)
     connect_work_again(connect);
 }
 
+void connect_attach_listener(struct api *api, struct span peer_id)
+{
+    struct connect *listener = connect_find_listener(api, peer_id);
+
+    if (listener != NULL && !listener->must_go)
+        mailbox_attach(api, peer_id, &listener->conn.websocket.stream);
+}
+
 void connect_take_peer(struct connect *connect, const struct pending *registration)
 {
     struct api *api = connect->conn.api;
@@ -202,8 +210,8 @@ void connect_take_peer(struct connect *connect, const struct pending *registrati
     struct connect *listener = connect_find_listener(api, peer_id);
     if (mailbox_connection(api, peer_id) != NULL && !has_mailbox(listener))
         mailbox_detach(api, peer_id);
-    if (listener != NULL && !listener->must_go && mailbox_is_wanted(api, peer_id))
-        mailbox_attach(api, peer_id, &listener->conn.websocket.stream);
+    if (mailbox_is_wanted(api, peer_id))
+        connect_attach_listener(api, peer_id);
     connect_work_again(connect);
 }
 

@@ -153,6 +153,8 @@ void connect_drop_peer(struct connect *);
 /* Handles GOSSIP_EVENT_LETTER: delivers a message from another peer if the client has room for it.
  * Returns false if the message belongs into a mailbox instead. */
 bool connect_on_letter(struct api *, const struct gossip_event *);
+/* Attaches the peer's mailbox to its latest connection that accepts messages, if there is one. */
+void connect_attach_listener(struct api *, struct span peer_id);
 
 /* --- The peer's connections and its home node (connect_home.c) --- */
 

@@ -157,7 +157,7 @@ void api_init(struct api *api, const struct api_options *options, struct http_te
     upstreams_init(api);
     channels_init(api);
     groups_init(api);
-    messages_init(api);
+    messages_init(api, connect_attach_listener);
     mcp_init(api);
     catalogue_init(api);
     signal_clients_init(api);

@@ -113,6 +113,9 @@ void mailbox_continue(struct api *api, struct receiver *receiver)
     struct mailbox *mailbox = receiver->mailbox;
     struct mailbox_reader *reader;
 
+    /* A connection attaches itself when it sees a letter, but an open mailbox needs no letter. */
+    if (mailbox->connection == NULL && mailbox->is_listed && has_any(receiver))
+        api->messages->attach_listener(api, receiver_name(receiver));
     if (mailbox->connection != NULL && has_any(receiver))
         http_stream_wake(mailbox->connection);
     while ((reader = TAILQ_FIRST(&mailbox->readers)) != NULL && has_any(receiver)) {

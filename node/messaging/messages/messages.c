@@ -215,12 +215,13 @@ void messages_on_time(struct api *api)
 
 /* --- Start and end --- */
 
-void messages_init(struct api *api)
+void messages_init(struct api *api, void (*attach_listener)(struct api *, struct span peer_id))
 {
     api->messages = mem_alloc(sizeof *api->messages);
     TAILQ_INIT(&api->messages->recent.messages);
     STAILQ_INIT(&api->messages->intakes);
     api->messages->due_ms = UINT64_MAX;
+    api->messages->attach_listener = attach_listener;
 }
 
 /* The file does not say which messages other nodes have got, so assume that any of them may have

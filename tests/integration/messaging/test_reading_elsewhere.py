@@ -139,3 +139,15 @@ def test_any_node_accepts_an_acknowledgement(cluster):
     assert other.post("/v1/peers/web/messages/ack", {"messages": [message]}).status_code == 204
     wait_until(lambda: sender.get(f"/v1/messages/{message}").json()["state"] == "read", 5, "read")
     assert read(home, peek="true") == []
+
+
+def test_connected_peer_still_gets_messages_after_a_peek(cluster):
+    home, other = cluster.start(2)
+    received = []
+    with AuroraP2PClient(home.http, "web", 0) as client:
+        client.on("message", lambda _, data: received.append(data))
+        client.send("web", "direct")
+        wait_until(lambda: received and other.get("/v1/peers/web").ok, 10, "the peer listens")
+        assert read(other, peek="true") == []
+        send(home, 1)
+        wait_until(lambda: received == ["direct", "<1>"], 5, "the connection gets the message")
