@@ -507,14 +507,13 @@ void mailbox_on_time(struct api *api, struct receiver *receiver)
         mailbox->fetch_until_ms = 0;
         mailbox_renew(api, receiver);
     }
-    if (!TAILQ_EMPTY(&mailbox->readers)) {
-        const struct view_peer *peer = view_peer_find(&api->view, receiver_name(receiver));
-
-        mailbox->asked_ms = now_ms; /* an open request shows that the peer is still there */
-        if (peer != NULL && (mailbox->is_remote || is_read_in_place(api, peer)))
-            mailbox_renew_if_due(api, receiver, peer);
-    }
-    mailbox_wake_due(api, receiver);
+    if (!TAILQ_EMPTY(&mailbox->readers))
+        mailbox->asked_ms = now_ms;  /* an open request shows that the peer is still there */
+    mailbox_wake_due(api, receiver); /* before the heartbeat, which would hold these readers back */
+    const struct view_peer *peer = view_peer_find(&api->view, receiver_name(receiver));
+    if (peer != NULL && !TAILQ_EMPTY(&mailbox->readers) &&
+        (mailbox->is_remote || is_read_in_place(api, peer)))
+        mailbox_renew_if_due(api, receiver, peer);
     fetch_follow(api, receiver);
     if (mailbox->connection == NULL && now_ms >= mailbox->asked_ms + MAILBOX_TTL_S * 1000)
         mailbox_close(api, receiver);
