@@ -4,6 +4,7 @@
 import concurrent.futures
 import re
 import signal
+import socket
 
 import pytest
 import requests
@@ -72,6 +73,23 @@ def test_readers_on_different_nodes_get_each_message_once(cluster, pool):
     for reader in readers:
         reader.result(30)
     assert sorted(received) == list(range(30))
+
+
+def test_message_survives_the_node_that_was_returning_it(cluster):
+    home, other = cluster.start(2)
+    register(home, [other])
+    assert read(home) == []
+    assert home.post("/v1/peers/web/messages", "<1>" + "x" * 900_000).ok
+    host, port = other.http.rsplit(":", 1)
+    with socket.socket() as stalled:
+        stalled.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4096)
+        stalled.settimeout(15)
+        stalled.connect((host, int(port)))
+        request = f"GET /v1/peers/web/messages?wait=10 HTTP/1.1\r\nHost: {other.http}\r\n\r\n"
+        stalled.sendall(request.encode())
+        assert stalled.recv(12) == b"HTTP/1.1 200"
+        other.process.kill()
+        assert read(home, wait=15) == [1]
 
 
 def test_response_from_another_node_reports_more_messages(cluster):
