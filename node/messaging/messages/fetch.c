@@ -8,7 +8,8 @@
 #include "base/mem.h"
 #include "node/messaging/messages/mailbox.h"
 
-static void note_send(struct api *api, uint64_t node, struct message_note note, struct span rest)
+static void fetch_note_send(struct api *api, uint64_t node, struct message_note note,
+                            struct span rest)
 {
     struct buffer text;
 
@@ -22,11 +23,11 @@ static void note_send(struct api *api, uint64_t node, struct message_note note, 
 
 /* --- The reading node --- */
 
-static void request_send(struct api *api, uint64_t home, struct span peer_id, uint8_t flags)
+static void fetch_request_send(struct api *api, uint64_t home, struct span peer_id, uint8_t flags)
 {
-    note_send(api, home,
-              (struct message_note){.kind = NOTE_FETCH, .flags = flags, .receiver = peer_id},
-              span_of("", 0));
+    fetch_note_send(api, home,
+                    (struct message_note){.kind = NOTE_FETCH, .flags = flags, .receiver = peer_id},
+                    span_of("", 0));
 }
 
 static void fetch_send(struct api *api, const struct receiver *receiver, uint8_t flags)
@@ -34,7 +35,8 @@ static void fetch_send(struct api *api, const struct receiver *receiver, uint8_t
     const struct view_peer *peer = view_peer_find(&api->view, receiver_name(receiver));
 
     if (peer != NULL)
-        request_send(api, view_home_of(&api->view, peer)->tag, receiver_name(receiver), flags);
+        fetch_request_send(api, view_home_of(&api->view, peer)->tag, receiver_name(receiver),
+                           flags);
 }
 
 void fetch_refresh(struct api *api, const struct receiver *receiver)
@@ -67,7 +69,7 @@ void fetch_release(struct api *api, const struct receiver *receiver)
     TAILQ_FOREACH(message, &receiver->messages, next)
     if (message->is_taken)
         return;
-    request_send(api, mailbox->lender, receiver_name(receiver), FETCH_RELEASES);
+    fetch_request_send(api, mailbox->lender, receiver_name(receiver), FETCH_RELEASES);
     mailbox->lender = 0;
 }
 
@@ -94,7 +96,7 @@ void fetch_on_copies(struct api *api, uint64_t node, const struct message_note *
 
     if (mailbox == NULL || !mailbox->is_remote) {
         if (is_loan)
-            request_send(api, node, note->receiver, FETCH_RELEASES);
+            fetch_request_send(api, node, note->receiver, FETCH_RELEASES);
         return;
     }
     if (!(note->flags & FETCH_WAITS)) /* a waiting fetch may be older than the held readers */
@@ -156,7 +158,7 @@ static void on_ready(struct api *api, struct mailbox_reader *reader, enum gossip
         note.number = copies_put(api, &batch, first, fetch->node);
         mailbox_lend(api, first->to->mailbox, fetch->node);
     }
-    note_send(api, fetch->node, note, buffer_span(&batch));
+    fetch_note_send(api, fetch->node, note, buffer_span(&batch));
     buffer_free(&batch);
     mem_free(fetch);
 }
