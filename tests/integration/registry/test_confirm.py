@@ -281,7 +281,7 @@ def test_full_disk_never_makes_a_success_false(cluster, disk, count):  # noqa: F
 
 
 @pytest.mark.parametrize("receiver", [0, 1])
-def test_other_nodes_save_health_data_that_the_home_node_cannot(cluster, disk, receiver):  # noqa: F811
+def test_others_save_health_data_that_its_home_cannot(cluster, disk, receiver):  # noqa: F811
     nodes = start(cluster, 3)
     fill(disk)
     for number in range(60):
