@@ -1355,6 +1355,25 @@ paths:
         "503":
           description: This node's copy of the registry is incomplete
           content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}
+  /v1/traefik:
+    get:
+      tags: [v1]
+      operationId: listAllTraefikServices
+      summary: List all archetypes as services for Traefik's HTTP provider
+      x-right: read
+      parameters:
+        - {$ref: "#/components/parameters/Archetype"}
+        - {$ref: "#/components/parameters/Meta"}
+        - {$ref: "#/components/parameters/Exclude"}
+        - {$ref: "#/components/parameters/Health"}
+        - {$ref: "#/components/parameters/MinReputation"}
+        - {name: domain, in: query, schema: {type: string}, description: Adds a router for NAME.DOMAIN to each service}
+      responses:
+        "200":
+          description: One service for each archetype that has a matching peer with a port
+          content: {application/json: {schema: {type: object, properties: {http: {type: object}}}}}
+        "400": {$ref: "#/components/responses/Malformed"}
+        "503": {$ref: "#/components/responses/NotNow"}
   "/v1/traefik/{archetypes}":
     parameters: [{name: archetypes, in: path, required: true, schema: {type: string}, description:
         "A comma-separated list of archetypes"}]
@@ -1363,9 +1382,16 @@ paths:
       tags: [v1]
       summary: List peers as servers for Traefik's HTTP provider
       x-right: read
+      parameters:
+        - {$ref: "#/components/parameters/Archetype"}
+        - {$ref: "#/components/parameters/Meta"}
+        - {$ref: "#/components/parameters/Exclude"}
+        - {$ref: "#/components/parameters/Health"}
+        - {$ref: "#/components/parameters/MinReputation"}
+        - {name: domain, in: query, schema: {type: string}, description: Adds a router for NAME.DOMAIN to each service}
       responses:
         "200":
-          description: One service for each archetype, with up to 1,000 servers in total
+          description: One service for each archetype
           content: {application/json: {schema: {type: object, properties: {http: {type: object}}}}}
         "400": {$ref: "#/components/responses/Malformed"}
         "503": {$ref: "#/components/responses/NotNow"}

@@ -426,13 +426,15 @@ static void route_call(struct api *api, const struct route *route, struct http_r
     size_t id_len = 0, id_max = route->answer == api_at ? sizeof id_text : 3 * PEER_ID_MAX_BYTES;
 
     static_assert(sizeof id_text >= 3 * PEER_ID_MAX_BYTES, "an encoded id fits");
-    if (id.len > id_max || !percent_decode(id, false, id_text, &id_len)) {
+    /* Traefik's list of names can be much longer than an ID, so its route decodes it. */
+    bool is_list = route->answer == api_traefik;
+    if (!is_list && (id.len > id_max || !percent_decode(id, false, id_text, &id_len))) {
         api_error(api, exchange, 400,
                   "path: the ID is too long, or contains an invalid \"%\" escape");
         return;
     }
     struct api_call call = {
-        .request = request, .exchange = exchange, .id = span_of(id_text, id_len)};
+        .request = request, .exchange = exchange, .id = is_list ? id : span_of(id_text, id_len)};
     if (route->is & PASSES_ON)
         call.path = path_behind(request, id);
     if ((route->is & IS_SIGNALLING) && !api->options.has_signalling)

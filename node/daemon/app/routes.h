@@ -88,7 +88,8 @@ enum {
     X(CAN_GET | ON_FIRST | READS_QUERY | NEEDS_READ, "/v1/watch", api_v1_watch)                    \
     X(CAN_GET | NEEDS_READ, "/v1/ice", api_v1_ice)                                                 \
     X(CAN_GET | READS_QUERY | NEEDS_READ, "/v1/prometheus", api_targets)                           \
-    X(CAN_GET | NEEDS_READ, "/v1/traefik/{archetypes}", api_traefik)                               \
+    X(CAN_GET | READS_QUERY | NEEDS_READ, "/v1/traefik", api_traefik)                              \
+    X(CAN_GET | READS_QUERY | NEEDS_READ, "/v1/traefik/{archetypes}", api_traefik)                 \
     X(CAN_GET | ON_FIRST, "/v1/connect", api_v1_connect)                                           \
     X(CAN_GET | ON_FIRST | NEEDS_READ, "/v1/groups/{name}", api_v1_listen)                         \
     X(CAN_POST | TAKES_MESSAGES | WANTS_JSON | NEEDS_SEND, "/v1/groups/{name}", api_v1_publish)    \

@@ -15,6 +15,10 @@
 #define ANSWER_BODIES_MAX_BYTES (384u << 20)
 #define ANSWER_BODY_MAX_BYTES   (256u << 20)
 
+/* Most archetypes for GET /v1/traefik without names. Their names are copied in one step, which
+ * takes a few milliseconds at this number. */
+#define TRAEFIK_SERVICES_MAX 100000
+
 /* Number of cached queries; the oldest is dropped first. */
 #define ANSWER_CACHE_COUNT 4096
 /* Maximum total size of cached responses. A single larger response is still cached. */

@@ -279,7 +279,16 @@ static bool parameter_read(struct query *query, const struct http_parameter *par
         return health_read_name(query, value);
     if (span_is(name, "min_reputation"))
         return min_score_read(query, value);
-    if (kind == QUERY_ASK)
+    /* api_traefik puts the path's names first, so a second `services` is the client's. */
+    if (kind == QUERY_TRAEFIK && span_is(name, "services") && query->services.data == NULL) {
+        query->services = value;
+        return true;
+    }
+    if (kind == QUERY_TRAEFIK && span_is(name, "domain")) {
+        query->domain = value;
+        return true;
+    }
+    if (kind == QUERY_ASK || kind == QUERY_TRAEFIK)
         return unknown_read(query, name, kind);
     if (kind != QUERY_WATCH)
         return listing_read(query, parameter, kind, cursor);

@@ -16,6 +16,7 @@ enum query_kind {
     QUERY_WATCH,        /* /v1/watch: parameter last_event_id */
     QUERY_TARGETS,      /* /v1/prometheus: parameter limit */
     QUERY_ASK,          /* choosing a worker for a job: parameter key */
+    QUERY_TRAEFIK,      /* /v1/traefik: parameter domain */
 };
 
 /* A parsed query. All its spans point into `text`. */
@@ -24,6 +25,7 @@ struct query {
     bool with_reputation, with_health;
     struct span last_event_id; /* only for QUERY_WATCH; data is NULL if the parameter is missing */
     struct span key;           /* jobs with the same key go to the same peer; may be empty */
+    struct span services, domain; /* only for QUERY_TRAEFIK; may be empty */
     char error[QUERY_ERROR_BYTES];
     /* Decoded parameters, followed by the cursor. */
     char text[HTTP_HEAD_MAX_BYTES + PEER_ID_MAX_BYTES + 32];

@@ -72,7 +72,7 @@ static bool answer_unchanged(struct api *api, const struct http_request *request
 {
     struct api_answer answer = {.status = 304, .is_about_peers = true, .etag = etag};
 
-    if (!api_is_unchanged(request, etag))
+    if (etag[0] == '\0' || !api_is_unchanged(request, etag))
         return false;
     api_answer(api, exchange, &answer);
     return true;
@@ -104,14 +104,16 @@ static struct cached_answer answer_of_now(const struct api *api, enum query_kind
     struct cached_answer made = {.kind = kind, .made_ms = api->http.now_ms};
 
     made.moment = view_stamp_of(&api->view, common_archetype(&api->query.peers));
-    etag_write(api, kind, asked, made.etag);
+    if (kind != QUERY_TRAEFIK) /* its choice of servers also depends on the time */
+        etag_write(api, kind, asked, made.etag);
     return made;
 }
 
-static void peers_answer(struct api *api, enum query_kind kind, const struct api_call *call)
+static void peers_answer(struct api *api, enum query_kind kind, const struct api_call *call,
+                         struct span asked)
 {
     const struct http_request *request = call->request;
-    const struct cached_answer *cached = cached_answer(api, kind, request->query);
+    const struct cached_answer *cached = cached_answer(api, kind, asked);
 
     if (cached != NULL) {
         if (!answer_unchanged(api, request, call->exchange, cached->etag))
@@ -120,23 +122,25 @@ static void peers_answer(struct api *api, enum query_kind kind, const struct api
     }
     if (!api_can_list(api, call->exchange))
         return;
-    if (!query_read(&api->query, request->query, kind)) {
+    if (!query_read(&api->query, asked, kind)) {
         api_error(api, call->exchange, 400, api->query.error);
         return;
     }
-    struct cached_answer made = answer_of_now(api, kind, request->query);
+    if (kind == QUERY_TRAEFIK && !traefik_check_query(api, call->exchange))
+        return;
+    struct cached_answer made = answer_of_now(api, kind, asked);
     if (!answer_unchanged(api, request, call->exchange, made.etag))
-        search_begin(api, call->exchange, request->query, &made);
+        search_begin(api, call->exchange, asked, &made);
 }
 
 void api_legacy_discover(struct api *api, const struct api_call *call)
 {
-    peers_answer(api, QUERY_DISCOVER, call);
+    peers_answer(api, QUERY_DISCOVER, call, call->request->query);
 }
 
 void api_v1_peers(struct api *api, const struct api_call *call)
 {
-    peers_answer(api, QUERY_V1, call);
+    peers_answer(api, QUERY_V1, call, call->request->query);
 }
 
 void api_targets(struct api *api, const struct api_call *call)
@@ -144,10 +148,34 @@ void api_targets(struct api *api, const struct api_call *call)
     /* Return the list only if it is complete, because Prometheus would drop all targets that are
      * not in it. After an error, it keeps its old list. */
     if (api->view.status.converged)
-        peers_answer(api, QUERY_TARGETS, call);
+        peers_answer(api, QUERY_TARGETS, call, call->request->query);
     else
         api_error(api, call->exchange, 503,
                   "this node's registry is not up to date yet; try again");
+}
+
+/* Treats names in the path as the parameter `services`, because a search keeps only the query. */
+void api_traefik(struct api *api, const struct api_call *call)
+{
+    struct buffer asked;
+
+    /* Return an error while peers may be missing, so that Traefik keeps its current servers. */
+    if (!api->view.status.converged) {
+        api_error(api, call->exchange, 503,
+                  "this node has not finished syncing with the cluster; try again");
+        return;
+    }
+    buffer_init(&asked, 4 * (size_t)HTTP_HEAD_MAX_BYTES);
+    buffer_add_text(&asked, "services=");
+    for (size_t i = 0; i < call->id.len; i++)
+        if (call->id.data[i] == '&')
+            buffer_add(&asked, "%26", 3);
+        else
+            buffer_add(&asked, call->id.data + i, 1);
+    buffer_add_text(&asked, "&");
+    buffer_add_span(&asked, call->request->query);
+    peers_answer(api, QUERY_TRAEFIK, call, buffer_span(&asked));
+    buffer_free(&asked);
 }
 
 /* Starts a queued search. Checks the cache first, because another client may have asked for the

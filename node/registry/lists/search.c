@@ -22,7 +22,6 @@ struct search {
     /* matching peers, if they must be sorted by time before they can be written */
     struct ranking ranking;
     size_t ranked; /* number of peers in `ranking` that have been written */
-    size_t looks;
     /* the unfinished list between two steps, when other requests use the scratch buffer */
     struct buffer text;
     size_t asked_len;
@@ -41,14 +40,12 @@ static void search_put(struct api *api, struct search *search, struct view_peer 
     search->listing.count++;
 }
 
-static bool search_step_is_over(const struct api *api, struct search *search)
+bool search_step_is_over(const struct api *api, struct listing *listing)
 {
-    return ++search->looks % LOOKS_PER_TIME == 0 && http_step_is_over(&api->http);
+    return ++listing->looks % LOOKS_PER_TIME == 0 && http_step_is_over(&api->http);
 }
 
-/* Remembers the peer after which the next step or the next page starts. Does nothing if `record` is
- * NULL. */
-static void listing_go_on_after(struct listing *listing, struct blob *record)
+void search_continue_after(struct listing *listing, struct blob *record)
 {
     if (record == NULL)
         return;
@@ -57,7 +54,7 @@ static void listing_go_on_after(struct listing *listing, struct blob *record)
     listing->last = record;
 }
 
-static struct span search_place(const struct peer_query *query, const struct listing *listing)
+struct span search_place(const struct peer_query *query, const struct listing *listing)
 {
     if (listing->last != NULL)
         return statement_peer_id_of(blob_span(listing->last));
@@ -83,14 +80,14 @@ static bool search_look(struct api *api, struct search *search)
             ranking_add(&search->ranking, query, peer);
         } else if (is_match && listing->count == query->limit) {
             listing->is_cut = true;
-            listing_go_on_after(listing, done);
+            search_continue_after(listing, done);
             return true;
         } else if (is_match) {
             search_put(api, search, peer);
         }
         done = peer->record;
-        if (search_step_is_over(api, search)) {
-            listing_go_on_after(listing, done);
+        if (search_step_is_over(api, &search->listing)) {
+            search_continue_after(listing, done);
             return false;
         }
     }
@@ -103,12 +100,12 @@ static bool search_rank(struct api *api, struct search *search)
     const struct peer_query *query = &api->query.peers;
 
     while (ranking_sort(&search->ranking, query))
-        if (search_step_is_over(api, search))
+        if (search_step_is_over(api, &search->listing))
             return false;
     if (ranking_cut(&search->ranking, query)) {
         search->listing.is_cut = true;
-        listing_go_on_after(&search->listing,
-                            search->ranking.all[search->ranking.count - 1].record);
+        search_continue_after(&search->listing,
+                              search->ranking.all[search->ranking.count - 1].record);
     }
     return true;
 }
@@ -124,7 +121,7 @@ static bool search_list_ranked(struct api *api, struct search *search)
 
         if (peer != NULL && selection_matches(&api->view, &api->query.peers, peer))
             search_put(api, search, peer);
-        if (search_step_is_over(api, search))
+        if (search_step_is_over(api, &search->listing))
             return false;
     }
     return true;
@@ -133,6 +130,8 @@ static bool search_list_ranked(struct api *api, struct search *search)
 /* Continues the search. Returns true when the list is complete. */
 static bool search_advance(struct api *api, struct search *search)
 {
+    if (search->made.kind == QUERY_TRAEFIK)
+        return traefik_advance(api, &search->listing);
     time_text_iso(api->http.wall_us, api->now_text);
     if (!search->is_found) {
         if (!search_look(api, search))
@@ -146,6 +145,7 @@ static void search_clear(struct search *search)
 {
     ranking_free(&search->ranking);
     blob_release(search->listing.last);
+    buffer_free(&search->listing.traefik.names);
     buffer_free(&search->text);
 }
 
@@ -178,7 +178,8 @@ static void list_end(struct api *api, struct listing *listing, enum query_kind k
 
 static void search_finish(struct api *api, struct search *search, struct span asked)
 {
-    list_end(api, &search->listing, search->made.kind);
+    if (search->made.kind != QUERY_TRAEFIK)
+        list_end(api, &search->listing, search->made.kind);
     search->made.is_cut = search->listing.is_cut;
     peers_answer_found(api, search->exchange, asked, &search->made);
     search_clear(search);
@@ -203,7 +204,7 @@ static void search_leave(struct api *api, struct search *search)
 {
     search->text = api->scratch;
     buffer_init(&api->scratch, api->scratch.max);
-    api->http.bodies.bytes += search->text.len;
+    api->http.bodies.bytes += search->text.len + search->listing.traefik.names.len;
     search_enqueue(api, search);
 }
 
@@ -211,7 +212,7 @@ static void search_take_out(struct api *api, struct search *search)
 {
     TAILQ_REMOVE(&api->searches->all, search, all);
     api->searches->count--;
-    api->http.bodies.bytes -= search->text.len;
+    api->http.bodies.bytes -= search->text.len + search->listing.traefik.names.len;
     pending_end(search->exchange);
 }
 
@@ -243,7 +244,10 @@ void search_begin(struct api *api, struct http_exchange *exchange, struct span a
 {
     struct search search = {.exchange = exchange, .made = *made, .has_begun = true};
 
-    list_begin(api, &search.listing.json, made->kind);
+    if (made->kind == QUERY_TRAEFIK)
+        traefik_begin(api, &search.listing);
+    else
+        list_begin(api, &search.listing.json, made->kind);
     if (search_advance(api, &search)) {
         search_finish(api, &search, asked);
     } else if (http_exchange_is_early(exchange)) {

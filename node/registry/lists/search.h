@@ -13,6 +13,7 @@
 
 #include "base/json_writer.h"
 #include "node/registry/lists/answer_cache.h"
+#include "node/registry/lists/traefik.h"
 #include "node/system/time_text.h"
 
 struct api;
@@ -33,6 +34,8 @@ struct listing {
     bool is_cut; /* there are more matching peers than the limit allows */
     /* Record after which the search continues, or NULL at the beginning. Holds a reference. */
     struct blob *last;
+    size_t looks; /* number of peers examined */
+    struct traefik_list traefik;
 };
 
 void search_init(struct api *);
@@ -44,6 +47,14 @@ void search_begin(struct api *, struct http_exchange *, struct span asked,
                   const struct cached_answer *made);
 /* Cancels all searches, and answers them with this error. */
 void search_refuse_all(struct api *, unsigned status, const char *text);
+
+/* Counts one examined peer. Returns true if the search must continue in another step. */
+bool search_step_is_over(const struct api *, struct listing *);
+/* Remembers the peer after which the next step or the next page starts. Does nothing if `record` is
+ * NULL. */
+void search_continue_after(struct listing *, struct blob *record);
+/* Returns the ID after which this step starts, or an empty span. */
+struct span search_place(const struct peer_query *, const struct listing *);
 
 /* --- Functions that searches call --- */
 
@@ -57,8 +68,9 @@ void api_v1_list_end(struct api *, struct listing *);
 void api_target_list(struct api *, struct listing *, struct view_peer *);
 
 #define TARGET_BYTES (PEER_ADDRESS_MAX_BYTES + 16)
-/* Writes a peer's address and port in the form that URLs use. */
-void target_write(char out[TARGET_BYTES], const struct peer_description *);
+/* Writes a peer's address and port, with `percent` before an IPv6 zone. Returns false if the peer
+ * has no port, or an address that cannot be the host of a URL. */
+bool target_write(char out[TARGET_BYTES], const struct peer_description *, const char *percent);
 
 /* Starts a queued search. */
 void peers_answer_begin(struct api *, struct http_exchange *, enum query_kind, struct span asked);

@@ -14,25 +14,30 @@
 #include "node/cluster/view/health.h"
 #include "node/registry/api/api.h"
 #include "node/registry/lists/search.h"
+#include "node/registry/peers/peer_address.h"
 
 #define LABEL_PREFIX "__meta_aurora_metadata_"
 
-void target_write(char out[TARGET_BYTES], const struct peer_description *peer)
+bool target_write(char out[TARGET_BYTES], const struct peer_description *peer, const char *percent)
 {
-    bool is_ipv6 = peer->address.len > 0 && memchr(peer->address.data, ':', peer->address.len);
+    struct span clean = peer->address;
 
-    snprintf(out, TARGET_BYTES, is_ipv6 ? "[%.*s]:%u" : "%.*s:%u", (int)peer->address.len,
-             (const char *)peer->address.data, peer->port);
-}
+    /* Older releases accept addresses that this one refuses. */
+    if (peer->port == 0 || peer_address_clean(&clean) != NULL || clean.len == 0)
+        return false;
+    const char *host = (const char *)clean.data, *end = host + clean.len;
+    const char *mark = memchr(host, '%', clean.len), *zone = mark != NULL ? mark + 1 : end;
+    bool is_ipv6 = memchr(host, ':', (size_t)(zone - host)) != NULL;
 
-static void put_target(struct json_writer *json, const struct peer_description *peer)
-{
-    char text[TARGET_BYTES];
-
-    target_write(text, peer);
-    writer_put_array(json, "targets");
-    writer_string(json, text);
-    writer_array_close(json);
+    if (mark != NULL && (!is_ipv6 || zone == end))
+        return false;
+    for (const char *at = zone; at < end; at++)
+        if (!isalnum((uint8_t)*at) && memchr("-._", *at, 3) == NULL)
+            return false;
+    snprintf(out, TARGET_BYTES, is_ipv6 ? "[%.*s%s%.*s]:%u" : "%.*s%s%.*s:%u",
+             (int)((mark != NULL ? mark : end) - host), host, mark != NULL ? percent : "",
+             (int)(end - zone), zone, peer->port);
+    return true;
 }
 
 /* Joins the archetypes with commas, and adds one at each end, so that the regular expression
@@ -80,13 +85,16 @@ static void put_metadata_labels(struct json_writer *json, struct span metadata)
 void api_target_list(struct api *api, struct listing *listing, struct view_peer *peer)
 {
     struct json_writer *json = &listing->json;
-    char room[NUMBER_HEX_SIZE];
+    char room[NUMBER_HEX_SIZE], target[TARGET_BYTES];
     struct record record;
 
-    if (!statement_read_record(blob_span(peer->record), &record) || record.peer.port == 0)
+    if (!statement_read_record(blob_span(peer->record), &record) ||
+        !target_write(target, &record.peer, "%"))
         return;
     writer_object_open(json);
-    put_target(json, &record.peer);
+    writer_put_array(json, "targets");
+    writer_string(json, target);
+    writer_array_close(json);
     writer_put_object(json, "labels");
     writer_put_text(json, "__meta_aurora_peer_id", record.peer.peer_id);
     writer_put_text(json, "__meta_aurora_home", view_node_name(&api->view, record.home, room));

@@ -1,122 +1,253 @@
 // SPDX-License-Identifier: Apache-2.0
-/* traefik.c - GET /v1/traefik/{archetypes}: lists peers as servers, for Traefik's HTTP provider
- *
- *     {"http":{"services":{"web":{"loadBalancer":{"servers":[{"url":"http://192.0.2.7:80"}]}}}}}
- *
- * Traefik supports only one such provider. Therefore the path can contain several archetypes, and
- * the response has a service for each. */
+/* traefik.c - writes the configuration for Traefik's HTTP provider, as one kind of search */
+#include "node/registry/lists/traefik.h"
+
 #include <ctype.h>
 #include <stdio.h>
 #include <string.h>
 
-#include "node/cluster/view/choice.h"
+#include "base/json_scan.h"
+#include "node/cluster/view/health.h"
 #include "node/cluster/view/selection.h"
 #include "node/registry/api/api_answer.h"
-#include "node/registry/lists/routes.h"
 #include "node/registry/lists/search.h"
 
-#define LOOKS_MAX 1000 /* maximum number of peers checked per response, which takes 1 ms */
+#define NAME_BYTES (PEER_ARCHETYPE_MAX_BYTES + 1)
 
-/* Reads the next name from a comma-separated list. Returns false at the end. */
-static bool service_next(struct span *list, struct span *name)
+/* --- Names --- */
+
+/* Reads the name at offset *at of a comma-separated list, and leaves *at at its start. Skips empty
+ * names. Returns false at the end. */
+static bool name_read(struct span list, size_t *at, struct span *name)
 {
-    const uint8_t *comma = list->len > 0 ? memchr(list->data, ',', list->len) : NULL;
-
-    *name = comma != NULL ? span_of(list->data, (size_t)(comma - list->data)) : *list;
-    list->data += name->len + (comma != NULL);
-    list->len -= name->len + (comma != NULL);
-    return name->len > 0;
-}
-
-/* Returns true if the name is safe as a service name. Traefik's rules refer to services by name, so
- * the name must not contain characters that have a special meaning there. */
-static bool service_name_is_fine(struct span name)
-{
-    for (size_t i = 0; i < name.len; i++)
-        if (!isalnum(name.data[i]) && name.data[i] != '-' && name.data[i] != '_')
-            return false;
-    return name.len <= PEER_ARCHETYPE_MAX_BYTES;
-}
-
-/* Writes a server entry for the peer. Returns false if the peer has no port. */
-static bool put_server(struct json_writer *json, const struct view_peer *peer)
-{
-    char url[TARGET_BYTES + 8] = "http://";
-    struct record record;
-
-    statement_record_of(peer->record, &record);
-    if (record.peer.port == 0)
+    while (*at < list.len && list.data[*at] == ',')
+        ++*at;
+    if (*at >= list.len)
         return false;
-    target_write(url + strlen(url), &record.peer);
-    writer_object_open(json);
-    writer_put_string(json, "url", url);
-    writer_object_close(json);
+    const uint8_t *begin = list.data + *at, *comma = memchr(begin, ',', list.len - *at);
+    *name = span_of(begin, comma != NULL ? (size_t)(comma - begin) : list.len - *at);
     return true;
 }
 
-/* Writes the archetype's peers of this grade. Returns false if there are none. */
-static bool put_servers(const struct api *api, struct json_writer *json, struct span name,
-                        enum choice_grade grade, size_t *looks)
+/* Returns true if the name has no character with a special meaning in Traefik's rules or
+ * references, such as "`" and "@". */
+static bool name_is_safe(struct span name, size_t max_bytes)
 {
-    struct peer_query query = {.archetypes = {name}, .archetype_count = 1};
+    for (size_t i = 0; i < name.len; i++)
+        if (!isalnum(name.data[i]) && memchr("-_.", name.data[i], 3) == NULL)
+            return false;
+    return name.len <= max_bytes;
+}
+
+bool traefik_check_query(struct api *api, struct http_exchange *exchange)
+{
+    struct span name;
+
+    for (size_t at = 0; name_read(api->query.services, &at, &name); at += name.len)
+        if (!name_is_safe(name, PEER_ARCHETYPE_MAX_BYTES)) {
+            api_error(api, exchange, 400,
+                      "path: archetypes for Traefik may contain only letters, digits, -, _ and .");
+            return false;
+        }
+    if (!name_is_safe(api->query.domain, PEER_ADDRESS_MAX_BYTES))
+        api_error(api, exchange, 400, "domain: must be a domain name, such as example.com");
+    else if (api->query.services.len == 0 && api->view.archetypes.count > TRAEFIK_SERVICES_MAX)
+        api_error(api, exchange, 503, "too many archetypes; name the services in the path");
+    else
+        return true;
+    return false;
+}
+
+static void names_collect(const struct api *api, struct buffer *names)
+{
+    const struct view_archetype *archetype;
+    char entry[NAME_BYTES + 2];
+    struct span name;
+
+    buffer_init(names, SIZE_MAX / 2);
+    buffer_add(names, ",", 1);
+    for (size_t at = 0; name_read(api->query.services, &at, &name); at += name.len) {
+        size_t len = (size_t)sprintf(entry, ",%.*s,", (int)name.len, (const char *)name.data);
+
+        if (memmem(names->data, names->len, entry, len) == NULL)
+            buffer_add(names, entry + 1, len - 1);
+    }
+    for (size_t at = 0;
+         api->query.services.len == 0 && (archetype = view_archetype_next(&api->view, &at));)
+        if (name_is_safe(archetype->name, PEER_ARCHETYPE_MAX_BYTES)) {
+            buffer_add(names, archetype->name.data, archetype->name.len);
+            buffer_add(names, ",", 1);
+        }
+}
+
+/* --- Services --- */
+
+static struct traefik_mark mark_of(const struct json_writer *json)
+{
+    return (struct traefik_mark){*json, json->out->len};
+}
+
+static void mark_return(struct json_writer *json, struct traefik_mark mark)
+{
+    *json = mark.json;
+    json->out->len = mark.len;
+}
+
+/* Returns the scheme that the peer declares in its metadata, or else the one that its health check
+ * uses on the same port. */
+static const char *scheme_of(const struct record *record)
+{
+    static const char *const schemes[] = {"http", "https", "h2c"};
+    struct span declared = json_scan_member(record->peer.metadata, "scheme");
+    struct health health;
+
+    for (size_t i = 0; i < sizeof schemes / sizeof schemes[0]; i++)
+        if (declared.len > 0 && json_scan_equals(declared, span_of_text(schemes[i])))
+            return schemes[i];
+    (void)health_read(record, &health);
+    return health.uses_tls && health.at.port == record->peer.port ? "https" : "http";
+}
+
+/* Adds the peer to the current service, unless that has servers of a better grade. A peer of a
+ * better grade replaces all servers so far, so that one pass is enough. */
+static void server_put(const struct api *api, struct listing *listing, const struct view_peer *peer)
+{
+    struct traefik_list *list = &listing->traefik;
+    enum choice_grade grade = choice_grade_of(&api->view, peer);
+    char target[TARGET_BYTES], url[TARGET_BYTES + sizeof "https://"];
+    struct record record;
+
+    statement_record_of(peer->record, &record);
+    if (grade > list->grade || !target_write(target, &record.peer, "%25"))
+        return;
+    list->has_peer = true;
+    if (grade == CHOICE_NEVER)
+        return;
+    if (grade < list->grade)
+        mark_return(&listing->json, list->servers);
+    list->grade = grade;
+    snprintf(url, sizeof url, "%s://%s", scheme_of(&record), target);
+    writer_object_open(&listing->json);
+    writer_put_string(&listing->json, "url", url);
+    writer_object_close(&listing->json);
+}
+
+static void service_open(struct listing *listing, const char *name)
+{
+    struct traefik_list *list = &listing->traefik;
+
+    list->service = mark_of(&listing->json);
+    writer_put_object(&listing->json, name);
+    writer_put_object(&listing->json, "loadBalancer");
+    writer_put_array(&listing->json, "servers");
+    list->servers = mark_of(&listing->json);
+    list->grade = CHOICE_NEVER;
+    list->has_peer = false;
+    list->is_in_service = true;
+}
+
+/* Ends the current service. Removes it if it has no peer, unless the request names it. */
+static void service_close(const struct api *api, struct listing *listing, size_t name_len)
+{
+    struct traefik_list *list = &listing->traefik;
+
+    writer_array_close(&listing->json);
+    writer_object_close(&listing->json);
+    writer_object_close(&listing->json);
+    if (list->has_peer || api->query.services.len > 0) {
+        listing->count++;
+    } else {
+        mark_return(&listing->json, list->service);
+        memset(list->names.data + list->at, ',', name_len);
+    }
+    list->is_in_service = false;
+    blob_release(listing->last);
+    listing->last = NULL;
+}
+
+/* Writes or continues a service. Returns false if the step's time runs out first. */
+static bool service_put(const struct api *api, struct listing *listing, const char *name)
+{
+    struct peer_query query = {.archetypes = {span_of_text(name)}, .archetype_count = 1};
     struct selection selection;
     const struct view_peer *peer;
-    bool has_any = false;
 
-    selection_begin(&selection, &api->view, &query, span_of("", 0));
-    while ((*looks)++ < LOOKS_MAX && (peer = selection_next(&selection)) != NULL) {
-        if (choice_grade_of(&api->view, peer) == grade && put_server(json, peer))
-            has_any = true;
-    }
-    return has_any;
-}
-
-static void put_service(const struct api *api, struct json_writer *json, struct span name,
-                        size_t *looks)
-{
-    char key[PEER_ARCHETYPE_MAX_BYTES + 1];
-    size_t looks_before = *looks;
-
-    snprintf(key, sizeof key, "%.*s", (int)name.len, (const char *)name.data);
-    writer_put_object(json, key);
-    writer_put_object(json, "loadBalancer");
-    writer_put_array(json, "servers");
-    for (enum choice_grade grade = CHOICE_GOOD; grade < CHOICE_NEVER; grade++) {
-        *looks = looks_before;
-        if (put_servers(api, json, name, grade, looks))
-            break;
-    }
-    writer_array_close(json);
-    writer_object_close(json);
-    writer_object_close(json);
-}
-
-void api_traefik(struct api *api, const struct api_call *call)
-{
-    struct span list = call->id, name;
-    struct json_writer json;
-    size_t looks = 0;
-
-    /* Return an error while some peers may be missing, so that Traefik keeps its current
-     * servers. */
-    if (!api->view.status.converged) {
-        api_error(api, call->exchange, 503,
-                  "this node has not finished syncing with the cluster; try again");
-        return;
-    }
-    api_json_begin(api, &json);
-    writer_put_object(&json, "http");
-    writer_put_object(&json, "services");
-    while (service_next(&list, &name)) {
-        if (!service_name_is_fine(name)) {
-            api_error(api, call->exchange, 400,
-                      "path: archetypes for Traefik may contain only letters, digits, - and _");
-            return;
+    if (!listing->traefik.is_in_service)
+        service_open(listing, name);
+    selection_begin(&selection, &api->view, &query, search_place(&query, listing));
+    while ((peer = selection_next(&selection)) != NULL) {
+        if (selection_matches(&api->view, &api->query.peers, peer))
+            server_put(api, listing, peer);
+        if (search_step_is_over(api, listing)) {
+            search_continue_after(listing, peer->record);
+            return false;
         }
-        put_service(api, &json, name, &looks);
     }
-    writer_object_close(&json);
-    writer_object_close(&json);
-    api_json_end(&json);
-    api_answer_scratch(api, call->exchange, (struct api_answer){.status = 200});
+    service_close(api, listing, strlen(name));
+    return true;
+}
+
+/* --- The whole response --- */
+
+static void router_put(const struct api *api, struct json_writer *json, const char *name)
+{
+    char rule[NAME_BYTES + PEER_ADDRESS_MAX_BYTES + sizeof "Host(`.`)"];
+
+    snprintf(rule, sizeof rule, "Host(`%s.%.*s`)", name, (int)api->query.domain.len,
+             (const char *)api->query.domain.data);
+    writer_put_object(json, name);
+    writer_put_string(json, "rule", rule);
+    writer_put_string(json, "service", name);
+    writer_object_close(json);
+}
+
+/* Writes the remaining services, or the remaining routers. Returns false if time runs out first. */
+static bool section_put(const struct api *api, struct listing *listing)
+{
+    struct traefik_list *list = &listing->traefik;
+    char text[NAME_BYTES];
+    struct span name;
+
+    while (name_read(buffer_span(&list->names), &list->at, &name)) {
+        snprintf(text, sizeof text, "%.*s", (int)name.len, (const char *)name.data);
+        if (list->is_in_routers)
+            router_put(api, &listing->json, text);
+        else if (!service_put(api, listing, text))
+            return false;
+        list->at += name.len;
+        if (search_step_is_over(api, listing))
+            return false;
+    }
+    writer_object_close(&listing->json);
+    return true;
+}
+
+void traefik_begin(struct api *api, struct listing *listing)
+{
+    names_collect(api, &listing->traefik.names);
+    api_json_begin(api, &listing->json);
+    listing->traefik.document = mark_of(&listing->json);
+    writer_put_object(&listing->json, "http");
+    writer_put_object(&listing->json, "services");
+}
+
+bool traefik_advance(struct api *api, struct listing *listing)
+{
+    struct traefik_list *list = &listing->traefik;
+
+    if (!section_put(api, listing))
+        return false;
+    if (api->query.domain.len > 0 && !list->is_in_routers) {
+        list->is_in_routers = true;
+        list->at = 0;
+        writer_put_object(&listing->json, "routers");
+        if (!section_put(api, listing))
+            return false;
+    }
+    writer_object_close(&listing->json);
+    /* Traefik rejects an empty section, and would then keep the last service's servers. */
+    if (listing->count == 0)
+        mark_return(&listing->json, list->document);
+    api_json_end(&listing->json);
+    return true;
 }

@@ -36,3 +36,28 @@ Test(traefik, keeps_its_servers_after_an_error)
     stage_status(stage, true, false);
     cr_assert(answers("GET", "/v1/traefik/web", NULL, 503, "not finished syncing"));
 }
+
+Test(traefik, repeated_and_empty_names_are_skipped)
+{
+    cr_assert(answers("GET", "/v1/traefik/a,a,,b.c%2Ca", NULL, 200,
+                      "{\"http\":{\"services\":{\"a\":{\"loadBalancer\":{\"servers\":[]}},"
+                      "\"b.c\":{\"loadBalancer\":{\"servers\":[]}}}}}"));
+}
+
+Test(traefik, filter_selects_services_and_routers)
+{
+    stage_peer(stage, STAGE_OWN, "a", "web", "{\"public\":true,\"scheme\":\"h2c\"}");
+    stage_peer(stage, STAGE_OWN, "b", "db web", "{}");
+    cr_assert(answers("GET", "/v1/traefik?meta.public=true&domain=x.org", NULL, 200,
+                      "{\"http\":{\"services\":{\"web\":{\"loadBalancer\":{\"servers\":["
+                      "{\"url\":\"h2c://192.0.2.7:8080\"}]}}},\"routers\":{"
+                      "\"web\":{\"rule\":\"Host(`web.x.org`)\",\"service\":\"web\"}}}}"));
+    cr_assert_eq(count_of(answer_to("GET", "/v1/traefik", NULL), "\"routers\""), 0);
+}
+
+Test(traefik, invalid_parameters_are_rejected)
+{
+    cr_assert(answers("GET", "/v1/traefik?domain=a%60b", NULL, 400, "domain: "));
+    cr_assert(answers("GET", "/v1/traefik?limit=1", NULL, 400, "limit: "));
+    cr_assert(answers("GET", "/v1/traefik/a&domain=b", NULL, 400, "path: "));
+}
