@@ -10,6 +10,7 @@ import { clearTimer, msOf, setTimer } from './timers.js';
 import { PeerWatch } from './watch.js';
 
 const DEADLINE_MS = 15000;
+const LIMIT_MAX = 100000; /* the default of 10,000 could leave out all healthy peers */
 
 const gradeOf = (peer) => (peer.health === 'unhealthy' ? 3 : peer.check_pending ? 2
   : peer.status === 'orphaned' ? 1 : 0);
@@ -88,7 +89,7 @@ export class Finder extends Emitter {
   }
 
   async choose(wanted = null) {
-    return oneOf(await this.#discover({ ...filterOf(wanted), withHealth: true }));
+    return oneOf(await this.#discover({ limit: LIMIT_MAX, ...filterOf(wanted), withHealth: true }));
   }
 
   watch(wanted = null, options = {}) {

@@ -101,7 +101,8 @@ bool job_peer_matches(const struct api *api, struct span peer_id, struct span qu
     const struct view_peer *peer = view_peer_find(&api->view, peer_id);
     return peer != NULL && job_query_read(api->work->query, query) &&
            selection_matches(&api->view, &api->work->query->peers, peer) &&
-           choice_allows_worker(&api->view, &api->work->query->peers, peer) &&
+           choice_allows_worker(&api->view, &api->work->choices, &api->work->query->peers, query,
+                                peer) &&
            !(ends_with(query, JOB_QUERY_MODELS) &&
              model_jobs_is_shadowed(api, &api->work->query->peers, peer));
 }
@@ -248,7 +249,8 @@ static bool job_search_step(struct api *api, struct job_search *search, uint64_t
                                          : statement_peer_id_of(blob_span(search->last)));
     for (size_t i = 1; (peer = selection_next(&selection)) != NULL; i++) {
         if (selection_takes(&selection, peer) &&
-            choice_allows_worker(&api->view, &query->peers, peer) &&
+            choice_allows_worker(&api->view, &api->work->choices, &query->peers,
+                                 letter_text(search->query), peer) &&
             job_search_take(api, search, peer, has_key ? &key : NULL))
             return true;
         if (i % PEERS_PER_CLOCK == 0 && clock_mono_us() >= until_us) {

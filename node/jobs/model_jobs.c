@@ -2,7 +2,6 @@
 /* model_jobs.c - keeps a model server from taking the jobs of a worker with its model's name */
 #include "node/jobs/model_jobs.h"
 
-#include "jobs/limits.h"
 #include "node/cluster/view/model_archetypes.h"
 #include "node/cluster/view/selection.h"
 #include "node/jobs/work.h"
@@ -13,8 +12,7 @@ bool model_jobs_have_worker(const struct api *api, struct span archetype)
 {
     const struct view_archetype *known = view_archetype_find(&api->view, archetype);
 
-    return (known != NULL &&
-            model_archetypes_count_peers(known, JOB_SEARCH_MATCHES_MAX) < known->peers.count) ||
+    return (known != NULL && model_archetypes_count_peers(known) < known->peers.count) ||
            departures_have_archetype(api->departures, &api->view, archetype);
 }
 

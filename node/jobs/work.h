@@ -12,6 +12,7 @@
 #include "base/span.h"
 #include "base/table.h"
 #include "jobs/jobs.h"
+#include "node/cluster/view/choice.h"
 #include "node/jobs/job_nodes.h"
 #include "node/jobs/job_request.h"
 #include "node/jobs/job_runs.h"
@@ -91,6 +92,7 @@ struct work {
     struct jobs *jobs;
     struct job_requests requests;
     struct job_searches searches;
+    struct choice_cache choices;
     struct table workers;         /* workers, indexed by their number */
     struct table workers_by_peer; /* also has workers that have never taken jobs */
     struct worker_polls polls;

@@ -21,6 +21,7 @@ from .peer import PeerInfo
 from .watch import SILENCE_S, PeerEvent, Watch
 
 WITH_HEALTH = ("with_health", "true")
+LIMIT_MAX = ("limit", "100000")  # the default of 10,000 could leave out all healthy peers
 
 
 class Finder(Hearer):
@@ -95,7 +96,7 @@ class Finder(Hearer):
         first check only if there is no other, and never one in maintenance. Filters as in
         discover(). Raises AuroraError."""
         params = arguments.filters(archetype, metadata, self.peer_id, min_reputation, health)
-        found = _best_of(await self._discover([*params, WITH_HEALTH]))
+        found = _best_of(await self._discover([*params, WITH_HEALTH, LIMIT_MAX]))
         return random.choice(found) if found else None
 
     @blocking

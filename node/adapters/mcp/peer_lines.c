@@ -166,8 +166,7 @@ static bool cut_lines(struct buffer *text)
 const struct view_peer *peer_lines_named(const struct api *api, struct span word)
 {
     const struct view_archetype *known = view_archetype_find(&api->view, word);
-    bool is_archetype =
-        known != NULL && model_archetypes_count_peers(known, MCP_PEERS_SHOWN) < known->peers.count;
+    bool is_archetype = known != NULL && model_archetypes_count_peers(known) < known->peers.count;
 
     return is_archetype ? NULL : view_peer_find(&api->view, word);
 }
@@ -195,6 +194,8 @@ void peer_lines_put(struct api *api, struct buffer *text, struct span own, struc
     count += put_all_away(api, text, can, MCP_PEERS_SHOWN - count);
     if ((is_paged && cut_lines(text)) || is_cut)
         buffer_add_text(text, "... and more: use the can argument to filter the list\n");
+    if (is_cut)
+        return;
     if (count == 0 && can.len > 0) {
         buffer_add_text(text, "No online peer has that skill. Available skills: ");
         peer_lines_put_skills(api, text);
@@ -206,7 +207,7 @@ void peer_lines_put(struct api *api, struct buffer *text, struct span own, struc
 
 void peer_lines_put_skills(const struct api *api, struct buffer *text)
 {
-    const struct view_archetype *archetype;
+    const struct view_archetype *archetype = NULL;
     size_t at = 0, count = 0;
 
     while (count < NAMES_MAX && text->len < NAMES_MAX_BYTES &&
@@ -216,6 +217,8 @@ void peer_lines_put_skills(const struct api *api, struct buffer *text)
         buffer_add_text(text, count++ > 0 ? ", " : "");
         quote_name(text, archetype->name);
     }
+    if (archetype != NULL && view_archetype_next(&api->view, &at) != NULL)
+        buffer_add_text(text, " and more");
     buffer_add_text(text, count == 0 ? "nothing" : "");
 }
 
@@ -237,5 +240,8 @@ void peer_lines_put_names(const struct api *api, struct buffer *text, struct spa
         buffer_add_text(text, count++ > 0 ? ", " : "");
         quote_name(text, name);
     }
-    buffer_add_text(text, count == 0 ? "nobody" : "");
+    if (selection_next(&selection) != NULL)
+        buffer_add_text(text, count > 0 ? " and more" : "too many to list");
+    else if (count == 0)
+        buffer_add_text(text, "nobody");
 }

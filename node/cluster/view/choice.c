@@ -7,9 +7,6 @@
 #include "node/cluster/view/selection.h"
 #include "node/system/clock.h"
 
-/* How many peers to examine for a better worker. This happens for each failing worker, so it must
- * stay cheap when thousands fail together. */
-#define LOOKS_MAX 256
 /* The longest time for which a passed check is trusted after its node has stopped. */
 #define RESTART_MAX_MS 10000
 
@@ -61,12 +58,29 @@ static bool is_worker(const struct view_peer *peer)
     return metadata.len > 0 && json_scan_member(metadata, "jobs").len > 0;
 }
 
-bool choice_allows_worker(const struct view *view, const struct peer_query *query,
+/* Returns the best grade among the matching workers that are neither failing nor orphaned, or
+ * CHOICE_NEVER if there is none. */
+static enum choice_grade best_worker_grade(const struct view *view, const struct peer_query *query)
+{
+    enum choice_grade best = CHOICE_NEVER;
+    struct selection selection;
+    const struct view_peer *peer;
+
+    selection_begin(&selection, view, query, span_of("", 0));
+    while (best != CHOICE_GOOD && (peer = selection_next(&selection)) != NULL) {
+        enum choice_grade grade = peer->is_pending ? CHOICE_PENDING : CHOICE_GOOD;
+
+        if (!peer->is_unhealthy && grade < best && !view_peer_is_orphaned(view, peer) &&
+            is_worker(peer) && selection_takes(&selection, peer))
+            best = grade;
+    }
+    return best;
+}
+
+bool choice_allows_worker(const struct view *view, struct choice_cache *cache,
+                          const struct peer_query *query, struct span query_text,
                           const struct view_peer *peer)
 {
-    struct selection selection;
-    const struct view_peer *other;
-
     if (!peer->is_unhealthy && !peer->is_pending)
         return true;
     struct health health = health_of_peer(peer);
@@ -74,11 +88,13 @@ bool choice_allows_worker(const struct view *view, const struct peer_query *quer
         return false;
     if (health.sight == SEEN_FAILING && health.report.state != HEALTH_UNHEALTHY)
         return true;
-    selection_begin(&selection, view, query, span_of("", 0));
-    for (size_t i = 0; i < LOOKS_MAX && (other = selection_next(&selection)) != NULL; i++)
-        if (!other->is_unhealthy && (!other->is_pending || peer->is_unhealthy) &&
-            !view_peer_is_orphaned(view, other) && is_worker(other) &&
-            selection_takes(&selection, other))
-            return false;
-    return true;
+    uint64_t hash = view_hash(view, query_text);
+    struct choice_cached *known = &cache->queries[hash % CHOICE_CACHE_QUERIES];
+    if (known->hash != hash || !view_is_unchanged(view, known->stamp)) {
+        struct span archetype = query->archetype_count > 0 ? query->archetypes[0] : span_of("", 0);
+
+        *known = (struct choice_cached){hash, view_stamp_of(view, archetype),
+                                        best_worker_grade(view, query)};
+    }
+    return known->best >= (peer->is_unhealthy ? CHOICE_FAILING : CHOICE_PENDING);
 }

@@ -18,8 +18,21 @@ enum choice_grade {
     CHOICE_NEVER, /* in maintenance, or another peer has taken its address */
 };
 
+#define CHOICE_CACHE_QUERIES 64
+
+/* The best grade among the workers of recent queries. Without it, each of thousands of failing
+ * workers would examine all others. Zeroed memory is valid. */
+struct choice_cache {
+    struct choice_cached {
+        uint64_t hash; /* of the query's text */
+        struct view_stamp stamp;
+        enum choice_grade best;
+    } queries[CHOICE_CACHE_QUERIES];
+};
+
 enum choice_grade choice_grade_of(const struct view *, const struct view_peer *);
 /* Returns true if a worker that matches the query may get its jobs. Unlike other peers, a worker
  * that is only failing its jobs is always allowed: jobs/workers.c pauses it, and needs to try it
  * again to notice that it has recovered. */
-bool choice_allows_worker(const struct view *, const struct peer_query *, const struct view_peer *);
+bool choice_allows_worker(const struct view *, struct choice_cache *, const struct peer_query *,
+                          struct span query_text, const struct view_peer *);

@@ -39,7 +39,7 @@
 #define OUTAGE_KEEP_MS 3600000
 /* Each outage retains a record. When there are more, the oldest is forgotten. */
 #define OUTAGES_MAX 1000
-/* Services in GET /v1/services, which is written in one step of an HTTP thread. */
+/* Services in GET /v1/services and /v1/archetypes, each written in one step of an HTTP thread. */
 #define SERVICE_ROWS_MAX 1000
 /* Services in /metrics. Clients choose archetypes freely, and each one costs Prometheus five series
  * per node. */

@@ -27,13 +27,11 @@ bool model_archetypes_is_own(const struct view_peer *peer, struct span archetype
     return false;
 }
 
-size_t model_archetypes_count_peers(const struct view_archetype *known, size_t most)
+size_t model_archetypes_count_peers(const struct view_archetype *known)
 {
-    struct peer_order_place place = peer_order_after(&known->peers, span_of("", 0));
-    const struct view_peer *peer;
     size_t count = 0;
 
-    for (size_t i = 0; i < most && (peer = peer_order_next(&known->peers, &place)); i++)
-        count += !model_archetypes_is_own(peer, known->name);
+    for (size_t i = 0; i < PEER_SERVERS; i++)
+        count += known->servers[true][i];
     return count;
 }

@@ -12,5 +12,5 @@
 /* Returns how many of the record's first archetypes are its own. */
 size_t model_archetypes_own_count(const struct record *);
 bool model_archetypes_is_own(const struct view_peer *, struct span archetype);
-/* Returns how many peers have this archetype only as a model. Examines the first `most`. */
-size_t model_archetypes_count_peers(const struct view_archetype *, size_t most);
+/* Returns how many peers have this archetype only as a model. */
+size_t model_archetypes_count_peers(const struct view_archetype *);

@@ -11,6 +11,7 @@
 #include "gossip/records/view_digest.h"
 #include "node/cluster/view/fragment.h"
 #include "node/cluster/view/health.h"
+#include "node/cluster/view/model_archetypes.h"
 #include "node/cluster/view/remembered.h"
 #include "node/cluster/view/view_members.h"
 #include "node/cluster/view/view_names.h"
@@ -123,15 +124,23 @@ static struct view_archetype *archetype_open(struct view *view, struct span name
     return archetype;
 }
 
+/* The counters of an archetype that include a peer. */
+struct counted_as {
+    enum peer_class class;
+    enum peer_server server;
+    bool is_model;
+};
+
 static void archetype_leave(struct view *view, struct span name, uint32_t reference,
-                            enum peer_class class, const uint64_t digest[2])
+                            struct counted_as as, const uint64_t digest[2])
 {
     struct view_archetype *archetype = view_archetype_find(view, name);
 
     assert(archetype != NULL);
     view_digest_subtract(archetype->digest, digest);
     peer_order_remove(&archetype->peers, reference);
-    service_health_count(view, archetype, class, -1);
+    service_health_count(view, archetype, as.class, -1);
+    archetype->servers[as.is_model][as.server]--;
     archetype_changed(view, archetype);
     if (archetype->peers.count > 0)
         return;
@@ -142,13 +151,14 @@ static void archetype_leave(struct view *view, struct span name, uint32_t refere
 }
 
 static void archetype_join(struct view *view, struct span name, uint32_t reference,
-                           enum peer_class class, const uint64_t digest[2])
+                           struct counted_as as, const uint64_t digest[2])
 {
     struct view_archetype *archetype = archetype_open(view, name);
 
     view_digest_add(archetype->digest, digest);
     order_add(view, &archetype->peers, reference);
-    service_health_count(view, archetype, class, 1);
+    service_health_count(view, archetype, as.class, 1);
+    archetype->servers[as.is_model][as.server]++;
     archetype_changed(view, archetype);
 }
 
@@ -217,15 +227,18 @@ static void record_digest(const struct record *record, uint64_t out[2])
 
 static void archetypes_change(struct view *view, const struct record *record, uint32_t reference,
                               void (*change)(struct view *, struct span name, uint32_t reference,
-                                             enum peer_class, const uint64_t digest[2]),
+                                             struct counted_as, const uint64_t digest[2]),
                               const uint64_t digest[2])
 {
     const struct peer_description *peer = &record->peer;
-    enum peer_class class = service_health_class_of(record);
+    struct counted_as as = {service_health_class_of(record), peer_server_of(record), false};
+    size_t own_count = model_archetypes_own_count(record);
 
-    for (size_t i = 0; i < peer->archetype_count; i++)
+    for (size_t i = 0; i < peer->archetype_count; i++) {
+        as.is_model = i >= own_count;
         if (!archetype_is_repeated(peer, i))
-            change(view, peer->archetypes[i], reference, class, digest);
+            change(view, peer->archetypes[i], reference, as, digest);
+    }
 }
 
 static void peer_remove(struct view *view, uint64_t hash, uint32_t reference)

@@ -25,6 +25,7 @@
 #include "node/cluster/view/limits.h"
 #include "node/cluster/view/mixture.h"
 #include "node/cluster/view/peer_order.h"
+#include "node/cluster/view/peer_server.h"
 #include "node/cluster/view/service_health.h"
 
 struct view_member;
@@ -51,7 +52,10 @@ struct view_archetype {
     uint32_t place;     /* index in view.archetypes, or 0 */
     uint64_t digest[2]; /* digest of the archetype's peers, see gossip/records/view_digest.h */
     struct peer_order peers;
-    uint32_t counts[PEER_CLASSES];           /* number of peers by health */
+    uint32_t counts[PEER_CLASSES]; /* number of peers by health */
+    /* Number of peers by their kind of server. The first index is true for those that have this
+     * archetype only as a model's name (model_archetypes.h). */
+    uint32_t servers[2][PEER_SERVERS];
     TAILQ_ENTRY(view_archetype) same_status; /* in view.services.by_status */
 };
 

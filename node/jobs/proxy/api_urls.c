@@ -9,6 +9,7 @@
 #include "base/model_paths.h"
 #include "http/http_forward.h"
 #include "jobs/limits.h"
+#include "node/cluster/view/selection.h"
 #include "node/http/handshake.h"
 #include "node/http/http_query.h"
 #include "node/jobs/job_content.h"
@@ -232,7 +233,7 @@ static void url_begin(struct api *api, const struct api_call *call, const struct
     } else if (may_name_model(pool)) {
         url_route_by_name(api, call, &ask, &query);
     } else if (needs_route(call, pool) ||
-               (pool->peer_count == 1 && model_search_is_needed(api, call, pool->sample))) {
+               (pool->peer_count == 1 && model_search_is_needed(api, call, pool->only_peer))) {
         ask.router = model_route_new(api, call, pool, ask.is_quick);
     }
     job_request_begin(api, call->exchange, &call->caller, &ask, &reply_functions);
@@ -302,14 +303,12 @@ static bool model_is_archetype(const struct api *api, const struct api_call *cal
 
     model_request_read(named, call->path, request->query, request->headers[HEADER_CONTENT_TYPE],
                        request->body);
-    const struct view_archetype *known =
-        view_archetype_find(&api->view, span_of(named->model, named->model_len));
-    if (named->model_len == 0 || known == NULL)
-        return false;
-    struct peer_order_place place = peer_order_after(&known->peers, span_of("", 0));
-    for (int i = 0; i < WORKER_POLL_PEERS_MAX && (peer = peer_order_next(&known->peers, &place));
-         i++)
-        if (view_peer_has(peer, pool->first))
+    const struct peer_query both = {
+        .archetypes = {span_of(named->model, named->model_len), pool->first}, .archetype_count = 2};
+    struct selection selection;
+    selection_begin(&selection, &api->view, &both, span_of("", 0));
+    while (named->model_len > 0 && (peer = selection_next(&selection)) != NULL)
+        if (selection_takes(&selection, peer))
             return true;
     return false;
 }
@@ -327,6 +326,10 @@ void api_at(struct api *api, const struct api_call *call)
     if (!url_is_ready(api, call))
         return;
     url_pool_read(&pool, api, call);
+    if (pool.has_more_names && pool.kinds_in_use == 0) {
+        api_error(api, call->exchange, 400, "path: at most 16 archetypes are allowed");
+        return;
+    }
     bool runs_model = is_post && model_path_is_inference(call->path);
     bool is_plain = pool.may_have_models ? !needs_route(call, &pool) && pool.peer_count > 1
                                          : pool.peer_count != 1 && !pool.has_server;

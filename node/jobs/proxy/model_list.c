@@ -241,7 +241,9 @@ void model_list_begin(struct api *api, const struct api_call *call, const struct
     for (size_t i = 0; i < count; i++)
         if (job_peer_server(peers[i].peer) >= PEER_SERVER_UNKNOWN)
             names->list[names->count++] = job_peer_query_for(view_peer_id(peers[i].peer));
-    const struct list_head head = {kind_asked(call->path), names->count};
+    /* Workers beyond the limit get no request, and so are reported as missing. */
+    size_t skipped = count == WORKER_POLL_PEERS_MAX ? pool->peer_count - count : 0;
+    const struct list_head head = {kind_asked(call->path), names->count + skipped};
     buffer_init(&call->exchange->kept_body, LISTS_MAX_BYTES);
     buffer_add(&call->exchange->kept_body, &head, sizeof head);
     terms.patience_ms = LIST_MS;

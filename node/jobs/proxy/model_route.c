@@ -430,7 +430,10 @@ static void route_on_named(struct api *api, struct worker_poll *poll, bool is_fi
     worker_poll_end(poll);
     if (count == 0 && !is_silent)
         route_refuse(api, route, 404,
-                     "no worker has this archetype or model; check the name in the URL");
+                     model_servers_of(api)->count < WORKER_POLL_PEERS_MAX
+                         ? "no worker has this archetype or model; check the name in the URL"
+                         : "no worker has this archetype or model, but only 128 model servers were "
+                           "searched; use the name of an archetype in the URL");
     else
         route_poll(api, route, peers, count);
 }

@@ -6,28 +6,28 @@
 #include "node/cluster/view/model_archetypes.h"
 #include "node/http/http_query.h"
 #include "node/jobs/model_match.h"
-#include "node/jobs/model_servers.h"
 #include "node/jobs/proxy/model_request.h"
 
-/* How many peers of an archetype to look at for each request. A few are enough, because the peers
- * of one archetype are usually alike. */
-#define PEERS_SAMPLED_MAX 16
-
-static void url_pool_sample(struct url_pool *pool, const struct view_archetype *known,
-                            bool skips_models)
+static void url_pool_describe(struct url_pool *pool, const struct view_archetype *known,
+                              bool takes_models)
 {
-    struct peer_order_place place = peer_order_after(&known->peers, span_of("", 0));
-    const struct view_peer *peer;
+    for (size_t server = 0; server < PEER_SERVERS; server++) {
+        size_t count =
+            known->servers[false][server] + (takes_models ? known->servers[true][server] : 0);
 
-    for (int i = 0; i < PEERS_SAMPLED_MAX && (peer = peer_order_next(&known->peers, &place)); i++) {
-        if (skips_models && !model_archetypes_is_own(peer, known->name))
+        if (count == 0)
             continue;
-        enum peer_server server = job_peer_server(peer);
-        pool->sample = peer;
+        pool->peer_count += count;
         pool->has_server |= server != PEER_SERVER_NONE;
         pool->may_have_models |= server >= PEER_SERVER_UNKNOWN;
         pool->has_only_models &= server == PEER_SERVER_MODELS;
     }
+    if (pool->peer_count != 1)
+        return;
+    struct peer_order_place place = peer_order_after(&known->peers, span_of("", 0));
+    do
+        pool->only_peer = peer_order_next(&known->peers, &place);
+    while (!takes_models && !model_archetypes_is_own(pool->only_peer, known->name));
 }
 
 static bool call_runs_model(const struct api_call *call, struct span model)
@@ -70,8 +70,7 @@ static void url_pool_add(struct url_pool *pool, const struct api *api, const str
 
     if (name.len == 0 || name.len > PEER_ARCHETYPE_MAX_BYTES)
         return;
-    size_t most = model_servers_of(api)->count > 0 ? WORKER_POLL_PEERS_MAX : PEERS_SAMPLED_MAX;
-    size_t models = known != NULL ? model_archetypes_count_peers(known, most) : 0;
+    size_t models = known != NULL ? model_archetypes_count_peers(known) : 0;
     bool has_own = known != NULL && models < known->peers.count;
     bool takes_models = models > 0 && reaches_models(api, call, name, has_own);
     if (!has_own && !takes_models)
@@ -96,8 +95,7 @@ static void url_pool_add(struct url_pool *pool, const struct api *api, const str
     pool->is_forbidden = false;
     pool->has_only_models |= pool->kinds_in_use == 0;
     pool->kinds_in_use++;
-    pool->peer_count += known->peers.count - (takes_models ? 0 : models);
-    url_pool_sample(pool, known, !takes_models && models > 0);
+    url_pool_describe(pool, known, takes_models);
 }
 
 void url_pool_read(struct url_pool *pool, const struct api *api, const struct api_call *call)
@@ -112,6 +110,7 @@ void url_pool_read(struct url_pool *pool, const struct api *api, const struct ap
     }
     for (int i = 0; i < URL_KINDS_MAX && names.len > 0; i++)
         url_pool_add(pool, api, call, take_until(&names, ','));
+    pool->has_more_names = names.len > 0;
 }
 
 size_t url_kinds_peers(const struct url_kinds *kinds, const struct api *api,

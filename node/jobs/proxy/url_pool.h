@@ -22,10 +22,11 @@ struct url_pool {
     struct url_kinds kinds; /* those that the caller may use */
     struct span first;      /* the first of them that has peers; otherwise one to fail with */
     bool first_takes_models;
-    const struct view_peer *sample; /* one of the peers, or NULL */
+    const struct view_peer *only_peer; /* valid if peer_count is 1 */
     size_t kinds_in_use, peer_count;
-    bool is_forbidden; /* there are peers, but only of archetypes that the caller may not use */
-    /* What the records of the first few peers of each archetype say. */
+    bool is_forbidden;   /* there are peers, but only of archetypes that the caller may not use */
+    bool has_more_names; /* the URL has more than URL_KINDS_MAX */
+    /* What the peers' records say. */
     bool has_server, may_have_models, has_only_models;
 };
 

@@ -39,8 +39,7 @@ static void put_cors(const struct api *api, struct http_exchange *exchange,
         HTTP_PUT_LINE(exchange, "Access-Control-Allow-Private-Network: true");
 }
 
-static void put_peers_headers(struct api *api, struct http_exchange *exchange,
-                              const struct api_answer *answer)
+static void put_peers_headers(struct api *api, struct http_exchange *exchange)
 {
     if (memcmp(api->shown_digest, api->view.digest, sizeof api->shown_digest) != 0) {
         memcpy(api->shown_digest, api->view.digest, sizeof api->shown_digest);
@@ -52,12 +51,12 @@ static void put_peers_headers(struct api *api, struct http_exchange *exchange,
         HTTP_PUT_LINE(exchange, "\r\nX-Aurora-Converged: true");
     else
         HTTP_PUT_LINE(exchange, "\r\nX-Aurora-Converged: false");
-    if (answer->is_cut)
-        HTTP_PUT_LINE(exchange, "X-Aurora-Truncated: true");
 }
 
 static void put_rare_headers(struct http_exchange *exchange, const struct api_answer *answer)
 {
+    if (answer->is_cut)
+        HTTP_PUT_LINE(exchange, "X-Aurora-Truncated: true");
     if (answer->etag != NULL) {
         HTTP_PUT_HEADER(exchange, "ETag", answer->etag);
         HTTP_PUT_LINE(exchange, "Cache-Control: no-cache");
@@ -96,7 +95,7 @@ void api_answer(struct api *api, struct http_exchange *exchange, const struct ap
     put_content(exchange, answer);
     put_cors(api, exchange, answer);
     if (answer->is_about_peers)
-        put_peers_headers(api, exchange, answer);
+        put_peers_headers(api, exchange);
     put_rare_headers(exchange, answer);
     http_answer_end(exchange);
 }

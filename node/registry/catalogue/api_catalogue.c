@@ -71,7 +71,9 @@ void catalogue_answer(struct api *api, const struct catalogue_search *search)
         put_found(api, &json, search, &search->found[i]);
     writer_array_close(&json);
     api_json_end(&json);
-    api_answer_scratch(api, search->exchange, (struct api_answer){.status = 200});
+    api_answer_scratch(
+        api, search->exchange,
+        (struct api_answer){.status = 200, .is_cut = search->has_more || search->question.is_cut});
 }
 
 void api_ard_catalogue(struct api *api, const struct api_call *call)

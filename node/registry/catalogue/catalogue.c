@@ -141,6 +141,9 @@ static void search_add(struct api *api, struct catalogue_search *search, float s
     struct found_peer *found = search->found;
     size_t at = search->count;
 
+    if (at == search->query.most && !search->has_more)
+        search->has_more = has_tag(record, search->query.tags) &&
+                           is_usable(api, statement_peer_id_of(blob_span(record)));
     if ((at == search->query.most && !is_better(score, record, &found[at - 1])) ||
         !has_tag(record, search->query.tags) ||
         !is_usable(api, statement_peer_id_of(blob_span(record))))
@@ -189,7 +192,7 @@ static bool search_by_id(struct api *api, struct catalogue_search *search)
     size_t looks = 0;
 
     pass_begin(&selection, api, &all, search->behind);
-    while (search->count < search->query.most && (peer = selection_next(&selection)) != NULL) {
+    while (!search->has_more && (peer = selection_next(&selection)) != NULL) {
         if (profile_read(&profile, peer->record))
             search_add(api, search, 0, peer->record);
         if (step_is_over(api, &looks)) {

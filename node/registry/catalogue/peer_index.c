@@ -246,6 +246,7 @@ void question_read(struct question *question, const struct peer_index *index, st
         question->weights[at] = word_weight((float)peers, having);
         question->words_best += word_points(question, at, 1, question->length_mean);
     }
+    question->is_cut = word_next(&words) != 0;
     question->meaning = meaning_of(&meaning);
     question->meaning_weight = MEANING_WEIGHT * word_weight((float)peers, 1);
     question->best = question->words_best + question->meaning_weight * MEANING_GOOD;

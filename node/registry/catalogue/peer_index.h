@@ -19,9 +19,8 @@
 #include "node/registry/catalogue/meaning.h"
 #include "node/registry/catalogue/words.h"
 
-/* Maximum number of distinct words per peer. Valid metadata never contains that many, and further
- * ones are ignored. */
-#define PEER_WORDS_MAX     128
+/* Maximum number of distinct words per peer. A record of 1,000 bytes cannot contain more. */
+#define PEER_WORDS_MAX     512
 #define QUESTION_WORDS_MAX 32
 /* Maximum number of words to read from a search text, including repeated ones, since each takes
  * time to look up. */
@@ -51,6 +50,7 @@ struct peer_index {
 /* The words of a search, with their weights. */
 struct question {
     size_t count;
+    bool is_cut; /* the text has more words than the limits allow */
     /* Bit N is set if the hash of any searched word ends with the 6 bits N. This rules out most of
      * a peer's words quickly. */
     uint64_t mask;

@@ -4,12 +4,10 @@
 #include "node/registry/lists/routes.h"
 #include "node/system/time_text.h"
 
-#define ARCHETYPES_SHOWN 1000
-
 void api_v1_archetypes(struct api *api, const struct api_call *call)
 {
-    const struct view_archetype *most[ARCHETYPES_SHOWN];
-    size_t shown = archetype_order_largest(&api->view.archetypes, most, ARCHETYPES_SHOWN);
+    const struct view_archetype *most[SERVICE_ROWS_MAX];
+    size_t shown = archetype_order_largest(&api->view.archetypes, most, SERVICE_ROWS_MAX);
     struct json_writer json;
 
     api_json_begin(api, &json);
@@ -24,7 +22,9 @@ void api_v1_archetypes(struct api *api, const struct api_call *call)
     writer_put_number(&json, "count", api->view.archetypes.count);
     api_json_end(&json);
     api_answer_scratch(api, call->exchange,
-                       (struct api_answer){.status = 200, .is_about_peers = true});
+                       (struct api_answer){.status = 200,
+                                           .is_about_peers = true,
+                                           .is_cut = shown < api->view.archetypes.count});
 }
 
 static void service_put(const struct view *view, const struct service_row *row,
@@ -63,5 +63,7 @@ void api_v1_services(struct api *api, const struct api_call *call)
     writer_put_number(&json, "count", service_health_total(&api->view));
     api_json_end(&json);
     api_answer_scratch(api, call->exchange,
-                       (struct api_answer){.status = 200, .is_about_peers = true});
+                       (struct api_answer){.status = 200,
+                                           .is_about_peers = true,
+                                           .is_cut = count < service_health_total(&api->view)});
 }

@@ -65,6 +65,12 @@ static bool walk_next(struct walk *walk, char url[URL_MAX_BYTES])
     return false;
 }
 
+/* Returns true if the walk has stopped at a limit, before the last peer. */
+static bool walk_is_cut(struct walk *walk)
+{
+    return walk->all != NULL && peer_order_next(&walk->all->peers, &walk->place) != NULL;
+}
+
 static void put_stun(struct json_writer *json, const char *url)
 {
     writer_object_open(json);
@@ -98,8 +104,8 @@ static void put_own_stun(const struct api *api, struct json_writer *json)
 }
 
 /* Lists other STUN servers. Skips those registered on a dead node: most STUN servers are part of a
- * node, so they are probably dead as well. */
-static void put_stun_peers(const struct api *api, struct json_writer *json)
+ * node, so they are probably dead as well. Returns true if the list is cut off. */
+static bool put_stun_peers(const struct api *api, struct json_writer *json)
 {
     struct walk walk = walk_begin(api, "stun");
     size_t count = api->options.stun_count;
@@ -111,6 +117,7 @@ static void put_stun_peers(const struct api *api, struct json_writer *json)
         put_stun(json, url);
         count++;
     }
+    return walk_is_cut(&walk);
 }
 
 /* --- TURN --- */
@@ -139,7 +146,7 @@ static void put_turn(struct json_writer *json, const char *url,
 
 /* Lists the TURN servers with new credentials. Returns NULL, or the reason why there are none. */
 static const char *put_turn_peers(const struct api *api, const struct caller *caller,
-                                  struct json_writer *json)
+                                  struct json_writer *json, bool *is_cut)
 {
     struct walk walk = walk_begin(api, "turn");
     uint64_t until_s = api_now_s(api) + ICE_CREDENTIALS_S;
@@ -153,6 +160,7 @@ static const char *put_turn_peers(const struct api *api, const struct caller *ca
         return "this node has no --turn-secret-file";
     for (; count < ICE_TURN_MAX && walk_next(&walk, url); count++)
         put_turn(json, url, &credentials);
+    *is_cut |= walk_is_cut(&walk);
     return count > 0 ? NULL : "no peer with the archetype turn has registered an address and port";
 }
 
@@ -165,13 +173,13 @@ void api_v1_ice(struct api *api, const struct api_call *call)
     api_json_begin(api, &json);
     writer_put_array(&json, "ice_servers");
     put_own_stun(api, &json);
-    put_stun_peers(api, &json);
-    const char *why_none = put_turn_peers(api, &call->caller, &json);
+    bool is_cut = put_stun_peers(api, &json);
+    const char *why_none = put_turn_peers(api, &call->caller, &json, &is_cut);
     writer_array_close(&json);
     if (why_none == NULL)
         writer_put_number(&json, "expires_in", ICE_CREDENTIALS_S);
     else
         writer_put_string(&json, "no_turn_because", why_none);
     api_json_end(&json);
-    api_answer_scratch(api, call->exchange, (struct api_answer){.status = 200});
+    api_answer_scratch(api, call->exchange, (struct api_answer){.status = 200, .is_cut = is_cut});
 }

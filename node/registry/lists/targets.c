@@ -17,6 +17,7 @@
 #include "node/registry/peers/peer_address.h"
 
 #define LABEL_PREFIX "__meta_aurora_metadata_"
+#define LABEL_BYTES  (sizeof LABEL_PREFIX + PEER_METADATA_MAX_BYTES)
 
 bool target_write(char out[TARGET_BYTES], const struct peer_description *peer, const char *percent)
 {
@@ -41,44 +42,67 @@ bool target_write(char out[TARGET_BYTES], const struct peer_description *peer, c
 }
 
 /* Joins the archetypes with commas, and adds one at each end, so that the regular expression
- * ",name," matches any of them. Prometheus uses the same format for its own lists. */
+ * ",name," matches any of them. Prometheus uses the same format for its own lists. A comma in a
+ * name becomes "%2C". */
 static void put_archetypes_label(struct json_writer *json, const struct peer_description *peer)
 {
-    char text[PEER_ARCHETYPES_MAX * (PEER_ARCHETYPE_MAX_BYTES + 1) + 1] = ",";
-    size_t len = 1;
+    char text[PEER_ARCHETYPES_MAX * (3 * PEER_ARCHETYPE_MAX_BYTES + 1) + 1];
+    struct buffer out;
 
+    buffer_init_in(&out, text, sizeof text);
+    buffer_add_text(&out, ",");
     for (size_t i = 0; i < peer->archetype_count; i++) {
-        memcpy(text + len, peer->archetypes[i].data, peer->archetypes[i].len);
-        len += peer->archetypes[i].len;
-        text[len++] = ',';
+        for (size_t at = 0; at < peer->archetypes[i].len; at++)
+            if (peer->archetypes[i].data[at] == ',')
+                buffer_add_text(&out, "%2C");
+            else
+                buffer_add(&out, peer->archetypes[i].data + at, 1);
+        buffer_add_text(&out, ",");
     }
-    writer_put_text(json, "__meta_aurora_archetypes", span_of(text, len));
+    writer_put_text(json, "__meta_aurora_archetypes", buffer_span(&out));
 }
 
-/* Adds a label for each metadata value that is not an object or array. Replaces characters that are
- * not allowed in label names with "_". */
+/* Reads the next metadata value that is not an object or array, and the name of its label. */
+static bool label_next(struct json_members *members, struct span *value, char name[LABEL_BYTES])
+{
+    uint8_t room[PEER_METADATA_MAX_BYTES];
+    struct json_member member;
+    struct span key;
+
+    while (json_scan_members_next(members, &member)) {
+        if (member.value.data[0] == '{' || member.value.data[0] == '[' ||
+            !json_scan_text(member.key, room, &key))
+            continue;
+        char *at = stpcpy(name, LABEL_PREFIX);
+        for (size_t i = 0; i < key.len; i++)
+            *at++ = isalnum(key.data[i]) ? (char)key.data[i] : '_';
+        *at = '\0';
+        *value = member.value;
+        return true;
+    }
+    return false;
+}
+
+/* Several keys can have the same label, such as "a.b" and "a-b". The last one wins, as it does in
+ * Prometheus' JSON parser. */
 static void put_metadata_labels(struct json_writer *json, struct span metadata)
 {
-    struct json_members members;
-    struct json_member member;
     uint8_t room[PEER_METADATA_MAX_BYTES];
-    char name[sizeof LABEL_PREFIX + PEER_METADATA_MAX_BYTES];
-    struct span value, key;
+    char name[LABEL_BYTES], later_name[LABEL_BYTES];
+    struct json_members members;
+    struct span value, text;
 
     if (metadata.len == 0 || !json_scan_members_begin(&members, metadata))
         return;
-    while (json_scan_members_next(&members, &member)) {
-        bool is_list = member.value.data[0] == '{' || member.value.data[0] == '[';
+    while (label_next(&members, &value, name)) {
+        struct json_members later = members;
+        bool is_repeated = false;
 
-        if (is_list || !json_scan_text(member.key, room, &key))
-            continue;
-        memcpy(name, LABEL_PREFIX, sizeof LABEL_PREFIX - 1);
-        for (size_t i = 0; i < key.len; i++)
-            name[sizeof LABEL_PREFIX - 1 + i] = isalnum(key.data[i]) ? (char)key.data[i] : '_';
-        name[sizeof LABEL_PREFIX - 1 + key.len] = '\0';
-        if (!json_scan_text(member.value, room, &value))
-            value = member.value; /* a number, true, false or null stays as it is */
-        writer_put_text(json, name, value);
+        while (!is_repeated && label_next(&later, &text, later_name))
+            is_repeated = strcmp(name, later_name) == 0;
+        /* A number, true, false or null stays as it is. */
+        if (!is_repeated)
+            writer_put_text(json, name, json_scan_text(value, room, &text) ? text : value);
     }
 }
 

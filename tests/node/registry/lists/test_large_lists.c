@@ -1,0 +1,144 @@
+// SPDX-License-Identifier: Apache-2.0
+/* test_large_lists.c - beyond any internal limit, a lookup is right, or reports the limit */
+#include <criterion/criterion.h>
+#include <stdio.h>
+
+#include "node/cluster/view/health.h"
+#include "node/jobs/job_nodes.h"
+#include "node/jobs/model_jobs.h"
+#include "node/jobs/proxy/url_pool.h"
+#include "node/registry/catalogue/limits.h"
+#include "tests/node/adapters/mcp/calling.h"
+
+TestSuite(large_lists, .init = stage_begin, .fini = stage_end, .timeout = 120);
+
+#define TRUNCATED    "X-Aurora-Truncated: true"
+#define WORKER       "{\"jobs\":1}"
+#define MODEL_SERVER "{\"http\":true,\"model_server\":true,\"model_archetypes\":1}"
+
+/* Adds peers whose IDs sort before "z". Without `archetypes`, each has one of its own. */
+static void peers_add(size_t count, const char *archetypes, const char *metadata)
+{
+    static size_t number;
+    char id[24];
+
+    for (size_t i = 0; i < count; i++) {
+        snprintf(id, sizeof id, "p%zu", number++);
+        stage_peer(stage, STAGE_OWN, id, archetypes != NULL ? archetypes : id, metadata);
+    }
+}
+
+static bool is_truncated(const char *target)
+{
+    return strstr(answer_to("GET", target, NULL), TRUNCATED) != NULL;
+}
+
+Test(large_lists, unhealthy_worker_yields_to_a_healthy_one_behind_many_other_peers)
+{
+    const struct health health = {.by = STAGE_OWN, .report = {.state = HEALTH_UNHEALTHY}};
+    const struct span id = span_of_text("failing"), query = span_of_text("archetype=echo");
+    uint8_t room[OBSERVED_MAX_BYTES];
+    const struct gossip_registration failing = {
+        .peer = {.peer_id = id,
+                 .address = span_of_text("192.0.2.7"),
+                 .archetypes = {span_of_text("echo")},
+                 .archetype_count = 1,
+                 .metadata = span_of_text(WORKER),
+                 .ttl_s = 300},
+        .seen = health_write(&health, room),
+    };
+
+    work_begin(&stage->api);
+    stage_peer_as(stage, STAGE_OWN, &failing);
+    peers_add(300, "echo", "{}");
+    cr_assert(job_peer_matches(&stage->api, id, query));
+    stage_peer(stage, STAGE_OTHER, "z", "echo", WORKER);
+    cr_assert_not(job_peer_matches(&stage->api, id, query));
+    stage_home(stage, STAGE_OTHER, HOME_GONE, STAGE_WALL_MS);
+    cr_assert(job_peer_matches(&stage->api, id, query));
+}
+
+Test(large_lists, many_servers_of_a_model_do_not_count_as_its_worker)
+{
+    const struct span model = span_of_text("llama");
+
+    peers_add(1100, "gpu llama", MODEL_SERVER);
+    cr_assert_not(model_jobs_have_worker(&stage->api, model));
+    stage_peer(stage, STAGE_OWN, "z", "llama", WORKER);
+    cr_assert(model_jobs_have_worker(&stage->api, model));
+}
+
+static struct url_pool pool_of(const char *names)
+{
+    const struct http_request request = {.method = METHOD_GET};
+    const struct api_call call = {.request = &request, .id = span_of_text(names)};
+    struct url_pool pool;
+
+    url_pool_read(&pool, &stage->api, &call);
+    return pool;
+}
+
+/* A POST is repeated only if all workers are model servers. */
+Test(large_lists, url_describes_all_of_its_workers)
+{
+    peers_add(20, "gpu llama", MODEL_SERVER);
+    cr_assert(pool_of("gpu").has_only_models);
+    stage_peer(stage, STAGE_OWN, "z", "gpu", WORKER);
+    cr_assert_not(pool_of("gpu").has_only_models);
+    stage_peer_gone(stage, "z", PEER_DOWN_SWEPT);
+    cr_assert(pool_of("gpu").has_only_models);
+
+    peers_add(20, "web", WORKER);
+    cr_assert_not(pool_of("web").has_server);
+    stage_peer(stage, STAGE_OWN, "z", "web", "{\"http\":true}");
+    cr_assert(pool_of("web").has_server);
+}
+
+Test(large_lists, url_with_too_many_archetypes_is_rejected)
+{
+    cr_assert(answers("GET", "/at/a,b,c,d,e,f,g,h,i,j,k,l,m,n,o,p,q/", NULL, 400, "path: "));
+}
+
+Test(large_lists, archetypes_and_services_report_their_limit)
+{
+    peers_add(SERVICE_ROWS_MAX, NULL, "{}");
+    cr_assert_not(is_truncated("/v1/archetypes") || is_truncated("/v1/services"));
+    peers_add(1, NULL, "{}");
+    cr_assert(is_truncated("/v1/archetypes") && is_truncated("/v1/services"));
+}
+
+Test(large_lists, ice_reports_its_limit)
+{
+    peers_add(ICE_STUN_MAX, "stun", "{}");
+    cr_assert_not(is_truncated("/v1/ice"));
+    peers_add(1, "stun", "{}");
+    cr_assert(is_truncated("/v1/ice"));
+}
+
+Test(large_lists, catalogue_and_search_report_their_limits)
+{
+    peers_add(CATALOGUE_LISTED_MAX, "review", "{}");
+    cr_assert_not(is_truncated("/.well-known/ard.json"));
+    peers_add(1, "review", "{}");
+    cr_assert(is_truncated("/.well-known/ard.json"));
+    cr_assert(answers("POST", "/search", "{\"query\":{\"text\":\"review\"}}", 200, TRUNCATED));
+}
+
+Test(large_lists, search_reports_ignored_words)
+{
+    char body[600];
+    int len = sprintf(body, "{\"query\":{\"text\":\"");
+
+    for (int i = 0; i < 40; i++) {
+        len += sprintf(body + len, "zq%c%cx ", 'a' + i / 20, 'a' + i % 20);
+        strcpy(body + len, "\"}}");
+        if (i == 9 || i == 39)
+            cr_assert_eq(strstr(answer_to("POST", "/search", body), TRUNCATED) != NULL, i == 39);
+    }
+}
+
+Test(large_lists, agents_learn_that_there_are_more_skills)
+{
+    peers_add(30, NULL, "{}");
+    cr_assert(tells("kai", "list_peers", "{\"can\":\"none\"}", " and more"));
+}
