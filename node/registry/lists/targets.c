@@ -73,7 +73,8 @@ static bool label_next(struct json_members *members, struct span *value, char na
         if (member.value.data[0] == '{' || member.value.data[0] == '[' ||
             !json_scan_text(member.key, room, &key))
             continue;
-        char *at = stpcpy(name, LABEL_PREFIX);
+        char *at = name + sizeof LABEL_PREFIX - 1;
+        memcpy(name, LABEL_PREFIX, sizeof LABEL_PREFIX);
         for (size_t i = 0; i < key.len; i++)
             *at++ = isalnum(key.data[i]) ? (char)key.data[i] : '_';
         *at = '\0';

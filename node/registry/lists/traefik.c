@@ -67,7 +67,8 @@ static void names_collect(const struct api *api, struct buffer *names)
     buffer_init(names, SIZE_MAX / 2);
     buffer_add(names, ",", 1);
     for (size_t at = 0; name_read(api->query.services, &at, &name); at += name.len) {
-        size_t len = (size_t)sprintf(entry, ",%.*s,", (int)name.len, (const char *)name.data);
+        size_t len =
+            (size_t)snprintf(entry, sizeof entry, ",%.*s,", (int)name.len, (const char *)name.data);
 
         if (memmem(names->data, names->len, entry, len) == NULL)
             buffer_add(names, entry + 1, len - 1);
@@ -166,7 +167,7 @@ static void service_close(const struct api *api, struct listing *listing, size_t
 }
 
 /* Writes or continues a service. Returns false if the step's time runs out first. */
-static bool service_put(const struct api *api, struct listing *listing, const char *name)
+static bool servers_put(const struct api *api, struct listing *listing, const char *name)
 {
     struct peer_query query = {.archetypes = {span_of_text(name)}, .archetype_count = 1};
     struct selection selection;
@@ -212,7 +213,7 @@ static bool section_put(const struct api *api, struct listing *listing)
         snprintf(text, sizeof text, "%.*s", (int)name.len, (const char *)name.data);
         if (list->is_in_routers)
             router_put(api, &listing->json, text);
-        else if (!service_put(api, listing, text))
+        else if (!servers_put(api, listing, text))
             return false;
         list->at += name.len;
         if (search_step_is_over(api, listing))

@@ -127,11 +127,11 @@ Test(large_lists, catalogue_and_search_report_their_limits)
 Test(large_lists, search_reports_ignored_words)
 {
     char body[600];
-    int len = sprintf(body, "{\"query\":{\"text\":\"");
+    int len = snprintf(body, sizeof body, "{\"query\":{\"text\":\"");
 
     for (int i = 0; i < 40; i++) {
-        len += sprintf(body + len, "zq%c%cx ", 'a' + i / 20, 'a' + i % 20);
-        strcpy(body + len, "\"}}");
+        len += snprintf(body + len, 8, "zq%c%cx ", 'a' + i / 20, 'a' + i % 20);
+        memcpy(body + len, "\"}}", 4);
         if (i == 9 || i == 39)
             cr_assert_eq(strstr(answer_to("POST", "/search", body), TRUNCATED) != NULL, i == 39);
     }
