@@ -33,7 +33,7 @@ bool target_write(char out[TARGET_BYTES], const struct peer_description *peer, c
     if (mark != NULL && (!is_ipv6 || zone == end))
         return false;
     for (const char *at = zone; at < end; at++)
-        if (!isalnum((uint8_t)*at) && memchr("-._", *at, 3) == NULL)
+        if (!isalnum((uint8_t)*at) && *at != '-' && *at != '.' && *at != '_')
             return false;
     snprintf(out, TARGET_BYTES, is_ipv6 ? "[%.*s%s%.*s]:%u" : "%.*s%s%.*s:%u",
              (int)((mark != NULL ? mark : end) - host), host, mark != NULL ? percent : "",

@@ -34,7 +34,8 @@ static bool name_read(struct span list, size_t *at, struct span *name)
 static bool name_is_safe(struct span name, size_t max_bytes)
 {
     for (size_t i = 0; i < name.len; i++)
-        if (!isalnum(name.data[i]) && memchr("-_.", name.data[i], 3) == NULL)
+        if (!isalnum(name.data[i]) && name.data[i] != '-' && name.data[i] != '_' &&
+            name.data[i] != '.')
             return false;
     return name.len <= max_bytes;
 }
