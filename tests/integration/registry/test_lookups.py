@@ -273,7 +273,8 @@ def test_dns(fleet: Fleet, scope: str) -> None:
             peers = [peer for peer in peers if f".{ZONES[peer.home]}.zone" == scope]
         near = [peer for peer in peers if peer.home == "near" and peer.health != "unhealthy"]
         chosen = near if scope == ".nearest" and near else best(peers)
-        wanted = ports(peer for peer in chosen if "%" not in peer.address)  # DNS has no IPv6 zones
+        # DNS leaves out addresses with a zone, and host names that are not in punycode.
+        wanted = ports(peer for peer in chosen if re.fullmatch(r"[\w.:-]+", peer.address, re.ASCII))
         found = sorted(map(int, re.findall(r"\sSRV\s+\d+ \d+ (\d+) ", response)))
         if "partial answer" in response:
             assert set(found) < set(wanted) and len(found) > DNS_RECORDS_MAX // 2, name
