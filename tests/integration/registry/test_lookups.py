@@ -271,7 +271,7 @@ def test_dns(fleet: Fleet, scope: str) -> None:
         peers = fleet.by_service[name]
         if scope.endswith(".zone"):
             peers = [peer for peer in peers if f".{ZONES[peer.home]}.zone" == scope]
-        near = [peer for peer in peers if peer.home == "near" and peer.health != "unhealthy"]
+        near = [peer for peer in best(peers) if peer.home == "near"]
         chosen = near if scope == ".nearest" and near else best(peers)
         # DNS leaves out addresses with a zone, and host names that are not in punycode.
         wanted = ports(peer for peer in chosen if re.fullmatch(r"[\w.:-]+", peer.address, re.ASCII))
