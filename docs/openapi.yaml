@@ -1358,7 +1358,7 @@ paths:
   /v1/traefik:
     get:
       tags: [v1]
-      operationId: listAllTraefikServices
+      operationId: getAllTraefikServices
       summary: List all archetypes as services for Traefik's HTTP provider
       x-right: read
       parameters:
