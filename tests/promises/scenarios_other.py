@@ -36,7 +36,7 @@ async def discovery(record: Recorder, cluster: Cluster) -> None:
     for target in ("/ready?once", "/v1/ice", "/v1/archetypes", "/v1/keys", "/v1/traefik/web",
                    "/v1/prometheus?archetype=web", "/discover?archetype=web&health=unknown",
                    "/v1/peers?contains=web&home=n0&status=live&min_reputation=0",
-                   "/v1/services", "/metrics", "/sim"):  # fmt: skip
+                   "/v1/services", "/v1/traefik", "/metrics", "/sim"):  # fmt: skip
         await record.http(node, f"GET {target}")
     checked = {"peer_id": "checked", "port": int(node.http.rpartition(":")[2]),
                "check": {"path": "/health"}}  # fmt: skip
