@@ -1,11 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-/* text.c - validates UTF-8 text, numbers and JSON objects from untrusted sources */
+/* text.c - validates UTF-8 text and JSON objects from untrusted sources */
 #include "base/text.h"
 
 #include <assert.h>
 #include <string.h>
-
-#include "base/digits.h"
 
 #define EACH_BYTE(value) (UINT64_C(0x0101010101010101) * (value))
 
@@ -96,10 +94,4 @@ bool text_is_object(struct span text, size_t max_bytes)
             return false;
     }
     return true;
-}
-
-bool text_is_number(struct span text, uint64_t max)
-{
-    uint64_t number;
-    return digits_read(text, max, &number) && (text.len == 1 || text.data[0] != '0');
 }

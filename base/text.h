@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* text.h - validates UTF-8 text, numbers and JSON objects from untrusted sources */
+/* text.h - validates UTF-8 text and JSON objects from untrusted sources */
 #pragma once
 
 #include <stdbool.h>
@@ -27,7 +27,3 @@ bool text_is_clean(struct span text, size_t min_bytes, size_t max_bytes);
  * control characters except for whitespace. This is only a quick check. The JSON is parsed by the
  * node that receives it from a client. */
 bool text_is_object(struct span text, size_t max_bytes);
-
-/* Returns true if the text is a decimal integer of at most `max` without leading zeros, so that
- * equal numbers always have the same text. */
-bool text_is_number(struct span text, uint64_t max);

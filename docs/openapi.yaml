@@ -1703,6 +1703,7 @@ components:
           oneOf:
             - {type: integer, nullable: true, minimum: 10, maximum: 86400}
             - {type: string, pattern: '^\d{2,5}(\.0)?$'}
+        weight: {type: integer, nullable: true, minimum: 1, maximum: 1000, description: The peer's relative share of the traffic. The default is 1.}
         check:
           type: object
           nullable: true
@@ -1774,6 +1775,7 @@ components:
           enum: [healthy, unhealthy, unknown]
           description: Present only with the health or with_health parameter
         status: {type: string, enum: [live, orphaned], description: Present only with with_health=true}
+        weight: {type: integer, description: Present only with with_health=true and if the peer has a weight}
         health_reason: &health_reason {type: string, description: The reason why the peer is unhealthy}
         maintenance: &maintenance {type: boolean, description: Present while the peer is in maintenance}
         check: &check {type: string, description: "The target of the health check, such as tcp://192.0.2.7:5432"}
@@ -1857,6 +1859,7 @@ components:
         expires_in: {type: integer, nullable: true, description:
             "The number of seconds until the lease expires, or null if this node is not the home node"}
         ttl_seconds: {type: integer}
+        weight: {type: integer, description: Present if the peer has a weight}
         registered_at: {$ref: "#/components/schemas/Time"}
         has_token: {type: boolean, description: Whether changes require the lease token}
         epoch: {type: integer, description: "The home node's epoch, which increases each time it restarts"}

@@ -99,6 +99,8 @@ export interface Peer {
   check_pending?: boolean;
   /** True if the peer went down, and another one has registered at its address and port. */
   replaced?: boolean;
+  /** Present like `health`, if the peer has a weight. A peer without one counts as 1. */
+  weight?: number;
 }
 
 export type Health = 'healthy' | 'unhealthy' | 'unknown';
@@ -280,6 +282,8 @@ export interface ClientOptions {
    * in a web page.
    */
   ttlSeconds?: number;
+  /** The peer's relative share of the traffic, from 1 to 1,000. Default 1. */
+  weight?: number | null;
   /** Timeout in milliseconds for a complete response from a node. Default 5,000. */
   timeoutMs?: number;
   /** Timeout in milliseconds for a whole request, however many nodes are tried. Default 15,000. */
@@ -453,6 +457,7 @@ export class DiscoveryClient extends Emitter<ClientEvents> {
   metadata: Metadata;
   leaseToken: string | null;
   ttlSeconds: number;
+  weight: number | null;
   readonly isSelfCertified: boolean;
   /** Why the identity requested in the options could not be opened, or null. */
   readonly vouchedBecause: AuroraError | null;
@@ -476,7 +481,7 @@ export class DiscoveryClient extends Emitter<ClientEvents> {
    * reverts it.
    */
   register(changes?: Pick<Partial<ClientOptions>, 'archetypes' | 'address' | 'port' | 'metadata'
-    | 'ttlSeconds' | 'check'>): Promise<Registered>;
+    | 'ttlSeconds' | 'check' | 'weight'>): Promise<Registered>;
   /** Reports this peer's health. An unhealthy peer gets no traffic while a healthy one exists. */
   setHealth(health: 'healthy' | 'unhealthy', reason?: string): Promise<void>;
   /** Starts or ends maintenance, during which this peer stays listed, but gets no traffic. */
@@ -670,7 +675,9 @@ export interface Description {
   metadata?: string;
   ttlSeconds: number;
   peerVersion?: bigint | number;
-  /** Optional fields, by their JSON names. */
+  /** Validated, but not signed. */
+  weight?: number;
+  /** @deprecated Has no effect. */
   optional?: Record<string, string>;
 }
 

@@ -18,25 +18,16 @@ const RULES = {
   port: 'must be an integer from 0 to 65535',
   metadata: 'must be a JSON object of at most 512 bytes',
   ttl_seconds: 'must be an integer from 10 to 86400',
+  weight: 'must be an integer from 1 to 1000',
   peer_version: 'must be an integer from 1 to 9223372036854775807',
 };
-
-/** The limits on optional fields, in signing order: the maximum length of a string in bytes, or the
- * range of an integer.
- * @type {Record<string, number | [number, number]>} */
-const OPTIONAL = {};
-
-/** For each optional field, its name in JSON and the name of the client's option.
- * @type {[string, string][]} */
-export const OPTIONAL_NAMES = Object.keys(OPTIONAL).map((name) =>
-  [name, name.replace(/_(.)/g, (_, char) => char.toUpperCase())]);
 
 const encoder = new TextEncoder();
 
 /* --- Validating descriptions ----------------------------------------------------------------- */
 
 function demand(field, isSo) {
-  if (!isSo) throw invalid(field, RULES[field] ?? 'too long or the wrong type; see docs/HTTP.md');
+  if (!isSo) throw invalid(field, RULES[field]);
 }
 
 const isWhole = (value, least, most) =>
@@ -52,18 +43,12 @@ function checkText(field, text, mostBytes, pattern = /^[^\0-\x1f\x7f-\x9f]+$/) {
   demand(field, pattern.test(text) && encoder.encode(text).length <= mostBytes);
 }
 
-function checkOptional(name, text) {
-  const limit = OPTIONAL[name];
-  if (!Array.isArray(limit)) checkText(name, text, limit);
-  else demand(name, /^(0|[1-9]\d*)$/.test(text) && isWhole(Number(text), ...limit));
-}
-
 /**
  * Throws `invalid` if a node would refuse the description.
  * @param {import('./aurora.js').Description} peer
  */
 export function check({ peerId, address, port, archetypes, metadata, ttlSeconds, peerVersion,
-                        optional }) {
+                        weight }) {
   const isSigned = peerVersion !== undefined;
   demand('port', isWhole(port, 0, 65535));
   if (isSigned) demand('peer_version', isVersion(peerVersion));
@@ -77,7 +62,7 @@ export function check({ peerId, address, port, archetypes, metadata, ttlSeconds,
   /* Reject control characters, except those that JSON allows as whitespace: tab, line feed and
    * carriage return. */
   checkText('metadata', metadata ?? '', 512, /^(\{[^\0-\x08\x0b\x0c\x0e-\x1f]*\})?$/);
-  for (const [name] of OPTIONAL_NAMES) if (optional?.[name]) checkOptional(name, optional[name]);
+  demand('weight', isWhole(weight ?? 1, 1, 1000));
   demand('ttl_seconds', isWhole(ttlSeconds, 10, 86400));
 }
 
@@ -117,11 +102,9 @@ function packed(value) {
  */
 export function encode(peer) {
   check(peer);
-  const { peerId, address, port, archetypes, metadata, ttlSeconds, peerVersion, optional } = peer;
-  const more = OPTIONAL_NAMES.map(([name]) => optional?.[name] ?? '');
-  while (more.at(-1) === '') more.pop();
+  const { peerId, address, port, archetypes, metadata, ttlSeconds, peerVersion } = peer;
   const body = Uint8Array.from(packed([KIND, peerId, address, port, [...new Set(archetypes)],
-                                       metadata ?? '', ttlSeconds, peerVersion ?? 0, ...more]));
+                                       metadata ?? '', ttlSeconds, peerVersion ?? 0]));
   if (body.length > BODY_MAX_BYTES) throw invalid('metadata', 'makes the record too large');
   return { signed: Uint8Array.from([...encoder.encode(DOMAIN), ...body]), body };
 }

@@ -20,7 +20,8 @@ function oneOf(peers) {
   const usable = peers.filter((peer) => !peer.maintenance && !peer.replaced);
   const grade = usable.reduce((least, peer) => Math.min(least, gradeOf(peer)), Infinity);
   const best = usable.filter((peer) => gradeOf(peer) === grade);
-  return best[Math.floor(Math.random() * best.length)] ?? null;
+  let rest = Math.random() * best.reduce((sum, peer) => sum + (peer.weight ?? 1), 0);
+  return best.find((peer) => (rest -= peer.weight ?? 1) < 0) ?? null;
 }
 
 /** The part of a client that finds other peers. Works without registering a peer. */

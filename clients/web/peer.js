@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* peer.js - a peer's description, and the token that protects its lease */
-import { OPTIONAL_NAMES, check, encode } from './core.js';
+import { check, encode } from './core.js';
 import { AuroraError } from './error.js';
 import { Finder } from './finding.js';
 import { isNode, tokenOf, webCrypto } from './host.js';
@@ -24,7 +24,7 @@ const NO_ADDRESS = 'unreachable.invalid';
 const OPTIONS = ['endpoints', 'endpoint', 'peerId', 'archetypes', 'address', 'port', 'metadata',
                  'check', 'identity', 'heartbeatMs', 'ttlSeconds', 'timeoutMs', 'deadlineMs',
                  'answerMaxBytes', 'apiKey', 'protect', 'leaseToken', 'tokenStorage',
-                 'leaveWithPage', 'wait', ...OPTIONAL_NAMES.map(([, name]) => name)];
+                 'leaveWithPage', 'wait', 'weight'];
 
 /** The part of a client that manages its peer's description. */
 export class Peer extends Finder {
@@ -54,7 +54,7 @@ export class Peer extends Finder {
     this.metadata = options.metadata ?? {};
     this.leaseToken = options.leaseToken ?? null;
     this.#ttlSeconds = options.ttlSeconds;
-    for (const [, name] of OPTIONAL_NAMES) this[name] = options[name];
+    this.weight = options.weight ?? null;
   }
 
   /* --- Opening the identity ------------------------------------------------------------------ */
@@ -163,8 +163,7 @@ export class Peer extends Finder {
       peerId: this.peerId, port: this.port, archetypes: this.archetypes,
       address: this.address ?? (this.isSelfCertified ? NO_ADDRESS : null),
       metadata: metadataText(this.metadata), ttlSeconds: this.ttlSeconds,
-      optional: Object.fromEntries(OPTIONAL_NAMES.map(([name, property]) =>
-        [name, String(this[property] ?? '')])),
+      weight: this.weight ?? undefined,
     };
     check({ ...words, address: words.address ?? NO_ADDRESS });
     return words;
@@ -188,8 +187,7 @@ export class Peer extends Finder {
   /** Applies changes to the description, calls say() to send them to a node, and reverts them if
    * the node refuses. */
   async changed(changes, say) {
-    const names = ['archetypes', 'address', 'port', 'metadata', 'ttlSeconds', 'check',
-                   ...OPTIONAL_NAMES.map(([, name]) => name)];
+    const names = ['archetypes', 'address', 'port', 'metadata', 'ttlSeconds', 'check', 'weight'];
     warnOfNames(changes, OPTIONS);
     const before = Object.fromEntries(names.map((name) => [name, this[name]]));
     before.ttlSeconds = this.#ttlSeconds;

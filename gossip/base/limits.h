@@ -58,16 +58,8 @@ static_assert(STATEMENT_MAX_BYTES + SPREAD_OVERHEAD_MAX_BYTES <= MESSAGE_MAX_BYT
 #define PEER_TTL_MIN_S          10 /* with a shorter TTL, one lost heartbeat would end the lease */
 #define PEER_TTL_MAX_S          86400
 #define LEASE_TOKEN_HASH_BYTES  16
-/* Text fields of a peer: X(name in C and JSON, kind, min, max, version). `kind` is one of enum
- * peer_text_kind. `min` and `max` limit the length in bytes, but for a NUMBER, `max` is the highest
- * value. `version` is the protocol version that introduced the field. */
-#define PEER_FIRST_TEXTS(X)                        \
-    X(peer_id, TEXT, 1, PEER_ID_MAX_BYTES, 1)      \
-    X(address, TEXT, 1, PEER_ADDRESS_MAX_BYTES, 1) \
-    X(metadata, OBJECT, 0, PEER_METADATA_MAX_BYTES, 1)
-/* Optional text fields of a peer, in the format of PEER_FIRST_TEXTS. `kind` must be TEXT or NUMBER,
- * and `min` must be 0. Append new fields at the end. */
-#define PEER_OPTIONAL_TEXTS(X)
+/* Large enough for a canary that gets 0.1% of the traffic. SRV records allow up to 65,535. */
+#define PEER_WEIGHT_MAX 1000
 
 /* Numbers that a client can send with a heartbeat: X(name, highest value). The name is also used as
  * an option of `aurora heartbeat` and as a JSON key. Adding a number here is the only change needed

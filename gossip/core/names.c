@@ -45,7 +45,6 @@ static const char *const result_names[RESULTS] = {
     [RESULT_OLD_HOME] = "old_home",
     [RESULT_AWAY] = "away",
     [RESULT_LOST] = "lost",
-    [RESULT_OLD_MEMBER] = "old_member",
     [RESULT_NOT_SAVED] = "not_saved",
 };
 

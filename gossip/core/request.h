@@ -34,12 +34,9 @@ enum gossip_result {
     RESULT_LEAVING,
     /* The current record uses a newer protocol version, so this node must not replace it. */
     RESULT_LATER_VERSION,
-    RESULT_OLD_HOME, /* the receiver's home node does not support letters */
-    RESULT_AWAY,     /* the letter was not delivered, because its receiver was not connected */
-    RESULT_LOST,     /* the letter was abandoned, and may or may not have been delivered */
-    /* The peer has signed a field that a member running an older release does not know, so that
-     * member could not verify the signature. */
-    RESULT_OLD_MEMBER,
+    RESULT_OLD_HOME,  /* the receiver's home node does not support letters */
+    RESULT_AWAY,      /* the letter was not delivered, because its receiver was not connected */
+    RESULT_LOST,      /* the letter was abandoned, and may or may not have been delivered */
     RESULT_NOT_SAVED, /* the write is visible, but no node could save it */
     RESULTS
 };

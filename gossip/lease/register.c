@@ -10,7 +10,6 @@
 #include "gossip/lease/conn_set.h"
 #include "gossip/lease/holder.h"
 #include "gossip/lease/lease.h"
-#include "gossip/membership/versions.h"
 #include "gossip/records/conflict.h"
 #include "gossip/records/sync.h"
 
@@ -33,10 +32,8 @@ static enum gossip_result quota_check(const struct gossip *g, const struct peer 
 }
 
 /* Fills in defaults, then validates the peer's description and its signature. The signature covers
- * the description as it is stored, including the TTL and without duplicate archetypes. All members
- * must know the signed fields, or they could not verify the signature. */
-static enum gossip_result description_complete(struct gossip *g, struct peer_description *peer,
-                                               const char **field)
+ * the description as it is stored, including the TTL and without duplicate archetypes. */
+static enum gossip_result description_complete(struct peer_description *peer, const char **field)
 {
     if (peer->ttl_s == 0)
         peer->ttl_s = TTL_DEFAULT_S;
@@ -44,13 +41,7 @@ static enum gossip_result description_complete(struct gossip *g, struct peer_des
     if (*field != NULL)
         return RESULT_INVALID;
     statement_peer_unique(peer);
-    if (!statement_peer_verify(peer))
-        return RESULT_UNSIGNED_KEY;
-    const struct peer_text *latest = peer->is_signed ? statement_peer_latest(peer) : NULL;
-    if (latest == NULL || versions_may_write(g, latest->version))
-        return RESULT_OK;
-    *field = latest->name;
-    return RESULT_OLD_MEMBER;
+    return statement_peer_verify(peer) ? RESULT_OK : RESULT_UNSIGNED_KEY;
 }
 
 /* Checks whether the registration may replace the peer's current record `known`, which may be NULL.
@@ -133,7 +124,7 @@ static bool entrant_check(struct gossip *g, struct entrant *entrant, size_t othe
     struct gossip_reply *reply = &entrant->reply;
     struct record record;
     *fresh = registration->peer;
-    reply->result = description_complete(g, fresh, &reply->field);
+    reply->result = description_complete(fresh, &reply->field);
     if (reply->result != RESULT_OK)
         return false;
     struct peer *peer = registry_peer(g, fresh->peer_id);

@@ -116,34 +116,14 @@ struct accusation {
     bool is_refused; /* the accused node's port was closed (ICMP port unreachable, twice) */
 };
 
-/* The text fields of a peer, as listed in limits.h. These macros generate their index, their limits
- * and their struct members. */
-#define PEER_TEXT_MEMBER(name, ...) struct span name;
-#define PEER_TEXT_COUNT(...)        +1
-enum {
-    PEER_OPTIONAL = 0 PEER_FIRST_TEXTS(PEER_TEXT_COUNT), /* index of the first optional string */
-    PEER_TEXTS = PEER_OPTIONAL PEER_OPTIONAL_TEXTS(PEER_TEXT_COUNT)
-};
-
-enum peer_text_kind {
-    PEER_TEXT,   /* text without control characters (text.h) */
-    PEER_OBJECT, /* JSON text of an object; empty means {} */
-    PEER_NUMBER, /* whole number in decimal digits */
-};
-struct peer_text {
-    const char *name;
-    enum peer_text_kind kind;
-    size_t least;
-    uint64_t most, version;
-};
-extern const struct peer_text peer_texts[PEER_TEXTS];
+#define PEER_TEXTS 3 /* number of strings in a peer's description, apart from its archetypes */
 
 /* A peer's description. The spans point into the statement or command that it was read from. */
 struct peer_description {
     union {
         struct {
-            PEER_FIRST_TEXTS(PEER_TEXT_MEMBER)
-            PEER_OPTIONAL_TEXTS(PEER_TEXT_MEMBER)
+            struct span peer_id, address;
+            struct span metadata; /* JSON text of an object; empty means {} */
             /* May contain duplicates until the registering node removes them. */
             struct span archetypes[PEER_ARCHETYPES_MAX];
         };
@@ -151,6 +131,9 @@ struct peer_description {
     };
     size_t archetype_count;
     uint16_t port; /* 0 if the peer has no port, like a browser tab */
+    /* The peer's relative share of the traffic, or 0 if it has none, which counts as 1. The peer's
+     * signature omits it, because releases before 1.5 could not verify the record otherwise. */
+    uint16_t weight;
     uint32_t ttl_s;
     /* True if the peer's id is a key ("ed25519:" and 64 hex digits). Such a peer signs its own
      * description, and the fields below are set. */
@@ -162,9 +145,9 @@ struct peer_description {
 /* Encoded as:
  * [4, home, epoch, version, peer_id, [archetype...], address, port, metadata, ttl_s, seq,
  *  registered_at_ms, token_hash | nil, peer_version | nil, peer_signature | nil,
- *  optional strings..., seen]
+ *  weight, seen]
  *
- * `seen` is left out if it is empty (statement_observed). */
+ * `weight` is left out if it is 0, and `seen` if it is empty (statement_observed). */
 struct record {
     uint64_t home;
     uint64_t epoch;
@@ -434,7 +417,7 @@ bool statement_root_of(struct span bytes, struct hash *root);
 
 /* Writes the bytes that a peer signs (domain SIGN_PEER), a MessagePack array:
  *
- * [8, peer_id, address, port, [archetype...], metadata, ttl_s, peer_version, optional strings...]
+ * [8, peer_id, address, port, [archetype...], metadata, ttl_s, peer_version]
  *
  * Returns their length, or 0 if they do not fit. */
 size_t statement_peer_bytes(const struct peer_description *, uint8_t *out, size_t capacity);
@@ -450,10 +433,6 @@ bool statement_peer_verify(const struct peer_description *);
  * Returns NULL if they are valid. Otherwise returns the name of the first invalid field, as in the
  * HTTP API. */
 const char *statement_peer_check(const struct peer_description *);
-bool peer_text_is_fine(const struct peer_text *, struct span text);
-/* Returns the most recently introduced optional field that this peer uses, or NULL. Only nodes that
- * support that field's protocol version can verify the peer's signature. */
-const struct peer_text *statement_peer_latest(const struct peer_description *);
 
 /* Removes duplicate archetypes, keeping the first of each. The registering node does this before
  * the peer's signature is made or verified. */

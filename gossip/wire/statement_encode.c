@@ -156,23 +156,9 @@ static void put_peer_version(struct wire_writer *writer, bool is_signed, uint64_
         wire_put_nil(writer);
 }
 
-/* Returns how many optional strings to encode: all up to the last one that is set. */
-static uint32_t optional_count(const struct peer_description *peer)
-{
-    const struct peer_text *latest = statement_peer_latest(peer);
-    return latest == NULL ? 0 : (uint32_t)(latest + 1 - peer_texts - PEER_OPTIONAL);
-}
-
-static void put_optional(struct wire_writer *writer, const struct peer_description *peer)
-{
-    uint32_t count = optional_count(peer);
-    for (uint32_t i = 0; i < count; i++)
-        wire_put_text(writer, peer->texts[PEER_OPTIONAL + i]);
-}
-
 static void put_record(struct wire_writer *writer, const struct record *record)
 {
-    wire_put_array(writer, 15 + optional_count(&record->peer) + record->tail_count);
+    wire_put_array(writer, 15U + (record->peer.weight > 0) + record->tail_count);
     wire_put_uint(writer, STATEMENT_RECORD);
     wire_put_uint(writer, record->home);
     wire_put_uint(writer, record->epoch);
@@ -191,7 +177,8 @@ static void put_record(struct wire_writer *writer, const struct record *record)
         wire_put_bin(writer, span_of(record->peer.peer_signature, SIGN_BYTES));
     else
         wire_put_nil(writer);
-    put_optional(writer, &record->peer);
+    if (record->peer.weight > 0)
+        wire_put_uint(writer, record->peer.weight);
     wire_put_encoded(writer, record->tail);
 }
 
@@ -372,7 +359,7 @@ struct blob *statement_of_later_news(uint64_t kind, const struct later_news *new
 size_t statement_peer_bytes(const struct peer_description *peer, uint8_t *out, size_t capacity)
 {
     struct wire_writer writer = {out, 0, capacity, false};
-    wire_put_array(&writer, 8 + optional_count(peer));
+    wire_put_array(&writer, 8);
     wire_put_uint(&writer, STATEMENT_PEER);
     wire_put_text(&writer, peer->peer_id);
     wire_put_text(&writer, peer->address);
@@ -381,6 +368,5 @@ size_t statement_peer_bytes(const struct peer_description *peer, uint8_t *out, s
     wire_put_text(&writer, peer->metadata);
     wire_put_uint(&writer, peer->ttl_s);
     wire_put_uint(&writer, peer->peer_version);
-    put_optional(&writer, peer);
     return writer.overflowed ? 0 : writer.len;
 }

@@ -7,9 +7,6 @@
 #include "crypto/hex.h"
 #include "gossip/wire/statement.h"
 
-#define ROW(name, kind, least, most, version) {#name, PEER_##kind, least, most, version},
-const struct peer_text peer_texts[PEER_TEXTS] = {PEER_FIRST_TEXTS(ROW) PEER_OPTIONAL_TEXTS(ROW)};
-
 static const char key_prefix[] = "ed25519:";
 #define KEY_PREFIX_BYTES (sizeof key_prefix - 1)
 
@@ -57,18 +54,6 @@ bool statement_peer_verify(const struct peer_description *peer)
     return len > 0 && sign_verify(&key, NULL, SIGN_PEER, bytes, len, peer->peer_signature);
 }
 
-bool peer_text_is_fine(const struct peer_text *field, struct span text)
-{
-    size_t most = (size_t)field->most;
-    if (text.len == 0)
-        return field->least == 0;
-    switch (field->kind) {
-    case PEER_OBJECT: return text_is_object(text, most);
-    case PEER_NUMBER: return text_is_number(text, field->most);
-    default: return text_is_clean(text, field->least, most);
-    }
-}
-
 /* Returns true if the peer_id is valid. Rejects an id that only looks like a key, because people
  * might trust it. Also rejects a signed peer whose id is not a key, because its signature proves
  * nothing. */
@@ -78,7 +63,7 @@ static bool peer_id_is_fine(const struct peer_description *peer)
     bool is_key = statement_peer_key(peer->peer_id, &key);
     if (!is_key && (has_key_prefix(peer->peer_id) || peer->is_signed))
         return false;
-    return peer_text_is_fine(&peer_texts[0], peer->peer_id) &&
+    return text_is_clean(peer->peer_id, 1, PEER_ID_MAX_BYTES) &&
            peer->peer_version <= STATEMENT_NUMBER_MAX;
 }
 
@@ -99,19 +84,14 @@ const char *statement_peer_check(const struct peer_description *peer)
         return "peer_id";
     if (!archetypes_are_fine(peer))
         return "archetypes";
-    for (size_t i = 1; i < PEER_TEXTS; i++)
-        if (!peer_text_is_fine(&peer_texts[i], peer->texts[i]))
-            return peer_texts[i].name;
+    if (!text_is_clean(peer->address, 1, PEER_ADDRESS_MAX_BYTES))
+        return "address";
+    if (peer->metadata.len > 0 && !text_is_object(peer->metadata, PEER_METADATA_MAX_BYTES))
+        return "metadata";
+    if (peer->weight > PEER_WEIGHT_MAX)
+        return "weight";
     if (peer->ttl_s < PEER_TTL_MIN_S || peer->ttl_s > PEER_TTL_MAX_S)
         return "ttl_seconds";
-    return NULL;
-}
-
-const struct peer_text *statement_peer_latest(const struct peer_description *peer)
-{
-    for (size_t i = PEER_TEXTS; i > PEER_OPTIONAL; i--)
-        if (peer->texts[i - 1].len > 0)
-            return &peer_texts[i - 1];
     return NULL;
 }
 
@@ -137,7 +117,8 @@ static size_t text_count(const struct peer_description *peer)
 bool peer_description_is_same(const struct peer_description *a, const struct peer_description *b)
 {
     if (a->archetype_count != b->archetype_count || a->port != b->port || a->ttl_s != b->ttl_s ||
-        a->is_signed != b->is_signed || (a->is_signed && a->peer_version != b->peer_version))
+        a->weight != b->weight || a->is_signed != b->is_signed ||
+        (a->is_signed && a->peer_version != b->peer_version))
         return false;
     for (size_t i = 0; i < text_count(a); i++)
         if (!span_equal(a->texts[i], b->texts[i]))

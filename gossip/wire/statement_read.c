@@ -244,20 +244,19 @@ static void read_peer_signature(struct body *body, struct peer_description *peer
     require(body, has_version == peer->is_signed);
 }
 
-/* Reads the optional strings. An element that is not a string belongs to a newer version. It stays
- * in the tail, together with the empty strings before it, so that the record's bytes do not change
- * when it is written again. */
-static void read_optional(struct body *body, struct peer_description *peer)
+/* Reads the weight, if the next element is one. Anything else stays in the tail, so that the
+ * record's bytes do not change when it is written again. */
+static void read_weight(struct body *body, struct peer_description *peer)
 {
-    struct body next = *body;
-    for (size_t i = PEER_OPTIONAL; i < PEER_TEXTS && next.unknown > 0; i++) {
-        struct span text = cursor_text(&next.cursor);
-        next.unknown--;
-        if (next.cursor.is_bad || text.len == 0)
-            continue;
-        peer->texts[i] = text;
-        *body = next;
-    }
+    if (body->unknown == 0)
+        return;
+    struct cursor next = body->cursor;
+    uint64_t weight = cursor_uint(&next);
+    if (next.is_bad || weight == 0 || weight > PEER_WEIGHT_MAX)
+        return;
+    peer->weight = (uint16_t)weight;
+    body->cursor = next;
+    body->unknown--;
 }
 
 /* Decodes a record, without checking the texts that describe its peer. */
@@ -278,7 +277,7 @@ static bool decode_record(struct span bytes, struct record *record)
     record->registered_at_ms = body_number(&body, 0, STATEMENT_NUMBER_MAX);
     record->has_token = body_token_hash(&body, record->token_hash);
     read_peer_signature(&body, &record->peer);
-    read_optional(&body, &record->peer);
+    read_weight(&body, &record->peer);
     read_tail(&body, &record->tail, &record->tail_count);
     return body_close(&body);
 }

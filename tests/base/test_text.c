@@ -110,16 +110,3 @@ Test(text, object_starts_and_ends_with_braces)
     cr_assert_not(text_is_object(span_of("{\0}", 3), 100));
     cr_assert_not(text_is_object(span_of_text("{\xff}"), 100));
 }
-
-Test(text, number_has_one_text)
-{
-    cr_assert(text_is_number(span_of_text("0"), 0));
-    cr_assert(text_is_number(span_of_text("18446744073709551615"), UINT64_MAX));
-    cr_assert_not(text_is_number(span_of_text("18446744073709551616"), UINT64_MAX));
-    cr_assert(text_is_number(span_of_text("100"), 100));
-    cr_assert_not(text_is_number(span_of_text("101"), 100));
-    cr_assert_not(text_is_number(span_of_text("07"), 100));
-    cr_assert_not(text_is_number(span_of_text(""), 100));
-    cr_assert_not(text_is_number(span_of_text("-1"), 100));
-    cr_assert_not(text_is_number(span_of_text("1.0"), 100));
-}

@@ -3,7 +3,7 @@
  * whatever the node accepts
  *
  * The input starts with port (2 bytes), ttl_s (2) and flags (1). The strings follow, each preceded
- * by a length byte: first the fields listed in peer_texts (statement.h), then archetypes. */
+ * by a length byte: first peer_id, address and metadata, then archetypes. */
 #include "gossip/wire/statement.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/support/guard.h"

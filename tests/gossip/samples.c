@@ -52,13 +52,6 @@ struct accusation sample_accusation(const struct key_pair *accuser, const struct
         node_tag(&accuser->public), node_tag(&subject->public), 1000, 2, 77, false};
 }
 
-/* Sets all optional fields to "7", which is valid for both strings and numbers. */
-static void texts_fill(struct peer_description *peer)
-{
-    for (size_t i = PEER_OPTIONAL; i < PEER_TEXTS; i++)
-        peer->texts[i] = span_of_text("7");
-}
-
 struct record sample_record(const struct key_pair *home, const char *peer_id)
 {
     struct record record = {
@@ -75,7 +68,6 @@ struct record sample_record(const struct key_pair *home, const char *peer_id)
         .seq = 5000,
         .registered_at_ms = 6000,
     };
-    texts_fill(&record.peer);
     return record;
 }
 
@@ -137,7 +129,6 @@ struct peer_description sample_certified(const struct key_pair *peer,
         .metadata = span_of_text("{\"k\":\"v\"}"),
         .ttl_s = 60,
     };
-    texts_fill(&description);
     sample_certify(&description, peer, 5, text);
     return description;
 }

@@ -144,9 +144,8 @@ static struct peer_description peer_from(const json_t *fields)
             peer.archetypes[i] = span_of_text(json_string_value(archetype));
         peer.archetype_count++;
     }
-    for (size_t k = PEER_OPTIONAL; k < PEER_TEXTS; k++)
-        if (json_object_get(fields, peer_texts[k].name) != NULL)
-            peer.texts[k] = TEXT(peer_texts[k].name);
+    if (json_object_get(fields, "weight") != NULL)
+        peer.weight = (uint16_t)NUMBER("weight");
     if (!IS_NULL("peer_version")) {
         peer.is_signed = true;
         peer.peer_version = NUMBER("peer_version");
@@ -431,7 +430,6 @@ Test(vectors, bad_statements_are_refused, .init = load_statements)
 
 Test(vectors, peers_sign_the_same_bytes)
 {
-    bool is_signed[PEER_TEXTS] = {false};
     size_t i;
     json_t *vector;
 
@@ -450,11 +448,7 @@ Test(vectors, peers_sign_the_same_bytes)
         cr_assert_arr_eq(signature, peer.peer_signature, SIGN_BYTES, "%s", name);
         cr_assert_null(statement_peer_check(&peer), "%s", name);
         cr_assert(statement_peer_verify(&peer), "%s", name);
-        for (size_t k = 0; k < PEER_TEXTS; k++)
-            is_signed[k] |= peer.texts[k].len > 0;
     }
-    for (size_t k = 0; k < PEER_TEXTS; k++)
-        cr_assert(is_signed[k], "%s is in no vector: see make.py", peer_texts[k].name);
 }
 
 Test(vectors, bad_peer_signatures_do_not_verify)

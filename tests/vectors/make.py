@@ -27,23 +27,6 @@ BODY_MAX = 1000 - 64
 KINDS = {"alive": 1, "left": 2, "accusation": 3, "record": 4, "deletion": 5, "head": 6,
          "command": 7, "peer": 8}
 
-# Optional fields of a peer, which are encoded after the others, in this order. The value is the
-# maximum length of a string in bytes, or range(highest + 1) for a whole number, which is encoded as
-# decimal text. Each field gets its own test vectors.
-OPTIONAL = {}
-
-
-def optional(f):
-    texts = [f.get(name, "") for name in OPTIONAL]
-    while texts and texts[-1] == "":
-        texts.pop()
-    return texts
-
-
-def optional_text(limit, beyond=0):
-    """Returns the largest valid value of an optional field, or one that exceeds it by `beyond`."""
-    return str(limit[-1] + beyond) if isinstance(limit, range) else "x" * (limit + beyond)
-
 
 # --- Encoding signed statements as MessagePack arrays ---
 
@@ -68,7 +51,7 @@ def elements(kind, f):
         return [number, f["home"], f["epoch"], f["version"], f["peer_id"], f["archetypes"],
                 f["address"], f["port"], f["metadata"], f["ttl_s"], f["seq"],
                 f["registered_at_ms"], f["token_hash"], f["peer_version"], f["peer_signature"],
-                *optional(f)]
+                *([f["weight"]] if "weight" in f else [])]
     if kind == "deletion":
         return [number, f["home"], f["epoch"], f["version"], f["peer_id"], f["seq"], f["ttl_s"],
                 f["reason"], f["peer_version"]]
@@ -82,7 +65,7 @@ def elements(kind, f):
                 f["token_hash"], *since_1_2]
     assert kind == "peer"
     return [number, f["peer_id"], f["address"], f["port"], f["archetypes"], f["metadata"],
-            f["ttl_s"], f["peer_version"], *optional(f)]
+            f["ttl_s"], f["peer_version"]]
 
 
 ALIVE = dict(id=HOME_ID, epoch=1763812800, incarnation=3, name="node-a", zone="eu-1",
@@ -114,7 +97,7 @@ def with_(fields, **changes):
 def certified(fields, description):
     body = pack(elements("peer", description))
     shared = ("peer_id", "address", "port", "archetypes", "metadata", "ttl_s", "peer_version")
-    changes = {name: description[name] for name in (*shared, *OPTIONAL) if name in description}
+    changes = {name: description[name] for name in shared}
     return with_(fields, **changes, peer_signature=sign(PEER, "peer", body))
 
 
@@ -160,10 +143,8 @@ def good_statements():
     yield "record_sixteen_archetypes", "record", with_(RECORD,
                                                        archetypes=[str(i) for i in range(16)])
     yield "record_largest", "record", record_of(BODY_MAX)
-    for name, limit in OPTIONAL.items():
-        text = {name: optional_text(limit)}
-        yield f"record_{name}", "record", with_(RECORD, **text)
-        yield f"record_certified_{name}", "record", certified(RECORD, with_(DESCRIPTION, **text))
+    yield "record_weight", "record", with_(RECORD, weight=1000)
+    yield "record_certified_weight", "record", with_(certified(RECORD, DESCRIPTION), weight=1)
     yield "deletion", "deletion", DELETION
     yield "deletion_certified", "deletion", with_(DELETION, peer_id=PEER_ID, reason=2,
                                                   peer_version=5)
@@ -365,8 +346,6 @@ def peers():
     yield "bare", with_(DESCRIPTION, archetypes=[], metadata="", port=0, peer_version=0, ttl_s=10)
     yield "full", with_(DESCRIPTION, archetypes=["a" * 64, "b"], address="h" * 100, port=65535,
                         metadata='{"m":"' + "x" * 400 + '"}', ttl_s=86400, peer_version=MAX)
-    for name, limit in OPTIONAL.items():
-        yield name, with_(DESCRIPTION, **{name: optional_text(limit)})
 
 
 def peers_file():
@@ -436,8 +415,6 @@ def taken_fields():
         yield f"key_version_{number}", with_(DESCRIPTION, peer_version=number)
     for port in (0, 127, 128, 255, 256):
         yield f"key_port_{port}", with_(DESCRIPTION, port=port)
-    for name, limit in OPTIONAL.items():
-        yield f"{name}_largest", with_text(name, optional_text(limit))
 
 
 def refused_fields():
@@ -476,8 +453,6 @@ def refused_fields():
         yield f"ttl_{ttl_s}", "ttl_seconds", "from 10 to 86400", with_(ORDINARY, ttl_s=ttl_s)
     for port in (65536, 2**32 - 1):
         yield f"port_{port}", "port", "from 0 to 65535", with_(ORDINARY, port=port)
-    for name, limit in OPTIONAL.items():
-        yield f"{name}_too_large", name, "by one", with_text(name, optional_text(limit, 1))
 
 
 def signed_body(fields):

@@ -16,9 +16,9 @@ const core = await Core.load();
 const hex = (bytes) => Buffer.from(bytes).toString('hex');
 
 function descriptionOf({ peer_id: peerId, address, port, archetypes, metadata, ttl_s: ttlSeconds,
-                         peer_version: version, ...optional }) {
+                         peer_version: version }) {
   return {
-    peerId, address, port, archetypes, metadata, ttlSeconds, optional,
+    peerId, address, port, archetypes, metadata, ttlSeconds,
     ...(version === null ? {} : { peerVersion: BigInt(version) }),
   };
 }

@@ -74,12 +74,8 @@ bool request_query(const struct request *, char *path);
     "                   (default: the node's --write-wait). If some do not confirm it, the\n"     \
     "                   command prints a warning, but still succeeds\n"
 
-/* The option and help text of an optional field that describes a peer, for all commands that
- * register one. */
-#define OPTION_OF_TEXT(name, ...)     #name " "
-#define HELP_OF_TEXT(name, kind, ...) "  --" #name " " #kind "\n"
-#define REGISTRATION_OPTIONS \
-    "archetype about address port metadata ttl wait " PEER_OPTIONAL_TEXTS(OPTION_OF_TEXT)
+/* The options that describe a peer, for all commands that register one. */
+#define REGISTRATION_OPTIONS "archetype about address port metadata ttl wait "
 #define REGISTRATION_HELP                                                                      \
     "  --archetype A    the kind of service that the peer provides; may be repeated\n"         \
     "  --about TEXT     a short description of the peer, of up to 200 bytes\n"                 \
@@ -87,7 +83,7 @@ bool request_query(const struct request *, char *path);
     "  --port N         the peer's port (default: 0, which means it accepts no connections)\n" \
     "  --metadata JSON  a JSON object of up to 512 bytes, which is stored unchanged\n"         \
     "  --ttl TIME       remove the peer after this long without a heartbeat; 10s to "          \
-    "24h\n" PEER_OPTIONAL_TEXTS(HELP_OF_TEXT) WAIT_HELP
+    "24h\n" WAIT_HELP
 /* Converts the options that describe a peer to the body of POST /v1/peers, which the caller frees.
  * If one is invalid, prints an error and returns NULL. `ttl_s` is the default for --ttl, or 0 to
  * let the node choose. `jobs` is the number of jobs that the peer runs in parallel, or 0 if it

@@ -27,17 +27,12 @@ bool request_add_number(const struct request *request, json_t *body, const char 
     return true;
 }
 
-static void add_text(const struct request *request, json_t *body, const char *name)
-{
-    if (request_option(request, name) != NULL)
-        json_object_set_new(body, name, json_string(request_option(request, name)));
-}
-
 /* Adds --address and --port. The address may include the port, as HOST:PORT or [IPv6]:PORT. */
 static bool add_endpoint(const struct request *request, json_t *body)
 {
     const char *address = request_option(request, "address");
-    add_text(request, body, "address");
+    if (address != NULL)
+        json_object_set_new(body, "address", json_string(address));
     json_object_set_new(body, "port", json_integer(0));
     if (!request_add_number(request, body, "port", "port", 0, 65535))
         return false;
@@ -192,9 +187,8 @@ char *request_registration(const struct request *request, const char *peer_id, l
     for (size_t i = 0; i < request->option_count; i++)
         if (strcmp(request->options[i].name, "archetype") == 0)
             json_array_append_new(archetypes, json_string(request->options[i].value));
-#define ADD_TEXT(name, ...) add_text(request, body, #name);
-    PEER_OPTIONAL_TEXTS(ADD_TEXT)
     if (!add_endpoint(request, body) || !add_check(request, body) || !write_check_wait(request) ||
+        !request_add_number(request, body, "weight", "weight", 1, PEER_WEIGHT_MAX) ||
         !request_seconds(request, "ttl", 10, 86400, &ttl_s))
         return NULL;
     if (ttl_s != 0)

@@ -60,6 +60,7 @@ const struct command command_register = {
     .arguments = "ID [OPTION]...",
     .summary = "Register a peer with the cluster",
     .help = REGISTRATION_HELP
+    "  --weight N       the peer's relative share of the traffic; 1 to 1000 (default: 1)\n"
     "  --check PATH     add a health check: the node requests PATH from this machine at the\n"
     "                   peer's port, and a 2xx response counts as a heartbeat. Use `tcp` to\n"
     "                   check only that the port accepts connections\n"
@@ -76,7 +77,7 @@ const struct command command_register = {
     "Prints a lease token, which you need for `aurora heartbeat` and `aurora deregister`.\n"
     "\n"
     "example: aurora register printer-1 --archetype printer --port 9100 --ttl 5m",
-    .options = "check check-failures check-successes check-host " REGISTRATION_OPTIONS,
+    .options = "weight check check-failures check-successes check-host " REGISTRATION_OPTIONS,
     .flags = "check-https check-no-verify ",
     .words_min = 1,
     .words_max = 1,

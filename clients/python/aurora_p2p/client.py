@@ -20,7 +20,7 @@ from .confirmation import Confirmation, Wait, wait_of
 from .errors import AuroraArgumentError, AuroraRefused, AuroraStopped
 from .events import Callbacks, Events, Line, Mailbox, weakly
 from .handled import Handled
-from .identity import PORTS, TTLS_S, check as check_range
+from .identity import PORTS, TTLS_S, WEIGHTS, check as check_range
 from .inbox import Inbox
 from .life import Life, State
 from .linking import Linker
@@ -84,6 +84,7 @@ class AuroraP2PClient(Asker, Messenger, Linker):
         api_key: str | None = None,
         check: Mapping[str, Any] | None = None,
         wait: Wait = None,
+        weight: int | None = None,
     ) -> None:
         """
         discovery_url: the URL of a node, or several (a list, or a comma-separated string).
@@ -115,12 +116,15 @@ class AuroraP2PClient(Asker, Messenger, Linker):
         wait: the nodes that must show a registration, deregistration or health report before the
             call returns: "none", "nearby", "all" or a number. Default: the node's --write-wait.
             The call also succeeds if some nodes do not confirm; see `confirmation`.
+        weight: the peer's relative share of the traffic, 1 to 1,000. Default: 1.
         """
         urls = urls_of(discovery_url, endpoints)
         self.discovery_url = urls[0]
         check_range("port", port, PORTS)
         if ttl is not None:
             check_range("ttl", ttl, TTLS_S)
+        if weight is not None:
+            check_range("weight", weight, WEIGHTS)
         key = arguments.identity_of(identity)
         name = arguments.peer_id_of(peer_id, key)
         self._registration = Registration(
@@ -133,13 +137,14 @@ class AuroraP2PClient(Asker, Messenger, Linker):
             address=address,
             hosts=[urllib.parse.urlsplit(url).hostname for url in urls],
             is_described=bool(archetypes or metadata or address or port != DEFAULT_PORT)
-            or check is not None,
+            or check is not None or weight is not None,
             identity=key,
             token=arguments.token_of(protect, name if peer_id or key else None, key),
             secret=arguments.secret_of(protect),
             check=arguments.check_of(check),
             random_id=None if peer_id or key else name,
             wait=wait_of(wait),
+            weight=weight,
         )
         seconds, api_key = arguments.seconds("timeout", timeout), arguments.api_key_of(api_key)
         self._nodes = Nodes(urls, verify, seconds, api_key)
@@ -207,6 +212,7 @@ class AuroraP2PClient(Asker, Messenger, Linker):
     archetypes: list[str] = part_of("_registration", "archetypes", "This peer's tags.")
     metadata: dict[str, Any] = part_of("_registration", "metadata", "This peer's metadata.")
     ttl: int | None = part_of("_registration", "ttl", "The lease duration in seconds.")
+    weight: int | None = part_of("_registration", "weight", "This peer's share of the traffic.")
     heartbeat_interval: float = part_of(
         "_registration", "heartbeat_interval", "Seconds between heartbeats."
     )

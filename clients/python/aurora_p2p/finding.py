@@ -92,12 +92,12 @@ class Finder(Hearer):
         min_reputation: float | None = None,
         health: Texts = None,
     ) -> PeerInfo | None:
-        """Returns a random matching peer, or None. Chooses a peer that is unhealthy or awaits its
-        first check only if there is no other, and never one in maintenance. Filters as in
-        discover(). Raises AuroraError."""
+        """Returns a random matching peer, in proportion to the peers' weights, or None. Chooses a
+        peer that is unhealthy or awaits its first check only if there is no other, and never one in
+        maintenance. Filters as in discover(). Raises AuroraError."""
         params = arguments.filters(archetype, metadata, self.peer_id, min_reputation, health)
         found = _best_of(await self._discover([*params, WITH_HEALTH, LIMIT_MAX]))
-        return random.choice(found) if found else None
+        return _one_of(found) if found else None
 
     @blocking
     async def wait_for(
@@ -116,7 +116,7 @@ class Finder(Hearer):
         with self._new_watch(
             archetype, metadata=metadata, min_reputation=min_reputation, health=health
         ) as watch:
-            return random.choice(await within(patience_s, _first_of(watch), lambda: why))
+            return _one_of(await within(patience_s, _first_of(watch), lambda: why))
 
     @blocking
     async def health_check(self) -> dict[str, Any]:
@@ -187,6 +187,10 @@ def _best_of(peers: list[PeerInfo]) -> list[PeerInfo]:
     usable = [peer for peer in peers if not peer.maintenance and not peer.replaced]
     best = min(map(grade, usable), default=0)
     return [peer for peer in usable if grade(peer) == best]
+
+
+def _one_of(peers: list[PeerInfo]) -> PeerInfo:
+    return random.choices(peers, [peer.weight for peer in peers])[0]
 
 
 async def _first_of(watch: Watch) -> list[PeerInfo]:

@@ -35,9 +35,8 @@ ARCHETYPES_MAX = 16
 ARCHETYPE_MAX_BYTES = 64
 METADATA_MAX_BYTES = 512
 VERSIONS = range(2**63)
-
-# Limits on optional fields, in signing order.
-OPTIONAL: dict[str, int | range] = {}
+WEIGHTS = range(1, 1001)
+OPTIONAL: dict[str, int | range] = {}  # unused, but programs for release 1.4 may import it
 
 FOLDER = "aurora-p2p"
 DEFAULT_FILE = "identity.key"
@@ -117,10 +116,10 @@ def check_peer(peer: Mapping[str, Any]) -> None:
     """Raises AuroraArgumentError, with the name of the field, if nodes would refuse the
     registration. `metadata` is JSON text or "". A registration with a `peer_version` is one that
     the peer signs."""
-    left_out = [field for field in OPTIONAL if peer.get(field) in (None, "")]
-    for field, limit in {**FIELDS, **OPTIONAL}.items():
-        if field not in left_out:
-            check(field, peer[field], limit)
+    for field, limit in FIELDS.items():
+        check(field, peer[field], limit)
+    if peer.get("weight") is not None:
+        check("weight", peer["weight"], WEIGHTS)
     version = peer.get("peer_version")
     if version is not None:
         check("peer_version", version, VERSIONS)
@@ -138,17 +137,12 @@ def peer_body(peer: Mapping[str, Any]) -> bytes:
     """Returns the description of a peer in MessagePack, as it is signed.
 
     `metadata` is the exact JSON text that will be sent. Repeated archetypes are signed once, as
-    nodes store them. A missing optional field is encoded as "", or left out if it comes at the
-    end. Raises AuroraArgumentError like check_peer().
+    nodes store them. Raises AuroraArgumentError like check_peer().
     """
     check_peer(peer)
     once = list(dict.fromkeys(peer["archetypes"]))
     signed = [peer["peer_id"], peer["address"], peer["port"], once, peer["metadata"]]
-    signed += [peer["ttl_seconds"], peer["peer_version"]]
-    signed += ["" if peer.get(field) is None else str(peer[field]) for field in OPTIONAL]
-    while signed[-1] == "":
-        signed.pop()
-    return _packed([KIND, *signed])
+    return _packed([KIND, *signed, peer["ttl_seconds"], peer["peer_version"]])
 
 
 # --- Identities: Ed25519 keys ---
@@ -254,7 +248,7 @@ def json_text(field: str, value: Any) -> str:
 
 def signed(identity: Identity, registration: Mapping[str, Any], version: int) -> dict[str, Any]:
     """Returns the registration with `peer_id`, `peer_version` and `signature`. It must have
-    address, port, archetypes, metadata and ttl_seconds, and may have OPTIONAL fields."""
+    address, port, archetypes, metadata and ttl_seconds."""
     peer = {**registration, "peer_id": identity.peer_id, "peer_version": version}
     body = peer_body({**peer, "metadata": json_text("metadata", registration["metadata"])})
     return {**peer, "signature": identity.sign(body).hex()}

@@ -49,6 +49,7 @@ class PeerInfo:
     check_pending = cast(bool, False)  # the peer's health check has no result yet
     replaced = cast(bool, False)  # the peer went down, and another one has taken its address
     status = cast("str | None", None)  # "live", or "orphaned" if the peer's node is gone
+    weight = cast(int, 1)  # its share of the traffic; not set by discover() without `health`
 
     def __post_init__(self) -> None:
         self.metadata = {} if self.metadata is None else self.metadata
@@ -79,4 +80,6 @@ class PeerInfo:
                 setattr(peer, name, data[name])
         for name in ("maintenance", "check_pending", "replaced"):
             setattr(peer, name, data.get(name) is True)
+        if type(data.get("weight")) is int and data["weight"] > 0:
+            peer.weight = data["weight"]
         return peer

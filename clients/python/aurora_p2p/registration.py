@@ -57,6 +57,7 @@ class Registration:
     token: str | None = dataclasses.field(repr=False)
     secret: str | None = dataclasses.field(repr=False)
     check: dict[str, Any] | None = None
+    weight: int | None = None
     random_id: str | None = None  # the ID that the client generated, which no other peer has
     wait: Wait = None  # the nodes that must confirm each write; None for the node's default
     # The program's last reports about the peer, which are repeated with every registration.
@@ -117,6 +118,8 @@ class Registration:
             "archetypes": self.archetypes,
             "metadata": metadata,
         }
+        if self.weight is not None:
+            words["weight"] = self.weight
         ttl_s = self.ttl or ttl_s
         if self.identity is not None:
             # The peer signs its TTL, so use our own default instead of leaving that to the node.

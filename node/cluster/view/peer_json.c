@@ -34,14 +34,10 @@ static void put_issuer(struct json_writer *json, const struct peer_description *
     put_hex(json, "peer_signature", peer->peer_signature, sizeof peer->peer_signature);
 }
 
-static void put_optional_texts(struct json_writer *json, const struct peer_description *peer)
+static void put_weight(struct json_writer *json, const struct peer_description *peer)
 {
-    for (size_t i = PEER_OPTIONAL; i < PEER_TEXTS; i++) {
-        if (peer->texts[i].len > 0 && peer_texts[i].kind == PEER_NUMBER)
-            writer_put_raw(json, peer_texts[i].name, peer->texts[i]);
-        else if (peer->texts[i].len > 0)
-            writer_put_text(json, peer_texts[i].name, peer->texts[i]);
-    }
+    if (peer->weight > 0)
+        writer_put_number(json, "weight", peer->weight);
 }
 
 /* Writes the lease's remaining time, and the numbers that the peer has reported in its heartbeats.
@@ -98,6 +94,7 @@ void peer_json_put_health(const struct view *view, struct json_writer *json,
 
     statement_record_of(peer->record, &record);
     (void)health_read(&record, &health);
+    put_weight(json, &record.peer);
     put_health_fields(json, view_peer_is_orphaned(view, peer), &health);
 }
 
@@ -110,7 +107,7 @@ static void put_rest(const struct view *view, struct json_writer *json,
     statement_record_of(peer->record, &record);
     (void)health_read(&record, &health);
 
-    put_optional_texts(json, &record.peer);
+    put_weight(json, &record.peer);
     writer_put_text(json, "home", view_node_name(view, view_home_of(view, peer)->tag, room));
     put_health_fields(json, view_peer_is_orphaned(view, peer), &health);
     if (health.reputation.jobs > 0)
@@ -142,7 +139,7 @@ void peer_json_put_last(struct json_writer *json, const struct blob *last, struc
 
     statement_record_of(last, &record);
     fragment_put_description(json, &record.peer);
-    put_optional_texts(json, &record.peer);
+    put_weight(json, &record.peer);
     writer_put_text(json, "home", home);
     writer_put_number(json, "ttl_seconds", record.peer.ttl_s);
     writer_put_string(json, "registered_at", time_text_iso(record.registered_at_ms * 1000, time));

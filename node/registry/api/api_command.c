@@ -223,8 +223,6 @@ static const struct refusal refusals[RESULTS] = {
     [RESULT_LOST] = {504, 0,
                      "the recipient's home node stopped responding; the message may or may not "
                      "have been delivered"},
-    [RESULT_OLD_MEMBER] = {503, 60,
-                           "a node in the cluster runs a release that does not support this field"},
     [RESULT_NOT_SAVED] =
         {503, 1,
          "the change is visible, but a crash would lose it, because the peer's home node "

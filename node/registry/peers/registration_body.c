@@ -3,7 +3,6 @@
 #include "node/registry/peers/registration_body.h"
 
 #include <assert.h>
-#include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
@@ -21,11 +20,12 @@
 
 static const char *field_name(enum body_field field)
 {
-    static const char *const others[BODY_FIELDS - BODY_IP] = {
-        "ip",           "port",      "archetypes", "ttl_seconds",  "public_key",
-        "peer_version", "signature", "check",      "health_report"};
+    static const char *const names[BODY_FIELDS] = {
+        "peer_id",    "address",     "metadata",     "ip",         "port",
+        "archetypes", "ttl_seconds", "weight",       "public_key", "peer_version",
+        "signature",  "check",       "health_report"};
 
-    return field < BODY_IP ? peer_texts[field].name : others[field - BODY_IP];
+    return names[field];
 }
 
 #define KEY_ID_PREFIX "ed25519:"
@@ -238,34 +238,14 @@ static bool metadata_read(struct registration_body *body, struct peer_descriptio
     return true;
 }
 
-/* Returns a number's digits, without surrounding spaces or a trailing ".0". */
-static struct span number_digits(struct span text)
+static bool weight_read(struct registration_body *body, uint16_t *out)
 {
-    text = input_trim(text);
-    if (text.len > 2 && memcmp(text.data + text.len - 2, ".0", 2) == 0)
-        text.len -= 2;
-    return text;
-}
+    uint64_t weight = 0;
 
-static bool optional_read(struct registration_body *body, struct peer_description *peer)
-{
-    for (size_t i = PEER_OPTIONAL; i < PEER_TEXTS; i++) {
-        const struct peer_text *kept = &peer_texts[i];
-        struct span value = body->values[i];
-        bool is_number = kept->kind == PEER_NUMBER;
-
-        if (value.len == 0)
-            continue;
-        if ((!is_number || value.data[0] == '"') && !string_read(body, value, &value))
-            return refuse(body, 400, "%s: must be a string", kept->name);
-        peer->texts[i] = is_number ? number_digits(value) : value;
-        if (!peer_text_is_fine(kept, peer->texts[i]))
-            return refuse(body, 400,
-                          is_number ? "%s: must be a whole number of at most %" PRIu64
-                                    : "%s: must be at most %" PRIu64
-                                      " bytes of UTF-8 without control characters",
-                          kept->name, kept->most);
-    }
+    if (!is_absent(body, BODY_WEIGHT) &&
+        (!number_read(body, BODY_WEIGHT, PEER_WEIGHT_MAX, &weight) || weight == 0))
+        return refuse(body, 400, "weight: must be a whole number from 1 to %d", PEER_WEIGHT_MAX);
+    *out = (uint16_t)weight;
     return true;
 }
 
@@ -543,7 +523,7 @@ bool registration_body_read(struct registration_body *body, struct span text,
     if (!members_read(body) || !peer_id_read(body) || !port_read(body, &peer->port) ||
         !peer_address_read(body, from, peer) || !archetypes_read(body, peer) ||
         !metadata_read(body, peer) || !ttl_read(body, default_ttl_s, &peer->ttl_s) ||
-        !optional_read(body, peer) || !signature_read(body, peer) ||
+        !weight_read(body, &peer->weight) || !signature_read(body, peer) ||
         !health_fields_read(body, from))
         return false;
     peer->peer_id = body->peer_id;

@@ -18,15 +18,14 @@
 #define BODY_WARNING_MAX_BYTES 320
 
 enum body_field {
-    /* The fields before BODY_IP must be in the order of peer_texts (statement.h), which contains
-     * their names. */
     BODY_PEER_ID = 0,
     BODY_ADDRESS,
     BODY_METADATA,
-    BODY_IP = PEER_TEXTS, /* the address, as older clients name it */
+    BODY_IP, /* the address, as older clients name it */
     BODY_PORT,
     BODY_ARCHETYPES,
     BODY_TTL_SECONDS,
+    BODY_WEIGHT,
     BODY_PUBLIC_KEY,
     BODY_PEER_VERSION,
     BODY_SIGNATURE,

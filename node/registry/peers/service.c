@@ -75,6 +75,16 @@ static bool threshold_take(uint8_t *out, const char *key, const char *value, cha
     return true;
 }
 
+static bool weight_take(uint16_t *out, const char *value, char *error)
+{
+    uint64_t weight;
+
+    if (!digits_read(span_of_text(value), PEER_WEIGHT_MAX, &weight) || weight == 0)
+        return refuse(error, "weight must be a whole number from 1 to %d", PEER_WEIGHT_MAX);
+    *out = (uint16_t)weight;
+    return true;
+}
+
 static bool switch_take(bool *out, bool when_on, const char *key, const char *value, char *error)
 {
     bool is_on = strcasecmp(value, "on") == 0 || strcasecmp(value, "true") == 0;
@@ -157,6 +167,8 @@ static bool setting_take(struct service_reader *reader, const char *key, const c
                    service_text_take(service->id, sizeof service->id, key, value, error);
     if (strcasecmp(key, "archetype") == 0)
         return archetype_take(service, value, error);
+    if (strcasecmp(key, "weight") == 0)
+        return weight_take(&service->weight, value, error);
     if (strcasecmp(key, "check") == 0)
         return check_kind_take(reader, value);
     if (strcasecmp(key, "path") == 0)
@@ -184,7 +196,7 @@ static bool setting_take(struct service_reader *reader, const char *key, const c
     return refuse(error,
                   "unknown setting \"%.40s\"; the settings are check, path, check-port, interval, "
                   "timeout, failure-threshold, success-threshold, host, keep-open, ca, verify, id, "
-                  "archetype and meta.KEY",
+                  "archetype, weight and meta.KEY",
                   key);
 }
 
@@ -341,6 +353,7 @@ struct peer_description service_describe(const struct service *service)
         .address = span_of_text(service->endpoint.host),
         .metadata = span_of_text(service->metadata),
         .port = service->endpoint.port,
+        .weight = service->weight,
         .archetype_count = service->archetype_count,
         .ttl_s = SERVICE_TTL_S,
     };

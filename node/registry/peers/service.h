@@ -15,7 +15,7 @@
 #define SERVICES_MAX           256
 #define SERVICE_TEXT_MAX_BYTES 1000
 #define SERVICE_LIST_MAX_BYTES 32768
-#define SERVICE_ERROR_BYTES    240
+#define SERVICE_ERROR_BYTES    256
 
 enum service_check { SERVICE_TCP = 0, SERVICE_HTTP, SERVICE_HTTPS, SERVICE_UNCHECKED };
 
@@ -28,6 +28,7 @@ struct service {
     size_t archetype_count;
     struct config_endpoint endpoint;
     char metadata[PEER_METADATA_MAX_BYTES + 1]; /* a JSON object, or "" */
+    uint16_t weight;                            /* 0 if none was given */
     enum service_check check;
     uint16_t check_port;
     char path[HEALTH_TIMED_PATH_MAX_BYTES + 1];

@@ -338,6 +338,22 @@ def test_all_searches_can_leave_out_a_bad_reputation(nodes: Nodes, make: Make) -
     assert client.heard == [("synced", "")]
 
 
+def test_choose_follows_weights(nodes: Nodes, make: Make) -> None:
+    """A client sets its weight. With equal shares, the light peers would get 32 of 40 choices; with
+    these, the chance that they get more than 7 is below 1 in 10^10."""
+    kind = new("kind")
+    heavy = make(nodes[:1], peer_id=f"{kind}/2", archetypes=[kind], weight=1000)
+    heavy.register()
+    assert record(nodes[0], heavy.peer_id)["weight"] == 1000
+    for number in (0, 1, 3, 4):
+        nodes[0].register(f"{kind}/{number}", [kind])
+    client = make(nodes[:1])
+    assert [client.choose(kind)["peer_id"] for _ in range(40)].count(heavy.peer_id) > 32
+    with pytest.raises(Refusal) as refused:
+        make(nodes[:1], weight=0).register()
+    assert refused.value.field == "weight"
+
+
 def test_waiting_for_somebody_and_choosing_one(nodes: Nodes, make: Make) -> None:
     """wait_for() returns a peer as soon as one matches, and choose() picks one at random. close()
     ends the wait."""

@@ -8,7 +8,7 @@ import pytest
 
 from python_stage import CLIENT
 from aurora_p2p import AuroraArgumentError, AuroraError, Identity
-from aurora_p2p.identity import OPTIONAL, check_peer, key_of_id, peer_body, signed
+from aurora_p2p.identity import check_peer, key_of_id, peer_body, signed
 
 VECTORS = pathlib.Path(__file__).resolve().parents[2] / "vectors"
 FILE = json.loads((VECTORS / "peers.json").read_text())
@@ -18,7 +18,7 @@ IDENTITY = Identity(bytes.fromhex(FILE["seed"]))
 
 def registration_of(fields):
     """Converts numeric fields, which the vectors store as text, to integers."""
-    ranges = {"peer_version": range(2**63), **OPTIONAL}
+    ranges = {"peer_version": range(2**63)}
     numbers = {name: int(text) for name, text in fields.items()
                if isinstance(ranges.get(name), range) and str(text).isdigit()}
     return {**fields, **numbers, "ttl_seconds": fields["ttl_s"]}

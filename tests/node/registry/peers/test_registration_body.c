@@ -215,18 +215,18 @@ Test(registration_body, metadata_of_many_members)
     cr_assert_eq(strcmp(body.error, "metadata: a key appears more than once"), 0, "%s", body.error);
 }
 
-/* Sets every optional field to "7", which is valid both for strings and for numbers. */
-Test(registration_body, what_a_peer_may_leave_out_is_read_if_it_is_there)
+Test(registration_body, weight_is_a_whole_number_in_range)
 {
-    char text[256], room[128];
+    static const char *const invalid[] = {"0", "1001", "65537", "-1", "0.5", "true", "\"\"", "[1]"};
+    char text[256];
 
-    for (size_t i = PEER_OPTIONAL; i < PEER_TEXTS; i++) {
-        const char *name = peer_texts[i].name;
-        snprintf(text, sizeof text, "{\"peer_id\":\"p\",\"port\":1,\"%s\":\"7\"}", name);
-        cr_assert(reads(text) && says(body.registration.peer.texts[i], "7"), "%s", body.error);
-        snprintf(text, sizeof text, "{\"peer_id\":\"p\",\"port\":1,\"%s\":\"a\\n\"}", name);
-        snprintf(room, sizeof room, "%s: must be ", name);
-        cr_assert(!reads(text) && strncmp(body.error, room, strlen(room)) == 0, "%s", body.error);
+    cr_assert(reads("{\"peer_id\":\"p\",\"port\":1,\"weight\":null}"));
+    cr_assert_eq(body.registration.peer.weight, 0);
+    cr_assert(reads("{\"peer_id\":\"p\",\"port\":1,\"weight\":\"1000\"}"));
+    cr_assert_eq(body.registration.peer.weight, 1000);
+    for (size_t i = 0; i < sizeof invalid / sizeof *invalid; i++) {
+        snprintf(text, sizeof text, "{\"peer_id\":\"p\",\"port\":1,\"weight\":%s}", invalid[i]);
+        cr_assert(!reads(text) && strncmp(body.error, "weight: ", 8) == 0, "%s", invalid[i]);
     }
 }
 

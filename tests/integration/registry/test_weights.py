@@ -1,0 +1,69 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A peer's weight reaches every node from every route, and survives adoption and older nodes.
+clients/test_clients.py tests the libraries' choose()."""
+
+import pytest
+from aurora_p2p import AuroraP2PClient, Identity
+
+from harness import NODE, aurora, ended, wait_until
+from releases import RELEASES, program
+
+
+def record(node, peer_id):
+    return node.get(f"/v1/peers/{peer_id}").json()
+
+
+def test_every_route_sets_the_weight(cluster):
+    first = cluster.add("first", ["--service", "web 127.0.0.1:1 id=static check=none weight=2"])
+    second = cluster.add("second")
+    cluster.wait_all_alive()
+    first.register("plain")
+    first.register("original", weight=3)
+    first.post("/v1/peers", {"peer_id": "v1", "port": 1, "weight": 4})
+    aurora("--node", first.url(""), "register", "command", "--weight", "1000")
+    with AuroraP2PClient(first.url(""), "socket", auto_register=False, weight=5) as client:
+        client.register()
+        client.start_heartbeat()
+        client.weight = 6
+        client.register()
+        wanted = {"plain": None, "static": 2, "original": 3, "v1": 4, "socket": 6, "command": 1000}
+
+        def weights(path):
+            return {peer["peer_id"]: peer.get("weight") for peer in second.get(path).json()["peers"]}
+
+        wait_until(lambda: weights("/v1/peers") == wanted, 10, "the weights")
+        assert weights("/discover?with_health=true") == wanted
+        assert weights("/discover") == dict.fromkeys(wanted)
+    first.register("original")
+    assert "weight" not in record(first, "original")
+
+
+@pytest.mark.parametrize("weight", ["0", "1001", "x"])
+def test_invalid_weight_is_named(weight):
+    for words in ([NODE.with_name("aurora"), "--node", "127.0.0.1:1", "register", "p", "--weight", weight],
+                  [NODE, "--check", "--service", f"web 127.0.0.1:1 weight={weight}"]):  # fmt: skip
+        result = ended(*words)
+        assert result.returncode == 2 and "1 to 1000" in result.stderr and "weight" in result.stderr
+
+
+@pytest.mark.parametrize("release", [None, RELEASES[-1]], ids=["current", "older"])
+def test_weight_survives_adoption(cluster, release):
+    home, witness = cluster.start(2)
+    identity = Identity(bytes(32))
+    signed = AuroraP2PClient(home.url(""), identity=identity, address="192.0.2.7", weight=7)
+    signed.stop()
+    home.register("reported", weight=300, health_report={"health": "healthy"})
+    wanted = {signed.peer_id: (7, "unknown"), "reported": (300, "healthy")}
+    if release is not None:
+        cluster.program = program(release)
+    adopter = cluster.add("adopter")
+    cluster.wait_all_alive()
+    wait_until(lambda: len(adopter.peers()) == 2, 10, "the peers")
+    cluster.wait_views_equal()
+    home.stop()
+    for peer_id, (weight, health) in wanted.items():
+        wait_until(lambda: adopter.heartbeat(peer_id).ok, 10, "a heartbeat")
+        wait_until(lambda: record(witness, peer_id).get("home") == "adopter", 10, "the adoption")
+        found = record(witness, peer_id)
+        assert found["weight"] == weight
+        assert release is not None or found["health"] == health
