@@ -40,6 +40,7 @@ paths:
           headers:
             X-Aurora-Confirmed: {$ref: "#/components/headers/Confirmed"}
             X-Aurora-Unconfirmed: {$ref: "#/components/headers/Unconfirmed"}
+            X-Aurora-Warning: {description: Reports a likely mistake in the address or health check, schema: {type: string}}
             X-Aurora-View: {$ref: "#/components/headers/View"}
             X-Aurora-Converged: {$ref: "#/components/headers/Converged"}
           content:
@@ -236,7 +237,7 @@ paths:
                     properties:
                       lease_token: {type: string}
                       ttl_expires: {$ref: "#/components/schemas/Time"}
-                      warning: {type: string, description: Reports a likely mistake in the health check}
+                      warning: {type: string, description: Reports a likely mistake in the address or health check}
         "400": {$ref: "#/components/responses/Malformed"}
         "401": {$ref: "#/components/responses/TokenNeeded"}
         "403": {$ref: "#/components/responses/Forbidden"}
@@ -1695,6 +1696,7 @@ components:
           description: >-
             An IPv4 address, IPv6 address or hostname, without a port. The default is the request's source address.
             Behind an untrusted proxy, the field is required unless the port is 0.
+        address_is_fallback: {type: boolean, description: Lets a node on the same machine choose the address as if it were missing}
         ip: {type: string, description: "An alias of `address`, for older clients"}
         port: {oneOf: [{type: integer, minimum: 0, maximum: 65535}, {type: string, pattern: '^\d{1,5}(\.0)?$'}]}
         archetypes: {type: array, nullable: true, maxItems: 16, items: {type: string, minLength: 1, maxLength: 64}}

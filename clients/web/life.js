@@ -62,6 +62,7 @@ export class Life extends Peer {
   #wait; /* the nodes that must confirm each write; undefined for the node's default */
   /** @type {{confirmed: number, unconfirmed: string[]} | null} */
   confirmation = null;
+  #warning; /* the node's warning about the last registration */
 
   constructor(options) {
     super(options);
@@ -205,6 +206,9 @@ export class Life extends Peer {
     });
     mayGoOn();
     this.#saidRole = role;
+    if (answer.warning && answer.warning !== this.#warning)
+      console.warn(`aurora: ${this.peerId}: ${answer.warning}`);
+    this.#warning = answer.warning;
     return answer;
   }
 

@@ -208,14 +208,16 @@ export async function responseOf(endpoint, deadline, request) {
   throw refusalOf(response, said, endpoint);
 }
 
-/* Returns the confirmation of a write, which /register has only in its headers. */
+/* Returns the confirmation of a write and its warning, which /register has only in its headers. */
 function confirmationIn(headers) {
   const count = headers.get('X-Aurora-Confirmed');
   if (count === null) return null;
   /* Unlike decodeURIComponent(), URLSearchParams accepts a name that was cut off in mid-escape. */
   const unconfirmed = headers.get('X-Aurora-Unconfirmed')?.split(',')
     .map((name) => new URLSearchParams(`name=${name}`).get('name'));
-  return { confirmed: Number(count), ...(unconfirmed && { unconfirmed }) };
+  const warning = headers.get('X-Aurora-Warning');
+  return { confirmed: Number(count), ...(unconfirmed && { unconfirmed }),
+           ...(warning && { warning }) };
 }
 
 /**

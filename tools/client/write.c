@@ -37,8 +37,11 @@ void write_warn(const char *wait, const json_t *response)
     const json_t *unconfirmed = json_object_get(response, "unconfirmed");
     json_int_t count = json_integer_value(confirmed);
     bool wants_all = wait != NULL && strcmp(wait, "all") == 0;
+    const char *warning = json_text_of(response, "warning");
     uint64_t wanted;
 
+    if (warning != NULL)
+        output_say("warning: %s", warning);
     if (!wants_all && (wait == NULL || !write_read_count(wait, &wanted) || wanted == 0))
         return;
     if (confirmed == NULL) {

@@ -6,7 +6,8 @@
 
 /* Returns true if --wait is missing or valid. Otherwise prints an error. */
 bool write_check_wait(const struct request *);
-/* Prints a warning if fewer nodes confirmed a write than `wait` requires. `wait` may be NULL. */
+/* Prints the node's warning about a write, and one if fewer nodes confirmed it than `wait`
+ * requires. `wait` may be NULL. */
 void write_warn(const char *wait, const json_t *response);
 /* Like request_ask, but applies --wait. */
 enum exit_status write_send(const struct request *, const char *method, const char *path,

@@ -43,7 +43,9 @@ def wait_of(value: Wait) -> Wait:
 
 
 def _with_headers(body: Message, headers: Headers) -> Message:
-    """Adds the confirmation to the body of /register, which has it only in its headers."""
+    """Adds the confirmation and warning, which /register has only in its headers, to a body."""
+    if warning := headers.get("X-Aurora-Warning"):
+        body = {"warning": warning, **body}
     count, names = headers.get("X-Aurora-Confirmed", ""), headers.get("X-Aurora-Unconfirmed", "")
     if not count.isdecimal() or len(count) > 9:
         return body

@@ -65,6 +65,7 @@ class Life:
     _is_saying: bool = False
     listens: bool = False  # the program has, or has had, a callback for messages
     _said_role: tuple[bool, int] = (False, 0)  # _role() in the last registration
+    _warning: object = None  # the node's warning about the last registration
     _address: str = ""  # address in the last registration
     _over: Connection | None = None  # connection over which the peer is registered, or None
     _trouble: Any = None  # last problem that was logged, to avoid repeating it
@@ -167,6 +168,9 @@ class Life:
             words = await self._registration.words(KEPT_TTL_S)  # the record has no room for `jobs`
             answer = await self._with_token(say)
         self._said_role = listens, jobs
+        if answer.get("warning") not in (None, self._warning):
+            log.warning("%s: %s", self._registration.peer_id, answer["warning"])
+        self._warning = answer.get("warning")
         return answer
 
     async def _with_token(self, ask: Callable[[str | None], Awaitable[Message]]) -> Message:

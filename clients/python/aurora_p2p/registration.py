@@ -127,6 +127,8 @@ class Registration:
         if ttl_s is not None:
             words["ttl_seconds"] = ttl_s
         if self.identity is None:
+            if self.address is None and words["address"] == arguments.LOOPBACK:
+                words["address_is_fallback"] = True  # the node may know a better one
             text = json_text("metadata", metadata)
             check_peer({"ttl_seconds": DEFAULT_TTL_S, **words, "metadata": text})
             return {**words, **self._health_fields()}

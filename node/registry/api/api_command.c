@@ -322,8 +322,6 @@ static void put_registered(struct api *api, struct json_writer *json,
 {
     put_written_peer(api, json, peer_id_of(exchange));
     writer_put_string(json, "lease_token", pending_of(exchange)->token);
-    if (exchange->note != NULL) /* set by api_register_warn */
-        writer_put_string(json, "warning", exchange->note);
 }
 
 /* Answers with an array of struct group_at_node. This is not JSON, because only group_count_next
@@ -394,8 +392,11 @@ void api_reply(struct api *api, struct http_exchange *exchange, const struct gos
     put_done(api, &json, exchange, reply);
     /* The body of the original /register must not change. */
     if (route_is_write(pending->route) &&
-        (pending->route != ROUTE_REGISTER || pending->is_websocket))
+        (pending->route != ROUTE_REGISTER || pending->is_websocket)) {
         confirmation_put_fields(api, &json, reply);
+        if (exchange->note != NULL) /* set by api_register_prepare */
+            writer_put_string(&json, "warning", exchange->note);
+    }
     api_json_end(&json);
     if (route_is_write(pending->route))
         confirmation_respond(api, exchange, reply);

@@ -10,7 +10,8 @@
 #include "node/http/http_query.h"
 
 /* Proxies reject responses with large headers. The body of a /v1 route has all names. */
-#define NAMES_MAX_BYTES 2048
+#define NAMES_MAX_BYTES   2048
+#define WARNING_MAX_BYTES 1000 /* keeps all headers within the 4 KB that nginx accepts */
 
 bool wait_parse(struct span text, uint32_t *wait)
 {
@@ -107,10 +108,20 @@ void confirmation_put_fields(struct api *api, struct json_writer *json,
     writer_array_close(json);
 }
 
+/* Adds the warning about a registration, for /register, whose body must not change. The text can
+ * quote the request, so it is reduced to printable ASCII. */
+static void warning_header_add(struct buffer *headers, const char *warning)
+{
+    buffer_add_text(headers, "\r\nX-Aurora-Warning: ");
+    for (size_t i = 0; warning[i] != '\0' && i < WARNING_MAX_BYTES; i++)
+        buffer_add(headers, warning[i] >= ' ' && warning[i] <= '~' ? &warning[i] : "?", 1);
+}
+
 void confirmation_respond(struct api *api, struct http_exchange *exchange,
                           const struct gossip_reply *reply)
 {
-    char bytes[NAMES_MAX_BYTES + 6 * NODE_NAME_MAX_BYTES], room[NUMBER_HEX_SIZE];
+    char bytes[NAMES_MAX_BYTES + 6 * NODE_NAME_MAX_BYTES + WARNING_MAX_BYTES + 64],
+        room[NUMBER_HEX_SIZE];
     struct buffer headers;
 
     buffer_init_in(&headers, bytes, sizeof bytes);
@@ -125,8 +136,12 @@ void confirmation_respond(struct api *api, struct http_exchange *exchange,
         }
         percent_encode(&headers, unconfirmed_name(api, reply, i, room));
     }
+    if (exchange->note != NULL)
+        warning_header_add(&headers, exchange->note);
     buffer_add_text(&headers,
                     "\r\nAccess-Control-Expose-Headers: X-Aurora-Confirmed,X-Aurora-Unconfirmed");
+    if (exchange->note != NULL)
+        buffer_add_text(&headers, ",X-Aurora-Warning");
     buffer_add(&headers, "\r\n", sizeof "\r\n");
     api_answer_scratch(
         api, exchange,

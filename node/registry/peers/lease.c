@@ -9,6 +9,7 @@
 #include "base/json_scan.h"
 #include "base/mem.h"
 #include "node/registry/api/api_answer.h"
+#include "node/registry/peers/default_address.h"
 #include "node/registry/peers/registration_body.h"
 #include "node/registry/peers/service.h"
 #include "node/system/log.h"
@@ -88,7 +89,12 @@ static void warning_log(struct api *api, const struct registration_body *body,
         return;
     snprintf(peer_id, sizeof peer_id, "%.*s", (int)body->peer_id.len,
              (const char *)body->peer_id.data);
-    if (warning == WARNING_CHECK_ADDRESS)
+    if (warning == WARNING_DEFAULT_ADDRESS)
+        log_say(LOG_LEVEL_WARNING, "peer.doubtful_address",
+                "other machines may be unable to reach a peer that registered without an address",
+                log_text("peer", peer_id), log_text("warning", text),
+                log_number("repeated", repeated));
+    else if (warning == WARNING_CHECK_ADDRESS)
         log_say(LOG_LEVEL_WARNING, "check.other_address",
                 "a peer is checked at a different address than the one it registered",
                 log_text("peer", peer_id), log_text("warning", text),
@@ -99,12 +105,13 @@ static void warning_log(struct api *api, const struct registration_body *body,
                 log_number("repeated", repeated));
 }
 
-void api_register_warn(struct api *api, struct http_exchange *exchange,
-                       const struct registration_body *body)
+void api_register_prepare(struct api *api, struct http_exchange *exchange,
+                          struct registration_body *body)
 {
     char text[BODY_WARNING_MAX_BYTES], *all = NULL;
     size_t len = 0, size = (size_t)BODY_WARNINGS * BODY_WARNING_MAX_BYTES;
 
+    default_address_choose(&api->view, body);
     for (enum body_warning warning = 0; warning < BODY_WARNINGS; warning++) {
         if (!registration_body_warning(body, warning, text))
             continue;

@@ -21,9 +21,9 @@
 static const char *field_name(enum body_field field)
 {
     static const char *const names[BODY_FIELDS] = {
-        "peer_id",    "address",     "metadata",     "ip",         "port",
-        "archetypes", "ttl_seconds", "weight",       "public_key", "peer_version",
-        "signature",  "check",       "health_report"};
+        "peer_id",      "address",    "metadata",    "ip",           "address_is_fallback",
+        "port",         "archetypes", "ttl_seconds", "weight",       "public_key",
+        "peer_version", "signature",  "check",       "health_report"};
 
     return names[field];
 }
@@ -348,6 +348,12 @@ bool registration_body_warning(const struct registration_body *body, enum body_w
                  "check: the node checks %s, where this request came from, and not the peer's "
                  "address %.*s. To check another host, declare a static service.",
                  body->from, (int)address.len, (const char *)address.data);
+    } else if (warning == WARNING_DEFAULT_ADDRESS && body->address_doubt != NULL &&
+               body->registration.peer.port > 0) {
+        snprintf(out, BODY_WARNING_MAX_BYTES,
+                 "address: the peer is listed at %s, but %s. Make the service listen on an address "
+                 "that other machines can reach before it registers, or specify its address.",
+                 body->from, body->address_doubt);
     } else {
         return false;
     }
@@ -458,6 +464,13 @@ static bool peer_address_read(struct registration_body *body, const struct addr 
         return refuse(body, 400,
                       "%s: a signed address must not contain spaces or brackets, or be 0.0.0.0",
                       field_name(field));
+    struct span fallback = body->values[BODY_ADDRESS_IS_FALLBACK];
+    bool is_fallback = span_equal(fallback, span_of_text("true"));
+    if (fallback.len > 0 && !is_fallback && !span_equal(fallback, span_of_text("false")))
+        return refuse(body, 400, "address_is_fallback: must be true or false");
+    if ((clean.len == 0 || is_fallback) && from != NULL && net_is_loopback(from) &&
+        is_absent(body, BODY_SIGNATURE))
+        body->default_loopback = *from;
     peer->address = clean;
     return clean.len > 0 || address_find(body, from, peer->port, &peer->address);
 }

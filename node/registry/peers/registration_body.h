@@ -22,6 +22,7 @@ enum body_field {
     BODY_ADDRESS,
     BODY_METADATA,
     BODY_IP, /* the address, as older clients name it */
+    BODY_ADDRESS_IS_FALLBACK,
     BODY_PORT,
     BODY_ARCHETYPES,
     BODY_TTL_SECONDS,
@@ -43,6 +44,9 @@ struct registration_body {
     uint8_t *room; /* memory for decoded strings, or NULL if none has escapes */
     size_t room_used;
     char from[NET_TEXT_BYTES];
+    /* The peer's address if that is loopback only for lack of a better one, or ADDR_NONE. */
+    struct addr default_loopback;
+    const char *address_doubt; /* why other machines may not reach the default address, or NULL */
     uint8_t seen[OBSERVED_MAX_BYTES]; /* the health check that the peer asks for, encoded for its
                                          record */
     struct health_change change;      /* the field health_report */
@@ -67,6 +71,7 @@ enum body_warning {
     WARNING_STRAY_FIELD,
     WARNING_CHECK_FIELD,
     WARNING_CHECK_ADDRESS,
+    WARNING_DEFAULT_ADDRESS,
     BODY_WARNINGS
 };
 

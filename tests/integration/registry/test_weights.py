@@ -5,7 +5,7 @@ clients/test_clients.py tests the libraries' choose()."""
 import pytest
 from aurora_p2p import AuroraP2PClient, Identity
 
-from harness import NODE, aurora, ended, wait_until
+from harness import BUILD, NODE, aurora, ended, wait_until
 from releases import RELEASES, program
 
 
@@ -14,7 +14,7 @@ def record(node, peer_id):
 
 
 def test_every_route_sets_the_weight(cluster):
-    first = cluster.add("first", ["--service", "web 127.0.0.1:1 id=static check=none weight=2"])
+    first = cluster.add("first", ["--service", "web 192.0.2.7:80 id=static check=none weight=2"])
     second = cluster.add("second")
     cluster.wait_all_alive()
     first.register("plain")
@@ -38,12 +38,15 @@ def test_every_route_sets_the_weight(cluster):
     assert "weight" not in record(first, "original")
 
 
-@pytest.mark.parametrize("weight", ["0", "1001", "x"])
-def test_invalid_weight_is_named(weight):
-    for words in ([NODE.with_name("aurora"), "--node", "127.0.0.1:1", "register", "p", "--weight", weight],
-                  [NODE, "--check", "--service", f"web 127.0.0.1:1 weight={weight}"]):  # fmt: skip
-        result = ended(*words)
-        assert result.returncode == 2 and "1 to 1000" in result.stderr and "weight" in result.stderr
+def test_invalid_weight_is_named(cluster):
+    node = cluster.add("node")
+    for weight in ("0", "1001", "x"):
+        refused = node.register("p", weight=weight)
+        assert refused.status_code == 400 and refused.json()["error"].startswith("weight:")
+        command = ended(BUILD / "aurora", "--node", node.url(""), "register", "p", "--weight", weight)
+        assert command.returncode == 1 and "--weight" in command.stderr
+        service = ended(NODE, "--check", "--service", f"web {node.http} weight={weight}")
+        assert service.returncode == 2 and "weight must" in service.stderr
 
 
 @pytest.mark.parametrize("release", [None, RELEASES[-1]], ids=["current", "older"])

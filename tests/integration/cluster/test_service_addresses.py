@@ -1,0 +1,146 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The address of a service that registers at its local node without one. The test runs on a machine
+with the address HERE and no default route, and the other node on a machine of its own."""
+
+import contextlib
+import json
+import socket
+import subprocess
+
+import pytest
+from aurora_p2p import AuroraP2PClient
+
+from harness import BUILD, Cluster, ended, run, wait_until
+from own_network import own_network  # noqa: F401  (fixture)
+
+HERE, THERE, ROUTER = "10.0.0.2", "10.0.0.1", "198.51.100.1"
+
+
+@pytest.fixture
+def lan(own_network, tmp_path):  # noqa: F811
+    """Yields an empty cluster, and a function that adds the other machine's node to it."""
+    with subprocess.Popen(["unshare", "--net", "sh", "-c", "echo; exec cat"], stdin=subprocess.PIPE,
+                          stdout=subprocess.PIPE) as machine:  # fmt: skip
+        machine.stdout.readline()
+        enter = ["nsenter", "--target", str(machine.pid), "--net"]
+        run(*f"ip link add lan type veth peer name lan netns {machine.pid}".split())
+        for prefix, address in (([], HERE), (enter, THERE)):
+            run(*prefix, "ip", "address", "add", f"{address}/24", "dev", "lan")
+            run(*prefix, "ip", "link", "set", "lan", "up")
+        with contextlib.closing(Cluster(tmp_path, ["--nearby", "off"])) as cluster:
+            options = ["--bind", f"{THERE}:0", "--http", f"{THERE}:0"]
+            yield cluster, lambda **more: cluster.add("there", options, prefix=enter, **more)
+
+
+@pytest.fixture
+def nodes(lan):
+    cluster, add_other = lan
+    here, there = cluster.add("here", ["--bind", f"{HERE}:0"]), add_other()
+    cluster.wait_all_alive()
+    return here, there
+
+
+@contextlib.contextmanager
+def service(host, kind=socket.SOCK_STREAM, listens=True):
+    """Yields the port of a socket."""
+    with socket.socket(socket.AF_INET6 if ":" in host else socket.AF_INET, kind) as server:
+        server.bind((host, 0))
+        if kind == socket.SOCK_STREAM and listens:
+            server.listen()
+        yield server.getsockname()[1]
+
+
+def register(node, port, **more):
+    """Returns the listed address, and whether there was a warning."""
+    body = node.post("/v1/peers", {"peer_id": f"p{port}", "port": port, **more}).json()
+    return body["address"], "warning" in body
+
+
+def test_address_depends_on_where_the_service_listens(nodes):
+    here, there = nodes
+    for listener, wanted in [
+        (service("0.0.0.0"), (HERE, False)),
+        (service("::"), (HERE, False)),
+        (service(HERE), (HERE, False)),
+        (service("0.0.0.0", socket.SOCK_DGRAM), (HERE, False)),
+        (service("127.0.0.1"), ("127.0.0.1", True)),
+        (service("127.0.0.1", socket.SOCK_DGRAM), ("127.0.0.1", True)),
+        (service("0.0.0.0", listens=False), (HERE, True)),
+        (contextlib.nullcontext(0), (HERE, False)),
+    ]:
+        with listener as port:
+            assert register(here, port) == wanted
+        wait_until(lambda: there.get(f"/v1/peers/p{port}").json().get("address") == wanted[0], 10,
+                   "the address on the other machine")  # fmt: skip
+
+
+def test_explicit_and_remote_addresses_are_kept(nodes):
+    here, there = nodes
+    assert register(here, 1, address="127.0.0.1") == ("127.0.0.1", False)
+    assert register(there, 2) == (HERE, False)
+    assert register(there, 3, address="127.0.0.1", address_is_fallback=True) == ("127.0.0.1", False)
+    assert register(here, 4, address="0.0.0.0") == (HERE, True)
+    refused = here.register("p", address_is_fallback="yes")
+    assert refused.status_code == 400 and refused.json()["error"].startswith("address_is_fallback:")
+
+
+def test_cluster_on_one_machine_lists_loopback(lan):
+    cluster, _ = lan
+    first, _ = (cluster.add(name, ["--bind", f"{HERE}:0"]) for name in ("first", "second"))
+    cluster.wait_all_alive()
+    with service("0.0.0.0") as port:
+        assert register(first, port) == ("127.0.0.1", False)
+
+
+def test_node_behind_nat_lists_its_own_address_with_a_warning(lan):
+    cluster, add_other = lan
+    add_other()
+    here = cluster.add("here", ["--bind", f"{HERE}:0", "--advertise", ROUTER])
+    wait_until(lambda: len(here.members()) == 2, 10, "the other member")
+    with service("0.0.0.0") as port:
+        assert register(here, port) == (HERE, True)
+
+
+def test_check_stays_on_loopback_where_no_other_node_takes_it_over(nodes):
+    here, _ = nodes
+    with service("0.0.0.0") as port:
+        assert register(here, port, check={}) == (HERE, False)
+        assert here.get(f"/v1/peers/p{port}").json()["check"] == f"tcp://127.0.0.1:{port}"
+
+
+WEB_CLIENT = """
+const [module, endpoints, port] = process.argv.slice(1);
+const { DiscoveryClient } = await import(module);
+for (const protect of [true, false]) {
+  const client = new DiscoveryClient({ endpoints, port: Number(port), protect });
+  await client.register();
+  await client.register();
+}
+process.exit(0);
+"""
+
+
+@pytest.mark.parametrize("host, address", [("0.0.0.0", HERE), ("127.0.0.1", "127.0.0.1")])
+def test_every_client_gets_the_address_and_the_warning(nodes, caplog, host, address):
+    here, _ = nodes
+    count = int(address != HERE)
+    with service(host) as port:
+        response = here.post("/register", {"peer_id": "original", "port": port})
+        assert set(response.json()) == {"message", "peer_id", "ttl_expires"}
+        assert ("X-Aurora-Warning" in response.headers) == count
+        command = ended(BUILD / "aurora", "--node", here.url(""), "--json", "register", "command",
+                        "--port", str(port))  # fmt: skip
+        assert json.loads(command.stdout)["address"] == address
+        assert command.stderr.count("address:") == count
+        web = ended("node", "--input-type=module", "-e", WEB_CLIENT,
+                    (BUILD / "web" / "aurora.js").as_uri(), here.url(""), str(port))  # fmt: skip
+        assert (web.returncode, web.stderr.count("address:")) == (0, 2 * count)
+        with (AuroraP2PClient(here.url(""), "http", port) as http,
+              AuroraP2PClient(here.url(""), "socket", port, auto_register=False) as kept):  # fmt: skip
+            http.register()
+            kept.start_heartbeat()
+            wait_until(lambda: kept.state == "registered", 10, "the registration")
+            peers = here.get("/discover").json()["peers"]
+            assert [peer["address"] for peer in peers] == [address] * 6
+        assert caplog.text.count("address:") == 2 * count
+    assert bool(here.said("peer.doubtful_address")) == count
