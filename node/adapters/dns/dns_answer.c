@@ -153,6 +153,14 @@ static bool is_new_service(struct dns_peers *peers, const struct dns_pick *pick,
     return dns_seen_add(&peers->seen, hash_short(key, 2 + target.len, peers->key) | 1);
 }
 
+static uint16_t weight_of(const struct dns_pick *pick)
+{
+    struct record record;
+
+    statement_record_of(pick->peer->record, &record);
+    return record.peer.weight > 0 ? record.peer.weight : 1;
+}
+
 /* Adds the SRV records. Then adds the addresses of their targets while there is room, which saves
  * most clients another question. */
 static void add_services(struct dns_sources *sources, struct dns_writer *writer)
@@ -165,7 +173,7 @@ static void add_services(struct dns_sources *sources, struct dns_writer *writer)
     for (size_t i = 0; !writer->is_partial && (pick = pick_at(sources, i)) != NULL; i++)
         if ((target = target_of(sources, pick, room)).len > 0 &&
             is_new_service(&sources->peers, pick, target) &&
-            dns_writer_add_service(writer, pick->class, pick->addr.port, target,
+            dns_writer_add_service(writer, pick->class, weight_of(pick), pick->addr.port, target,
                                    sources->peer_ttl_s))
             count = i + 1;
     bool has_room = !writer->is_cut;

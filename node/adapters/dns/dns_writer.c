@@ -199,13 +199,13 @@ bool dns_writer_add_name(struct dns_writer *writer, enum dns_type type, struct s
     return record_add(writer, DNS_ANSWERS, span_of(NULL, 0), type, ttl_s, target);
 }
 
-bool dns_writer_add_service(struct dns_writer *writer, unsigned priority, uint16_t port,
-                            struct span target, uint32_t ttl_s)
+bool dns_writer_add_service(struct dns_writer *writer, unsigned priority, uint16_t weight,
+                            uint16_t port, struct span target, uint32_t ttl_s)
 {
     uint8_t data[6 + DNS_NAME_MAX_BYTES];
 
     short_to_wire(priority, data);
-    short_to_wire(1, data + 2); /* weight: the same for all peers */
+    short_to_wire(weight, data + 2);
     short_to_wire(port, data + 4);
     memcpy(data + 6, target.data, target.len);
     return record_add(writer, DNS_ANSWERS, span_of(NULL, 0), DNS_TYPE_SRV, ttl_s,

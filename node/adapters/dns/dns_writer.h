@@ -40,7 +40,7 @@ bool dns_writer_add_address(struct dns_writer *, enum dns_section, struct span o
                             const struct addr *, uint32_t ttl_s);
 /* Adds a CNAME or NS record. */
 bool dns_writer_add_name(struct dns_writer *, enum dns_type, struct span target, uint32_t ttl_s);
-bool dns_writer_add_service(struct dns_writer *, unsigned priority, uint16_t port,
+bool dns_writer_add_service(struct dns_writer *, unsigned priority, uint16_t weight, uint16_t port,
                             struct span target, uint32_t ttl_s);
 /* Adds a TXT record, or a HINFO record with two strings. Strings may be up to 255 bytes long. */
 bool dns_writer_add_texts(struct dns_writer *, enum dns_type, const struct span *texts,

@@ -131,6 +131,8 @@ static void server_put(const struct api *api, struct listing *listing, const str
     snprintf(url, sizeof url, "%s://%s", scheme_of(&record), target);
     writer_object_open(&listing->json);
     writer_put_string(&listing->json, "url", url);
+    if (record.peer.weight > 0)
+        writer_put_number(&listing->json, "weight", record.peer.weight);
     writer_object_close(&listing->json);
 }
 

@@ -2,10 +2,12 @@
 """A peer's weight reaches every node from every route, and survives adoption and older nodes.
 clients/test_clients.py tests the libraries' choose()."""
 
+import json
+
 import pytest
 from aurora_p2p import AuroraP2PClient, Identity
 
-from harness import BUILD, NODE, aurora, ended, wait_until
+from harness import BUILD, NODE, aurora, ended, run, wait_until
 from releases import RELEASES, program
 
 
@@ -70,3 +72,22 @@ def test_weight_survives_adoption(cluster, release):
         found = record(witness, peer_id)
         assert found["weight"] == weight
         assert release is not None or found["health"] == health
+
+
+def test_srv_records_and_traefik_have_the_weight(cluster):
+    node = cluster.add("node", ["--dns", "127.0.0.1:0"])
+    node.wait_converged()
+    port = json.loads((node.data / "ports.json").read_text())["dns"].rpartition(":")[2]
+    node.register("canary", ["web"], 1, "192.0.2.1")
+    for weight in (19, 1000):
+        node.register("stable", ["web"], 2, "192.0.2.2", weight=weight)
+        records = run("dig", "@127.0.0.1", "-p", port, "+short", "_web._tcp.aurora", "SRV")
+        assert sorted(records.splitlines()) == [
+            "0 1 1 canary.peer.aurora.",
+            f"0 {weight} 2 stable.peer.aurora.",
+        ]
+        service = node.get("/v1/traefik/web").json()["http"]["services"]["web"]
+        assert service["loadBalancer"]["servers"] == [
+            {"url": "http://192.0.2.1:1"},
+            {"url": "http://192.0.2.2:2", "weight": weight},
+        ]

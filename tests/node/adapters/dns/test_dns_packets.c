@@ -99,7 +99,7 @@ static bool record_write(struct written *record, struct span asked, bool is_addi
         record->type = DNS_TYPE_SRV;
         memcpy(data, "\0\3\0\1\1\2", 6);
         record->data = span_of(data, 6 + random_name(data + 6).len);
-        return dns_writer_add_service(&writer, 3, 258, span_of(data + 6, record->data.len - 6),
+        return dns_writer_add_service(&writer, 3, 1, 258, span_of(data + 6, record->data.len - 6),
                                       TTL_S);
     default:
         record->type = DNS_TYPE_TXT;
