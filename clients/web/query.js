@@ -32,7 +32,8 @@ export function registrationBody(peer) {
   if (peer.address) fields.address = peer.address;
   if (peer.ttlSeconds !== undefined) fields.ttl_seconds = peer.ttlSeconds;
   if (peer.signature !== undefined) fields.signature = peer.signature;
-  Object.assign(fields, { weight: peer.weight, check: peer.check, health_report: peer.healthReport });
+  Object.assign(fields, { weight: peer.weight, check: peer.check,
+                          health_report: peer.healthReport });
   const version = peer.peerVersion === undefined ? '' : `,"peer_version":${peer.peerVersion}`;
   return `${JSON.stringify(fields).slice(0, -1)}${version},"metadata":${peer.metadata}}`;
 }

@@ -136,7 +136,7 @@ def test_every_client_gets_the_address_and_the_warning(nodes, caplog, host, addr
                     (BUILD / "web" / "aurora.js").as_uri(), here.url(""), str(port))  # fmt: skip
         assert (web.returncode, web.stderr.count("address:")) == (0, 2 * count)
         with (AuroraP2PClient(here.url(""), "http", port) as http,
-              AuroraP2PClient(here.url(""), "socket", port, auto_register=False) as kept):  # fmt: skip
+              AuroraP2PClient(here.url(""), "socket", port, auto_register=False) as kept):
             http.register()
             kept.start_heartbeat()
             wait_until(lambda: kept.state == "registered", 10, "the registration")

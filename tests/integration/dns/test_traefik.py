@@ -96,6 +96,14 @@ def test_peers_declare_their_scheme(fleet: Fleet) -> None:
     fleet.wait_served("other", {"127.0.0.1 http HTTP/1.1"})
 
 
+def test_traffic_follows_the_weights(fleet: Fleet) -> None:
+    fleet.add("canary", "weighted", "127.0.0.3")
+    assert fleet.node.register("stable", ["weighted"], 8080, "127.0.0.4", weight=4).ok
+    fleet.wait_served("weighted", {f"127.0.0.{i} http HTTP/1.1" for i in (3, 4)})
+    served = [fleet.fetch("weighted")[1] for _ in range(50)]
+    assert 8 <= served.count("127.0.0.3 http HTTP/1.1") <= 12
+
+
 def test_odd_peers_do_not_disable_the_others(fleet: Fleet) -> None:
     for i, address in enumerate(["::1%lo", "::1%a b", "127.0.0.9%@x/y?", "::ffff:127.0.0.9"]):
         fleet.add(f"odd-{i}", "odd", address)

@@ -31,7 +31,8 @@ def test_every_route_sets_the_weight(cluster):
         wanted = {"plain": None, "static": 2, "original": 3, "v1": 4, "socket": 6, "command": 1000}
 
         def weights(path):
-            return {peer["peer_id"]: peer.get("weight") for peer in second.get(path).json()["peers"]}
+            peers = second.get(path).json()["peers"]
+            return {peer["peer_id"]: peer.get("weight") for peer in peers}
 
         wait_until(lambda: weights("/v1/peers") == wanted, 10, "the weights")
         assert weights("/discover?with_health=true") == wanted
@@ -45,7 +46,8 @@ def test_invalid_weight_is_named(cluster):
     for weight in ("0", "1001", "x"):
         refused = node.register("p", weight=weight)
         assert refused.status_code == 400 and refused.json()["error"].startswith("weight:")
-        command = ended(BUILD / "aurora", "--node", node.url(""), "register", "p", "--weight", weight)
+        command = ended(BUILD / "aurora", "--node", node.url(""), "register", "p",
+                        "--weight", weight)  # fmt: skip
         assert command.returncode == 1 and "--weight" in command.stderr
         service = ended(NODE, "--check", "--service", f"web {node.http} weight={weight}")
         assert service.returncode == 2 and "weight must" in service.stderr
