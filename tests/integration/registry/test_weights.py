@@ -2,7 +2,7 @@
 """A peer's weight reaches every node from every route, and survives adoption and older nodes.
 clients/test_clients.py tests the libraries' choose()."""
 
-import json
+import re
 
 import pytest
 from aurora_p2p import AuroraP2PClient, Identity
@@ -79,7 +79,7 @@ def test_weight_survives_adoption(cluster, release):
 def test_srv_records_and_traefik_have_the_weight(cluster):
     node = cluster.add("node", ["--dns", "127.0.0.1:0"])
     node.wait_converged()
-    port = json.loads((node.data / "ports.json").read_text())["dns"].rpartition(":")[2]
+    port = wait_until(lambda: re.search(r" dns=\S+:(\d+)", node.log()), 10, "its port")[0][1]
     node.register("canary", ["web"], 1, "192.0.2.1")
     for weight in (19, 1000):
         node.register("stable", ["web"], 2, "192.0.2.2", weight=weight)
