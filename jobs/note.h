@@ -51,7 +51,8 @@ enum note_kind {
     NOTE_JOB_KINDS,
 
     /* These kinds are not about jobs. The modules that handle them define what follows. */
-    NOTE_FETCH = 239, /* asks a peer's home node for copies of its messages (fetch.c) */
+    NOTE_PEER_STATUS = 238, /* asks a peer's home node to set its status (peer_status.c) */
+    NOTE_FETCH = 239,       /* asks a peer's home node for copies of its messages (fetch.c) */
     NOTE_COPIES = 240,
     NOTE_HEALTH_STAMPED = 241, /* like NOTE_HEALTH, for nodes of protocol version 8 */
     NOTE_HEALTH = 242,         /* asks a peer's home node to record a report (health_reports.c) */

@@ -111,8 +111,7 @@ bool agent_is_allowed(struct api *api, const struct api_call *call)
            caller_may_register(api, call->exchange, &call->caller, &registration);
 }
 
-void agent_list(struct api *api, const struct api_call *call, const struct agent *agent,
-                bool has_new_status)
+void agent_list(struct api *api, const struct api_call *call, const struct agent *agent)
 {
     const struct addr *from = http_request_client(call->request);
     char address[NET_TEXT_BYTES] = "0.0.0.0";
@@ -128,7 +127,7 @@ void agent_list(struct api *api, const struct api_call *call, const struct agent
     buffer_init(&metadata, SIZE_MAX);
     registration.peer.address = span_of_text(from != NULL ? net_host_text(from, address) : address);
     registration.peer.metadata = agent_metadata(agent, &metadata);
-    mailbox_open(api, &registration, caller_bearer(call->request), has_new_status);
+    mailbox_open(api, &registration, caller_bearer(call->request));
     buffer_free(&metadata);
 }
 

@@ -122,8 +122,8 @@ void agent_release(struct api *, struct agent *);
  * error. */
 bool agent_is_allowed(struct api *, const struct api_call *);
 /* Registers the agent as a peer, with its current status, for the next few minutes. If
- * another kind of peer has its name, only a new status replaces that peer's description. */
-void agent_list(struct api *, const struct api_call *, const struct agent *, bool has_new_status);
+ * another kind of peer has its name, that peer's record stays as it is. */
+void agent_list(struct api *, const struct api_call *, const struct agent *);
 
 /* Returns the query that selects the peers of the archetype `whom`, or else the peer with this
  * name. `room` has JOB_QUERY_MAX_BYTES. */

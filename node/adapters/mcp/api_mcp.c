@@ -348,7 +348,7 @@ static void answer_rpc(struct api *api, const struct api_call *call,
         agent->place.at = 0; /* a new conversation has not seen the start of a long message */
     agent->call_count++; /* keeps an agent without a name alive until the end of this function */
     if (has_name) {
-        agent_list(api, call, agent, false);
+        agent_list(api, call, agent);
         mailbox_note_had(api, call->id, parameter_of(call->request->query, "had"));
     }
     answer_method(api, call, message, agent);

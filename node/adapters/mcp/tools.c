@@ -12,6 +12,7 @@
 #include "node/adapters/mcp/excerpt.h"
 #include "node/adapters/mcp/mcp.h"
 #include "node/adapters/mcp/peer_lines.h"
+#include "node/adapters/mcp/peer_status.h"
 #include "node/jobs/job_peers.h"
 
 /* --- Arguments --- */
@@ -273,12 +274,19 @@ static void set_status(struct mcp_call *call, const struct api_call *request,
     if (doing.data == NULL || !text_is_clean(doing, 0, AGENT_STATUS_MAX)) {
         mcp_return_format(call, true, "doing: must be a single line of at most %d bytes",
                           AGENT_STATUS_MAX);
-    } else {
-        memcpy(call->agent->doing, doing.data, doing.len);
-        call->agent->doing[doing.len] = '\0';
-        agent_list(call->api, request, call->agent, true);
-        mcp_return_format(call, false, "Your status has been updated.");
+        return;
     }
+    const struct view_peer *peer = view_peer_find(&call->api->view, agent_name(call->agent));
+    const char *error = NULL;
+
+    memcpy(call->agent->doing, doing.data, doing.len);
+    call->agent->doing[doing.len] = '\0';
+    if (peer == NULL || mailbox_is_listing(peer))
+        agent_list(call->api, request, call->agent);
+    else
+        error = peer_status_set(call->api, peer, doing);
+    mcp_return_format(call, error != NULL, "%s",
+                      error != NULL ? error : "Your status has been updated.");
 }
 
 /* --- All tools --- */

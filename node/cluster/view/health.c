@@ -397,6 +397,13 @@ bool health_is_same_check(const struct health *a, const struct health *b)
            a->skips_verify == b->skips_verify;
 }
 
+bool health_is_node_managed(const struct record *record)
+{
+    struct health health;
+
+    return health_read(record, &health) && (health.at.family != ADDR_NONE || health.is_static);
+}
+
 struct reputation reputation_of_record(const struct record *record)
 {
     struct health health;

@@ -111,6 +111,8 @@ struct span health_write(const struct health *, uint8_t room[OBSERVED_MAX_BYTES]
 
 /* Returns true if both send the same request to the same address. */
 bool health_is_same_check(const struct health *, const struct health *);
+/* Returns true if the peer has a check or is a static service, so that a node keeps it listed. */
+bool health_is_node_managed(const struct record *);
 struct reputation reputation_of_record(const struct record *);
 enum health_state health_state_of(unsigned sight);
 /* Returns true if the result is that of a failed check, as opposed to failed jobs or a report. */

@@ -8,6 +8,7 @@
 #include "jobs/note.h"
 #include "node/adapters/connect/connect.h"
 #include "node/adapters/mcp/mcp.h"
+#include "node/adapters/mcp/peer_status.h"
 #include "node/adapters/signalling/signal_client.h"
 #include "node/daemon/app/large_letters.h"
 #include "node/daemon/app/pages.h"
@@ -235,6 +236,7 @@ static void on_note(struct api *api, uint64_t node, const struct letter *note)
     case NOTE_NODE_ANSWER: node_reports_on_note(api, node, text); break;
     case NOTE_HEALTH:
     case NOTE_HEALTH_STAMPED: checks_on_note(api, text); break;
+    case NOTE_PEER_STATUS: peer_status_on_note(api, text); break;
     case NOTE_CHANNEL: channels_on_note(api, node, text); break;
     case NOTE_HOME_ENDS:
     case NOTE_HOME_HAS:

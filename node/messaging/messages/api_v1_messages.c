@@ -339,7 +339,7 @@ static bool open_mailbox(struct api *api, const struct api_call *call)
     }
     if (!caller_may_register(api, call->exchange, &call->caller, &registration))
         return false;
-    mailbox_open(api, &registration, caller_bearer(call->request), false);
+    mailbox_open(api, &registration, caller_bearer(call->request));
     return true;
 }
 

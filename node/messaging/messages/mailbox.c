@@ -294,8 +294,7 @@ void mailbox_open_at_home(struct api *api, struct span peer_id, uint64_t node, b
     receiver_continue(api, receiver);
 }
 
-/* Returns true if the record is one that reading a mailbox creates. */
-static bool is_listing(const struct view_peer *peer)
+bool mailbox_is_listing(const struct view_peer *peer)
 {
     struct record record;
     struct health health;
@@ -319,8 +318,9 @@ static bool can_fetch(const struct api *api, const struct view_peer *peer)
 /* Returns true if reading leaves the peer's record as it is, and only sends a heartbeat. */
 static bool is_read_in_place(const struct api *api, const struct view_peer *peer)
 {
-    return !is_listing(peer) && (view_peer_is_orphaned(&api->view, peer) || can_fetch(api, peer) ||
-                                 view_is_home_of(&api->view, view_peer_id(peer)));
+    return !mailbox_is_listing(peer) &&
+           (view_peer_is_orphaned(&api->view, peer) || can_fetch(api, peer) ||
+            view_is_home_of(&api->view, view_peer_id(peer)));
 }
 
 static bool command_send(struct api *api, struct receiver *receiver, struct gossip_command command)
@@ -354,8 +354,7 @@ static void mailbox_renew_if_due(struct api *api, struct receiver *receiver,
         mailbox_renew(api, receiver);
 }
 
-void mailbox_open(struct api *api, struct gossip_registration *listing, struct span shown,
-                  bool must_describe)
+void mailbox_open(struct api *api, struct gossip_registration *listing, struct span shown)
 {
     const struct view_peer *peer = view_peer_find(&api->view, listing->peer.peer_id);
     struct receiver *receiver = receiver_get(&api->messages->store, listing->peer.peer_id);
@@ -365,7 +364,7 @@ void mailbox_open(struct api *api, struct gossip_registration *listing, struct s
 
     mailbox->asked_ms = api->http.now_ms;
     reader_follow(api, receiver, 0);
-    if (peer != NULL && !must_describe && !is_listing(peer)) {
+    if (peer != NULL && !mailbox_is_listing(peer)) {
         if (is_read_in_place(api, peer)) {
             mailbox_renew_if_due(api, receiver, peer);
             return;

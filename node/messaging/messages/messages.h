@@ -117,9 +117,10 @@ struct mailbox_reader {
  *
  * A peer that does not exist is registered as `listing` for MAILBOX_TTL_S, and such a listing
  * follows its reader from node to node. Any other peer stays where and as it is, and only gets a
- * heartbeat, unless `must_describe` is set. `shown` is the client's lease token, or empty. */
-void mailbox_open(struct api *, struct gossip_registration *listing, struct span shown,
-                  bool must_describe);
+ * heartbeat. `shown` is the client's lease token, or empty. */
+void mailbox_open(struct api *, struct gossip_registration *listing, struct span shown);
+/* Returns true if the peer's record is one that reading a mailbox creates. */
+bool mailbox_is_listing(const struct view_peer *);
 /* Calls reader->wake as soon as the peer has an unread message, or at `until_ms` if there is none.
  * Call mailbox_open first. */
 void mailbox_wait(struct api *, struct span peer_id, struct mailbox_reader *, uint64_t until_ms);

@@ -35,7 +35,6 @@ class Peer:
     is_kept: bool = False
     in_maintenance: bool = False
     reason: str = ""
-    may_stay_paused: bool = False  # no node has a claim to run the check
 
     def is_listing(self):
         """Returns True if the peer exists only because someone reads its messages."""
@@ -140,11 +139,12 @@ class Model:
         return status
 
     def set_status(self, name, metadata):
-        """Replaces only the description."""
+        """Changes only the status in the metadata."""
         status = self.read(name)
         if status == 200:
-            self.peers[name].description = Description(AGENT, 0, metadata)
-            self.peers[name].may_stay_paused = True
+            old = self.peers[name].description
+            self.peers[name].description = dataclasses.replace(
+                old, metadata={**old.metadata, **metadata})  # fmt: skip
         return status
 
     # --- The configuration ---

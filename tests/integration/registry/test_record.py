@@ -163,6 +163,18 @@ def test_reading_messages_changes_nothing(cluster, port):
         assert fields(node, "web", *names) == before
 
 
+def test_set_status_changes_only_the_status_of_a_registered_peer(cluster, port):
+    home, other = cluster.start(2)
+    assert home.register("web", address="127.0.0.1", port=port, check={}, ttl_seconds=40,
+                         metadata={"v": 1}).ok  # fmt: skip
+    wait_for(other, "web", health="healthy")
+    before = fields(other, "web", "home", "archetypes", "address", "port", "ttl_seconds", "check",
+                    "check_paused", "health")  # fmt: skip
+    for node in home, other:
+        call_tool(node, "web", "set_status", doing=node.name)
+        wait_for(other, "web", **before, metadata={"v": 1, "doing": node.name})
+
+
 def test_large_mailbox_is_read_once_and_in_order_on_another_node(cluster):
     home, reader, sender = cluster.start(3)
     assert home.register("web").ok and read(home, "web") == []

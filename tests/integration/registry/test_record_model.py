@@ -177,6 +177,8 @@ class Run:
         self.wait_listed(node, name)
 
     def set_status(self, node, name):
+        if self.is_down and name in self.model.peers and not self.model.peers[name].is_listing():
+            return  # the status of a registered peer needs its home node
         status = {"doing": f"task {self.dice.randrange(10**6)}"}
         wanted = self.model.set_status(name, status)
         self.expect(self.call_mcp(node, name, "tools/call", name="set_status", arguments=status),
@@ -246,8 +248,7 @@ class Run:
                 if (peer and observed(peer)) != wanted.get(name):
                     found[node.name, name] = {"real": peer, "model": wanted.get(name)}
                 elif peer and peer.get("check_paused") and not self.is_down:
-                    if not self.model.peers[name].may_stay_paused:
-                        found[node.name, name] = {"paused": peer}
+                    found[node.name, name] = {"paused": peer}
         return found
 
     def compare(self):
