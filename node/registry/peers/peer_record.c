@@ -115,7 +115,8 @@ bool peer_record_change(struct api *api, struct record_change *change)
             return false;
         health.reputation = reputation_next(api, &current, registration);
     } else if (change->kind == RECORD_DECLARE) {
-        health_declare(&current.health, &health);
+        health_declare(
+            current.exists || change->removed == NULL ? &current.health : change->removed, &health);
     } else if (current.exists) {
         health = health_keep(api, &current, change->from);
         registration->has_token = current.record.has_token;

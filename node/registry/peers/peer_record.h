@@ -26,6 +26,8 @@ struct record_change {
     /* The client's address, or NULL. A check that is kept from another node is paused, unless the
      * client could have registered it here. */
     const struct addr *from;
+    /* For RECORD_DECLARE: the health in the peer's last record if it has been removed, or NULL. */
+    const struct health *removed;
     uint8_t room[OBSERVED_MAX_BYTES];
 };
 

@@ -25,6 +25,11 @@ struct static_service {
     struct addr addr; /* ADDR_NONE until the name has resolved */
     bool is_resolving, is_unresolved;
     uint64_t resolve_ms, renew_ms; /* when to resolve the name and to renew the lease next */
+    /* While the peer is missing, the health data of its last record, and that record's home node.
+     * Another node that declared the service too may have removed it during maintenance. */
+    uint8_t removed[OBSERVED_MAX_BYTES];
+    size_t removed_len;
+    uint64_t removed_home;
 };
 
 static struct static_service *service_find(const struct static_services *services, struct span id)
@@ -106,7 +111,7 @@ static void service_keep(struct api *api, struct static_service *entry, uint64_t
     struct record_change change = {.kind = RECORD_DECLARE, .registration = &registration};
     uint8_t room[OBSERVED_MAX_BYTES];
     struct record record;
-    struct health known;
+    struct health known, removed;
     const struct view_peer *peer = peer_read(api, entry->service.id, &record, &known);
 
     if (known.is_static && !known.is_adopted && record.home != api->view.own_tag &&
@@ -120,6 +125,8 @@ static void service_keep(struct api *api, struct static_service *entry, uint64_t
         entry->addr = known.at;
     struct health health = health_wanted(entry);
     registration.seen = health_write(&health, room);
+    if (health_of_seen(span_of(entry->removed, entry->removed_len), entry->removed_home, &removed))
+        change.removed = &removed;
     (void)peer_record_change(api, &change);
     statement_peer_unique(&registration.peer);
     if (peer != NULL && view_lease_of(&api->view, peer) != NULL && now_ms < entry->renew_ms &&
@@ -331,9 +338,18 @@ void static_services_on_update(struct static_services *services, const struct re
     if (services->api == NULL)
         return;
     leftover_remove(services, record);
-    if (services->count > 0 && view_peer_find(&services->api->view, record->peer.peer_id) == NULL &&
-        service_find(services, record->peer.peer_id) != NULL)
-        loop_timer_start(&services->timer, 0);
+    if (services->count == 0 || view_peer_find(&services->api->view, record->peer.peer_id) != NULL)
+        return;
+    struct static_service *entry = service_find(services, record->peer.peer_id);
+    struct span data = statement_observed(record);
+
+    if (entry == NULL)
+        return;
+    entry->removed_len = data.len <= sizeof entry->removed ? data.len : 0;
+    entry->removed_home = record->home;
+    if (entry->removed_len > 0)
+        memcpy(entry->removed, data.data, data.len);
+    loop_timer_start(&services->timer, 0);
 }
 
 struct ssl_ctx_st *static_services_tls(const struct static_services *services, struct span peer_id)

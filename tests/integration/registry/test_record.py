@@ -3,6 +3,7 @@
 
 import concurrent.futures
 import shutil
+import signal
 import socket
 
 import pytest
@@ -110,6 +111,21 @@ def test_maintenance_survives_when_the_standby_node_starts_first(cluster, port):
     restart(cluster, holder, standby)
     for node in cluster.nodes:
         wait_for(node, "db", static=True, maintenance=True, check_paused=None)
+
+
+def test_maintenance_survives_when_the_holder_stops_declaring_the_service(cluster, port):
+    line, file = f"postgres 127.0.0.1:{port} id=db", cluster.folder / "holder.conf"
+    file.write_text(f"service = {line}\n")
+    holder = cluster.add("holder", ["--config", str(file)])
+    wait_for(holder, "db", health="healthy")
+    standby = cluster.add("standby", ["--service", line])
+    cluster.wait_all_alive()
+    wait_for(standby, "db", home="holder")
+    report(standby, "db", maintenance=True, health="unhealthy")
+    file.write_text("")
+    holder.process.send_signal(signal.SIGHUP)
+    wait_for(standby, "db", home="standby", maintenance=True)
+    assert report(standby, "db", maintenance=False).json()["health"] == "unhealthy"
 
 
 def test_saved_orphan_keeps_its_maintenance_and_its_paused_check(network, port):  # noqa: F811
