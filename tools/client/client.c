@@ -170,6 +170,9 @@ static bool is_open_to_admin(const char *method, const char *path)
 static bool wants_admin(const struct client *client, const char *method, const char *path,
                         const struct client_said *said)
 {
+    /* Only an administrator may remove a static service that another node has taken over. */
+    if (said->code == CURLE_OK && said->http == 409)
+        return strcmp(method, "DELETE") == 0;
     if (said->code != CURLE_OK || said->http != 401)
         return false;
     json_auto_t *answer = json_text_read(said->text, 0);

@@ -211,8 +211,7 @@ def test_taken_over_static_service_can_be_removed(keyed, serve, remover):
     assert other.session.delete(other.url("/v1/peers/db")).status_code == 409
     del home.options[-2:]
     if remover == "administrator":
-        token = aurora("token", "new", "--data", other.data, "--can", "admin")
-        aurora("--node", other.url(""), "--api-key", token, "deregister", "db")
+        aurora("--data", other.data, "deregister", "db")
     else:
         if remover == "node_without_disk":
             shutil.rmtree(home.data)
