@@ -69,6 +69,12 @@ void address_reuse_claim(struct address_reuse *reuse, const struct addr *addr,
         address->claimed_ms = registered_ms;
 }
 
+void address_reuse_resume(struct address_user *user, uint64_t since_ms, uint64_t now_ms)
+{
+    user->passed_ms = since_ms;
+    user->failed_ms = now_ms;
+}
+
 bool address_reuse_detect(struct address_user *user, bool has_connected, bool has_passed,
                           uint64_t now_ms)
 {

@@ -4,7 +4,8 @@
  * A check cannot tell which service responds, and one server may be registered under many IDs. A
  * peer therefore counts as replaced only if it passed its check, then stopped accepting
  * connections, and another peer has registered a check of the same address and port since that
- * pass. All times are wall-clock times, like those in records. */
+ * pass. A time in which no node checked it counts as such an outage. All times are wall-clock
+ * times, like those in records. */
 #pragma once
 
 #include <stdbool.h>
@@ -34,6 +35,8 @@ void address_reuse_add(struct address_reuse *, struct address_user *, const stru
 void address_reuse_remove(struct address_reuse *, struct address_user *);
 /* Records that a peer has registered a check of this address, on any node. */
 void address_reuse_claim(struct address_reuse *, const struct addr *, uint64_t registered_ms);
+/* Records that no node has checked the peer since `since_ms`, which counts as an outage. */
+void address_reuse_resume(struct address_user *, uint64_t since_ms, uint64_t now_ms);
 /* Records the result of a check. Returns true if the peer has been replaced. */
 bool address_reuse_detect(struct address_user *, bool has_connected, bool has_passed,
                           uint64_t now_ms);

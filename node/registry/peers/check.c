@@ -56,6 +56,31 @@ void check_trust(struct check *check)
     check->replaced_ms = check->user.passed_ms = check->user.failed_ms = 0;
 }
 
+bool check_resume(struct api *api, struct check *check, uint64_t interval_ms)
+{
+    struct health health;
+    struct record record = check_record(check, &health);
+    const struct view_peer *peer = view_peer_find(&api->view, record.peer.peer_id);
+    uint64_t now_ms = clock_wall_ms();
+
+    if (health.sight == SEEN_NOTHING)
+        return false;
+    check->user.passed_ms = now_ms;
+    /* An error status does not renew the lease, which then does not show when checking stopped. */
+    if (peer->lease != 0 && health.sight >= SEEN_STATUS_MIN && health_is_failed_check(health.sight))
+        return false;
+    /* A restored lease shows the last passed check, and the node may have run until the next. */
+    uint64_t since_ms = view_last_seen_us(&api->view, peer, now_ms * 1000) / 1000 +
+                        (peer->lease != 0 ? interval_ms : 0);
+    if (since_ms < record.registered_at_ms)
+        since_ms = record.registered_at_ms;
+    if (health.is_static || since_ms >= now_ms)
+        return false;
+    address_reuse_resume(&check->user, since_ms, now_ms);
+    takeover_search_soon(api);
+    return true;
+}
+
 /* Returns true if another service has the peer's address. This node then stops renewing the lease,
  * so a later heartbeat must be the peer's own, and proves that it is alive after all. */
 static bool check_is_replaced(struct api *api, struct check *check, bool has_connected,
@@ -119,7 +144,10 @@ void check_claim_address(struct api *api, const struct check *check, const struc
         return;
     if (check != NULL)
         (void)check_record(check, &known);
-    if (!addr_equal(&known.at, &health.at))
-        address_reuse_claim(&api->checks->reuse, &health.at,
-                            record->registered_at_ms < now_ms ? record->registered_at_ms : now_ms);
+    if (addr_equal(&known.at, &health.at))
+        return;
+    /* A peer that has only repeated its registration has a result from before that. */
+    uint64_t claimed_ms =
+        health.since_ms < record->registered_at_ms ? health.since_ms : record->registered_at_ms;
+    address_reuse_claim(&api->checks->reuse, &health.at, claimed_ms < now_ms ? claimed_ms : now_ms);
 }

@@ -25,6 +25,9 @@ struct check {
 struct record check_record(const struct check *check, struct health *health);
 /* Forgets any outage, because the peer has registered or sent a heartbeat since. */
 void check_trust(struct check *check);
+/* Prepares a new check to detect a reused address. Returns true if no node has run it for a while,
+ * as after a restart or before a takeover. Its first run must then wait for takeover_search. */
+bool check_resume(struct api *, struct check *, uint64_t interval_ms);
 /* Renews the lease if the check has passed, or has not failed often enough to count. Reports the
  * result if it counts and differs from the recorded one. Errors are ignored: the next check tries
  * again. */

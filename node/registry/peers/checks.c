@@ -450,8 +450,8 @@ static void check_start(struct api *api, struct check *check, const struct healt
     check->failures = check->successes = 0;
     check->replaced_ms = health->sight == SEEN_REPLACED ? clock_mono_ms() : 0;
     address_reuse_add(&api->checks->reuse, &check->user, &health->at);
-    if (health->sight != SEEN_NOTHING)
-        check->user.passed_ms = clock_wall_ms();
+    if (check_resume(api, check, check_every_ms(check)))
+        delay_ms += 2 * (uint64_t)TAKEOVER_GATHER_MS;
     check->turn.lane =
         health_state_of(health->sight) == HEALTH_HEALTHY ? LANE_RESPONSIVE : LANE_NEW;
     check_schedule_add(&api->checks->turns, &check->turn, &health->at);

@@ -4,7 +4,7 @@
 
 #include "crypto/hash.h"
 #include "node/registry/api/api_command.h"
-#include "node/registry/peers/checks.h"
+#include "node/registry/peers/check.h"
 #include "node/registry/peers/static_services.h"
 #include "node/system/clock.h"
 #include "node/system/net.h"
@@ -90,10 +90,11 @@ void takeover_on_result(struct api *api, const struct record *record, struct hea
 
     /* A refusal, a timeout or a failed handshake may be due to this node's firewall or trust store.
      */
-    if ((result != SEEN_OPEN && result < SEEN_STATUS_MIN) ||
+    if ((result != SEEN_OPEN && result != SEEN_REPLACED && result < SEEN_STATUS_MIN) ||
         !takeover_turn(api, record, health, &delay_ms))
         return;
-    if (counts && health_state_of(result) != health_state_of(health->sight)) {
+    if (result == SEEN_REPLACED ||
+        (counts && health_state_of(result) != health_state_of(health->sight))) {
         health->sight = result;
         health->since_ms = clock_wall_ms();
     }
@@ -114,21 +115,31 @@ void takeover_search(void *context)
 
     for (size_t i = 0; i < api->view.peers.count; i++) {
         const struct view_peer *peer = peer_order_any(&api->view.peers, &place);
+        bool is_orphaned = view_peer_is_orphaned(&api->view, peer);
 
-        if (!view_peer_is_orphaned(&api->view, peer))
+        if (!is_orphaned && api->checks->by_id.count == 0)
             continue;
         statement_record_of(peer->record, &record);
-        checks_update(api, peer->record, &record);
+        if (is_orphaned)
+            checks_update(api, peer->record, &record);
+        else
+            check_claim_address(api, NULL, &record);
     }
 }
 
-/* Waits a moment, so that one pass over the peers serves all nodes that fail together. */
+/* Waits a moment, so that one pass over the peers serves all nodes that fail together, and all
+ * checks that resume together. */
+void takeover_search_soon(struct api *api)
+{
+    if (!loop_timer_is_running(&api->checks->orphans_timer))
+        loop_timer_start(&api->checks->orphans_timer, TAKEOVER_GATHER_MS);
+}
+
 void takeover_on_home(struct api *api, const struct gossip_event *event)
 {
     const struct view_home *home = view_home_find(&api->view, event->home.tag, event->home.epoch);
 
     if (api->checks->loop != NULL && api->options.takes_over_checks &&
-        event->home.presence == HOME_GONE && home != NULL && home->peer_count > 0 &&
-        !loop_timer_is_running(&api->checks->orphans_timer))
-        loop_timer_start(&api->checks->orphans_timer, TAKEOVER_GATHER_MS);
+        event->home.presence == HOME_GONE && home != NULL && home->peer_count > 0)
+        takeover_search_soon(api);
 }

@@ -21,7 +21,9 @@ bool takeover_turn(const struct api *, const struct record *, const struct healt
  * the service. `counts` is false if the check's threshold has not been reached. */
 void takeover_on_result(struct api *, const struct record *, struct health *, unsigned result,
                         bool counts);
-/* Starts trials for all orphans. This is the callback of checks.orphans_timer. */
+/* Starts trials for all orphans, and records which peers have registered the addresses of this
+ * node's checks. This is the callback of checks.orphans_timer. */
 void takeover_search(void *api);
+void takeover_search_soon(struct api *);
 /* Call this for GOSSIP_EVENT_HOME. */
 void takeover_on_home(struct api *, const struct gossip_event *);

@@ -164,6 +164,29 @@ def test_failing_service_is_taken_over_as_unhealthy(keyed, serve):
     wait_for(other, ["web"], home=other.name, health="unhealthy")
 
 
+@pytest.mark.parametrize("resumer", ["home", "newcomer"])
+def test_address_that_is_reused_while_no_node_checks_it(keyed, serve, resumer):
+    server, unshared = serve(), serve()
+    home, other, newcomer = keyed.plan(3)
+    other.options += ["--check-takeover", "off"]
+    keyed.launch(home, other)
+    for node in home, other:
+        node.wait_converged()
+    register(home, server, "dead")
+    for name in "alive", "alias":
+        register(home, unshared, name)
+    wait_for(other, ["dead", "alive", "alias"], health="healthy")
+    home.stop()
+    register(other, unshared, "clock")
+    wait_until(lambda: unshared.requests["/clock"] >= 3, 10, "the home node has missed a check")
+    assert other.session.delete(other.url("/v1/peers/clock")).ok
+    register(other, server, "successor")
+    node = home if resumer == "home" else newcomer
+    keyed.launch(node)
+    wait_for(other, ["dead"], home=node.name, replaced=True)
+    wait_for(other, ["alive", "alias"], home=node.name, health="healthy")
+
+
 def test_check_that_an_adoption_has_paused_is_resumed(keyed, serve):
     server = serve()
     home, passive, other = keyed.plan(3)
