@@ -44,9 +44,12 @@ static bool health_register(const struct api *api, const struct current *current
 {
     const struct health *known = &current->health;
     struct health_report *report = &health->report;
-    bool is_same = current->is_checked_here && health_is_same_check(known, health);
+    /* A loopback or link-local address may be a different service on each host. */
+    bool is_same = health_is_same_check(known, health) &&
+                   (current->is_checked_here || net_is_routable(&health->at));
 
-    if (!is_same && health->at.family != ADDR_NONE && !may_check(api, &health->at))
+    if (!(is_same && current->is_checked_here) && health->at.family != ADDR_NONE &&
+        !may_check(api, &health->at))
         return false;
     if (is_same && known->sight != SEEN_FAILING && known->sight != SEEN_REPLACED) {
         health->since_ms = known->since_ms;

@@ -187,6 +187,15 @@ def test_address_that_is_reused_while_no_node_checks_it(keyed, serve, resumer):
     wait_for(other, ["alive", "alias"], home=node.name, health="healthy")
 
 
+def test_registration_at_another_node_keeps_the_result(keyed, serve):
+    server = serve()
+    home, other = keyed.start(2)
+    register(home, server, "web")
+    wait_for(other, ["web"], health="healthy")
+    register(other, server, "web", check={**CHECK, "path": "/web", "success_threshold": 100})
+    wait_for(other, ["web"], home=other.name, health="healthy", check_pending=None)
+
+
 def test_check_that_an_adoption_has_paused_is_resumed(keyed, serve):
     server = serve()
     home, passive, other = keyed.plan(3)
