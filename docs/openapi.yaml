@@ -1839,8 +1839,8 @@ components:
           type: string
           enum: [live, orphaned]
           description: >-
-            `orphaned` means that the home node is down, and that the peer will be removed unless it sends a
-            heartbeat
+            `orphaned` means that the home node is down, or that the peer has sent no heartbeat since its check was
+            paused. The peer will be removed unless it sends a heartbeat
         health:
           type: string
           enum: [healthy, unhealthy, unknown]

@@ -19,10 +19,11 @@
 #define HEALTH_DATA_REPUTATION_BYTES 11
 #define HEALTH_DATA_MORE_BYTES       3 /* ends with the flags */
 /* If the fixed part has no address family, the real one precedes the address, with these bits. */
-#define HEALTH_DATA_FAMILY      0x1f
-#define HEALTH_DATA_TAKEN_OVER  0x20 /* the check is paused, but the host program runs it anyway */
-#define HEALTH_DATA_HAS_OPTIONS 0x40
-#define HEALTH_DATA_IS_RUNNING  0x80
+#define HEALTH_DATA_FAMILY        0x0f
+#define HEALTH_DATA_HAS_HEARTBEAT 0x10 /* the check is paused, and the peer is alive */
+#define HEALTH_DATA_TAKEN_OVER    0x20 /* the host program runs the paused check anyway */
+#define HEALTH_DATA_HAS_OPTIONS   0x40
+#define HEALTH_DATA_IS_RUNNING    0x80
 
 enum {
     HEALTH_FLAG_REPORTED = 3, /* two bits for the reported health */

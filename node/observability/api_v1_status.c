@@ -437,7 +437,7 @@ static void put_peer_now(struct api *api, struct json_writer *json, const struct
     writer_put_bool(json, "visible", peer != NULL);
     if (peer != NULL) {
         writer_put_string(json, "status",
-                          view_peer_is_orphaned(&api->view, peer) ? "orphaned" : "live");
+                          view_peer_is_unattended(&api->view, peer) ? "orphaned" : "live");
         writer_put_text(json, "home",
                         view_node_name(&api->view, view_home_of(&api->view, peer)->tag, room));
     }

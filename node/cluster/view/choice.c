@@ -42,6 +42,8 @@ enum choice_grade choice_grade_of(const struct view *view, const struct view_pee
 {
     if (!peer->is_unhealthy && peer->is_pending)
         return CHOICE_PENDING;
+    if (!peer->is_unhealthy && peer->is_unconfirmed)
+        return CHOICE_ORPHANED;
     if (!peer->is_unhealthy)
         return view_peer_is_orphaned(view, peer) && !is_check_recent(view, peer) ? CHOICE_ORPHANED
                                                                                  : CHOICE_GOOD;
@@ -70,7 +72,7 @@ static enum choice_grade best_worker_grade(const struct view *view, const struct
     while (best != CHOICE_GOOD && (peer = selection_next(&selection)) != NULL) {
         enum choice_grade grade = peer->is_pending ? CHOICE_PENDING : CHOICE_GOOD;
 
-        if (!peer->is_unhealthy && grade < best && !view_peer_is_orphaned(view, peer) &&
+        if (!peer->is_unhealthy && grade < best && !view_peer_is_unattended(view, peer) &&
             is_worker(peer) && selection_takes(&selection, peer))
             best = grade;
     }

@@ -245,6 +245,7 @@ static bool fields_read(struct span rest, struct health *health)
     if (family == ADDR_NONE && (at = field_take(&rest, 1)) != NULL) {
         health->is_adopted = (*at & HEALTH_DATA_IS_RUNNING) == 0;
         health->is_taken_over = health->is_adopted && (*at & HEALTH_DATA_TAKEN_OVER) != 0;
+        health->has_heartbeat = (*at & HEALTH_DATA_HAS_HEARTBEAT) != 0;
         reads_options = (*at & HEALTH_DATA_HAS_OPTIONS) != 0;
         family = *at & HEALTH_DATA_FAMILY;
         ip_bytes = address_bytes(family);
@@ -334,6 +335,8 @@ static size_t target_write(const struct health *health, bool writes_options, uin
     size_t len = 0, ip_bytes = address_bytes(health->at.family);
     unsigned bits = health->is_taken_over ? HEALTH_DATA_TAKEN_OVER : 0u;
 
+    if (health_is_paused(health) && health->has_heartbeat)
+        bits |= HEALTH_DATA_HAS_HEARTBEAT;
     if (writes_options)
         bits |= HEALTH_DATA_HAS_OPTIONS | (health->is_adopted ? 0u : HEALTH_DATA_IS_RUNNING);
     if (writes_options || health->is_adopted)

@@ -68,6 +68,7 @@ struct health {
      * static service. That node takes the peer back when it returns. */
     bool is_adopted;
     bool is_taken_over; /* the home node runs the check of an adopted peer (takeover.h) */
+    bool has_heartbeat; /* the peer has sent a heartbeat to the node that paused its check */
     struct health_report report;
     /* How well the peer's recent jobs went. `last_ms` is wall-clock time, in whole seconds. */
     struct reputation reputation;
@@ -77,6 +78,13 @@ struct health {
 static inline bool health_is_paused(const struct health *health)
 {
     return health->is_adopted && !health->is_taken_over;
+}
+
+/* Returns true if nothing has shown that the peer is alive since a node adopted it. An operator's
+ * report also adopts a peer, which may have died together with its home node. */
+static inline bool health_is_unconfirmed(const struct health *health)
+{
+    return health_is_paused(health) && !health->has_heartbeat;
 }
 
 #define HEALTH_PATH_MAX_BYTES 120

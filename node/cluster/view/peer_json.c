@@ -95,7 +95,7 @@ void peer_json_put_health(const struct view *view, struct json_writer *json,
     statement_record_of(peer->record, &record);
     (void)health_read(&record, &health);
     put_weight(json, &record.peer);
-    put_health_fields(json, view_peer_is_orphaned(view, peer), &health);
+    put_health_fields(json, view_peer_is_unattended(view, peer), &health);
 }
 
 static void put_rest(const struct view *view, struct json_writer *json,
@@ -109,7 +109,7 @@ static void put_rest(const struct view *view, struct json_writer *json,
 
     put_weight(json, &record.peer);
     writer_put_text(json, "home", view_node_name(view, view_home_of(view, peer)->tag, room));
-    put_health_fields(json, view_peer_is_orphaned(view, peer), &health);
+    put_health_fields(json, view_peer_is_unattended(view, peer), &health);
     if (health.reputation.jobs > 0)
         reputation_json_put(json, &health.reputation, record.registered_at_ms, now_wall_us / 1000);
     put_issuer(json, &record.peer);

@@ -147,7 +147,7 @@ static bool peer_is_at(const struct view *view, const struct view_peer *peer, st
 
 static bool peer_has_status(const struct view *view, const struct view_peer *peer, unsigned status)
 {
-    return status == 0 || (status >> view_peer_is_orphaned(view, peer) & 1) != 0;
+    return status == 0 || (status >> view_peer_is_unattended(view, peer) & 1) != 0;
 }
 
 static bool matches(const struct view *view, const struct peer_query *query,

@@ -309,6 +309,7 @@ static void peer_add(struct view *view, uint64_t hash, const struct gossip_event
     (void)health_read(record, &health);
     peer->is_unhealthy = health_overall(&health) == HEALTH_UNHEALTHY;
     peer->is_pending = health_is_pending(&health);
+    peer->is_unconfirmed = health_is_unconfirmed(&health);
     home->peer_count++;
     view->unlisted_count += peer->is_unlisted;
     view->unhealthy_count += peer->is_unhealthy && !peer->is_unlisted;
@@ -407,6 +408,11 @@ static void on_heartbeat(struct view *view, const struct gossip_event *event)
 bool view_peer_is_orphaned(const struct view *view, const struct view_peer *peer)
 {
     return peer->lease == 0 && view_home_of(view, peer)->presence == HOME_GONE;
+}
+
+bool view_peer_is_unattended(const struct view *view, const struct view_peer *peer)
+{
+    return peer->is_unconfirmed || view_peer_is_orphaned(view, peer);
 }
 
 bool view_is_static_service(const struct view *view, struct span peer_id)

@@ -70,7 +70,7 @@ struct view_lease {
 };
 
 /* Widths of the slot numbers in struct view_peer. */
-#define VIEW_HOME_BITS      20
+#define VIEW_HOME_BITS      19
 #define VIEW_LEASE_BITS     21
 #define VIEW_FRAGMENT_BITS  19
 #define VIEW_SLOT_MAX(bits) ((UINT32_C(1) << (bits)) - 1)
@@ -87,6 +87,7 @@ struct view_peer {
     uint64_t is_unlisted : 1;
     uint64_t is_unhealthy : 1; /* the peer's health check or its last jobs have failed (health.h) */
     uint64_t is_pending : 1;   /* the peer's health check has no result yet */
+    uint64_t is_unconfirmed : 1; /* see health_is_unconfirmed */
     /* Set if the peer was saved before the last restart (remembered.h), and no event has confirmed
      * it yet. */
     uint64_t is_remembered : 1;
@@ -237,3 +238,6 @@ struct span view_node_name(const struct view *, uint64_t tag, char room[NUMBER_H
  * alive, and after that the time at which the home node was last known to be alive. */
 uint64_t view_last_seen_us(const struct view *, const struct view_peer *, uint64_t now_wall_us);
 bool view_peer_is_orphaned(const struct view *, const struct view_peer *);
+/* Returns true if clients see the peer as "orphaned": its home node is gone, or a node has adopted
+ * it without any sign that it is alive. */
+bool view_peer_is_unattended(const struct view *, const struct view_peer *);

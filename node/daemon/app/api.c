@@ -33,6 +33,7 @@
 #include "node/registry/lists/watch.h"
 #include "node/registry/peers/checks.h"
 #include "node/registry/peers/delayed_removal.h"
+#include "node/registry/peers/peer_record.h"
 #include "node/registry/peers/takeover.h"
 
 static const char stopping[] = "this node is stopping; try another node";
@@ -298,6 +299,8 @@ void api_on_event(struct api *api, const struct gossip_event *event)
         workers_check_health(api), api_v1_status_note(api);
     if (record != NULL)
         checks_on_update(api, event, record);
+    if (event->kind == GOSSIP_EVENT_HEARTBEAT && checks_run_here(api))
+        peer_record_on_heartbeat(api, event->heartbeat.record);
     if (event->kind == GOSSIP_EVENT_HOME)
         takeover_on_home(api, event);
     signal_clients_on_event(api, event);

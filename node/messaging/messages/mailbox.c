@@ -315,12 +315,20 @@ static bool can_fetch(const struct api *api, const struct view_peer *peer)
            view_member_reads(view_member_find(&api->view, home), MESSAGE_FETCH_VERSION);
 }
 
-/* Returns true if reading leaves the peer's record as it is, and only sends a heartbeat. */
+static bool is_node_managed(const struct view_peer *peer)
+{
+    struct record record;
+
+    statement_record_of(peer->record, &record);
+    return health_is_node_managed(&record);
+}
+
+/* Returns true if reading leaves the peer's record as it is, and at most sends a heartbeat. */
 static bool is_read_in_place(const struct api *api, const struct view_peer *peer)
 {
     return !mailbox_is_listing(peer) &&
-           (view_peer_is_orphaned(&api->view, peer) || can_fetch(api, peer) ||
-            view_is_home_of(&api->view, view_peer_id(peer)));
+           (is_node_managed(peer) || view_peer_is_orphaned(&api->view, peer) ||
+            can_fetch(api, peer) || view_is_home_of(&api->view, view_peer_id(peer)));
 }
 
 static bool command_send(struct api *api, struct receiver *receiver, struct gossip_command command)
@@ -332,15 +340,27 @@ static bool command_send(struct api *api, struct receiver *receiver, struct goss
     return true;
 }
 
-/* Like any heartbeat, this adopts the peer if its home node does not respond. */
+static void remote_begin(struct api *, struct receiver *);
+
+/* Like any heartbeat, this adopts the peer if its home node does not respond. A peer with a check
+ * gets no heartbeat, because a reader does not show that its service is running. */
 static void mailbox_renew(struct api *api, struct receiver *receiver)
 {
+    const struct view_peer *peer = view_peer_find(&api->view, receiver_name(receiver));
     struct gossip_command command = {
         .kind = GOSSIP_TELL_HOME,
         .to_home = {.kind = COMMAND_HEARTBEAT, .peer_id = receiver_name(receiver)}};
 
-    if (receiver->registrations == 0)
+    if (receiver->registrations > 0)
+        return;
+    if (peer == NULL || !is_node_managed(peer)) {
         receiver->mailbox->is_renewing = command_send(api, receiver, command);
+    } else if (view_is_home_of(&api->view, view_peer_id(peer))) {
+        mailbox_list(api, receiver);
+        messages_due(api, 0);
+    } else if (can_fetch(api, peer) && !view_peer_is_orphaned(&api->view, peer)) {
+        remote_begin(api, receiver);
+    }
 }
 
 /* Sends a heartbeat if one is due, or if the mailbox has lost track of the peer. */

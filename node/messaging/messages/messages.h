@@ -117,7 +117,7 @@ struct mailbox_reader {
  *
  * A peer that does not exist is registered as `listing` for MAILBOX_TTL_S, and such a listing
  * follows its reader from node to node. Any other peer stays where and as it is, and only gets a
- * heartbeat. `shown` is the client's lease token, or empty. */
+ * heartbeat, unless it has a check. `shown` is the client's lease token, or empty. */
 void mailbox_open(struct api *, struct gossip_registration *listing, struct span shown);
 /* Returns true if the peer's record is one that reading a mailbox creates. */
 bool mailbox_is_listing(const struct view_peer *);

@@ -97,7 +97,7 @@ static bool is_usable(const struct api *api, struct span peer_id)
 {
     const struct view_peer *peer = view_peer_find(&api->view, peer_id);
 
-    return peer != NULL && !peer->is_unhealthy && !view_peer_is_orphaned(&api->view, peer);
+    return peer != NULL && !peer->is_unhealthy && !view_peer_is_unattended(&api->view, peer);
 }
 
 static bool has_archetype(const struct record *record, struct span string)

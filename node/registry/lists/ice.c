@@ -112,7 +112,7 @@ static bool put_stun_peers(const struct api *api, struct json_writer *json)
     char url[URL_MAX_BYTES];
 
     while (count < ICE_STUN_MAX && walk_next(&walk, url)) {
-        if (view_peer_is_orphaned(&api->view, walk.peer) || url_is_own_stun(api, url))
+        if (view_peer_is_unattended(&api->view, walk.peer) || url_is_own_stun(api, url))
             continue;
         put_stun(json, url);
         count++;

@@ -124,8 +124,10 @@ bool peer_record_change(struct api *api, struct record_change *change)
         health = health_keep(api, &current, change->from);
         registration->has_token = current.record.has_token;
         memcpy(registration->token_hash, current.record.token_hash, LEASE_TOKEN_HASH_BYTES);
-        if (change->kind == RECORD_MOVE)
+        if (change->kind == RECORD_MOVE) {
             registration->peer = current.record.peer;
+            health.has_heartbeat = true; /* the peer's own connection moves it */
+        }
     }
     if (health.since_ms == 0)
         health.since_ms = clock_wall_ms();
@@ -151,4 +153,19 @@ bool peer_record_observe(struct api *api, const struct record *record, struct he
         command.seen.write = *write;
     return !span_equal(command.seen.text, statement_observed(record)) &&
            api_tell_core(api, &command);
+}
+
+void peer_record_on_heartbeat(struct api *api, const struct blob *blob)
+{
+    const struct view_peer *peer =
+        blob != NULL ? view_peer_find(&api->view, statement_peer_id_of(blob_span(blob))) : NULL;
+    struct record record;
+    struct health health;
+
+    if (peer == NULL || !peer->is_unconfirmed || peer->record != blob)
+        return;
+    statement_record_of(peer->record, &record);
+    (void)health_read(&record, &health);
+    health.has_heartbeat = true;
+    (void)peer_record_observe(api, &record, &health, NULL);
 }

@@ -84,6 +84,25 @@ def test_adoption_pauses_a_check_until_its_node_returns(cluster):
         wait_for(other, "web", home="n0", health="healthy", check_paused=None)
 
 
+def test_only_a_heartbeat_shows_that_a_peer_with_a_paused_check_is_alive(cluster, port):
+    home, other = cluster.start(2)
+    for node, name, address in (home, "web", "192.0.2.1"), (other, "good", "192.0.2.2"):
+        assert node.register(name, address=address, port=port, archetypes=["web"], check={}).ok
+        wait_for(other, name, health="healthy")
+    assert home.stop() == 0
+    wait_for(other, "web", status="orphaned")
+    assert read(other, "web") == []
+    call_tool(other, "web", "set_status", doing="nothing")
+    assert record(other, "web")["home"] == "n0"
+    report(other, "web", health="healthy")
+    wait_for(other, "web", home="n1", check_paused=True, status="orphaned")
+    assert read(other, "web") == []
+    assert "192.0.2.1" not in other.get("/v1/traefik/web").text
+    assert other.heartbeat("web").ok
+    wait_for(other, "web", check_paused=True, status="live")
+    assert "192.0.2.1" in other.get("/v1/traefik/web").text
+
+
 def test_heartbeat_does_not_take_a_static_service(cluster, port):
     home = cluster.add("home", ["--service", f"postgres 127.0.0.1:{port} id=db"])
     other = cluster.add("other")
