@@ -1950,7 +1950,7 @@ components:
         maintenance: {type: integer}
         outage:
           type: object
-          description: Present if the service has no peers, and lost the last one to a failing check within the last hour
+          description: Present for an hour after the service has lost its last peer to a failing check or a dead node
           required: [since, peer_id]
           properties:
             since: {$ref: "#/components/schemas/Time"}

@@ -42,7 +42,7 @@ const struct command command_services = {
         "  maintenance   all peers are in maintenance\n"
         "  up            none of the above\n"
         "\n"
-        "A service whose last peer was removed while failing its check stays listed as down for\n"
+        "A service whose last peer was lost to a failing check or a dead node stays down for\n"
         "an hour, or until it has a peer again. `aurora why` with its LAST PEER shows the cause.\n"
         "\n"
         "example: aurora services --json",

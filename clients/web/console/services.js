@@ -73,7 +73,7 @@ function unhealthyText({ peer_id: id, health_reason: reason }) {
 function causeOfProblem({ service: { outage, failing, maintenance }, peers: [first] }) {
   if (outage)
     return phrase`The last peer, ${peerName(outage.peer_id)}, was removed at ${
-      moment(timeOf(outage.since))} while failing its health check.`;
+      moment(timeOf(outage.since))} after its health check failed or its node went down.`;
   if (!failing) return phrase`All peers are in maintenance, and receive no traffic.`;
   if (!first) return phrase`${count(failing, 'peer is', 'peers are')} unhealthy.`;
   const more = failing < 2 ? ''

@@ -49,14 +49,18 @@ static void outage_begin(struct view *view, struct blob *record, struct span nam
     table_add(&view->services.outages_by_name, view_hash(view, name), outage);
 }
 
-/* A deregistration and maintenance are planned, so they cause no outage. */
-static bool is_lost_while_failing(const struct record *record, enum peer_down_reason reason)
+/* A deregistration and maintenance are planned, so they cause no outage. Peers without a check
+ * come and go with their programs. */
+static bool is_lost_unplanned(const struct record *record, enum peer_down_reason reason)
 {
     struct health health;
 
-    return (reason == PEER_DOWN_EXPIRED || reason == PEER_DOWN_ORPHAN_GRACE) &&
-           health_read(record, &health) && health_is_failed_check(health.sight) &&
-           !health.report.is_in_maintenance;
+    if (!health_read(record, &health) || health.report.is_in_maintenance)
+        return false;
+    if (reason == PEER_DOWN_ORPHAN_GRACE)
+        return health_is_node_managed(record);
+    return reason == PEER_DOWN_EXPIRED &&
+           (health_is_failed_check(health.sight) || health_is_unconfirmed(&health));
 }
 
 void service_health_on_removal(struct view *view, struct blob *last, enum peer_down_reason reason,
@@ -65,7 +69,7 @@ void service_health_on_removal(struct view *view, struct blob *last, enum peer_d
     struct record record;
 
     statement_record_of(last, &record);
-    bool is_lost = is_lost_while_failing(&record, reason);
+    bool is_lost = is_lost_unplanned(&record, reason);
     for (size_t i = 0; i < record.peer.archetype_count; i++) {
         struct span name = record.peer.archetypes[i];
 
@@ -94,7 +98,7 @@ void service_health_free(struct view *view)
 
 /* --- Counts --- */
 
-enum peer_class service_health_class_of(const struct record *record)
+enum peer_class service_health_class_of(const struct record *record, bool is_home_gone)
 {
     static const enum peer_class classes[HEALTH_STATES] = {[HEALTH_UNKNOWN] = PEERS_UNKNOWN,
                                                            [HEALTH_HEALTHY] = PEERS_HEALTHY,
@@ -103,7 +107,12 @@ enum peer_class service_health_class_of(const struct record *record)
 
     if (!health_read(record, &health))
         return PEERS_UNKNOWN;
-    return health.report.is_in_maintenance ? PEERS_MAINTENANCE : classes[health_overall(&health)];
+    if (health.report.is_in_maintenance)
+        return PEERS_MAINTENANCE;
+    enum peer_class class = classes[health_overall(&health)];
+    return class == PEERS_HEALTHY && (is_home_gone || health_is_unconfirmed(&health))
+               ? PEERS_UNKNOWN
+               : class;
 }
 
 /* An archetype without peers is "up", so that it is not linked when it is created or freed. */

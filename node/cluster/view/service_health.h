@@ -5,8 +5,9 @@
  * services that have a problem, so listing them visits neither all peers nor all archetypes.
  *
  * An archetype disappears with its last peer. If that peer was lost while its health check was
- * failing, the service is remembered as an outage, until it has a peer again or for OUTAGE_KEEP_MS.
- * Each node derives this from the records that it has seen, so nothing is replicated. */
+ * failing or unattended, the service is remembered as an outage, until it has a peer again or for
+ * OUTAGE_KEEP_MS. Each node derives this from the records that it has seen, so nothing is
+ * replicated. */
 #pragma once
 
 #include <stddef.h>
@@ -56,7 +57,8 @@ struct service_row {
 void service_health_init(struct service_health *);
 void service_health_free(struct view *);
 
-enum peer_class service_health_class_of(const struct record *);
+/* An orphan that was healthy counts as unknown. */
+enum peer_class service_health_class_of(const struct record *, bool is_home_gone);
 /* Counts a peer that joins (`change` is 1) or leaves (-1) the archetype. */
 void service_health_count(struct view *, struct view_archetype *, enum peer_class, int change);
 /* Decides for each archetype of a removed peer, if it has no other peers, whether that is an

@@ -231,13 +231,40 @@ static void archetypes_change(struct view *view, const struct record *record, ui
                               const uint64_t digest[2])
 {
     const struct peer_description *peer = &record->peer;
-    struct counted_as as = {service_health_class_of(record), peer_server_of(record), false};
+    const struct view_home *home = view_home_of(view, cells_at(&view->cells, reference));
+    struct counted_as as = {service_health_class_of(record, home->presence == HOME_GONE),
+                            peer_server_of(record), false};
     size_t own_count = model_archetypes_own_count(record);
 
     for (size_t i = 0; i < peer->archetype_count; i++) {
         as.is_model = i >= own_count;
         if (!archetype_is_repeated(peer, i))
             change(view, peer->archetypes[i], reference, as, digest);
+    }
+}
+
+void view_recount_home(struct view *view, const struct view_home *home)
+{
+    bool is_gone = home->presence == HOME_GONE;
+    struct peer_order_place place = {0};
+    struct record record;
+
+    for (size_t i = 0; i < view->peers.count; i++) {
+        const struct view_peer *peer = peer_order_any(&view->peers, &place);
+
+        if (peer->home != home->reference)
+            continue;
+        statement_record_of(peer->record, &record);
+        enum peer_class before = service_health_class_of(&record, !is_gone);
+        enum peer_class after = service_health_class_of(&record, is_gone);
+        for (size_t k = 0; before != after && k < record.peer.archetype_count; k++) {
+            struct view_archetype *archetype = view_archetype_find(view, record.peer.archetypes[k]);
+
+            if (archetype_is_repeated(&record.peer, k))
+                continue;
+            service_health_count(view, archetype, after, 1);
+            service_health_count(view, archetype, before, -1);
+        }
     }
 }
 

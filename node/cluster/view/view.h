@@ -189,6 +189,8 @@ uint64_t view_peer_registered_ms(const struct view_peer *);
 struct view_stamp view_stamp_of(const struct view *, struct span archetype);
 /* Returns true if an answer made from this version of the view is still valid. */
 bool view_is_unchanged(const struct view *, struct view_stamp);
+/* Updates the services' counts after a home node has gone or returned. */
+void view_recount_home(struct view *, const struct view_home *);
 /* Invalidates all cached answers. */
 void view_invalidate(struct view *);
 

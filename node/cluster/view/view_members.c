@@ -95,10 +95,13 @@ void view_home_tidy(struct view *view, struct view_home *home)
 void view_on_home(struct view *view, const struct gossip_event *event)
 {
     struct view_home *home = view_home_open(view, event->home.tag, event->home.epoch);
+    bool was_gone = home->presence == HOME_GONE;
 
     home->presence = event->home.presence;
     home->since_ms = event->home.since_ms;
     home->grace_ms = event->home.grace_ms;
+    if (home->peer_count > 0 && was_gone != (home->presence == HOME_GONE))
+        view_recount_home(view, home);
     if (home->peer_count > 0)
         view_invalidate(view);
 }

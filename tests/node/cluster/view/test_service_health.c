@@ -182,13 +182,38 @@ Test(service_health, limits_omit_healthy_services_first)
 
 /* --- Outages --- */
 
-Test(service_health, only_a_failing_check_causes_an_outage)
+Test(service_health, failed_jobs_and_internal_peers_cause_no_outage)
 {
     peer_visit("p1", "orphaned", failing, PEER_DOWN_ORPHAN_GRACE);
     peer_visit("p2", "worker", failing_jobs, PEER_DOWN_EXPIRED);
     peer_visit("p3", "aurora-order", failing, PEER_DOWN_EXPIRED);
     cr_assert(is_outage("orphaned"));
     cr_assert_eq(json_array_size(array_at("/v1/services", "services")), 1);
+}
+
+static void home_set(enum home_presence presence)
+{
+    stage_event(stage,
+                (struct gossip_event){
+                    .kind = GOSSIP_EVENT_HOME,
+                    .home = {.tag = STAGE_OTHER, .epoch = STAGE_EPOCH, .presence = presence}});
+}
+
+static bool web_has(const char *fields)
+{
+    return json_has(service_in(array_at("/v1/services", "services"), "web"), fields);
+}
+
+Test(service_health, an_orphan_is_not_healthy_and_its_loss_is_an_outage)
+{
+    peer_set("p", "web web", passing);
+    home_set(HOME_GONE);
+    cr_assert(web_has("{\"healthy\":0,\"unknown\":1}"));
+    home_set(HOME_PRESENT);
+    cr_assert(web_has("{\"healthy\":1,\"unknown\":0}"));
+    home_set(HOME_GONE);
+    stage_peer_gone(stage, "p", PEER_DOWN_ORPHAN_GRACE);
+    cr_assert(is_outage("web"));
 }
 
 Test(service_health, an_outage_survives_a_restart_and_ends_on_time)
