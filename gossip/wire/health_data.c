@@ -18,6 +18,7 @@ struct parts {
     struct span target; /* the address, the options and the path */
     uint8_t family, flags;
     bool is_paused, has_options;
+    bool is_confirmed; /* the check is paused, but the peer is known to be alive */
 };
 
 /* Returns the length of what precedes the check. If the data is truncated, that is more than its
@@ -54,6 +55,7 @@ static bool parts_read(const struct record *record, struct parts *parts)
         uint8_t real = data.data[at++];
         parts->is_paused = (real & HEALTH_DATA_IS_RUNNING) == 0;
         parts->has_options = (real & HEALTH_DATA_HAS_OPTIONS) != 0;
+        parts->is_confirmed = (real & (HEALTH_DATA_TAKEN_OVER | HEALTH_DATA_HAS_HEARTBEAT)) != 0;
         parts->family = real & HEALTH_DATA_FAMILY;
     }
     parts->target = span_of(data.data + at, data.len - at);
@@ -83,16 +85,17 @@ bool health_data_can_resume(const struct record *record, const struct record *ow
 static size_t parts_write(const struct parts *parts, uint64_t tag, bool may_run, uint8_t *out)
 {
     size_t len = parts->head.len;
+    uint8_t paused = parts->is_confirmed ? HEALTH_DATA_HAS_HEARTBEAT : 0;
     memcpy(out, parts->head.data, len);
     number_to_bytes(tag, out);
     out[FAMILY_AT] &= PARTS_MASK;
     if (parts->has_options)
         out[len++] =
-            parts->family | HEALTH_DATA_HAS_OPTIONS | (may_run ? HEALTH_DATA_IS_RUNNING : 0);
+            parts->family | HEALTH_DATA_HAS_OPTIONS | (may_run ? HEALTH_DATA_IS_RUNNING : paused);
     else if (may_run)
         out[FAMILY_AT] |= parts->family;
     else if (parts->family != ADDR_NONE || (parts->flags & HEALTH_FLAG_STATIC) != 0)
-        out[len++] = parts->family;
+        out[len++] = parts->family | paused;
     memcpy(out + len, parts->target.data, parts->target.len);
     return len + parts->target.len;
 }
@@ -102,9 +105,11 @@ void health_data_adopt(struct record *record, uint64_t tag, const struct record 
 {
     struct span data = statement_observed(record);
     uint8_t out[OBSERVED_MAX_BYTES];
-    struct parts parts;
+    struct parts parts, known;
     size_t len = 0;
     if (parts_read(record, &parts)) {
+        /* Only what this node has seen counts: the peer may have died with the other one. */
+        parts.is_confirmed = own != NULL && parts_read(own, &known) && known.is_confirmed;
         len = parts_write(&parts, tag, is_run_by(&parts, own), out);
     } else if (data.len >= NUMBER_BYTES + HEALTH_DATA_REPUTATION_BYTES &&
                number_from_bytes(data.data) == ~record->home) { /* only a reputation */
