@@ -72,6 +72,7 @@ WRONG = [
     ("deleted peer listed", [request("delete", 5)] + checkpoint(1, 1)),
     ("delete got 404, peer listed", [request("delete", 5, outcome="not found")] + checkpoint(1, 1)),
     ("live peer missing", checkpoint(None, None)),
+    ("live peer missing", fault("kill-wipe", 5) + fault("kill-all", 20) + checkpoint(None, None)),
     ("live peer missing", [request("heartbeat", 50)] + checkpoint(None, None, time=100)),
     ("live peer missing", fault("kill-wipe", 5) + [request("heartbeat", 15)]
      + fault("kill-all", 20) + checkpoint(None, None)),
@@ -111,7 +112,6 @@ KNOWN_LIMITS = [
     ("live lease destroyed",
      PARTITION + [request("register", 6, 2, server="b")] + watch(76, None, "expired")),
     ("delete got 404, peer listed", fault("isolate-4", 5) + WRITE_AT_NODE_1 + REFUSED),
-    ("live peer missing", fault("kill-wipe", 5) + fault("kill-all", 20) + checkpoint(None, None)),
 ]
 
 
