@@ -56,6 +56,9 @@ struct gossip_registration {
     /* True if the node registers the peer on its own initiative. That is not a client's write, so
      * it must not override one that this node does not know of yet (conflict.h). */
     bool is_automatic;
+    /* True if the caller has found no record of the peer. If the core has one after all, that is
+     * kept, and adopted if it is a hidden orphan. */
+    bool is_fallback;
     struct span seen; /* observations about the peer (struct gossip_observed) */
 };
 

@@ -114,6 +114,19 @@ struct entrant {
     bool is_new; /* true if a new record must be signed */
 };
 
+/* Keeps the record `known` instead of the fallback. A hidden orphan is adopted, as by a heartbeat.
+ */
+static void fallback_decline(struct gossip *g, struct peer *peer, const struct record *known,
+                             struct entrant *entrant)
+{
+    const struct gossip_registration *registration = entrant->registration;
+    const uint8_t *shown = registration->has_shown ? registration->shown_hash : NULL;
+    enum gossip_result *result = &entrant->reply.result;
+    *result = lease_token_check(known, shown, true);
+    if (*result == RESULT_OK && !peer_is_visible(g, peer))
+        (void)register_adopt(g, peer, result);
+}
+
 /* Validates a registration. Returns true if a new record must be signed, or false if the reply is
  * already complete. `others` is the number of records that are being created together with this
  * one. */
@@ -129,6 +142,11 @@ static bool entrant_check(struct gossip *g, struct entrant *entrant, size_t othe
         return false;
     struct peer *peer = registry_peer(g, fresh->peer_id);
     const struct record *known = winner_read(g, peer, &record) ? &record : NULL;
+    if (known != NULL && registration->is_fallback &&
+        !peer_description_is_same(&known->peer, fresh)) {
+        fallback_decline(g, peer, known, entrant);
+        return false;
+    }
     reply->result = known_check(g, peer, known, fresh, registration);
     if (reply->result != RESULT_OK)
         return false;

@@ -396,6 +396,7 @@ void mailbox_open(struct api *api, struct gossip_registration *listing, struct s
         token_hash(shown, listing->shown_hash);
     }
     (void)peer_record_change(api, &change);
+    listing->is_fallback &= receiver->registrations == 0; /* or the core has this node's listing */
     if (mailbox->room != NULL && peer_description_is_same(&mailbox->peer, &listing->peer) &&
         (receiver->registrations > 0 || !is_due))
         return;

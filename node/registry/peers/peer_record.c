@@ -134,7 +134,8 @@ bool peer_record_change(struct api *api, struct record_change *change)
     health.by = api->view.own_tag;
     registration->seen = health_write(&health, change->room);
     registration->is_automatic =
-        change->kind == RECORD_DECLARE || (change->kind == RECORD_MOVE && current.exists);
+        change->kind == RECORD_MOVE ? current.exists : change->kind != RECORD_REGISTER;
+    registration->is_fallback = change->kind == RECORD_DESCRIBE && !current.exists;
     return true;
 }
 

@@ -279,3 +279,33 @@ def test_report_succeeds_without_the_home_node_and_wins_later(network, port, fau
         wait_for(node, "web", **check, health="healthy", maintenance=None)
         wait_for(node, "db", **check, static=True, maintenance=True)
         wait_for(node, "plain", port=9000, health="unhealthy")
+
+
+# --- Reading at a node that does not list the peer ---
+
+
+def test_reading_at_an_isolated_node_does_not_replace_a_registration(network):  # noqa: F811
+    home, isolated, _ = network.start(3)
+    network.isolate(isolated)
+    assert home.register("web").ok
+    assert read(isolated, "web") == []
+    wait_for(isolated, "web", port=0)
+    network.heal()
+    network.wait_in_sync()
+    for node in network.nodes:
+        wait_for(node, "web", port=9000, archetypes=["pepino"])
+
+
+def test_reading_does_not_replace_a_hidden_orphan(cluster):
+    cluster.options += ["--orphan-grace", "1"]
+    home, other = cluster.start(2)
+    assert home.register("web").ok
+    assert home.post("/v1/peers", {"peer_id": "protected", "port": 80}).ok
+    cluster.wait_views_equal()
+    assert home.stop() == 0
+    wait_until(lambda: not other.peers(), 15, "the orphans are hidden")
+    assert send(other, "protected", "secret").ok
+    assert "secret" not in other.get("/v1/peers/protected/messages?wait=1").text
+    assert read(other, "web") == []
+    wait_for(other, "web", port=9000, archetypes=["pepino"])
+    assert list(other.peers()) == ["web"]
