@@ -81,8 +81,9 @@ bool gossip_log_find(const struct gossip *, uint64_t home, uint64_t epoch,
 struct gossip_memory {
     size_t members, suspicions;
     size_t logs, slots, records, deletes;
-    size_t member_bytes; /* members with their statements, links and accusations */
-    size_t record_bytes; /* logs, operations, peers and leases */
-    size_t stream_bytes; /* messages in streams between nodes */
+    size_t member_bytes;    /* members with their statements, links and accusations */
+    size_t record_bytes;    /* logs, operations, peers and leases */
+    size_t stream_bytes;    /* messages in streams between nodes */
+    size_t lasting_deletes; /* those of `deletes` that are kept for more than half a day */
 };
 void gossip_memory_now(const struct gossip *, struct gossip_memory *);

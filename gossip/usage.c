@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* usage.c - reports the sizes of the gossip core's queues, and how much memory it uses */
 #include "gossip/lease/reissue.h"
+#include "gossip/records/entries.h"
 #include "gossip/state.h"
 
 /* --- Queues --- */
@@ -115,6 +116,16 @@ static size_t log_bytes(const struct log *log)
     return bytes + root_bytes(&log->root);
 }
 
+static size_t count_lasting_deletes(const struct log *log)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < log->slot_count; i++) {
+        const struct entry *entry = slot_entry(log, i);
+        count += entry != NULL && entry->is_delete && entry_order(entry).ttl_s > PEER_TTL_MAX_S / 2;
+    }
+    return count;
+}
+
 static void weigh_records(const struct gossip *g, struct gossip_memory *out)
 {
     const struct registry *registry = g->registry;
@@ -127,7 +138,9 @@ static void weigh_records(const struct gossip *g, struct gossip_memory *out)
         const struct log *log = registry->logs[i];
         bytes += log_bytes(log);
         out->slots += log->slot_capacity;
+        out->lasting_deletes += count_lasting_deletes(log);
     }
+    out->lasting_deletes += count_lasting_deletes(&registry->kept);
     out->logs = registry->log_count;
     out->records = registry->records_held;
     out->deletes = registry->deletes_held;

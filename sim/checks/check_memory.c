@@ -96,9 +96,10 @@ static void check_counts(struct world *world, size_t node, const struct gossip_m
     must_be(world, node, "records", memory->records,
             records.live + checks->operations - records.operations + SPARE);
     /* A joining node copies deletions from others and restarts their retention time, so check the
-     * number of deletions only if no node has started or stopped recently. */
+     * number of deletions only if no node has started or stopped recently. Those whose home node
+     * was out of reach are kept for a day, which is longer than a simulation. */
     if (checks->changes == deletes.changes)
-        must_be(world, node, "deletes", memory->deletes,
+        must_be(world, node, "deletes", memory->deletes - memory->lasting_deletes,
                 checks->operations - deletes.operations + SPARE);
 }
 
