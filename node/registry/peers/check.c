@@ -139,7 +139,7 @@ void check_claim_address(struct api *api, const struct check *check, const struc
     struct health health, known = {0};
     uint64_t now_ms = clock_wall_ms();
 
-    if (!health_read(record, &health) || health.is_static ||
+    if (!health_read(record, &health) ||
         (record->home != api->view.own_tag && net_is_loopback(&health.at)))
         return;
     if (check != NULL)

@@ -229,6 +229,21 @@ def test_reused_address_does_not_revive_a_dead_peer(cluster, serve):
     assert record(node, "dead")["replaced"] and record(node, "successor")["health"] == "healthy"
 
 
+def test_static_successor_does_not_revive_a_dead_peer(cluster, serve):
+    server = serve()
+    node = cluster.add("n0").wait_converged()
+    register(node, "dead", server.port, {"path": "/", "interval_seconds": 1})
+    wait_for(node, "dead", health="healthy")
+    server.close()
+    wait_for(node, "dead", health="unhealthy")
+    assert node.stop() == 0
+    serve(server.port)
+    node.options += ["--service", f"orders 127.0.0.1:{server.port} id=successor path=/"]
+    node.start()
+    wait_for(node, "successor", health="healthy")
+    wait_for(node, "dead", health="unhealthy", replaced=True)
+
+
 def test_hung_checks_neither_delay_nor_expire_other_peers(cluster, serve, silent_port):
     node, server = cluster.add("n0").wait_converged(), serve()
     register(node, "old", server.port, {"path": "/", "interval_seconds": 1})
