@@ -68,6 +68,14 @@ static bool have_met(const struct world *world, size_t node, size_t home, uint64
            is_alive_since(world, home, node, since_us);
 }
 
+/* A node that has just started must copy all logs, not only their latest operations. */
+static bool is_starting(const struct world *world, size_t node)
+{
+    uint64_t started_us = world->nodes[node].started_us;
+
+    return started_us > 0 && world->now_us < started_us + BOUND_CATCH_UP_US;
+}
+
 /* Reports that a node lags behind a home node's log, but at most once a minute for each node. */
 static void behind_failed(struct world *world, size_t node, size_t home, uint64_t late_s,
                           uint64_t applied)
@@ -97,7 +105,7 @@ static void readers_check(struct world *world, size_t home, uint64_t since_us, u
 
         /* A node is excused if it has only recently met the home node. have_met is slow, so call it
          * only for nodes that lag behind. */
-        if (is_late && !have_met(world, i, home, bound_us))
+        if (is_late && (is_starting(world, i) || !have_met(world, i, home, bound_us)))
             continue;
         check_asked(world, I24);
         if (is_late)
