@@ -84,8 +84,10 @@ def wait_both(name: str) -> None:
 def test_a_proxy_notices_who_leaves_and_who_comes(town: Proxies, name: str) -> None:
     wait_both(name)
     harness.aurora("deregister", "web-b", AURORA_NODE="http://127.0.0.1:4780")
-    wait_left(lambda: through(PORTS[name]), time.monotonic())
-    assert town.node.register("web-b", ["web"], 8080, PEERS["web-b"]).status_code == 200
+    try:
+        wait_left(lambda: through(PORTS[name]), time.monotonic())
+    finally:  # the other tests share this node
+        assert town.node.register("web-b", ["web"], 8080, PEERS["web-b"]).status_code == 200
     wait_both(name)
 
 
