@@ -268,6 +268,11 @@ static void forward_on_result(struct gossip *g, struct forward *forward,
         forward->settled_seq = message->forward_reply.seq > forward->command.seq
                                    ? message->forward_reply.seq
                                    : forward->command.seq;
+    /* The last connection has closed, so a standby lease here must not bring the peer back. */
+    if (forward->command.is_farewell && forward->settled.result == RESULT_OK &&
+        forward->settled.expires_in_ms == 0 && peer != NULL && peer->is_leased &&
+        peer_lease(g, peer)->conn_sets == NULL && forward->settled_seq >= lease_known_seq(g, peer))
+        lease_end(g, peer_lease(g, peer), DELETE_DEREGISTERED);
     forward_forget_number(g, forward);
     forward->is_settling = true;
     TAILQ_INSERT_TAIL(&g->forwards->settling, forward, queued);
