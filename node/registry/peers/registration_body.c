@@ -238,15 +238,15 @@ static bool metadata_read(struct registration_body *body, struct peer_descriptio
     return true;
 }
 
-static bool weight_read(struct registration_body *body, uint16_t *out)
+/* Releases before 1.5 ignore this field, so an invalid value only causes a warning. */
+static uint16_t weight_read(struct registration_body *body)
 {
     uint64_t weight = 0;
 
-    if (!is_absent(body, BODY_WEIGHT) &&
-        (!number_read(body, BODY_WEIGHT, PEER_WEIGHT_MAX, &weight) || weight == 0))
-        return refuse(body, 400, "weight: must be a whole number from 1 to %d", PEER_WEIGHT_MAX);
-    *out = (uint16_t)weight;
-    return true;
+    body->has_invalid_weight =
+        !is_absent(body, BODY_WEIGHT) &&
+        (!number_read(body, BODY_WEIGHT, PEER_WEIGHT_MAX, &weight) || weight == 0);
+    return body->has_invalid_weight ? 0 : (uint16_t)weight;
 }
 
 /* --- Health check --- */
@@ -343,6 +343,10 @@ bool registration_body_warning(const struct registration_body *body, enum body_w
     } else if (warning == WARNING_CHECK_FIELD && body->ignored[0] != '\0') {
         snprintf(out, BODY_WARNING_MAX_BYTES,
                  "%s: unknown, and ignored. A check has " CHECK_FIELDS ".", body->ignored);
+    } else if (warning == WARNING_WEIGHT && body->has_invalid_weight) {
+        snprintf(out, BODY_WARNING_MAX_BYTES,
+                 "weight: is ignored, because it is not a whole number from 1 to %d",
+                 PEER_WEIGHT_MAX);
     } else if (warning == WARNING_CHECK_ADDRESS && body->is_checked_elsewhere) {
         snprintf(out, BODY_WARNING_MAX_BYTES,
                  "check: the node checks %s, where this request came from, and not the peer's "
@@ -536,9 +540,9 @@ bool registration_body_read(struct registration_body *body, struct span text,
     if (!members_read(body) || !peer_id_read(body) || !port_read(body, &peer->port) ||
         !peer_address_read(body, from, peer) || !archetypes_read(body, peer) ||
         !metadata_read(body, peer) || !ttl_read(body, default_ttl_s, &peer->ttl_s) ||
-        !weight_read(body, &peer->weight) || !signature_read(body, peer) ||
-        !health_fields_read(body, from))
+        !signature_read(body, peer) || !health_fields_read(body, from))
         return false;
+    peer->weight = weight_read(body);
     peer->peer_id = body->peer_id;
     return description_is_whole(body, peer);
 }

@@ -54,7 +54,8 @@ struct registration_body {
     char ignored[128];
     struct span stray;         /* an ignored member that seems meant as a health check, or empty */
     bool is_checked_elsewhere; /* the check goes to `from`, which is not the peer's address */
-    unsigned status;           /* HTTP status of the error: 400, or 413 if something is too large */
+    bool has_invalid_weight;
+    unsigned status; /* HTTP status of the error: 400, or 413 if something is too large */
     char error[BODY_ERROR_MAX_BYTES];
 };
 
@@ -72,6 +73,7 @@ enum body_warning {
     WARNING_CHECK_FIELD,
     WARNING_CHECK_ADDRESS,
     WARNING_DEFAULT_ADDRESS,
+    WARNING_WEIGHT,
     BODY_WARNINGS
 };
 

@@ -44,8 +44,8 @@ def test_every_route_sets_the_weight(cluster):
 def test_invalid_weight_is_named(cluster):
     node = cluster.add("node")
     for weight in ("0", "1001", "x"):
-        refused = node.register("p", weight=weight)
-        assert refused.status_code == 400 and refused.json()["error"].startswith("weight:")
+        response = node.register("p", weight=weight)
+        assert response.ok and response.headers["X-Aurora-Warning"].startswith("weight:")
         command = ended(BUILD / "aurora", "--node", node.url(""), "register", "p",
                         "--weight", weight)  # fmt: skip
         assert command.returncode == 1 and "--weight" in command.stderr

@@ -226,7 +226,8 @@ Test(registration_body, weight_is_a_whole_number_in_range)
     cr_assert_eq(body.registration.peer.weight, 1000);
     for (size_t i = 0; i < sizeof invalid / sizeof *invalid; i++) {
         snprintf(text, sizeof text, "{\"peer_id\":\"p\",\"port\":1,\"weight\":%s}", invalid[i]);
-        cr_assert(!reads(text) && strncmp(body.error, "weight: ", 8) == 0, "%s", invalid[i]);
+        cr_assert(reads(text) && body.has_invalid_weight, "%s", invalid[i]);
+        cr_assert_eq(body.registration.peer.weight, 0);
     }
 }
 
