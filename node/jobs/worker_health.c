@@ -24,7 +24,7 @@ static bool worker_tell(struct api *api, const struct connected_worker *worker, 
     /* The record is about to be rewritten anyway, so add the latest reputation, which explains the
      * change in health, at no extra cost. */
     (void)worker_update_reputation(api, worker, &record, &health.reputation);
-    (void)health_tell(api, &record, &health, is_failing ? SEEN_FAILING : SEEN_NOTHING);
+    (void)health_publish(api, &record, &health, is_failing ? SEEN_FAILING : SEEN_NOTHING);
     return false;
 }
 

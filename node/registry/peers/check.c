@@ -17,8 +17,8 @@ struct record check_record(const struct check *check, struct health *health)
     return record;
 }
 
-bool health_tell(struct api *api, const struct record *record, struct health *health,
-                 unsigned sight)
+bool health_publish(struct api *api, const struct record *record, struct health *health,
+                    unsigned sight)
 {
     uint64_t now_ms = clock_wall_ms();
 
@@ -100,7 +100,7 @@ static bool check_is_replaced(struct api *api, struct check *check, bool has_con
     return check->replaced_ms > 0;
 }
 
-void check_tell(struct api *api, struct check *check, unsigned sight, bool has_connected)
+void check_on_result(struct api *api, struct check *check, unsigned sight, bool has_connected)
 {
     struct health health;
     struct record record = check_record(check, &health);
@@ -121,7 +121,7 @@ void check_tell(struct api *api, struct check *check, unsigned sight, bool has_c
         is_healthy ? health_state_of(health.sight) == HEALTH_HEALTHY || health.sight == SEEN_FAILING
                    : health.sight == sight;
     if (counts && !is_known)
-        (void)health_tell(api, &record, &health, sight);
+        (void)health_publish(api, &record, &health, sight);
 }
 
 void check_excuse(struct api *api, const struct check *check)

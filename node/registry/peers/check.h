@@ -31,7 +31,7 @@ bool check_resume(struct api *, struct check *, uint64_t interval_ms);
 /* Renews the lease if the check has passed, or has not failed often enough to count. Reports the
  * result if it counts and differs from the recorded one. Errors are ignored: the next check tries
  * again. */
-void check_tell(struct api *api, struct check *check, unsigned sight, bool has_connected);
+void check_on_result(struct api *api, struct check *check, unsigned sight, bool has_connected);
 /* Renews the lease of a peer whose check is overdue, unless it is failing. It is not the peer's
  * fault that the node cannot run the check. */
 void check_excuse(struct api *api, const struct check *check);

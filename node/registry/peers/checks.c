@@ -114,7 +114,7 @@ static void visit_end(struct visit *visit)
         visit_close(visit);
     }
     check->is_early = false;
-    check_tell(api, check, sight, has_connected);
+    check_on_result(api, check, sight, has_connected);
     check_wait(api, check, check_every_ms(check));
     checks_go_on_soon(api);
 }

@@ -59,4 +59,4 @@ void checks_set_services(struct api *, const struct service_list *);
 /* Writes the peer's new health into its record, which all nodes receive. To avoid flapping, an
  * unhealthy peer keeps its state for at least HEALTH_KEEP_MS. Returns false if the caller must try
  * again later. */
-bool health_tell(struct api *, const struct record *, struct health *, unsigned sight);
+bool health_publish(struct api *, const struct record *, struct health *, unsigned sight);
