@@ -3,6 +3,7 @@
  */
 #include "node/jobs/model_servers.h"
 
+#include "node/cluster/view/model_archetypes.h"
 #include "node/jobs/job_peers.h"
 #include "node/jobs/work.h"
 #include "node/registry/api/api.h"
@@ -120,11 +121,26 @@ void model_servers_keep_list(struct api *api, struct span peer_id,
                                    api->http.now_ms + MODEL_MEMORY_MS};
 }
 
+static bool record_lists_model(const struct blob *blob, struct span model)
+{
+    struct record record;
+
+    statement_record_of(blob, &record);
+    for (size_t i = model_archetypes_own_count(&record); i < record.peer.archetype_count; i++)
+        if (model_match_name(model, record.peer.archetypes[i], false) != MATCH_NONE)
+            return true;
+    return false;
+}
+
 bool model_servers_had(const struct api *api, struct span peer_id, struct span model)
 {
-    const struct old_model_list *old = work_of(api)->model_servers.old;
+    const struct model_servers *servers = model_servers_of(api);
+    const struct old_model_list *old = servers->old;
     uint64_t id_hash = view_hash(&api->view, peer_id);
 
+    for (size_t i = 0; i < servers->count && model.len > 0; i++)
+        if (servers->list[i].forget_ms != 0 && record_lists_model(servers->list[i].record, model))
+            return true;
     for (size_t i = 0; i < MODEL_LISTS_MAX; i++)
         if (old[i].id_hash == id_hash && old[i].forget_ms > api->http.now_ms &&
             model_match_list(model, letter_text(old[i].names), false) != MATCH_NONE)

@@ -46,7 +46,8 @@ bool model_servers_may_differ(const struct api *);
 
 /* Call this before a worker's list is replaced or dropped. */
 void model_servers_keep_list(struct api *, struct span peer_id, const struct worker_server *);
-/* Returns true if an earlier list of this node's worker has the model. */
+/* Returns true if an earlier list of this node's worker has the model, or a server that has gone
+ * had it. A node that has just started learns about such servers only in this way. */
 bool model_servers_had(const struct api *, struct span peer_id, struct span model);
 
 /* Returns the best match among the archetypes of a record. */

@@ -4,6 +4,7 @@
 
 #include "base/model_paths.h"
 #include "http/http_header.h"
+#include "node/http/http_query.h"
 #include "node/http/limits.h"
 #include "node/jobs/model_servers.h"
 #include "node/jobs/proxy/body_decode.h"
@@ -49,6 +50,17 @@ bool model_call_uses_model(struct model_call *model)
     return !model_path_is_management(path) && model_call_read(model)->model_len > 0;
 }
 
+/* Servers decode a path, so such a request would reach them without the checks for its kind. */
+static bool is_encoded_api_path(struct span path)
+{
+    char plain[128]; /* enough for the longest of these paths, with each byte encoded */
+    size_t len;
+
+    return path.len < sizeof plain && percent_decode(path, false, plain, &len) && len < path.len &&
+           (model_path_is_inference(span_of(plain, len)) ||
+            model_path_is_management(span_of(plain, len)));
+}
+
 bool model_call_refuse_unreadable(struct api *api, struct model_call *model, bool has_models)
 {
     static const struct {
@@ -73,6 +85,10 @@ bool model_call_refuse_unreadable(struct api *api, struct model_call *model, boo
           model_path_is_management(call->path)) ||
         !model_servers_may_differ(api))
         return false;
+    if (is_encoded_api_path(call->path)) {
+        api_error(api, call->exchange, 400, "path: send this API's path without percent-encoding");
+        return true;
+    }
     enum model_fault fault = model_call_read(model)->fault;
     if (fault != MODEL_FAULT_NONE)
         api_error(api, call->exchange, refusals[fault].status, refusals[fault].text);

@@ -2,7 +2,7 @@
 /* model_list.c - merges the model lists of several machines (OpenAI's or Ollama's format)
  *
  * Ollama's request to unload a model also goes to all of them, since any may have loaded it. Its
- * requests to delete or copy one wait for all lists, because those of the workers may be old. */
+ * requests to delete, copy or create one wait for all lists, because the workers' may be old. */
 #include "node/jobs/proxy/model_list.h"
 
 #include <stdio.h>
@@ -64,7 +64,9 @@ bool model_list_is_asked(struct model_call *model, const struct url_pool *pool)
         return pool->has_models && model_call_read(model)->action == MODEL_DELETE;
     if (call->request->method == METHOD_POST)
         return model_call_read(model)->action == MODEL_UNLOAD ||
-               (pool->has_models && model->request.action == MODEL_COPY);
+               (pool->has_models &&
+                (model->request.action == MODEL_COPY ||
+                 (model->request.action == MODEL_UPLOAD && model->request.target_len > 0)));
     return call->request->method == METHOD_GET && call->request->body.len == 0 &&
            kind_asked(call->path) != NULL;
 }
@@ -151,6 +153,7 @@ struct joined {
     size_t copies;
     struct span source, source_holder; /* the model to copy, and a peer that has it */
     bool lacks_source;                 /* `holder` does not have it */
+    bool is_new_name;                  /* `wanted` must not be in use on any kind of server */
 };
 
 /* Returns true if no model with this name has been listed yet, and remembers the name. */
@@ -169,10 +172,9 @@ static bool joined_is_new(struct joined *joined, struct span name)
     return true;
 }
 
-/* Ollama's names always have a tag. llama.cpp may imitate its list, but cannot change models. */
-static bool is_ollama_name_of(struct span name, struct span wanted)
+static bool is_name_of(struct span name, struct span wanted)
 {
-    return wanted.len > 0 && name.len > 2 && memchr(name.data, ':', name.len) != NULL &&
+    return wanted.len > 0 && name.len > 2 &&
            model_match_name(wanted, span_of(name.data + 1, name.len - 2), true) == MATCH_SAME;
 }
 
@@ -194,8 +196,10 @@ static bool joined_add(struct joined *joined, const struct job_content *response
         struct span name = json_scan_member(model, joined->kind->name);
         if (name.len > 0 && name.data[0] == '"' && joined_is_new(joined, name))
             writer_raw(&joined->json, model);
-        has_wanted |= is_ollama_name_of(name, joined->wanted);
-        has_source |= is_ollama_name_of(name, joined->source);
+        /* Ollama's names have a tag. llama.cpp may imitate its list, but cannot change models. */
+        bool is_ollama = name.len > 0 && memchr(name.data, ':', name.len) != NULL;
+        has_wanted |= (is_ollama || joined->is_new_name) && is_name_of(name, joined->wanted);
+        has_source |= is_ollama && is_name_of(name, joined->source);
     }
     joined->copies += has_wanted;
     if (has_source)
@@ -275,7 +279,7 @@ static void change_continue(struct api *api, struct http_exchange *exchange,
                             struct list_change *change, const struct job_content *request,
                             const struct joined *joined, size_t missing)
 {
-    bool is_copy = change->request.action == MODEL_COPY;
+    bool is_copy = change->request.action != MODEL_DELETE;
     struct span peer = joined->copies > 0 ? joined->holder : joined->source_holder;
 
     if (is_copy &&
@@ -347,10 +351,11 @@ static void model_list_answer(struct api *api, struct http_exchange *exchange, u
         parts = span_of(parts.data + sizeof change, parts.len - sizeof change);
         (void)part_next(&parts, &request);
         joined.wanted = span_of(change.request.model, change.request.model_len);
-        if (change.request.action == MODEL_COPY) {
+        joined.is_new_name = change.request.action != MODEL_DELETE;
+        if (change.request.action == MODEL_COPY)
             joined.source = joined.wanted;
+        if (joined.is_new_name)
             joined.wanted = span_of(change.request.target, change.request.target_len);
-        }
     }
     buffer_init(&joined.names, 2 * LISTS_MAX_BYTES);
     buffer_init(&body, LISTS_MAX_BYTES);
@@ -365,8 +370,9 @@ static void model_list_answer(struct api *api, struct http_exchange *exchange, u
     snprintf(header, sizeof header,
              "Aurora-Missing-Peers: %zu\r\nAccess-Control-Expose-Headers: Aurora-Missing-Peers\r\n",
              missing);
-    if (head.is_change)
-        change_continue(api, exchange, &change, &request, &joined, missing);
+    if (head.is_change) /* an upload skips machines that are down, as its files did */
+        change_continue(api, exchange, &change, &request, &joined,
+                        change.request.action == MODEL_UPLOAD ? 0 : missing);
     else if (joined.names.len > 0 || (joined.lists > 0 && missing == 0))
         api_answer_scratch(
             api, exchange,
@@ -392,7 +398,7 @@ static bool list_has_room(const struct http_exchange *exchange)
     return true;
 }
 
-/* Keeps a request to delete or copy a model for change_continue. */
+/* Keeps a request to change a model for change_continue. */
 static bool change_keep(struct api *api, const struct model_call *model,
                         const struct url_pool *pool, const struct job_content *request,
                         const struct job_reply_functions *reply)
@@ -412,8 +418,10 @@ void model_list_begin(struct api *api, const struct model_call *model, const str
 {
     const struct api_call *call = model->call;
     bool is_change = call->request->method != METHOD_GET && model->request.action != MODEL_UNLOAD;
+    /* Only Ollama can delete a model, but a new name can clash with one on any server. */
+    const char *path = call->request->method == METHOD_DELETE ? "/api/tags" : "/v1/models";
     const struct job_content tags = {.method = span_of_text("GET"),
-                                     .path = span_of_text("/api/tags"),
+                                     .path = span_of_text(path),
                                      .headers = terms.content->headers};
     static const struct job_reply_functions reply = {
         .part = list_take_part, .answered = model_list_answer, .has_read = list_has_room};

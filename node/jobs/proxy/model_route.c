@@ -33,6 +33,7 @@ struct model_route {
     size_t allowed_count;
     struct letter *name; /* the peer or model that such a URL names */
     bool is_to;
+    struct letter *holder; /* the peer that has the model which an upload replaces, or NULL */
     struct model_search search;
     struct model_choice choice; /* waits here for the end of the search */
     bool is_moving;
@@ -343,6 +344,9 @@ static void route_on_result(struct api *api, struct worker_poll *poll, bool is_f
     route->is_moving = is_moving;
     if (choice.is_ambiguous)
         route_refuse_ambiguous(api, route, polled_id(&poll->workers[choice.order[0]]));
+    else if (route->holder != NULL && choice.count > 0 &&
+             !span_equal(letter_text(route->holder), polled_id(&poll->workers[choice.order[0]])))
+        route_refuse_ambiguous(api, route, letter_text(route->holder));
     else if (choice.is_guess && choice.count > 0 && !route->has_answer)
         route_look_elsewhere(api, route);
     else
@@ -505,6 +509,7 @@ static void route_free(struct api *api, struct job_router *router)
     mem_free(route->poll.workers);
     model_search_free(&route->search);
     letter_release(route->name);
+    letter_release(route->holder);
     mem_free(route->candidates);
     mem_free(route);
 }
@@ -556,7 +561,10 @@ struct job_router *model_route_new_copy(const struct api *api, const struct mode
 
     route->api = MODEL_API_OLLAMA;
     route->is_post = true;
-    route->is_to = peer.len > 0;
+    if (request->action == MODEL_UPLOAD && peer.len > 0)
+        route->holder = letter_of_text(peer);
+    else
+        route->is_to = peer.len > 0;
     route->name = route->is_to ? letter_of_text(peer) : NULL;
     route->kinds.count = route->is_to ? 0 : kinds->count;
     return &route->router;

@@ -18,6 +18,6 @@ struct job_router *model_route_new_to(struct api *, struct model_call *, bool is
 struct job_router *model_route_new_named(struct api *, struct model_call *, bool is_quick,
                                          struct span *one);
 /* Returns a router for a MODEL_COPY request. It chooses `peer`, or among `kinds` if that is empty.
- */
+ * A MODEL_UPLOAD goes where its files went, and is refused if that is not a given `peer`. */
 struct job_router *model_route_new_copy(const struct api *, const struct model_request *,
                                         const struct url_kinds *kinds, struct span peer);

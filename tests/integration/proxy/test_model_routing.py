@@ -7,6 +7,7 @@ from __future__ import annotations
 import concurrent.futures
 import contextlib
 import gzip
+import http.client
 import json
 import subprocess
 import threading
@@ -33,6 +34,7 @@ class Server(Models):
         self.RequestHandlerClass = Responder
         self.extra: Dict[str, Any] = {}  # further members of each model in the list
         self.fixed: Dict[str, Any] = {}  # path -> (status, JSON)
+        self.current: Any = None  # (status, JSON) of the lists that a node asks for, not a worker
         self.drops = 0  # how many POSTs on reused connections get no response
         self.hangs_up = False
         self.hang_up_delay_s = 0.0
@@ -62,6 +64,8 @@ class Responder(Handler):
         status, said = 200, {"id": f"resp_{server.server_port}_{len(server.seen)}"}
         if server.is_loading:
             status = 503
+        elif server.current and self.command == "GET" and "X-Forwarded-Host" in self.headers:
+            status, said = server.current
         elif self.path in server.fixed:
             status, said = server.fixed[self.path]
         elif self.path == "/v1/models":
@@ -275,14 +279,51 @@ def test_a_copy_does_not_give_one_name_to_two_models(machines: Machines) -> None
         for name in ("fox", "FOX:latest", "both"):
             refused = node.post(url, {source: "owl", target: name})
             assert refused.status_code == 409 and "/to/one" in refused.json()["error"], name
-        one.fixed["/api/tags"] = 500, {}
+        one.current = 500, {}
         refused = node.post(url, {source: "owl", target: "fox"})
         assert refused.status_code == 409 and "/to/two" in refused.json()["error"]
-        del one.fixed["/api/tags"]
+        one.current = None
         assert f"/api/{path}" not in one.seen + two.seen
         for old, new in (("owl", "cat"), ("both", "cat"), ("elsewhere", "cat"), ("owl", path)):
             assert machines.peers({source: old, target: new}, url) == {"two"}, (old, new)
         assert machines.peers({"model": path}) == {"two"}
+
+
+def test_a_new_name_is_checked_against_current_lists_of_all_servers(machines: Machines) -> None:
+    one = machines.add(0, "one", Server("fox:latest"))
+    two = machines.add(1, "two", Server("owl:latest"))
+    other = Server("cat")
+    other.extra, other.fixed["/api/tags"] = {"owned_by": "vllm"}, (404, {})
+    machines.add(1, "vllm", other)
+    two.current = 200, {"data": [{"id": "new:latest"}], "models": [{"name": "new:latest"}]}
+    for name, holder in (("cat", "/to/vllm"), ("new", "/to/two")):
+        for path, body in (
+            ("copy", {"source": "fox", "destination": name}),
+            ("create", {"model": name, "files": {"a": "sha256:1"}}),
+        ):
+            refused = machines.nodes[0].post(f"/at/gpu/api/{path}", body)
+            assert refused.status_code == 409 and holder in refused.json()["error"], (name, path)
+    for path in ("/api/%63opy", "/api%2Fdelete", "/%61pi/create", "/v1/chat/c%6Fmpletions"):
+        # The library `requests` would decode the path.
+        with contextlib.closing(http.client.HTTPConnection(machines.nodes[0].http)) as client:
+            client.request("POST", "/at/gpu" + path, '{"source":"owl","destination":"fox"}')
+            assert client.getresponse().status == 400, path
+    assert not {"/api/copy", "/api/create"} & set(one.seen + two.seen + other.seen)
+    assert machines.peers({"model": "fox", "files": {"a": "b"}}, "/at/gpu/api/create") == {"one"}
+
+
+def test_a_new_node_does_not_replace_a_stopped_model(machines: Machines, cluster: Cluster) -> None:
+    fox = machines.add(0, "fox", Server("fox"))
+    machines.add(1, "owl", Server("owl"))
+    machines.workers["owl"].process.terminate()
+    wait_until(lambda: all("owl" not in node.peers() for node in machines.nodes), 10, "it is gone")
+    new = cluster.add("new").wait_converged()
+    wait_until(lambda: peer_of(new, {"model": "fox"}) == "fox", 10, "the new node is in use")
+    fox.seen.clear()
+    for path in (CHAT, "/to/fox/v1/chat/completions"):
+        assert new.post(path, {"model": "owl"}).status_code == 404, path
+    assert "/v1/chat/completions" not in fox.seen
+    assert [peer_of(new, {"model": name}) for name in ("unknown", "gpu")] == ["fox", "fox"]
 
 
 @pytest.mark.parametrize("sender", ["node", "worker"])
