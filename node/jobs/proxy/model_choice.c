@@ -114,6 +114,21 @@ static void choice_sort(struct model_choice *choice, const struct model_candidat
     order[0] = first;
 }
 
+void model_choice_sort_by_rank(struct model_choice *choice, uint64_t *ranks)
+{
+    for (size_t i = 1; i < choice->count; i++) {
+        uint8_t one = choice->order[i];
+        uint64_t rank = ranks[i];
+        size_t at = i;
+        for (; at > 0 && ranks[at - 1] > rank; at--) {
+            ranks[at] = ranks[at - 1];
+            choice->order[at] = choice->order[at - 1];
+        }
+        ranks[at] = rank;
+        choice->order[at] = one;
+    }
+}
+
 /* The `ollama` command begins with HEAD /. Ollama has no /v1/health. */
 enum model_api model_api_of(struct span path, bool is_head)
 {
@@ -139,8 +154,9 @@ static void choice_check_copies(struct model_choice *choice, const struct model_
                                 size_t count)
 {
     for (size_t i = 0; i < count && choice->count > 0; i++)
-        if (i != choice->order[0] && all[i].status.match == MATCH_SAME &&
-            (all[i].status.flags & WORKER_OLLAMA) != 0) {
+        if (i != choice->order[0] &&
+            (all[i].is_holder ||
+             (all[i].status.match == MATCH_SAME && (all[i].status.flags & WORKER_OLLAMA) != 0))) {
             choice->is_ambiguous = true;
             choice->order[0] = (uint8_t)i;
             choice->count = 0;

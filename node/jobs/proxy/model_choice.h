@@ -26,6 +26,7 @@ struct model_candidate {
     size_t kind;                 /* rank of its archetype in the URL */
     bool is_silent;              /* its node has not answered */
     bool has_models;             /* it is known to be a model server */
+    bool is_holder; /* its server's current list has the name that an upload is to get */
 };
 
 enum model_api { MODEL_API_ANY = 0, MODEL_API_OLLAMA, MODEL_API_OTHER };
@@ -54,3 +55,5 @@ struct model_choice {
 enum model_api model_api_of(struct span path, bool is_head);
 void model_choose(struct model_choice *, const struct model_candidate *, size_t count,
                   const struct model_wish *);
+/* Sorts the chosen workers by `ranks`, which has one for each, in their present order. */
+void model_choice_sort_by_rank(struct model_choice *, uint64_t *ranks);

@@ -33,7 +33,7 @@ struct model_route {
     size_t allowed_count;
     struct letter *name; /* the peer or model that such a URL names */
     bool is_to;
-    struct letter *holder; /* the peer that has the model which an upload replaces, or NULL */
+    uint64_t holder; /* hash of the peer that has the model which an upload replaces, or 0 */
     struct model_search search;
     struct model_choice choice; /* waits here for the end of the search */
     bool is_moving;
@@ -142,17 +142,9 @@ static void choice_sort_by_node(const struct api *api, const struct model_route 
 {
     uint64_t ranks[WORKER_POLL_PEERS_MAX];
 
-    for (size_t i = 0; i < choice->count; i++) {
-        uint8_t one = choice->order[i];
-        uint64_t rank = job_node_rank(api, route->poll.workers[one].node, route->job);
-        size_t at = i;
-        for (; at > 0 && ranks[at - 1] > rank; at--) {
-            ranks[at] = ranks[at - 1];
-            choice->order[at] = choice->order[at - 1];
-        }
-        ranks[at] = rank;
-        choice->order[at] = one;
-    }
+    for (size_t i = 0; i < choice->count; i++)
+        ranks[i] = job_node_rank(api, route->poll.workers[choice->order[i]].node, route->job);
+    model_choice_sort_by_rank(choice, ranks);
 }
 
 static void route_offer(struct api *api, struct model_route *route)
@@ -285,6 +277,7 @@ static struct model_candidate route_candidate(const struct api *api,
     one.status = worker->status;
     one.status.load = load_with_own(api, route, worker);
     one.is_silent = worker->is_awaited;
+    one.is_holder = route->holder != 0 && route->holder == view_hash(&api->view, polled_id(worker));
     one.has_models |= (one.status.flags & WORKER_HAS_LIST) != 0;
     one.status.flags |= known.status.flags & WORKER_FAILING;
     if ((one.status.flags & WORKER_HAS_LIST) == 0)
@@ -344,9 +337,6 @@ static void route_on_result(struct api *api, struct worker_poll *poll, bool is_f
     route->is_moving = is_moving;
     if (choice.is_ambiguous)
         route_refuse_ambiguous(api, route, polled_id(&poll->workers[choice.order[0]]));
-    else if (route->holder != NULL && choice.count > 0 &&
-             !span_equal(letter_text(route->holder), polled_id(&poll->workers[choice.order[0]])))
-        route_refuse_ambiguous(api, route, letter_text(route->holder));
     else if (choice.is_guess && choice.count > 0 && !route->has_answer)
         route_look_elsewhere(api, route);
     else
@@ -509,7 +499,6 @@ static void route_free(struct api *api, struct job_router *router)
     mem_free(route->poll.workers);
     model_search_free(&route->search);
     letter_release(route->name);
-    letter_release(route->holder);
     mem_free(route->candidates);
     mem_free(route);
 }
@@ -562,7 +551,7 @@ struct job_router *model_route_new_copy(const struct api *api, const struct mode
     route->api = MODEL_API_OLLAMA;
     route->is_post = true;
     if (request->action == MODEL_UPLOAD && peer.len > 0)
-        route->holder = letter_of_text(peer);
+        route->holder = view_hash(&api->view, peer);
     else
         route->is_to = peer.len > 0;
     route->name = route->is_to ? letter_of_text(peer) : NULL;
