@@ -244,10 +244,8 @@ static void on_text(void *context, const char *text)
     const char *of = json_text_of(said, "of");
     if (type != NULL && (strcmp(type, "registered") == 0 || strcmp(type, "ended") == 0))
         write_warn(session->wait, said);
-    if (type != NULL && strcmp(type, "ended") == 0 && !session->is_deregistered) {
-        session->is_deregistered = true;
-        session->unconfirmed = json_incref(json_object_get(said, "unconfirmed"));
-    }
+    if (type != NULL && strcmp(type, "ended") == 0 && session->ended == NULL)
+        session->ended = json_incref(said);
     if (type == NULL || session->is_over)
         ;
     else if (strcmp(type, "registered") == 0)
@@ -427,7 +425,7 @@ enum exit_status session_run(struct session *session)
         session->functions->over(session);
     free(session->registration);
     free(session->token);
-    json_decref(session->unconfirmed);
+    json_decref(session->ended);
     handled_close(&session->handled);
     return session->status;
 }

@@ -71,8 +71,7 @@ struct session {
     long asked_ms;
     long silence_ms; /* if not 0, a node that is silent for this long counts as dead */
     bool is_ending, is_over;
-    bool is_deregistered;    /* a node has removed the peer after session_end */
-    json_t *unconfirmed;     /* owned; the names of the nodes that did not confirm that, or NULL */
+    json_t *ended;           /* owned; the response of the node that removed the peer, or NULL */
     bool has_new_token;      /* reconnect to the same node with the new access token */
     enum exit_status status; /* result of session_run */
     struct handled handled;  /* to drop messages that are delivered again */

@@ -20,7 +20,8 @@
 
 #define CONFIRM_PROTOCOL 8 /* the first protocol version with confirmations */
 #define CONFIRM_AGAIN_MS 200
-#define READY_MS         500
+#define READY_MS         1000
+#define REPEAT_MS        3000
 
 bool write_read_delay(const struct request *request, long *delay_ms)
 {
@@ -130,15 +131,53 @@ bool write_may_confirm(const json_t *members, const json_t *name)
     return members == NULL;
 }
 
-bool write_is_stranded(const struct client *client, const char *url)
+/* Returns the HTTP status of the node's readiness check, or 0 if it does not respond. */
+static long write_ask_ready(const struct client *client, const char *url)
 {
     struct client hasty = *client;
     struct client_said said = {0};
 
     hasty.timeout_ms = READY_MS;
-    client_ask(&hasty, url, "GET", "/ready", NULL, &said);
+    client_ask(&hasty, url, "GET", "/ready?once", NULL, &said);
     free(said.text);
-    return said.http == 503;
+    return said.http;
+}
+
+bool write_is_stranded(const struct client *client, const char *url)
+{
+    long ready = write_ask_ready(client, url);
+
+    return ready == 0 || ready == 503;
+}
+
+bool write_is_everywhere(const struct client *client, const json_t *response)
+{
+    return json_array_size(json_object_get(response, "unconfirmed")) == 0 &&
+           json_integer_value(json_object_get(response, "confirmed")) >=
+               (json_int_t)(client->nodes.count - client->nodes.last);
+}
+
+const char *write_repeat(const struct client *client, size_t first, const char *method,
+                         const char *path, const char *body)
+{
+    struct client hasty = *client;
+    const char *found = NULL;
+
+    hasty.timeout_ms = REPEAT_MS;
+    for (size_t i = first; i < client->nodes.count; i++) {
+        const char *url = client->nodes.urls[i];
+        struct client_said said = {0};
+        /* A frozen node would make the write when it resumes, and might undo a later one. */
+        long ready = write_ask_ready(client, url);
+
+        if (ready == 0)
+            continue;
+        client_ask(&hasty, url, method, path, body, &said);
+        free(said.text);
+        if (found == NULL && ready != 503 && (said.http == 200 || said.http == 404))
+            found = url;
+    }
+    return found;
 }
 
 /* Moves on to the next node if the current one cannot pass the write on. */
@@ -174,6 +213,9 @@ enum exit_status write_send(const struct request *request, const char *method, c
     enum exit_status status = write_call(request, &client, method, path, body, &text, response);
     if (status != EXIT_DONE)
         return status;
+    if (request_option(request, WAIT_ALONE) != NULL &&
+        !write_is_everywhere(&request->client, *response))
+        (void)write_repeat(&client, client.nodes.last + 1, method, path, body);
     /* A node waits only a moment for the others. If a repetition fails, the write still stands. */
     while (request_option(request, WAIT_ALONE) != NULL && client_now_ms() < until_ms &&
            write_is_pending(&client, *response)) {

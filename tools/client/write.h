@@ -32,6 +32,14 @@ enum exit_status write_send(const struct request *, const char *method, const ch
 /* Like request_change for the peer that the first argument names, but applies --wait. */
 enum exit_status write_change_peer(const struct request *, const char *method, const char *suffix,
                                    const char *body, const char *done);
-/* Returns true if the node is not ready, as when it is isolated, so that other nodes may not learn
- * of a write that it has accepted. */
+/* Returns true if the node is unreachable or not ready, as when it is isolated, so that other nodes
+ * may not learn of a write that it has accepted. */
 bool write_is_stranded(const struct client *, const char *url);
+/* Returns true if the response to a write, which may be NULL, shows that no node is missing it. An
+ * isolated node may not know the others, so it must count at least as many nodes as the client. */
+bool write_is_everywhere(const struct client *, const json_t *response);
+/* Repeats a write at every node that responds, from the index `first` on, and prints nothing. This
+ * reaches all sides of a partition, whether or not the nodes have noticed it. Returns the first
+ * node that is ready and has either made the write or lacks the peer, or NULL. */
+const char *write_repeat(const struct client *, size_t first, const char *method, const char *path,
+                         const char *body);

@@ -22,7 +22,7 @@
 #define CHECK_WARN_MS    10000
 #define REMOVAL_MS       3000 /* per node, so that a frozen one leaves time for the others */
 #define REMOVAL_RETRY_MS 200
-#define ABANDON_MS       1000 /* per node */
+#define REMOVAL_AGAIN_MS 1000 /* between rounds over all nodes */
 /* After a crash, how long a silent node may delay the removal through the next one. */
 #define CRASH_GOODBYE_MS 300
 /* With this prefix and the random digits, an ID still fits into one DNS label. */
@@ -279,27 +279,26 @@ static bool has_caught_up(const json_t *report, const json_t *status)
     return json_is_true(json_object_get(theirs, "synced"));
 }
 
-/* Waits until the nodes that did not confirm the removal have caught up or are declared dead. A
- * removal cannot be repeated to ask them again, so this reads their status through the cluster. */
-static void confirmation_await(const struct run_peer *peer, const struct client *client,
-                               const json_t *names)
+/* Waits until the nodes that did not confirm the removal have caught up with the one at `url`, or
+ * are declared dead. A removal cannot be repeated to ask them again, so this reads their status
+ * through the cluster. Returns false if the node at `url` is in no position to find that out. */
+static bool confirmation_await(const struct run_peer *peer, const struct client *client,
+                               const char *url, const json_t *names)
 {
-    json_auto_t *status = NULL;
-    const char *url = NULL;
-
-    if (json_array_size(names) == 0 || strcmp(peer->session.wait, "all") != 0)
-        return;
-    for (size_t i = 0; status == NULL && i < client->nodes.count && !peer->has_exited; i++) {
-        url = client->nodes.urls[i];
-        status = client_look(client, url, "/v1/status");
-    }
-    for (size_t i = 0; status != NULL && i < json_array_size(names) && !peer->has_exited;) {
+    if (json_array_size(names) == 0 || strcmp(peer->session.wait, "all") != 0 || peer->has_exited)
+        return true;
+    json_auto_t *status = client_look(client, url, "/v1/status");
+    if (status == NULL)
+        return !write_is_stranded(client, url);
+    for (size_t i = 0; i < json_array_size(names) && !peer->has_exited;) {
         const json_t *name = json_array_get(names, i);
         json_auto_t *members = client_look(client, url, "/v1/members");
         if (!json_is_string(name) || !write_may_confirm(members, name)) {
             i++;
             continue;
         }
+        if (write_is_stranded(client, url))
+            return false;
         auto_free char *escaped = client_escape(json_string_value(name));
         auto_free char *path = memory_format("/v1/members/%s/report", escaped);
         json_auto_t *report = client_look(client, url, path);
@@ -310,16 +309,12 @@ static void confirmation_await(const struct run_peer *peer, const struct client 
             poll(NULL, 0, REMOVAL_RETRY_MS);
         }
     }
+    return true;
 }
 
-static void nodes_rotate(struct nodes *out, const struct nodes *nodes, size_t first)
-{
-    for (size_t i = 0; i < nodes->count; i++)
-        out->urls[i] = nodes->urls[(first + i) % nodes->count];
-}
-
-/* Removes the peer over HTTP if the session could not, or only at an isolated node, starting with
- * the next node. Keeps trying until the program exits, because a restarting node restores it. */
+/* Removes the peer over HTTP if the session could not, and keeps trying until the program exits,
+ * because a restarting node restores it. Unless all nodes confirm the removal, it goes to each one
+ * before any waiting: an isolated node neither passes it on nor declares the others dead. */
 static void remove_if_listed(struct session *session)
 {
     const struct run_peer *peer = (struct run_peer *)session;
@@ -330,45 +325,46 @@ static void remove_if_listed(struct session *session)
         .options = {{"wait", session->wait}},
         .option_count = 1,
     };
-    json_auto_t *response = NULL;
+    struct client *client = &removal.client;
+    json_auto_t *response = json_incref(session->ended);
+    enum exit_status status;
 
     if (!peer->was_registered)
         return;
-    if (session->is_deregistered) {
-        nodes_rotate(&removal.client.nodes, nodes, session->rounds.node);
-        confirmation_await(peer, &removal.client, session->unconfirmed);
-        if (nodes->count == 1 || json_array_size(session->unconfirmed) == 0 ||
-            !write_is_stranded(&removal.client, session->url))
-            return;
-    }
-    nodes_rotate(&removal.client.nodes, nodes, session->rounds.node + 1);
+    for (size_t i = 0; i < nodes->count; i++) /* the session's node comes last */
+        client->nodes.urls[i] = nodes->urls[(session->rounds.node + 1 + i) % nodes->count];
     auto_free char *escaped = client_escape(peer->id);
     auto_free char *path = memory_format("/v1/peers/%s", escaped);
-    enum exit_status status;
-    while ((status = write_send(&removal, "DELETE", path, NULL, &response)) == EXIT_NO_NODE ||
-           status == EXIT_NOT_READY)
-        node_await(&removal.client);
-    confirmation_await(peer, &removal.client, json_object_get(response, "unconfirmed"));
+    while (response == NULL &&
+           ((status = write_send(&removal, "DELETE", path, NULL, &response)) == EXIT_NO_NODE ||
+            status == EXIT_NOT_READY))
+        node_await(client);
+    while (!write_is_everywhere(client, response)) {
+        const char *url = nodes->count > 1 ? write_repeat(client, 0, "DELETE", path, NULL) : NULL;
+
+        if (url == NULL) /* the node that has made the removal */
+            url = session->ended != NULL ? session->url : client->nodes.urls[0];
+        if (confirmation_await(peer, client, url, json_object_get(response, "unconfirmed")))
+            return;
+        poll(NULL, 0, REMOVAL_AGAIN_MS);
+    }
 }
 
 void run_peer_abandon(const struct run_peer *peer)
 {
     struct client client = peer->request.client;
-    struct client_said said = {0};
 
     /* An ID from --id may already belong to the next run, which has the same lease token. */
     if (request_option(&peer->request, "id") != NULL || client.nodes.count < 2)
         return;
-    client.timeout_ms = ABANDON_MS;
     if (client.token == NULL)
         client.token = peer->random_token;
     auto_free char *escaped = client_escape(peer->id);
     auto_free char *path = memory_format("/v1/peers/%s", escaped);
     /* Start at the end, because the peer's own node is usually the first. */
-    for (size_t i = client.nodes.count; i > 0 && said.http != 200 && said.http != 404; i--) {
-        client_ask(&client, client.nodes.urls[i - 1], "DELETE", path, NULL, &said);
-        free(said.text);
-    }
+    for (size_t i = 0; i < client.nodes.count; i++)
+        client.nodes.urls[i] = peer->request.client.nodes.urls[client.nodes.count - 1 - i];
+    (void)write_repeat(&client, 0, "DELETE", path, NULL);
 }
 
 bool run_peer_init(struct run_peer *peer, const struct request *request)

@@ -324,7 +324,8 @@ def test_draining_reaches_the_others_if_the_first_node_is_isolated(network):  # 
     network.wait_all_alive()
     assert second.register("db", ["db"]).ok
     urls = ",".join(node.url("") for node in nodes)
-    with Running(nodes, "run", "--archetype", "web", "--drain-delay", "0", *IDLE) as running:
+    with Running(nodes, "run", "--archetype", "web", "--drain-delay", "0", "--ttl=10m",
+                 "--timeout=1m", *IDLE) as running:
         wait_listed(second)
         network.isolate(first)
         wait_until(lambda: first.get("/ready").status_code == 503, 60, "it is isolated")
@@ -335,6 +336,36 @@ def test_draining_reaches_the_others_if_the_first_node_is_isolated(network):  # 
         running.process.terminate()
         running.process.wait(TIMEOUT_S)
         assert not listed(second)
+
+
+def test_peers_are_taken_out_of_service_on_both_sides_of_a_partition(network):  # noqa: F811
+    """The first two nodes still reach each other, so they stay ready."""
+    network.options = [*network.options, "--suspicion-min", "600"]
+    near, _, far = nodes = network.start(3)
+    assert near.register("db", ["db"]).ok
+    with contextlib.ExitStack() as stack:
+        def start(name, *words, through=nodes):
+            running = stack.enter_context(Running(through, "run", "--archetype", name, "--ttl=10m",
+                                                  "--drain-delay=1h", *words, *IDLE))
+            running.wait_line("registered", of="err")
+            wait_listed(far, name)
+            return running
+
+        runs = {name: start(name, "--timeout=1h") for name in ("stopped", "crashed")}
+        runs["hasty"] = start("hasty", "--wait=none")
+        runs["killed"] = start("killed", through=[near, far, nodes[1]])
+        network.isolate(far)
+        aurora("--node", ",".join(node.url("") for node in nodes), "maintenance", "db", "on",
+               "--wait", "--drain-delay=0", "--timeout=2", status=UNCONFIRMED)  # fmt: skip
+        assert all(node.get("/v1/peers/db").json()["health"] == "unhealthy" for node in nodes)
+        runs["stopped"].process.terminate()
+        runs["hasty"].process.terminate()
+        os.kill(pid_in(runs["crashed"]), signal.SIGKILL)
+        runs["killed"].process.kill()
+        for name in runs:
+            wait_until(lambda: not any(listed(node, name) for node in nodes), TIMEOUT_S,
+                       f"{name} is removed")
+        assert state_of(pid_in(runs["stopped"])) != "Z"
 
 
 def test_daemonized_process_is_ended_with_the_command():
