@@ -11,6 +11,7 @@
 #include "base/mem.h"
 #include "gossip/core/letter.h"
 #include "node/cluster/control_message.h"
+#include "node/cluster/view/health.h"
 #include "node/connect/connect.h"
 #include "node/registry/api/api_command.h"
 #include "node/registry/peers/lease.h"
@@ -227,6 +228,22 @@ static void home_tell(const struct connect *connect, uint64_t node, enum control
                                span_of(text, 1 + peer_id.len));
 }
 
+/* Returns true if the connection only keeps its peer listed, as that of `aurora run` does, and
+ * another node has taken over the peer's check. Taking the peer back would resume the check where
+ * it fails. takeover.c brings it back once the service responds here again. */
+static bool connect_yields_to_check(const struct connect *connect)
+{
+    const struct view_peer *peer =
+        view_peer_find(&connect->conn.api->view, connect->heartbeat.peer_id);
+    struct record record;
+    struct health health;
+
+    if (peer == NULL || !connect->terms.is_deaf || !connect->terms.ends_at_once)
+        return false;
+    statement_record_of(peer->record, &record);
+    return health_read(&record, &health) && health.check == CHECK_TAKEN_OVER;
+}
+
 /* Reports this node's connection for the peer to the peer's home node. If there are several,
  * reports only the latest. Skips home nodes older than release 1.2, which cannot read such
  * notes. */
@@ -236,7 +253,8 @@ void connect_tell_home(struct connect *connect)
     const struct view_member *home = view_member_find(&api->view, connect->home);
 
     if (connect->home == api->options.tag || (home != NULL && view_member_is_old(home)) ||
-        connect_find(api, connect->heartbeat.peer_id) != connect)
+        connect_find(api, connect->heartbeat.peer_id) != connect ||
+        connect_yields_to_check(connect))
         return;
     home_tell(connect, connect->home, NOTE_HOME_KEPT);
     connect->is_given = false;

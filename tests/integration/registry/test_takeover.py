@@ -9,12 +9,14 @@ import json
 import re
 import shutil
 import threading
+import types
 
 import pytest
 
 from harness import aurora, run, secret_file, wait_until
 from lease_kinds import network  # noqa: F401  (fixture)
 from releases import RELEASES, program
+from running import Running
 
 SERVICE = "192.0.2.7"  # like the other addresses here, it exists only in the test's namespace
 CHECK = {"path": "/", "interval_seconds": 1, "timeout_seconds": 1}
@@ -187,6 +189,41 @@ def test_node_that_loses_its_route_leaves_the_check_to_the_next(keyed, serve):
     wait_for(last, ["refused"], home=home.name, health="unhealthy")
     run("nft", "flush chain ip faults output")
     wait_for(last, ["db", "web"], home=home.name, health="healthy")
+
+
+def test_connection_of_aurora_run_leaves_its_peer_with_the_node_that_reaches_it(keyed, serve):
+    server = serve()
+    home, other = keyed.plan(2)
+    home.prefix = ["setpriv", "--regid=4320", "--clear-groups"]
+    # Clients that connect to this address also connect from it, so it is the one that gets checked.
+    public = types.SimpleNamespace(http=f"{SERVICE}:{keyed.reserve_port()}")
+    home.options += ["--http", public.http]
+    keyed.launch(home, other)
+    keyed.wait_all_alive()
+    run("nft", "add chain ip faults output { type filter hook output priority 0; }")
+
+    def start(name):
+        return Running([public], "run", "--id", name, f"--port={server.port}", f"--check=/{name}",
+                       "--ttl=10", "sleep", "600")  # fmt: skip
+
+    def moves():
+        events = other.get("/v1/why/web").json()["events"]
+        return [event["home"] for event in events if "former_home" in event]
+
+    with start("web"), start("killed") as killed:
+        wait_for(other, ["web", "killed"], health="healthy")
+        run("nft", f"add rule ip faults output meta skgid 4320 tcp dport {server.port} "
+                   "reject with icmp type host-unreachable")  # fmt: skip
+        wait_for(other, ["web", "killed"], home=other.name, health="healthy")
+        enough = server.requests["/web"] + 3
+        wait_until(lambda: server.requests["/web"] >= enough, 30, "the check has run three times")
+        assert moves() == [other.name]
+        killed.process.kill()
+        for node in home, other:
+            wait_removed(node, "killed")
+        run("nft", "flush chain ip faults output")
+        wait_for(other, ["web"], home=home.name, health="healthy")
+        assert moves() == [other.name, home.name]
 
 
 def test_returning_node_takes_back_only_what_it_can_reach(keyed, serve):
