@@ -192,7 +192,7 @@ def test_node_that_loses_its_route_leaves_the_check_to_the_next(keyed, serve):
 
 
 def test_connection_of_aurora_run_leaves_its_peer_with_the_node_that_reaches_it(keyed, serve):
-    server = serve()
+    servers = {"web": serve(), "killed": serve()}
     home, other = keyed.plan(2)
     home.prefix = ["setpriv", "--regid=4320", "--clear-groups"]
     # Clients that connect to this address also connect from it, so it is the one that gets checked.
@@ -203,7 +203,7 @@ def test_connection_of_aurora_run_leaves_its_peer_with_the_node_that_reaches_it(
     run("nft", "add chain ip faults output { type filter hook output priority 0; }")
 
     def start(name):
-        return Running([public], "run", "--id", name, f"--port={server.port}", f"--check=/{name}",
+        return Running([public], "run", "--id", name, f"--port={servers[name].port}", "--check=/",
                        "--ttl=10", "sleep", "600")  # fmt: skip
 
     def moves():
@@ -212,11 +212,13 @@ def test_connection_of_aurora_run_leaves_its_peer_with_the_node_that_reaches_it(
 
     with start("web"), start("killed") as killed:
         wait_for(other, ["web", "killed"], health="healthy")
-        run("nft", f"add rule ip faults output meta skgid 4320 tcp dport {server.port} "
-                   "reject with icmp type host-unreachable")  # fmt: skip
+        for server in servers.values():
+            run("nft", f"add rule ip faults output meta skgid 4320 tcp dport {server.port} "
+                       "reject with icmp type host-unreachable")  # fmt: skip
         wait_for(other, ["web", "killed"], home=other.name, health="healthy")
-        enough = server.requests["/web"] + 3
-        wait_until(lambda: server.requests["/web"] >= enough, 30, "the check has run three times")
+        requests = servers["web"].requests
+        enough = requests["/"] + 3
+        wait_until(lambda: requests["/"] >= enough, 30, "the check has run three times")
         assert moves() == [other.name]
         killed.process.kill()
         for node in home, other:
