@@ -23,6 +23,8 @@
 #include "tools/client/memory.h"
 #include "tools/client/output.h"
 #include "tools/client/secrets.h"
+#include "tools/commands/leftovers.h"
+#include "tools/commands/run_monitor.h"
 
 /* Maximum length of the error message that the requester gets if a job fails. */
 #define ERROR_MAX_BYTES 1000
@@ -270,8 +272,10 @@ bool child_start(struct child *child, const char *const *words, const char *cons
 void child_stop(struct child *child)
 {
     kill(-child->pid, SIGTERM);
-    if (child->kill_ms == 0)
-        child->kill_ms = client_now_ms() + CHILD_STOP_MS;
+    if (child->kill_ms != 0)
+        return;
+    child->kill_ms = client_now_ms() + CHILD_STOP_MS;
+    group_tie(child->pid, SIGKILL, child->tie);
 }
 
 /* Does not reap the command, so that its process group's ID stays ours until child_end. */
@@ -344,7 +348,11 @@ int child_end(struct child *child, char **output, size_t *len, char **error)
     int status = 0;
     size_t said_len = child->errors.len;
     auto_free char *said = child->errors.bytes;
+    if (child->kill_ms != 0 && child->tie[0] < 0)
+        kill(-child->pid, SIGKILL); /* without a tie, this is the last safe moment */
     waitpid(child->pid, &status, 0);
+    if (child->kill_ms != 0 && child->tie[0] >= 0)
+        leftovers_kill_at(child->pid, child->tie, child->kill_ms);
     input_end(child);
     unwatch_and_close(child, &child->timer);
     pipe_detach(child, &child->err);

@@ -27,6 +27,7 @@ struct child {
     size_t written; /* bytes of `input` */
     size_t told;    /* bytes of standard error that child_news has returned or skipped */
     long kill_ms;   /* after child_stop: when to send SIGKILL; otherwise 0 */
+    int tie[2];     /* after child_stop: closing these sends SIGKILL (group_tie) */
     bool is_too_large;
     bool is_output_open; /* it counts as ended, but a background process may write more output */
 };
@@ -49,8 +50,8 @@ bool child_pump(struct child *, long wait_ms);
  * last of them if they are too long. Returns NULL if there are none. An unfinished line is returned
  * only if the command `has_ended`. The caller frees the text. */
 char *child_news(struct child *, bool has_ended);
-/* Sends SIGTERM to the command and the processes that it has started. child_pump sends SIGKILL
- * if they have not ended after CHILD_STOP_MS. */
+/* Sends SIGTERM to the command and the processes that it has started. Those that remain after
+ * CHILD_STOP_MS get SIGKILL, even after child_end (leftovers.h). */
 #define CHILD_STOP_MS 5000
 void child_stop(struct child *);
 /* Call this after the command has ended. Returns its exit status, or 128 plus the number of the

@@ -11,6 +11,7 @@
 #include "tools/client/memory.h"
 #include "tools/client/output.h"
 #include "tools/client/payload.h"
+#include "tools/commands/leftovers.h"
 
 /* Limit on the total size of queued messages, including WORK_BYTES for each one. The node limits
  * only the number of jobs, so messages can pile up here. */
@@ -105,6 +106,7 @@ void works_stop_all(struct works *works)
         TAILQ_REMOVE(works, work, next);
         work_free(work);
     }
+    leftovers_finish();
 }
 
 bool works_have_room(const struct works *works)

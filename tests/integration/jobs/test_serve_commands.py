@@ -3,9 +3,11 @@
 
 import concurrent.futures
 import os
+import select
 import signal
 import subprocess
 import sys
+import time
 
 import pytest
 import requests
@@ -105,6 +107,23 @@ def test_command_that_ignores_sigterm_is_killed(node):
     with kai(node, 'trap "" TERM; [ "$(cat)" = quick ] || sleep 60; echo done'):
         assert not ask(node, "slow", "?timeout=1").ok
         assert ask(node, "quick", "?timeout=30").text == "done\n"
+
+
+@pytest.mark.parametrize("worker_exits", [False, True])
+def test_redirected_child_that_ignores_sigterm_is_killed(node, tmp_path, worker_exits):
+    os.mkfifo(tmp_path / "gate")
+    child = f"(trap '' TERM; exec sleep 60 3>{tmp_path}/gate) >/dev/null 2>&1"
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        with kai(node, f'[ "$(cat)" = quick ] || {child}; echo done') as server:
+            begun = time.monotonic()
+            asked = pool.submit(ask, node, "slow", "?timeout=2")
+            with open(tmp_path / "gate") as gate:
+                assert not asked.result().ok
+                assert ask(node, "quick", "?timeout=30").text == "done\n"
+                if worker_exits:
+                    server.process.terminate()
+                assert select.select([gate], [], [], 20)[0], "the child's end of the pipe is closed"
+                assert time.monotonic() - begun > 6, "it had time to clean up"
 
 
 def test_worker_registers_again_after_its_lease_has_ended_during_a_stall(node):
