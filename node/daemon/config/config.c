@@ -167,16 +167,6 @@ static bool is_empty_list(const char *value)
     return value[0] == '\0' || strcmp(value, "none") == 0;
 }
 
-static void warn_of_none_in_list(struct node_config *config, const char *name, const char *list)
-{
-    for (const char *at = list; at != NULL && strchr(list, ',') != NULL; at = strchr(at, ',')) {
-        at += *at == ',';
-        if (span_equal(input_trim(span_of(at, strcspn(at, ","))), span_of_text("none")))
-            config_warn(config, "%s = \"%.100s\": `none` removes no other value; use it alone",
-                        name, list);
-    }
-}
-
 /* `name` is the option as the user wrote it, for error messages. */
 static bool reader_set(struct reader *reader, const struct option *option, const char *name,
                        struct span text)
@@ -205,8 +195,7 @@ static bool reader_set(struct reader *reader, const struct option *option, const
         option_set_default(option, config);
     else if (!option_set(option, config, value, is_first))
         return refuse_value(reader, option, name);
-    if (option->is_list)
-        warn_of_none_in_list(config, option->name, value);
+    sources_warn_of_ignored_parts(config, option, value);
     sources_record(config, option, value, reader_place(reader, name, place), is_first);
     config_derive(config);
     return true;

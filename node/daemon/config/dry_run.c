@@ -7,6 +7,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <grp.h>
+#include <limits.h>
 #include <pwd.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -133,6 +134,12 @@ static bool fail_denied(const char *option, const char *path, const char *name)
     return false;
 }
 
+static bool fail_data(const char *path, const char *name, const char *cause)
+{
+    fprintf(stderr, "aurora-node: --data: cannot use %s%s: %s\n", path, name, cause);
+    return false;
+}
+
 /* Checks the files that root has already read. A service manager may give the node its own copy of
  * the key file, as the systemd unit does. */
 static bool check_as_owner(struct node_config *config)
@@ -151,8 +158,13 @@ static bool check_data_files(struct node_config *config, DIR *listing)
 {
     char error[ERROR_MAX_BYTES];
     struct key_pair identity;
+    struct stat about;
     int dir = dirfd(listing);
 
+    if (fstatat(dir, "lock", &about, 0) == 0 && S_ISDIR(about.st_mode))
+        return fail_data(config->data, "/lock", strerror(EISDIR));
+    if (fstatat(dir, "snapshot", &about, 0) == 0 && S_ISDIR(about.st_mode))
+        return fail_data(config->data, "/snapshot", strerror(EISDIR));
     if (is_denied(dir, "lock", R_OK | W_OK))
         return fail_denied("data", config->data, "lock");
     if (is_denied(dir, "snapshot", R_OK))
@@ -175,11 +187,17 @@ static bool check_data_files(struct node_config *config, DIR *listing)
  * that. For the service, systemd creates it. */
 static bool check_missing_data(const struct node_config *config)
 {
-    char parent[CONFIG_PATH_MAX_BYTES + 2];
+    char parent[CONFIG_PATH_MAX_BYTES + 2], *slash;
+    struct stat about;
 
     snprintf(parent, sizeof parent, "%s%s", config->data[0] == '/' ? "" : "./", config->data);
-    while (access(parent, F_OK) != 0 && strrchr(parent, '/') != NULL)
-        *strrchr(parent, '/') = '\0';
+    while (access(parent, F_OK) != 0 && (slash = strrchr(parent, '/')) != NULL) {
+        if (lstat(parent, &about) == 0 && S_ISLNK(about.st_mode))
+            return fail_data(parent, "", "the target of this link does not exist");
+        if (strlen(slash + 1) > NAME_MAX)
+            return fail_data(parent, "", strerror(ENAMETOOLONG));
+        *slash = '\0';
+    }
     return strcmp(config->data, SERVICE_DATA) == 0 ||
            !is_denied(AT_FDCWD, parent[0] != '\0' ? parent : "/", W_OK | X_OK) ||
            fail_denied("data", config->data, "");
@@ -201,11 +219,9 @@ static bool check_data(struct node_config *config)
     DIR *listing = opendir(config->data);
     if (listing == NULL && errno == ENOENT)
         return check_missing_data(config);
-    if (listing == NULL) {
-        fprintf(stderr, "aurora-node: --data: cannot use %s: %s\n", config->data,
-                errno == ENOTDIR ? "it is not a directory" : strerror(errno));
-        return false;
-    }
+    if (listing == NULL)
+        return fail_data(config->data, "",
+                         errno == ENOTDIR ? "it is not a directory" : strerror(errno));
     bool is_usable = is_denied(AT_FDCWD, config->data, W_OK | X_OK)
                          ? fail_denied("data", config->data, "")
                          : check_data_files(config, listing);

@@ -7,6 +7,7 @@
 #include <strings.h>
 #include <unistd.h>
 
+#include "base/input.h"
 #include "node/daemon/config/options.h"
 
 /* Appends as much as fits, in whole UTF-8 characters, and then "..." if the rest does not. */
@@ -142,4 +143,41 @@ void sources_log(const struct node_config *config)
             log_say(LOG_LEVEL_WARNING, "config.overridden", text,
                     log_text("option", options[i].name));
     log_configure(config->log_level, config->log_format);
+}
+
+static void warn_of_none_in_list(struct node_config *config, const char *name, const char *list)
+{
+    for (const char *at = list; at != NULL && strchr(list, ',') != NULL; at = strchr(at, ',')) {
+        at += *at == ',';
+        if (span_equal(input_trim(span_of(at, strcspn(at, ","))), span_of_text("none")))
+            config_warn(config, "%s = \"%.100s\": `none` removes no other value; use it alone",
+                        name, list);
+    }
+}
+
+/* The last value of a service's setting applies. Only archetypes add up. */
+static void warn_of_repeated_setting(struct node_config *config, const char *service)
+{
+    static const char blanks[] = " \t";
+
+    for (const char *word = service; word != NULL; word = strpbrk(word, blanks)) {
+        word += strspn(word, blanks);
+        size_t len = strcspn(word, blanks), key = strcspn(word, "=") + 1;
+        if (key > len || strncasecmp(word, "archetype=", key) == 0 ||
+            strncmp(word, "meta.", 5) == 0)
+            continue;
+        for (const char *later = word; (later = strpbrk(later, blanks)) != NULL;)
+            if (strncasecmp(++later, word, key) == 0)
+                config_warn(config, "service = \"%.60s\": %.*s overrides %.*s", service,
+                            (int)strcspn(later, blanks), later, (int)len, word);
+    }
+}
+
+void sources_warn_of_ignored_parts(struct node_config *config, const struct option *option,
+                                   const char *value)
+{
+    if (option->is_list)
+        warn_of_none_in_list(config, option->name, value);
+    if (strcmp(option->name, "service") == 0)
+        warn_of_repeated_setting(config, value);
 }

@@ -23,3 +23,5 @@ bool sources_explain(const struct node_config *, const struct option *, char out
 void sources_warn_of_mistyped_variables(struct node_config *);
 /* Logs the configuration's warnings and overridden settings. */
 void sources_log(const struct node_config *);
+/* Warns of the parts of one value that have no effect. */
+void sources_warn_of_ignored_parts(struct node_config *, const struct option *, const char *value);

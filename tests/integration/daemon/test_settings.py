@@ -119,3 +119,22 @@ def test_the_log_counts_no_internal_peers(cluster, tmp_path):
     late = cluster.add("late")
     lines, _ = wait_until(lambda: late.said("converged"), 10, "it has converged")
     assert "peers=1" in lines[0]
+
+
+@pytest.mark.parametrize("data", ["link", "link/a", "new/LONG", "lock", "snapshot"])
+def test_check_refuses_a_data_directory_that_cannot_be_made_or_used(tmp_path, data):
+    (tmp_path / "link").symlink_to("gone/x")
+    for name in ("lock", "snapshot"):
+        (tmp_path / name / name).mkdir(parents=True)
+    path = tmp_path / data.replace("LONG", "x" * 256)
+    options = "--bind", "127.0.0.1:0", "--http", "127.0.0.1:0", "--data", path
+    done = check(*options)
+    assert done.returncode == 1 and "--data" in done.stderr
+    assert not starts(*options)
+
+
+def test_check_names_a_repeated_setting_of_a_service():
+    service = "web 127.0.0.1:80 archetype=a archetype=b check=http check-port=81 path=/id=a id=a"
+    assert check("--service", service).stderr == ""
+    done = check("--service", service + " ID=b")
+    assert done.returncode == 0 and "id=a" in done.stderr and "ID=b" in done.stderr
