@@ -10,8 +10,10 @@
 
 void model_servers_free(struct model_servers *servers)
 {
-    for (size_t i = 0; i < servers->count; i++)
+    for (size_t i = 0; i < servers->count; i++) {
         blob_release(servers->list[i].record);
+        blob_release(servers->list[i].earlier);
+    }
     for (size_t i = 0; i < MODEL_LISTS_MAX; i++)
         letter_release(servers->old[i].names);
 }
@@ -19,6 +21,7 @@ void model_servers_free(struct model_servers *servers)
 static void model_server_forget(struct model_servers *servers, size_t at)
 {
     blob_release(servers->list[at].record);
+    blob_release(servers->list[at].earlier);
     servers->list[at] = servers->list[--servers->count];
 }
 
@@ -91,8 +94,11 @@ void model_servers_on_event(struct api *api, const struct gossip_event *event)
     if (server == NULL && (server = model_server_add(servers, id_hash)) == NULL)
         return;
     if (server->record != NULL) {
-        if (has_lost_archetype(server->record, peer))
+        if (has_lost_archetype(server->record, peer)) {
             server->settles_ms = event->mono_ms + MODEL_MEMORY_MS;
+            blob_release(server->earlier);
+            server->earlier = blob_retain(server->record);
+        }
         blob_release(server->record);
     }
     server->record = blob_retain(peer->record);
@@ -138,9 +144,16 @@ bool model_servers_had(const struct api *api, struct span peer_id, struct span m
     const struct old_model_list *old = servers->old;
     uint64_t id_hash = view_hash(&api->view, peer_id);
 
-    for (size_t i = 0; i < servers->count && model.len > 0; i++)
-        if (servers->list[i].forget_ms != 0 && record_lists_model(servers->list[i].record, model))
+    for (size_t i = 0; i < servers->count && model.len > 0; i++) {
+        const struct model_server *server = &servers->list[i];
+        bool has_gone = server->forget_ms != 0;
+
+        if (record_lists_model(server->record, model)
+                ? has_gone
+                : server->settles_ms > api->http.now_ms &&
+                      record_lists_model(server->earlier, model))
             return true;
+    }
     for (size_t i = 0; i < MODEL_LISTS_MAX; i++)
         if (old[i].id_hash == id_hash && old[i].forget_ms > api->http.now_ms &&
             model_match_list(model, letter_text(old[i].names), false) != MATCH_NONE)

@@ -17,7 +17,8 @@ struct letter;
 struct worker_server;
 
 struct model_server {
-    struct blob *record; /* owned; the last one in which the peer was a model server */
+    struct blob *record;  /* owned; the last one in which the peer was a model server */
+    struct blob *earlier; /* owned, or NULL; the last one before it lost an archetype */
     uint64_t id_hash, node;
     uint64_t forget_ms;  /* 0 unless the peer has gone */
     uint64_t settles_ms; /* until then, it has recently lost an archetype */
@@ -46,8 +47,9 @@ bool model_servers_may_differ(const struct api *);
 
 /* Call this before a worker's list is replaced or dropped. */
 void model_servers_keep_list(struct api *, struct span peer_id, const struct worker_server *);
-/* Returns true if an earlier list of this node's worker has the model, or a server that has gone
- * had it. A node that has just started learns about such servers only in this way. */
+/* Returns true if an earlier list of this node's worker has the model, or if any server has
+ * recently lost it or has gone with it. A node that has just started learns that only in this way.
+ */
 bool model_servers_had(const struct api *, struct span peer_id, struct span model);
 
 /* Returns the best match among the archetypes of a record. */

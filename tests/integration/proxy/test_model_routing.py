@@ -324,6 +324,10 @@ def test_a_new_node_does_not_replace_a_stopped_model(machines: Machines, cluster
         assert new.post(path, {"model": "owl"}).status_code == 404, path
     assert "/v1/chat/completions" not in fox.seen
     assert [peer_of(new, {"model": name}) for name in ("unknown", "gpu")] == ["fox", "fox"]
+    # The ID returns with another model, at a node that has never had its old list.
+    machines.add(0, "owl", Server("cat"))
+    for node in (*machines.nodes, new):
+        assert node.post(CHAT, {"model": "owl"}).status_code == 404
 
 
 @pytest.mark.parametrize("sender", ["node", "worker"])
