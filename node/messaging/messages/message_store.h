@@ -77,7 +77,7 @@ enum transfer_form {
     TRANSFER_BATCH,
     TRANSFER_SINGLE, /* one message with a header, for a home of protocol version 5 */
     TRANSFER_PLAIN,  /* one message without its id, for an even older home */
-    /* Like TRANSFER_SINGLE, for a receiver that is unknown, or registered here without a mailbox.
+    /* One message, for a receiver that is unknown, or registered here without a mailbox.
      * The core then waits for it, and a connection attaches a mailbox when it sees the letter. */
     TRANSFER_PROBE,
 };

@@ -91,6 +91,23 @@ static void put_as_single(const struct api *api, struct buffer *text, struct mes
     message_apply(&messages_of(api)->store, message, ON_TRANSFER_BEGUN);
 }
 
+/* The core follows a receiver that moves, but a probe has no count of rejections, and no inquiry
+ * precedes it. So a message that the receiver may have seen goes into a batch for this node, which
+ * any other home discards. That home then gets it in an ordinary transfer. */
+static void put_as_probe(const struct api *api, struct buffer *text, struct message *message)
+{
+    const struct message_head head = transfer_head_of(api, message, 0);
+    uint64_t self = api->options.tag;
+
+    if (message->attempts == 0 && message_status(message->state) != MESSAGE_DELIVERED) {
+        put_as_single(api, text, message, true);
+        return;
+    }
+    message_batch_begin(text, &(struct message_batch){.source = self, .target = self});
+    message_batch_add(text, &head, letter_text(message->letter));
+    message_apply(&messages_of(api)->store, message, ON_TRANSFER_BEGUN);
+}
+
 static enum transfer_form form_for(const struct api *api, const struct receiver *receiver)
 {
     const struct view_member *home = view_member_find(&api->view, receiver->home);
@@ -142,6 +159,8 @@ void transfer_continue(struct api *api, struct receiver *receiver)
     buffer_init(&text, SIZE_MAX);
     if (form == TRANSFER_BATCH)
         count = put_as_batch(api, &text, first);
+    else if (form == TRANSFER_PROBE)
+        put_as_probe(api, &text, first);
     else
         put_as_single(api, &text, first, form != TRANSFER_PLAIN);
     receiver->transfer = form;

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """A rejected message is delivered again after a delay, and fails after ten rejections."""
 
+import signal
 import time
 
 import pytest
@@ -93,6 +94,29 @@ def test_rejection_takes_effect_although_the_home_node_has_just_crashed(cluster,
     reader = origin if reads_elsewhere else other
     wait_until(lambda: peek(reader), 30, "the mailbox has moved")
     assert peek(reader) == [(counted, 1)]
+
+
+@pytest.mark.parametrize("delay", [0, 3600])
+async def test_rejection_follows_a_recipient_that_leaves_a_frozen_node(cluster, delay):
+    home, other = cluster.start(2)
+    register(home, [other])
+    assert read(home) == []
+    rejected = send(home, 1)
+    assert reject(home, rejected, delay=delay).status_code == 204
+    register(home, [other], port=2)  # closes the mailbox, so the node probes for a connection
+    home.process.send_signal(signal.SIGSTOP)
+    try:
+        web = await connect(other)
+        await web.say("register", peer_id="web", port=0, confirms=True)
+        await web.hears("registered")
+        first = send(other, 2)
+        assert (await web.hears("message"))["message"] == first  # no longer waits for `home`
+    finally:
+        home.process.send_signal(signal.SIGCONT)
+    later = send(home, 3)
+    for expected in [(rejected, 1)] * (delay == 0) + [(later, None)]:
+        message = await web.hears("message")
+        assert (message["message"], message.get("attempts")) == expected
 
 
 def test_rejection_that_the_home_node_has_counted_is_not_counted_again(cluster):
