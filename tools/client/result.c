@@ -20,9 +20,6 @@
  * 64 KiB have been consumed. With this size, it sends exactly one `read` per part, except for the
  * last. */
 #define PART_BYTES (180u << 10)
-/* Longest reply to a message. It must fit in a single message, even if each character needs a
- * six-byte JSON escape. */
-#define REPLY_MAX_BYTES ((1u << 20) / 6)
 
 /* Returns a message about a job. `rest` is inserted after the job's number. */
 static char *about_job(long long job, const char *rest)

@@ -5,6 +5,10 @@
 #include <stdbool.h>
 #include <stddef.h>
 
+/* Longest reply to a message. It must fit in a single message, even if each character needs a
+ * six-byte JSON escape. */
+#define REPLY_MAX_BYTES ((1u << 20) / 6)
+
 /* The output of a command, and how much of it has been sent. */
 struct output {
     char *bytes; /* ends with a NUL */

@@ -10,7 +10,7 @@ import re
 
 from c_source import ROOT, code_of
 
-FOLDERS = ["base", "crypto", "gossip", "http", "jobs", "node"]
+FOLDERS = ["base", "crypto", "gossip", "http", "jobs", "node", "tools/client"]
 SIZES = [(1 << 20, "MiB"), (1000000, "MB"), (1 << 10, "KiB"), (1, "bytes")]
 DURATIONS_S = [(86400, "day"), (3600, "hour"), (60, "minute"), (1, "second")]
 
