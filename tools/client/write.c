@@ -210,6 +210,11 @@ enum exit_status write_send(const struct request *request, const char *method, c
     *response = NULL;
     if (!write_check_wait(request))
         return EXIT_USAGE;
+    /* Skip frozen nodes, for the same reason as write_repeat. */
+    while (request_option(request, WAIT_ALONE) != NULL &&
+           client.nodes.last + 1 < client.nodes.count &&
+           write_ask_ready(&client, client.nodes.urls[client.nodes.last]) == 0)
+        client.nodes.last++;
     enum exit_status status = write_call(request, &client, method, path, body, &text, response);
     if (status != EXIT_DONE)
         return status;

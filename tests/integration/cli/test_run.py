@@ -233,6 +233,22 @@ def test_run_and_maintenance_wait_for_a_node_that_pauses(cluster):
         assert running.process.wait(TIMEOUT_S) == -signal.SIGTERM and not listed(slow)
 
 
+def test_maintenance_leaves_no_request_with_a_frozen_node(cluster):
+    """The node would apply it when it resumes, and undo any later change."""
+    cluster.options = ["--suspicion-min", "600"]
+    frozen, other = cluster.start(2)
+    assert other.register("db").ok
+    frozen.freeze()
+    aurora("--node", f"{frozen.http},{other.http}", "maintenance", "db", "on", "--wait",
+           "--drain-delay=0", "--timeout=2", status=UNCONFIRMED)  # fmt: skip
+    assert other.get("/v1/peers/db").json()["maintenance"]
+    aurora("--node", other.http, "maintenance", "db", "off")
+    frozen.thaw()
+    for peer in ("first", "second"):  # confirmed writes, which follow anything that was waiting
+        assert frozen.register(peer).ok and other.register(peer).ok
+    assert not any(node.get("/v1/peers/db").json().get("maintenance") for node in (frozen, other))
+
+
 def test_unreachable_node_is_reported_once():
     assert len(run_alone("sleep", "1").stderr.splitlines()) <= 1
 
