@@ -134,7 +134,12 @@ static void inbox_dispatch(struct gossip *g, struct member *from, const struct a
     case WIRE_ROOT_PULL: serve_root_pull(g, from, message); break;
     case WIRE_FORWARD: command_on_message(g, from, message); break;
     case WIRE_FORWARD_REPLY: forward_on_reply(g, from, message); break;
-    case WIRE_CONFIRM: confirm_on_request(g, from, message); break;
+    case WIRE_CONFIRM:
+        if (message->confirm.version == 0)
+            lookup_on_request(g, from, message);
+        else
+            confirm_on_request(g, from, message);
+        break;
     case WIRE_CONFIRMED:
         confirm_on_response(g, from, message);
         lookup_on_response(g, from, message);

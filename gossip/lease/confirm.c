@@ -348,7 +348,7 @@ void confirm_peer(struct gossip *g, const struct gossip_command *command)
 static void response_send(struct gossip *g, struct member *to, uint64_t request, bool is_shown)
 {
     struct wire_message message = {.type = WIRE_CONFIRMED,
-                                   .confirmed = {request, g->registry->own->applied, is_shown}};
+                                   .confirmed = {.request = request, .is_shown = is_shown}};
     outbox_send(g, to, PRIORITY_MEMBERSHIP, &message);
 }
 
@@ -368,8 +368,8 @@ void confirm_on_barrier(struct gossip *g, const struct gossip_barrier *barrier, 
  * declines, so that its first sync delays nobody. */
 static bool request_answer(struct gossip *g, struct member *from, const struct wire_confirm *asked)
 {
-    if (!g->sync->is_first_done || asked->version == 0) {
-        response_send(g, from, asked->request, g->sync->is_first_done);
+    if (!g->sync->is_first_done) {
+        response_send(g, from, asked->request, false);
         return true;
     }
     struct log *log = logs_make(g, asked->home, asked->epoch);

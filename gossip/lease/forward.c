@@ -471,7 +471,8 @@ static void forward_on_moved(struct gossip *g, struct forward *forward, uint64_t
 }
 
 /* Called when the home node answers that it does not know the peer. Unless we have learned of
- * another home in the meantime, the peer no longer exists. */
+ * another home in the meantime, the peer no longer exists. A home node that has restarted may
+ * however have yet to receive its old record. */
 static void forward_on_unknown(struct gossip *g, struct forward *forward)
 {
     struct peer *peer;
@@ -482,6 +483,9 @@ static void forward_on_unknown(struct gossip *g, struct forward *forward)
         return;
     if (route == ROUTE_LOCAL)
         forward_end_here(g, forward);
+    else if (forward->lookup != 0 && route == ROUTE_FORWARD && peer_is_visible(g, peer) &&
+             log_is_ended(entry_log(g, peer_winner(g, peer))))
+        forward_fail(g, forward, RESULT_UNREACHABLE);
     else
         forward_look_up(g, forward);
 }

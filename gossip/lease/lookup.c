@@ -5,16 +5,23 @@
 #include "gossip/core/core.h"
 #include "gossip/lease/confirm.h"
 #include "gossip/lease/forward.h"
+#include "gossip/membership/compare.h"
 #include "gossip/membership/health.h"
 #include "gossip/membership/link.h"
 #include "gossip/membership/members.h"
 #include "gossip/membership/outbox.h"
+#include "gossip/records/entries.h"
 #include "gossip/records/gap.h"
 #include "gossip/records/log.h"
 #include "gossip/records/logs.h"
+#include "gossip/records/registry.h"
+#include "gossip/records/sync.h"
 
 /* How many members of a large cluster are asked, if a lookup needs a witness. */
 #define WITNESSES_MAX 4
+/* Maximum sizes of a CONFIRMED without its logs, and of one log in it. */
+#define RESPONSE_OVERHEAD_BYTES 16
+#define ENTRY_MAX_BYTES         28
 
 /* A member that is gone or has crashed is not asked. Otherwise, its peers would get 503 instead of
  * 404 for as long as it is away, and would never register again. */
@@ -29,17 +36,37 @@ static void lookup_wait(struct gossip *g, uint64_t at_ms)
     timer_set(&g->timers, &g->forwards->lookups.timer, TIMER_LOOKUP, at_ms);
 }
 
+static void member_ask(struct gossip *g, const struct lookup_member *asked)
+{
+    struct member *member = members_find(g, asked->tag);
+    struct wire_message message = {.type = WIRE_CONFIRM,
+                                   .confirm = {.request = g->forwards->lookups.request,
+                                               .home = asked->home,
+                                               .epoch = asked->epoch}};
+    if (member != NULL)
+        outbox_send(g, member, PRIORITY_SET, &message);
+}
+
 static void lookup_send(struct gossip *g)
 {
     const struct lookups *lookups = &g->forwards->lookups;
-    struct wire_message message = {.type = WIRE_CONFIRM, .confirm.request = lookups->request};
-    for (size_t i = 0; i < lookups->member_count; i++) {
-        struct member *member = members_find(g, lookups->members[i].tag);
-        if (member != NULL && !lookups->members[i].has_answered)
-            outbox_send(g, member, PRIORITY_SET, &message);
-    }
+    for (size_t i = 0; i < lookups->member_count; i++)
+        member_ask(g, &lookups->members[i]);
     uint64_t pause_ms = LOOKUP_PAUSE_MS * (lookups->member_count + 1);
     lookup_wait(g, g->now.mono_ms + (lookups->is_blind ? LOOKUP_BLIND_MS : 2 * pause_ms));
+}
+
+static void lookup_ask(struct gossip *g, size_t count_max)
+{
+    struct lookups *lookups = &g->forwards->lookups;
+    lookups->request = prng_next(&g->prng) | UINT64_C(1) << 63; /* unlike those of confirm.c */
+    lookups->member_count = lookups->log_count = 0;
+    for (size_t i = 0; i < g->members->count && lookups->member_count < count_max; i++)
+        if (must_ask(g, g->members->ring[i]))
+            lookups->members[lookups->member_count++] =
+                (struct lookup_member){.tag = g->members->ring[i]->life->tag};
+    lookups->next_ms = g->now.mono_ms + LOOKUP_PAUSE_MS * lookups->member_count;
+    lookup_send(g);
 }
 
 static void lookup_begin(struct gossip *g)
@@ -48,21 +75,13 @@ static void lookup_begin(struct gossip *g)
     lookups->is_running = true;
     lookups->is_wanted = false;
     lookups->number++;
-    lookups->request = prng_next(&g->prng) | UINT64_C(1) << 63; /* unlike those of confirm.c */
     lookups->began_ms = g->now.mono_ms;
-    lookups->member_count = 0;
     lookups->is_blind =
         g->members->counts[MEMBER_ALIVE] + g->members->counts[MEMBER_SUSPECT] > LOOKUP_MEMBERS_MAX;
-    size_t count_max = !lookups->is_blind       ? LOOKUP_MEMBERS_MAX
-                       : lookups->wants_witness ? WITNESSES_MAX
-                                                : 0;
-    for (size_t i = 0; i < g->members->count && lookups->member_count < count_max; i++)
-        if (must_ask(g, g->members->ring[i]))
-            lookups->members[lookups->member_count++] =
-                (struct lookup_member){.tag = g->members->ring[i]->life->tag};
+    lookup_ask(g, !lookups->is_blind       ? LOOKUP_MEMBERS_MAX
+                  : lookups->wants_witness ? WITNESSES_MAX
+                                           : 0);
     lookups->wants_witness = lookups->has_witness = false;
-    lookups->next_ms = g->now.mono_ms + LOOKUP_PAUSE_MS * lookups->member_count;
-    lookup_send(g);
 }
 
 enum lookup_outcome lookup_want(struct gossip *g)
@@ -111,17 +130,10 @@ static enum lookup_outcome lookup_end(struct gossip *g, enum lookup_outcome outc
     return outcome;
 }
 
-static bool is_log_current(struct gossip *g, const struct lookup_member *asked)
+static bool is_missing(const struct gossip *g, const struct log *log, uint64_t version)
 {
-    const struct member *member = members_find(g, asked->tag);
-    if (!must_ask(g, member))
-        return true;
-    if (!asked->has_answered || asked->version == 0)
-        return asked->has_answered;
-    struct log *log = logs_make(g, asked->tag, member->life->epoch);
-    if (log != NULL)
-        gap_announced(g, log, member, asked->version);
-    return log != NULL && log->applied >= asked->version;
+    return log != NULL && log != g->registry->own && log->state != LOG_EQUIVOCATING &&
+           log->applied < version;
 }
 
 enum lookup_outcome lookup_on_packet(struct gossip *g)
@@ -129,10 +141,24 @@ enum lookup_outcome lookup_on_packet(struct gossip *g)
     struct lookups *lookups = &g->forwards->lookups;
     if (!lookups->is_running || lookups->is_blind)
         return LOOKUP_PENDING;
+    for (size_t i = lookups->log_count; i-- > 0;) {
+        const struct lookup_log *awaited = &lookups->logs[i];
+        const struct member *from = members_find(g, awaited->from);
+        struct log *log = logs_find(g, awaited->home, awaited->epoch);
+        if (!is_missing(g, log, awaited->version)) {
+            lookups->logs[i] = lookups->logs[--lookups->log_count];
+        } else if (must_ask(g, from)) {
+            gap_announced(g, log, from, awaited->version);
+        } else {
+            lookup_ask(g, LOOKUP_MEMBERS_MAX); /* another member may have part of what we lack */
+            break;
+        }
+    }
     for (size_t i = lookups->member_count; i-- > 0;)
-        if (is_log_current(g, &lookups->members[i]))
+        if (!must_ask(g, members_find(g, lookups->members[i].tag)))
             lookups->members[i] = lookups->members[--lookups->member_count];
-    return lookups->member_count == 0 ? lookup_end(g, LOOKUP_CAUGHT_UP) : LOOKUP_PENDING;
+    bool is_done = lookups->member_count == 0 && lookups->log_count == 0;
+    return is_done ? lookup_end(g, LOOKUP_CAUGHT_UP) : LOOKUP_PENDING;
 }
 
 enum lookup_outcome lookup_on_timer(struct gossip *g)
@@ -150,15 +176,94 @@ enum lookup_outcome lookup_on_timer(struct gossip *g)
     return lookup_on_packet(g);
 }
 
-void lookup_on_response(struct gossip *g, const struct member *from,
-                        const struct wire_message *message)
+/* Waits for a log that a member has listed. Returns false if the member must list it again, because
+ * we have yet to learn of its home node, or are waiting for too many logs. */
+static bool await_log(struct gossip *g, struct member *from, struct lookup_log listed)
 {
     struct lookups *lookups = &g->forwards->lookups;
-    for (size_t i = 0; message->confirmed.request == lookups->request && i < lookups->member_count;
-         i++)
-        if (lookups->members[i].tag == from->life->tag && !lookups->members[i].has_answered) {
-            lookups->members[i] =
-                (struct lookup_member){from->life->tag, message->confirmed.version, true};
-            lookups->has_witness |= message->confirmed.is_shown;
-        }
+    const struct member *home = members_find(g, listed.home);
+    if (home == NULL ? forgotten_last(&g->members->forgotten, listed.home) == NULL
+                     : home != g->members->self && listed.epoch > home->life->epoch) {
+        compare_with(g, from);
+        return false;
+    }
+    if (!is_missing(g, logs_make(g, listed.home, listed.epoch), listed.version))
+        return true;
+    size_t at = 0;
+    while (at < lookups->log_count &&
+           (lookups->logs[at].home != listed.home || lookups->logs[at].epoch != listed.epoch))
+        at++;
+    if (at == LOOKUP_MEMBERS_MAX)
+        return false;
+    if (at == lookups->log_count)
+        lookups->logs[lookups->log_count++] = listed;
+    else if (listed.version > lookups->logs[at].version)
+        lookups->logs[at] = listed;
+    return true;
+}
+
+/* Returns true if the member has listed all its logs. */
+static bool await_logs(struct gossip *g, struct member *from, struct lookup_member *asked,
+                       const struct wire_message *message)
+{
+    struct wire_list entries = message->confirmed.logs, entry;
+    struct lookup_log listed = {.from = asked->tag};
+    bool has_advanced = false;
+    while (wire_list_list(&entries, &entry) && wire_list_uint(&entry, &listed.home) &&
+           wire_list_uint(&entry, &listed.epoch) && wire_list_uint(&entry, &listed.version)) {
+        if (listed.home < asked->home ||
+            (listed.home == asked->home && listed.epoch < asked->epoch))
+            continue; /* the response is a duplicate */
+        if (!await_log(g, from, listed))
+            return false;
+        asked->home = listed.home;
+        asked->epoch = listed.epoch + 1;
+        has_advanced = true;
+    }
+    if (message->confirmed.has_more && has_advanced)
+        member_ask(g, asked);
+    return !message->confirmed.has_more;
+}
+
+void lookup_on_response(struct gossip *g, struct member *from, const struct wire_message *message)
+{
+    struct lookups *lookups = &g->forwards->lookups;
+    if (!lookups->is_running || message->confirmed.request != lookups->request)
+        return;
+    for (size_t i = lookups->member_count; i-- > 0;) {
+        if (lookups->members[i].tag != from->life->tag)
+            continue;
+        lookups->has_witness |= message->confirmed.is_shown;
+        if (lookups->is_blind || await_logs(g, from, &lookups->members[i], message))
+            lookups->members[i] = lookups->members[--lookups->member_count];
+    }
+}
+
+/* Lists our own log, and those that have visible records. The version is that of an operation which
+ * we still hold, because the member could not pull one that we have dropped. */
+void lookup_on_request(struct gossip *g, struct member *from, const struct wire_message *message)
+{
+    const struct registry *registry = g->registry;
+    uint8_t bytes[MESSAGE_MAX_BYTES];
+    struct wire_writer list = {bytes, 0, sizeof bytes, false};
+    size_t room = mtu_room(g, from) - RESPONSE_OVERHEAD_BYTES;
+    size_t at = logs_index(registry, message->confirm.home, message->confirm.epoch);
+    uint32_t count = 0;
+    for (; at < registry->log_count && count < WIRE_LIST_MAX && list.len + ENTRY_MAX_BYTES <= room;
+         at++) {
+        const struct log *log = registry->logs[at];
+        if (log != registry->own && log->live_count == log->hidden_count)
+            continue;
+        uint64_t highest = entries_highest(log);
+        wire_put_array(&list, 3);
+        wire_put_uint(&list, log->home);
+        wire_put_uint(&list, log->epoch);
+        wire_put_uint(&list, highest < log->applied ? highest : log->applied);
+        count++;
+    }
+    struct wire_message response = {.type = WIRE_CONFIRMED,
+                                    .confirmed = {message->confirm.request, g->sync->is_first_done,
+                                                  at < registry->log_count,
+                                                  wire_list_of(&list, count)}};
+    outbox_send(g, from, PRIORITY_MEMBERSHIP, &response);
 }

@@ -2,8 +2,9 @@
 /* lookup.h - catches up with all members before this node reports that a peer does not exist
  *
  * A heartbeat or deregistration can overtake its registration. A lookup asks each member for the
- * version of its own log, and waits until we have applied it. It names no peer, so one lookup
- * serves all commands that were waiting when it began, and unknown IDs cannot flood the cluster. */
+ * versions of its logs, and waits until we have applied them. This includes the logs of nodes that
+ * have crashed since. A lookup names no peer, so it serves all commands that were waiting when it
+ * began, and unknown IDs cannot flood the cluster. */
 #pragma once
 
 #include <stdbool.h>
@@ -26,12 +27,18 @@ struct lookups {
     bool is_blind; /* the cluster is too large to ask, so the lookup only waits for broadcasts */
     bool wants_witness; /* the next lookup asks a few members even if it is blind */
     bool has_witness;   /* a member that has finished its own first sync has responded */
-    /* The members whose logs we have yet to catch up with. */
+    /* The members that have yet to list all their logs. */
     struct lookup_member {
-        uint64_t tag, version;
-        bool has_answered;
+        uint64_t tag;
+        uint64_t home, epoch; /* the first log that the member has yet to list */
     } members[LOOKUP_MEMBERS_MAX];
-    size_t member_count;
+    /* The versions that we have yet to apply. A member lists its further logs once there is room.
+     */
+    struct lookup_log {
+        uint64_t home, epoch, version;
+        uint64_t from; /* tag of the member that has this version */
+    } logs[LOOKUP_MEMBERS_MAX];
+    size_t member_count, log_count;
 };
 
 enum lookup_outcome {
@@ -49,4 +56,5 @@ enum lookup_outcome lookup_want_witness(struct gossip *);
 /* These functions return the outcome of lookups.number if it has just ended. */
 enum lookup_outcome lookup_on_timer(struct gossip *);
 enum lookup_outcome lookup_on_packet(struct gossip *);
-void lookup_on_response(struct gossip *, const struct member *from, const struct wire_message *);
+void lookup_on_request(struct gossip *, struct member *from, const struct wire_message *);
+void lookup_on_response(struct gossip *, struct member *from, const struct wire_message *);

@@ -84,7 +84,7 @@ enum wire_type {
     WIRE_PROOF,
     /* --- Confirming writes (confirm.h, lookup.h) --- */
     WIRE_CONFIRM,   /* fields: request, home, epoch, version, save_from */
-    WIRE_CONFIRMED, /* fields: request, version (of the sender's own log), is_shown */
+    WIRE_CONFIRMED, /* fields: request, is_shown, has_more, logs */
     WIRE_TYPES
 };
 
@@ -235,8 +235,9 @@ struct wire_message {
         } letter_ack;
         struct wire_confirm confirm;
         struct {
-            uint64_t request, version;
-            bool is_shown;
+            uint64_t request;
+            bool is_shown, has_more;
+            struct wire_list logs; /* [home, epoch, version], only in response to a lookup */
         } confirmed;
         struct stream_part stream;
         struct stream_ack stream_ack;

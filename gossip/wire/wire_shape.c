@@ -88,8 +88,8 @@ static const struct wire_shape shapes[WIRE_TYPES] = {
     [WIRE_CONFIRM] = {5, {AT(UINT, confirm.request), AT(UINT, confirm.home),
                           AT(UINT, confirm.epoch), AT(UINT, confirm.version),
                           AT(UINT, confirm.save_from)}},
-    [WIRE_CONFIRMED] = {3, {AT(UINT, confirmed.request), AT(UINT, confirmed.version),
-                            AT(BOOL, confirmed.is_shown)}},
+    [WIRE_CONFIRMED] = {4, {AT(UINT, confirmed.request), AT(BOOL, confirmed.is_shown),
+                            AT(BOOL, confirmed.has_more), AT(LISTS, confirmed.logs)}},
 };
 
 const struct wire_shape wire_batch_shape = {

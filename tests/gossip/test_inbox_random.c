@@ -436,7 +436,8 @@ static void fill_rest(struct wire_message *message, struct some_list *list, stru
         break;
     case WIRE_CONFIRMED:
         message->confirmed.request = some_answer(WIRE_CONFIRM);
-        message->confirmed.version = some_number();
+        message->confirmed.has_more = roll(4) == 0;
+        message->confirmed.logs = some_entries(list, 3);
         message->confirmed.is_shown = roll(4) > 0;
         break;
     case WIRE_PROOF:

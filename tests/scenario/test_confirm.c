@@ -176,6 +176,93 @@ Test(confirm, survivor_of_crashes_can_say_unknown)
     cr_assert_eq(cluster_heartbeat(c, 0, "nobody"), RESULT_UNKNOWN_PEER);
 }
 
+/* Heartbeats may fail until node 0 has caught up, but must never find the peer unknown. */
+static void expect_no_false_unknown(struct cluster *c, const char *id)
+{
+    enum gossip_result result = RESULT_UNREACHABLE;
+
+    for (int i = 0; i < 1000 && result == RESULT_UNREACHABLE; i++) {
+        result = cluster_heartbeat(c, 0, id);
+        cluster_run_for(c, 10);
+    }
+    cr_assert_eq(result, RESULT_OK, "seed %lu: result %d", (unsigned long)cluster_seed(c), result);
+    cr_assert(scene_settles(c, SETTLE_MS));
+    cr_assert_eq(cluster_heartbeat(c, 0, "nobody"), RESULT_UNKNOWN_PEER);
+}
+
+Test(confirm, missed_write_of_a_crashed_node_is_not_unknown)
+{
+    for (uint64_t seed = 1; seed <= 24; seed++) {
+        struct cluster *c = boot((struct cluster_options){.seed = seed}, WAIT_NEARBY);
+
+        cluster_isolate(c, 0);
+        cr_assert_eq(cluster_register(c, 2, "a"), RESULT_OK);
+        cluster_run_for(c, seed * 500);
+        cluster_crash(c, 2);
+        if (seed % 3 == 0)
+            cluster_restart(c, 2, DISK_KEY_ONLY);
+        cluster_heal(c);
+        expect_no_false_unknown(c, "a");
+    }
+}
+
+Test(confirm, missed_write_of_an_unknown_node_is_not_unknown)
+{
+    for (uint64_t seed = 1; seed <= 8; seed++) {
+        struct cluster *c = scene_new(&(struct cluster_options){.seed = seed});
+
+        cluster_start(c, 0);
+        cluster_start(c, 1);
+        cluster_run_for(c, 10000);
+        cluster_isolate(c, 0);
+        cluster_start(c, 2);
+        cluster_set_seed(c, 2, 1);
+        cluster_run_for(c, 3000);
+        cluster_set_wait(c, WAIT_NEARBY);
+        cr_assert_eq(cluster_register(c, 2, "a"), RESULT_OK);
+        cluster_crash(c, 2);
+        cluster_heal(c);
+        expect_no_false_unknown(c, "a");
+    }
+}
+
+/* More logs are missing than fit into one message, or than a lookup waits for at once. */
+Test(confirm, missed_writes_of_many_crashed_nodes_are_not_unknown)
+{
+    enum { NODE_COUNT = 70, REQUEST_COUNT = 2000 };
+    struct cluster *c = boot((struct cluster_options){.nodes = NODE_COUNT}, WAIT_NEARBY);
+    uint64_t requests[REQUEST_COUNT];
+    char names[NODE_COUNT][8];
+
+    cluster_set_wait(c, WAIT_NONE);
+    for (size_t node = 4; node < NODE_COUNT; node++)
+        cluster_leave(c, node);
+    cluster_run_for(c, 10000);
+    cluster_isolate(c, 0);
+    for (size_t node = 4; node < NODE_COUNT; node++)
+        cluster_restart(c, node, DISK_LATEST);
+    cluster_run_for(c, 20000);
+    for (size_t node = 4; node < NODE_COUNT; node++) {
+        snprintf(names[node], sizeof names[node], "p%zu", node);
+        cr_assert_eq(cluster_register_ttl(c, node, names[node], TTL_S), RESULT_OK);
+    }
+    cluster_run_for(c, 1000);
+    for (size_t node = 4; node < NODE_COUNT; node++)
+        cluster_leave(c, node);
+    cluster_run_for(c, 3000);
+    cluster_heal(c);
+    for (size_t i = 0; i < REQUEST_COUNT; i++) {
+        requests[i] = cluster_ask_heartbeat(c, 0, names[4 + i % (NODE_COUNT - 4)]);
+        cluster_run_for(c, 5);
+    }
+    cluster_run_for(c, 5000);
+    for (size_t i = 0; i < REQUEST_COUNT; i++)
+        cr_assert_neq(cluster_answer(c, requests[i]).result, RESULT_UNKNOWN_PEER, "request %zu", i);
+    for (size_t node = 4; node < NODE_COUNT; node++)
+        cr_assert_eq(cluster_heartbeat(c, 0, names[node]), RESULT_OK);
+    cr_assert_eq(cluster_heartbeat(c, 0, "nobody"), RESULT_UNKNOWN_PEER);
+}
+
 Test(confirm, distant_nodes_are_awaited_only_on_request)
 {
     struct cluster *c = boot((struct cluster_options){.latency_ms = 80}, WAIT_NEARBY);

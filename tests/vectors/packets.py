@@ -40,7 +40,7 @@ MESSAGES = [
     ("proof", 33, [OTHER, 0x0123456789ABCDEF, S[0][:64]]),
     ("proof_question", 33, [OTHER, 0x0123456789ABCDEF, b""]),
     ("confirm", 34, [0x0123456789AB0001, TAG, 1763812800, 18, 0]),
-    ("confirmed", 35, [0x0123456789AB0001, 7, True]),
+    ("confirmed", 35, [0x0123456789AB0001, True, False, [[TAG, 1763812800, 18]]]),
 ]
 
 

@@ -257,6 +257,10 @@ Test(wire, elements_of_a_confirmation_land_in_their_fields)
     EQ(m.confirm.epoch, 103U);
     EQ(m.confirm.version, 104U);
     EQ(m.confirm.save_from, 105U);
+    m = message_of(WIRE_CONFIRMED, "ubbL");
+    EQ(m.confirmed.request, 101U);
+    cr_assert(m.confirmed.is_shown && m.confirmed.has_more);
+    expect_lists(m.confirmed.logs, 104);
 }
 
 Test(wire, elements_of_forwarding_land_in_their_fields)
