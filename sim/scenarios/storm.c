@@ -187,6 +187,24 @@ static uint64_t hidden_ms(const struct storm *storm)
     return are_clocks_wrong ? bound_hidden_us(&storm->world->config) / 1000 : 0;
 }
 
+/* A client registers again only after "unknown peer", so a converged node must be able to say it.
+ * A malicious member can prevent that, by claiming writes that it never sends. */
+static void check_unknown_peer(struct storm *storm)
+{
+    size_t node = random_below(&storm->random, storm->nodes);
+    enum gossip_result result = RESULT_UNREACHABLE;
+
+    for (size_t i = 0; i < storm->nodes; i++)
+        if (storm->world->nodes[i].is_byzantine)
+            return;
+    if (!cluster_is_running(storm->cluster, node))
+        return;
+    for (int attempt = 0; attempt < 3 && result != RESULT_UNKNOWN_PEER; attempt++)
+        result = cluster_heartbeat(storm->cluster, node, "never-registered");
+    if (result != RESULT_UNKNOWN_PEER)
+        cell_late(storm->cell, I6, "node %zu has converged, but cannot rule out a peer", node);
+}
+
 /* Returns how long nodes may disagree again after they first agreed. When a record expires, an
  * older one from a dead home node can reappear on the nodes that have it, until its own ttl
  * ends. */
@@ -233,6 +251,7 @@ static void heal(struct storm *storm)
         return;
     }
     cluster_check_settled(storm->cluster);
+    check_unknown_peer(storm);
 }
 
 void storm_live(struct cell *cell, struct cluster *cluster)
