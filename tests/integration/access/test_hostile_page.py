@@ -53,7 +53,8 @@ def firefox(profile):
     }
     lines = [f'user_pref("{name}", {json.dumps(value)});\n' for name, value in settings.items()]
     (profile / "user.js").write_text("".join(lines))
-    return ["firefox-esr", "--headless", "--no-remote", "--remote-debugging-port=0",
+    program = "firefox-esr" if shutil.which("firefox-esr") else "firefox"
+    return [program, "--headless", "--no-remote", "--remote-debugging-port=0",
             "--profile", str(profile)]  # fmt: skip
 
 

@@ -6,6 +6,7 @@ from __future__ import annotations
 import os
 import pathlib
 import pty
+import re
 import shutil
 import subprocess
 
@@ -136,3 +137,13 @@ def test_another_failure_of_apt_is_shown_and_ends_it(machine: pathlib.Path) -> N
     program(machine, "apt-get", 'echo "E: Unable to locate package" >&2; exit 100')
     done = install(machine)
     assert done.returncode == 1 and "locate" in done.stderr
+
+
+def test_a_shell_function_is_not_taken_for_a_program() -> None:
+    """`command -v` also finds functions, so none may be named after a program that is needed."""
+    text = PACKAGES.read_text()
+    functions = set(re.findall(r"^(\w+)\(\)", text, re.MULTILINE))
+    needed = re.findall(r"\bprogram ([\w-]+)", text)
+    needed += " ".join(re.findall(r"^ +programs (.*)", text, re.MULTILINE)).split()
+    assert "program" in functions and "firefox" in needed
+    assert not functions.intersection(needed)
