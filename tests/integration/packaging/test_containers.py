@@ -271,10 +271,13 @@ def test_containers_in_compose_resolve_services_through_the_last_node(machine, p
                "--port", "4780")
         podman("stop", "--time", "0", "aurora-node-1-1", "aurora-node-2-1")
         wait_until(lambda: resolve("web.aurora") == [address], 30, "CoreDNS uses the last node")
-        for host in ("web.aurora", "aurora"):
-            assert "web-1" in podman(
-                "run", "--rm", "--network", "aurora_default", "--dns", resolver,
-                "--entrypoint", "aurora", IMAGE, "--node", f"http://{host}:4780", "peers")
+        peers = ("run", "--rm", "--network", "aurora_default", "--dns", resolver,
+                 "--entrypoint", "aurora", IMAGE, "peers", "--node")
+        assert "web-1" in podman(*peers, "http://web.aurora:4780")
+        # The alias is answered by Podman's own resolver, which drops queries while it reloads for
+        # a new container (aardvark-dns issue 389).
+        by_alias = ("podman", *peers, "http://aurora:4780")
+        wait_until(lambda: "web-1" in machine.attempt(*by_alias).stdout, 60, "the alias resolves")
     finally:
         compose("down", "--volumes", "--remove-orphans", "--timeout", "0")
 
