@@ -13,12 +13,17 @@
 
 static struct route routes[ROUTES_MAX]; /* constant once the first HTTP thread runs */
 static size_t route_count;
+/* The fixed beginnings of the routes with PASSES_ON. Every request is compared with them. */
+static struct span forwarded[ROUTES_MAX];
+static size_t forwarded_count;
 
 static void route_add(const struct route *route, const struct addon *addon)
 {
     assert(route_count < ROUTES_MAX);
     routes[route_count] = *route;
     routes[route_count++].addon = addon;
+    if (route->is & PASSES_ON)
+        forwarded[forwarded_count++] = span_of(route->path, strcspn(route->path, "{"));
 }
 
 static void routes_add_before(const char *path)
@@ -51,6 +56,14 @@ const struct route *router_routes(size_t *count)
 {
     *count = route_count;
     return routes;
+}
+
+bool router_forwards(struct span path)
+{
+    for (const struct span *one = forwarded; one < forwarded + forwarded_count; one++)
+        if (path.len >= one->len && memcmp(path.data, one->data, one->len) == 0)
+            return true;
+    return false;
 }
 
 /* Answers GET /v1 with the list of routes. */

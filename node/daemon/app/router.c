@@ -156,17 +156,7 @@ const struct http_body_reader *api_body_reader(const struct api *api,
 
 bool api_passes_on(const struct api *api, struct span target)
 {
-    struct span path = path_strip_prefix(&api->options, target);
-    size_t route_count;
-    const struct route *routes = router_routes(&route_count);
-
-    for (size_t i = 0; i < route_count; i++) {
-        size_t len = routes[i].is & PASSES_ON ? strcspn(routes[i].path, "{") : SIZE_MAX;
-
-        if (path.len >= len && memcmp(path.data, routes[i].path, len) == 0)
-            return true;
-    }
-    return false;
+    return router_forwards(path_strip_prefix(&api->options, target));
 }
 
 /* Returns the part of the path after `id`, to forward to a worker. Keeps any trailing slashes. */
