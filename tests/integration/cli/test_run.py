@@ -155,8 +155,9 @@ def test_kill_removes_the_peer_at_once_and_leaves_no_process(nodes, victim):
         pids = {"aurora": running.process.pid, "command": pid_in(running)}
         others = [pid_in(running, word) for word in ("worker", "grouped", "daemon")]
         for name, pid in pids.items():
-            if victim in (name, "both") and state_of(pid) != "Z":
-                os.kill(pid, signal.SIGKILL)
+            if victim in (name, "both"):
+                with contextlib.suppress(ProcessLookupError):  # the first kill ends the command too
+                    os.kill(pid, signal.SIGKILL)
         # Without ends_at_once, the node would wait for 2 seconds.
         wait_until(lambda: not any(listed(node, victim) for node in nodes), 1.9, "it is removed")
         assert running.process.wait(TIMEOUT_S) == -signal.SIGKILL
