@@ -25,6 +25,7 @@ enum field {
     FIELD_LENGTH, /* encoded in 4 bytes, like FIELD_WANTS */
     FIELD_WANTS,
     FIELD_STRANGER, /* has no value */
+    FIELD_MODEL,
 };
 
 void job_content_free(struct job_content *content)
@@ -84,6 +85,8 @@ void job_content_write(struct buffer *out, const struct job_content *content)
     put_number(out, FIELD_WANTS, content->wants);
     if (content->is_from_stranger)
         put_field(out, FIELD_STRANGER, span_of("", 0));
+    if (content->model.len > 0)
+        put_field(out, FIELD_MODEL, content->model);
     buffer_add(out, &end, 1);
     buffer_add_span(out, content->body);
 }
@@ -118,6 +121,7 @@ static bool read_field(struct job_content *content, unsigned field, struct span 
     case FIELD_HEADERS: content->headers = value; return true;
     case FIELD_METHOD: content->method = value; return true;
     case FIELD_PATH: content->path = value; return true;
+    case FIELD_MODEL: content->model = value; return true;
     case FIELD_STRANGER: content->is_from_stranger = true; return true;
     case FIELD_LENGTH: return read_field_number(value, &content->length);
     case FIELD_WANTS: return read_field_number(value, &content->wants);

@@ -39,6 +39,7 @@ struct job_content {
     /* Method and path if the job is an HTTP request, such as "GET" and "/v1/models?all=1".
      * Otherwise empty. */
     struct span method, path;
+    struct span model; /* the model that such a request is meant for, or empty */
     enum job_body kind;
     struct span body;
     /* A large job is sent in pieces. If `body` is only the first piece, `length` is the size of the

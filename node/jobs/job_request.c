@@ -443,17 +443,20 @@ static void requested_job_end(struct api *api, struct requested_job *job, enum j
 }
 
 /* Returns true if a large job has lost its worker or server before the answer has begun. jobs/
- * cannot repeat such a job, because it takes a request for a piece for a part of the answer. */
+ * cannot repeat such a job, because it takes a request for a piece for a part of the answer. Also
+ * returns true if a job has reached the wrong model, and its router can look for the right one. */
 static bool job_request_may_resend(const struct job_request *request, enum job_end end)
 {
     struct job_content failure;
 
-    if (request->whole.len == 0 || request->has_begun ||
-        request->resends + 1 == JOB_WORKERS_LOST_MAX)
+    bool can_resend = end == JOB_REFUSED
+                          ? request->router != NULL && request->sent == request->first_bytes
+                          : request->whole.len > 0;
+    if (!can_resend || request->has_begun || request->resends + 1 == JOB_WORKERS_LOST_MAX)
         return false;
     if (end == JOB_LOST) /* jobs/ has made its own attempts if no piece was requested */
         return request->ask.repeats && request->sent > request->first_bytes;
-    return end == JOB_FAILED && request->said != NULL &&
+    return (end == JOB_FAILED || end == JOB_REFUSED) && request->said != NULL &&
            job_content_read(letter_text(request->said), &failure) && failure.wants != 0;
 }
 

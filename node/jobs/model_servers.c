@@ -127,7 +127,7 @@ void model_servers_keep_list(struct api *api, struct span peer_id,
                                    api->http.now_ms + MODEL_MEMORY_MS};
 }
 
-static bool record_lists_model(const struct blob *blob, struct span model)
+bool model_record_lists(const struct blob *blob, struct span model)
 {
     struct record record;
 
@@ -148,10 +148,10 @@ bool model_servers_had(const struct api *api, struct span peer_id, struct span m
         const struct model_server *server = &servers->list[i];
         bool has_gone = server->forget_ms != 0;
 
-        if (record_lists_model(server->record, model)
+        if (model_record_lists(server->record, model)
                 ? has_gone
                 : server->settles_ms > api->http.now_ms &&
-                      record_lists_model(server->earlier, model))
+                      model_record_lists(server->earlier, model))
             return true;
     }
     for (size_t i = 0; i < MODEL_LISTS_MAX; i++)

@@ -52,5 +52,7 @@ void model_servers_keep_list(struct api *, struct span peer_id, const struct wor
  */
 bool model_servers_had(const struct api *, struct span peer_id, struct span model);
 
+/* Returns true if one of the models that a record has as archetypes matches. */
+bool model_record_lists(const struct blob *record, struct span model);
 /* Returns the best match among the archetypes of a record. */
 enum model_match model_record_match(const struct blob *record, struct span model);

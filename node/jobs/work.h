@@ -40,6 +40,10 @@ struct worker_server {
 /* In worker_poll.c: replaces the worker's `server` with what a message `work` says. */
 struct connected_worker;
 void worker_server_take(struct api *, struct connected_worker *, const struct json_object *message);
+/* Returns true if the worker's server might answer a request for this model with another one: it
+ * does not list the model, but a server has it or has recently had it. */
+bool worker_server_is_wrong(const struct api *, const struct worker_server *, struct span peer_id,
+                            struct span model);
 
 /* A connected worker. It is embedded in the struct of its connection. */
 struct connected_worker {

@@ -90,6 +90,31 @@ static const struct connected_worker *connected_worker_of_peer(const struct api 
     return found;
 }
 
+static bool worker_server_lists(const struct worker_server *server, struct span model)
+{
+    return model_match_list(model, letter_text(server->models), server->is_ollama) != MATCH_NONE;
+}
+
+bool worker_server_is_wrong(const struct api *api, const struct worker_server *server,
+                            struct span peer_id, struct span model)
+{
+    /* Ollama checks names itself, and may have pulled a model that it has not yet listed. */
+    if (model.len == 0 || server->models == NULL || server->is_ollama ||
+        worker_server_lists(server, model))
+        return false;
+    const struct model_servers *servers = model_servers_of(api);
+    for (size_t i = 0; i < servers->count; i++) {
+        const struct blob *record = servers->list[i].record;
+        const struct connected_worker *other =
+            connected_worker_of_peer(api, statement_peer_id_of(blob_span(record)));
+        if (other != NULL && other->server.models != NULL
+                ? worker_server_lists(&other->server, model)
+                : model_record_lists(record, model))
+            return true;
+    }
+    return model_servers_had(api, peer_id, model);
+}
+
 static uint64_t *key_bucket(const struct api *api, struct span peer_id, uint64_t *key)
 {
     *key ^= view_hash(&api->view, peer_id);

@@ -33,7 +33,8 @@ struct proxy {
     const char *id;
     struct server_watch watch;
     enum record_detail detail;
-    json_t *work; /* the last message `work`, or NULL */
+    json_t *work;         /* the last message `work`, or NULL */
+    unsigned unconfirmed; /* how many of those the node has not answered yet */
     long slots;
     size_t left_out, told_left_out; /* model names that are not archetypes of the registration */
     long websockets;                /* how many open WebSockets `work` takes into account */
@@ -80,6 +81,7 @@ static void proxy_say_slots(struct proxy *proxy)
             proxy->server.target.url);
     json_decref(proxy->work);
     proxy->work = json_incref(work);
+    proxy->unconfirmed++;
     upstream_reply(&proxy->server, json_incref(work));
 }
 
@@ -227,6 +229,7 @@ static void proxy_refuse_message(struct proxy *proxy, const json_t *said)
  * earlier would have found no worker. */
 static void proxy_hear_working(struct proxy *proxy, const json_t *said)
 {
+    proxy->unconfirmed -= proxy->unconfirmed > 0;
     if (proxy->new_id != NULL)
         output_say("%s serves %s at %s", proxy->new_id, proxy->server.target.url,
                    proxy->session.url);
@@ -248,6 +251,8 @@ static void proxy_on_hear(struct session *session, const char *text, const json_
     struct proxy *proxy = proxy_of(session);
     const char *type = json_text_in(said, "type");
     struct transfer *transfer = transfer_of(&proxy->server, said);
+    if (proxy->unconfirmed == 0)
+        proxy->server.known_swaps = proxy->watch.swaps;
     if (strcmp(type, "job") == 0) {
         transfer_begin(&proxy->server, text, said);
     } else if (strcmp(type, "stop") == 0 && transfer != NULL) {
@@ -276,6 +281,7 @@ static void proxy_on_ready(struct session *session, const char *text, const json
     }
     json_decref(proxy->work);
     proxy->work = NULL;
+    proxy->unconfirmed = 0;
     free(proxy->new_id);
     proxy->new_id = output_cell(json_object_get(registered, "peer_id"));
     free(proxy->server.peer_id);

@@ -56,7 +56,7 @@ struct transfer {
     char *home;         /* our URL on the node if an agent's card is requested, or NULL */
     struct buffer card; /* collects an agent's card, whose URLs must be changed */
     size_t unread;      /* bytes that the requester has not read, as counted by the node */
-    unsigned swaps;     /* server_watch.swaps when the request was sent */
+    unsigned swaps;     /* upstream.known_swaps when the job arrived */
     bool is_unverified; /* the server may have been replaced since its list was read */
     bool is_url;        /* the job comes from /at/ or /to/, and not from `aurora ask` */
     bool lends;         /* the node wants the connection afterwards */
@@ -210,7 +210,6 @@ static void transfer_connect(struct transfer *transfer, bool is_fresh)
     transfer->link = link_take(&transfer->upstream->links, is_fresh, transfer_on_ready, transfer);
     transfer->loss = (struct forward_loss){.was_idle = transfer->link->was_idle};
     transfer->begun_ms = client_now_ms();
-    transfer->swaps = transfer->upstream->watch->swaps;
     transfer->is_unverified = !transfer->link->was_idle && !transfer->link->is_spare &&
                               server_watch_recheck(transfer->upstream->watch);
     transfer->sent = 0;
@@ -322,18 +321,18 @@ static bool transfer_pass_on(struct transfer *transfer)
     return true;
 }
 
-/* A restart closes all connections, so only a new one can lead to another model than the request
- * was routed to. The list has been requested along with the request, and is normally here first. */
+/* Returns true if the request may have reached other models than its node expected. A restart
+ * closes all connections, so only a new one can reveal a swap that is still unknown. The list has
+ * then been requested along with the request, and is normally here first. */
 static bool transfer_met_swap(struct transfer *transfer)
 {
     struct upstream *upstream = transfer->upstream;
-    if (!transfer->is_unverified)
-        return false;
-    transfer->is_unverified = false;
-    if (server_watch_await(upstream->watch))
+    if (transfer->is_unverified && server_watch_await(upstream->watch))
         upstream->on_checked(upstream);
     return upstream->watch->swaps != transfer->swaps &&
-           upstream->watch->swap_ms < transfer->begun_ms + SWAP_MS && transfer_runs_model(transfer);
+           upstream->watch->swap_ms <=
+               transfer->begun_ms + (transfer->is_unverified ? SWAP_MS : 0) &&
+           transfer_runs_model(transfer);
 }
 
 /* Handles bytes from the server, or the connection's end if there are none. Returns false if the
@@ -345,7 +344,7 @@ static bool transfer_take(struct transfer *transfer, const char *bytes, size_t l
             transfer_free(transfer);
         return len > 0;
     }
-    if (len > 0 && transfer_met_swap(transfer)) {
+    if (len > 0 && !transfer->loss.has_response && transfer_met_swap(transfer)) {
         upstream_reply_failure(transfer->upstream, transfer->job, 503,
                                "the server has just changed its models; try again");
         transfer_free(transfer);
@@ -476,6 +475,7 @@ static struct transfer *transfer_new(struct upstream *upstream, const json_t *jo
 {
     struct transfer *transfer = memory_own(calloc(1, sizeof *transfer));
     transfer->upstream = upstream;
+    transfer->swaps = upstream->known_swaps;
     transfer->job = json_integer_value(json_object_get(job, "job"));
     transfer->lends = json_is_true(json_object_get(job, "lend"));
     buffer_init(&transfer->texts, SIZE_MAX);

@@ -28,6 +28,7 @@ struct upstream {
     /* Called if a request has failed or got 503. If `is_down`, no connection could be made. */
     void (*on_trouble)(struct upstream *, bool is_down);
     struct server_watch *watch;
+    unsigned known_swaps; /* how many of watch->swaps the node knew of when it sent its last job */
     void (*on_checked)(struct upstream *); /* called if `watch` may have new results */
 };
 

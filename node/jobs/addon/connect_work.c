@@ -46,6 +46,30 @@ static void refuse_job(struct connect *connect, uint64_t run, unsigned status, c
     say_result(connect, run, PART_REFUSED, &content, 0);
 }
 
+/* Returns true if the job has been refused. A request was routed by its model when it arrived, but
+ * servers may have changed since. `wants` makes the client's node route it again. */
+static bool refuse_if_unsuitable(struct connect *connect, const struct job_action *act)
+{
+    const struct connected_worker *worker = &jobs_of(connect)->worker;
+    struct job_content job;
+
+    if (!job_content_read(letter_text(act->text), &job))
+        return false;
+    if (connect->terms.is_agent && job.is_from_stranger) {
+        refuse_job(connect, act->run, 403, STRANGER_REFUSAL);
+        return true;
+    }
+    if (!worker_server_is_wrong(connect->conn.api, &worker->server, worker->peer_id, job.model))
+        return false;
+    struct job_content refusal = {
+        .error = span_of_text("the requested model is not on the server that the request has "
+                              "reached; try again, or check the list of models"),
+        .status = 503,
+        .wants = 1};
+    say_result(connect, act->run, PART_REFUSED, &refusal, 0);
+    return true;
+}
+
 /* Tells a worker that takes no more jobs how many requests to its HTTP server are still under way,
  * so that the worker does not exit before they finish. */
 static void say_open(struct connect *connect)
@@ -109,12 +133,7 @@ static bool worker_gets_job(struct connect *connect, const struct job_action *ac
     struct job_content content;
     struct json_writer json;
 
-    if (connect->terms.is_agent && job_content_read(letter_text(act->text), &content) &&
-        content.is_from_stranger) {
-        refuse_job(connect, act->run, 403, STRANGER_REFUSAL);
-        return true;
-    }
-    if (upstream_begin(&jobs_of(connect)->upstream, act))
+    if (refuse_if_unsuitable(connect, act) || upstream_begin(&jobs_of(connect)->upstream, act))
         return true;
     /* Send a malformed job from another node as an empty one: the worker then reports what is
      * missing. */

@@ -40,6 +40,7 @@ Test(job_content, what_is_written_is_read_back)
 
         written.method = written.headers.len > 0 ? span_of_text("PUT") : span_of("", 0);
         written.path = written.from;
+        written.model = written.type;
         written.length = prng_below(&dice, UINT32_MAX);
         written.wants = prng_below(&dice, 2) * written.length;
         written.is_from_stranger = prng_below(&dice, 2) == 0;
@@ -47,6 +48,7 @@ Test(job_content, what_is_written_is_read_back)
         job_content_write(&bytes, &written);
         cr_assert(job_content_read(buffer_span(&bytes), &read), "seed %u", seed);
         cr_assert(span_equal(read.method, written.method) && span_equal(read.path, written.path));
+        cr_assert(span_equal(read.model, written.model), "seed %u", seed);
         cr_assert(read.length == written.length && read.wants == written.wants, "seed %u", seed);
         cr_assert(job_heads_equal(&read, &written), "seed %u", seed);
         cr_assert_eq(read.kind, written.kind, "seed %u", seed);
