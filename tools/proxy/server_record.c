@@ -165,8 +165,7 @@ bool server_record_put_models(json_t *work, const struct server_watch *watch)
     const json_t *lists[] = {watch->models, watch->aliases};
     size_t bytes = 0, i;
     json_t *name;
-    if (watch->is_down && watch->kind != SERVER_OTHER &&
-        (watch->is_loading || watch->kind == SERVER_UNKNOWN))
+    if (server_watch_expects_list(watch))
         json_object_set_new(work, "loading", json_true());
     if (watch->kind != SERVER_OF_MODELS)
         return true;

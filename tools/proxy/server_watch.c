@@ -14,6 +14,10 @@
 #define POLL_DOWN_MS 1000
 #define CARD_MS      60000
 #define TIMEOUT_MS   3000
+/* The timeout for a server that has been too slow to show what kind it is. */
+#define PATIENT_MS 30000
+/* Some applications fail on every path that they do not have, so they are asked less and less. */
+#define ERRORS_MAX 6
 /* How often libcurl runs while a request is in progress. One timer is simpler than watching its
  * sockets, and nobody waits for these requests. */
 #define STEP_MS 5
@@ -53,7 +57,8 @@ static void check_begin(struct server_watch *watch, enum check check)
     watch->check_ms = client_now_ms();
     watch->curl = http_target_handle(watch->target, check_paths[check]);
     buffer_clear(&watch->body);
-    curl_easy_setopt(watch->curl, CURLOPT_TIMEOUT_MS, (long)TIMEOUT_MS);
+    bool is_patient = watch->kind == SERVER_UNKNOWN && watch->is_slow && !watch->is_down;
+    curl_easy_setopt(watch->curl, CURLOPT_TIMEOUT_MS, (long)(is_patient ? PATIENT_MS : TIMEOUT_MS));
     /* An idle connection would block a server that handles one at a time. */
     curl_easy_setopt(watch->curl, CURLOPT_FORBID_REUSE, 1L);
     curl_easy_setopt(watch->curl, CURLOPT_WRITEFUNCTION, body_add);
@@ -141,7 +146,9 @@ static void take_response(struct server_watch *watch, const struct check_result 
     else if (!is_unavailable && status != 401 && status != 429 &&
              (status < 500 || watch->kind == SERVER_UNKNOWN))
         watch->kind = SERVER_OTHER;
-    watch->is_polled = watch->models != NULL || is_unavailable || status == 429;
+    watch->is_polled = watch->models != NULL || status >= 500 || status == 429;
+    bool is_error = watch->models == NULL && status >= 500 && !is_unavailable;
+    watch->errors = is_error ? watch->errors + (watch->errors < ERRORS_MAX) : 0;
 }
 
 static bool was_closed(const struct check_result *result)
@@ -224,10 +231,19 @@ bool server_watch_step(struct server_watch *watch)
     /* Setting the timer also makes it unreadable again. 0 stops it. */
     server_watch_wake(watch, watch->curl != NULL   ? STEP_MS
                              : watch->is_down      ? POLL_DOWN_MS
+                             : watch->errors > 0   ? POLL_MS << (watch->errors - 1)
                              : watch->is_polled    ? POLL_MS
                              : watch->card != NULL ? CARD_MS
                                                    : 0);
     return done != NULL && next == CHECK_NONE;
+}
+
+bool server_watch_expects_list(const struct server_watch *watch)
+{
+    if (watch->is_down)
+        return watch->kind == SERVER_UNKNOWN ||
+               (watch->kind == SERVER_OF_MODELS && watch->is_loading);
+    return watch->is_polled && (watch->kind == SERVER_UNKNOWN || watch->errors > 0);
 }
 
 void server_watch_set_down(struct server_watch *watch)

@@ -34,7 +34,8 @@ struct server_watch {
 
     const struct http_target *target;
     bool wants_card, is_polled;
-    long card_ms; /* when the card was last requested, or 0 */
+    unsigned errors; /* how many requests for its first list have got a status such as 500 */
+    long card_ms;    /* when the card was last requested, or 0 */
     CURLM *multi;
     CURL *curl;    /* the request in progress, or NULL */
     long check_ms; /* when it began */
@@ -47,6 +48,8 @@ void server_watch_open(struct server_watch *, const struct http_target *, bool w
 void server_watch_close(struct server_watch *);
 /* Continues without blocking. Returns true if a check has ended, and the results may be new. */
 bool server_watch_step(struct server_watch *);
+/* Returns true if the server may be about to list models that are not in `models`. */
+bool server_watch_expects_list(const struct server_watch *);
 /* Call this if the server has refused a connection. */
 void server_watch_set_down(struct server_watch *);
 /* Starts to read a model server's list again. Returns false for any other server. */

@@ -80,6 +80,12 @@ static unsigned rank_kind(const struct model_candidate *one, const struct model_
     return (unsigned)one->kind;
 }
 
+static unsigned rank_unlisted(const struct model_candidate *one, const struct model_wish *wish)
+{
+    (void)wish;
+    return (one->status.flags & WORKER_HAS_LIST) != 0;
+}
+
 /* Returns the share of its slots that a worker uses, in thousandths. A worker with a bad reputation
  * counts as almost full: it fails quickly, so it would otherwise always be the least busy one. */
 static unsigned busy_share(const struct model_candidate *one, const struct model_wish *wish)
@@ -163,10 +169,13 @@ static void choice_check_copies(struct model_choice *choice, const struct model_
         }
 }
 
+/* A server that takes requests, although it has not listed its models yet. */
+#define LATE_LIST (WORKER_READY | WORKER_LOADING)
+
 void model_choose(struct model_choice *choice, const struct model_candidate *all, size_t count,
                   const struct model_wish *wish)
 {
-    bool has_silent = false, has_loading = false, has_models = false;
+    bool has_silent = false, has_loading = false, has_models = false, has_late_list = false;
 
     *choice = (struct model_choice){.count = count};
     for (size_t i = 0; i < count; i++) {
@@ -174,6 +183,7 @@ void model_choose(struct model_choice *choice, const struct model_candidate *all
         has_silent |= all[i].is_silent;
         has_loading |= (all[i].status.flags & WORKER_LOADING) != 0;
         has_models |= all[i].has_models;
+        has_late_list |= (all[i].status.flags & LATE_LIST) == LATE_LIST;
     }
     if (wish->action == MODEL_UPLOAD && has_models) {
         choose_for_upload(choice, all, wish);
@@ -183,7 +193,8 @@ void model_choose(struct model_choice *choice, const struct model_candidate *all
     }
     unsigned match = choice_narrow(choice, all, wish, rank_match);
     bool is_stored = choice_narrow(choice, all, wish, rank_stored) == 0;
-    bool lacks_model = wish->names_model && has_models && match == RANK_NO_MATCH;
+    bool lacks_model =
+        wish->names_model && match == RANK_NO_MATCH && (has_models || (has_late_list && count > 1));
     choice->is_any = match == RANK_NO_MATCH && !is_stored && !(wish->runs_model && has_models);
     choice->is_guess = wish->names_model && wish->runs_model && has_models && match >= RANK_SIMILAR;
     choice->is_unsure = has_silent && (lacks_model || (wish->names_stored && !is_stored));
@@ -197,6 +208,8 @@ void model_choose(struct model_choice *choice, const struct model_candidate *all
     (void)choice_narrow(choice, all, wish, rank_api);
     choice->is_any &= choice->count == before;
     (void)choice_narrow(choice, all, wish, rank_kind);
+    if (lacks_model && wish->runs_model)
+        (void)choice_narrow(choice, all, wish, rank_unlisted);
     if (!choice->is_any)
         choice_sort(choice, all, wish);
     if (wish->action == MODEL_DELETE || wish->action == MODEL_UNLOAD)

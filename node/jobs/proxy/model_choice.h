@@ -9,6 +9,7 @@
  * 4. The workers that served the latest turn of the conversation.
  * 5. The kind of server that has the path: Ollama, or the others.
  * 6. The workers of the first archetype that is left.
+ * 7. If nobody lists the model, the workers that have no list, because only they may have it.
  *
  * They are then ordered by how busy they are. See enum model_action for the exceptions. */
 #pragma once

@@ -36,6 +36,8 @@ class Server(Models):
         self.fixed: Dict[str, Any] = {}  # path -> (status, JSON)
         self.current: Any = None  # (status, JSON) of the lists that a node asks for, not a worker
         self.drops = 0  # how many POSTs on reused connections get no response
+        self.closes = False  # does not keep connections open
+        self.holds_list = False  # /v1/models also waits for `release`
         self.hangs_up = False
         self.hang_up_delay_s = 0.0
         self.release = threading.Event()
@@ -61,6 +63,8 @@ class Responder(Handler):
         if b'"hold"' in body:
             server.waiting += 1
             server.release.wait(30)
+        if server.holds_list and self.path == "/v1/models":
+            server.release.wait(30)
         status, said = 200, {"id": f"resp_{server.server_port}_{len(server.seen)}"}
         if server.is_loading:
             status = 503
@@ -72,7 +76,9 @@ class Responder(Handler):
             said = {"data": [{"id": name, **server.extra} for name in server.models]}
         elif self.path in ("/api/tags", "/api/ps"):
             said = {"models": [{"name": name} for name in server.models]}
-        if "gzip" in self.headers.get("Accept-Encoding", ""):
+        if server.closes:
+            self.say(status, json.dumps(said).encode(), "Connection: close")
+        elif "gzip" in self.headers.get("Accept-Encoding", ""):
             self.say(status, gzip.compress(json.dumps(said).encode()), "Content-Encoding: gzip")
         else:
             self.say(status, json.dumps(said).encode())
@@ -441,6 +447,115 @@ def test_a_swapped_model_does_not_answer_for_the_old_one(machines: Machines, wor
     wait_until(lambda: "first" in machines.nodes[1].peers(archetype="owl"), 5, "it is noticed")
     assert refusals(machines, "/at/gpu", "fox") == {404}
     assert machines.peers({"model": "owl"}) == machines.peers({"model": "unknown"}) == {"first"}
+
+
+def hold_and_queue(machines: Machines, server: Server, body: Dict[str, Any], path: str) -> Any:
+    """Fills the server's only slot. Returns two requests, one per node, that wait for it."""
+    machines.hold(0, {"model": server.models[0]}, "/to/first/v1/chat/completions")
+    wait_until(lambda: server.waiting == 1, 5, "the slot is taken")
+    queued = [machines.hold(at, body, path) for at in (0, 1)]
+    wait_until(lambda: machines.nodes[0].metric("aurora_jobs_waiting") == 2, 5, "the requests wait")
+    return queued
+
+
+def swap(machines: Machines, server: Server, model: str) -> None:
+    server.models = (model,)
+    wait_until(lambda: "first" in machines.nodes[0].peers(archetype=model), 5, "it is noticed")
+
+
+@pytest.mark.parametrize(
+    ("prefix", "body", "words"),
+    [
+        ("/at/gpu", {"model": "fox"}, ()),
+        ("/at/gpu", {"model": "FOX"}, ("--inference-only",)),
+        ("/to/first", {"model": "fox", "text": "x" * (2 << 20)}, ()),
+        ("/at/FOX", {}, ()),
+    ],
+    ids=["lent", "filtered", "large", "named by the URL"],
+)
+def test_waiting_requests_do_not_reach_a_replacement(
+    machines: Machines, prefix: str, body: Dict[str, Any], words: Any
+) -> None:
+    server = machines.add(0, "first", Server("fox"), "--jobs", "1", *words)
+    queued = hold_and_queue(machines, server, body, f"{prefix}/v1/chat/completions")
+    swap(machines, server, "owl")
+    server.release.set()
+    for each in queued:
+        assert each.result().status_code == 404 or is_unavailable(each.result())
+    assert server.waiting == 1
+    assert machines.peers({"model": "owl"}) == {"first"}
+
+
+def test_waiting_requests_follow_their_model(machines: Machines) -> None:
+    server = machines.add(0, "first", Server("fox"), "--jobs", "1")
+    other = machines.add(0, "second", Server("fox"), "--jobs", "1")
+    machines.hold(0, {"model": "fox"}, "/to/second/v1/chat/completions")
+    wait_until(lambda: other.waiting == 1, 5, "the other server is full")
+    queued = hold_and_queue(machines, server, {"model": "fox"}, CHAT)
+    swap(machines, server, "owl")
+    server.release.set()
+    assert peer_of(machines.nodes[0], {"model": "owl"}) == "first"  # it has waited behind them
+    other.release.set()
+    assert [each.result().headers.get("Aurora-Peer") for each in queued] == ["second"] * 2
+
+
+@pytest.mark.parametrize("name", ["fox", "/models/" + "x" * 100], ids=["short", "long"])
+def test_waiting_requests_do_not_reach_a_new_worker(machines: Machines, name: str) -> None:
+    server = machines.add(0, "first", Server(name), "--jobs", "1")
+    queued = hold_and_queue(machines, server, {"model": name}, CHAT)
+    other = Server("owl")
+    other.release.set()
+    machines.add(0, "second", other)
+    server.release.set()
+    for each in queued:
+        assert each.result().ok or is_unavailable(each.result())
+    assert other.waiting == 0
+
+
+def test_a_burst_after_a_swap_does_not_reach_the_replacement(machines: Machines) -> None:
+    server = machines.add(0, "first", Server("model0"), "--inference-only")
+    server.release.set()
+    server.closes = True  # only new connections, as after a restart
+    for turn in range(10):
+        server.models = (f"model{turn + 1}",)
+        burst = [machines.hold(at % 2, {"model": f"model{turn}"}) for at in range(16)]
+        assert {each.result().status_code for each in burst} <= {404, 503}, turn
+
+
+@pytest.mark.parametrize("status", [429, 500, 502, 503, 504])
+def test_no_other_model_answers_before_the_first_list(machines: Machines, status: int) -> None:
+    starting = Server("owl")
+    starting.fixed["/v1/models"] = (status, "not yet")
+    machines.add(0, "first", Server("fox"))
+    machines.add(1, "second", starting)
+    assert refusals(machines, "/at/gpu", "owl") == {503}
+    assert machines.peers({"model": "fox"}) == {"first"}
+    starting.fixed.clear()
+    wait_until(lambda: machines.peers({"model": "owl"}) == {"second"}, 10, "it has listed it")
+
+
+def test_servers_that_are_slow_to_list_do_not_answer_for_each_other(machines: Machines) -> None:
+    servers = [Server("fox"), Server("owl")]
+    for at, peer in enumerate(("first", "second")):
+        servers[at].holds_list = True
+        machines.add(at, peer, servers[at])
+    assert refusals(machines, "/at/gpu", "owl") == {503}
+    servers[0].release.set()
+    wait_until(lambda: machines.peers({"model": "fox"}) == {"first"}, 10, "one has listed")
+    assert refusals(machines, "/at/gpu", "owl") == {503}
+    servers[1].release.set()
+    wait_until(lambda: machines.peers({"model": "owl"}) == {"second"}, 10, "both have listed")
+
+
+@pytest.mark.parametrize("status", [401, 404])
+def test_an_unknown_model_goes_to_a_server_without_a_list(machines: Machines, status: int) -> None:
+    unlisted = Server("owl")
+    unlisted.fixed["/v1/models"] = (status, {})
+    machines.add(0, "first", Server("fox"), "--archetype", "local")
+    machines.add(1, "second", unlisted, "--archetype", "cloud")
+    assert machines.peers({"model": "owl"}) == {"second"}
+    assert machines.peers({"model": "fox"}) == {"first"}
+    assert machines.peers({"model": "any"}, "/at/local,cloud/v1/completions") == {"first"}
 
 
 def test_urls_can_name_models_that_are_not_archetypes(machines: Machines) -> None:
