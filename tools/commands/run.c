@@ -68,6 +68,8 @@ static bool service_run(struct process *process, long delay_ms, bool stops_on_in
     while (!process->has_exited) {
         siginfo_t received = process_wait(process, -1);
         process_signal(process, &received);
+        if (process->has_exited && (received.si_signo == SIGTERM || received.si_signo == SIGINT))
+            kill(getpid(), received.si_signo); /* too late for the command; ends the cleanup */
     }
     peer.has_exited = true;
     return first.si_signo != 0;
