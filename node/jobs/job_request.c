@@ -449,9 +449,7 @@ static bool job_request_may_resend(const struct job_request *request, enum job_e
 {
     struct job_content failure;
 
-    bool can_resend = end == JOB_REFUSED
-                          ? request->router != NULL && request->sent == request->first_bytes
-                          : request->whole.len > 0;
+    bool can_resend = request->whole.len > 0 || (request->router != NULL && request->sent == 0);
     if (!can_resend || request->has_begun || request->resends + 1 == JOB_WORKERS_LOST_MAX)
         return false;
     if (end == JOB_LOST) /* jobs/ has made its own attempts if no piece was requested */

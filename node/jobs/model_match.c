@@ -4,34 +4,32 @@
 
 #include "base/ascii.h"
 #include "base/json_scan.h"
+#include "base/model_names.h"
 
-static struct span without_prefix(struct span name, const char *text)
+struct span model_match_without_source(struct span name)
 {
-    struct span prefix = span_of_text(text);
+    const struct span source = span_of_text(":local");
 
-    return name.len > prefix.len && ascii_equal_nocase(span_of(name.data, prefix.len), prefix)
-               ? span_of(name.data + prefix.len, name.len - prefix.len)
-               : name;
+    if (name.len > source.len &&
+        ascii_equal_nocase(span_of(name.data + name.len - source.len, source.len), source))
+        name.len -= source.len;
+    return name;
 }
 
-struct span model_match_shortened(struct span name)
+static bool is_similar(struct span wanted, struct span listed)
 {
-    const struct span tag = span_of_text(":latest");
-
-    if (name.len > tag.len &&
-        ascii_equal_nocase(span_of(name.data + name.len - tag.len, tag.len), tag))
-        name.len -= tag.len;
-    name = without_prefix(without_prefix(name, "https://"), "http://");
-    return without_prefix(without_prefix(name, "registry.ollama.ai/"), "library/");
+    return ascii_equal_nocase(model_name_shortened(wanted), model_name_shortened(listed));
 }
 
 enum model_match model_match_name(struct span wanted, struct span listed, bool is_ollama)
 {
     if (span_equal(wanted, listed))
         return MATCH_SAME;
-    if (!ascii_equal_nocase(model_match_shortened(wanted), model_match_shortened(listed)))
-        return MATCH_NONE;
-    return is_ollama ? MATCH_SAME : MATCH_SIMILAR;
+    if (is_similar(wanted, listed))
+        return is_ollama ? MATCH_SAME : MATCH_SIMILAR;
+    /* In older versions of Ollama, "local" is an ordinary tag, and names another model. */
+    struct span plain = model_match_without_source(wanted);
+    return plain.len < wanted.len && is_similar(plain, listed) ? MATCH_SIMILAR : MATCH_NONE;
 }
 
 enum model_match model_match_list(struct span wanted, struct span names, bool is_ollama)

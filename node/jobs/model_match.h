@@ -17,8 +17,8 @@ enum model_match {
     MATCH_SAME,
 };
 
-/* Removes the defaults from a name of Ollama's form: [HOST/][NAMESPACE/]MODEL[:TAG]. */
-struct span model_match_shortened(struct span name);
+/* Removes the suffix ":local", which tells Ollama not to use a model in its cloud. */
+struct span model_match_without_source(struct span name);
 enum model_match model_match_name(struct span wanted, struct span listed, bool is_ollama);
 /* Returns the best match in `names`, a JSON array of strings. */
 enum model_match model_match_list(struct span wanted, struct span names, bool is_ollama);

@@ -1,27 +1,134 @@
 // SPDX-License-Identifier: Apache-2.0
-/* model_servers.c - the cluster's model servers, and the models that this node's have recently had
- */
+/* model_servers.c - the cluster's model servers, and the models that they have recently had */
 #include "node/jobs/model_servers.h"
 
+#include "base/base64.h"
+#include "base/json_scan.h"
+#include "base/mem.h"
+#include "base/model_names.h"
 #include "node/cluster/view/model_archetypes.h"
 #include "node/jobs/job_peers.h"
 #include "node/jobs/work.h"
 #include "node/registry/api/api.h"
 
+/* Also limits the number of entries, all of which a request for an unknown model has to visit. */
+#define FORMER_OVERHEAD_BYTES 512
+
+/* --- Records --- */
+
+/* Returns the filter as a JSON string, or an empty span. */
+static struct span record_filter(const struct blob *blob)
+{
+    struct record record;
+
+    statement_record_of(blob, &record);
+    return json_scan_member(record.peer.metadata, MODEL_FILTER_FIELD);
+}
+
+static bool record_may_have(const struct blob *blob, struct span model)
+{
+    struct span text = record_filter(blob);
+    struct model_filter filter;
+
+    return model.len > 0 && text.len > 2 &&
+           base64_decode(BASE64_URL, (const char *)text.data + 1, text.len - 2, filter.bits,
+                         sizeof filter.bits, &filter.len) &&
+           (model_filter_may_have(&filter, model) ||
+            model_filter_may_have(&filter, model_match_without_source(model)));
+}
+
+bool model_record_lists(const struct blob *blob, struct span model)
+{
+    struct record record;
+
+    statement_record_of(blob, &record);
+    for (size_t i = model_archetypes_own_count(&record); i < record.peer.archetype_count; i++)
+        if (model_match_name(model, record.peer.archetypes[i], false) != MATCH_NONE)
+            return true;
+    return false;
+}
+
+enum model_match model_record_match(const struct blob *blob, struct span model)
+{
+    enum model_match best = record_may_have(blob, model) ? MATCH_SIMILAR : MATCH_NONE;
+    struct record record;
+
+    statement_record_of(blob, &record);
+    for (size_t i = 0; i < record.peer.archetype_count && model.len > 0; i++) {
+        enum model_match match = model_match_name(model, record.peer.archetypes[i], false);
+        best = match > best ? match : best;
+    }
+    return best;
+}
+
+static bool may_have_lost_model(const struct blob *before, const struct view_peer *peer)
+{
+    struct span filter = record_filter(before);
+    struct record record;
+
+    statement_record_of(before, &record);
+    for (size_t i = 0; i < record.peer.archetype_count; i++)
+        if (!view_peer_has(peer, record.peer.archetypes[i]))
+            return true;
+    return filter.len > 0 && !span_equal(filter, record_filter(peer->record));
+}
+
+/* --- Former models --- */
+
+static size_t former_size(const struct former_models *one)
+{
+    return FORMER_OVERHEAD_BYTES +
+           (one->names != NULL ? letter_text(one->names) : blob_span(one->record)).len;
+}
+
+static void former_expire(struct model_servers *servers, uint64_t now_ms)
+{
+    size_t count = 0;
+
+    for (; count < servers->former_count; count++) {
+        const struct former_models *one = &servers->former[count];
+        if (one->forget_ms > now_ms && servers->former_bytes <= FORMER_MODELS_MAX_BYTES)
+            break;
+        servers->former_bytes -= former_size(one);
+        letter_release(one->names);
+        blob_release(one->record);
+    }
+    servers->former_count -= count;
+    if (count > 0)
+        memmove(servers->former, servers->former + count,
+                servers->former_count * sizeof *servers->former);
+}
+
+static void former_add(struct model_servers *servers, struct former_models one, uint64_t now_ms)
+{
+    one.forget_ms = now_ms + MODEL_MEMORY_MS;
+    servers->former = mem_resize(servers->former, (servers->former_count + 1) * sizeof one);
+    servers->former[servers->former_count++] = one;
+    servers->former_bytes += former_size(&one);
+    former_expire(servers, now_ms);
+}
+
+/* --- Servers --- */
+
 void model_servers_free(struct model_servers *servers)
 {
-    for (size_t i = 0; i < servers->count; i++) {
+    for (size_t i = 0; i < servers->count; i++)
         blob_release(servers->list[i].record);
-        blob_release(servers->list[i].earlier);
-    }
-    for (size_t i = 0; i < MODEL_LISTS_MAX; i++)
-        letter_release(servers->old[i].names);
+    former_expire(servers, UINT64_MAX);
+    mem_free(servers->former);
+}
+
+static struct model_server *model_server_find(struct model_servers *servers, uint64_t id_hash)
+{
+    for (size_t i = 0; i < servers->count; i++)
+        if (servers->list[i].id_hash == id_hash)
+            return &servers->list[i];
+    return NULL;
 }
 
 static void model_server_forget(struct model_servers *servers, size_t at)
 {
     blob_release(servers->list[at].record);
-    blob_release(servers->list[at].earlier);
     servers->list[at] = servers->list[--servers->count];
 }
 
@@ -32,6 +139,7 @@ const struct model_servers *model_servers_of(const struct api *api)
     for (size_t i = servers->count; i-- > 0;)
         if (servers->list[i].forget_ms != 0 && servers->list[i].forget_ms <= api->http.now_ms)
             model_server_forget(servers, i);
+    former_expire(servers, api->http.now_ms);
     return servers;
 }
 
@@ -55,22 +163,10 @@ static struct model_server *model_server_add(struct model_servers *servers, uint
     return &servers->list[servers->count++];
 }
 
-static bool has_lost_archetype(const struct blob *before, const struct view_peer *peer)
-{
-    struct record record;
-
-    statement_record_of(before, &record);
-    for (size_t i = 0; i < record.peer.archetype_count; i++)
-        if (!view_peer_has(peer, record.peer.archetypes[i]))
-            return true;
-    return false;
-}
-
 void model_servers_on_event(struct api *api, const struct gossip_event *event)
 {
     static const char mark[] = "\"model_server\"";
     struct model_servers *servers = &work_of(api)->model_servers;
-    struct model_server *server = NULL;
     struct record record;
 
     if ((event->kind != GOSSIP_EVENT_PEER_UP && event->kind != GOSSIP_EVENT_PEER_UPDATE &&
@@ -82,8 +178,7 @@ void model_servers_on_event(struct api *api, const struct gossip_event *event)
     if ((!has_mark && servers->count == 0) || !statement_read_record(bytes, &record))
         return;
     uint64_t id_hash = view_hash(&api->view, record.peer.peer_id);
-    for (size_t i = 0; i < servers->count && server == NULL; i++)
-        server = servers->list[i].id_hash == id_hash ? &servers->list[i] : NULL;
+    struct model_server *server = model_server_find(servers, id_hash);
     const struct view_peer *peer =
         has_mark ? view_peer_find(&api->view, record.peer.peer_id) : NULL;
     if (peer == NULL || job_peer_server(peer) != PEER_SERVER_MODELS) {
@@ -94,10 +189,12 @@ void model_servers_on_event(struct api *api, const struct gossip_event *event)
     if (server == NULL && (server = model_server_add(servers, id_hash)) == NULL)
         return;
     if (server->record != NULL) {
-        if (has_lost_archetype(server->record, peer)) {
+        if (may_have_lost_model(server->record, peer)) {
             server->settles_ms = event->mono_ms + MODEL_MEMORY_MS;
-            blob_release(server->earlier);
-            server->earlier = blob_retain(server->record);
+            former_add(
+                servers,
+                (struct former_models){.record = blob_retain(server->record), .id_hash = id_hash},
+                event->mono_ms);
         }
         blob_release(server->record);
     }
@@ -106,70 +203,38 @@ void model_servers_on_event(struct api *api, const struct gossip_event *event)
     server->forget_ms = 0;
 }
 
-void model_servers_keep_list(struct api *api, struct span peer_id,
-                             const struct worker_server *server)
+void model_servers_keep_list(struct api *api, const struct worker_server *server)
 {
-    struct model_servers *servers = &work_of(api)->model_servers;
-    struct old_model_list *old = NULL;
-
-    if (server->models == NULL)
-        return;
-    uint64_t id_hash = view_hash(&api->view, peer_id);
-    /* A worker repeats its list whenever its number of slots changes. */
-    for (size_t i = 0; i < MODEL_LISTS_MAX; i++)
-        if (servers->old[i].names != NULL && servers->old[i].id_hash == id_hash &&
-            span_equal(letter_text(servers->old[i].names), letter_text(server->models)))
-            old = &servers->old[i];
-    if (old == NULL)
-        old = &servers->old[servers->old_count++ % MODEL_LISTS_MAX];
-    letter_release(old->names);
-    *old = (struct old_model_list){letter_retain(server->models), id_hash,
-                                   api->http.now_ms + MODEL_MEMORY_MS};
+    if (server->models != NULL)
+        former_add(&work_of(api)->model_servers,
+                   (struct former_models){.names = letter_retain(server->models)},
+                   api->http.now_ms);
 }
 
-bool model_record_lists(const struct blob *blob, struct span model)
+static bool former_has(struct model_servers *servers, const struct former_models *one,
+                       struct span model)
 {
-    struct record record;
-
-    statement_record_of(blob, &record);
-    for (size_t i = model_archetypes_own_count(&record); i < record.peer.archetype_count; i++)
-        if (model_match_name(model, record.peer.archetypes[i], false) != MATCH_NONE)
-            return true;
-    return false;
+    if (one->names != NULL)
+        return model_match_list(model, letter_text(one->names), false) != MATCH_NONE;
+    /* A filter of very many names matches most others too, both before and after a change. */
+    const struct model_server *now = model_server_find(servers, one->id_hash);
+    return model_record_lists(one->record, model) ||
+           (record_may_have(one->record, model) &&
+            (now == NULL || !record_may_have(now->record, model)));
 }
 
-bool model_servers_had(const struct api *api, struct span peer_id, struct span model)
+bool model_servers_had(const struct api *api, struct span model)
 {
     const struct model_servers *servers = model_servers_of(api);
-    const struct old_model_list *old = servers->old;
-    uint64_t id_hash = view_hash(&api->view, peer_id);
 
     for (size_t i = 0; i < servers->count && model.len > 0; i++) {
         const struct model_server *server = &servers->list[i];
-        bool has_gone = server->forget_ms != 0;
-
-        if (model_record_lists(server->record, model)
-                ? has_gone
-                : server->settles_ms > api->http.now_ms &&
-                      model_record_lists(server->earlier, model))
+        if (server->forget_ms != 0 &&
+            (model_record_lists(server->record, model) || record_may_have(server->record, model)))
             return true;
     }
-    for (size_t i = 0; i < MODEL_LISTS_MAX; i++)
-        if (old[i].id_hash == id_hash && old[i].forget_ms > api->http.now_ms &&
-            model_match_list(model, letter_text(old[i].names), false) != MATCH_NONE)
+    for (size_t i = 0; i < servers->former_count && model.len > 0; i++)
+        if (former_has(&work_of(api)->model_servers, &servers->former[i], model))
             return true;
     return false;
-}
-
-enum model_match model_record_match(const struct blob *blob, struct span model)
-{
-    enum model_match best = MATCH_NONE;
-    struct record record;
-
-    statement_record_of(blob, &record);
-    for (size_t i = 0; i < record.peer.archetype_count && model.len > 0; i++) {
-        enum model_match match = model_match_name(model, record.peer.archetypes[i], false);
-        best = match > best ? match : best;
-    }
-    return best;
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* model_servers.h - the cluster's model servers, and the models that this node's have recently had
+/* model_servers.h - the cluster's model servers, and the models that they have recently had
  *
  * llama.cpp answers with its own model, whatever the name. To keep it from getting a request that
  * is meant for another server, a node has to know all of them, even shortly after they stop. */
@@ -9,7 +9,8 @@
 
 /* How long a name stays reserved after its model has gone: enough to restart a machine. */
 #define MODEL_MEMORY_MS (5 * 60 * 1000)
-#define MODEL_LISTS_MAX 32
+/* Memory for former lists and records: several thousand changes of servers with a few models. */
+#define FORMER_MODELS_MAX_BYTES (4u << 20)
 
 struct blob;
 struct gossip_event;
@@ -17,23 +18,23 @@ struct letter;
 struct worker_server;
 
 struct model_server {
-    struct blob *record;  /* owned; the last one in which the peer was a model server */
-    struct blob *earlier; /* owned, or NULL; the last one before it lost an archetype */
+    struct blob *record; /* owned; the last one in which the peer was a model server */
     uint64_t id_hash, node;
     uint64_t forget_ms;  /* 0 unless the peer has gone */
-    uint64_t settles_ms; /* until then, it has recently lost an archetype */
+    uint64_t settles_ms; /* until then, it may recently have lost a model */
 };
 
 /* Zeroed memory is valid. */
 struct model_servers {
     struct model_server list[WORKER_POLL_PEERS_MAX];
     size_t count;
-    /* Earlier lists of this node's workers. The next one replaces the oldest. */
-    struct old_model_list {
-        struct letter *names; /* owned, or NULL */
+    /* What servers had before they changed, the oldest first. */
+    struct former_models {
+        struct letter *names; /* owned; the list of one of this node's workers, or else NULL */
+        struct blob *record;  /* owned, or NULL */
         uint64_t id_hash, forget_ms;
-    } old[MODEL_LISTS_MAX];
-    size_t old_count;
+    } * former;
+    size_t former_count, former_bytes;
 };
 
 void model_servers_free(struct model_servers *);
@@ -46,13 +47,12 @@ const struct model_servers *model_servers_of(const struct api *);
 bool model_servers_may_differ(const struct api *);
 
 /* Call this before a worker's list is replaced or dropped. */
-void model_servers_keep_list(struct api *, struct span peer_id, const struct worker_server *);
-/* Returns true if an earlier list of this node's worker has the model, or if any server has
- * recently lost it or has gone with it. A node that has just started learns that only in this way.
- */
-bool model_servers_had(const struct api *, struct span peer_id, struct span model);
+void model_servers_keep_list(struct api *, const struct worker_server *);
+/* Returns true if any server had the model before a recent change, or has recently gone with it. */
+bool model_servers_had(const struct api *, struct span model);
 
 /* Returns true if one of the models that a record has as archetypes matches. */
 bool model_record_lists(const struct blob *record, struct span model);
-/* Returns the best match among the archetypes of a record. */
+/* Returns the best match among the archetypes of a record. Its filter can match by accident, and so
+ * gives only MATCH_SIMILAR. */
 enum model_match model_record_match(const struct blob *record, struct span model);

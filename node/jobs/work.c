@@ -312,7 +312,7 @@ void connected_worker_remove(struct api *api, struct connected_worker *worker)
     if (worker->id_hash != 0)
         table_remove(&work_of(api)->workers_by_peer, worker->id_hash, worker);
     worker->id_hash = 0;
-    model_servers_keep_list(api, worker->peer_id, &worker->server);
+    model_servers_keep_list(api, &worker->server);
     letter_release(worker->server.models);
     worker->server = (struct worker_server){0};
     if (worker->number == 0)

@@ -42,8 +42,7 @@ struct connected_worker;
 void worker_server_take(struct api *, struct connected_worker *, const struct json_object *message);
 /* Returns true if the worker's server might answer a request for this model with another one: it
  * does not list the model, but a server has it or has recently had it. */
-bool worker_server_is_wrong(const struct api *, const struct worker_server *, struct span peer_id,
-                            struct span model);
+bool worker_server_is_wrong(const struct api *, const struct worker_server *, struct span model);
 
 /* A connected worker. It is embedded in the struct of its connection. */
 struct connected_worker {

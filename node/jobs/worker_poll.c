@@ -68,7 +68,9 @@ void worker_server_take(struct api *api, struct connected_worker *worker,
     struct worker_server *server = &worker->server;
     struct span models = json_object_member(message, "models");
 
-    model_servers_keep_list(api, worker->peer_id, server);
+    /* A worker repeats its list whenever its number of slots changes. */
+    if (server->models != NULL && !span_equal(letter_text(server->models), models))
+        model_servers_keep_list(api, server);
     letter_release(server->models);
     *server = (struct worker_server){
         .models = models.len > 0 && models.data[0] == '[' ? letter_of_text(models) : NULL,
@@ -96,7 +98,7 @@ static bool worker_server_lists(const struct worker_server *server, struct span 
 }
 
 bool worker_server_is_wrong(const struct api *api, const struct worker_server *server,
-                            struct span peer_id, struct span model)
+                            struct span model)
 {
     /* Ollama checks names itself, and may have pulled a model that it has not yet listed. */
     if (model.len == 0 || server->models == NULL || server->is_ollama ||
@@ -112,7 +114,7 @@ bool worker_server_is_wrong(const struct api *api, const struct worker_server *s
                 : model_record_lists(record, model))
             return true;
     }
-    return model_servers_had(api, peer_id, model);
+    return model_servers_had(api, model);
 }
 
 static uint64_t *key_bucket(const struct api *api, struct span peer_id, uint64_t *key)
@@ -179,7 +181,7 @@ struct worker_status worker_status_of(const struct api *api, struct span peer_id
         status.match = (uint8_t)model_match_list(question->model, letter_text(server->models),
                                                  server->is_ollama);
     }
-    if (status.match == MATCH_NONE && model_servers_had(api, peer_id, question->model))
+    if (status.match == MATCH_NONE && model_servers_had(api, question->model))
         status.flags |= WORKER_HAD_MODEL;
     if (worker == NULL)
         return status;

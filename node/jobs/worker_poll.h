@@ -30,7 +30,7 @@ enum worker_flag {
     WORKER_FAILING = 8,    /* keeps failing, or its idle server does not respond */
     WORKER_POOR = 16,      /* has a bad reputation */
     WORKER_MOVING = 32,    /* its node is stopping, so it may soon appear at another one */
-    WORKER_HAD_MODEL = 64, /* does not list the model, but did within MODEL_MEMORY_MS */
+    WORKER_HAD_MODEL = 64, /* does not list the model, but model_servers_had it */
     WORKER_OLLAMA = 128,
 };
 

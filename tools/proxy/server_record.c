@@ -7,6 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/base64.h"
+#include "base/model_names.h"
 #include "base/text.h"
 #include "tools/client/json_text.h"
 #include "tools/client/memory.h"
@@ -67,18 +69,18 @@ static void archetypes_add(struct request *request, const json_t *names, size_t 
     }
 }
 
-static size_t names_left_out(const struct request *request, const json_t *names)
+/* Appends the names that are not among the archetypes to `out`. */
+static void names_left_out(json_t *out, const struct request *request, const json_t *names)
 {
-    size_t count = 0;
     for (size_t i = 0; i < json_array_size(names); i++) {
         const char *name = json_string_value(json_array_get(names, i));
         bool is_there = false;
         for (size_t j = 0; j < request->option_count; j++)
             is_there |= strcmp(request->options[j].name, "archetype") == 0 &&
                         strcmp(request->options[j].value, name) == 0;
-        count += !is_there;
+        if (!is_there)
+            json_array_append(out, json_array_get(names, i));
     }
-    return count;
 }
 
 /* Returns the names that end with ":latest", without that tag, which is how people write them. */
@@ -95,6 +97,27 @@ static json_t *short_names(const json_t *names)
 }
 
 /* --- Metadata --- */
+
+/* Adds a filter of the names that are not archetypes of `request`, if it fits in `room` bytes. */
+static void filter_add(json_t *metadata, const struct request *request,
+                       const struct server_watch *watch, size_t room)
+{
+    json_auto_t *names = memory_own(json_array());
+    char text[BASE64_SIZE(MODEL_FILTER_MAX_BYTES)];
+    names_left_out(names, request, watch->models);
+    names_left_out(names, request, watch->aliases);
+    size_t used = json_bytes(metadata) + strlen(",\"" MODEL_FILTER_FIELD "\":\"\"");
+    struct model_filter filter = {.len = MODEL_FILTER_MIN_BYTES};
+    if (json_array_size(names) == 0 || used + BASE64_SIZE(filter.len) > room)
+        return;
+    while (filter.len < MODEL_FILTER_NAME_BYTES * json_array_size(names) &&
+           filter.len < sizeof filter.bits && used + BASE64_SIZE(filter.len + 1) <= room)
+        filter.len++;
+    for (size_t i = 0; i < json_array_size(names); i++)
+        model_filter_add(&filter, span_of_text(json_string_value(json_array_get(names, i))));
+    base64_encode(BASE64_URL, filter.bits, filter.len, text, sizeof text);
+    json_object_set_new(metadata, MODEL_FILTER_FIELD, json_string(text));
+}
 
 /* Returns --metadata with further members, as far as there is room: "http" makes nodes forward
  * every request instead of answering some themselves, and "model_server" tells them whether to
@@ -120,6 +143,10 @@ static char *marked_metadata(const struct request *request, const struct server_
         return NULL;
     if (used + json_bytes(added) > PEER_METADATA_MAX_BYTES)
         json_object_del(added, "model_server");
+    if (watch->kind == SERVER_OF_MODELS &&
+        (detail == DETAIL_ALL_AND_FILTER || detail == DETAIL_FILTER) &&
+        used < PEER_METADATA_MAX_BYTES)
+        filter_add(added, request, watch, PEER_METADATA_MAX_BYTES - used);
     if (about != NULL)
         json_object_set(own, "about", about);
     used += names_bytes;
@@ -140,22 +167,23 @@ char *server_record_text(const struct request *request, const char *peer_id, lon
     struct request described = *request;
     json_auto_t *untagged = short_names(watch->models);
     size_t room = NAMES_MAX_BYTES;
-    if (watch->kind == SERVER_OF_MODELS && detail < DETAIL_NO_NAMES)
+    if (watch->kind == SERVER_OF_MODELS && detail <= DETAIL_LISTED_NAMES)
         archetypes_add(&described, watch->models, &room);
-    if (watch->kind == SERVER_OF_MODELS && detail == DETAIL_ALL) {
+    if (watch->kind == SERVER_OF_MODELS && detail <= DETAIL_ALL) {
         archetypes_add(&described, untagged, &room);
         archetypes_add(&described, watch->aliases, &room);
     }
-    auto_free char *metadata = marked_metadata(request, watch, detail, NAMES_MAX_BYTES - room,
+    auto_free char *metadata = marked_metadata(&described, watch, detail, NAMES_MAX_BYTES - room,
                                                described.option_count - request->option_count);
     if (metadata == NULL) {
         described = *request;
         metadata = marked_metadata(request, watch, detail, 0, 0);
     }
-    *left_out = watch->kind != SERVER_OF_MODELS ? 0
-                                                : names_left_out(&described, watch->models) +
-                                                      names_left_out(&described, untagged) +
-                                                      names_left_out(&described, watch->aliases);
+    json_auto_t *others = memory_own(json_array());
+    names_left_out(others, &described, watch->models);
+    names_left_out(others, &described, untagged);
+    names_left_out(others, &described, watch->aliases);
+    *left_out = watch->kind == SERVER_OF_MODELS ? json_array_size(others) : 0;
     option_add(&described, "metadata", metadata);
     return request_registration(&described, peer_id, SESSION_TTL_S, slots);
 }

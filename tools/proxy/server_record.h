@@ -2,7 +2,7 @@
 /* server_record.h - describes an HTTP server to the cluster: in its peer's record, and to its node
  *
  * A record is small, so only the first model names become archetypes. Routing does not depend on
- * those: the node gets all names in the message `work`. */
+ * those: the node gets all names in the message `work`, and other nodes get a filter of them. */
 #pragma once
 
 #include <jansson.h>
@@ -12,7 +12,14 @@
 
 /* How much of what the server has reported goes into the record. A node may refuse more, because
  * the access token allows only certain archetypes, or because the record gets too large. */
-enum record_detail { DETAIL_ALL = 0, DETAIL_LISTED_NAMES, DETAIL_NO_NAMES, DETAIL_NONE };
+enum record_detail {
+    DETAIL_ALL_AND_FILTER = 0, /* the filter has the names that are not archetypes */
+    DETAIL_ALL,
+    DETAIL_LISTED_NAMES,
+    DETAIL_FILTER,
+    DETAIL_NO_NAMES,
+    DETAIL_NONE
+};
 
 /* Returns the registration, which the caller frees, or NULL if the command line is invalid. Sets
  * *left_out to the number of model names that are not among its archetypes. */

@@ -14,7 +14,8 @@
 #define POLL_DOWN_MS 1000
 #define CARD_MS      60000
 #define TIMEOUT_MS   3000
-/* The timeout for a server that has been too slow to show what kind it is. */
+/* The timeout for a server that has been too slow to send its first list, or the first after a
+ * restart. */
 #define PATIENT_MS 30000
 /* Some applications fail on every path that they do not have, so they are asked less and less. */
 #define ERRORS_MAX 6
@@ -57,7 +58,8 @@ static void check_begin(struct server_watch *watch, enum check check)
     watch->check_ms = client_now_ms();
     watch->curl = http_target_handle(watch->target, check_paths[check]);
     buffer_clear(&watch->body);
-    bool is_patient = watch->kind == SERVER_UNKNOWN && watch->is_slow && !watch->is_down;
+    bool is_patient =
+        watch->is_slow && (watch->is_down ? watch->is_loading : watch->kind == SERVER_UNKNOWN);
     curl_easy_setopt(watch->curl, CURLOPT_TIMEOUT_MS, (long)(is_patient ? PATIENT_MS : TIMEOUT_MS));
     /* An idle connection would block a server that handles one at a time. */
     curl_easy_setopt(watch->curl, CURLOPT_FORBID_REUSE, 1L);
@@ -134,12 +136,19 @@ static bool take_models(struct server_watch *watch, const json_t *list)
     return true;
 }
 
+/* After a restart, a server that ignores names may have another model than it last listed. */
+static bool awaits_new_list(const struct server_watch *watch)
+{
+    return watch->is_down && watch->kind == SERVER_OF_MODELS && !watch->is_ollama;
+}
+
 static void take_response(struct server_watch *watch, const struct check_result *result)
 {
     long status = result->status;
     bool is_unavailable = status >= 502 && status <= 504;
+    bool stays_down = awaits_new_list(watch) && (status >= 500 || status == 429);
     /* llama.cpp returns 503 and JSON while it loads a model. */
-    watch->is_down = (is_unavailable && watch->kind == SERVER_OF_MODELS) ||
+    watch->is_down = ((is_unavailable || stays_down) && watch->kind == SERVER_OF_MODELS) ||
                      (status == 503 && result->body != NULL && watch->kind != SERVER_OTHER);
     if (status == 200 && take_models(watch, result->body))
         watch->kind = SERVER_OF_MODELS;
@@ -171,7 +180,7 @@ static enum check models_end(struct server_watch *watch, const struct check_resu
     if (result->status == 0 || (result->code != CURLE_OK && watch->kind == SERVER_OF_MODELS)) {
         watch->is_down = was_closed(result) || result->code == CURLE_COULDNT_CONNECT ||
                          result->code == CURLE_COULDNT_RESOLVE_HOST ||
-                         (is_late && !result->was_sent);
+                         (is_late && (!result->was_sent || awaits_new_list(watch)));
         return CHECK_NONE;
     }
     take_response(watch, result);
@@ -205,7 +214,8 @@ static enum check check_end(struct server_watch *watch, CURLcode code)
     watch->close_ms = was_closed(&result) ? client_now_ms() - watch->check_ms : 0;
     check_stop(watch);
     if (watch->check == CHECK_MODELS) {
-        watch->is_loading = result.status != 0 || was_closed(&result);
+        watch->is_loading = result.status != 0 || was_closed(&result) ||
+                            (code == CURLE_OPERATION_TIMEDOUT && result.was_sent);
         return models_end(watch, &result);
     }
     if (watch->check != CHECK_ROOT)

@@ -175,14 +175,17 @@ static void transfer_fail(struct transfer *transfer, const char *cause)
     transfer_free(transfer);
 }
 
+/* Fails with `wants`, which asks the client's node to submit the job again. */
+static json_t *retry_message(const char *why)
+{
+    return json_pack("{s:s, s:i, s:i}", "error", why, "status", 503, "wants", 1);
+}
+
 /* Lets another peer take the job. Report first that the server is down, so that the node does not
- * choose this one again. A job cannot be returned once we have requested a piece of it, so it then
- * fails with `wants`, which asks the client's node to submit it again. */
+ * choose this one again. A job cannot be returned once we have requested a piece of it. */
 static void transfer_give_back(struct transfer *transfer)
 {
-    json_t *message = transfer->has_spoken ? json_pack("{s:s, s:i, s:i}", "error",
-                                                       "the server is down; try again later",
-                                                       "status", 503, "wants", 1)
+    json_t *message = transfer->has_spoken ? retry_message("the server is down; try again later")
                                            : json_pack("{s:b}", "returned", 1);
     (void)upstream_reply_result(transfer->upstream, transfer->job, message, span_of(NULL, 0));
     transfer_free(transfer);
@@ -297,6 +300,11 @@ static void transfer_send_queued(struct transfer *transfer)
 static bool transfer_pass_on(struct transfer *transfer)
 {
     const struct http_response *response = &transfer->response;
+    if (response->status == 503 && !transfer->has_begun && transfer->upstream->watch->is_down &&
+        transfer_runs_model(transfer)) { /* the server has restarted, and is loading its model */
+        transfer_give_back(transfer);
+        return false;
+    }
     if (transfer->home != NULL)
         buffer_add_span(&transfer->card, response->body);
     if (transfer->card.is_full) {
@@ -345,8 +353,9 @@ static bool transfer_take(struct transfer *transfer, const char *bytes, size_t l
         return len > 0;
     }
     if (len > 0 && !transfer->loss.has_response && transfer_met_swap(transfer)) {
-        upstream_reply_failure(transfer->upstream, transfer->job, 503,
-                               "the server has just changed its models; try again");
+        (void)upstream_reply_result(
+            transfer->upstream, transfer->job,
+            retry_message("the server has just changed its models; try again"), span_of(NULL, 0));
         transfer_free(transfer);
         return false;
     }

@@ -8,6 +8,7 @@
 #include "base/ascii.h"
 #include "base/big_endian.h"
 #include "base/json_scan.h"
+#include "base/model_names.h"
 #include "base/model_paths.h"
 #include "crypto/hash.h"
 #include "node/http/http_query.h"
@@ -181,7 +182,7 @@ static uint64_t key_of_model(struct span name)
 {
     uint8_t lower[MODEL_NAME_MAX_BYTES];
 
-    name = model_match_shortened(name);
+    name = model_name_shortened(name);
     if (name.len == 0 || name.len > sizeof lower)
         return 0;
     for (size_t i = 0; i < name.len; i++)

@@ -31,6 +31,7 @@ struct model_route {
     /* If there are no `kinds`: the peers that the URL may reach, as hashes of their ids. */
     uint64_t allowed[WORKER_POLL_PEERS_MAX];
     size_t allowed_count;
+    bool allows_all;     /* also servers that appear while the request waits */
     struct letter *name; /* the peer or model that such a URL names */
     bool is_to;
     uint64_t holder; /* hash of the peer that has the model which an upload replaces, or 0 */
@@ -427,7 +428,8 @@ static void route_find_named(struct api *api, struct model_route *route)
     model_search_reset(&route->search, letter_text(route->name));
     for (size_t i = 0; i < servers->count; i++)
         if (servers->list[i].forget_ms == 0 &&
-            hash_is_among(servers->list[i].id_hash, route->allowed, route->allowed_count))
+            (route->allows_all ||
+             hash_is_among(servers->list[i].id_hash, route->allowed, route->allowed_count)))
             model_search_add(&route->search, api, &servers->list[i], true);
     route->search.poll.on_result = route_on_named;
     worker_poll_begin(api, &route->search.poll);
@@ -590,6 +592,7 @@ struct job_router *model_route_new_named(struct api *api, struct model_call *mod
             !caller_can_send_to_record(api, &call->caller, server->record))
             continue;
         route = route != NULL ? route : route_new_without_kinds(api, model, is_quick);
+        route->allows_all = caller_can_send_to_all(api, &call->caller);
         route->allowed[route->allowed_count++] = server->id_hash;
         *one = statement_peer_id_of(blob_span(server->record));
     }

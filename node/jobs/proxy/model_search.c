@@ -110,7 +110,7 @@ bool model_search_is_needed(const struct api *api, struct model_call *model,
     /* The server's node may know of another one that stopped before this node started. */
     bool is_alone = !model_servers_may_differ(api) &&
                     !(is_remote && api->http.now_ms < api->options.started_ms + MODEL_MEMORY_MS);
-    if (is_alone && servers->old_count == 0)
+    if (is_alone && servers->former_count == 0)
         return false;
     const struct model_request *named = model_call_read(model);
     const struct worker_question question = {.model = span_of(named->model, named->model_len)};

@@ -4,6 +4,7 @@ models are merged. The servers are imitations; test_real_model_servers.py has re
 
 from __future__ import annotations
 
+import base64
 import concurrent.futures
 import contextlib
 import gzip
@@ -149,6 +150,7 @@ def test_names_match_as_their_server_matches_them(machines: Machines) -> None:
     machines.add(0, "lower", Server("fox"))
     for peer, names in (
         ("ollama", ["llama3.2", "LLAMA3.2:Latest", "registry.ollama.ai/library/llama3.2"]),
+        ("ollama", ["llama3.2:local", "model1:8b:local"]),
         ("ollama", [many[0], many[-1], long_name]),
         ("strict", ["Fox", "bird", "BIRD"]),
         ("lower", ["fox"]),
@@ -556,6 +558,95 @@ def test_an_unknown_model_goes_to_a_server_without_a_list(machines: Machines, st
     assert machines.peers({"model": "owl"}) == {"second"}
     assert machines.peers({"model": "fox"}) == {"first"}
     assert machines.peers({"model": "any"}, "/at/local,cloud/v1/completions") == {"first"}
+
+
+LONG_NAME = "/models/" + "x" * 100
+
+
+def test_all_models_of_a_stopped_node_stay_reserved(machines: Machines) -> None:
+    many = [f"model{i}" for i in range(40)]
+    machines.add(0, "first", Server("fox"))
+    machines.add(1, "second", Server(*many, LONG_NAME))
+    machines.nodes.pop().stop()
+    for name in (many[0], many[-1], LONG_NAME, LONG_NAME.upper()):
+        assert refusals(machines, "/at/gpu", name) == refusals(machines, "/to/first", name) == {503}
+    assert machines.peers({"model": "unknown"}) == {"first"}
+
+
+def filter_of(names: List[str], size: int) -> bytes:
+    """Follows the description in docs/PROTOCOL-MESSAGES.md."""
+    bits = 0
+    for name in names:
+        value = 0xCBF29CE484222325
+        for byte in name.encode():
+            value = (value ^ byte) * 0x100000001B3 % 2**64
+        for factor in (0xFF51AFD7ED558CCD, 0xC4CEB9FE1A85EC53, 1):
+            value = (value ^ value >> 33) * factor % 2**64
+        for quarter in range(4):
+            bits |= 1 << (value >> 16 * quarter & 0xFFFF) % (8 * size)
+    return bits.to_bytes(size, "little")
+
+
+def test_the_filter_has_the_documented_format(machines: Machines) -> None:
+    names = [f"model{i}" for i in range(25)]
+    machines.add(0, "first", Server(*(f"library/{name.upper()}:latest" for name in names)))
+    machines.add(0, "second", Server("fox"))
+    first, second = (machines.nodes[1].peers()[peer]["metadata"] for peer in ("first", "second"))
+    data = base64.urlsafe_b64decode(first["model_filter"] + "==")
+    assert data == filter_of(names[first["model_archetypes"] :], 30)
+    assert "model_filter" not in second
+
+
+def test_a_model_stays_reserved_if_its_worker_moves(machines: Machines) -> None:
+    machines.add(0, "first", Server(LONG_NAME))
+    machines.workers["first"].stop()
+    machines.add(1, "first", Server("owl"))
+    assert refusals(machines, "/at/gpu", LONG_NAME) == {404}
+
+
+def test_a_model_stays_reserved_after_many_swaps(machines: Machines) -> None:
+    server = machines.add(0, "first", Server("model0"))
+    server.closes = True
+    for turn in range(40):
+        server.models = (f"model{turn + 1}",)
+        wait_until(lambda: machines.peers({"model": server.models[0]}) == {"first"}, 5, "noticed")
+    assert refusals(machines, "/at/gpu", "model0") == {404}
+    machines.workers["first"].stop()
+    machines.add(1, "second", Server("owl"))
+    assert refusals(machines, "/at/gpu", "model0") <= {404, 503}
+
+
+@pytest.mark.parametrize("change", ["swapped", "loading"])
+@pytest.mark.parametrize("text", ["small", "x" * (2 << 20)], ids=["small", "large"])
+def test_the_request_that_reveals_a_restart_fails_over(
+    machines: Machines, change: str, text: str
+) -> None:
+    machines.add(1, "spare", Server("fox"), kind="laptop")
+    server = machines.add(0, "first", Server("fox"))
+    server.models, server.is_loading = ("owl",), change == "loading"
+    assert peer_of(machines.nodes[0], chat(text), "/at/gpu,laptop/v1/chat/completions") == "spare"
+
+
+@pytest.mark.parametrize("status", [429, 500])
+def test_a_restarted_server_must_list_its_models_again(machines: Machines, status: int) -> None:
+    server = machines.add(0, "first", Server("fox"))
+    server.hangs_up = True
+    machines.workers["first"].wait_line("is not ready", of="err")
+    server.models, server.fixed["/v1/models"] = ("owl",), (status, {})
+    server.hangs_up, checks = False, len(server.seen)
+    wait_until(lambda: len(server.seen) >= checks + 2, 10, "the worker has seen the error")
+    assert refusals(machines, "/at/gpu", "fox") == {503}
+    server.fixed.clear()
+    wait_until(lambda: machines.peers({"model": "owl"}) == {"first"}, 5, "it is back")
+
+
+def test_a_waiting_request_finds_a_new_server_by_the_name_in_its_url(machines: Machines) -> None:
+    server = machines.add(0, "first", Server("fox"), "--jobs", "1")
+    queued = hold_and_queue(machines, server, {}, "/at/FOX/v1/chat/completions")
+    machines.add(1, "second", Server("fox")).release.set()
+    swap(machines, server, "owl")
+    server.release.set()
+    assert [each.result().headers.get("Aurora-Peer") for each in queued] == ["second"] * 2
 
 
 def test_urls_can_name_models_that_are_not_archetypes(machines: Machines) -> None:
