@@ -104,6 +104,12 @@ static bool has_lost_name(const struct server_watch *watch, const json_t *before
     return false;
 }
 
+static void note_swap(struct server_watch *watch)
+{
+    watch->swaps++;
+    watch->swap_ms = watch->check_ms;
+}
+
 /* Returns false if the response is not a list of models. An Ollama without models has null in
  * "data". Ollama is recognised by its names, which always have a tag. */
 static bool take_models(struct server_watch *watch, const json_t *list)
@@ -129,10 +135,8 @@ static bool take_models(struct server_watch *watch, const json_t *list)
                             strcmp(owner, "llamacpp") != 0 && strcmp(owner, "vllm") != 0;
     }
     if (!watch->is_ollama &&
-        (has_lost_name(watch, old_models) || has_lost_name(watch, old_aliases))) {
-        watch->swaps++;
-        watch->swap_ms = watch->check_ms;
-    }
+        (has_lost_name(watch, old_models) || has_lost_name(watch, old_aliases)))
+        note_swap(watch);
     return true;
 }
 
@@ -147,8 +151,14 @@ static void take_response(struct server_watch *watch, const struct check_result 
     long status = result->status;
     bool is_unavailable = status >= 502 && status <= 504;
     bool stays_down = awaits_new_list(watch) && (status >= 500 || status == 429);
+    /* A server with a single model may ignore names, and may have restarted with another one. */
+    bool is_in_doubt = watch->kind == SERVER_OF_MODELS && !watch->is_ollama &&
+                       json_array_size(watch->models) == 1 && status >= 500;
+    if (is_in_doubt && !watch->is_down)
+        note_swap(watch);
     /* llama.cpp returns 503 and JSON while it loads a model. */
-    watch->is_down = ((is_unavailable || stays_down) && watch->kind == SERVER_OF_MODELS) ||
+    watch->is_down = stays_down || is_in_doubt ||
+                     (is_unavailable && watch->kind == SERVER_OF_MODELS) ||
                      (status == 503 && result->body != NULL && watch->kind != SERVER_OTHER);
     if (status == 200 && take_models(watch, result->body))
         watch->kind = SERVER_OF_MODELS;

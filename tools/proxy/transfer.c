@@ -300,11 +300,6 @@ static void transfer_send_queued(struct transfer *transfer)
 static bool transfer_pass_on(struct transfer *transfer)
 {
     const struct http_response *response = &transfer->response;
-    if (response->status == 503 && !transfer->has_begun && transfer->upstream->watch->is_down &&
-        transfer_runs_model(transfer)) { /* the server has restarted, and is loading its model */
-        transfer_give_back(transfer);
-        return false;
-    }
     if (transfer->home != NULL)
         buffer_add_span(&transfer->card, response->body);
     if (transfer->card.is_full) {

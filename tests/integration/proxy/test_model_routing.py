@@ -616,7 +616,7 @@ def test_a_model_stays_reserved_after_many_swaps(machines: Machines) -> None:
     assert refusals(machines, "/at/gpu", "model0") <= {404, 503}
 
 
-@pytest.mark.parametrize("change", ["swapped", "loading"])
+@pytest.mark.parametrize("change", ["swapped", "loading", "unlisted"])
 @pytest.mark.parametrize("text", ["small", "x" * (2 << 20)], ids=["small", "large"])
 def test_the_request_that_reveals_a_restart_fails_over(
     machines: Machines, change: str, text: str
@@ -624,6 +624,8 @@ def test_the_request_that_reveals_a_restart_fails_over(
     machines.add(1, "spare", Server("fox"), kind="laptop")
     server = machines.add(0, "first", Server("fox"))
     server.models, server.is_loading = ("owl",), change == "loading"
+    if change == "unlisted":
+        server.fixed["/v1/models"] = (500, {})
     assert peer_of(machines.nodes[0], chat(text), "/at/gpu,laptop/v1/chat/completions") == "spare"
 
 
