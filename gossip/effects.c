@@ -34,10 +34,12 @@ static void on_member_over(struct gossip *g, uint64_t tag, bool is_dismissed)
     members_forget(g, member, is_dismissed);
 }
 
+/* Keeps the member's key while its records are stored or may still arrive. Once the member is
+ * removed from the table, this node rejects them. */
 static void on_member_expired(struct gossip *g, uint64_t tag)
 {
     struct member *member = members_find(g, tag);
-    if (member != NULL && logs_have_records(member))
+    if (member != NULL && (logs_have_records(member) || logs_expect_records(g, member)))
         members_dismiss(g, member);
     else
         on_member_over(g, tag, true);
@@ -58,7 +60,7 @@ void effects_run(struct gossip *g)
     while (notice_next(g, &notice)) {
         switch (notice.kind) {
         case NOTICE_MEMBER_CHANGED: on_member_changed(g, notice.tag); break;
-        case NOTICE_MEMBER_OVER: on_member_over(g, notice.tag, notice.number != 0); break;
+        case NOTICE_MEMBER_OVER: on_member_over(g, notice.tag, false); break;
         case NOTICE_MEMBER_EXPIRED: on_member_expired(g, notice.tag); break;
         case NOTICE_EPOCH_RAISED: reissue_epoch_raised(g); break;
         case NOTICE_CUT_OFF: orphans_on_cut_off(g); break;

@@ -15,8 +15,7 @@ struct gossip;
 enum notice_kind {
     /* --- Queued by gossip/membership --- */
     NOTICE_MEMBER_CHANGED = 1, /* the state or epoch of the member `tag` has changed */
-    /* The member `tag` should be forgotten. `number` is 1 if an operator asked for this. */
-    NOTICE_MEMBER_OVER,
+    NOTICE_MEMBER_OVER,        /* the member `tag` should be forgotten, with its peers */
     /* The member `tag` should be forgotten early, but its peers still expire as usual. */
     NOTICE_MEMBER_EXPIRED,
     NOTICE_EPOCH_RAISED, /* our own epoch was raised */

@@ -7,5 +7,6 @@
 
 struct gossip;
 
-/* Queues NOTICE_MEMBER_EXPIRED for each dead or departed member whose delay has passed. */
+/* Queues NOTICE_MEMBER_EXPIRED for each dead or departed member whose delay has passed. Also does
+ * so for dismissed members, because one may be waiting for records that have never arrived. */
 void ephemeral_forget_due(struct gossip *);

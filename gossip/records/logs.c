@@ -180,6 +180,14 @@ bool logs_have_records(const struct member *member)
     return log != NULL;
 }
 
+bool logs_expect_records(const struct gossip *g, const struct member *member)
+{
+    const struct log *log = member_logs(member);
+    while (log != NULL && log->pull == NULL && !log->wanted.is_waiting)
+        log = log->older;
+    return log != NULL || !g->sync->is_first_done;
+}
+
 void logs_member_gone(struct gossip *g, struct member *member)
 {
     assert(member != g->members->self);

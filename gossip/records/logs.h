@@ -25,6 +25,9 @@ void logs_free(struct gossip *);
 void logs_close(struct gossip *, struct log *);
 /* Returns true if any of this member's logs contains a record. */
 bool logs_have_records(const struct member *);
+/* Returns true if this node has yet to pull one of the member's logs. During the first sync, that
+ * applies to every member, because the list of logs may not have arrived. */
+bool logs_expect_records(const struct gossip *, const struct member *);
 /* Drops all logs of a member that is about to be forgotten. */
 void logs_member_gone(struct gossip *, struct member *);
 /* Creates a new log for this node if its epoch has changed. */

@@ -93,8 +93,7 @@ static bool pass_step(struct gossip *g, struct log *log)
 static void dismissed_is_over(struct gossip *g, const struct member *member)
 {
     if (member->is_dismissed && !logs_have_records(member))
-        notice_leave(
-            g, (struct notice){.kind = NOTICE_MEMBER_OVER, .tag = member->life->tag, .number = 1});
+        notice_leave(g, (struct notice){.kind = NOTICE_MEMBER_EXPIRED, .tag = member->life->tag});
 }
 
 /* Call this after all entries of the log have been checked. Sets the timer for the next check, or

@@ -127,6 +127,84 @@ Test(forgotten, a_dismissed_node_leaves_nothing_to_compare_and_goes_with_its_pee
     cr_assert_leq(cluster_wait_everywhere(c, all_alive(), 15000), 15000, "if it comes back");
 }
 
+/* --- Nodes that learn of a removed node later --- */
+
+/* Starts nodes 0 to 4 of 8. Node 4 has the peer "a". */
+static struct cluster *five_with_a_peer(struct cluster_options options)
+{
+    options.nodes = 8;
+    struct cluster *c = scene_new(&options);
+
+    for (size_t i = 0; i < 5; i++)
+        cluster_start(c, i);
+    cr_assert_leq(cluster_wait_everywhere(c, all_alive(), 15000), 15000);
+    cr_assert_eq(cluster_register_ttl(c, 4, "a", 600), RESULT_OK);
+    cluster_run_for(c, 2000);
+    return c;
+}
+
+static void dismiss_when_gone(struct cluster *c, size_t node, enum member_state state)
+{
+    cr_assert_leq(cluster_wait_at(c, node, member_is(4, state), 60000), 60000);
+    dismiss(c, node, cluster_tag(c, 4), cluster_epoch(c, 4));
+}
+
+/* The order to forget a node is a record in another log, so it can arrive at any point of the first
+ * sync. */
+Test(forgotten, an_order_during_the_first_sync_loses_no_peers)
+{
+    for (uint64_t delay_ms = 0; delay_ms <= 10; delay_ms++) {
+        struct cluster *c = five_with_a_peer((struct cluster_options){0});
+
+        cluster_leave(c, 4);
+        for (size_t i = 0; i < 4; i++)
+            dismiss_when_gone(c, i, MEMBER_LEFT);
+        cluster_start(c, 5);
+        cr_assert_leq(cluster_wait_at(c, 5, member_is(4, MEMBER_LEFT), 1000), 1000);
+        cluster_run_for(c, delay_ms);
+        dismiss_when_gone(c, 5, MEMBER_LEFT);
+        cr_assert_leq(cluster_wait_at(c, 5, converged(), 10000), 10000);
+        cr_assert(cluster_sees_peer(c, 5, "a"), "seed %" PRIu64 ", order after %" PRIu64 " ms",
+                  cluster_seed(c), delay_ms);
+    }
+}
+
+Test(forgotten, an_order_during_a_pull_loses_no_peers)
+{
+    struct cluster *c = five_with_a_peer((struct cluster_options){.latency_ms = 10});
+
+    cr_assert_eq(cluster_deregister(c, 4, "a"), RESULT_OK);
+    cluster_run_for(c, 2000);
+    cluster_isolate(c, 3);
+    cr_assert_eq(cluster_register_ttl(c, 4, "b", 600), RESULT_OK);
+    cluster_run_for(c, 2000);
+    cluster_heal(c);
+    cluster_cut_one_way(c, NODES(3), NODES(0, 1, 2, 4));
+    cluster_leave(c, 4);
+    cr_assert_leq(cluster_wait_everywhere(c, member_is(4, MEMBER_LEFT), 10000), 10000);
+    cluster_run_for(c, 60000);
+    uint64_t pulls = cluster_stats(c).pulls;
+    cluster_heal(c);
+    for (size_t ms = 0; ms < 30000 && cluster_stats(c).pulls == pulls; ms++)
+        cluster_run_for(c, 1);
+    cr_assert(!cluster_sees_peer(c, 3, "b"), "seed %" PRIu64, cluster_seed(c));
+    dismiss(c, 3, cluster_tag(c, 4), cluster_epoch(c, 4));
+    cr_assert_leq(cluster_wait_at(c, 3, peer_visible("b"), 1000), 1000);
+}
+
+Test(forgotten, a_node_without_peers_that_is_dismissed_during_the_first_sync_is_dropped_later)
+{
+    struct cluster *c = five_with_a_peer((struct cluster_options){0});
+
+    cr_assert_eq(cluster_deregister(c, 4, "a"), RESULT_OK);
+    cluster_leave(c, 4);
+    cluster_run_for(c, 3000);
+    cluster_start(c, 5);
+    dismiss_when_gone(c, 5, MEMBER_LEFT);
+    cluster_run_for(c, 2 * OLD_MEMBER_PROBE_MS);
+    cr_assert_eq(members_held(c, 5), 5, "seed %" PRIu64, cluster_seed(c));
+}
+
 /* --- A life that others have forgotten --- */
 
 /* The other members have forgotten this node. They do not probe it, and ignore ALIVE messages with
