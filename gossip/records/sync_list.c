@@ -328,6 +328,10 @@ static void list_answer(struct gossip *g, struct member *to, const struct wire_m
         bool is_there = entry_for(&entries, &theirs, &has_next, log);
         if (is_there ? !is_worth_answering(g, log, &theirs) : is_partial || log->digest == 0)
             continue;
+        /* The other node may not know this home node, and then rejects its log. Comparing member
+         * tables would not help, because they exclude dismissed members. */
+        if (!is_there && log->member->is_dismissed && log->live_count > 0)
+            compare_tell(g, to, log->member);
         if (!draft_has_room(&ours, ENTRY_MAX_BYTES, 1))
             draft_send(g, to, SYNC_ANSWER | SYNC_PARTIAL, &ours);
         draft_add(g, &ours, log);

@@ -205,6 +205,22 @@ Test(forgotten, a_node_without_peers_that_is_dismissed_during_the_first_sync_is_
     cr_assert_eq(members_held(c, 5), 5, "seed %" PRIu64, cluster_seed(c));
 }
 
+/* A node without seeds does not fetch the member list. It learns of members by comparing tables,
+ * which exclude removed members. */
+Test(forgotten, a_replaced_first_node_gets_the_peers_of_a_dismissed_node)
+{
+    struct cluster *c = five_with_a_peer((struct cluster_options){0});
+
+    cluster_leave(c, 4);
+    for (size_t i = 0; i < 4; i++)
+        dismiss_when_gone(c, i, MEMBER_LEFT);
+    cluster_crash(c, 0);
+    cluster_restart(c, 0, DISK_KEY_ONLY);
+    cr_assert_leq(cluster_wait_everywhere(c, all_alive(), 30000), 30000);
+    cr_assert_leq(cluster_wait_at(c, 0, peer_visible("a"), 3000), 3000);
+    cr_assert_eq(cluster_heartbeat(c, 0, "never"), RESULT_UNKNOWN_PEER);
+}
+
 /* --- A life that others have forgotten --- */
 
 /* The other members have forgotten this node. They do not probe it, and ignore ALIVE messages with
