@@ -42,12 +42,21 @@ static size_t evidence_of(const struct gossip *g, const struct member *member,
     return count;
 }
 
+/* A dismissed member that is only UNREACHABLE is reported as DEAD without evidence, which a joining
+ * node takes as UNREACHABLE. If it were reported as alive, that node would refuse to forget it, and
+ * its lookups would wait for the member until its own suspicion timed out. */
+static enum member_class entry_class(const struct member *member)
+{
+    bool is_unproven = member->is_dismissed && member->state == MEMBER_UNREACHABLE;
+    return is_unproven ? CLASS_DEAD : member_class_of(member->state);
+}
+
 /* Writes one member's entry. Returns false and writes nothing if there is no room. */
 static bool put_with(const struct gossip *g, struct wire_writer *writer,
                      const struct member *member, const struct blob *const *extra,
                      size_t extra_count)
 {
-    enum member_class class = member_class_of(member->state);
+    enum member_class class = entry_class(member);
     int64_t age_ms = (int64_t)g->now.mono_ms - member->since_ms;
     size_t before = writer->len;
     wire_put_array(writer, 3);

@@ -221,6 +221,42 @@ Test(forgotten, a_replaced_first_node_gets_the_peers_of_a_dismissed_node)
     cr_assert_eq(cluster_heartbeat(c, 0, "never"), RESULT_UNKNOWN_PEER);
 }
 
+/* Crashes node 4 while only two other nodes run, so that two accusers prove its death. A node
+ * that joins later needs three. The seed is fixed, because two are enough if the order of the tags
+ * puts node 4 on an earlier page of the member list than the others. */
+static struct cluster *one_dies_in_a_smaller_cluster(const struct gossip_config *config)
+{
+    struct cluster *c = five_with_a_peer((struct cluster_options){
+        .config = config, .hides_refusals = true, .seed = 1, .has_final_seed = true});
+
+    cluster_leave(c, 3);
+    cluster_leave(c, 2);
+    cluster_run_for(c, 3000);
+    cluster_crash(c, 4);
+    cr_assert_leq(cluster_wait_everywhere(c, member_is(4, MEMBER_DEAD), 30000), 30000);
+    cluster_restart(c, 2, DISK_LATEST);
+    cr_assert_leq(cluster_wait_everywhere(c, member_is(4, MEMBER_DEAD), 30000), 30000);
+    return c;
+}
+
+Test(forgotten, a_dismissed_node_whose_death_is_unproven_does_not_return_as_alive)
+{
+    struct cluster *c = one_dies_in_a_smaller_cluster(NULL);
+
+    for (size_t i = 0; i < 3; i++)
+        dismiss_when_gone(c, i, MEMBER_DEAD);
+    cluster_start(c, 5);
+    dismiss_when_gone(c, 5, MEMBER_UNREACHABLE);
+    cluster_run_for(c, 1000);
+    cluster_start(c, 6);
+    cluster_set_seed(c, 6, 5);
+    cr_assert_leq(cluster_wait_at(c, 6, converged(), 10000), 10000);
+    cr_assert_eq(cluster_sees_member(c, 6, 4), MEMBER_UNREACHABLE, "seed %" PRIu64,
+                 cluster_seed(c));
+    cr_assert(cluster_sees_peer(c, 6, "a"));
+    cr_assert_eq(cluster_heartbeat(c, 6, "never"), RESULT_UNKNOWN_PEER);
+}
+
 /* --- A life that others have forgotten --- */
 
 /* The other members have forgotten this node. They do not probe it, and ignore ALIVE messages with
