@@ -321,7 +321,8 @@ static void send_better(struct gossip *g, struct member *to, struct part part, u
         for (size_t i = stretch.begin; i < stretch.end; i++) {
             const struct member *member = g->members->ring[i];
             const struct fact *fact = fact_of(facts, count, member->life->tag);
-            if (!member->is_dismissed && (fact == NULL || fact_compare(member, fact) > 0))
+            /* A node that still lists a dismissed member may need the proof of its death. */
+            if (fact == NULL ? !member->is_dismissed : fact_compare(member, fact) > 0)
                 answer_put(g, to, &answer, member);
         }
     }

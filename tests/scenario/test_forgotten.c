@@ -257,6 +257,20 @@ Test(forgotten, a_dismissed_node_whose_death_is_unproven_does_not_return_as_aliv
     cr_assert_eq(cluster_heartbeat(c, 6, "never"), RESULT_UNKNOWN_PEER);
 }
 
+Test(forgotten, a_joiner_applies_forget_after_although_the_quorum_has_grown)
+{
+    struct gossip_config config = {0};
+
+    gossip_config_defaults(&config);
+    config.forget_after_s = 60;
+    struct cluster *c = one_dies_in_a_smaller_cluster(&config);
+    cr_assert_leq(cluster_wait_everywhere(c, member_is(4, MEMBER_FORGOTTEN), 80000), 80000);
+    cluster_start(c, 5);
+    cr_assert_leq(cluster_wait_at(c, 5, member_is(4, MEMBER_UNREACHABLE), 1000), 1000);
+    cr_assert_leq(cluster_wait_at(c, 5, member_is(4, MEMBER_FORGOTTEN), 20000), 20000);
+    cr_assert(cluster_sees_peer(c, 5, "a"));
+}
+
 /* --- A life that others have forgotten --- */
 
 /* The other members have forgotten this node. They do not probe it, and ignore ALIVE messages with
