@@ -22,7 +22,11 @@ struct span model_name_shortened(struct span name)
     if (name.len > tag.len &&
         ascii_equal_nocase(span_of(name.data + name.len - tag.len, tag.len), tag))
         name.len -= tag.len;
-    name = without_prefix(without_prefix(name, "https://"), "http://");
+    for (size_t i = 0; i + 3 < name.len; i++)
+        if (memcmp(name.data + i, "://", 3) == 0) {
+            name = span_of(name.data + i + 3, name.len - i - 3);
+            break;
+        }
     return without_prefix(without_prefix(name, "registry.ollama.ai/"), "library/");
 }
 

@@ -21,7 +21,7 @@ struct model_filter {
     size_t len; /* bytes in use; 0 matches nothing */
 };
 
-/* Removes the defaults from a name of Ollama's form: [HOST/][NAMESPACE/]MODEL[:TAG]. */
+/* Removes the defaults from a name of Ollama's form: [[SCHEME://]HOST/][NAMESPACE/]MODEL[:TAG]. */
 struct span model_name_shortened(struct span name);
 
 /* Both ignore case, and what model_name_shortened removes. */

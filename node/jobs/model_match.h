@@ -17,8 +17,8 @@ enum model_match {
     MATCH_SAME,
 };
 
-/* Removes the suffix ":local", which tells Ollama not to use a model in its cloud. */
-struct span model_match_without_source(struct span name);
+/* Removes surrounding spaces, and the suffix ":local", which tells Ollama not to use its cloud. */
+struct span model_match_plain(struct span name);
 enum model_match model_match_name(struct span wanted, struct span listed, bool is_ollama);
 /* Returns the best match in `names`, a JSON array of strings. */
 enum model_match model_match_list(struct span wanted, struct span names, bool is_ollama);

@@ -34,7 +34,7 @@ static bool record_may_have(const struct blob *blob, struct span model)
            base64_decode(BASE64_URL, (const char *)text.data + 1, text.len - 2, filter.bits,
                          sizeof filter.bits, &filter.len) &&
            (model_filter_may_have(&filter, model) ||
-            model_filter_may_have(&filter, model_match_without_source(model)));
+            model_filter_may_have(&filter, model_match_plain(model)));
 }
 
 bool model_record_lists(const struct blob *blob, struct span model)

@@ -86,10 +86,17 @@ struct connected_worker {
     bool is_stalled;
 };
 
+#define UNKNOWN_MODELS_MAX 64
+
 /* What the routers of all requests share (job_router). */
 struct work_routes {
     struct table open;      /* their requests, by the hash of the chosen peer's id */
     uint64_t choices, ties; /* `ties` counts the choices between equally busy workers */
+    /* The latest names that no server has listed, and when each counts as unknown. */
+    struct unknown_model {
+        uint64_t key, certain_ms;
+    } unknown[UNKNOWN_MODELS_MAX];
+    size_t unknown_count;
 };
 
 /* State of this node's jobs and workers. */

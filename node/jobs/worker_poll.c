@@ -285,10 +285,19 @@ static void poll_finish(struct api *api, struct worker_poll *poll)
     poll->on_result(api, poll, true);
 }
 
-void worker_poll_begin(struct api *api, struct worker_poll *poll)
+void worker_poll_wait(struct api *api, struct worker_poll *poll, uint64_t ends_ms)
 {
     struct worker_polls *polls = &work_of(api)->polls;
 
+    /* Begins at the time of day, so that numbers from before a restart do not come again. */
+    polls->numbers = polls->numbers == 0 ? api->http.wall_us : polls->numbers;
+    poll->number = ++polls->numbers;
+    poll->due_ms = poll->ends_ms = ends_ms;
+    LIST_INSERT_HEAD(&polls->open, poll, beside);
+}
+
+void worker_poll_begin(struct api *api, struct worker_poll *poll)
+{
     for (size_t i = 0; i < poll->count; i++) {
         struct polled_worker *worker = &poll->workers[i];
         if (!is_awaited_from(worker, api->options.tag))
@@ -301,11 +310,7 @@ void worker_poll_begin(struct api *api, struct worker_poll *poll)
         poll_finish(api, poll);
         return;
     }
-    /* Begins at the time of day, so that numbers from before a restart do not come again. */
-    polls->numbers = polls->numbers == 0 ? api->http.wall_us : polls->numbers;
-    poll->number = ++polls->numbers;
-    poll->ends_ms = api->http.now_ms + POLL_END_MS;
-    LIST_INSERT_HEAD(&polls->open, poll, beside);
+    worker_poll_wait(api, poll, api->http.now_ms + POLL_END_MS);
     poll_ask(api, poll);
 }
 

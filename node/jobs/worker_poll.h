@@ -80,6 +80,8 @@ struct worker_status worker_status_of(const struct api *, struct span peer_id,
                                       const struct worker_question *, uint64_t asker);
 /* May call on_result before it returns. */
 void worker_poll_begin(struct api *, struct worker_poll *);
+/* Asks nobody. If no worker is awaited, calls on_result at `ends_ms`. */
+void worker_poll_wait(struct api *, struct worker_poll *, uint64_t ends_ms);
 void worker_poll_end(struct worker_poll *);
 /* Makes the peer's node remember that the peer has served a key: the hash of a conversation, the
  * id of a stored response, or the name of a model that it has pulled. */

@@ -255,8 +255,7 @@ static void url_begin(struct api *api, struct model_call *model, const struct ur
     url_note_scope(call, content.headers, ask.is_truncated);
     ask.content = &content;
     ask.is_quick = is_quick(call);
-    if ((has_models || (pool != NULL && pool->may_have_models)) &&
-        model_call_refuse_unreadable(api, model, has_models))
+    if (has_models && model_call_refuse_unreadable(api, model))
         return;
     if (is_list) {
         model_list_begin(api, model, pool, ask, &reply_functions);
@@ -268,7 +267,7 @@ static void url_begin(struct api *api, struct model_call *model, const struct ur
             ask.router = model_route_new_to(api, model, ask.is_quick);
     } else if (may_name_model(pool)) {
         url_route_by_name(api, model, &ask, &query);
-        if (ask.router != NULL && model_call_refuse_unreadable(api, model, true)) {
+        if (ask.router != NULL && model_call_refuse_unreadable(api, model)) {
             ask.router->free(api, ask.router);
             return;
         }

@@ -61,7 +61,7 @@ static bool is_encoded_api_path(struct span path)
             model_path_is_management(span_of(plain, len)));
 }
 
-bool model_call_refuse_unreadable(struct api *api, struct model_call *model, bool has_models)
+bool model_call_refuse_unreadable(struct api *api, struct model_call *model)
 {
     static const struct {
         unsigned status;
@@ -81,9 +81,7 @@ bool model_call_refuse_unreadable(struct api *api, struct model_call *model, boo
     };
     const struct api_call *call = model->call;
 
-    if (!(has_models || model_path_is_inference(call->path) ||
-          model_path_is_management(call->path)) ||
-        !model_servers_may_differ(api))
+    if (!model_servers_may_differ(api))
         return false;
     if (is_encoded_api_path(call->path)) {
         api_error(api, call->exchange, 400, "path: send this API's path without percent-encoding");

@@ -19,6 +19,5 @@ const struct model_request *model_call_read(struct model_call *);
  * since each kind of server has its own. */
 bool model_call_uses_model(struct model_call *);
 /* Answers with an error and returns true if the request may name a model that cannot be read, and
- * could therefore reach another one. Unless `has_models`, the servers may be other applications, so
- * only the paths of model_paths.h are checked. */
-bool model_call_refuse_unreadable(struct api *, struct model_call *, bool has_models);
+ * could therefore reach another one. Call this only if the URL reaches a model server. */
+bool model_call_refuse_unreadable(struct api *, struct model_call *);

@@ -35,6 +35,7 @@ static const struct list_kind {
 struct list_head {
     const struct list_kind *kind; /* NULL if the request unloads a model */
     size_t peer_count;
+    bool is_unsure; /* none of the servers is known to be a model server */
     bool is_change; /* a list_change follows, and the first part is the client's request */
 };
 
@@ -143,6 +144,7 @@ static size_t responders_of(struct span parts, struct span peers[WORKER_POLL_PEE
 
 struct joined {
     const struct list_kind *kind;
+    bool is_unsure;
     struct json_writer json;
     struct buffer names;  /* model names written so far, as JSON strings, one per line */
     size_t lists, absent; /* numbers of servers that have sent a list, and that lack this path */
@@ -178,6 +180,17 @@ static bool is_name_of(struct span name, struct span wanted)
            model_match_name(wanted, span_of(name.data + 1, name.len - 2), true) == MATCH_SAME;
 }
 
+/* Tells the lists of OpenAI's API and of Ollama from those of an application with the same path. */
+static bool is_of_model_server(struct span body)
+{
+    struct json_members models;
+    struct span first;
+
+    return json_scan_equals(json_scan_member(body, "object"), span_of_text("list")) ||
+           (json_scan_elements_begin(&models, json_scan_member(body, "models")) &&
+            json_scan_elements_next(&models, &first) && json_scan_member(first, "digest").len > 0);
+}
+
 /* Returns false if the response is not a list. Ollama writes null for an empty one. */
 static bool joined_add(struct joined *joined, const struct job_content *response)
 {
@@ -187,7 +200,8 @@ static bool joined_add(struct joined *joined, const struct job_content *response
 
     joined->responder = response->from;
     if (response->error.data != NULL || (response->status != 0 && response->status != 200) ||
-        !json_scan_is_valid(response->body, NULL))
+        !json_scan_is_valid(response->body, NULL) ||
+        (joined->is_unsure && !is_of_model_server(response->body)))
         return false;
     struct span members = json_scan_member(response->body, joined->kind->members);
     if (!json_scan_elements_begin(&models, members))
@@ -343,6 +357,7 @@ static void model_list_answer(struct api *api, struct http_exchange *exchange, u
         return;
     }
     struct joined joined = {.kind = head.kind,
+                            .is_unsure = head.is_unsure,
                             .holder = span_of("", 0),
                             .source_holder = span_of("", 0),
                             .responder = span_of("", 0)};
@@ -435,7 +450,7 @@ void model_list_begin(struct api *api, const struct model_call *model, const str
     /* Workers beyond the limit get no request, and so are reported as missing. */
     size_t skipped = count == WORKER_POLL_PEERS_MAX ? pool->peer_count - count : 0;
     const struct list_head head = {kind_asked(is_change ? tags.path : call->path),
-                                   names->count + skipped, is_change};
+                                   names->count + skipped, !pool->has_models, is_change};
     buffer_init(&call->exchange->kept_body, LISTS_MAX_BYTES);
     buffer_add(&call->exchange->kept_body, &head, sizeof head);
     terms.patience_ms = LIST_MS;

@@ -15,6 +15,8 @@
 /* How long a later turn waits for its conversation's worker if that is full, before others may take
  * it. They have to process the whole conversation again, which often takes as long. */
 #define TURN_WAIT_MS 3000
+/* Within this time, every worker reads its server's list (tools/proxy/server_watch.c). */
+#define NEW_LIST_MS 2300
 /* How many ids of one response to remember. The response's own is among the first. */
 #define STORED_IDS_MAX 8
 /* One in this many choices ignores reputations. */
@@ -204,6 +206,47 @@ static struct model_route *route_of_search(struct worker_poll *poll)
     return (struct model_route *)(void *)((char *)poll - offsetof(struct model_route, search.poll));
 }
 
+/* Returns when the workers' lists will be newer than this node's first request for the model. */
+static uint64_t unknown_model_certain_ms(struct api *api, uint64_t key)
+{
+    struct work_routes *routes = work_routes(api);
+
+    for (size_t i = 0; i < routes->unknown_count && i < UNKNOWN_MODELS_MAX; i++)
+        if (routes->unknown[i].key == key)
+            return routes->unknown[i].certain_ms;
+    struct unknown_model *added = &routes->unknown[routes->unknown_count++ % UNKNOWN_MODELS_MAX];
+    *added = (struct unknown_model){key, api->http.now_ms + NEW_LIST_MS};
+    return added->certain_ms;
+}
+
+static void route_on_waited(struct api *api, struct worker_poll *poll, bool is_final)
+{
+    struct model_route *route = route_of_search(poll);
+
+    (void)is_final;
+    route->router.find(api, &route->router, route->job);
+}
+
+/* Another server may just have got a model that nobody lists. So before a server that ignores names
+ * gets the first requests for it, they wait for new lists. */
+static void route_offer_unknown(struct api *api, struct model_route *route)
+{
+    bool may_wait = false;
+
+    for (size_t i = 0; i < route->choice.count; i++)
+        may_wait |= (route->candidates[route->choice.order[i]].status.flags &
+                     (WORKER_HAS_LIST | WORKER_OLLAMA)) == WORKER_HAS_LIST;
+    may_wait &= route->poll.count > 1 && api->http.now_ms < route->begun_ms + NEW_LIST_MS;
+    uint64_t certain_ms = may_wait ? unknown_model_certain_ms(api, route->request.named) : 0;
+    if (certain_ms <= api->http.now_ms) {
+        route_offer(api, route);
+        return;
+    }
+    model_search_reset(&route->search, route->poll.question.model);
+    route->search.poll.on_result = route_on_waited;
+    worker_poll_wait(api, &route->search.poll, certain_ms);
+}
+
 /* Does not wait for late nodes: they are not needed for this request, and their records will do. */
 static void route_on_elsewhere(struct api *api, struct worker_poll *poll, bool is_final)
 {
@@ -242,6 +285,8 @@ static void route_on_elsewhere(struct api *api, struct worker_poll *poll, bool i
             "the worker with the requested model has stopped or is unreachable; try again later");
     else if (was_removed)
         route_refuse(api, route, 404, "the requested model has been removed from its server");
+    else if (here == MATCH_NONE)
+        route_offer_unknown(api, route);
     else
         route_offer(api, route);
 }

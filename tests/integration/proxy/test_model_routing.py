@@ -150,7 +150,9 @@ def test_names_match_as_their_server_matches_them(machines: Machines) -> None:
     machines.add(0, "lower", Server("fox"))
     for peer, names in (
         ("ollama", ["llama3.2", "LLAMA3.2:Latest", "registry.ollama.ai/library/llama3.2"]),
-        ("ollama", ["llama3.2:local", "model1:8b:local"]),
+        ("ollama", ["llama3.2:local", "model1:8b:local", "llama3.2: local "]),
+        ("ollama", ["llama3.2\r\n", "\tllama3.2\u00a0\u2003"]),
+        ("ollama", ["x://registry.ollama.ai/library/llama3.2"]),
         ("ollama", [many[0], many[-1], long_name]),
         ("strict", ["Fox", "bird", "BIRD"]),
         ("lower", ["fox"]),
@@ -649,6 +651,31 @@ def test_a_waiting_request_finds_a_new_server_by_the_name_in_its_url(machines: M
     swap(machines, server, "owl")
     server.release.set()
     assert [each.result().headers.get("Aurora-Peer") for each in queued] == ["second"] * 2
+
+
+def test_a_new_model_is_found_before_its_worker_has_listed_it(machines: Machines) -> None:
+    machines.add(0, "first", Server("fox"))
+    server = machines.add(1, "second", Server("owl"))
+    server.models = ("cat",)
+    sent = [machines.pool.submit(peer_of, n, {"model": "cat"}) for n in machines.nodes * 4]
+    assert {each.result() for each in sent} == {"second"}
+
+
+def test_applications_that_need_a_login_are_not_model_servers(machines: Machines) -> None:
+    machines.add(0, "first", Server("fox"))
+    machines.add(1, "second", Server("owl"))
+    pages = {
+        "/models": {"data": [{"id": 1}], "next": 2},
+        "/api/tags": {"models": [{"name": "a"}], "total": 1},
+    }
+    for at, peer in enumerate(("left", "right")):
+        shop = Server()
+        shop.fixed = {path: (200, page) for path, page in pages.items()}
+        shop.fixed["/v1/models"] = (401, {})
+        machines.add(at, peer, shop, kind="shop")
+    for path, page in pages.items():
+        assert machines.nodes[0].get("/at/shop" + path).json() == page
+    assert requests.post(machines.nodes[0].url("/at/shop/api/chat"), json=[1], timeout=5).ok
 
 
 def test_urls_can_name_models_that_are_not_archetypes(machines: Machines) -> None:
