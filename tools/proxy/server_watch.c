@@ -134,8 +134,8 @@ static bool take_models(struct server_watch *watch, const json_t *list)
         watch->is_ollama &= strchr(json_text_in(model, "id"), ':') != NULL &&
                             strcmp(owner, "llamacpp") != 0 && strcmp(owner, "vllm") != 0;
     }
-    if (!watch->is_ollama &&
-        (has_lost_name(watch, old_models) || has_lost_name(watch, old_aliases)))
+    if (!watch->is_ollama && (watch->kind != SERVER_OF_MODELS || has_lost_name(watch, old_models) ||
+                              has_lost_name(watch, old_aliases)))
         note_swap(watch);
     return true;
 }
@@ -300,13 +300,17 @@ static bool is_reading_list(const struct server_watch *watch, long within_ms)
            client_now_ms() < watch->check_ms + within_ms;
 }
 
-bool server_watch_recheck(struct server_watch *watch)
+bool server_watch_recheck(struct server_watch *watch, bool is_inference)
 {
     int left;
-    if (watch->kind != SERVER_OF_MODELS || watch->is_slow)
+    if (watch->is_slow || watch->kind == SERVER_UNKNOWN ||
+        (watch->kind == SERVER_OTHER && !is_inference))
         return false;
     if (is_reading_list(watch, RECENT_MS))
         return true;
+    if (watch->kind == SERVER_OTHER && client_now_ms() < watch->next_recheck_ms)
+        return false;
+    watch->next_recheck_ms = client_now_ms() + POLL_MS;
     check_stop(watch);
     check_begin(watch, CHECK_MODELS);
     curl_multi_perform(watch->multi, &left);

@@ -2,7 +2,7 @@
 /* server_watch.h - keeps track of whether an HTTP server is up, and of its models and agent card
  *
  * A model server is polled, because none of them announces changes. Any other server is left alone
- * once it has responded, until a request to it fails. */
+ * once it has responded, until a request to it fails or is meant for a model. */
 #pragma once
 
 #include <curl/curl.h>
@@ -25,8 +25,8 @@ struct server_watch {
     bool is_ollama;           /* the server matches names in Ollama's way */
     json_t *card;             /* the server's A2A agent card, or NULL */
 
-    /* How often a server that may ignore names has stopped listing a model, and when the check
-     * began that last found this. */
+    /* How often a server that may ignore names has appeared, or has stopped listing a model, and
+     * when the check began that last found this. */
     unsigned swaps;
     long swap_ms;
 
@@ -34,8 +34,9 @@ struct server_watch {
 
     const struct http_target *target;
     bool wants_card, is_polled;
-    unsigned errors; /* how many requests for its first list have got a status such as 500 */
-    long card_ms;    /* when the card was last requested, or 0 */
+    unsigned errors;      /* how many requests for its first list have got a status such as 500 */
+    long card_ms;         /* when the card was last requested, or 0 */
+    long next_recheck_ms; /* only limits the checks of servers without models */
     CURLM *multi;
     CURL *curl;    /* the request in progress, or NULL */
     long check_ms; /* when it began */
@@ -52,8 +53,9 @@ bool server_watch_step(struct server_watch *);
 bool server_watch_expects_list(const struct server_watch *);
 /* Call this if the server has refused a connection. */
 void server_watch_set_down(struct server_watch *);
-/* Starts to read a model server's list again. Returns false for any other server. */
-bool server_watch_recheck(struct server_watch *);
+/* Starts to read a model server's list again, and returns true if it has. Another server is asked
+ * occasionally if it gets an inference request, because a model server may have replaced it. */
+bool server_watch_recheck(struct server_watch *, bool is_inference);
 /* Waits briefly for the end of that. Returns true if the results may be new. */
 bool server_watch_await(struct server_watch *);
 /* Call this after a 503, which may mean that a model server has restarted and is loading. */

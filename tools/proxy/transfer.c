@@ -208,22 +208,27 @@ static void transfer_fail_to_connect(struct transfer *transfer, CURLcode code)
 
 static void transfer_on_ready(void *owner, CURLcode code);
 
+static bool transfer_is_inference(const struct transfer *transfer)
+{
+    struct span target = transfer->request.target;
+    return model_path_is_inference(take_until(&target, '?'));
+}
+
 static void transfer_connect(struct transfer *transfer, bool is_fresh)
 {
     transfer->link = link_take(&transfer->upstream->links, is_fresh, transfer_on_ready, transfer);
     transfer->loss = (struct forward_loss){.was_idle = transfer->link->was_idle};
     transfer->begun_ms = client_now_ms();
-    transfer->is_unverified = !transfer->link->was_idle && !transfer->link->is_spare &&
-                              server_watch_recheck(transfer->upstream->watch);
+    transfer->is_unverified =
+        !transfer->link->was_idle && !transfer->link->is_spare &&
+        server_watch_recheck(transfer->upstream->watch, transfer_is_inference(transfer));
     transfer->sent = 0;
     forward_response_begin(&transfer->response, &transfer->request);
 }
 
 static bool transfer_runs_model(const struct transfer *transfer)
 {
-    struct span target = transfer->request.target;
-    return transfer->upstream->watch->kind == SERVER_OF_MODELS &&
-           model_path_is_inference(take_until(&target, '?'));
+    return transfer->upstream->watch->kind == SERVER_OF_MODELS && transfer_is_inference(transfer);
 }
 
 /* Handles a connection that has ended too early, or on which the server has sent nonsense. */

@@ -221,15 +221,19 @@ static void url_route_by_name(struct api *api, struct model_call *model,
     ask->repeats |= call->request->method == METHOD_POST && model_path_is_inference(call->path);
 }
 
-/* Returns the model that must answer the request, or an empty span. */
+/* Returns the model that must answer the request, or an empty span. A server whose record does not
+ * show its kind yet may already have listed its models to its own node. */
 static struct span model_of_request(struct model_call *model, const struct url_pool *pool,
-                                    bool has_models)
+                                    const struct view_peer *peer)
 {
     if (pool != NULL && may_name_model(pool))
         return model->call->id;
     if (pool != NULL && pool->kinds.count == 1 && pool->first_takes_models)
         return pool->first;
-    if (!(has_models || (pool != NULL && pool->may_have_models)) || !model_call_uses_model(model))
+    bool may_have_models = pool != NULL
+                               ? pool->may_have_models
+                               : peer == NULL || job_peer_server(peer) >= PEER_SERVER_UNKNOWN;
+    if (!may_have_models || !model_call_uses_model(model))
         return span_of("", 0);
     return span_of(model->request.model, model->request.model_len);
 }
@@ -261,7 +265,7 @@ static void url_begin(struct api *api, struct model_call *model, const struct ur
         model_list_begin(api, model, pool, ask, &reply_functions);
         return;
     }
-    content.model = model_of_request(model, pool, has_models);
+    content.model = model_of_request(model, pool, peer);
     if (pool == NULL) {
         if (model_search_is_needed(api, model, peer))
             ask.router = model_route_new_to(api, model, ask.is_quick);

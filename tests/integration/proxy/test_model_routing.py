@@ -12,6 +12,7 @@ import http.client
 import json
 import subprocess
 import threading
+import time
 import zlib
 from typing import Any, Dict, Iterator, List, Optional
 
@@ -676,6 +677,40 @@ def test_applications_that_need_a_login_are_not_model_servers(machines: Machines
     for path, page in pages.items():
         assert machines.nodes[0].get("/at/shop" + path).json() == page
     assert requests.post(machines.nodes[0].url("/at/shop/api/chat"), json=[1], timeout=5).ok
+
+
+def test_no_request_slips_through_when_a_server_first_lists_its_models(machines: Machines) -> None:
+    machines.add(0, "first", Server("fox"))
+    servers = [Server("owl") for _ in range(4)]
+
+    def statuses_until_refused(node: Node, peer: str) -> set[int]:
+        seen: set[int] = set()
+        url, ends = node.url(f"/to/{peer}/v1/completions"), time.monotonic() + 10
+        with requests.Session() as session:
+            while 404 not in seen and time.monotonic() < ends:
+                seen.add(session.post(url, json={"model": "fox"}, timeout=5).status_code)
+        return seen
+
+    for at, server in enumerate(servers):
+        server.is_loading = True
+        machines.add(1, f"late{at}", server)
+        runs = [
+            machines.pool.submit(statuses_until_refused, node, f"late{at}")
+            for node in machines.nodes * 3
+        ]
+        server.is_loading = False
+        assert all(run.result() - {503} == {404} for run in runs)
+
+
+def test_a_model_server_is_noticed_on_the_port_of_an_application(machines: Machines) -> None:
+    server = Server("owl")
+    server.closes, server.fixed["/v1/models"] = True, (404, {})
+    machines.add(0, "first", Server("fox"))
+    machines.add(1, "second", server)
+    server.fixed.clear()
+    response = machines.nodes[0].post("/to/second/v1/completions", {"model": "fox"})
+    assert response.status_code in (404, 503)
+    wait_until(lambda: "second" in machines.nodes[0].peers(archetype="owl"), 5, "it is noticed")
 
 
 def test_urls_can_name_models_that_are_not_archetypes(machines: Machines) -> None:
