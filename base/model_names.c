@@ -31,7 +31,7 @@ struct span model_name_shortened(struct span name)
 }
 
 /* FNV-1a, and then the finalizer of MurmurHash3, because all 64 bits are used. */
-static uint64_t name_hash(struct span name)
+static uint64_t filter_hash(struct span name)
 {
     uint64_t hash = UINT64_C(0xcbf29ce484222325);
 
@@ -50,7 +50,7 @@ static size_t filter_bit(const struct model_filter *filter, uint64_t hash, unsig
 
 void model_filter_add(struct model_filter *filter, struct span name)
 {
-    uint64_t hash = name_hash(name);
+    uint64_t hash = filter_hash(name);
 
     for (unsigned i = 0; i < BITS_PER_NAME && filter->len > 0; i++) {
         size_t bit = filter_bit(filter, hash, i);
@@ -60,7 +60,7 @@ void model_filter_add(struct model_filter *filter, struct span name)
 
 bool model_filter_may_have(const struct model_filter *filter, struct span name)
 {
-    uint64_t hash = name_hash(name);
+    uint64_t hash = filter_hash(name);
 
     for (unsigned i = 0; i < BITS_PER_NAME && filter->len > 0; i++) {
         size_t bit = filter_bit(filter, hash, i);

@@ -8,63 +8,21 @@
 #include "node/cluster/view/choice.h"
 #include "node/http/http_query.h"
 #include "node/jobs/job_content.h"
-#include "node/jobs/proxy/model_choice.h"
-#include "node/jobs/proxy/model_search.h"
+#include "node/jobs/proxy/model_route_state.h"
 #include "node/jobs/work.h"
 
 /* How long a later turn waits for its conversation's worker if that is full, before others may take
  * it. They have to process the whole conversation again, which often takes as long. */
 #define TURN_WAIT_MS 3000
-/* Within this time, every worker reads its server's list (tools/proxy/server_watch.c). */
-#define NEW_LIST_MS 2300
-/* How many ids of one response to remember. The response's own is among the first. */
-#define STORED_IDS_MAX 8
 /* One in this many choices ignores reputations. */
 #define CHANCE_EVERY 32
 
 static_assert(FIRST_TURN_KEY + MODEL_TURNS_MAX == WORKER_POLL_KEYS_MAX,
               "a poll has room for all keys");
 
-struct model_route {
-    struct job_router router; /* must be first: route_of casts the pointer */
-    struct worker_poll poll;
-    struct model_candidate *candidates; /* one for each of poll.workers */
-    struct url_kinds kinds;
-    /* If there are no `kinds`: the peers that the URL may reach, as hashes of their ids. */
-    uint64_t allowed[WORKER_POLL_PEERS_MAX];
-    size_t allowed_count;
-    bool allows_all;     /* also servers that appear while the request waits */
-    struct letter *name; /* the peer or model that such a URL names */
-    bool is_to;
-    uint64_t holder; /* hash of the peer that has the model which an upload replaces, or 0 */
-    struct model_search search;
-    struct model_choice choice; /* waits here for the end of the search */
-    bool is_moving;
-    enum model_api api;
-    struct model_request request;
-    bool is_post, is_quick, runs_model, stores;
-    uint64_t job, begun_ms;
-    /* Hashes of the peers that the job was offered to. The first `refused_count` have refused. */
-    uint64_t offered[WORKER_POLL_PEERS_MAX];
-    size_t offered_count, refused_count;
-    uint64_t counted_for; /* hash of the peer whose load includes this request, or 0 */
-    bool has_answer, has_failed;
-    uint64_t stored[STORED_IDS_MAX];
-    size_t stored_count;
-    char refusal[128 + 3 * PEER_ID_MAX_BYTES];
-};
-
 static struct model_route *route_of(struct job_router *router)
 {
     return (struct model_route *)(void *)router;
-}
-
-static bool hash_is_among(uint64_t number, const uint64_t *numbers, size_t count)
-{
-    for (size_t i = 0; i < count; i++)
-        if (numbers[i] == number)
-            return true;
-    return false;
 }
 
 /* --- Requests that are on their way --- */
@@ -150,7 +108,7 @@ static void choice_sort_by_node(const struct api *api, const struct model_route 
     model_choice_sort_by_rank(choice, ranks);
 }
 
-static void route_offer(struct api *api, struct model_route *route)
+void route_offer(struct api *api, struct model_route *route)
 {
     const struct model_choice *choice = &route->choice;
     struct job_place places[WORKER_POLL_PEERS_MAX];
@@ -180,8 +138,7 @@ static void route_offer(struct api *api, struct model_route *route)
         letter_release(queries[i]);
 }
 
-static void route_refuse(struct api *api, struct model_route *route, unsigned status,
-                         const char *why)
+void route_refuse(struct api *api, struct model_route *route, unsigned status, const char *why)
 {
     route->router.status = status;
     route->router.refusal = why;
@@ -197,118 +154,6 @@ static void route_refuse_ambiguous(struct api *api, struct model_route *route, s
                            "such machine by its own URL, such as /to/");
     percent_encode(&text, peer_id);
     route_refuse(api, route, 409, route->refusal);
-}
-
-/* --- Models that are elsewhere --- */
-
-static struct model_route *route_of_search(struct worker_poll *poll)
-{
-    return (struct model_route *)(void *)((char *)poll - offsetof(struct model_route, search.poll));
-}
-
-/* Returns when the workers' lists will be newer than this node's first request for the model. */
-static uint64_t unknown_model_certain_ms(struct api *api, uint64_t key)
-{
-    struct work_routes *routes = work_routes(api);
-
-    for (size_t i = 0; i < routes->unknown_count && i < UNKNOWN_MODELS_MAX; i++)
-        if (routes->unknown[i].key == key)
-            return routes->unknown[i].certain_ms;
-    struct unknown_model *added = &routes->unknown[routes->unknown_count++ % UNKNOWN_MODELS_MAX];
-    *added = (struct unknown_model){key, api->http.now_ms + NEW_LIST_MS};
-    return added->certain_ms;
-}
-
-static void route_on_waited(struct api *api, struct worker_poll *poll, bool is_final)
-{
-    struct model_route *route = route_of_search(poll);
-
-    (void)is_final;
-    route->router.find(api, &route->router, route->job);
-}
-
-/* Another server may just have got a model that nobody lists. So before a server that ignores names
- * gets the first requests for it, they wait for new lists. */
-static void route_offer_unknown(struct api *api, struct model_route *route)
-{
-    bool may_wait = false;
-
-    for (size_t i = 0; i < route->choice.count; i++)
-        may_wait |= (route->candidates[route->choice.order[i]].status.flags &
-                     (WORKER_HAS_LIST | WORKER_OLLAMA)) == WORKER_HAS_LIST;
-    may_wait &= route->poll.count > 1 && api->http.now_ms < route->begun_ms + NEW_LIST_MS;
-    uint64_t certain_ms = may_wait ? unknown_model_certain_ms(api, route->request.named) : 0;
-    if (certain_ms <= api->http.now_ms) {
-        route_offer(api, route);
-        return;
-    }
-    model_search_reset(&route->search, route->poll.question.model);
-    route->search.poll.on_result = route_on_waited;
-    worker_poll_wait(api, &route->search.poll, certain_ms);
-}
-
-/* Does not wait for late nodes: they are not needed for this request, and their records will do. */
-static void route_on_elsewhere(struct api *api, struct worker_poll *poll, bool is_final)
-{
-    struct model_route *route = route_of_search(poll);
-    uint8_t here = route->candidates[route->choice.order[0]].status.match;
-    bool is_elsewhere = false, has_stopped = false, was_removed = false;
-    bool is_latest = here == MATCH_SIMILAR;
-
-    (void)is_final;
-    worker_poll_end(poll);
-    for (size_t i = 0; i < route->choice.count; i++) {
-        const struct view_peer *peer =
-            view_peer_find(&api->view, polled_id(&route->poll.workers[route->choice.order[i]]));
-        is_latest &= peer != NULL && model_search_has_latest(peer->record, poll->question.model);
-    }
-    for (size_t i = 0; i < poll->count + route->poll.count; i++) {
-        struct worker_status status = i < poll->count ? model_search_result(&route->search, i)
-                                                      : route->candidates[i - poll->count].status;
-        bool has_list = (status.flags & WORKER_HAS_LIST) != 0, has_it = status.match > here;
-        bool had_it = here == MATCH_NONE && (status.flags & WORKER_HAD_MODEL) != 0;
-        /* For Ollama, MODEL means MODEL:latest, which the chosen workers have too. */
-        if (is_latest && i < poll->count &&
-            (has_list ? (status.flags & WORKER_OLLAMA) != 0 : route->search.has_latest[i]))
-            continue;
-        is_elsewhere |= has_list && has_it;
-        has_stopped |= !has_list && (has_it || had_it);
-        was_removed |= had_it;
-    }
-    if (is_elsewhere)
-        route_refuse(
-            api, route, 404,
-            "the requested model is on a machine that this URL or your token does not reach");
-    else if (has_stopped)
-        route_refuse(
-            api, route, 503,
-            "the worker with the requested model has stopped or is unreachable; try again later");
-    else if (was_removed)
-        route_refuse(api, route, 404, "the requested model has been removed from its server");
-    else if (here == MATCH_NONE)
-        route_offer_unknown(api, route);
-    else
-        route_offer(api, route);
-}
-
-/* Offers the job unless the cluster has, or recently had, another model under this name. */
-static void route_look_elsewhere(struct api *api, struct model_route *route)
-{
-    const struct model_servers *servers = model_servers_of(api);
-    struct span model = route->poll.question.model;
-    uint64_t polled[WORKER_POLL_PEERS_MAX];
-    bool is_kind = false;
-
-    for (size_t i = 0; i < route->kinds.count; i++)
-        is_kind |= span_equal(model, span_of(route->kinds.list[i].name, route->kinds.list[i].len));
-    for (size_t i = 0; i < route->poll.count; i++)
-        polled[i] = view_hash(&api->view, polled_id(&route->poll.workers[i]));
-    model_search_reset(&route->search, model);
-    for (size_t i = 0; i < servers->count; i++)
-        if (!hash_is_among(servers->list[i].id_hash, polled, route->poll.count))
-            model_search_add(&route->search, api, &servers->list[i], !is_kind);
-    route->search.poll.on_result = route_on_elsewhere;
-    worker_poll_begin(api, &route->search.poll);
 }
 
 /* --- Choosing --- */
