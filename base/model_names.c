@@ -3,6 +3,7 @@
 #include "base/model_names.h"
 
 #include "base/ascii.h"
+#include "base/fnv.h"
 
 #define BITS_PER_NAME 4
 
@@ -33,11 +34,11 @@ struct span model_name_shortened(struct span name)
 /* FNV-1a, and then the finalizer of MurmurHash3, because all 64 bits are used. */
 static uint64_t filter_hash(struct span name)
 {
-    uint64_t hash = UINT64_C(0xcbf29ce484222325);
+    uint64_t hash = FNV64_START;
 
     name = model_name_shortened(name);
     for (size_t i = 0; i < name.len; i++)
-        hash = (hash ^ ascii_lower(name.data[i])) * UINT64_C(0x100000001b3);
+        hash = fnv64_add(hash, span_of(&(uint8_t){ascii_lower(name.data[i])}, 1));
     hash = (hash ^ hash >> 33) * UINT64_C(0xff51afd7ed558ccd);
     hash = (hash ^ hash >> 33) * UINT64_C(0xc4ceb9fe1a85ec53);
     return hash ^ hash >> 33;

@@ -24,6 +24,6 @@ struct model_filter {
 /* Removes the defaults from a name of Ollama's form: [[SCHEME://]HOST/][NAMESPACE/]MODEL[:TAG]. */
 struct span model_name_shortened(struct span name);
 
-/* Both ignore case, and what model_name_shortened removes. */
+/* These functions shorten the name, and ignore its case. */
 void model_filter_add(struct model_filter *, struct span name);
 bool model_filter_may_have(const struct model_filter *, struct span name);

@@ -3,31 +3,33 @@
 #include "node/jobs/model_match.h"
 
 #include "base/ascii.h"
-#include "base/big_endian.h"
 #include "base/json_scan.h"
 #include "base/model_names.h"
+#include "base/text.h"
 
-/* Returns true for one character that has Unicode's property White_Space. */
-static bool is_space(const uint8_t *bytes, size_t len)
+/* Returns true if the code point has Unicode's property White_Space. */
+static bool is_space(uint32_t code)
 {
-    uint64_t code = big_endian_get(bytes, len); /* the UTF-8 bytes, not the code point */
-
-    return bytes[0] != 0 &&
-           (code == ' ' || (code >= '\t' && code <= '\r') || code == 0xc285 || code == 0xc2a0 ||
-            code == 0xe19a80 || (code >= 0xe28080 && code <= 0xe2808a) || code == 0xe280a8 ||
-            code == 0xe280a9 || code == 0xe280af || code == 0xe2819f || code == 0xe38080);
+    return code == ' ' || (code >= '\t' && code <= '\r') || code == 0x85 || code == 0xa0 ||
+           code == 0x1680 || (code >= 0x2000 && code <= 0x200a) || code == 0x2028 ||
+           code == 0x2029 || code == 0x202f || code == 0x205f || code == 0x3000;
 }
 
+/* Removes surrounding spaces. Leaves text that is not UTF-8 unchanged. */
 static struct span without_spaces(struct span text)
 {
-    for (size_t len = 1; len <= 3 && len <= text.len;) {
-        bool is_first = is_space(text.data, len);
-        bool has_space = is_first || is_space(text.data + text.len - len, len);
-        if (has_space)
-            text = span_of(text.data + (is_first ? len : 0), text.len - len);
-        len = has_space ? 1 : len + 1;
+    size_t begin = 0, end = 0;
+
+    for (size_t at = 0; at < text.len;) {
+        uint32_t code = text_next(text, &at);
+        if (code == TEXT_NO_CHARACTER)
+            return text;
+        if (!is_space(code))
+            end = at;
+        else if (end == 0)
+            begin = at;
     }
-    return text;
+    return span_of(text.data + begin, end > 0 ? end - begin : 0);
 }
 
 struct span model_match_plain(struct span name)
@@ -53,7 +55,7 @@ enum model_match model_match_name(struct span wanted, struct span listed, bool i
         return MATCH_SAME;
     if (is_similar(wanted, listed))
         return is_ollama ? MATCH_SAME : MATCH_SIMILAR;
-    /* Older versions of Ollama reject spaces, and take "local" as the tag of another model. */
+    /* This is only a similar name, because a server may list a model whose tag is "local". */
     struct span plain = model_match_plain(wanted);
     return plain.len < wanted.len && is_similar(plain, listed) ? MATCH_SIMILAR : MATCH_NONE;
 }

@@ -62,8 +62,8 @@ static bool refuse_if_unsuitable(struct connect *connect, const struct job_actio
     if (!worker_server_is_wrong(connect->conn.api, &worker->server, job.model))
         return false;
     struct job_content refusal = {
-        .error = span_of_text("the requested model is not on the server that the request has "
-                              "reached; try again, or check the list of models"),
+        .error = span_of_text("this server does not have the requested model; try again, or check "
+                              "/v1/models"),
         .status = 503,
         .wants = 1};
     say_result(connect, act->run, PART_REFUSED, &refusal, 0);

@@ -26,8 +26,8 @@ static void route_on_waited(struct api *api, struct worker_poll *poll, bool is_f
     route->router.find(api, &route->router, route->job);
 }
 
-/* Another server may just have got a model that nobody lists. So before a server that ignores names
- * gets the first requests for it, they wait for new lists. */
+/* A server may have loaded the model since its worker last read its list. The first requests for an
+ * unknown name therefore wait for new lists before they go to a server that ignores names. */
 static void route_offer_unknown(struct api *api, struct model_route *route)
 {
     bool may_wait = false;
