@@ -32,7 +32,8 @@ def take(paths: List[str], read: Callable[[str], str]) -> Tables:
     """`paths` lists a release's source files, and `read` returns the text of one."""
 
     def source(ending: str) -> str:  # the folders above differ between releases
-        return "".join(read(path) for path in paths if re.fullmatch(f"node/.*{ending}", path))
+        pattern = f"node/.*{ending}"
+        return "".join(read(path) for path in sorted(paths) if re.fullmatch(pattern, path))
 
     requests = REQUEST.findall(source(r"/connect_\w+\.c"))
     written = TYPE_WRITTEN.findall(source(r"/connect(_ask|_work|_moving|_messages)?\.c"))

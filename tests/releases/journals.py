@@ -18,6 +18,7 @@ from harness import Node, aurora, wait_until
 
 FILES = ("messages", "past", "departures", "ended", "tokens", "revoked")
 FILES_SINCE_1_4 = ("command-tokens",)
+FILES_SINCE_1_5 = ("deletions", "orphans")
 TOKEN_LIFETIME_S = 400 * 86400
 JSON = "application/json"
 
@@ -123,6 +124,24 @@ def command_token(node: Node) -> str:
         request = {"command": "token", "grant": grant, "reuse": True}
         control.sendall(json.dumps(request).encode() + b"\n")
         return str(json.loads(control.makefile().readline())["token"])
+
+
+def orphans(node: Node, home: Node) -> Dict[str, Any]:
+    """Kills `home`, and deregisters one of its peers after `node` has saved them. The record of
+    that peer stays in `orphans`, so only `deletions` keeps it from returning."""
+    kept, deleted = ["orphan", "Waise/Zoë"], "deleted orphan"
+    for peer_id in (*kept, deleted):
+        response = home.register(peer_id, ["orphaned"], ttl_seconds=86400, metadata={"k": "ü"})
+        response.raise_for_status()
+    home.kill()
+    file = node.data / "orphans"
+
+    def are_saved() -> bool:
+        return file.exists() and all(one.encode() in file.read_bytes() for one in (*kept, deleted))
+
+    wait_until(are_saved, 60, "the orphans are saved")
+    node.session.delete(node.url(peer_path(deleted)), timeout=5).raise_for_status()
+    return {"kept": kept, "deleted": deleted}
 
 
 def fill(node: Node) -> Dict[str, Any]:

@@ -53,7 +53,7 @@ def test_invalid_weight_is_named(cluster):
         assert service.returncode == 2 and "weight must" in service.stderr
 
 
-@pytest.mark.parametrize("release", [None, RELEASES[-1]], ids=["current", "older"])
+@pytest.mark.parametrize("release", [None, RELEASES[4]], ids=["current", "older"])
 def test_weight_survives_adoption(cluster, release):
     home, witness = cluster.start(2)
     identity = Identity(bytes(32))

@@ -29,6 +29,7 @@ RELEASES = [
     Release("1.2.0", "5bdb24ed8da9c4853cda3c6592555cf2ad6fb3d3"),
     Release("1.3.0", "1f08ed76d61a94f418e48bbfee4187bf6fb2dce4"),
     Release("1.4.0", "8d0583deddc50022a8ea4af1a232993f7ddc0189"),
+    Release("1.5.0", "a78d46cfd5606939c9ae4534d509031233a560e4"),
 ]
 TODAY = Release("today", "")
 
@@ -71,13 +72,10 @@ def build(release: Release, kept: pathlib.Path, is_optimised: bool) -> None:
 def program(
     release: Release, is_optimised: bool = False, name: str = "aurora-node"
 ) -> pathlib.Path:
-    """Returns a program of the release. `make test` skips the tests that need it, as building all
-    releases takes minutes; benchmarks and tests/releases/make always build it. Comparisons of
-    speed or memory need `is_optimised`."""
+    """Returns a program of the release. Building it takes up to a minute, so a test that calls this
+    needs the marker `extended`. Comparisons of speed or memory need `is_optimised`."""
     if release == TODAY:
         return BUILD / name
-    if "PYTEST_CURRENT_TEST" in os.environ and "AURORA_TEST_ALL" not in os.environ:
-        pytest.skip("older releases take part in .ci/run, or if AURORA_TEST_ALL is set")
     if not (ROOT / ".git").exists():
         pytest.skip("releases are built from the git history, and this tree has none")
     kept = BUILD / "releases" / (release.commit + ("-O2" if is_optimised else "")) / name

@@ -85,6 +85,8 @@ def difference(node: Node, said: Said) -> str:
     for peer in said["peers"]:
         for field, value in peer.items():
             now = found.get(peer["peer_id"], {}).get(field)
+            if field == "home" and peer["status"] == "orphaned":
+                value = node.name  # a node restores an orphan by taking a standby lease
             if now != value:
                 return f"{peer['peer_id']}: {field} was {value!r} and is {now!r}"
     more = found.keys() - {peer["peer_id"] for peer in said["peers"]}
@@ -109,7 +111,7 @@ def test_every_peer_and_the_node_are_who_they_were(node: Node, said: Said) -> No
 
 def test_each_lease_goes_on_and_its_token_still_counts(node: Node, said: Said) -> None:
     start(node, said)
-    for peer in said["peers"]:
+    for peer in (each for each in said["peers"] if each["status"] == "live"):
         path = f"/v1/peers/{urllib.parse.quote(peer['peer_id'], safe='')}/heartbeat"
         token = said["tokens"].get(peer["peer_id"])
         if token is not None:
@@ -237,3 +239,36 @@ def test_local_commands_keep_their_token(node: Node, said: Said, release: pathli
         pytest.skip("the saved token belongs to another user")
     for saved in two_starts(node, said):
         assert command_token(node) == saved["command_token"]
+
+
+# --- The files that 1.5.0 added ---
+
+WITH_ORPHANS = sorted(path.parent for path in RELEASES.glob("*/orphans"))
+with_orphans = pytest.mark.parametrize("release", WITH_ORPHANS, ids=lambda path: path.name)
+
+
+@with_orphans
+def test_orphans_stay_listed_and_can_be_adopted(node: Node, said: Said) -> None:
+    for saved in two_starts(node, said):
+        listed = node.get("/v1/peers?status=orphaned").json()["peers"]
+        assert {peer["peer_id"] for peer in listed} == set(saved["orphans"]["kept"])
+    start(node, said)
+    assert "journal." not in node.log(), "no record was damaged or unknown"
+    for peer_id in said["journals"]["orphans"]["kept"]:
+        assert node.heartbeat(peer_id).status_code == 200
+    orphaned = "/v1/peers?status=orphaned"
+    wait_until(lambda: node.get(orphaned).json()["peers"] == [], 10, "all are live again")
+
+
+@with_orphans
+def test_deregistered_orphan_stays_gone(node: Node, said: Said) -> None:
+    for saved in two_starts(node, said):
+        assert node.wait_converged().heartbeat(saved["orphans"]["deleted"]).status_code == 404
+
+
+@with_orphans
+def test_deregistered_orphan_returns_without_the_file_of_deletions(node: Node, said: Said) -> None:
+    """Shows that the previous test depends on that file."""
+    (node.data / "deletions").unlink()
+    node.start()
+    wait_until(lambda: said["journals"]["orphans"]["deleted"] in node.peers(), 10, "it is back")
