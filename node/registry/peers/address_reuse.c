@@ -79,6 +79,16 @@ void address_reuse_resume(struct address_user *user, struct check_gap gap, uint6
     user->failed_ms = now_ms;
 }
 
+void address_reuse_on_silence(struct address_user *user, uint64_t started_ms, uint64_t now_ms)
+{
+    if (user->passed_ms == 0)
+        return;
+    /* A peer that has registered from this address before has gone silent too. */
+    if (user->failed_ms == 0)
+        user->passed_ms = started_ms;
+    user->failed_ms = now_ms;
+}
+
 bool address_reuse_detect(struct address_user *user, bool has_connected, bool has_passed,
                           uint64_t now_ms)
 {

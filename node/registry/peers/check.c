@@ -126,9 +126,11 @@ bool check_resume(struct api *api, struct check *check, uint64_t interval_ms)
 
 /* Returns true if another service has the peer's address. This node then stops renewing the lease,
  * so a later heartbeat must be the peer's own, and proves that it is alive after all. */
-static bool check_is_replaced(struct api *api, struct check *check, bool has_connected,
-                              bool has_passed)
+static bool check_is_replaced(struct api *api, struct check *check, unsigned result,
+                              bool has_connected)
 {
+    bool has_passed = health_state_of(result) == HEALTH_HEALTHY;
+
     if (check->replaced_ms > 0) {
         const struct view_peer *peer =
             view_peer_find(&api->view, statement_peer_id_of(blob_span(check->record)));
@@ -138,8 +140,12 @@ static bool check_is_replaced(struct api *api, struct check *check, bool has_con
             return true;
         check_trust(check);
     }
-    if (address_reuse_detect(&check->user, has_connected, has_passed, clock_wall_ms()))
-        check->replaced_ms = clock_mono_ms();
+    if (has_connected || result != SEEN_SILENT) {
+        if (address_reuse_detect(&check->user, has_connected, has_passed, clock_wall_ms()))
+            check->replaced_ms = clock_mono_ms();
+    } else if (!check->is_reclaim) { /* the node that has taken over does reach the service */
+        address_reuse_on_silence(&check->user, check->started_ms, clock_wall_ms());
+    }
     return check->replaced_ms > 0;
 }
 
@@ -148,8 +154,7 @@ void check_on_result(struct api *api, struct check *check, unsigned sight, bool 
     struct health health;
     struct record record = check_record(check, &health);
 
-    if (!health.is_static &&
-        check_is_replaced(api, check, has_connected, health_state_of(sight) == HEALTH_HEALTHY))
+    if (!health.is_static && check_is_replaced(api, check, sight, has_connected))
         sight = SEEN_REPLACED;
     bool is_healthy = health_state_of(sight) == HEALTH_HEALTHY;
     bool counts = check_count(check, &health, is_healthy) || sight == SEEN_REPLACED;

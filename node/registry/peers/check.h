@@ -20,6 +20,7 @@ struct check {
     bool is_reclaim; /* the trial is for a check that this node had accepted itself */
     uint8_t failures, successes; /* consecutive results, up to HEALTH_THRESHOLD_MAX */
     struct address_user user;
+    uint64_t started_ms;  /* the wall-clock time at which the latest check began */
     uint64_t replaced_ms; /* when another peer was found to have this one's address, or 0 */
 };
 

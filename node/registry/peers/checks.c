@@ -276,6 +276,7 @@ static bool visit_begin(struct api *api, struct check *check)
     if (fd < 0)
         return false;
     timer_cancel(&checks->timers, &check->due);
+    check->started_ms = clock_wall_ms();
     struct visit *visit = mem_alloc(sizeof *visit);
     *visit = (struct visit){
         .api = api,

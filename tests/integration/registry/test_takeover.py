@@ -191,6 +191,45 @@ def test_node_that_loses_its_route_leaves_the_check_to_the_next(keyed, serve):
     wait_for(last, ["db", "web"], home=home.name, health="healthy")
 
 
+@pytest.mark.parametrize("fault", ["reject with icmp type host-unreachable", "drop"],
+                         ids=["no_route", "timeout"])  # fmt: skip
+def test_lost_route_does_not_replace_a_server_that_has_several_ids(keyed, serve, fault):
+    server = serve()
+    home, other = keyed.plan(2)
+    home.prefix = ["setpriv", "--regid=4320", "--clear-groups"]
+    keyed.launch(home, other)
+    keyed.wait_all_alive()
+    register(home, server, "web")
+    wait_for(other, ["web"], health="healthy")
+    server.status = 503  # no outage, but no check passes between the second ID and the fault
+    wait_for(other, ["web"], health="unhealthy")
+    register(home, server, "metrics")
+    wait_for(other, ["metrics"], health="unhealthy")
+    run("nft", "add chain ip faults output { type filter hook output priority 0; }")
+    run("nft", f"add rule ip faults output meta skgid 4320 ip daddr {SERVICE} {fault}")
+    server.status = 200
+    wait_for(other, ["web", "metrics"], home=other.name, health="healthy")
+
+    enough = server.requests["/web"] + 3
+    wait_until(lambda: server.requests["/web"] >= enough, 30, "the former home node has tried too")
+    register(other, server, "admin")
+    wait_for(home, ["admin"], health="healthy")
+    run("nft", "flush chain ip faults output")
+    wait_for(other, ["web", "metrics"], home=home.name, health="healthy")
+
+
+def test_address_that_is_reused_after_its_host_has_gone_silent(keyed, serve):
+    server, (node,) = serve(), keyed.start(1)
+    register(node, server, "dead")
+    wait_for(node, ["dead"], health="healthy")
+    run("nft", "add chain ip faults output { type filter hook output priority 0; }")
+    run("nft", f"add rule ip faults output ip daddr {SERVICE} tcp dport {server.port} drop")
+    wait_for(node, ["dead"], health="unhealthy")
+    register(node, server, "successor")
+    run("nft", "flush chain ip faults output")
+    wait_for(node, ["dead"], replaced=True)
+
+
 def test_connection_of_aurora_run_leaves_its_peer_with_the_node_that_reaches_it(keyed, serve):
     servers = {"web": serve(), "killed": serve()}
     home, other = keyed.plan(2)

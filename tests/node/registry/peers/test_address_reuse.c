@@ -6,8 +6,9 @@
 
 #include "node/registry/api/limits.h"
 
-/* Each letter is one step: the check Passes, gets an Error status or cannot Connect; a peer
- * registers at the Same or at an Other port; or time goes by (-). */
+/* Each letter is one step: the check Passes, gets an Error status, has its Connection refused,
+ * finds No route, or Times out after it began before the previous step; a peer registers at the
+ * Same or at an Other port; or time goes by (-). */
 static bool is_replaced_after(const char *steps)
 {
     const struct addr same = {.family = ADDR_IPV4, .port = 80},
@@ -24,6 +25,8 @@ static bool is_replaced_after(const char *steps)
             now_ms += CHECK_REUSE_MS;
         else if (*steps == 'S' || *steps == 'O')
             address_reuse_claim(&reuse, *steps == 'S' ? &same : &other, now_ms, 0);
+        else if (*steps == 'N' || *steps == 'T')
+            address_reuse_on_silence(&user, *steps == 'T' ? now_ms - 1500 : now_ms, now_ms);
         else
             is_replaced = address_reuse_detect(&user, *steps != 'C', *steps == 'P', now_ms);
     }
@@ -46,4 +49,20 @@ Test(address_reuse, peers_may_share_a_server)
 
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++)
         cr_assert_not(is_replaced_after(cases[i]), "%s", cases[i]);
+}
+
+Test(address_reuse, silence_is_no_outage_if_the_other_peer_was_there_before)
+{
+    static const char *const cases[] = {"PSNP", "PS-TP", "PSN-NP", "PSNC", "PSNPP", "NSP"};
+
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++)
+        cr_assert_not(is_replaced_after(cases[i]), "%s", cases[i]);
+}
+
+Test(address_reuse, stopped_container_may_be_silent_until_its_successor_starts)
+{
+    static const char *const cases[] = {"PNSP", "P-STP", "PNSNP", "PN-NPSP", "PSNSP", "PCSNP"};
+
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++)
+        cr_assert(is_replaced_after(cases[i]), "%s", cases[i]);
 }
