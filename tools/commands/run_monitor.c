@@ -5,9 +5,12 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdbool.h>
+#include <stdint.h>
 #include <stdio.h>
+#include <string.h>
 #include <sys/prctl.h>
 #include <sys/wait.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "tools/client/memory.h"
@@ -15,6 +18,13 @@
 
 /* No signal announces an adopted process, so the monitor looks for them at this interval. */
 #define ADOPTION_POLL_MS 50
+
+/* The process groups that have got SIGTERM. */
+static struct signalled_group {
+    pid_t group;
+    uint64_t ticks;
+} * signalled;
+static size_t signalled_count;
 
 /* PDEATHSIG would reach only the command, and not the server that a wrapper script has started.
  * Closing one end of a pipe signals the owner of the other end; both are set up because either may
@@ -67,39 +77,76 @@ static pid_t command_spawn(char *const *words, const sigset_t *mask)
     return read(ends[0], &error, sizeof error) > 0 ? -error : pid;
 }
 
-/* Sends SIGTERM only once to each group, because many servers take a second one as "stop now". */
-static void group_signal(pid_t group, int number)
+/* Returns the time since boot, in the unit of start_ticks. */
+static uint64_t now_ticks(void)
 {
-    static pid_t *told;
-    static size_t told_count;
+    uint64_t per_second = (uint64_t)sysconf(_SC_CLK_TCK);
+    struct timespec now;
+
+    clock_gettime(CLOCK_BOOTTIME, &now);
+    return (uint64_t)now.tv_sec * per_second + (uint64_t)now.tv_nsec * per_second / 1000000000;
+}
+
+/* Returns when the process started, or 0 if that is unknown. */
+static uint64_t start_ticks(pid_t pid)
+{
+    char path[32], text[1024] = {0};
+
+    snprintf(path, sizeof path, "/proc/%d/stat", pid);
+    int fd = open(path, O_RDONLY | O_CLOEXEC);
+    if (fd < 0)
+        return 0;
+    /* The start time is the 20th field after the name, which may contain any character. */
+    const char *field = read(fd, text, sizeof text - 1) > 0 ? strrchr(text, ')') : NULL;
+    close(fd);
+    for (int i = 0; i < 20 && field != NULL; i++)
+        field = strchr(field + 1, ' ');
+    return field != NULL ? strtoull(field, NULL, 10) : 0;
+}
+
+/* Sends SIGTERM only once to each group, because many servers take a second one as "stop now".
+ * Returns when the group got the signal. */
+static uint64_t group_signal(pid_t group, int number)
+{
+    uint64_t ticks = now_ticks();
 
     if (number == SIGTERM) {
-        for (size_t i = 0; i < told_count; i++)
-            if (told[i] == group)
-                return;
-        told = memory_own(reallocarray(told, told_count + 1, sizeof *told));
-        told[told_count++] = group;
+        for (size_t i = 0; i < signalled_count; i++)
+            if (signalled[i].group == group)
+                return signalled[i].ticks;
+        signalled = memory_own(reallocarray(signalled, signalled_count + 1, sizeof *signalled));
+        signalled[signalled_count++] = (struct signalled_group){group, ticks};
     }
     if (group > 1)
         kill(-group, number);
+    return ticks;
 }
 
-/* Signals the process groups of all children. Deeper descendants become children as these exit. */
+/* Signals the process groups of all children. Deeper descendants become children as these exit.
+ *
+ * A process that starts after its group's SIGTERM may be helping a server to shut down. Once only
+ * such processes are left, the next call signals their groups again. */
 static void children_signal(int number)
 {
     FILE *children = fopen("/proc/thread-self/children", "re");
     auto_free char *word = NULL;
     size_t size = 0;
+    bool has_children = false, is_any_signalled = false;
     siginfo_t state;
 
     while (children != NULL && getdelim(&word, &size, ' ', children) > 0) {
         pid_t pid = (pid_t)strtol(word, NULL, 10);
         /* /proc may belong to another PID namespace. */
-        if (waitid(P_PID, (id_t)pid, &state, WEXITED | WNOHANG | WNOWAIT) == 0)
-            group_signal(getpgid(pid), number);
+        if (waitid(P_PID, (id_t)pid, &state, WEXITED | WNOHANG | WNOWAIT) != 0)
+            continue;
+        uint64_t signal_ticks = group_signal(getpgid(pid), number);
+        has_children = true;
+        is_any_signalled = is_any_signalled || start_ticks(pid) < signal_ticks;
     }
     if (children != NULL)
         fclose(children);
+    if (has_children && !is_any_signalled)
+        signalled_count = 0;
 }
 
 _Noreturn void monitor_run(char *const *words, const sigset_t *mask, pid_t parent, int report,
@@ -124,15 +171,16 @@ _Noreturn void monitor_run(char *const *words, const sigset_t *mask, pid_t paren
             if (getppid() == parent)
                 kill(parent, SIGCHLD);
             number = number != 0 ? number : SIGTERM;
+            group_signal(command, number);
         }
         if (pid > 0)
             continue;
         if (getppid() != parent)
             number = SIGKILL;
-        if (number != 0) {
+        if (number == SIGKILL)
             group_signal(command, number);
+        if (number != 0)
             children_signal(number);
-        }
         if (sigtimedwait(&all, &received, number != 0 ? &interval : NULL) == MONITOR_KILL &&
             received.si_pid == parent)
             number = SIGKILL;

@@ -281,8 +281,9 @@ def test_peer_is_removed_when_its_access_token_is_revoked(cluster, tmp_path):
 
 @pytest.mark.parametrize("ending", ["finishes", "is killed"])
 def test_server_behind_a_start_script_may_take_its_time(node, tmp_path, ending):
+    # No long sleep: a shell's child loses a trapped signal that arrives just after the fork.
     inner = (f"trap 'echo term; until [ -e {tmp_path}/go ]; do sleep 0.2; done; echo done; exit' "
-             "TERM; echo pid $$; sleep 600 & wait")
+             "TERM; echo pid $$; while :; do sleep 0.2; done")
     with Running([node], "run", "--drain-delay=0", "sh", "-c", 'sh -c "$0"; :', inner) as running:
         pid = pid_in(running)
         running.process.terminate()
@@ -294,6 +295,26 @@ def test_server_behind_a_start_script_may_take_its_time(node, tmp_path, ending):
         else:
             running.process.terminate()
         assert running.process.wait(TIMEOUT_S) == -signal.SIGTERM and state_of(pid) == "Z"
+
+
+def test_processes_that_start_during_a_shutdown_get_sigterm_after_the_server(node, tmp_path):
+    """The server has a helper that it waits for, and a detached one that it leaves behind."""
+    (tmp_path / "helper").write_text("""
+        trap 'echo term $1; exit' TERM
+        for _ in 1 2 3 4 5; do sleep 0.1; done
+        [ $1 = attached ] || { touch ready; while :; do sleep 0.1; done; }""")
+    (tmp_path / "server").write_text("""
+        trap 'echo term server; stopped=1' TERM
+        sleep 0.1; echo pid $$
+        until [ $stopped ]; do sleep 0.1; done
+        (sh helper detached &); sh helper attached
+        until [ -e ready ]; do sleep 0.1; done; echo done""")
+    script = f"cd {tmp_path}; sh server; :"
+    with Running([node], "run", "--drain-delay=0", "sh", "-c", script) as running:
+        running.wait_line("pid")
+        assert running.ends(signal.SIGTERM, TIMEOUT_S) == -signal.SIGTERM
+        running.wait_line("term detached")
+        assert running.out[1:] == ["term server", "done", "term detached"]
 
 
 def test_peer_leaves_a_silent_node_before_it_expires(cluster):
