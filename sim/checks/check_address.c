@@ -3,9 +3,12 @@
  * received from it
  *
  * An address counts as verified once its owner has sent something after the node first wrote to it.
- * Packets that a Byzantine node forged in the owner's name do not count. The check ignores the
- * addresses of the world's own nodes, those advertised in an ALIVE, and those that another node has
- * verified, since nodes may pass on verified addresses. */
+ * Packets that a Byzantine node forged in the owner's name do not count. It is also verified by an
+ * ACK that echoes the random number of a PING sent there, wherever the ACK comes from: the owner
+ * may have forwarded the PING (compare RFC 9000, section 8.2.3).
+ *
+ * The check ignores the addresses of the world's own nodes, those advertised in an ALIVE, and those
+ * that another node has verified, since nodes may pass on verified addresses. */
 #include "sim/checks/checks_impl.h"
 
 #include "sim/base/memory.h"
@@ -51,10 +54,36 @@ static bool is_named(const struct checks *checks, const struct addr *addr)
     return map_find(&checks->named, number_of(addr), 0, 0) != NULL;
 }
 
-static void prove(struct world *world, size_t node, const struct addr *addr)
+static void prove(struct world *world, size_t node, uint64_t addr_number)
 {
-    map_put(&world->checks->proved, number_of(addr), node, world->nodes[node].lives);
-    map_put(&world->checks->proved_to_some, number_of(addr), 0, 0);
+    map_put(&world->checks->proved, addr_number, node, world->nodes[node].lives);
+    map_put(&world->checks->proved_to_some, addr_number, 0, 0);
+}
+
+bool check_address_is_unverified(const struct world *world, const struct addr *addr)
+{
+    return !is_of_node(world, addr) && !is_named(world->checks, addr) &&
+           map_find(&world->checks->proved_to_some, number_of(addr), 0, 0) == NULL;
+}
+
+void check_address_ping(struct world *world, size_t node, const struct addr *to, uint64_t receiver,
+                        uint64_t random)
+{
+    *map_put(&world->checks->challenges, random, node, receiver) = number_of(to);
+    world->checks->nodes[node].has_challenges = true;
+}
+
+bool check_address_awaits_ack(const struct world *world, size_t node)
+{
+    return world->checks->nodes[node].has_challenges;
+}
+
+void check_address_ack(struct world *world, size_t node, uint64_t sender, uint64_t random)
+{
+    const uint64_t *addr_number = map_find(&world->checks->challenges, random, node, sender);
+
+    if (addr_number != NULL)
+        prove(world, node, *addr_number);
 }
 
 /* Postpones the check of a packet to an unverified address until the end of the second. The node
@@ -98,7 +127,7 @@ void check_address_out(struct world *world, size_t node, const struct addr *to, 
         return;
     uint64_t lives = world->nodes[node].lives;
     if (has_answered(world, node, to))
-        prove(world, node, to);
+        prove(world, node, number_of(to));
     const uint64_t *proved = map_find(&checks->proved, number_of(to), node, lives);
     uint64_t *sent = sum_of(&checks->sent_to, world, node, to);
     *sent += len;
@@ -149,5 +178,5 @@ void check_address_in(struct world *world, size_t node, const struct addr *from,
     *sum_of(&checks->came_from, world, node, from) += len;
     if (sender != SIZE_MAX &&
         map_find(&checks->sent_to, number_of(from), node, world->nodes[node].lives) != NULL)
-        prove(world, node, from);
+        prove(world, node, number_of(from));
 }

@@ -58,6 +58,7 @@ void checks_free(struct checks *checks)
     map_free(&checks->proved_to_some);
     map_free(&checks->asked_at);
     map_free(&checks->asked_of);
+    map_free(&checks->challenges);
     free(checks->made);
     free(checks->suspects);
     free(checks->crashes);

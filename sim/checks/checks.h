@@ -27,6 +27,14 @@ void checks_on_packet_out(struct world *, size_t node, const struct addr *to, co
  * or SIZE_MAX if the scenario injected it. */
 void check_address_in(struct world *, size_t node, const struct addr *from, size_t sender,
                       size_t len);
+/* Report a PING to an unverified address, and an ACK that may verify one. `receiver` and `sender`
+ * are the tags in the packet's header. */
+void check_address_ping(struct world *, size_t node, const struct addr *to, uint64_t receiver,
+                        uint64_t random);
+void check_address_ack(struct world *, size_t node, uint64_t sender, uint64_t random);
+/* Return false if such a report would have no effect, so that the packet need not be decrypted. */
+bool check_address_is_unverified(const struct world *, const struct addr *);
+bool check_address_awaits_ack(const struct world *, size_t node);
 /* Reports an address that an operator gave to a node, which allows the node to send packets
  * there. */
 void check_address_told(struct world *, const struct addr *);

@@ -52,8 +52,9 @@ struct node_checks {
     uint64_t empty_us[DRAIN_QUEUES]; /* when each queue was last empty */
     /* Index + 1 in checks.runs for the nonce of the node's last packet, or 0. */
     size_t run;
-    uint64_t *heard_us; /* when each of the other nodes last sent a packet here, or NULL */
-    uint64_t bytes_out; /* bytes sent, counted by the checker to verify the core's own counts */
+    uint64_t *heard_us;  /* when each of the other nodes last sent a packet here, or NULL */
+    bool has_challenges; /* the node has sent a PING to an unverified address */
+    uint64_t bytes_out;  /* bytes sent, counted by the checker to verify the core's own counts */
     struct bytes_out {
         uint64_t all, probes, bulk, letters, relayed;
     } egress;                        /* the core's own counts of sent bytes at the last check */
@@ -213,6 +214,8 @@ struct checks {
     /* Number + 1 of the node that received the first packet to an address, or 0 if none did. Keyed
      * by (address, node, start count). */
     struct map asked_of;
+    /* Unverified address that was sent a PING, keyed by (random number, node, receiver's tag). */
+    struct map challenges;
     struct suspect {
         size_t node;
         struct addr to;

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-/* contents.c - decrypts a packet and lists its messages by name */
+/* contents.c - decrypts a packet and lists its messages, for the trace and the checkers */
 #include "sim/host/contents.h"
 
 #include "gossip/wire/wire.h"
+#include "sim/checks/checks.h"
 #include "sim/world/world.h"
 
 #include <inttypes.h>
@@ -86,4 +87,50 @@ void contents_describe(struct world *world, size_t from, const uint8_t *bytes, s
            next == WIRE_NEXT_SKIPPED)
         if (next == WIRE_NEXT_MESSAGE)
             used = add_message(world, &message, out, used, out_bytes);
+}
+
+/* Decrypts a packet into `buf` if necessary, and reads its header. Returns false if the packet is
+ * damaged or belongs to another cluster. */
+static bool packet_read(const struct world *world, struct span packet,
+                        uint8_t buf[PACKET_PLAIN_MAX_BYTES], struct wire_reader *reader,
+                        struct wire_header *header)
+{
+    struct span plain = sealed_plain(&world->sealed, packet);
+    size_t len = 0;
+
+    if (plain.len == 0 && seal_open(&world->keyring, packet.data, packet.len, buf,
+                                    PACKET_PLAIN_MAX_BYTES, &len) == SEAL_OK)
+        plain = span_of(buf, len);
+    return plain.len > 0 && wire_read_header(reader, plain, header);
+}
+
+void contents_report_pings(struct world *world, size_t node, const struct addr *to,
+                           struct span packet)
+{
+    uint8_t buf[PACKET_PLAIN_MAX_BYTES];
+    struct wire_reader reader;
+    struct wire_header header;
+    struct wire_message message;
+
+    if (!check_address_is_unverified(world, to) ||
+        !packet_read(world, packet, buf, &reader, &header))
+        return;
+    while (wire_read_next(&reader, &message) == WIRE_NEXT_MESSAGE)
+        if (message.type == WIRE_PING)
+            check_address_ping(world, node, to, header.receiver, message.probe.random);
+}
+
+void contents_report_acks(struct world *world, size_t node, struct span packet)
+{
+    uint8_t buf[PACKET_PLAIN_MAX_BYTES];
+    struct wire_reader reader;
+    struct wire_header header;
+    struct wire_message message;
+
+    if (!check_address_awaits_ack(world, node) ||
+        !packet_read(world, packet, buf, &reader, &header))
+        return;
+    while (wire_read_next(&reader, &message) == WIRE_NEXT_MESSAGE)
+        if (message.type == WIRE_ACK)
+            check_address_ack(world, node, header.sender, message.probe.random);
 }

@@ -155,6 +155,7 @@ static void drain_packets(struct world *world, struct node *node)
         uint32_t to = address_find(&world->addresses, &addr, world->now_us);
 
         checks_on_packet_out(world, node->index, &addr, bytes, len);
+        contents_report_pings(world, node->index, &addr, span_of(bytes, len));
         if (to == ADDRESS_NOBODY) {
             struct stranger *stranger = stranger_find(&world->strangers, &addr);
             if (stranger != NULL) {
@@ -375,6 +376,7 @@ static void hand_over(struct world *world, struct packet *packet)
                          packet->from < NODES_MAX ? packet->from : SIZE_MAX, packet->len);
         world->heard_from = packet->from < NODES_MAX ? packet->from : SIZE_MAX;
         world->sealed.laid_open = packet->is_open ? packet->bytes : NULL;
+        contents_report_acks(world, packet->to, span_of(packet->bytes, packet->len));
         if (!ahead_has_happened(world->ahead))
             gossip_receive(node->core, world_time(world, packet->to), &from, packet->bytes,
                            packet->len);

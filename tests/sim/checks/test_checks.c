@@ -8,6 +8,7 @@
 #include "gossip/state.h"
 #include "sim/checks/checks_impl.h"
 #include "sim/cluster/cluster.h"
+#include "sim/host/contents.h"
 
 #include <criterion/criterion.h>
 
@@ -254,6 +255,41 @@ Test(checks, i13_an_address_that_answers_is_proved)
     cr_assert_eq(world->checks->suspect_count, 1);
     check_address_in(world, 0, &moved, 1, 10);
     check_address_out(world, 0, &moved, 1000);
+    cr_assert_eq(world->checks->suspect_count, 1);
+    cluster_run_for(c, 1000);
+    must_break(c, I13, 1, 0);
+}
+
+/* Returns an encrypted packet with a PING or ACK. It is valid until the next call. */
+static struct span probe_packet(struct cluster *c, size_t from, size_t to, enum wire_type type,
+                                uint64_t random)
+{
+    static uint8_t packet[PACKET_MAX_BYTES];
+    uint8_t plain[PACKET_PLAIN_MAX_BYTES], nonce[SEAL_NONCE_BYTES] = {0};
+    struct wire_writer writer = {plain, 0, sizeof(plain), false};
+
+    wire_write_header(&writer, &(struct wire_header){cluster_tag(c, from), cluster_epoch(c, from),
+                                                     cluster_tag(c, to), 1});
+    wire_write_message(&writer, &(struct wire_message){.type = type, .probe.random = random});
+    return span_of(packet, seal_packet(&cluster_world(c)->keyring, nonce, plain, writer.len, packet,
+                                       sizeof(packet)));
+}
+
+/* The owner of the address forwards node 0's PING to node 1, which responds directly. */
+Test(checks, i13_only_the_matching_ack_verifies_a_forwarding_address)
+{
+    struct cluster *c = healthy();
+    struct world *world = cluster_world(c);
+    struct addr forwarder = {.family = ADDR_IPV4, .ip = {192, 0, 2, 1}, .port = 9};
+
+    contents_report_pings(world, 0, &forwarder, probe_packet(c, 0, 1, WIRE_PING, 77));
+    contents_report_acks(world, 0, probe_packet(c, 1, 0, WIRE_ACK, 78));
+    contents_report_acks(world, 0, probe_packet(c, 2, 0, WIRE_ACK, 77));
+    contents_report_acks(world, 0, probe_packet(c, 1, 0, WIRE_PING, 77));
+    check_address_out(world, 0, &forwarder, 1000);
+    cr_assert_eq(world->checks->suspect_count, 1);
+    contents_report_acks(world, 0, probe_packet(c, 1, 0, WIRE_ACK, 77));
+    check_address_out(world, 0, &forwarder, 1000);
     cr_assert_eq(world->checks->suspect_count, 1);
     cluster_run_for(c, 1000);
     must_break(c, I13, 1, 0);
