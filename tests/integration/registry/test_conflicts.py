@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The last acknowledged write wins, whichever nodes a client's requests reach."""
+"""The last acknowledged write wins, whichever nodes a client's requests reach.
+
+tests/scenario/test_conflicts.c tests the conflict rules in virtual time. These tests cover what the
+simulator's scenarios lack: WebSocket leases, health reports and self-certifying peers."""
 
 import contextlib
 import json
@@ -7,10 +10,8 @@ import json
 import pytest
 
 from harness import TimedOut, wait_until
-from lease_kinds import Plain, Protected, SelfCertifying, throughout
+from lease_kinds import SelfCertifying
 from lease_kinds import make_peers, network  # noqa: F401  (fixtures)
-
-TTL_MIN_S = 10
 
 
 @pytest.fixture
@@ -18,9 +19,9 @@ def split(network, make_peers):  # noqa: F811
     """Returns a function that registers peers, and then isolates a node that is not their home.
     The WebSocket peer has moved from that node, and is still connected to it."""
 
-    def start(**options):
+    def start():
         home, _, isolated = network.start(3)
-        peers = make_peers(**options)
+        peers = make_peers()
         for node in (isolated, home):
             peers.send("register", node, 1111)
             network.wait_in_sync()
@@ -50,14 +51,10 @@ def test_heartbeat_at_an_isolated_node_does_not_undo_an_update(split):
     peers.expect(cluster.nodes, 2222, for_s=0.5)
 
 
-@pytest.mark.parametrize("order", ["heartbeat_first", "delete_first"])
-def test_heartbeat_at_an_isolated_node_does_not_undo_a_delete(split, order):
+def test_heartbeat_at_an_isolated_node_does_not_undo_a_delete(split):
     cluster, peers, home, isolated = split()
-    if order == "delete_first":
-        peers.send("delete", home)
+    peers.send("delete", home)
     peers.insist("heartbeat", isolated)
-    if order == "heartbeat_first":
-        peers.send("delete", home)
     heal(cluster)
     peers.expect(cluster.nodes, None, for_s=0.5)
 
@@ -71,53 +68,6 @@ def test_maintenance_that_begins_during_a_partition_survives_heartbeats(split, s
     peers.insist("heartbeat", renewer)
     heal(cluster)
     peers.expect(cluster.nodes, True, "maintenance", for_s=0.5)
-
-
-def test_lease_that_expires_at_an_isolated_node_does_not_remove_a_live_peer(split):
-    cluster, peers, home, isolated = split(ttl_s=TTL_MIN_S)
-    peers.insist("heartbeat", isolated)  # the last one before a load balancer avoids this node
-    peers.each("disconnect", isolated)
-
-    def has_expired_there():
-        peers.send("heartbeat", home)
-        return not peers.wrong([isolated], "port", None)
-
-    wait_until(has_expired_there, 3 * TTL_MIN_S, "the isolated node's leases have expired")
-    cluster.heal()
-
-    def is_listed_everywhere():
-        peers.send("heartbeat", home)
-        return not peers.wrong(cluster.nodes, "port", 1111)
-
-    wait_until(is_listed_everywhere, 15, "all nodes list the peers again")
-    cluster.wait_in_sync()
-    for _ in throughout(1):
-        assert is_listed_everywhere()
-
-
-def test_update_at_a_node_that_flap_damping_keeps_dead_does_not_remove_a_live_peer(split):
-    """A node that is declared dead twice waits 25 s before it refutes that."""
-    cluster, peers, home, isolated = split(ttl_s=TTL_MIN_S)
-    peers.each("disconnect", isolated)
-
-    def is_dead():
-        peers.send("heartbeat", home)
-        return home.members()[isolated.name] == "dead"
-
-    wait_until(is_dead, 30, "the node is declared dead")
-    cluster.heal()
-    wait_until(lambda: not is_dead(), 30, "the node has refuted its death")
-    cluster.wait_in_sync()
-    cluster.isolate(isolated)
-    wait_until(is_dead, 30, "the node is declared dead again")
-    for _ in throughout(TTL_MIN_S + 1):
-        assert is_dead()
-    peers.insist("register", isolated, 2222)
-    peers.each("disconnect", isolated)
-    cluster.heal()
-    for _ in throughout(TTL_MIN_S + 2):
-        peers.send("heartbeat", home)
-    peers.expect(cluster.nodes, 2222)
 
 
 # --- Quick writes on a healthy cluster ---
@@ -144,20 +94,18 @@ class Link:
         return status
 
 
-@pytest.mark.parametrize("second", ["update", "delete"])
-@pytest.mark.parametrize("kind", [Plain, Protected, SelfCertifying])
-def test_second_of_two_sequential_writes_at_different_nodes_wins(cluster, kind, second):
+def test_second_of_two_signed_updates_at_different_nodes_wins(cluster):
     nodes = cluster.start(3)
-    links, peers = [Link(node) for node in nodes], [kind(f"p{i}") for i in range(PEER_COUNT)]
+    links = [Link(node) for node in nodes]
+    peers = [SelfCertifying(f"p{i}") for i in range(PEER_COUNT)]
     bodies = [[json.dumps(peer.body(port)).encode() for port in (1, 2, 3)] for peer in peers]
     for peer, (body, _, _) in zip(peers, bodies):
         assert links[0].send(peer, "POST", peer.route, body) == 200
     cluster.wait_views_equal()
     for number, (peer, (_, earlier, later)) in enumerate(zip(peers, bodies)):
-        last = ("POST", peer.route, later) if second == "update" else ("DELETE", peer.path())
         assert links[number % 3].send(peer, "POST", peer.route, earlier) == 200
-        assert links[(number + 1) % 3].send(peer, *last) == 200
-    expected = {peer.id: 3 for peer in peers} if second == "update" else {}
+        assert links[(number + 1) % 3].send(peer, "POST", peer.route, later) == 200
+    expected = {peer.id: 3 for peer in peers}
 
     def lost(node):
         listed = {name: peer["port"] for name, peer in node.peers().items()}

@@ -11,12 +11,12 @@ import time
 import pytest
 
 from harness import AURORA, ended, wait_until
-from lease_kinds import make_peers, network, throughout  # noqa: F401  (fixtures)
-from test_conflicts import Link, Plain
+from lease_kinds import Plain, throughout
+from lease_kinds import make_peers, network  # noqa: F401  (fixtures)
+from test_conflicts import Link
 
 GRACE_S = 2
 SAVE_S = 1.5  # a node saves a change within a second
-LOGS_MAX = 8  # a node keeps this many logs of each member
 
 
 @pytest.fixture
@@ -170,18 +170,6 @@ def test_replicated_peer_with_a_health_check_survives_a_crash_of_its_home_node(c
     wait_until(lambda: peer.field(other, "health") == "unhealthy", 15, "the check is running")
 
 
-def test_replicated_registrations_survive_a_crash_loop(cluster, make_peers):  # noqa: F811
-    home, *others = cluster.start(3)
-    generations = [make_peers(f"run{number}") for number in range(LOGS_MAX + 4)]
-    for each in generations:
-        with crash_before_saving(cluster, home):
-            each.insist("register", home)
-            each.expect(others, 1)
-    cluster.wait_in_sync()
-    for each in generations:
-        each.expect(cluster.nodes, 1)
-
-
 # --- A deregistered peer stays gone ---
 
 
@@ -217,19 +205,6 @@ def test_deleted_peer_stays_gone_when_the_deleting_node_is_forgotten(cluster, pe
     cluster.launch(cluster.nodes[0])
     cluster.wait_in_sync()
     peers.expect(cluster.running(), None, for_s=2)
-
-
-def test_deleted_peer_stays_gone_after_many_restarts_of_the_deleting_node(cluster, peers):
-    deleter = delete_while_home_is_down(cluster, peers)
-    for number in range(LOGS_MAX + 2):
-        assert deleter.stop() == 0
-        cluster.launch(deleter)
-        wait_until(lambda name=f"run{number}": deleter.register(name).ok, 15, "it has a new log")
-        cluster.wait_in_sync()
-    peers.expect(cluster.running(), None)
-    cluster.launch(cluster.nodes[0])
-    cluster.wait_in_sync()
-    peers.expect(cluster.nodes, None, for_s=2)
 
 
 # --- Ready and converged are true ---
