@@ -96,7 +96,7 @@ Test(refs, a_million_cost_less_than_ten_bytes_each)
     refs_free(&refs);
 }
 
-Test(cells, items_keep_their_places_and_are_zeroed_when_taken_again)
+Test(refs_cells, items_keep_their_places_and_are_zeroed_when_taken_again)
 {
     enum { MANY = 5000 };
     static uint64_t *items[MANY];

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "node/daemon/config/config.h"
+#include "tests/node/libc_hooks.h"
 
 #define AT_ONCE 64
 
@@ -15,8 +16,8 @@
  * to respond. */
 static pthread_mutex_t dns = PTHREAD_MUTEX_INITIALIZER;
 
-int getaddrinfo(const char *host, const char *service, const struct addrinfo *hints,
-                struct addrinfo **found)
+static int find_nothing(const char *host, const char *service, const struct addrinfo *hints,
+                        struct addrinfo **found)
 {
     (void)host;
     (void)service;
@@ -50,6 +51,7 @@ Test(resolver, a_name_for_which_there_is_no_room_is_told_at_once, .timeout = 30)
     struct config_endpoint name;
 
     cr_assert(config_parse_endpoint("a.example", &name));
+    libc_hook_getaddrinfo = find_nothing;
     asked.resolver = resolver_new(asked.loop, on_answer, &asked);
     pthread_mutex_lock(&dns);
     cr_assert(resolver_has_room(asked.resolver, AT_ONCE));

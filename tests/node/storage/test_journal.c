@@ -14,6 +14,7 @@
 
 #include "node/storage/limits.h"
 #include "node/system/log.h"
+#include "tests/node/libc_hooks.h"
 #include "tests/support/folder.h"
 
 #define PATIENCE_MS 60000
@@ -22,8 +23,7 @@ static struct loop *loop;
 static struct journal *journal;
 static atomic_uint directory_syncs;
 
-/* Replaces the C library's function. */
-int fsync(int fd)
+static int count_directory_sync(int fd)
 {
     directory_syncs += fd == folder_at;
     return 0;
@@ -69,6 +69,7 @@ static const char *reopen(void)
 
 static void begin(void)
 {
+    libc_hook_fsync = count_directory_sync;
     log_configure(LOG_LEVEL_ERROR, LOG_FORMAT_TEXT);
     folder_begin();
     loop = loop_new();

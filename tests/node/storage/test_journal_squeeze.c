@@ -13,14 +13,13 @@
 #include "base/prng.h"
 #include "node/storage/journal_record.h"
 #include "node/storage/limits.h"
+#include "tests/node/libc_hooks.h"
 #include "tests/support/folder.h"
 
 #define SEEDS          150
 #define RECORDS        40
 #define FILE_MAX_BYTES (1 << 14)
 #define SECTOR_BYTES   64 /* smaller than a real one, so that more records are torn */
-
-TestSuite(journal_squeeze, .init = folder_begin, .fini = folder_end);
 
 static struct prng dice;
 static uint32_t seed;
@@ -50,9 +49,9 @@ static size_t check_file(const char *bytes, size_t len)
     return other_count;
 }
 
-/* Replaces the C library's function. Simulates power cuts just before the sync: each sector has
- * either its new content, or that of the previous sync. */
-int fdatasync(int fd)
+/* Replaces fdatasync(). Simulates power cuts just before the sync: each sector has either its new
+ * content, or that of the previous sync. */
+static int sync_with_power_cuts(int fd)
 {
     static char now[FILE_MAX_BYTES], mixed[FILE_MAX_BYTES];
 
@@ -68,6 +67,14 @@ int fdatasync(int fd)
     memcpy(synced, now, len);
     return 0;
 }
+
+static void begin(void)
+{
+    libc_hook_fdatasync = sync_with_power_cuts;
+    folder_begin();
+}
+
+TestSuite(journal_squeeze, .init = begin, .fini = folder_end);
 
 static void squeeze(struct buffer *file, const struct journal_part *parts, size_t count)
 {

@@ -47,9 +47,9 @@ static void begin(void)
     unsetenv("KUBERNETES_SERVICE_HOST");
 }
 
-TestSuite(spellings, .init = begin, .fini = folder_end);
+TestSuite(option_spellings, .init = begin, .fini = folder_end);
 
-Test(spellings, every_option_is_read_from_its_variable)
+Test(option_spellings, every_option_is_read_from_its_variable)
 {
     char variable[OPTION_TEXT_BYTES];
 
@@ -60,7 +60,7 @@ Test(spellings, every_option_is_read_from_its_variable)
     }
 }
 
-Test(spellings, no_variable_clashes_with_kubernetes_or_the_command_line_tool)
+Test(option_spellings, no_variable_clashes_with_kubernetes_or_the_command_line_tool)
 {
     static const char *const others[] = {
         "AURORA_PORT",      "AURORA_PORT_4780_TCP", "AURORA_SERVICE_HOST", "AURORA_SERVICE_PORT",
@@ -78,7 +78,7 @@ Test(spellings, no_variable_clashes_with_kubernetes_or_the_command_line_tool)
     cr_assert_eq(config.seed_count, 0);
 }
 
-Test(spellings, the_environment_ranks_between_the_file_and_the_command_line)
+Test(option_spellings, the_environment_ranks_between_the_file_and_the_command_line)
 {
     static const char text[] = "name = file\nzone = file\ncluster = file\nseed = a, b, c\n";
 
@@ -94,14 +94,14 @@ Test(spellings, the_environment_ranks_between_the_file_and_the_command_line)
     cr_assert_eq(config.seed_count, 2);
 }
 
-Test(spellings, a_mistyped_variable_gets_a_warning)
+Test(option_spellings, a_mistyped_variable_gets_a_warning)
 {
     setenv("AURORA_KEYFILE", "k", 1);
     ACCEPTED(NULL);
     cr_assert(strstr(config.warnings[0], "did you mean AURORA_KEY_FILE?") != NULL);
 }
 
-Test(spellings, a_port_alone_keeps_the_host)
+Test(option_spellings, a_port_alone_keeps_the_host)
 {
     static const char *const same[] = {"4790", ":4790", "localhost:4790", "lo:4790"};
     static const char *const wrong[] = {":", "65536", ":x", "localhost:", "no-such-if0", ""};
@@ -118,7 +118,7 @@ Test(spellings, a_port_alone_keeps_the_host)
     cr_assert(net_is_loopback(&config.dns[0]) && config.dns[0].port == 8600);
 }
 
-Test(spellings, durations_take_units_and_warn_means_warning)
+Test(option_spellings, durations_take_units_and_warn_means_warning)
 {
     ACCEPTED("--ttl", "5m", "--probe-interval", "250ms", "--log-level", "warn");
     cr_assert_eq(config.ttl_s, 300);
@@ -126,7 +126,7 @@ Test(spellings, durations_take_units_and_warn_means_warning)
     cr_assert_eq(config.log_level, LOG_LEVEL_WARNING);
 }
 
-Test(spellings, names_from_consul_and_urls_as_seeds_get_a_suggestion)
+Test(option_spellings, names_from_consul_and_urls_as_seeds_get_a_suggestion)
 {
     REJECTED("did you mean --seed?", "--retry-join", "a");
     REJECTED("did you mean --data?", "-data-dir=/x");
@@ -135,7 +135,7 @@ Test(spellings, names_from_consul_and_urls_as_seeds_get_a_suggestion)
     REJECTED("not a URL; try \"[::1]\"", "--seed", "https://me:secret@[::1]:4780");
 }
 
-Test(spellings, a_tilde_is_the_home_directory_unless_the_path_exists_as_written)
+Test(option_spellings, a_tilde_is_the_home_directory_unless_the_path_exists_as_written)
 {
     cr_assert_eq(chdir(folder_path(".")), 0);
     setenv("HOME", "/srv/me", 1);
@@ -149,7 +149,7 @@ Test(spellings, a_tilde_is_the_home_directory_unless_the_path_exists_as_written)
     REJECTED("use a full path", "--data", "~/x");
 }
 
-Test(spellings, a_semicolon_begins_a_comment_except_in_the_name_of_the_cluster)
+Test(option_spellings, a_semicolon_begins_a_comment_except_in_the_name_of_the_cluster)
 {
     parse_file("; note\nname = nas ; mine\nzone = \u201cwest\u201d\nhttp-url = http://a/b;c\n");
     cr_assert_str_eq(config.name, "nas");
@@ -161,7 +161,7 @@ Test(spellings, a_semicolon_begins_a_comment_except_in_the_name_of_the_cluster)
     cr_assert_eq(config.warning_count, 1);
 }
 
-Test(spellings, replaceable_nodes_with_seeds_ask_to_be_forgotten_soon)
+Test(option_spellings, replaceable_nodes_with_seeds_ask_to_be_forgotten_soon)
 {
     ACCEPTED(NULL);
     cr_assert_eq(config_forget_after_s(&config), 0);
