@@ -12,7 +12,7 @@ import pytest
 
 import harness
 from dialogue import LINE_TIMEOUT_S, Program
-from own_network import own_network  # noqa: F401
+from own_network import in_own_network  # noqa: F401
 from test_documented_examples import examples
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
@@ -50,11 +50,12 @@ def run_block(shell, commands):
     return "\n".join(shell.lines[start:-1]) if status == "0" else None
 
 
-def follow(checkout, *headings, sections=SECTIONS):
+def follow(checkout, *headings, sections=SECTIONS, prefix=()):
     """Runs the sections' commands in one shell, as a reader would."""
     blocks = [block for heading in headings for block in sections[heading]] + [("sh", "")]
     environment = {"PATH": os.environ["PATH"], "HOME": str(checkout)}
-    with Program("bash", cwd=checkout, env=environment, stderr=subprocess.DEVNULL) as shell:
+    command = [*prefix, "bash"]
+    with Program(*command, cwd=checkout, env=environment, stderr=subprocess.DEVNULL) as shell:
         try:
             for (language, commands), (following, printed) in zip(blocks, blocks[1:]):
                 if language == "sh" and following == "sh":
@@ -87,12 +88,12 @@ def test_every_section_with_commands_is_tested():
     ]
 
 
-def test_quick_start_runs_the_demo(own_network, checkout):  # noqa: F811
+def test_quick_start_runs_the_demo(in_own_network, checkout):  # noqa: F811
     ((_, block),) = SECTIONS["Quick start"]
     _, run, test = [line.split("#")[0].split() for line in block.splitlines()]
     assert " ".join(test) in (ROOT / ".ci" / "run").read_text(encoding="utf-8")
     # `-o all` keeps make from rebuilding the programs while other tests use them.
-    command = [*run, "-o", "all", "-o", "packages", f"BUILD={checkout / 'build'}"]
+    command = [*in_own_network, *run, "-o", "all", "-o", "packages", f"BUILD={checkout / 'build'}"]
     environment = {"PATH": os.environ["PATH"], "TMPDIR": str(checkout)}
     with Program(*command, cwd=ROOT, env=environment, start_new_session=True) as make:
         make.says("http://127.0.0.1:4780/")
@@ -101,8 +102,9 @@ def test_quick_start_runs_the_demo(own_network, checkout):  # noqa: F811
         make.says("^Stopping the three nodes")
 
 
-def test_cluster_with_a_seed_list_discovers_a_service(own_network, checkout):  # noqa: F811
-    follow(checkout, "Start a cluster with a seed list", "Register a service and discover it")
+def test_cluster_with_a_seed_list_discovers_a_service(in_own_network, checkout):  # noqa: F811
+    follow(checkout, "Start a cluster with a seed list", "Register a service and discover it",
+           prefix=in_own_network)  # fmt: skip
 
 
 def test_simulator_prints_the_documented_table(checkout):

@@ -38,6 +38,19 @@ def own_network():
 
 
 @pytest.fixture
+def in_own_network():
+    """Returns the words to put before a command so that it gets a network namespace with only
+    loopback. Unlike `own_network`, this needs no root where users may create namespaces."""
+    as_user = [] if os.geteuid() == 0 else ["--map-current-user", "--keep-caps"]
+    start = 'PATH=$PATH:/usr/sbin ip link set lo up && exec setpriv --ambient-caps=-all "$@"'
+    words = ["unshare", "--net", *as_user, "sh", "-c", start, "sh"]
+    trial = subprocess.run([*words, "true"], capture_output=True, text=True, check=False)
+    if trial.returncode != 0:
+        pytest.skip(f"no network namespaces here: {trial.stderr}")
+    return words
+
+
+@pytest.fixture
 def any_address(own_network):
     """Lets programs bind to any address, such as those in the manual's examples."""
     for family in ("ipv4", "ipv6"):
