@@ -157,60 +157,59 @@ $(BUILD)/flags: FORCE | packages
 	    printf '%s\n' $(FLAGS) > $@; }
 FORCE:
 
-# Each test_x.c in tests/<area> or one of its subfolders is built as a program, together with
-# the helpers: all other sources in tests/<area> and tests/support. Fuzzers are built the same way,
-# but libFuzzer provides their main function.
-tests_of = $(patsubst %.c,$(BUILD)/%, \
-    $(wildcard tests/$(1)/$(2)_*.c tests/$(1)/*/$(2)_*.c tests/$(1)/*/*/$(2)_*.c))
+# All test_x.c in tests/<area> and its subfolders are linked into one program, tests/test_<area>,
+# together with the helpers: all other sources in tests/<area> and tests/support. Each fuzzer is a
+# program of its own, whose main function libFuzzer provides.
+named    = $(wildcard tests/$(1)/$(2)_*.c tests/$(1)/*/$(2)_*.c tests/$(1)/*/*/$(2)_*.c)
 besides  = $(filter-out tests/$(1)/$(2)_%,$(wildcard tests/$(1)/*.c tests/support/*.c $(LENT_$(1))))
-# LLVM's linker takes a third of the time, which adds up to minutes for some 300 programs.
-# It cannot read the objects that gcc writes with -flto.
-QUICK_LINK = $(if $(filter -flto% -fuse-ld=%,$(CFLAGS) $(LDFLAGS)),,\
-    $(if $(shell command -v ld.lld),-fuse-ld=lld))
-define test_rules
-$(call tests_of,$(1),$(2)): %: %.o \
-    $(call objects,$(call besides,$(1),$(2))) $(call archives,$(USES_$(1)))
-	$$(call say,LINK)
-	$$(Q)$$(LINKING) $$(QUICK_LINK) -o $$@ $$^ $$(LIBRARIES) $(3)
-endef
-add_tests = $(if $(call tests_of,$(1),$(2)),$(eval $(call test_rules,$(1),$(2),$(3))))
-$(foreach a,$(AREAS) scenario,$(call add_tests,$(a),test,$$(CRITERION) $$(LDNS)))
-$(call add_tests,fuzz,fuzz,-fsanitize=fuzzer $$(LDNS))
-UNIT     := $(foreach a,$(AREAS),$(call tests_of,$(a),test))
-SCENARIO := $(call tests_of,scenario,test)
-FUZZERS  := $(call tests_of,fuzz,fuzz)
+helpers  = $(call objects,$(call besides,$(1),$(2))) $(call archives,$(USES_$(1)))
+UNIT     := $(AREAS:%=$(BUILD)/tests/test_%)
+SCENARIO := $(BUILD)/tests/test_scenario
+FUZZERS  := $(patsubst %.c,$(BUILD)/%,$(call named,fuzz,fuzz))
+CASES    := $(call objects,$(foreach a,$(AREAS) scenario,$(call named,$(a),test)))
+$(foreach a,$(AREAS) scenario,$(eval \
+    $(BUILD)/tests/test_$(a): $(call objects,$(call named,$(a),test)) $(call helpers,$(a),test)))
+$(FUZZERS): %: %.o $(call helpers,fuzz,fuzz)
+$(UNIT) $(SCENARIO): private MORE = $(CRITERION)
+$(FUZZERS): private MORE = -fsanitize=fuzzer
+$(UNIT) $(SCENARIO) $(FUZZERS):
+	$(call say,LINK)
+	$(Q)$(LINKING) -o $@ $^ $(LIBRARIES) $(MORE) $(LDNS)
 $(BUILD)/tests/%.o: private DEFINES += $(TEST_CFLAGS)
 # Optimising the tests themselves takes longer than it saves: four times as long with sanitizers.
-$(UNIT:=.o) $(SCENARIO:=.o): private OPTIMISE += -O0
-$(UNIT:=.o) $(SCENARIO:=.o): private HARDEN :=
+$(CASES): private OPTIMISE += -O0
+$(CASES): private HARDEN :=
 # Fuzzers need to know the coverage of the product only. Recording it makes test helpers slow.
 ifneq ($(findstring fuzzer,$(SANITIZE)),)
 $(BUILD)/tests/%.o: private OPTIMISE += -fno-sanitize=fuzzer-no-link
 $(FUZZERS:=.o): private OPTIMISE += -fsanitize=fuzzer-no-link
 endif
 # Checking Criterion's macros for undefined behaviour would make compiling take half as long again.
-$(UNIT:=.o) $(SCENARIO:=.o): private OPTIMISE += -fno-sanitize=undefined
-PYTEST   := $(if $(wildcard tests/integration/*/test_*.py),--pytest tests/integration)
-RUN      := AURORA_BUILD=$(call quoted,$(abspath $(BUILD))) tests/run
+$(CASES): private OPTIMISE += -fno-sanitize=undefined
+IN_BUILD := AURORA_BUILD=$(call quoted,$(abspath $(BUILD)))
+RUN      := $(IN_BUILD) tests/run
 
+# Between them, `test` and `test-all` run every test once (tests/README.md).
 test: all $(UNIT) $(SCENARIO)
-	$(Q)$(RUN) $(PYTEST) $(SCENARIO) $(UNIT)
+	$(Q)$(RUN) --only quick tests/integration $(SCENARIO) $(UNIT)
+test-all: all static $(UNIT) $(SCENARIO) $(BUILD)/tests/bench/asker
+	$(Q)$(RUN) --only extended $(if $(RETRY),--retry) tests/integration $(SCENARIO) $(UNIT)
 unit: $(UNIT)
 	$(Q)$(RUN) $(UNIT)
 scenario: $(SCENARIO)
 	$(Q)$(RUN) $(SCENARIO)
-integration: all
-	$(Q)$(RUN) $(PYTEST)
-test-agents: all # runs real AI agents' programs, so it is not part of `test`
-	$(Q)AURORA_BUILD=$(call quoted,$(abspath $(BUILD))) \
-	    /usr/bin/python3 -B -m pytest -p no:cacheprovider tests/agents
+integration: all static $(BUILD)/tests/bench/asker
+	$(Q)$(RUN) tests/integration
+test-agents: all # runs real AI agents' programs, so it is not part of `test-all`
+	$(Q)$(IN_BUILD) /usr/bin/python3 -B -m pytest -p no:cacheprovider tests/agents
 test-systemd: all static # needs root
-	$(Q)AURORA_BUILD=$(call quoted,$(abspath $(BUILD))) AURORA_TEST_ALL=1 AURORA_TEST_BOOTS=50 \
+	$(Q)$(IN_BUILD) AURORA_TEST_BOOTS=50 \
 	    /usr/bin/python3 -B -m pytest -p no:cacheprovider -v -k test_systemd \
 	    $(addprefix tests/integration/packaging/,test_systemd.py test_debian.py)
-
 compatibility: all # needs root
-	$(Q)AURORA_BUILD=$(call quoted,$(abspath $(BUILD))) tests/compatibility/run
+	$(Q)$(IN_BUILD) tests/compatibility/run
+release-check: # needs root
+	+$(Q).ci/run release
 build-tests: $(UNIT) $(SCENARIO)
 
 asan:     SET = address
@@ -256,7 +255,7 @@ format: packages
 
 run: all
 	$(Q)exec env BUILD=$(BUILD) ONCE=$(ONCE) setpriv --pdeathsig TERM tools/demo.sh
-sim-mutants: all $(call tests_of,sim,test)
+sim-mutants: all $(BUILD)/tests/test_sim
 	$(Q)COMPILE=$(call quoted,$(COMPILE) -ffp-contract=off -D_POSIX_C_SOURCE=200809L) \
 	    LINKING=$(call quoted,$(LINKING)) LIBRARIES=$(call quoted,$(LIBRARIES)) \
 	    tests/mutants/run $(BUILD) $(ONLY)
@@ -287,7 +286,6 @@ $(BUILD)/tests/bench/messages $(BUILD)/tests/bench/bare_server: private MORE = $
 $(BENCH_LOADS) $(BENCH_CORES):
 	$(call say,LINK)
 	$(Q)$(LINKING) -o $@ $^ $(LIBRARIES) $(MORE)
-test integration: $(BUILD)/tests/bench/asker $(if $(AURORA_TEST_ALL),static) # they have tests, too
 bench-programs: all $(BENCH_LOADS) $(BENCH_CORES)
 bench-packages: packages # the programs to compare with; without them, the table has fewer rows
 	-@$(WITH_SETTINGS) .ci/packages $@
@@ -335,12 +333,14 @@ help:
 	@echo 'static-arm64    build them for 64-bit ARM in $(BUILD)-arm64/static/'
 	@echo 'web             build the package for browsers and Node.js in $(BUILD)/web/'
 	@echo 'clean           delete the build directories $(BUILD)/ and $(BUILD)-*/'
-	@echo 'test            run the unit, scenario and integration tests (each is also a target);'
-	@echo '                set AURORA_TEST_ALL=1 to include the slow ones'
+	@echo 'test            run the C tests, the scenarios, and the quick tests with real nodes'
+	@echo 'test-all        run all the tests that `test` leaves out; needs root and many packages'
+	@echo 'unit, scenario, integration    run all tests of that kind'
+	@echo 'release-check   run the checks that are too slow for .ci/run (about an hour)'
 	@echo 'test-agents     run the tests that use real coding agents'
 	@echo 'test-no-addons  run the registry, DNS and health tests on a node without add-ons'
 	@echo 'test-systemd    install by each method, and boot each 50 times with systemd'
-	@echo 'compatibility   run the tests of earlier releases against this build'
+	@echo 'compatibility   test this build with the tests, clients and nodes of earlier releases'
 	@echo 'tidy            check the rules for style and structure'
 	@echo 'format          format the source code'
 	@echo 'lint            run clang-tidy, ESLint and the type checkers'
@@ -367,10 +367,10 @@ help:
 	@echo '  HTTP_PARSER=llhttp|http_parser  the default is llhttp if the system has it'
 	@echo '  WERROR=1                        treat warnings as errors'
 
-.PHONY: all FORCE test unit scenario integration build-tests asan ubsan sanitize clang fuzz \
-    test-agents fuzz-build web cover tidy lint format run sim sim-determinism sim-grid sim-mutants \
-    build-sanitized test-systemd test-no-addons compatibility guards screenshots reference \
-    bench bench-quick bench-page figures bench-programs bench-packages deb static packages clean \
-    help
+.PHONY: all FORCE test test-all release-check unit scenario integration build-tests \
+    asan ubsan sanitize clang fuzz test-agents fuzz-build web cover tidy lint format run sim \
+    sim-determinism sim-grid sim-mutants build-sanitized test-systemd test-no-addons compatibility \
+    guards screenshots reference bench bench-quick bench-page figures bench-programs \
+    bench-packages deb static packages clean help
 .SECONDARY:
 -include $(shell find $(BUILD) -name '*.d' -type f 2>/dev/null)

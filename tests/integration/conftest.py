@@ -3,10 +3,10 @@
 that misbehave; tests that are coroutines; which tests may run side by side."""
 
 import asyncio
-import collections
 import inspect
 import os
 import pathlib
+import re
 import socket
 import subprocess
 import sys
@@ -27,6 +27,9 @@ def pytest_configure(config):
     """Gives each worker of pytest-xdist its own session. Linux divides the CPU between sessions
     ("autogroup" in sched(7)), and each Chromium has one: in a common session, all workers together
     would get only as much as one browser."""
+    config.addinivalue_line(
+        "markers", "extended(reason, minutes=0): runs in `make test-all`, and not in `make test`"
+    )
     config.addinivalue_line("markers", "uses_addons: left out by tests/addons/run")
     if hasattr(config, "workerinput"):
         os.setsid()
@@ -174,88 +177,31 @@ def make(driver):
         driver.answer(number)
 
 
-# Tests of packages, third-party software and older releases. They take most of the time, and
-# changes elsewhere rarely break them. `make test` leaves them out; .ci/run sets AURORA_TEST_ALL.
-ONLY_IN_CI = (
-    "test_apps",
-    "test_building",
-    "test_bundlers",
-    "test_compatibility",
-    "test_containers",
-    "test_debian",
-    "test_frameworks",
-    "test_guests",
-    "test_installed",
-    "test_hostile_page",
-    "test_llama_cpp",
-    "test_real_model_servers",
-    "test_model_clients",
-    "test_mcp_clients",
-    "test_openapi",
-    "test_packages",
-    "test_packaging",
-    "test_python_rtc",
-    "test_registry_history",
-    "test_upgrade",
-    "test_systemd",
-    "test_traefik",
-    "test_traffic",
-    "test_upstreams",
-    "test_web_types",
-)
-# Slow tests with Chromium, Prometheus or long faults. Of these files, `make test` runs only the
-# tests whose names contain one of these words.
-SAMPLED = {
-    "test_browser": ("needs_no_browser", "come_and_go", "looked_up", "work_view", "one_name"),
-    "test_conflicts": ("undo", "maintenance", "Plain"),
-    "test_recovery": ("replicated_writes", "all_nodes[stop]", "slow_seed", "new_cluster"),
-    "test_monitoring": ("paragraph", "metrics", "targets", "no_node", "last_day"),
-}
+# --- Which tests run, and in what order ---
 
-# The slowest test files, and the number of groups into which their tests are split. Groups run in
-# parallel. Every other file is a single group, whose tests run one after another.
-DIVIDED = {"test_browser": 3, "test_web_module": 4, "test_keys": 3}
-# Slow test files that cannot be split, since their tests share what takes the time.
-LONG = ("test_apps", "test_debian", "test_history", "test_household", "test_installed",
-        "test_registry_history", "test_upgrade")  # fmt: skip
+EXTENDED_FILE = re.compile(r"^pytestmark = \[?\s*pytest\.mark\.extended\(", re.M)
 
 
-LEFT_TO_CI = "runs in .ci/run, or with AURORA_TEST_ALL=1"
-
-
-class LeftOut(pytest.Module):
-    """A file that is reported as skipped. It is not imported, since it may need software that only
-    .ci/run installs."""
-
-    def collect(self):
-        # pytest-xdist merges reports that have the same text, so each names its file.
-        pytest.skip(f"{self.path.name}: {LEFT_TO_CI}", allow_module_level=True)
-
-
-def pytest_pycollect_makemodule(module_path, parent):
-    if (module_path.stem in ONLY_IN_CI and "AURORA_TEST_ALL" not in os.environ
-            and not parent.session.isinitpath(module_path)):  # fmt: skip
-        return LeftOut.from_parent(parent, path=module_path)
+def pytest_ignore_collect(collection_path, config):
+    """Keeps `make test` from importing files that are marked as a whole. That would take seconds in
+    each worker, and they may need modules that only `make test-all` installs."""
+    if config.option.markexpr == "not extended" and collection_path.match("test_*.py"):
+        return bool(EXTENDED_FILE.search(collection_path.read_text(encoding="utf-8"))) or None
     return None
 
 
-def is_sampled(item):
-    return any(word in item.name for word in SAMPLED.get(item.path.stem, [""]))
+def minutes_of(item):
+    mark = item.get_closest_marker("extended")
+    return mark.kwargs.get("minutes", 0) if mark else 0
 
 
 @pytest.hookimpl(tryfirst=True)  # before xdist reads the marks that this adds
-def pytest_collection_modifyitems(config, items):
-    """Divides the tests into groups for tests/run, with the longest ones first: the last group to
-    end runs alone."""
-    # Leave out tests only in the parallel run of `make test`, so that each can be run by hand.
-    if "AURORA_TEST_ALL" not in os.environ and hasattr(config, "workerinput"):
-        for item in items:
-            if not is_sampled(item):
-                item.add_marker(pytest.mark.skip(reason=LEFT_TO_CI))
-    items.sort(key=lambda item: item.path.stem not in (*LONG, *DIVIDED))
-    turns = collections.Counter()
+def pytest_collection_modifyitems(items):
+    """Groups run in parallel, and the tests of a group one after another. Each file is a group,
+    unless its tests name others. The longest start first, since the last group runs alone."""
+    items.sort(key=minutes_of, reverse=True)
     for item in items:
-        file = item.path.stem
-        group = f"{file}-{turns[file] % DIVIDED[file]}" if file in DIVIDED else file
-        item.add_marker(pytest.mark.xdist_group(group))
-        turns[file] += 1
+        if any(not mark.args for mark in item.iter_markers("extended")):
+            raise pytest.UsageError(f"{item.nodeid}: the marker `extended` needs a reason")
+        if not item.get_closest_marker("xdist_group"):
+            item.add_marker(pytest.mark.xdist_group(item.path.stem))

@@ -15,11 +15,11 @@ from shape import Offer
 
 
 def take(source: pathlib.Path, folder: pathlib.Path) -> Offer:
-    """Runs all collectors. They start their nodes in `folder`, and stop them."""
+    """Runs all collectors but exports.web, which needs Node.js. They start their nodes in `folder`,
+    and stop them."""
     with concurrent.futures.ThreadPoolExecutor() as pool:
         parts = {
             "python": pool.submit(exports.python, source / "clients" / "python"),
-            "web": pool.submit(exports.web),
             "aurora-sim": pool.submit(programs.simulator, folder),
             "aurora-node": pool.submit(programs.daemon),
             "log": pool.submit(logs.take, folder / "logs"),

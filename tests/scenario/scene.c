@@ -3,7 +3,9 @@
  * another one */
 #include "tests/scenario/scene.h"
 
+#include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "sim/host/host.h"
 
@@ -11,14 +13,21 @@ static struct cluster *current;
 
 bool scene_is_thorough(void)
 {
-    return getenv("AURORA_TEST_ALL") != NULL;
+    return scene_seeds(UINT32_MAX) > 1;
 }
 
 uint64_t scene_seeds(uint64_t all)
 {
-    if (getenv("AURORA_ALL_SEEDS") != NULL)
+    const char *wanted = getenv("AURORA_SEEDS");
+
+    if (wanted == NULL || *wanted == '\0' || strcmp(wanted, "one") == 0)
+        return 1;
+    if (strcmp(wanted, "third") == 0)
+        return (all + 2) / 3;
+    if (strcmp(wanted, "all") == 0)
         return all;
-    return scene_is_thorough() ? (all + 2) / 3 : 1;
+    fprintf(stderr, "AURORA_SEEDS is '%s', but must be one, third or all\n", wanted);
+    abort();
 }
 
 void scene_end(void)

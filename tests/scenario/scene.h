@@ -8,12 +8,11 @@
 
 #include "sim/cluster/cluster.h"
 
-/* Returns true if AURORA_TEST_ALL is set, as in .ci/run. Otherwise the slowest simulations are
- * shortened or skipped. */
-bool scene_is_thorough(void);
-/* Returns how many simulations to run, each with a different seed: `all` if AURORA_ALL_SEEDS is
- * set, a third of that in a thorough run, and otherwise one. */
+/* Returns how many of `all` simulations to run, each with a different seed. AURORA_SEEDS chooses:
+ * `one` (the default), `third` (.ci/run) or `all` (make release-check). */
 uint64_t scene_seeds(uint64_t all);
+/* Returns true if AURORA_SEEDS asks for more than one seed. */
+bool scene_is_thorough(void);
 
 /* Creates a cluster without starting any nodes. */
 struct cluster *scene_new(const struct cluster_options *);

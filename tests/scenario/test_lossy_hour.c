@@ -6,7 +6,7 @@
 #include <criterion/criterion.h>
 #include <stdio.h>
 
-TestSuite(lossy_hour, .fini = scene_end);
+TestSuite(lossy_hour_extended, .fini = scene_end);
 
 #define MANY 128
 
@@ -29,7 +29,7 @@ static uint64_t lossy_hour(uint64_t seed)
     return accusations;
 }
 
-Test(lossy_hour, no_live_node_is_declared_dead)
+Test(lossy_hour_extended, no_live_node_is_declared_dead)
 {
     uint64_t accusations = 0;
 

@@ -60,12 +60,12 @@ static struct spreading spread_records(struct cluster *c, double loss)
     return result;
 }
 
+TestSuite(records_extended, .fini = scene_end);
+
 /* Starting a thousand nodes takes most of the time, so the measurements with and without packet
  * loss use the same cluster. */
-Test(records, thousand_nodes_see_a_record_within_15_ms_and_60_at_5_percent_loss)
+Test(records_extended, thousand_nodes_see_a_record_within_15_ms_and_60_at_5_percent_loss)
 {
-    if (!scene_is_thorough())
-        cr_skip_test("too slow for `make test`: set AURORA_TEST_ALL");
     struct cluster *c = scene_boot(&(struct cluster_options){.nodes = THOUSAND, .seeds = 3});
     cluster_run_for(c, 3000); /* time to measure round trips, and for join traffic to die down */
     struct spreading calm = spread_records(c, 0);

@@ -105,9 +105,11 @@ static double registrations_per_s(struct cluster *c, unsigned seconds)
     return (double)done / seconds;
 }
 
+TestSuite(routes_extended, .fini = scene_end);
+
 /* If acknowledgements take longer only because the latency has risen, the sender must not slow
  * down. */
-Test(routes, registrations_follow_a_way_that_becomes_longer)
+Test(routes_extended, registrations_follow_a_way_that_becomes_longer)
 {
     struct cluster *c = scene_boot(&(struct cluster_options){.nodes = 5, .latency_ms = 50});
     double always = registrations_per_s(c, 2);

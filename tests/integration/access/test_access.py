@@ -16,6 +16,8 @@ import requests
 from harness import AURORA, NODE, aurora, environment, secret_file, wait_until
 from releases import RELEASES, program
 
+pytestmark = pytest.mark.extended("builds older releases")
+
 
 @pytest.fixture
 def start(cluster, tmp_path):

@@ -16,6 +16,8 @@ import pytest
 from certificates import RSA, Authority
 from harness import NODE, Cluster, Node, ended, run, wait_until
 
+pytestmark = pytest.mark.extended("has more cases than `make test` has time for")
+
 
 class Files:
     """A server certificate, its key, and the chain above it: an intermediate and a root

@@ -22,6 +22,8 @@ from harness import wait_until
 from model_server import Handler, running, serving
 from own_network import own_network  # noqa: F401  (a fixture)
 
+pytestmark = pytest.mark.extended("needs a browser")
+
 PAGE = pathlib.Path(__file__).resolve().parents[1] / "console" / "browser" / "hostile.html"
 SITE = "203.0.113.80"
 # Browsers send Sec-Fetch-Site only to the first two.

@@ -16,6 +16,8 @@ from clients import Client, at_work
 from harness import NODE, Cluster, Node, aurora, wait_until
 from releases import RELEASES, program
 
+pytestmark = pytest.mark.extended("builds older releases", minutes=2)
+
 LOOKS_S = 10  # nodes check their key file five times in this period
 
 

@@ -18,6 +18,8 @@ from model_server import Handler, running
 from own_network import own_network  # noqa: F401  (a fixture)
 from running import Running
 
+pytestmark = pytest.mark.extended("needs root")
+
 NOBODY = 65534
 needs_root = pytest.mark.skipif(os.geteuid() != 0, reason="only root can act as another user")
 

@@ -9,6 +9,8 @@ from harness import aurora, secret_file, wait_until
 from model_server import model_server
 from running import Running
 
+pytestmark = pytest.mark.extended("has more cases than `make test` has time for")
+
 CHAT = "/at/review/v1/chat/completions"
 
 

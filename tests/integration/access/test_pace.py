@@ -10,6 +10,8 @@ import pytest
 import requests
 import websockets
 
+pytestmark = pytest.mark.extended("has more cases than `make test` has time for")
+
 PEER = {"peer_id": "p", "port": 1, "archetypes": ["agent"]}
 
 

@@ -14,6 +14,8 @@ import websockets
 from harness import aurora, secret_file, wait_until
 from releases import RELEASES, program
 
+pytestmark = pytest.mark.extended("builds older releases", minutes=2)
+
 UPGRADE = (
     "Connection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 13\r\n"
     "Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n"

@@ -20,6 +20,8 @@ from model_server import page_server, serving
 from running import Running
 from test_connect import connect as connect_client
 
+pytestmark = pytest.mark.extended("needs a browser")
+
 EVIL = "https://evil.example"
 BROWSER = pathlib.Path(__file__).resolve().parents[1] / "console" / "browser"
 # With this type, fetch() sends the request immediately, without a CORS preflight.

@@ -19,6 +19,8 @@ import python_stage  # noqa: F401  (makes aurora_p2p importable)
 from harness import BUILD, aurora, run, wait_until
 from aurora_p2p import AuroraP2PClient, AuroraRefused, AuroraTLSError, AuroraUnavailable
 
+pytestmark = pytest.mark.extended("has more cases than `make test` has time for")
+
 
 @pytest.fixture
 def authority(tmp_path):

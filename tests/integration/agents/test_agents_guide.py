@@ -19,6 +19,8 @@ from agents_guide import block, line
 from dialogue import Program
 from own_network import own_network  # noqa: F401  (a fixture)
 
+pytestmark = pytest.mark.extended("needs root")
+
 # Stands in for Claude Code: answers a task like `claude -p`, saves the arguments of `claude mcp
 # add`, and runs the hook in --settings. tests/agents uses the real agents.
 CLAUDE = """#!/bin/sh

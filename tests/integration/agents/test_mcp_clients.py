@@ -5,12 +5,15 @@ import json
 import pathlib
 import subprocess
 
+import pytest
 import requests
 
 import npm
 from harness import AURORA, aurora, run, wait_until
 from python_stage import answers
 from test_messages import Listener
+
+pytestmark = pytest.mark.extended("needs npm")
 
 SOURCES = pathlib.Path(__file__).resolve().parent / "mcp"
 

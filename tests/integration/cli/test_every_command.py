@@ -12,7 +12,10 @@ import releases
 from harness import aurora, wait_until
 from hosts import STRANGER, connected_hosts
 
-pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="only root can make namespaces")
+pytestmark = [
+    pytest.mark.extended("needs root"),
+    pytest.mark.skipif(os.geteuid() != 0, reason="only root can make namespaces"),
+]
 
 INVITATION = "127.0.0.1:4780/Zk1vPqTq2bYc0H5x3nR7Ag"
 COMMANDS = [
@@ -123,7 +126,6 @@ def test_the_node_is_too_old(host):
     check_all(host, "too old")
 
 
-@pytest.mark.skipif(not os.environ.get("AURORA_TEST_ALL"), reason="builds the first release")
 def test_the_node_is_of_the_first_release(host):
     host.do("mount", "--bind", releases.program(releases.RELEASES[0]), "/usr/bin/aurora-node")
     # That release does not notify systemd, so it cannot run under the current unit.

@@ -16,6 +16,8 @@ import certificates
 import harness
 from running import Running
 
+pytestmark = pytest.mark.extended("has more cases than `make test` has time for")
+
 # Mounts a folder as the data directory of the Debian packages, visible to this command only.
 PACKAGED = """mount -t tmpfs none /var/lib && mkdir /var/lib/aurora &&
 mount --bind "$0" /var/lib/aurora && exec "$@\""""

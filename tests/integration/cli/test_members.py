@@ -21,6 +21,8 @@ from releases import RELEASES, TODAY, program
 from test_cli import shown
 from test_saved_data import set_clock  # noqa: F401 (a fixture)
 
+pytestmark = pytest.mark.extended("builds older releases")
+
 
 def members(node: Any, *words: str) -> Tuple[int, str]:
     done = harness.ended(harness.AURORA, "--data", node.data, "members", *words)

@@ -20,6 +20,8 @@ from harness import AURORA, aurora, ended, environment, free_port, secret_file, 
 from lease_kinds import network  # noqa: F401  (fixture)
 from running import Running
 
+pytestmark = pytest.mark.extended("has more cases than `make test` has time for")
+
 TIMEOUT_S = 20
 UNCONFIRMED = 7
 

@@ -12,6 +12,8 @@ import harness
 from harness import aurora
 from test_cli import shown
 
+pytestmark = pytest.mark.extended("has more cases than `make test` has time for")
+
 PAGE = (pathlib.Path(__file__).resolve().parents[3] / "docs" / "CLI.md").read_text()
 EXAMPLES = re.findall(r"^example: (?!.* --transport )(.*)", PAGE, re.M)
 

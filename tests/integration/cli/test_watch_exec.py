@@ -13,6 +13,8 @@ import requests
 from harness import free_port, wait_until
 from running import Running
 
+pytestmark = pytest.mark.extended("needs nginx")
+
 PAGE = pathlib.Path(__file__).resolve().parents[3] / "docs/DEPLOYING.md"
 TIMEOUT_S = 20
 

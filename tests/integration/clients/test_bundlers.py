@@ -13,6 +13,8 @@ import npm
 import pages
 from harness import wait_until
 
+pytestmark = pytest.mark.extended("needs a browser")
+
 SOURCES = pathlib.Path(__file__).resolve().parent / "bundlers"
 BUILD_TIMEOUT_S = 180  # the first run also compiles esbuild
 PAGE_TIMEOUT_S = 20

@@ -27,6 +27,8 @@ from python_stage import (
     trickles,
 )
 
+pytestmark = pytest.mark.extended("needs Node.js")
+
 Behaviour = Callable[[socket, Server], None]
 Serve = Callable[[Behaviour], Server]
 

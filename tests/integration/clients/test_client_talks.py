@@ -12,6 +12,8 @@ import pytest
 from drivers import SOON_S, Make, Nodes, Refusal, kept, new, record, wait_known
 from harness import Cluster, wait_until
 
+pytestmark = pytest.mark.extended("needs Node.js")
+
 # --- Messages between peers ---
 
 

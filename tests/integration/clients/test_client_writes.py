@@ -10,6 +10,8 @@ from drivers import SOON_S, Make, Refusal, kept, new, record
 from harness import Node, wait_until
 from python_stage import CANNOT_KNOW, answer, scripted_node
 
+pytestmark = pytest.mark.extended("needs Node.js")
+
 
 @pytest.mark.parametrize("protect", [False, True])
 @pytest.mark.parametrize("over_websocket", [False, True])

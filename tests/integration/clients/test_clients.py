@@ -20,6 +20,8 @@ from drivers import SOON_S, Driver, Make, Nodes, Refusal, kept, new, record, wai
 from harness import Cluster, aurora, secret_file, wait_until
 from python_stage import unused_port
 
+pytestmark = pytest.mark.extended("needs Node.js")
+
 Programs = Callable[[int], List[Driver]]
 
 BUSY = 2  # factor by which a busy machine may exceed the promised times

@@ -23,6 +23,8 @@ from own_network import own_loopback
 from python_stage import CLIENT
 from test_documented_examples import FRAMEWORKS, ROOT
 
+pytestmark = pytest.mark.extended("needs a browser")
+
 SOURCES = pathlib.Path(__file__).resolve().parent / "frameworks"
 GONE_S = 15
 PRINTER = "printer-1"

@@ -10,6 +10,8 @@ import pytest
 
 from harness import run
 
+pytestmark = pytest.mark.extended("needs pip and npm")
+
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 SYSTEM_PYTHON = "/usr/bin/python3"
 URL = f"git+file://{ROOT}"

@@ -16,6 +16,8 @@ from harness import AURORA
 from python_stage import Server, read_request, relay_to, tls_to, unused_port
 from aurora_p2p import AuroraError, AuroraP2PClient
 
+pytestmark = pytest.mark.extended("needs PySocks")
+
 ANSWER = b'{"peers":[],"count":0,"cursor":null}'
 PROXIES = ["http_proxy", "https_proxy", "all_proxy", "no_proxy"]
 

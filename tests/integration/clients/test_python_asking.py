@@ -19,6 +19,8 @@ from aurora_p2p import (
     Response,
 )
 
+pytestmark = pytest.mark.extended("has more cases than `make test` has time for")
+
 SOON_S = 20
 
 

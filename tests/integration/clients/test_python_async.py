@@ -20,6 +20,8 @@ from python_stage import (
 from aurora_p2p import AsyncAuroraP2PClient, AuroraError, AuroraLinkError, PeerInfo
 from aurora_p2p.loop import Loop
 
+pytestmark = pytest.mark.extended("has more cases than `make test` has time for")
+
 
 @pytest.fixture(autouse=True)
 def ends():

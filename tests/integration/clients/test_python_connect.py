@@ -28,6 +28,8 @@ from aurora_p2p.connection import Connection
 from aurora_p2p.nodes import Nodes, NoWebSocket
 from aurora_p2p.websocket import BINARY, CLOSE, CONTINUATION, PING, PONG, TEXT, Frames
 
+pytestmark = pytest.mark.extended("has more cases than `make test` has time for")
+
 
 @pytest.fixture
 def made():

@@ -19,6 +19,8 @@ from aurora_p2p import (
     AuroraUnavailable,
 )
 
+pytestmark = pytest.mark.extended("has more cases than `make test` has time for")
+
 
 def test_callbacks_come_and_go(node, made):
     node.register("p1")

@@ -13,6 +13,8 @@ from harness import wait_until
 from own_network import own_network  # noqa: F401 (a fixture)
 from python_stage import CLIENT
 
+pytestmark = pytest.mark.extended("needs aiortc")
+
 class Example(Program):
     def __init__(self, name, *arguments):
         path = str(CLIENT / "examples" / name)

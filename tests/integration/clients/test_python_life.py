@@ -23,6 +23,8 @@ from aurora_p2p import (
     Identity,
 )
 
+pytestmark = pytest.mark.extended("has more cases than `make test` has time for")
+
 GONE_S = 15.0  # maximum time from the end of a program until its peer is gone from all nodes
 
 

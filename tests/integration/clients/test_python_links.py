@@ -11,6 +11,8 @@ from harness import wait_until
 from python_stage import client_threads, no_thread_is_left, silent, takes, unused_port, Server
 from aurora_p2p import AuroraLinkError, AuroraP2PClient, PeerInfo
 
+pytestmark = pytest.mark.extended("has more cases than `make test` has time for")
+
 NOBODY = "http://127.0.0.1:1"  # these tests need no registry
 
 

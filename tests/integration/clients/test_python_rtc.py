@@ -16,7 +16,10 @@ from aurora_p2p import AsyncAuroraP2PClient, AuroraLinkError
 pytest.importorskip("aiortc", reason="aiortc is not installed (.ci/packages test)")
 call = pytest.importorskip("aurora_p2p.call")
 
-pytestmark = pytest.mark.usefixtures("own_network")
+pytestmark = [
+    pytest.mark.extended("needs a browser"),
+    pytest.mark.usefixtures("own_network"),
+]
 
 
 @pytest.fixture(autouse=True)

@@ -11,6 +11,8 @@ import pytest
 from harness import BUILD, run
 from python_stage import CLIENT
 
+pytestmark = pytest.mark.extended("needs mypy")
+
 # The type checker infers the type of an event from its `kind`, so the program needs no assert.
 PROGRAM = """
 from aurora_p2p import AuroraP2PClient

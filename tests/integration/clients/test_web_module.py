@@ -15,6 +15,8 @@ import pytest
 
 from harness import BUILD, run
 
+pytestmark = pytest.mark.extended("needs Node.js")
+
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 TESTS = ROOT / "tests" / "web"
 PACKAGE = BUILD / "web"

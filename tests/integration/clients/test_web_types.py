@@ -13,9 +13,12 @@ ROOT = pathlib.Path(__file__).resolve().parents[3]
 TESTS = ROOT / "tests" / "web"
 PACKAGE = BUILD / "web"
 
-pytestmark = pytest.mark.skipif(
-    shutil.which("tsc") is None, reason="no TypeScript here (node-typescript)"
-)
+pytestmark = [
+    pytest.mark.extended("needs TypeScript"),
+    pytest.mark.skipif(
+        shutil.which("tsc") is None, reason="no TypeScript here (node-typescript)"
+    ),
+]
 
 
 def check_types(folder, program, lib):

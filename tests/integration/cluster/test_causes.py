@@ -13,6 +13,8 @@ from harness import AURORA, wait_until
 from own_network import own_network  # noqa: F401 (a fixture)
 from test_network import ip, network  # noqa: F401 (a fixture)
 
+pytestmark = pytest.mark.extended("needs root")
+
 NODES = 3
 LAST = NODES - 1
 

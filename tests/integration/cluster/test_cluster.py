@@ -70,6 +70,7 @@ def test_ipv6_only_nodes_form_a_cluster(cluster):
     wait_until(lambda: "six" in first.peers(), 5, "spread over IPv6")
 
 
+@pytest.mark.extended("needs root")
 def test_a_full_disk_stops_nothing(cluster, tmp_path):
     """With its data on a full disk, a node still lists new peers, and logs the problem."""
     folder = tmp_path / "tiny"

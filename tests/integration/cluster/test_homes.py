@@ -18,6 +18,7 @@ from hosts import Host, connected_hosts
 STATIC = BUILD / "static"
 
 pytestmark = [
+    pytest.mark.extended("needs root and `make static`"),
     pytest.mark.skipif(not STATIC.exists(), reason="made by `make static`"),
     pytest.mark.skipif(os.geteuid() != 0, reason="only root can make namespaces"),
 ]

@@ -17,6 +17,7 @@ from harness import BUILD, aurora, run, wait_until
 from hosts import OWNER, ROOT, Host
 
 pytestmark = [
+    pytest.mark.extended("needs root and `make static`", minutes=2),
     pytest.mark.skipif(not (BUILD / "static").exists(), reason="made by `make static`"),
     pytest.mark.skipif(os.geteuid() != 0, reason="only root can make namespaces"),
 ]
@@ -194,8 +195,7 @@ def test_a_household_follows_the_manual(tmp_path):
         check, *upgrade = sections.pop("Upgrading the cluster")
         for name, address in zip(world.machines, ("", "192.168.1.20", "10.9.0.55", "172.31.0.5")):
             world.eventually(check)
-            if "AURORA_TEST_ALL" in os.environ:  # building a release takes minutes
-                roll_back(world.machines[name], address)
+            roll_back(world.machines[name], address)
             world.follow([(name, *step[1:]) for step in upgrade])
             world.eventually(job)
 

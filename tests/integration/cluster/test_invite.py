@@ -20,6 +20,8 @@ import requests
 from harness import Cluster, Node, aurora, secret_file, wait_until
 from hosts import Host, connected_hosts
 
+pytestmark = pytest.mark.extended("needs root")
+
 
 @pytest.fixture(name="member")
 def started_member(cluster: Cluster) -> Node:

@@ -4,8 +4,12 @@ record's own signature later."""
 
 import os
 
+import pytest
+
 from aurora_p2p.identity import Identity, signed
 from harness import wait_until
+
+pytestmark = pytest.mark.extended("has more cases than `make test` has time for")
 
 PEERS = 900  # enough for about 300 datagrams, so the log is copied in bulk
 

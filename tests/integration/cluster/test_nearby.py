@@ -19,6 +19,8 @@ from harness import wait_until
 from own_network import own_network  # noqa: F401 (a fixture)
 from test_network import ip, network  # noqa: F401 (a fixture)
 
+pytestmark = pytest.mark.extended("needs root")
+
 PORT = 4748
 QUESTION, ANSWER = 1, 2
 PACKET_BYTES = 95

@@ -16,6 +16,8 @@ from harness import aurora, wait_until
 from own_network import own_network  # noqa: F401 (a fixture)
 from test_signalling import Guest
 
+pytestmark = pytest.mark.extended("needs root")
+
 
 def ip(*words):
     subprocess.run(["ip", *words], check=True, capture_output=True)

@@ -16,6 +16,8 @@ from releases import RELEASES, TODAY, program
 from test_connect import Client, connect
 from test_network import ip, network  # noqa: F401 (a fixture)
 
+pytestmark = pytest.mark.extended("needs root")
+
 MIB = "x" * (1 << 20)
 RELAYED, PROBES = "aurora_packets_relayed_total", "aurora_probes_sent_total"
 # Addresses in the public network. HTTP has a network of its own, so that the test reaches all

@@ -5,6 +5,8 @@ import pytest
 from harness import run, wait_until
 from own_network import own_network  # noqa: F401
 
+pytestmark = pytest.mark.extended("needs root")
+
 QUICK = ["--rejoin-interval", "200ms"]
 POD = ["--forget-after", "1s"]
 

@@ -16,6 +16,8 @@ from own_network import own_network  # noqa: F401 (a fixture)
 from test_network import ip, network  # noqa: F401 (a fixture)
 from test_relay import HUB, homes, lan, start  # noqa: F401 (a fixture)
 
+pytestmark = pytest.mark.extended("needs root")
+
 QUICK = ["--probe-interval", "0.2", "--suspicion-min", "0.5"]
 PUBLIC = "198.51.100.11"
 

@@ -7,7 +7,10 @@ import pytest
 from harness import aurora, free_port, run, secret_file, wait_until
 from own_network import own_network  # noqa: F401
 
-pytestmark = pytest.mark.usefixtures("own_network")
+pytestmark = [
+    pytest.mark.extended("needs root"),
+    pytest.mark.usefixtures("own_network"),
+]
 
 
 @pytest.fixture

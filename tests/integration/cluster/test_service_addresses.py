@@ -15,6 +15,8 @@ from aurora_p2p import AuroraP2PClient, Identity
 from harness import BUILD, Cluster, ended, run, wait_until
 from own_network import own_network  # noqa: F401  (fixture)
 
+pytestmark = pytest.mark.extended("needs root")
+
 HERE, THERE, ROUTER = "10.0.0.2", "10.0.0.1", "198.51.100.1"
 
 

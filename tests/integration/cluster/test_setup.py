@@ -12,7 +12,10 @@ import certificates
 from harness import wait_until
 from hosts import OWNER, STRANGER, connected_hosts
 
-pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="only root can make namespaces")
+pytestmark = [
+    pytest.mark.extended("needs root"),
+    pytest.mark.skipif(os.geteuid() != 0, reason="only root can make namespaces"),
+]
 
 
 def installed(folder, count):

@@ -20,6 +20,8 @@ import pages
 from coturn import coturn  # noqa: F401 (a fixture)
 from running import Running
 
+pytestmark = pytest.mark.extended("needs a browser", minutes=3)
+
 SOURCES = pathlib.Path(__file__).resolve().parent / "browser"
 START_TIMEOUT_S = 60
 SCENARIO_TIMEOUT_S = 300
@@ -76,6 +78,7 @@ def calm(tmp_path_factory):
     made.close()
 
 
+@pytest.mark.xdist_group("browser-calm")  # runs beside the file's other tests
 @pytest.mark.parametrize(
     "scenario",
     [

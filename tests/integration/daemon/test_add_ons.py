@@ -19,6 +19,8 @@ from test_connect import connect
 from test_signalling import Guest
 from test_takeover import keyed, register, serve, wait_for  # noqa: F401  (fixtures)
 
+pytestmark = pytest.mark.extended("builds older releases")
+
 ROUTES = {
     "jobs": ["POST /v1/ask", "POST /v1/peers/x/ask", "GET /v1/jobs", "PUT /at/x/y", "GET /to/x/y"],
     "messages": ["POST /v1/peers/x/messages", "GET /v1/peers/x/messages", "GET /v1/messages/x",

@@ -9,6 +9,8 @@ import pytest
 from harness import BUILD, NODE, aurora, ended, environment, run, secret_file, wait_until
 from own_network import any_address, own_network  # noqa: F401
 
+pytestmark = pytest.mark.extended("has more cases than `make test` has time for")
+
 PAGE = pathlib.Path(__file__).resolve().parents[3] / "docs/CONFIGURATION.md"
 needs_network = pytest.mark.usefixtures("own_network")
 

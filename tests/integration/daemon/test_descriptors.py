@@ -13,6 +13,8 @@ import pytest
 
 from harness import aurora, wait_until
 
+pytestmark = pytest.mark.extended("has more cases than `make test` has time for")
+
 FEW = 128
 HEALTH = b"GET /health HTTP/1.1\r\nHost: x\r\n\r\n"
 

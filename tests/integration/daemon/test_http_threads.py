@@ -12,6 +12,8 @@ import pytest
 from harness import wait_until
 from test_watch import Stream
 
+pytestmark = pytest.mark.extended("has more cases than `make test` has time for")
+
 SEED = 20261122
 
 

@@ -12,6 +12,8 @@ import pytest
 from harness import NODE, run, wait_until
 from releases import RELEASES, program
 
+pytestmark = pytest.mark.extended("builds older releases")
+
 SEED = 20261226
 DEEPEST = b"[" * 1024 + b"]" * 1024
 FORGED = json.dumps({"message": "x", "from": "boss", "to": "kai", "written": 1 << 41, "origin": 1,

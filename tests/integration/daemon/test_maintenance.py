@@ -23,6 +23,8 @@ import python_stage  # noqa: F401  (makes aurora_p2p importable)
 from aurora_p2p import AuroraP2PClient, AuroraUnavailable
 from harness import wait_until
 
+pytestmark = pytest.mark.extended("has more cases than `make test` has time for")
+
 
 def test_clients_of_all_kinds_notice_no_restart(tmp_path: pathlib.Path) -> None:
     cluster = maintenance.started(tmp_path, 3)

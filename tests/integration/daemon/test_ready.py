@@ -7,8 +7,12 @@ import pathlib
 import signal
 from typing import Any, List
 
+import pytest
+
 import harness
 from harness import secret_file, wait_until
+
+pytestmark = pytest.mark.extended("has more cases than `make test` has time for")
 
 
 def reason(node: Any) -> str:

@@ -11,6 +11,8 @@ import requests
 
 import harness
 
+pytestmark = pytest.mark.extended("has more cases than `make test` has time for")
+
 CLIENTS = 4
 RESTARTS = 4
 ANSWERS_AFTER = 50  # minimum number of answers that each client gets after each restart

@@ -16,6 +16,8 @@ import pytest
 
 from harness import BUILD, NODE, free_port
 
+pytestmark = pytest.mark.extended("has more cases than `make test` has time for")
+
 DEBIAN = pathlib.Path(__file__).resolve().parents[3] / "debian"
 NOBODY = 65534
 

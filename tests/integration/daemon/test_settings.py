@@ -13,6 +13,8 @@ import pytest
 from harness import NODE, aurora, ended, environment, secret_file, wait_until
 from own_network import own_network  # noqa: F401
 
+pytestmark = pytest.mark.extended("has more cases than `make test` has time for")
+
 
 def check(*options, **variables):
     return ended(NODE, "--check", *options, env=environment(**variables))

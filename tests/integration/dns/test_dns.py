@@ -24,6 +24,8 @@ import resolved
 from harness import run, wait_until
 from own_network import own_loopback
 
+pytestmark = pytest.mark.extended("needs dig and other DNS software")
+
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 BLOCKS = re.compile(r"^```(\S+)\n(.*?)^```$", re.M | re.S)
 PRINTED = dict(BLOCKS.findall((ROOT / "docs" / "DNS.md").read_text(encoding="utf-8")))

@@ -163,6 +163,7 @@ def truncations(client: socket.socket, server: Server, count: int) -> Set[bool]:
     return seen
 
 
+@pytest.mark.extended("needs root")
 @pytest.mark.parametrize("limit", ["1", "0"])
 def test_rate_limit_truncates_only_for_other_hosts(
     namespace: Any, cluster: harness.Cluster, limit: str

@@ -16,6 +16,8 @@ from own_network import own_loopback
 from test_dns import PRINTED, Town
 from test_upstreams import VERSIONS
 
+pytestmark = pytest.mark.extended("needs programs from conda-forge")
+
 NAMES = [f"billing-service-{i}" for i in range(37)] + ["api.v2", "ORDERS", "under_score"]
 CADDY = """{{
     admin off

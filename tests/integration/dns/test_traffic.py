@@ -8,6 +8,8 @@ import pytest
 from own_network import own_loopback
 from traffic import PORTS, Aurora, Traffic, programs
 
+pytestmark = pytest.mark.extended("needs programs from conda-forge")
+
 
 def test_load_balancers_follow_failures_and_restarts(tmp_path):
     if programs() is None:

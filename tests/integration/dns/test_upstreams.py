@@ -21,6 +21,8 @@ from harness import wait_until
 from own_network import own_loopback
 from test_dns import HAPROXY, NGINX, PEERS, PRINTED, Town, through, wait_left
 
+pytestmark = pytest.mark.extended("needs programs from conda-forge")
+
 VERSIONS = {"nginx": "1.31.1", "caddy": "2.11.2", "traefik": "3.7.1"}
 PORTS = {"old nginx": 8000, "haproxy": 8001, "caddy": 8002, "traefik": 8003, "nginx": 8004}
 # These load balancers look up the peers for each new connection, so requests must wait while the

@@ -24,6 +24,8 @@ from own_network import own_loopback
 from python_stage import CLIENT
 from test_web_module import websocket_option
 
+pytestmark = pytest.mark.extended("needs a browser")
+
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 BROWSER = pathlib.Path(__file__).resolve().parents[1] / "console" / "browser"
 TUTORIAL = ROOT / "docs" / "GETTING-STARTED.md"

@@ -12,6 +12,8 @@ import harness
 from own_network import own_loopback
 from test_health import Page
 
+pytestmark = pytest.mark.extended("needs root")
+
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 TEXT = "".join((ROOT / "docs" / name).read_text() for name in ("HEALTH-CHECKS.md", "DNS.md"))
 

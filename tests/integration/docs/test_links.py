@@ -8,6 +8,10 @@ import pathlib
 import re
 import urllib.parse
 
+import pytest
+
+pytestmark = pytest.mark.extended("has more cases than `make test` has time for")
+
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 FENCED = re.compile(r"^ *```.*?^ *```$", re.M | re.S)
 LINK = re.compile(r"\]\(([^)\s]+)\)|^\[[^]\n]+\]: (\S+)$", re.M)

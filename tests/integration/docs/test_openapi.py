@@ -18,6 +18,8 @@ import cluster as promised
 import scenarios
 from scenarios_other import admin_of
 
+pytestmark = pytest.mark.extended("needs npm")
+
 ERROR = {"$ref": "#/components/responses/Malformed"}
 
 

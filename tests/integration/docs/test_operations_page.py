@@ -4,8 +4,12 @@
 import pathlib
 import re
 
+import pytest
+
 import harness
 from own_network import any_address, own_network  # noqa: F401 (fixtures)
+
+pytestmark = pytest.mark.extended("needs root")
 
 DOCS = pathlib.Path(__file__).resolve().parents[3] / "docs"
 

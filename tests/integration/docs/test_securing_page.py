@@ -14,7 +14,10 @@ import certificates
 from harness import wait_until
 from hosts import OWNER, connected_hosts
 
-pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="only root can make namespaces")
+pytestmark = [
+    pytest.mark.extended("needs root"),
+    pytest.mark.skipif(os.geteuid() != 0, reason="only root can make namespaces"),
+]
 
 PAGE = (pathlib.Path(__file__).resolve().parents[3] / "docs" / "SECURING.md").read_text("utf-8")
 NEW_KEY, NEW_TOKEN, WORKER, FIRST_DEPLOY = re.findall(r"\n\n((?:    .*\n)+)", PAGE)

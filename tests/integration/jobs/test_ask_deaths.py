@@ -17,6 +17,8 @@ from harness import Cluster, Node, aurora, wait_until
 from python_stage import CLIENT, aside, clients_with
 from aurora_p2p import AuroraP2PClient, AuroraRefused
 
+pytestmark = pytest.mark.extended("has more cases than `make test` has time for")
+
 SOON_S = 20
 # Maximum time from a worker's death until another worker has done its jobs, or they are reported as
 # lost. The docs promise 0.1 s. Waiting for the dead worker's peer to expire would take longer than

@@ -13,9 +13,13 @@ import urllib.request
 from collections.abc import Iterator
 from pathlib import Path
 
+import pytest
+
 from harness import AURORA, Node, aurora, free_port, wait_until
 from releases import RELEASES, program
 from running import Running
+
+pytestmark = pytest.mark.extended("builds older releases")
 
 
 def ask(node: Node, *words: str, status: int = 0, given: bytes = b"") -> tuple[bytes, str]:

@@ -16,6 +16,8 @@ from releases import RELEASES, program
 from running import Running
 from test_connect import connect
 
+pytestmark = pytest.mark.extended("builds older releases")
+
 TELLS = 'echo "$AURORA_ID $AURORA_FROM ${AURORA_MESSAGE:+by message}: $(cat)"'
 
 

@@ -17,6 +17,8 @@ from harness import Cluster, Node, wait_until
 from releases import RELEASES, program
 from running import Running
 
+pytestmark = pytest.mark.extended("builds older releases", minutes=2)
+
 
 @contextlib.contextmanager
 def serving(nodes: list[Node], *command: str) -> Iterator[Running]:

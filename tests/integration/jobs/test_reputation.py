@@ -12,6 +12,8 @@ from aurora_p2p import AuroraError
 from python_stage import clients_with
 from releases import RELEASES, program
 
+pytestmark = pytest.mark.extended("builds older releases")
+
 SOON_S = 15
 
 

@@ -18,6 +18,8 @@ from running import Running
 from test_acknowledging import PYTHON, WEB, wait_read
 from test_cli_serve import kai
 
+pytestmark = pytest.mark.extended("has more cases than `make test` has time for")
+
 
 def ask(node, text, query=""):
     return requests.post(node.url(f"/v1/peers/kai/ask{query}"), data=text, timeout=40)

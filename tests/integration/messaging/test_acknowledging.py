@@ -22,6 +22,8 @@ from history_peers import PEERS, STYLES, peer_environment
 from releases import RELEASES, program
 from running import Running
 
+pytestmark = pytest.mark.extended("needs Node.js", minutes=3)
+
 LIBRARIES = [(kind, style) for kind, styles in STYLES.items() for style in styles]
 LOOPS = [one for one in LIBRARIES if one[1].endswith("loop")]
 CALLBACKS = [one for one in LIBRARIES if one not in LOOPS]

@@ -9,6 +9,8 @@ from harness import aurora
 from releases import RELEASES, program
 from running import Running
 
+pytestmark = pytest.mark.extended("builds older releases")
+
 
 def send(node, *words, **more):
     return aurora("--node", node.http, "send", *words, **more)

@@ -16,6 +16,8 @@ from test_access import ask, id_of, shown, start, token_of  # noqa: F401  (start
 from test_connect import connect
 from test_waiting_messages import state, was_here_and_left
 
+pytestmark = pytest.mark.extended("builds older releases")
+
 MAILBOX = "/v1/peers/kai/messages"
 
 

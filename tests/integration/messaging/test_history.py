@@ -6,6 +6,8 @@ import pytest
 import history
 from history_check import UNAVOIDABLE, History, Visit, check
 
+pytestmark = pytest.mark.extended("needs root")
+
 ONE, TWO, DIRECT = "m_cli_serve_1_", "m_cli_serve_2_", "m_direct_serve_1_"
 
 

@@ -8,6 +8,8 @@ from releases import RELEASES, TODAY, program
 from test_access import ask, shown, start, token_of  # noqa: F401  (start is a fixture)
 from test_delivery import MAILBOX, data_of, open_mailbox, send, wait_state
 
+pytestmark = pytest.mark.extended("builds older releases")
+
 
 def test_retry_on_a_node_that_never_saw_the_message_is_not_delivered(cluster):
     origin, first_home, second_home = cluster.start(3)

@@ -12,6 +12,8 @@ from test_access import ask, id_of, shown, start, token_of  # noqa: F401  (start
 from test_connect import Client
 from test_delivery import MAILBOX, send
 
+pytestmark = pytest.mark.extended("has more cases than `make test` has time for")
+
 
 async def connect_with(node, token):
     left_open.append(await websockets.connect(f"ws://{node.http}/v1/connect?access_token={token}"))

@@ -12,6 +12,8 @@ import requests
 from aurora_p2p import AuroraP2PClient
 from harness import wait_until
 
+pytestmark = pytest.mark.extended("has more cases than `make test` has time for")
+
 
 def send(node, number, to="web"):
     response = node.post(f"/v1/peers/{to}/messages?from=mia", f"<{number}>")

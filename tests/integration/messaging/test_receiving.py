@@ -22,6 +22,8 @@ from history_peers import PEERS, peer_environment
 from releases import RELEASES, program
 from test_acknowledging import PYTHON, WEB, queue, read, states, wait_read
 
+pytestmark = pytest.mark.extended("needs Node.js")
+
 # Each program prints the data and attempts of its messages. Message 1 fails twice. At its third
 # attempt, the program closes the client.
 CONSUMERS = {

@@ -11,6 +11,8 @@ from releases import RELEASES, program
 from test_connect import connect
 from test_reading_elsewhere import read, register, send
 
+pytestmark = pytest.mark.extended("builds older releases")
+
 
 def peek(node, wait=3):
     messages = node.get(f"/v1/peers/web/messages?peek=true&wait={wait}").json()

@@ -13,6 +13,8 @@ from harness import wait_until
 from running import Running
 from test_connect import connect
 
+pytestmark = pytest.mark.extended("has more cases than `make test` has time for")
+
 
 def write(node, to, text, sender="pi", **query):
     return requests.post(

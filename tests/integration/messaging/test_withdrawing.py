@@ -13,6 +13,8 @@ from harness import AURORA, wait_until
 from history_peers import PEERS, peer_environment
 from test_access import ask, id_of, shown, start, token_of  # noqa: F401  (start is a fixture)
 
+pytestmark = pytest.mark.extended("has more cases than `make test` has time for")
+
 # Each recipient appends its messages to the file $RUNS. At message 1, it then waits for $GATE.
 PYTHON = """
 import os, sys

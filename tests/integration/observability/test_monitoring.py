@@ -6,10 +6,13 @@ import pathlib
 import re
 import subprocess
 
+import pytest
 import requests
 
 from certificates import Authority
 from harness import aurora, ended, free_port, wait_until
+
+pytestmark = pytest.mark.extended("needs Prometheus")
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 ALERTS = ROOT / "monitoring" / "aurora-alerts.yml"

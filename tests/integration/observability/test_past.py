@@ -3,7 +3,11 @@
 
 from datetime import datetime
 
+import pytest
+
 from harness import aurora, secret_file, wait_until
+
+pytestmark = pytest.mark.extended("has more cases than `make test` has time for")
 
 
 def test_the_past_survives_a_restart(cluster):

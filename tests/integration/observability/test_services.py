@@ -5,7 +5,11 @@ import collections
 import json
 import re
 
+import pytest
+
 from harness import aurora, ended
+
+pytestmark = pytest.mark.extended("needs Prometheus")
 
 CLASSES = ["healthy", "unknown", "failing", "maintenance"]
 ODD_NAME = 'a"b\\é'

@@ -14,6 +14,8 @@ import harness
 from aurora_p2p import AuroraError
 from python_stage import clients_with
 
+pytestmark = pytest.mark.extended("has more cases than `make test` has time for")
+
 SOON_S = 10
 
 

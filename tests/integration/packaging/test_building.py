@@ -11,6 +11,8 @@ import pytest
 
 from harness import BUILD, ended, run
 
+pytestmark = pytest.mark.extended("tests the packaging, and not the programs")
+
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 OBJECT = "build/crypto/hex.o"
 

@@ -24,7 +24,10 @@ PAGE = ROOT / "docs/CONTAINERS.md"
 IMAGE = "localhost/aurora"
 PATH = "/usr/sbin:/usr/bin:/sbin:/bin"
 
-pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="needs root")
+pytestmark = [
+    pytest.mark.extended("needs root and `make static`", minutes=2),
+    pytest.mark.skipif(os.geteuid() != 0, reason="needs root"),
+]
 
 # Settings that also work inside virtual machines and containers without systemd or overlayfs.
 CONTAINERS_CONF = """

@@ -14,6 +14,8 @@ from hosts import connected_hosts
 from installations import (STATIC, assert_runs, check_boots, check_key_is_followed,
                            install_packages, membership, only_long, release_packages)  # fmt: skip
 
+pytestmark = pytest.mark.extended("needs root and `make static`", minutes=5)
+
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 UNIT = "aurora.service"
 

@@ -23,6 +23,7 @@ ROOT = Path(__file__).resolve().parents[3]
 STATIC = BUILD / "static"
 
 pytestmark = [
+    pytest.mark.extended("needs root and `make static`"),
     pytest.mark.skipif(not STATIC.exists(), reason="made by `make static`"),
     pytest.mark.skipif(os.geteuid() != 0, reason="only root can make namespaces"),
 ]

@@ -14,6 +14,8 @@ import pytest
 
 from harness import ended
 
+pytestmark = pytest.mark.extended("tests the packaging, and not the programs")
+
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 PACKAGES = ROOT / ".ci" / "packages"
 BUSY = "E: Could not get lock /var/lib/apt/lists/lock. It is held by process 4321 (apt-get)"

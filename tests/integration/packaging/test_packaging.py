@@ -18,6 +18,8 @@ from certificates import Authority
 from harness import AURORA, BUILD, NODE, aurora, run, wait_until
 from own_network import own_network  # noqa: F401 (a fixture)
 
+pytestmark = pytest.mark.extended("tests the packaging, and not the programs")
+
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 PACKAGING = ROOT / "packaging"
 SIM = BUILD / "aurora-sim"

@@ -18,7 +18,10 @@ STATIC = {
     "arm64": (BUILD.with_name(f"{BUILD.name}-arm64") / "static", "qemu-aarch64-static"),
 }
 
-pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="only root may chroot")
+pytestmark = [
+    pytest.mark.extended("needs root and `make static`"),
+    pytest.mark.skipif(os.geteuid() != 0, reason="only root may chroot"),
+]
 
 
 class Root:

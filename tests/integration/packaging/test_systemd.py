@@ -15,6 +15,7 @@ from installations import (LONG, OLD, STATIC, check_boots, check_key_is_followed
                            membership, only_long, release_installer)  # fmt: skip
 
 pytestmark = [
+    pytest.mark.extended("needs root and `make static`"),
     pytest.mark.skipif(not STATIC.exists(), reason="made by `make static`"),
     pytest.mark.skipif(os.geteuid() != 0, reason="only root can make namespaces"),
 ]

@@ -14,6 +14,8 @@ from llama_cpp import llama, llama_program
 from model_server import serving
 from tiny_model import WIDTH, write_model
 
+pytestmark = pytest.mark.extended("needs programs from conda-forge")
+
 # Restricts the model to letters and spaces, because its random bytes would not be valid UTF-8.
 LETTERS = {"grammar": "root ::= [a-z ]+"}
 

@@ -20,6 +20,8 @@ from running import Running
 from test_network import network  # noqa: F401 (a fixture)
 from test_relay import HUB, homes, lan, start  # noqa: F401 (`lan` is a fixture)
 
+pytestmark = pytest.mark.extended("needs npm")
+
 SOURCES = pathlib.Path(__file__).resolve().parent / "models"
 
 

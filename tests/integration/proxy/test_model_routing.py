@@ -25,6 +25,8 @@ from model_server import Handler, Models, running
 from own_network import own_network  # noqa: F401 (a fixture)
 from running import Running
 
+pytestmark = pytest.mark.extended("builds older releases", minutes=2)
+
 CHAT = "/at/gpu/v1/chat/completions"
 
 

@@ -8,11 +8,15 @@ import pathlib
 import re
 import shlex
 
+import pytest
+
 from harness import Cluster, aurora, secret_file, wait_until
 from model_server import model_server
 from own_network import own_network  # noqa: F401  (a fixture)
 from running import Running
 from test_agents_guide import done, home, running  # noqa: F401  (`home` is a fixture)
+
+pytestmark = pytest.mark.extended("needs root")
 
 GUIDE = pathlib.Path(__file__).resolve().parents[3] / "docs" / "MODELS.md"
 

@@ -24,6 +24,8 @@ from own_network import own_network  # noqa: F401 (a fixture)
 from running import Running
 from tiny_model import write_model
 
+pytestmark = pytest.mark.extended("needs programs from conda-forge")
+
 SOURCES = pathlib.Path(__file__).resolve().parent / "models"
 WORDS = {"the", "quick", "brown", "fox"}
 LONG_NAME = "hf.co/somebody/A-Model-With-A-Long-Name-24B-Instruct-2506-GGUF:UD-Q4_K_XL"

@@ -24,6 +24,8 @@ from model_server import serving
 from raw_server import OK, SWITCH, UPGRADE, RawServer, exchange, open_websocket, send
 from running import Running
 
+pytestmark = pytest.mark.extended("has more cases than `make test` has time for")
+
 ROUNDS = 120
 BODY_ROUNDS = int(os.environ.get("AURORA_ROUNDS", 60))
 METHODS = ["GET"] * 6 + ["HEAD", "POST", "PUT", "PATCH", "DELETE", "OPTIONS", "QUERY", "COPY"]

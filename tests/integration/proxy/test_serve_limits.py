@@ -15,6 +15,8 @@ from model_server import Handler, model_server, serving
 from own_network import own_network  # noqa: F401  (a fixture)
 from running import Running
 
+pytestmark = pytest.mark.extended("has more cases than `make test` has time for")
+
 WEBSOCKET = (
     "Connection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 13\r\n"
     "Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n"

@@ -24,6 +24,8 @@ from model_server import WORDS, Models, model_server, serving, shown
 from running import Running
 from test_connect import connect
 
+pytestmark = pytest.mark.extended("has more cases than `make test` has time for")
+
 EVIL = "https://evil.example"
 
 

@@ -16,6 +16,8 @@ from certificates import Authority
 from harness import wait_until
 from releases import RELEASES, program
 
+pytestmark = pytest.mark.extended("builds older releases")
+
 
 class Server(http.server.ThreadingHTTPServer):
     """A web server that responds with 200, or with the statuses that the test puts in `script`."""

@@ -14,6 +14,8 @@ import harness
 from python_stage import Server, read_request
 from releases import RELEASES, program
 
+pytestmark = pytest.mark.extended("builds older releases")
+
 
 class Service:
     """A program with a health page."""

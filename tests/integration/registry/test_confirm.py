@@ -25,6 +25,8 @@ from harness import free_port, left_open, wait_until
 from test_journals import disk  # noqa: F401  (a fixture)
 from test_watch import Stream
 
+pytestmark = pytest.mark.extended("needs root")
+
 LIMIT_S = 0.2  # how long a write waits for a nearby node
 MOST = 0.8  # the share of writes that all nodes must confirm
 PATIENT = ["--suspicion-min", "120"]  # keeps a frozen node from being declared dead

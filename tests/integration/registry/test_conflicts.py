@@ -13,6 +13,8 @@ from harness import TimedOut, wait_until
 from lease_kinds import SelfCertifying
 from lease_kinds import make_peers, network  # noqa: F401  (fixtures)
 
+pytestmark = pytest.mark.extended("needs root")
+
 
 @pytest.fixture
 def split(network, make_peers):  # noqa: F811

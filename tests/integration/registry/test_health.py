@@ -18,6 +18,8 @@ from certificates import Authority
 from harness import wait_until
 from releases import RELEASES, program
 
+pytestmark = pytest.mark.extended("builds older releases")
+
 
 class Page(http.server.ThreadingHTTPServer):
     """A web server that responds to everything with `status`."""

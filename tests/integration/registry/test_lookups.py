@@ -26,6 +26,8 @@ from aurora_p2p import AuroraP2PClient
 from harness import wait_until
 from test_health import javascript
 
+pytestmark = pytest.mark.extended("has more cases than `make test` has time for")
+
 PEER_COUNT, SERVICE_COUNT = 20000, 200
 # The first 10,000 peers of this service are unhealthy, so that no first page or sample has a peer
 # that may be chosen.

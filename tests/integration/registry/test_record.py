@@ -14,6 +14,8 @@ from harness import wait_until
 from lease_kinds import network  # noqa: F401  (fixture)
 from releases import RELEASES, program
 
+pytestmark = pytest.mark.extended("builds older releases")
+
 
 @pytest.fixture
 def port():

@@ -20,6 +20,8 @@ from harness import TimedOut, wait_until
 from lease_kinds import FAST_TIMERS
 from record_model import FIELDS, Check, Description, Model
 
+pytestmark = pytest.mark.extended("has more cases than `make test` has time for")
+
 SEEDS = [int(seed) for seed in os.environ.get("AURORA_MODEL_SEEDS", "1").split(",")]
 STEPS = int(os.environ.get("AURORA_MODEL_STEPS", "500"))
 # The first node declares "sometimes" now and then, and the two others always declare "shared".

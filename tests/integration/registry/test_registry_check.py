@@ -6,6 +6,8 @@ import pytest
 from registry_check import INCONSISTENCIES, LASTING, Checker
 from registry_clients import Client, Recording
 
+pytestmark = pytest.mark.extended("tests our own tools, and not the programs")
+
 
 def request(kind, time, version=1, outcome="ok", ttl_s=60, server="a", confirmed=2):
     return {"kind": kind, "began": time - 0.01, "time": time, "peer": "p", "version": version,

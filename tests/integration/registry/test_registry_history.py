@@ -9,6 +9,8 @@ import pytest
 from harness import ended
 from releases import RELEASES, program
 
+pytestmark = pytest.mark.extended("needs root", minutes=4)
+
 SCRIPT = pathlib.Path(__file__).with_name("registry_history.py")
 UNAVAILABLE = 2
 

@@ -10,6 +10,8 @@ from aurora_p2p import AuroraP2PClient, Identity
 from harness import BUILD, NODE, aurora, ended, run, wait_until
 from releases import RELEASES, program
 
+pytestmark = pytest.mark.extended("builds older releases")
+
 
 def record(node, peer_id):
     return node.get(f"/v1/peers/{peer_id}").json()

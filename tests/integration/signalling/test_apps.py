@@ -12,6 +12,8 @@ import apps
 import harness
 import own_network
 
+pytestmark = pytest.mark.extended("needs a browser", minutes=4)
+
 
 @pytest.fixture(scope="module")
 def place(tmp_path_factory: Any) -> Iterator[Tuple[apps.Browser, harness.Cluster]]:

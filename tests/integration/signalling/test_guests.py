@@ -11,6 +11,8 @@ import harness
 from guests import KINDS, meet
 from python_stage import relay_to
 
+pytestmark = pytest.mark.extended("needs a browser")
+
 ROUNDS = 10
 
 

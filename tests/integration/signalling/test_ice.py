@@ -8,10 +8,13 @@ import socket
 import struct
 import subprocess
 
+import pytest
 import requests
 
 from coturn import coturn  # noqa: F401 (a fixture)
 from harness import aurora, ended, secret_file, wait_until
+
+pytestmark = pytest.mark.extended("needs coturn")
 
 COOKIE = 0x2112A442
 

@@ -72,6 +72,7 @@ class Torrenter(Guest):
         return str((await self.hear(answer=ANY))["offer_id"])
 
 
+@pytest.mark.extended("builds older releases")
 @pytest.mark.parametrize("release", RELEASES[1:], ids=lambda release: release.version)
 async def test_torrents_are_shared_with_clients_at_older_nodes(
     cluster: Cluster, release: Any

@@ -15,6 +15,8 @@ import pytest
 
 from harness import BUILD, ended, wait_until
 
+pytestmark = pytest.mark.extended("has more cases than `make test` has time for")
+
 SIM = BUILD / "aurora-sim"
 CRASH, LIVENESS, INTERRUPTED = 127, 128, 130
 SMALL = ["--nodes", "6", "--duration", "3"]

@@ -9,6 +9,8 @@ import pytest
 
 from harness import BUILD
 
+pytestmark = pytest.mark.extended("needs Node.js")
+
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 TESTS = ROOT / "tests" / "sim" / "web"
 TIMEOUT_S = 60

@@ -17,6 +17,8 @@ import pytest
 from harness import wait_until
 from test_sim import SIM, sim
 
+pytestmark = pytest.mark.extended("has more cases than `make test` has time for")
+
 PLANS = pathlib.Path(__file__).resolve().parents[3] / "packaging" / "plans"
 SMALL = """site North 4 nodes
 site South 3 nodes

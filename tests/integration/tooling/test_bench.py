@@ -25,6 +25,8 @@ import size  # noqa: E402
 import storm  # noqa: E402
 import table  # noqa: E402
 
+pytestmark = pytest.mark.extended("tests our own tools, and not the programs")
+
 H2LOAD = """starting benchmark...
 Application protocol: h2c
 

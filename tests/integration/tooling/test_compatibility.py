@@ -11,6 +11,8 @@ import pytest
 
 from releases import ROOT
 
+pytestmark = pytest.mark.extended("needs root")
+
 TESTS = """
 import os, pathlib, socket
 

@@ -10,7 +10,11 @@ import re
 import shutil
 import subprocess
 
+import pytest
+
 import harness
+
+pytestmark = pytest.mark.extended("tests our own tools, and not the programs")
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 BENCH = ROOT / "tests" / "bench"

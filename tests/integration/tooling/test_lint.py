@@ -12,10 +12,13 @@ import pytest
 import harness
 
 LINT = pathlib.Path(__file__).resolve().parents[2] / "lint" / "run"
-pytestmark = pytest.mark.skipif(
-    not all(map(shutil.which, ("clang-tidy", "mypy", "npm", "git"))),
-    reason="needs the packages of make lint",
-)
+pytestmark = [
+    pytest.mark.extended("needs the linters"),
+    pytest.mark.skipif(
+        not all(map(shutil.which, ("clang-tidy", "mypy", "npm", "git"))),
+        reason="needs the packages of make lint",
+    ),
+]
 
 BAD_C = "static inline int same(int a) { return a == a; }\n"
 BAD_JS = "export function twice(a) { const unused = 1; return 2 * a; }\n"

@@ -1,15 +1,18 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Tests tests/run on small test suites with known outcomes."""
+"""Tests tests/run and tests/repeat on small test suites with known outcomes."""
 
 from __future__ import annotations
 
 import pathlib
 import shutil
+import sys
 from typing import List, Tuple
 
 import pytest
 
 from harness import ended, environment, run
+
+pytestmark = pytest.mark.extended("tests our own tools, and not the programs")
 
 HERE = pathlib.Path(__file__).resolve().parent
 
@@ -34,7 +37,8 @@ CRITERION = """
 #include <criterion/criterion.h>
 #include <stdio.h>
 #include <stdlib.h>
-Test(suite, passes) { cr_assert(1); }
+#include <unistd.h>
+Test(suite_extended, passes) { if (getenv("HANG") != NULL) pause(); }
 Test(suite, skips) { cr_skip_test("no huge pages"); }
 Test(suite, disabled, .disabled = true) { cr_assert(0); }
 Test(suite, fails) { cr_assert(getenv("FAIL") == NULL); }
@@ -43,21 +47,34 @@ Test(suite, leaks) { if (getenv("LEAK") != NULL) fputs("LeakSanitizer: leaks\\n"
 """
 
 
-def runner(folder: pathlib.Path, *words: object, **variables: str) -> Tuple[int, List[str]]:
-    """Returns the exit status of tests/run and the lines that it has printed."""
+def runner(
+    folder: pathlib.Path, *words: object, script: str = "run", **variables: str
+) -> Tuple[int, List[str]]:
+    """Returns the exit status of a script in tests/ and the lines that it has printed."""
     inherited = {name: text for name, text in environment().items() if "PYTEST" not in name}
     inherited["PYTEST_ADDOPTS"] = "--maxprocesses=1"  # each worker costs half a second of CPU
-    done = ended(HERE.parents[1] / "run", "--jobs", 1, *words, cwd=folder, timeout=300,
+    done = ended(HERE.parents[1] / script, *words, cwd=folder, timeout=300,
                  env={**inherited, **variables})  # fmt: skip
     print(done.stdout, done.stderr)
     return done.returncode, done.stdout.splitlines()
 
 
-def run_suite(folder: pathlib.Path, source: str, **more_files: str) -> Tuple[int, List[str]]:
+def write_suite(folder: pathlib.Path, source: str, **more_files: str) -> None:
     (folder / "suite").mkdir()
     for name, text in {"test_a": PRELUDE + source, **more_files}.items():
         (folder / "suite" / f"{name}.py").write_text(text)
-    return runner(folder, "--pytest", "suite")
+
+
+def run_suite(folder: pathlib.Path, source: str, **more_files: str) -> Tuple[int, List[str]]:
+    write_suite(folder, source, **more_files)
+    return runner(folder, "--retry", "suite")
+
+
+def test_nothing_is_retried_by_default(tmp_path: pathlib.Path) -> None:
+    write_suite(tmp_path, FLAKY % ["a"])
+    status, lines = runner(tmp_path, "suite")
+    assert (status, lines[-1]) == (1, "1 passed, 1 failed, 0 skipped")
+    assert lines[-2] == "failed: suite/test_a.py::test_flaky[a]"
 
 
 def test_three_retries_and_all_skips_are_named(tmp_path: pathlib.Path) -> None:
@@ -72,21 +89,21 @@ def test_known():
     absent = 'import pytest\npytest.importorskip("absent", reason="absent is not installed")\n'
     status, lines = run_suite(tmp_path, source, test_b=absent)
     assert status == 0
-    assert sorted(lines[-8:-2]) == [
-        "retried: suite/test_a.py::test_flaky[a]: flaky, passed",
-        "retried: suite/test_a.py::test_flaky[b@c]: flaky, passed",
-        "retried: suite/test_a.py::test_flaky[d.e]: flaky, passed",
+    assert sorted(lines[-7:-1]) == [
+        "flaky: suite/test_a.py::test_flaky[a]",
+        "flaky: suite/test_a.py::test_flaky[b@c]",
+        "flaky: suite/test_a.py::test_flaky[d.e]",
         "skipped 1: expected to fail: known bug (suite/test_a.py::test_known)",
         "skipped 1: needs root (suite/test_a.py::test_skips)",
         "skipped 1: whole file: absent is not installed (suite/test_b.py)",
     ]
-    assert lines[-2:] == ["retries: 3 (at most 3)", "4 passed, 0 failed, 3 skipped"]
+    assert lines[-1] == "4 passed, 0 failed, 3 skipped"
 
 
 def test_four_failures_are_not_retried(tmp_path: pathlib.Path) -> None:
     status, lines = run_suite(tmp_path, FLAKY % list("abcd"))
     assert status == 1
-    assert lines[-2:] == ["retries: 0 (at most 3)", "1 passed, 4 failed, 0 skipped"]
+    assert lines[-1] == "1 passed, 4 failed, 0 skipped"
 
 
 def test_a_retry_that_fails_or_skips_counts_as_one_failure(tmp_path: pathlib.Path) -> None:
@@ -104,15 +121,15 @@ def test_skips_later():
     pytest.skip("gone")
 """)
     assert status == 1
-    assert "retried: suite/test_a.py::test_skips_later: failed again" in lines
-    assert lines[-2:] == ["retries: 2 (at most 3)", "1 passed, 2 failed, 0 skipped"]
+    assert "retrying suite/test_a.py::test_skips_later" in lines
+    assert lines[-1] == "1 passed, 2 failed, 0 skipped"
 
 
 def test_a_file_that_cannot_be_imported_fails_without_a_retry(tmp_path: pathlib.Path) -> None:
     status, lines = run_suite(tmp_path, "", test_b="import absent\n")
     assert status == 1
     assert "failed: suite/test_b.py" in lines
-    assert lines[-2] == "retries: 0 (at most 3)"
+    assert not any(line.startswith("retrying") for line in lines)
 
 
 def test_an_interrupted_run_fails_although_its_failed_test_is_flaky(tmp_path: pathlib.Path) -> None:
@@ -138,8 +155,8 @@ def program(tmp_path_factory: pytest.TempPathFactory) -> pathlib.Path:
 def test_criterion_skips_are_counted(tmp_path: pathlib.Path, program: pathlib.Path) -> None:
     status, lines = runner(tmp_path, program)
     assert status == 0
-    assert "skipped 1: no huge pages (area/test_x suite::skips)" in lines
-    assert lines[-2:] == ["retries: 0 (at most 3)", "4 passed, 0 failed, 2 skipped"]
+    assert "skipped 1: no huge pages (test_x suite::skips)" in lines
+    assert lines[-1] == "4 passed, 0 failed, 2 skipped"
 
 
 def test_criterion_failures_and_crashes_are_named(
@@ -147,8 +164,8 @@ def test_criterion_failures_and_crashes_are_named(
 ) -> None:
     status, lines = runner(tmp_path, program, FAIL="1")
     assert status == 1
-    assert lines[-4:] == ["failed: area/test_x suite::crashes", "failed: area/test_x suite::fails",
-                          "retries: 0 (at most 3)", "2 passed, 2 failed, 2 skipped"]  # fmt: skip
+    assert lines[-3:] == ["failed: test_x suite::crashes", "failed: test_x suite::fails",
+                          "2 passed, 2 failed, 2 skipped"]  # fmt: skip
 
 
 def test_a_sanitizer_report_or_a_missing_summary_fails(
@@ -156,3 +173,41 @@ def test_a_sanitizer_report_or_a_missing_summary_fails(
 ) -> None:
     status, lines = runner(tmp_path, program, shutil.which("true"), LEAK="1")
     assert (status, lines[-1]) == (1, "4 passed, 2 failed, 2 skipped")
+
+
+@pytest.mark.parametrize("only, summary", [("quick", "3 passed, 0 failed, 1 skipped"),
+                                           ("extended", "1 passed, 0 failed, 0 skipped")])
+def test_criterion_suites_are_selected_by_name(tmp_path, program, only, summary) -> None:
+    status, lines = runner(tmp_path, "--only", only, program)
+    assert (status, lines[-1]) == (0, summary)
+
+
+def test_a_pattern_that_matches_no_test_fails(tmp_path, program) -> None:
+    assert runner(tmp_path, f"{program}::suite/fails")[0] == 0
+    assert runner(tmp_path, f"{program}::typo/*")[0] == 1
+
+
+def test_a_hanging_program_shows_progress_and_is_killed(tmp_path, program) -> None:
+    status, lines = runner(tmp_path, f"{program}::*/passes", HANG="1", AURORA_TEST_TIMEOUT="5",
+                           AURORA_TEST_PROGRESS="1")  # fmt: skip
+    assert status == 1
+    assert lines[0].startswith("...") and "test_x 0 done" in lines[0]
+    assert "    [RUN ] suite_extended::passes" in lines
+
+
+def test_files_that_make_test_does_not_import_have_only_extended_tests() -> None:
+    def collected(*options: str) -> List[str]:
+        output = run(sys.executable, "-m", "pytest", "-q", "-p", "no:cacheprovider",
+                     "--collect-only", *options, HERE.parent)  # fmt: skip
+        return [line for line in output.splitlines() if ".py::" in line]
+
+    # conftest.py leaves files out only for the first spelling.
+    assert collected("-m", "not extended") == collected("-m", "not (extended)") != []
+
+
+def test_repeat_counts_the_failures_of_each_test(tmp_path: pathlib.Path) -> None:
+    write_suite(tmp_path, FLAKY % ["a"])
+    status, lines = runner(tmp_path, "--times", 2, "suite", script="repeat")
+    assert status == 1
+    assert lines[-2:] == ["failed 1 of 2 times: suite/test_a.py::test_flaky[a]",
+                          "1 of 2 runs passed"]  # fmt: skip

@@ -19,6 +19,8 @@ from model_server import model_server, running, serving
 from own_network import own_network  # noqa: F401  (a fixture)
 from running import Running
 
+pytestmark = pytest.mark.extended("has more cases than `make test` has time for")
+
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 PAGE_MAX_BYTES = 10_000
 

@@ -21,7 +21,8 @@ ROOT = pathlib.Path(__file__).resolve().parents[3]
 PROMISES = ROOT / "tests" / "promises"
 sys.path.append(str(PROMISES))
 
-import offer  # noqa: E402  (needs the path above)
+import exports  # noqa: E402  (needs the path above)
+import offer  # noqa: E402
 import shape  # noqa: E402
 import tables  # noqa: E402
 
@@ -32,13 +33,28 @@ def promised() -> shape.Offer:
     return dict(json.loads((PROMISES / "released.json").read_text(encoding="utf-8")))
 
 
-def test_all_that_was_released_is_still_there(
-    promised: shape.Offer, tmp_path: pathlib.Path
-) -> None:
-    del promised["tables"]
-    lines = shape.broken(promised, offer.take(ROOT, tmp_path))
+@pytest.fixture(scope="module")
+def offered(tmp_path_factory: pytest.TempPathFactory) -> shape.Offer:
+    """Uses every route, message and tool of this build, and returns what they responded."""
+    return offer.take(ROOT, tmp_path_factory.mktemp("offer"))
+
+
+def test_all_that_was_released_is_still_there(promised: shape.Offer, offered: shape.Offer) -> None:
+    del promised["tables"], promised["web"]
+    lines = shape.broken(promised, offered)
     if lines:
         pytest.fail("\n".join(["broken since the release:", *lines]), pytrace=False)
+
+
+def test_every_current_route_message_and_tool_works_on_real_nodes(offered: shape.Offer) -> None:
+    paths = [str(path.relative_to(ROOT)) for path in (ROOT / "node").rglob("*.[ch]")]
+    current = tables.take(paths, lambda path: (ROOT / path).read_text(encoding="utf-8"))
+    assert tables.uncovered(current, offered) == [], "add a scenario in tests/promises"
+
+
+@pytest.mark.extended("needs Node.js")
+def test_the_web_client_exports_all_that_was_released(promised: shape.Offer) -> None:
+    assert shape.broken(promised["web"], exports.web()) == []
 
 
 def test_every_released_route_message_and_tool_is_promised(promised: shape.Offer) -> None:

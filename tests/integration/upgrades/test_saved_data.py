@@ -233,6 +233,7 @@ def test_queued_messages_are_delivered_once_and_in_order(node: Node, said: Said)
 WITH_COMMAND_TOKENS = sorted(path.parent for path in RELEASES.glob("*/command-tokens"))
 
 
+@pytest.mark.extended("needs root, who saved the token")
 @pytest.mark.parametrize("release", WITH_COMMAND_TOKENS, ids=lambda path: path.name)
 def test_local_commands_keep_their_token(node: Node, said: Said, release: pathlib.Path) -> None:
     if (release / "command-tokens").read_text().split()[1] != getpass.getuser():

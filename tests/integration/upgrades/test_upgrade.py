@@ -18,6 +18,8 @@ from releases import RELEASES, TODAY, Release, program
 from test_asking import ask, serving
 from test_connect import connect
 
+pytestmark = pytest.mark.extended("builds older releases", minutes=5)
+
 # Dropped packets of these kinds show that the versions do not understand each other.
 REFUSALS = re.compile(r'(?:malformed|bad_signature|forged|version|conflict)"\} [^0].*')
 # Events that may happen on a busy machine, when a probe fails. All other warnings are faults.
