@@ -16,14 +16,14 @@ static void conn_set_free(struct conn_set **at)
 }
 
 /* Returns true if the set of connections has expired: its connections have not renewed the lease
- * for a whole TTL, or its node is gone. A set that began after `since_ms` outlasts its node, which
- * may only be unreachable, because the client has probably moved there. */
+ * for a whole TTL, or its node is gone. A set that has renewed it after `since_ms` outlasts its
+ * node, which may only be unreachable, because the client may have moved there, or back there. */
 static bool conn_set_is_over(const struct gossip *g, const struct conn_set *conn_set,
                              uint64_t since_ms)
 {
     const struct member *node = members_find(g, conn_set->node);
     bool is_gone = node == NULL || (node != g->members->self && !member_is_live(g, node));
-    return g->now.mono_ms >= conn_set->until_ms || (is_gone && conn_set->since_ms <= since_ms);
+    return g->now.mono_ms >= conn_set->until_ms || (is_gone && conn_set->renewed_ms <= since_ms);
 }
 
 /* Removes a connection set from the lease's list, and sets `since_ms` to when it began. Returns
@@ -60,13 +60,15 @@ void conn_set_add(struct gossip *g, struct lease *lease, uint64_t node, uint64_t
     uint64_t since_ms = g->now.mono_ms, until_ms = since_ms + lease->ttl_s * 1000ull;
     if (first != NULL && first->next == NULL && first->node == node && first->number == number) {
         first->until_ms = until_ms; /* shortcut, because most leases have one set of connections */
+        first->renewed_ms = g->now.mono_ms;
         return;
     }
     conn_set_take_out(lease, node, number, &since_ms);
     if (conn_sets_left(g, lease, since_ms) >= CONN_SETS_MAX)
         return;
     struct conn_set *conn_set = mem_alloc(sizeof *conn_set);
-    *conn_set = (struct conn_set){lease->conn_sets, node, number, until_ms, since_ms};
+    *conn_set =
+        (struct conn_set){lease->conn_sets, node, number, until_ms, since_ms, g->now.mono_ms};
     lease->conn_sets = conn_set;
 }
 

@@ -18,7 +18,8 @@ struct conn_set {
     uint64_t node;   /* tag of the node with these connections */
     uint64_t number; /* number of the HTTP thread that serves the connections, starting at 1 */
     uint64_t until_ms;
-    uint64_t since_ms; /* when the set first renewed the lease */
+    uint64_t since_ms;   /* when the set first renewed the lease */
+    uint64_t renewed_ms; /* when it last did */
 };
 
 /* Call this when a connection in this set has created or renewed the lease. */

@@ -95,3 +95,30 @@ Test(conn_set, newer_set_on_an_unreachable_node_keeps_the_lease)
     cr_assert_gt(says(cast->core->tag, 1, true).expires_in_ms, 0U);
     cr_assert(cast_sees(cast, "p"));
 }
+
+/* The client moves here and back again. Its farewell from the other node was lost in between. */
+Test(conn_set, older_set_on_an_unreachable_node_keeps_the_lease_if_it_has_renewed_since)
+{
+    says(cast->actors[0].tag, 1, false);
+    says(cast->core->tag, 1, true);
+    cast_run(cast, 1000);
+    says(cast->core->tag, 1, false);
+    cast_run(cast, 1000);
+    says(cast->actors[0].tag, 1, false);
+    cast_set_state(cast, 0, MEMBER_DEAD);
+    cr_assert_gt(says(cast->core->tag, 1, true).expires_in_ms, 0U);
+    cr_assert(cast_sees(cast, "p"));
+}
+
+Test(conn_set, set_on_a_dead_node_keeps_nothing_after_the_client_has_reconnected)
+{
+    says(cast->actors[0].tag, 1, false);
+    says(cast->core->tag, 1, true);
+    cast_run(cast, 1000);
+    says(cast->actors[0].tag, 1, false);
+    cast_run(cast, 1000);
+    says(cast->core->tag, 1, false);
+    cast_set_state(cast, 0, MEMBER_DEAD);
+    says(cast->core->tag, 1, true);
+    cr_assert_not(cast_sees(cast, "p"));
+}
