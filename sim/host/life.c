@@ -3,6 +3,7 @@
 #include "sim/host/life.h"
 
 #include "sim/checks/checks.h"
+#include "sim/checks/model.h"
 #include "sim/host/host.h"
 
 #include <assert.h>
@@ -131,5 +132,6 @@ void node_start_copy(struct world *world, size_t from, size_t to)
     world->copies++;
     world_fault(world, to, 'k', from);
     world_note_fault(world, from);
+    model_start(world, to, DISK_NONE); /* the copy has replaced all that this node had saved */
     node_start(world, to, DISK_LATEST);
 }

@@ -191,6 +191,16 @@ Test(model, deregistration_is_lost_only_with_the_disk)
     expect_failures(I40, 0);
 }
 
+Test(model, own_lease_is_lost_when_the_disk_is_replaced_by_a_copy)
+{
+    const struct model_peer *peer = world->checks->model.peers;
+
+    cluster_start_copy(cluster, 1, 0);
+    cr_assert_eq(peer->replicas[0].write, 0);
+    cr_assert_eq(peer->replicas[0].lease.write, 0);
+    expect_failures(I39, 0);
+}
+
 Test(model, early_expiry_is_reported)
 {
     cluster_run_for(cluster, (TTL_S - 5) * 1000);
