@@ -159,6 +159,7 @@ static void compare_with_model(struct world *world, const struct group *group,
             (home != SIZE_MAX || !exception_is_forgotten(world, node, peer, newest, record)))
             must_not_be_older(world, node, peer, record.write, witness);
         if (!seen->is_visible && home != SIZE_MAX &&
+            !exception_is_held_by_liar(world, node, peer->number) &&
             (is_old(world, seen->since_us) || !exception_is_new_home_gone(world, node, peer, home)))
             peer_failed(world, node, I41, peer->number, "is missing before the end of its lease on",
                         home);

@@ -145,6 +145,19 @@ bool exception_is_new_home_gone(const struct world *world, size_t node,
     return false;
 }
 
+/* A malicious node can adopt a peer, and withhold that record from the peer's real home node, which
+ * then cannot take the peer back. Returns true if such a record wins on `node`. Once it is a hidden
+ * orphan, the peer is missing there until the record expires. */
+bool exception_is_held_by_liar(const struct world *world, size_t node, size_t number)
+{
+    struct gossip_peer_info peer;
+
+    return gossip_peer_find(world->nodes[node].core, intern_name(&world->peer_ids, number),
+                            &peer) &&
+           statement_kind_of(blob_span(peer.record)) != STATEMENT_DELETION &&
+           identity_is_byzantine(world, peer.home);
+}
+
 /* Each node counts the grace period from when it lost contact with the home node. Returns true if
  * `node` may therefore have hidden a peer that `other` lists: it is cut off from a running home
  * node, or has received as much as `other` from one that is gone. */

@@ -105,6 +105,7 @@ bool exception_is_forgotten(const struct world *, size_t node, const struct mode
                             size_t write, struct model_record);
 bool exception_may_hide(const struct world *, const struct model_peer *,
                         const struct model_lease *);
+bool exception_is_held_by_liar(const struct world *, size_t node, size_t number);
 bool exception_is_new_home_gone(const struct world *, size_t node, const struct model_peer *,
                                 size_t home);
 bool exception_is_remembered_longer(const struct world *, size_t node, size_t number);

@@ -201,6 +201,17 @@ Test(model, own_lease_is_lost_when_the_disk_is_replaced_by_a_copy)
     expect_failures(I39, 0);
 }
 
+Test(model, only_the_record_of_a_malicious_home_excuses_a_missing_peer)
+{
+    size_t number = world->checks->model.peers->number;
+
+    checks_on_lie(world, 1);
+    cr_assert_not(exception_is_held_by_liar(world, 2, number));
+    checks_on_lie(world, 0);
+    cr_assert(exception_is_held_by_liar(world, 2, number));
+    expect_failures(I41, 0);
+}
+
 Test(model, early_expiry_is_reported)
 {
     cluster_run_for(cluster, (TTL_S - 5) * 1000);
