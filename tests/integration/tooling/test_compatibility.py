@@ -1,11 +1,15 @@
 # SPDX-License-Identifier: Apache-2.0
-"""tests/compatibility/run fails for every difference that is neither permitted nor flaky."""
+"""tests/compatibility/run selects the tests of a release that have changed, and fails for every
+difference that is neither permitted nor flaky."""
 
 from __future__ import annotations
 
+import argparse
 import os
 import pathlib
+import re
 import runpy
+from typing import Any
 
 import pytest
 
@@ -33,21 +37,213 @@ def test_differs_too():
 """
 
 
+@pytest.fixture(scope="module")
+def runner() -> Any:
+    """Returns the global variables of the script."""
+    return runpy.run_path(str(ROOT / "tests/compatibility/run"))["main"].__globals__
+
+
 @pytest.mark.skipif(os.geteuid() != 0, reason="needs root")
-def test_only_a_lasting_difference_without_an_entry_fails() -> None:
-    def prepare(_suite: object, tree: pathlib.Path) -> list[str]:
+def test_only_a_lasting_difference_without_an_entry_fails(
+    runner: Any, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    def prepare(_suite: object, _selection: object, tree: pathlib.Path) -> None:
         (tree / "tests").mkdir(parents=True)
         (tree / "tests/test_old.py").write_text(TESTS)
-        return ["tests/test_old.py"]
 
-    runner = runpy.run_path(str(ROOT / "tests/compatibility/run"))
-    runner["run_suite"].__globals__["prepare"] = prepare
-    suite = runner["suites"]()[0]._replace(name="old")
-    permitted = ["test_old.py::test_differs", "test_old.py::test_is_isolated"]
-    *lines, totals = runner["run_suite"](suite, permitted, [])
-    assert sorted(lines) == [
+    monkeypatch.setitem(runner, "prepare", prepare)
+    permitted = ["test_old.py::test_differs", "test_old.py::test_is_isolated",
+                 "test_old.py::test_not_selected"]  # fmt: skip
+    selection = runner["Selection"](["tests/test_old.py"])
+    arguments = argparse.Namespace(all=False, options=[])
+    outcomes, totals = runner["run_suite"](runner["suites"]()[0], selection, permitted, arguments)
+    assert sorted(runner["summarize"]("old", outcomes, permitted)) == [
         "failed: old tests/test_old.py::test_differs_too",
         "flaky: old tests/test_old.py::test_flaky",
         "no longer differs: old test_old.py::test_is_isolated",
     ]
-    assert totals.startswith("old: 2 passed, 1 failed, 1 permitted")
+    assert ": 1 passed, 1 failed, 1 flaky, 1 permitted, 0 skipped" in totals
+
+
+# --- Selecting Python tests ---
+
+SUITE = {
+    "t/conftest.py": """
+@pytest.fixture
+def node():
+    return harness.Node()
+import harness
+""",
+    "t/support/harness.py": """
+class Node:
+    def get(self): return "GET"
+    def stop(self): return "TERM"
+""",
+    "t/a/helpers.py": "def expected(): return 200",
+    "t/a/peer.mjs": "exit(0)",
+    "t/a/test_a.py": """
+import pytest
+from aurora_p2p import Client
+from helpers import expected
+
+ROOT = HERE.parents[2]
+LIMIT = 5
+CASES = [1, 2]
+CASES.append(3)
+
+def is_small(value):
+    return value < LIMIT
+
+@pytest.fixture
+def peer():
+    return start(ROOT, "a/peer.mjs")
+
+def test_plain(node):
+    assert node.get() == "plain"
+
+def test_helper(node):
+    assert is_small(node.get())
+
+@pytest.mark.parametrize("case", CASES)
+def test_table(case):
+    assert Client(case)
+
+@pytest.mark.usefixtures("peer")
+def test_fixture(node):
+    assert node.stop() == expected()
+""",
+}
+EXTENDED = 'pytest.mark.extended("slow")'
+PLAIN = 'def test_plain(node):\n    assert node.get() == "plain"\n'
+ALL = "fixture helper plain table"
+
+
+def edited(suite: dict[str, str], old: str, new: str) -> dict[str, str]:
+    assert sum(text.count(old) for text in suite.values()) == 1
+    return {path: text.replace(old, new) for path, text in suite.items()}
+
+
+def selected(runner: Any, *later: dict[str, str]) -> str:
+    changes = runner["changes"]
+    later_tests = [test for suite in later for test in changes.Suite(suite).tests]
+    tests = changes.changed(changes.Suite(SUITE).tests, later_tests)
+    return " ".join(sorted(test.name.removeprefix("test_") for test in tests))
+
+
+@pytest.mark.parametrize("old, new", [
+    ("def test_plain(node):", 'def test_plain(node):\n    """Text."""  # more\n'),
+    ("def test_plain(node):", "def test_renamed(\n    node: Node\n) -> None:"),
+    ('== "plain"', "== 'plain', 'a message'"),
+    ("def test_plain", f"@{EXTENDED}\ndef test_plain"),
+    ("LIMIT = 5", f"LIMIT = 5\npytestmark = {EXTENDED}"),
+    ("LIMIT = 5", f"LIMIT = 5\npytestmark = [{EXTENDED}, pytest.mark.uses_addons]"),
+    ("[1, 2]", f"[1, pytest.param(2, marks={EXTENDED})]"),
+    ("LIMIT = 5", "LIMIT = 5\nUNUSED = 1\ndef test_new(): pass"),
+    ("parents[2]", "parents[3]"),
+    ("class Node:", "class Node:\n    def new(self): pass"),
+])  # fmt: skip
+def test_edit_that_cannot_change_a_result_selects_nothing(runner: Any, old: str, new: str) -> None:
+    assert selected(runner, edited(SUITE, old, new)) == ""
+
+
+@pytest.mark.parametrize("old, new, expected", [
+    ('== "plain"', '== "other"', "plain"),
+    (PLAIN, "", "plain"),
+    ("def test_plain", "@pytest.mark.skip\ndef test_plain", "plain"),
+    ("value < LIMIT", "value <= LIMIT", "helper"),
+    ("LIMIT = 5", "LIMIT = 6", "helper"),
+    ("[1, 2]", "[1]", "table"),
+    ("[1, 2]", "[1, pytest.param(2, marks=pytest.mark.xfail)]", "table"),
+    ("CASES.append(3)", "", "table"),
+    ("import Client", "import NewClient as Client", "table"),
+    ("start(ROOT", "spawn(ROOT", "fixture"),
+    ("return 200", "return 503", "fixture"),
+    ("exit(0)", "exit(1)", "fixture"),
+    ("LIMIT = 5", f"LIMIT = 5\npytestmark = [{EXTENDED}, pytest.mark.skip]", ALL),
+    ("LIMIT = 5", "LIMIT = 5\n@pytest.fixture(autouse=True)\ndef patch(): pass", ALL),
+    ("LIMIT = 5", "LIMIT = 5\n@pytest.fixture\ndef node(): pass", "fixture helper plain"),
+])  # fmt: skip
+def test_edit_selects_the_tests_that_depend_on_it(
+    runner: Any, old: str, new: str, expected: str
+) -> None:
+    assert selected(runner, edited(SUITE, old, new)) == expected
+
+
+def test_moved_tests_and_helpers_are_unchanged(runner: Any) -> None:
+    assert selected(runner, {**edited(SUITE, PLAIN, ""), "t/b/test_b.py": PLAIN}) == ""
+    moved = edited(SUITE, "from helpers", "from shared")
+    moved["t/support/shared.py"] = moved.pop("t/a/helpers.py")
+    assert selected(runner, moved) == ""
+
+
+def test_changed_support_code_selects_one_test_that_uses_it(runner: Any) -> None:
+    assert selected(runner, edited(SUITE, '"TERM"', '"KILL"')) == "fixture"
+    assert selected(runner, edited(SUITE, '"GET"', '"HEAD"')) == "plain"
+    assert selected(runner, edited(SUITE, "harness.Node()", "harness.Node(1)")) == "plain"
+
+
+def test_any_later_suite_can_cover_a_test(runner: Any) -> None:
+    assert selected(runner, edited(SUITE, "= 5", "= 6"), edited(SUITE, PLAIN, "")) == ""
+
+
+# --- Selecting JavaScript tests ---
+
+WEB_SUITE = {"a.test.mjs": """import { test } from 'node:test';
+const LIMIT = 5;
+function isSmall(value) {
+  return value < LIMIT;
+}
+after(() => close());
+
+test('plain', () => {
+  assert.match(get('http://host'), /it's/); // a comment
+});
+testOf('helper', () => isSmall(1));
+for (const each of [
+  1, 2,
+])
+  test(`table ${each}`, () => {});
+"""}  # fmt: skip
+
+
+@pytest.mark.parametrize("old, new, expected", [
+    ("// a comment", "/* it's\nanother one */", ""),
+    ("isSmall(1)", "isSmall(\n  1\n)", ""),
+    ("{ test }", "{ after, test }", ""),
+    ("//host", "//other", "plain"),
+    ("/it's/", "/it is/", "plain"),
+    ("LIMIT = 5", "LIMIT = 6", "helper"),
+    ("testOf('helper', () => isSmall(1));", "", "helper"),
+    ("1, 2,", "1,", "table"),
+    ("close()", "reset()", "plain helper table"),
+])  # fmt: skip
+def test_javascript_file_keeps_only_its_changed_tests(
+    runner: Any, old: str, new: str, expected: str
+) -> None:
+    later = {"moved.test.mjs": edited(WEB_SUITE, old, new)["a.test.mjs"]}
+    text = runner["web_changes"].changed(WEB_SUITE, [later]).get("a.test.mjs", "")
+    assert " ".join(name for name in ("plain", "helper", "table") if name in text) == expected
+    assert not text or text.count("\n") == WEB_SUITE["a.test.mjs"].count("\n")
+
+
+def test_every_current_javascript_test_is_recognized(runner: Any) -> None:
+    """The selection has no real parser, so a new way of writing tests could escape it."""
+    web_changes = runner["web_changes"]
+    for path in (ROOT / "tests/web").glob("*.test.mjs"):
+        text = path.read_text(encoding="utf-8")
+        titles = re.findall(r"^ *test\w*\(\s*['\"`]", text, re.M)
+        assert len(web_changes.tests_of(text)) == len(titles) > 0, path.name
+
+
+# --- Selecting clients ---
+
+
+@pytest.mark.parametrize("path, has_changed", [
+    ("clients/web/peer.js", True), ("clients/python/aurora_p2p/client.py", True),
+    ("clients/python/aurora_p2p/version.py", False), ("clients/web/console/page.js", False),
+])  # fmt: skip
+def test_only_code_of_a_client_makes_it_differ(
+    runner: Any, monkeypatch: pytest.MonkeyPatch, path: str, has_changed: bool
+) -> None:
+    monkeypatch.setitem(runner, "sources", lambda release, *_: {path: release.version})
+    assert runner["has_changed"](runner["LIBRARIES"], runner["RELEASES"][-1]) == has_changed
