@@ -5,6 +5,7 @@ difference that is neither permitted nor flaky."""
 from __future__ import annotations
 
 import argparse
+import filecmp
 import os
 import pathlib
 import re
@@ -63,6 +64,21 @@ def test_only_a_lasting_difference_without_an_entry_fails(
         "no longer differs: old test_old.py::test_is_isolated",
     ]
     assert ": 1 passed, 1 failed, 1 flaky, 1 permitted, 0 skipped" in totals
+
+
+def test_first_release_runs_only_with_all_and_keeps_its_libraries(
+    runner: Any, tmp_path: pathlib.Path
+) -> None:
+    if not (ROOT / ".git").exists():
+        pytest.skip("needs the git history")
+    [suite] = [one for one in runner["suites"]() if one.release.version == "0.1.0"]
+    assert runner["select"](suite, [], is_whole=False).tests == []
+    selection = runner["select"](suite, [], is_whole=True)
+    assert any("/test_cluster.py::" in test for test in selection.tests)
+    runner["prepare"](suite, selection, tmp_path)
+    assert (tmp_path / "clients/python/aurora_p2p/budget.py").exists()  # removed in 1.2.0
+    for name in ("aurora", "aurora-node"):
+        assert filecmp.cmp(tmp_path / "build" / name, runner["BUILD"] / name, shallow=False)
 
 
 # --- Selecting Python tests ---
