@@ -66,7 +66,7 @@ def test_only_a_lasting_difference_without_an_entry_fails(
     assert ": 1 passed, 1 failed, 1 flaky, 1 permitted, 0 skipped" in totals
 
 
-def test_first_release_runs_only_with_all_and_keeps_its_libraries(
+def test_early_release_runs_only_with_all_and_keeps_its_libraries(
     runner: Any, tmp_path: pathlib.Path
 ) -> None:
     if not (ROOT / ".git").exists():
@@ -77,6 +77,7 @@ def test_first_release_runs_only_with_all_and_keeps_its_libraries(
     assert any("/test_cluster.py::" in test for test in selection.tests)
     runner["prepare"](suite, selection, tmp_path)
     assert (tmp_path / "clients/python/aurora_p2p/budget.py").exists()  # removed in 1.2.0
+    assert (tmp_path / "build/web/aurora.wasm").exists()
     for name in ("aurora", "aurora-node"):
         assert filecmp.cmp(tmp_path / "build" / name, runner["BUILD"] / name, shallow=False)
 
