@@ -46,6 +46,8 @@ static const char *const result_names[RESULTS] = {
     [RESULT_AWAY] = "away",
     [RESULT_LOST] = "lost",
     [RESULT_NOT_SAVED] = "not_saved",
+    [RESULT_FORBIDDEN] = "forbidden",
+    [RESULT_STATIC] = "static",
 };
 
 static const char *const member_names[] = {

@@ -38,6 +38,8 @@ enum gossip_result {
     RESULT_AWAY,      /* the letter was not delivered, because its receiver was not connected */
     RESULT_LOST,      /* the letter was abandoned, and may or may not have been delivered */
     RESULT_NOT_SAVED, /* the write is visible, but no node could save it */
+    RESULT_FORBIDDEN, /* the permit does not cover the peer's record */
+    RESULT_STATIC,    /* the permit does not allow this write to a static service */
     RESULTS
 };
 const char *gossip_result_name(enum gossip_result);
@@ -60,6 +62,7 @@ struct gossip_registration {
      * kept, and adopted if it is a hidden orphan. */
     bool is_fallback;
     struct span seen; /* observations about the peer (struct gossip_observed) */
+    struct permit permit;
 };
 
 /* A client's request to change a peer's health data. */
@@ -181,6 +184,7 @@ struct gossip_reply {
     /* For RESULT_INVALID, the invalid field's name in the HTTP API. Otherwise NULL. */
     const char *field;
     struct blob *record;    /* the peer's record, or NULL if this node does not have it */
+    struct span archetype;  /* for RESULT_FORBIDDEN, the refused one; points into `record` */
     uint64_t wall_ms;       /* time at which the peer's home node carried out the command */
     uint64_t expires_in_ms; /* remaining time of the lease at `wall_ms` */
     /* For GOSSIP_PUBLISH and GOSSIP_COUNT, the number of group members on all nodes, and how many

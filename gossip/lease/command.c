@@ -12,6 +12,7 @@
 #include "gossip/lease/batch.h"
 #include "gossip/lease/forward.h"
 #include "gossip/lease/lease.h"
+#include "gossip/lease/permit.h"
 #include "gossip/lease/register.h"
 #include "gossip/lease/reissue.h"
 #include "gossip/membership/link.h"
@@ -191,7 +192,26 @@ enum gossip_result command_unknown(const struct gossip *g)
     return sync_is_complete(g) ? RESULT_UNKNOWN_PEER : RESULT_NOT_READY;
 }
 
-void command_run(struct gossip *g, struct peer *peer, const struct command *command,
+void command_authorize(const struct gossip *g, const struct peer *peer, struct command *command,
+                       struct gossip_reply *reply)
+{
+    struct record record;
+    reply->result = RESULT_OK;
+    if (peer == NULL || peer_winner(g, peer) == NULL || !entry_is_record(peer_winner(g, peer))) {
+        reply->result = RESULT_UNKNOWN_PEER;
+    } else if (command->permit.scope.len > 0 || command->permit.action != WRITE_AS_OWNER) {
+        statement_record_of(peer_winner(g, peer)->blob, &record);
+        if (command->permit.overrides_token) {
+            command->has_token = true;
+            memcpy(command->token_hash, record.token_hash, sizeof command->token_hash);
+        }
+        reply->result = permit_check(&command->permit, &record, &reply->archetype);
+    }
+    if (reply->result == RESULT_FORBIDDEN)
+        reply->record = blob_retain(peer_winner(g, peer)->blob);
+}
+
+void command_run(struct gossip *g, struct peer *peer, struct command *command,
                  struct gossip_reply *reply)
 {
     assert(peer != NULL && reply->record == NULL);
@@ -200,9 +220,8 @@ void command_run(struct gossip *g, struct peer *peer, const struct command *comm
      * is gone. So don't end the lease, but let it expire. */
     if (command->is_farewell && !peer_is_ours(g, peer))
         return;
-    if (!entry_is_record(peer_winner(g, peer)))
-        reply->result = RESULT_UNKNOWN_PEER;
-    else if (command->kind != COMMAND_DEREGISTER && !peer_is_ours(g, peer))
+    command_authorize(g, peer, command, reply);
+    if (reply->result == RESULT_OK && command->kind != COMMAND_DEREGISTER && !peer_is_ours(g, peer))
         reply->result = take_over(g, peer, command);
     if (reply->result != RESULT_OK)
         return;
@@ -262,7 +281,7 @@ static uint64_t seq_of(const struct blob *statement)
     return record.seq;
 }
 
-static void command_answer(struct gossip *g, const struct command *command, struct answered *answer)
+static void command_answer(struct gossip *g, struct command *command, struct answered *answer)
 {
     struct peer *peer;
     struct member *home;
@@ -300,7 +319,7 @@ static void command_answer(struct gossip *g, const struct command *command, stru
 }
 
 static void command_take(struct gossip *g, struct member *from, struct member *origin,
-                         const struct command *command, struct span statement)
+                         struct command *command, struct span statement)
 {
     struct answered answer = {.origin = command->origin, .number = command->request};
     struct blob *blob = signing_verify(g, statement, STATEMENT_COMMAND, &origin->life->id);

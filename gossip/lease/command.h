@@ -26,9 +26,13 @@ enum command_route command_route(struct gossip *, struct span peer_id, struct pe
                                  struct member **home);
 /* Returns the result for ROUTE_UNKNOWN, which is "not ready" if the peer may exist after all. */
 enum gossip_result command_unknown(const struct gossip *);
+/* Checks the command's permit against the peer's current record, and sets the reply's result. If
+ * the permit overrides the lease token, copies that token into the command. `peer` may be NULL. */
+void command_authorize(const struct gossip *, const struct peer *, struct command *,
+                       struct gossip_reply *);
 /* Carries out the command on this node, adopting the peer if necessary. Sets all fields of the
  * reply except `request`. */
-void command_run(struct gossip *, struct peer *, const struct command *, struct gossip_reply *);
+void command_run(struct gossip *, struct peer *, struct command *, struct gossip_reply *);
 /* Handles a FORWARD message: carries out its command, or relays it to the target. */
 void command_on_message(struct gossip *, struct member *from, const struct wire_message *);
 void command_free(struct gossip *);

@@ -60,6 +60,7 @@ struct forward {
     struct gossip_reply settled;
     uint64_t settled_seq;
     uint8_t peer_id[PEER_ID_MAX_BYTES];
+    uint8_t scope[]; /* `command.permit.scope` points here */
 };
 
 void forward_init(struct gossip *g)
@@ -104,7 +105,7 @@ uint64_t forward_next_number(const struct gossip *g, uint64_t *next)
 
 static struct forward *forward_make(struct gossip *g, const struct gossip_command *asked)
 {
-    struct forward *forward = mem_alloc(sizeof *forward);
+    struct forward *forward = mem_alloc(sizeof *forward + asked->to_home.permit.scope.len);
     struct span *peer_id = &forward->command.peer_id;
     forward->request = asked->request;
     forward->wait = asked->wait;
@@ -115,6 +116,7 @@ static struct forward *forward_make(struct gossip *g, const struct gossip_comman
     assert(peer_id->len <= sizeof forward->peer_id);
     memcpy(forward->peer_id, peer_id->data, peer_id->len);
     peer_id->data = forward->peer_id;
+    span_take(&forward->command.permit.scope, &(uint8_t *){forward->scope});
     LIST_INSERT_HEAD(&g->forwards->all, forward, next);
     g->forwards->count++;
     return forward;
@@ -330,12 +332,26 @@ static void command_sign(struct gossip *g, struct forward *forward, const struct
     signing_made(g, forward->statement);
 }
 
-static void forward_aim(struct gossip *g, struct forward *forward, struct member *home)
+/* Sends the command if its permit allows that, because the home node never sees the permit. Returns
+ * false otherwise, and may then have freed `forward`. */
+static bool forward_aim(struct gossip *g, struct forward *forward, struct member *home)
 {
+    struct command *command = &forward->command;
+    struct gossip_reply reply = {.wall_ms = g->now.wall_ms};
+    command_authorize(g, registry_peer(g, command->peer_id), command, &reply);
+    if (reply.result == RESULT_UNKNOWN_PEER && command->permit.scope.len > 0) {
+        forward_look_up(g, forward);
+        return false;
+    }
+    if (reply.result != RESULT_OK && reply.result != RESULT_UNKNOWN_PEER) {
+        forward_end(g, forward, reply);
+        return false;
+    }
     command_sign(g, forward, home);
     forward->began_ms = g->now.mono_ms;
     forward->sent_count = 0;
     forward_send(g, forward, home);
+    return true;
 }
 
 /* Sends the command to the home node to which the peer has moved. Returns false if it has moved too
@@ -345,7 +361,7 @@ static bool forward_follow(struct gossip *g, struct forward *forward, struct mem
     if (forward->moves >= MOVES_MAX)
         return false;
     forward->moves++;
-    forward_aim(g, forward, home);
+    (void)forward_aim(g, forward, home);
     return true;
 }
 
@@ -384,6 +400,8 @@ static void forward_route(struct gossip *g, struct forward *forward, enum gossip
     struct member *home;
     enum command_route route = command_route(g, forward->command.peer_id, &peer, &home);
     bool is_deletion = forward->command.kind == COMMAND_DEREGISTER;
+    if (home != NULL && forward->command.permit.scope.len > 0 && peer_winner(g, peer)->is_delete)
+        route = ROUTE_UNKNOWN; /* the peer has moved, and the permit needs its new record */
     if (route == ROUTE_UNKNOWN && if_unknown != RESULT_OK) {
         forward_fail(g, forward, if_unknown);
     } else if (route == ROUTE_UNKNOWN) {
@@ -396,8 +414,8 @@ static void forward_route(struct gossip *g, struct forward *forward, enum gossip
     } else {
         if (is_deletion)
             forward->command.seq = conflict_write_seq(g, lease_known_seq(g, peer));
-        g->stats.forwards++;
-        forward_aim(g, forward, home);
+        if (forward_aim(g, forward, home))
+            g->stats.forwards++;
     }
 }
 

@@ -10,6 +10,7 @@
 #include "gossip/lease/conn_set.h"
 #include "gossip/lease/holder.h"
 #include "gossip/lease/lease.h"
+#include "gossip/lease/permit.h"
 #include "gossip/records/conflict.h"
 #include "gossip/records/sync.h"
 
@@ -142,6 +143,12 @@ static bool entrant_check(struct gossip *g, struct entrant *entrant, size_t othe
         return false;
     struct peer *peer = registry_peer(g, fresh->peer_id);
     const struct record *known = winner_read(g, peer, &record) ? &record : NULL;
+    if (known != NULL)
+        reply->result = permit_check(&registration->permit, known, &reply->archetype);
+    if (reply->result != RESULT_OK) {
+        reply->record = blob_retain(peer_winner(g, peer)->blob);
+        return false;
+    }
     if (known != NULL && registration->is_fallback &&
         !peer_description_is_same(&known->peer, fresh)) {
         fallback_decline(g, peer, known, entrant);

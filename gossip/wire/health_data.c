@@ -81,6 +81,12 @@ bool health_data_can_resume(const struct record *record, const struct record *ow
     return parts_read(record, &parts) && parts.is_paused && is_run_by(&parts, own);
 }
 
+bool health_data_is_static(const struct record *record)
+{
+    struct parts parts;
+    return parts_read(record, &parts) && (parts.flags & HEALTH_FLAG_STATIC) != 0;
+}
+
 bool health_data_is_taken_over(const struct record *record)
 {
     struct parts parts;

@@ -37,6 +37,8 @@ enum {
 
 /* Returns true if `record` has a paused check that this node's record `own` has running. */
 bool health_data_can_resume(const struct record *record, const struct record *own);
+/* Returns true if the record is that of a static service. */
+bool health_data_is_static(const struct record *);
 /* Returns true if the record's home node runs its paused check anyway. */
 bool health_data_is_taken_over(const struct record *);
 /* Makes the node `tag` the record's home, and the author of its health data. The check is paused,

@@ -221,6 +221,17 @@ struct head {
     uint64_t wall_ms;
 };
 
+/* WRITE_AS_OWNER is any write that needs the peer's lease token even from an administrator. */
+enum write_action { WRITE_AS_OWNER, WRITE_TOKENLESS_HEARTBEAT, WRITE_REMOVE, WRITE_REPORT };
+
+/* What the client of a write may change (permit.h). It is never encoded. Zeros add no limits. */
+struct permit {
+    struct span scope; /* the access token's rights with a final NUL, or empty for all peers */
+    enum write_action action;
+    bool is_admin;
+    bool overrides_token; /* the client needs no lease token */
+};
+
 /* Commands that a client can send to its peer's home node. Any other kind is answered with
  * "invalid". */
 enum command_kind { COMMAND_HEARTBEAT = 1, COMMAND_DEREGISTER = 2 };
@@ -243,6 +254,7 @@ struct command {
     /* True if the last connection of `conn_set` has closed. The command then does not renew the
      * lease. Older home nodes treat it as a heartbeat. */
     bool is_farewell;
+    struct permit permit;
     /* --- Set by the node that forwards the command --- */
     uint64_t origin;
     uint64_t target;

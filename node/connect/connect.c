@@ -166,6 +166,7 @@ void connect_drop_peer(struct connect *connect)
 void connect_take_peer(struct connect *connect, const struct pending *registration)
 {
     struct api *api = connect->conn.api;
+    struct caller caller = hold_caller(&connect->conn.hold);
 
     memcpy(connect->token, registration->token, sizeof connect->token);
     connect->terms = connect->asked_terms;
@@ -174,6 +175,7 @@ void connect_take_peer(struct connect *connect, const struct pending *registrati
         .peer_id = span_of(connect->peer_id, connect->peer_id_bytes),
         .has_token = true,
         .conn_set = api->http.thread + 1,
+        .permit = caller_permit(api, &caller, WRITE_AS_OWNER),
     };
     token_hash(span_of_text(connect->token), connect->heartbeat.token_hash);
     connect->home = api->options.tag;
@@ -314,6 +316,8 @@ static void schedule_removal(struct connect *connect)
     bool may_return = is_expelled || (is_cut && !connect->terms.ends_at_once);
 
     removal.is_farewell = true;
+    /* The permit ends with the connection. A farewell ends only a lease that it has renewed. */
+    removal.permit = (struct permit){0};
     if (removal.peer_id.len > 0 && !api->http.is_stopping && !connect->must_go &&
         (is_cut || is_expelled || ends_with_page(connect)))
         delayed_removal_add(api, &removal, may_return ? RECONNECT_MS : 0, connect_is_back);

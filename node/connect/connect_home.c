@@ -10,6 +10,7 @@
 
 #include "base/mem.h"
 #include "gossip/core/letter.h"
+#include "gossip/lease/permit.h"
 #include "node/cluster/control_message.h"
 #include "node/cluster/view/health.h"
 #include "node/connect/connect.h"
@@ -109,14 +110,16 @@ bool connect_in_use(const struct api *api, const struct command *end, const stru
 
 /* --- Losing the lease to another client --- */
 
-/* Returns true if the node that holds the peer's lease would accept a heartbeat from this
- * connection. */
-static bool lease_fits(const struct connect *connect, const struct record *record)
+/* Returns the result that a heartbeat from this connection would get for this record. */
+static enum gossip_result lease_check(const struct connect *connect, const struct record *record)
 {
-    return !record->has_token ||
-           memcmp(record->token_hash, connect->heartbeat.token_hash, sizeof record->token_hash) ==
-               0 ||
-           is_registering(connect, record->token_hash);
+    const struct command *own = &connect->heartbeat;
+    struct span refused;
+
+    if (record->has_token && !is_registering(connect, record->token_hash) &&
+        memcmp(record->token_hash, own->token_hash, sizeof record->token_hash) != 0)
+        return RESULT_WRONG_TOKEN;
+    return permit_check(&own->permit, record, &refused);
 }
 
 static void connect_lose(struct connect *connect, enum gossip_result why)
@@ -144,8 +147,9 @@ void connect_check_lease(struct connect *connect)
         return;
     }
     statement_record_of(peer->record, &record);
-    if (!lease_fits(connect, &record)) {
-        connect_lose(connect, RESULT_WRONG_TOKEN);
+    enum gossip_result result = lease_check(connect, &record);
+    if (result != RESULT_OK) {
+        connect_lose(connect, result);
     } else if (view_home_of(view, peer)->tag != connect->home) {
         /* Another node's registration has won before ours was answered, so peer_changed() has not
          * seen this connection. The new home must still learn of it. */
@@ -193,8 +197,9 @@ static void peer_changed(struct api *api, struct span peer_id, const struct goss
     TABLE_FOREACH(connect, &api->connects->by_peer_id, view_hash(&api->view, peer_id)) {
         if (!span_equal(connect->heartbeat.peer_id, peer_id))
             continue;
-        if (!lease_fits(connect, &record))
-            connect_lose(connect, RESULT_WRONG_TOKEN);
+        enum gossip_result result = lease_check(connect, &record);
+        if (result != RESULT_OK)
+            connect_lose(connect, result);
         has_moved |= connect->home != event->peer.home;
         connect_follow(connect, event->peer.home);
     }
@@ -358,6 +363,7 @@ static void ask_taking(struct connect *connect, struct http_exchange *exchange,
         return;
     }
     registration.peer.peer_id = connect->heartbeat.peer_id;
+    registration.permit = connect->heartbeat.permit;
     memcpy(registration.shown_hash, connect->heartbeat.token_hash, sizeof registration.shown_hash);
     api_change_record(api, exchange, ROUTE_V1_REGISTER, &change);
 }

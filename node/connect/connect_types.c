@@ -128,10 +128,9 @@ static bool answered_register(struct connect *connect, struct http_exchange *exc
 static void ask_renewal(struct connect *connect, struct http_exchange *exchange,
                         const struct json_object *message)
 {
-    struct command command = connect->heartbeat;
-
+    (void)message;
     pending_of(exchange)->has_shown_token = true;
-    api_heartbeat(connect->conn.api, exchange, NULL, message->text, &command);
+    api_tell_home(connect->conn.api, exchange, &connect->heartbeat);
     connect_tell_home(connect);
 }
 

@@ -4,6 +4,7 @@
  * Anything that parses must respect all limits, and round-trip unchanged. */
 #include <string.h>
 
+#include "gossip/lease/permit.h"
 #include "node/registry/access/grant.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/support/guard.h"
@@ -20,7 +21,7 @@ static void check_claims(struct span input)
     claims_write(&claims, &text);
     require(claims_read(buffer_span(&text), &again));
     require(strcmp(claims.scope, again.scope) == 0 && strcmp(claims.name, again.name) == 0);
-    (void)claims_can_register(&claims, input, input);
+    (void)permit_can_register(claims.scope, input, input);
 }
 
 static void check_order(struct span input)

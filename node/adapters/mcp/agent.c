@@ -121,6 +121,7 @@ void agent_list(struct api *api, const struct api_call *call, const struct agent
                  .archetype_count = 1,
                  .ttl_s = MAILBOX_TTL_S},
         .client = call->caller.holder,
+        .permit = caller_permit(api, &call->caller, WRITE_AS_OWNER),
     };
     struct buffer metadata;
 

@@ -37,9 +37,10 @@ static void metadata_write(struct buffer *out, struct span metadata, struct span
     writer_object_close(&json);
 }
 
-static bool record_send(struct api *api, const struct record *record)
+static bool record_send(struct api *api, const struct record *record, struct permit permit)
 {
-    struct gossip_registration registration = {.peer = record->peer, .has_shown = true};
+    struct gossip_registration registration = {
+        .peer = record->peer, .has_shown = true, .permit = permit};
     struct record_change change = {.kind = RECORD_DESCRIBE, .registration = &registration};
 
     memcpy(registration.shown_hash, record->token_hash, LEASE_TOKEN_HASH_BYTES);
@@ -62,19 +63,20 @@ static bool status_note_send(struct api *api, const struct record *record, struc
 
 /* If the home node cannot get the note, any MCP call adopts a peer without a check anyway. */
 static bool change_send(struct api *api, const struct view_peer *peer, const struct record *record,
-                        struct span status)
+                        struct span status, struct permit permit)
 {
     bool is_orphaned = view_peer_is_orphaned(&api->view, peer);
 
     if (!is_orphaned && record->home == api->view.own_tag)
-        return record_send(api, record);
+        return record_send(api, record, permit);
     if (!is_orphaned &&
         view_member_reads(view_member_find(&api->view, record->home), STATUS_NOTE_VERSION))
         return status_note_send(api, record, status);
-    return !health_is_node_managed(record) && record_send(api, record);
+    return !health_is_node_managed(record) && record_send(api, record, permit);
 }
 
-const char *peer_status_set(struct api *api, const struct view_peer *peer, struct span status)
+const char *peer_status_set(struct api *api, const struct view_peer *peer, struct span status,
+                            struct permit permit)
 {
     struct buffer metadata;
     struct record record;
@@ -90,7 +92,7 @@ const char *peer_status_set(struct api *api, const struct view_peer *peer, struc
     record.peer.metadata = buffer_span(&metadata);
     if (metadata.len > PEER_METADATA_MAX_BYTES)
         error = "doing: does not fit into this peer's metadata; use a shorter status";
-    else if (!change_send(api, peer, &record, status))
+    else if (!change_send(api, peer, &record, status, permit))
         error = "This peer's home node is unavailable or runs an older release; try again later.";
     buffer_free(&metadata);
     return error;
@@ -105,5 +107,5 @@ void peer_status_on_note(struct api *api, struct span note)
 
     if (status.len <= AGENT_STATUS_MAX && utf8_is_valid(status) &&
         view_is_home_of(&api->view, id) && !view_is_static_service(&api->view, id))
-        (void)peer_status_set(api, view_peer_find(&api->view, id), status);
+        (void)peer_status_set(api, view_peer_find(&api->view, id), status, (struct permit){0});
 }

@@ -12,5 +12,6 @@ struct api;
 enum { NOTE_PEER_STATUS = 238 }; /* a kind of control message */
 
 /* Changes nothing else in the peer's record. Returns an error message, or NULL. */
-const char *peer_status_set(struct api *, const struct view_peer *, struct span status);
+const char *peer_status_set(struct api *, const struct view_peer *, struct span status,
+                            struct permit);
 void peer_status_on_note(struct api *, struct span note);

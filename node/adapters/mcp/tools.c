@@ -290,7 +290,8 @@ static void set_status(struct mcp_call *call, const struct api_call *request,
     if (peer == NULL || mailbox_is_listing(peer))
         agent_list(call->api, request, call->agent);
     else
-        error = peer_status_set(call->api, peer, doing);
+        error = peer_status_set(call->api, peer, doing,
+                                caller_permit(call->api, &request->caller, WRITE_AS_OWNER));
     mcp_return_format(call, error != NULL, "%s",
                       error != NULL ? error : "Your status has been updated.");
 }

@@ -101,9 +101,9 @@ static size_t command_tail_bytes(const struct gossip_command *command)
     case GOSSIP_REGISTER:
         return sizeof *command->registration +
                peer_description_bytes(&command->registration->peer) +
-               command->registration->seen.len;
+               command->registration->seen.len + command->registration->permit.scope.len;
     case GOSSIP_LOOK_UP:
-    case GOSSIP_TELL_HOME: return command->to_home.peer_id.len;
+    case GOSSIP_TELL_HOME: return command->to_home.peer_id.len + command->to_home.permit.scope.len;
     case GOSSIP_SEND: return letter->from.len + letter->to.len + letter->text.len;
     case GOSSIP_PUBLISH: return publication->from.len + publication->text.len;
     case GOSSIP_TELL_HOST: return command->note.text.len;
@@ -129,11 +129,15 @@ struct gossip_command *bridge_command_new(struct bridge_end *end,
         *registration = *command->registration;
         tail = (uint8_t *)(registration + 1);
         span_take(&registration->seen, &tail);
+        span_take(&registration->permit.scope, &tail);
         peer_description_copy(&registration->peer, tail);
         copy->registration = registration;
         break;
     case GOSSIP_LOOK_UP:
-    case GOSSIP_TELL_HOME: span_take(&copy->to_home.peer_id, &tail); break;
+    case GOSSIP_TELL_HOME:
+        span_take(&copy->to_home.peer_id, &tail);
+        span_take(&copy->to_home.permit.scope, &tail);
+        break;
     case GOSSIP_SEND:
         span_take(&copy->letter.from, &tail);
         span_take(&copy->letter.to, &tail);

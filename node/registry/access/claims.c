@@ -14,6 +14,7 @@
 #include "crypto/hex.h"
 #include "crypto/key.h"
 #include "crypto/number.h"
+#include "gossip/lease/permit.h"
 
 #define ID_RANDOM_BYTES 8
 #define ID_TIME_DIGITS  8
@@ -149,42 +150,23 @@ bool claims_read(struct span payload, struct claims *claims)
 
 /* --- Rights --- */
 
-/* Returns the next word of a list, and sets *len to its length, or to 0 at the end of the list. */
-static const char *word_next(const char *at, size_t *len)
-{
-    at += *len;
-    at += strspn(at, " ");
-    *len = strcspn(at, " ");
-    return at;
-}
-
-static bool word_is(const char *word, size_t len, const char *right)
-{
-    return len == strlen(right) && memcmp(word, right, len) == 0;
-}
-
-static const char register_of[] = "register:", send_of[] = "send:";
-
-static bool word_has_pattern(const char *word, size_t len, const char *prefix)
-{
-    return len > strlen(prefix) && memcmp(word, prefix, strlen(prefix)) == 0;
-}
+static const char register_of[] = PERMIT_REGISTER_PREFIX, send_of[] = "send:";
 
 /* Leaves out `send:PATTERN`. This decides the order of rights in the token list, whose entries must
  * be the same text on nodes of all versions. */
 static bool word_is_pattern(const char *word, size_t len)
 {
-    return word_has_pattern(word, len, register_of);
+    return permit_word_has_pattern(word, len, register_of);
 }
 
 const char *claims_wrong_right(const char *scope, size_t *len)
 {
     const char *word = scope;
 
-    for (*len = 0; *(word = word_next(word, len)) != '\0';)
-        if (!word_is(word, *len, "read") && !word_is(word, *len, "register") &&
-            !word_is(word, *len, "send") && !word_is(word, *len, "admin") &&
-            !word_is_pattern(word, *len) && !word_has_pattern(word, *len, send_of))
+    for (*len = 0; *(word = permit_word_next(word, len)) != '\0';)
+        if (!permit_word_is(word, *len, "read") && !permit_word_is(word, *len, "register") &&
+            !permit_word_is(word, *len, "send") && !permit_word_is(word, *len, "admin") &&
+            !word_is_pattern(word, *len) && !permit_word_has_pattern(word, *len, send_of))
             return word;
     return NULL;
 }
@@ -198,7 +180,7 @@ size_t claims_rights(const char *scope, size_t most, char out[CLAIMS_RIGHTS_SIZE
     for (int patterns = 0; patterns < 2; patterns++) {
         const char *word = scope;
 
-        for (size_t len = 0; *(word = word_next(word, &len)) != '\0';) {
+        for (size_t len = 0; *(word = permit_word_next(word, &len)) != '\0';) {
             if (word_is_pattern(word, len) != (patterns == 1))
                 continue;
             if (count == most) {
@@ -219,65 +201,10 @@ bool claims_can(const struct claims *claims, const char *right)
     const char *word = claims->scope;
     bool is_register = strcmp(right, "register") == 0;
 
-    for (size_t len = 0; *(word = word_next(word, &len)) != '\0';)
-        if (word_is(word, len, right) || word_is(word, len, "admin") ||
+    for (size_t len = 0; *(word = permit_word_next(word, &len)) != '\0';)
+        if (permit_word_is(word, len, right) || permit_word_is(word, len, "admin") ||
             (is_register && word_is_pattern(word, len)))
             return true;
-    return false;
-}
-
-/* Returns true if the text matches the pattern. "*" matches any characters, or none. */
-static bool pattern_fits(struct span pattern, struct span text)
-{
-    size_t at = 0, in = 0, star = SIZE_MAX, from = 0;
-
-    while (in < text.len) {
-        if (at < pattern.len && pattern.data[at] == '*') {
-            star = at++;
-            from = in;
-        } else if (at < pattern.len && pattern.data[at] == text.data[in]) {
-            at++;
-            in++;
-        } else if (star != SIZE_MAX) { /* backtrack: the last star matches one more character */
-            at = star + 1;
-            in = ++from;
-        } else {
-            return false;
-        }
-    }
-    while (at < pattern.len && pattern.data[at] == '*')
-        at++;
-    return at == pattern.len;
-}
-
-/* Returns true for the types of servers that /v1/ice returns. All browsers send their calls through
- * them, so registering one requires an explicit right. */
-static bool archetype_is_for_browsers(struct span archetype)
-{
-    return span_equal(archetype, span_of_text("turn")) ||
-           span_equal(archetype, span_of_text("stun"));
-}
-
-/* The two halves of ARCHETYPE/ID. */
-struct peer_pattern {
-    struct span archetype, id;
-};
-
-/* Finds the next right that begins with `prefix`, starting at *at. Returns false if there is none.
- */
-static bool pattern_next(const char **at, const char *prefix, struct peer_pattern *pattern)
-{
-    for (size_t len = 0; *(*at = word_next(*at, &len)) != '\0';) {
-        if (!word_has_pattern(*at, len, prefix))
-            continue;
-        const char *first = *at + strlen(prefix), *end = *at + len;
-        const char *slash = memchr(first, '/', (size_t)(end - first));
-        pattern->archetype = span_of(first, (size_t)((slash != NULL ? slash : end) - first));
-        pattern->id =
-            slash != NULL ? span_of(slash + 1, (size_t)(end - slash - 1)) : span_of("*", 1);
-        *at = end;
-        return true;
-    }
     return false;
 }
 
@@ -291,45 +218,22 @@ static bool pattern_is_exactly(struct span pattern, struct span text)
     return span_equal(pattern, text) && memchr(pattern.data, '*', pattern.len) == NULL;
 }
 
-static bool scope_has(const char *scope, const char *right)
-{
-    for (size_t len = 0; *(scope = word_next(scope, &len)) != '\0';)
-        if (word_is(scope, len, right))
-            return true;
-    return false;
-}
-
-bool claims_can_register(const struct claims *claims, struct span archetype, struct span peer_id)
-{
-    bool is_for_browsers = archetype_is_for_browsers(archetype);
-    struct peer_pattern pattern;
-
-    for (const char *at = claims->scope; pattern_next(&at, register_of, &pattern);)
-        if (pattern_fits(pattern.id, peer_id) &&
-            (archetype.data == NULL ||
-             (is_for_browsers ? span_equal(pattern.archetype, archetype)
-                              : pattern_fits(pattern.archetype, archetype))))
-            return true;
-    return scope_has(claims->scope, "admin") ||
-           (scope_has(claims->scope, "register") && !is_for_browsers);
-}
-
 bool claims_name_peer(const struct claims *claims, struct span peer_id)
 {
     struct peer_pattern pattern;
 
-    for (const char *at = claims->scope; pattern_next(&at, register_of, &pattern);)
+    for (const char *at = claims->scope; permit_pattern_next(&at, register_of, &pattern);)
         if (pattern_is_exactly(pattern.id, peer_id))
             return true;
-    return scope_has(claims->scope, "admin");
+    return permit_scope_has(claims->scope, "admin");
 }
 
 bool claims_name_ice_server(const struct claims *claims)
 {
     struct peer_pattern pattern;
 
-    for (const char *at = claims->scope; pattern_next(&at, register_of, &pattern);)
-        if (archetype_is_for_browsers(pattern.archetype))
+    for (const char *at = claims->scope; permit_pattern_next(&at, register_of, &pattern);)
+        if (permit_is_for_browsers(pattern.archetype))
             return true;
     return false;
 }
@@ -339,7 +243,7 @@ bool claims_can_send_some(const struct claims *claims)
     const char *at = claims->scope;
     struct peer_pattern pattern;
 
-    return claims_can(claims, "send") || pattern_next(&at, send_of, &pattern);
+    return claims_can(claims, "send") || permit_pattern_next(&at, send_of, &pattern);
 }
 
 bool claims_can_send(const struct claims *claims, const struct span *archetypes, size_t count,
@@ -347,13 +251,13 @@ bool claims_can_send(const struct claims *claims, const struct span *archetypes,
 {
     struct peer_pattern pattern;
 
-    for (const char *at = claims->scope; pattern_next(&at, send_of, &pattern);) {
+    for (const char *at = claims->scope; permit_pattern_next(&at, send_of, &pattern);) {
         bool fits = pattern_is_any(pattern.archetype);
 
         for (size_t i = 0; i < count && !fits; i++)
-            fits = pattern_fits(pattern.archetype, archetypes[i]);
-        if (fits &&
-            (peer_id.data == NULL ? pattern_is_any(pattern.id) : pattern_fits(pattern.id, peer_id)))
+            fits = permit_pattern_fits(pattern.archetype, archetypes[i]);
+        if (fits && (peer_id.data == NULL ? pattern_is_any(pattern.id)
+                                          : permit_pattern_fits(pattern.id, peer_id)))
             return true;
     }
     return claims_can(claims, "send");
@@ -363,7 +267,7 @@ bool claims_can_send_to_absent(const struct claims *claims, struct span peer_id)
 {
     struct peer_pattern pattern;
 
-    for (const char *at = claims->scope; pattern_next(&at, send_of, &pattern);)
+    for (const char *at = claims->scope; permit_pattern_next(&at, send_of, &pattern);)
         if (pattern_is_exactly(pattern.id, peer_id))
             return true;
     return claims_can_send(claims, NULL, 0, peer_id);

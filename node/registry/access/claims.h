@@ -91,9 +91,6 @@ size_t claims_rights(const char *scope, size_t most, char out[CLAIMS_RIGHTS_SIZE
 /* Returns true if the token has this right: "read", "register" (for at least some peers), "send" or
  * "admin". */
 bool claims_can(const struct claims *, const char *right);
-/* Returns true if the token may register this peer with this archetype. If the archetype's data is
- * NULL, only checks the peer's ID. */
-bool claims_can_register(const struct claims *, struct span archetype, struct span peer_id);
 /* Returns true if the token is an administrator's, or has a right to register that names exactly
  * this peer ID. */
 bool claims_name_peer(const struct claims *, struct span peer_id);

@@ -38,6 +38,10 @@ struct api_answer {
 
 /* Header line of a 401 response to a request without the required lease token. */
 #define WANTS_TOKEN "WWW-Authenticate: Bearer realm=\"aurora\"\r\n"
+/* Header lines of a 403 response to a write that the access token does not allow. */
+#define WANTS_SCOPE                                                             \
+    "WWW-Authenticate: Bearer realm=\"aurora\", error=\"insufficient_scope\", " \
+    "scope=\"register\"\r\nAccess-Control-Expose-Headers: WWW-Authenticate\r\n"
 
 void api_answer(struct api *, struct http_exchange *, const struct api_answer *);
 /* Writes the header that says which web pages may read this response. */

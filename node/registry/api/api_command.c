@@ -114,10 +114,7 @@ static struct gossip_command *command_begin(struct api *api, struct http_exchang
 {
     struct pending *pending = pending_of(exchange);
 
-    assert(name.len <= sizeof pending->peer_id);
-    pending->route = route;
-    pending->peer_id_bytes = name.len;
-    memcpy(pending->peer_id, name.data, name.len);
+    (void)pending_name(exchange, route, name);
     if (!waiting_has_room(&api->waiting, command) ||
         !waiting_add(&api->waiting, exchange, api->http.now_ms)) {
         answer_busy(api, exchange);
@@ -231,6 +228,11 @@ static const struct refusal refusals[RESULTS] = {
         {503, 1,
          "the change is visible, but a crash would lose it, because the peer's home node "
          "cannot write to its data directory; free some disk space, or use another node"},
+    [RESULT_FORBIDDEN] = {403, 0,
+                          "access token: no permission to register, renew or remove this peer"},
+    [RESULT_STATIC] = {409, 0,
+                       "this peer is a static service; remove it from its node's configuration and "
+                       "reload the node, or put it in maintenance"},
 };
 
 const char *api_refusal_of(enum gossip_result result, unsigned *status)
@@ -262,8 +264,9 @@ static void answer_unsaved_registration(struct api *api, struct http_exchange *e
 }
 
 static void answer_refusal(struct api *api, struct http_exchange *exchange,
-                           enum gossip_result result, const char *field)
+                           const struct gossip_reply *reply)
 {
+    enum gossip_result result = reply->result;
     struct refusal refusal = refusals[result];
     char text[TEXT_MAX_BYTES];
 
@@ -280,17 +283,23 @@ static void answer_refusal(struct api *api, struct http_exchange *exchange,
         view_is_static_service(&api->view, peer_id_of(exchange)))
         refusal.text = "token: this peer is a static service, which only its node's configuration "
                        "can change; choose another peer_id";
-    if (field != NULL) {
-        snprintf(text, sizeof text, "%.40s: %s", field, refusal.text);
+    if (reply->field != NULL) {
+        snprintf(text, sizeof text, "%.40s: %s", reply->field, refusal.text);
+        refusal.text = text;
+    } else if (result == RESULT_FORBIDDEN && reply->archetype.len > 0) {
+        snprintf(text, sizeof text, "%s of archetype \"%.*s\"", refusal.text,
+                 (int)reply->archetype.len, (const char *)reply->archetype.data);
         refusal.text = text;
     }
     struct api_answer answer = {
         .status = refusal.status,
         .retry_after_s = refusal.retry_after_s,
-        .headers = result == RESULT_TOKEN_NEEDED ? WANTS_TOKEN : NULL,
+        .headers = result == RESULT_TOKEN_NEEDED ? WANTS_TOKEN
+                   : result == RESULT_FORBIDDEN  ? WANTS_SCOPE
+                                                 : NULL,
         .is_about_peers = result == RESULT_UNKNOWN_PEER,
     };
-    bool names_peer = result == RESULT_UNKNOWN_PEER;
+    bool names_peer = result == RESULT_UNKNOWN_PEER || result == RESULT_FORBIDDEN;
     api_error_about(api, exchange, answer, refusal.text,
                     names_peer ? peer_id_of(exchange) : span_of("", 0));
 }
@@ -361,16 +370,35 @@ static void put_done(struct api *api, struct json_writer *json, struct http_exch
     }
 }
 
+/* A static service's heartbeat does nothing, but succeeds for as long as the service is listed. */
+static struct gossip_reply static_heartbeat_reply(const struct api *api, struct span peer_id)
+{
+    const struct view_peer *peer = view_peer_find(&api->view, peer_id);
+    struct record record;
+
+    if (peer == NULL)
+        return (struct gossip_reply){.result = RESULT_UNKNOWN_PEER};
+    statement_record_of(peer->record, &record);
+    return (struct gossip_reply){.expires_in_ms = record.peer.ttl_s * 1000ull};
+}
+
 void api_reply(struct api *api, struct http_exchange *exchange, const struct gossip_reply *reply)
 {
     const struct pending *pending = pending_of(exchange);
+    struct gossip_reply ignored;
     struct json_writer json;
 
     assert(reply->result < RESULTS);
     if (pending->route == ROUTE_LOOK_UP && presync_request_on_lookup(api, exchange, reply->result))
         return;
+    if (reply->result == RESULT_STATIC && pending->route == ROUTE_HEARTBEAT) {
+        ignored = static_heartbeat_reply(api, peer_id_of(exchange));
+        reply = &ignored;
+    }
+    if (reply->result == RESULT_OK || reply->result == RESULT_NOT_SAVED)
+        pending_log_removal(exchange);
     if (reply->result != RESULT_OK) {
-        answer_refusal(api, exchange, reply->result, reply->field);
+        answer_refusal(api, exchange, reply);
         return;
     }
     if (pending->route == ROUTE_ADDON) {

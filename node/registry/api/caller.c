@@ -8,6 +8,7 @@
 #include <strings.h>
 
 #include "base/mem.h"
+#include "gossip/lease/permit.h"
 #include "node/cluster/view/model_archetypes.h"
 #include "node/http/http_query.h"
 #include "node/registry/api/api_answer.h"
@@ -306,30 +307,13 @@ bool caller_may_connect(struct api *api, struct http_exchange *exchange,
     return false;
 }
 
-/* Returns true if the token allows registering this peer with all its archetypes. Otherwise sets
- * *wrong to the first one that is not allowed. A peer without archetypes is treated as if it had an
- * empty one. */
-static bool claims_may_have(const struct claims *claims, const struct peer_description *peer,
-                            struct span *wrong)
-{
-    *wrong = span_of("", 0);
-    if (peer->archetype_count == 0)
-        return claims_can_register(claims, *wrong, peer->peer_id);
-    for (size_t i = 0; i < peer->archetype_count; i++) {
-        *wrong = peer->archetypes[i];
-        if (!claims_can_register(claims, *wrong, peer->peer_id))
-            return false;
-    }
-    return true;
-}
-
 static bool caller_may_have(struct api *api, struct http_exchange *exchange,
                             const struct caller *caller, const struct peer_description *peer)
 {
     char text[256 + CLAIMS_SCOPE_MAX_BYTES + PEER_ARCHETYPE_MAX_BYTES];
     struct span wrong;
 
-    if (claims_may_have(caller->claims, peer, &wrong))
+    if (permit_scope_covers(caller->claims->scope, peer, &wrong))
         return true;
     snprintf(text, sizeof text,
              "access token: no permission to register, renew or remove this peer %s%.*s%s; the "
@@ -340,30 +324,27 @@ static bool caller_may_have(struct api *api, struct http_exchange *exchange,
     return false;
 }
 
-bool caller_may_renew(struct api *api, struct http_exchange *exchange, const struct caller *caller,
-                      struct span peer_id)
+struct permit caller_permit(const struct api *api, const struct caller *caller,
+                            enum write_action action)
 {
-    struct view_peer *peer = view_peer_find(&api->view, peer_id);
-    struct record record;
+    const char *scope = caller->claims != NULL ? caller->claims->scope : "";
+    bool is_admin = permit_scope_has(scope, "admin");
+    bool covers_all = is_admin || right_is_free(api, RIGHT_REGISTER);
 
-    if (right_is_free(api, RIGHT_REGISTER))
-        return true;
-    if (!caller_may(api, exchange, caller, RIGHT_REGISTER))
-        return false;
-    return peer == NULL || !statement_read_record(blob_span(peer->record), &record) ||
-           caller_may_have(api, exchange, caller, &record.peer);
+    return (struct permit){.scope = span_of(scope, covers_all ? 0 : strlen(scope) + 1),
+                           .action = action,
+                           .is_admin = is_admin};
 }
 
 bool caller_may_register(struct api *api, struct http_exchange *exchange,
                          const struct caller *caller, struct gossip_registration *registration)
 {
-    const struct peer_description *peer = &registration->peer;
-
     registration->client = caller->holder;
+    registration->permit = caller_permit(api, caller, WRITE_AS_OWNER);
     return caller_rate_ok(api, exchange, caller, RATE_REGISTRATIONS) &&
            (right_is_free(api, RIGHT_REGISTER) ||
-            (caller_may_renew(api, exchange, caller, peer->peer_id) &&
-             caller_may_have(api, exchange, caller, peer)));
+            (caller_may(api, exchange, caller, RIGHT_REGISTER) &&
+             caller_may_have(api, exchange, caller, &registration->peer)));
 }
 
 /* --- Acting as a peer --- */
@@ -384,14 +365,17 @@ static bool token_fits_lease(const struct api *api, struct span peer_id, struct 
 static bool caller_may_use_name(struct api *api, struct http_exchange *exchange,
                                 const struct caller *caller, struct span peer_id)
 {
+    const struct view_peer *peer = view_peer_find(&api->view, peer_id);
     char text[256 + CLAIMS_SCOPE_MAX_BYTES];
+    struct record record;
 
     if (right_is_free(api, RIGHT_REGISTER))
         return true;
     if (!caller_may(api, exchange, caller, RIGHT_REGISTER))
         return false;
-    if (claims_can_register(caller->claims, span_of(NULL, 0), peer_id))
-        return caller_may_renew(api, exchange, caller, peer_id);
+    if (permit_can_register(caller->claims->scope, span_of(NULL, 0), peer_id))
+        return peer == NULL || !statement_read_record(blob_span(peer->record), &record) ||
+               caller_may_have(api, exchange, caller, &record.peer);
     snprintf(text, sizeof text,
              "from: sending as this peer needs permission to register it; the access token has: %s",
              caller->claims->scope);
@@ -451,7 +435,7 @@ bool caller_still_reads_as(const struct api *api, const struct reader_credential
         return false;
     return right_is_free(api, RIGHT_REGISTER) || peer == NULL ||
            !statement_read_record(blob_span(peer->record), &record) ||
-           claims_may_have(&kept->claims, &record.peer, &wrong);
+           permit_scope_covers(kept->claims.scope, &record.peer, &wrong);
 }
 
 bool caller_may_be(struct api *api, struct http_exchange *exchange, const struct caller *caller,

@@ -97,13 +97,14 @@ bool caller_may_reach_agents(struct api *, struct http_exchange *, const struct 
 /* Returns true if the caller may open a long-lived connection. Requests sent over it are checked
  * separately. */
 bool caller_may_connect(struct api *, struct http_exchange *, const struct caller *);
-/* Returns true if the caller may register this peer. If the ID is already in use, the caller must
- * be allowed to replace that peer. Counts the registration towards the caller's quota. */
+/* Returns true if the caller may register this peer. Adds the permit for replacing a peer with the
+ * same ID, and counts the registration towards the caller's quota. */
 bool caller_may_register(struct api *, struct http_exchange *, const struct caller *,
                          struct gossip_registration *);
-/* Returns true if the caller may renew or end this peer's registration. */
-bool caller_may_renew(struct api *, struct http_exchange *, const struct caller *,
-                      struct span peer_id);
+
+/* Returns the permit that a write must carry to the record that it changes. The view cannot decide,
+ * because it lacks hidden peers and lags behind the core. The permit points into the claims. */
+struct permit caller_permit(const struct api *, const struct caller *, enum write_action);
 
 /* Both functions return true if the caller may act as this peer without having registered it. They
  * share one check: the caller needs the right to register the peer, and the peer's lease token if

@@ -4,9 +4,11 @@
 
 #include <assert.h>
 
+#include "base/mem.h"
 #include "node/cluster/bridge/bridge.h"
 #include "node/registry/api/api.h"
 #include "node/registry/api/presync_request.h"
+#include "node/system/log.h"
 
 /* How long requests wait for the first sync. After that, the client should try another node,
  * because this one may take much longer: if no seed answers, it waits for the whole --join-wait. */
@@ -40,7 +42,24 @@ static void waiting_cancel(struct api *api, struct http_exchange *exchange)
 {
     if (pending_of(exchange)->command != NULL && api->view.status.synced)
         (void)bridge_send_command(api->options.bridge, waiting_command(&api->waiting, exchange));
+    /* The reply will be dropped, but disconnecting must not keep a removal out of the log. */
+    if (pending_of(exchange)->is_listed_removal)
+        pending_log_removal(exchange);
     waiting_remove(&api->waiting, exchange);
+}
+
+void pending_log_removal(struct http_exchange *exchange)
+{
+    const struct pending *pending = pending_of(exchange);
+    char peer_id[PEER_ID_MAX_BYTES + 1] = "";
+
+    if (pending->route != ROUTE_V1_DELETE || exchange->note == NULL)
+        return;
+    memcpy(peer_id, pending->peer_id, pending->peer_id_bytes);
+    log_say(LOG_LEVEL_INFO, "peer.ended", "an administrator deregistered a peer",
+            log_text("peer", peer_id), log_text("by", exchange->note));
+    mem_free(exchange->note);
+    exchange->note = NULL;
 }
 
 bool waiting_has(struct http_exchange *exchange)

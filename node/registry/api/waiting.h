@@ -68,7 +68,8 @@ struct pending {
     size_t peer_id_bytes;
     char peer_id[PEER_ID_MAX_BYTES];
     bool has_shown_token, has_wait, is_websocket;
-    bool is_in_window; /* counted in http_client.sent_count */
+    bool is_in_window;      /* counted in http_client.sent_count */
+    bool is_listed_removal; /* an administrator may deregister the peer, and it is listed */
     /* The lease token to return to the client; only for ROUTE_V1_REGISTER. */
     char token[TOKEN_MAX_BYTES + 1];
 };
@@ -86,6 +87,22 @@ static inline void pending_begin(struct http_exchange *exchange, pending_functio
     pending_of(exchange)->cancel = cancel;
     pending_of(exchange)->state = state;
 }
+
+/* Sets what api_reply needs to know about a request. Returns the exchange's copy of `name`. */
+static inline struct span pending_name(struct http_exchange *exchange, enum pending_route route,
+                                       struct span name)
+{
+    struct pending *pending = pending_of(exchange);
+
+    assert(name.len <= sizeof pending->peer_id);
+    pending->route = route;
+    pending->peer_id_bytes = name.len;
+    return span_of(memcpy(pending->peer_id, name.data, name.len), name.len);
+}
+
+/* If the request is a deregistration with an administrator's name in exchange->note, logs it and
+ * frees the note. */
+void pending_log_removal(struct http_exchange *);
 
 static inline void pending_end(struct http_exchange *exchange)
 {

@@ -37,8 +37,18 @@ void api_legacy_register(struct api *api, const struct api_call *call)
 
 void api_legacy_heartbeat(struct api *api, const struct api_call *call)
 {
-    struct command command = {.kind = COMMAND_HEARTBEAT};
+    struct command command = {.kind = COMMAND_HEARTBEAT,
+                              .permit =
+                                  caller_permit(api, &call->caller, WRITE_TOKENLESS_HEARTBEAT)};
+    struct registration_body body = {0};
 
-    if (!presync_request_wait(api, call, api_legacy_heartbeat))
-        api_heartbeat(api, call->exchange, &call->caller, call->request->body, &command);
+    if (presync_request_wait(api, call, api_legacy_heartbeat))
+        return;
+    if (heartbeat_body_read(&body, call->request->body)) {
+        command.peer_id = body.peer_id;
+        api_tell_home(api, call->exchange, &command);
+    } else {
+        api_error(api, call->exchange, body.status, body.error);
+    }
+    registration_body_free(&body);
 }

@@ -1,9 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* api_v1_peers.c - /v1/peers: reads, registers, renews and deregisters individual peers */
-#include <string.h>
-
-#include "crypto/key.h"
-#include "node/cluster/view/health.h"
+#include "base/mem.h"
+#include "gossip/lease/permit.h"
 #include "node/cluster/view/peer_json.h"
 #include "node/registry/api/api_answer.h"
 #include "node/registry/api/api_command.h"
@@ -13,7 +11,6 @@
 #include "node/registry/peers/lease.h"
 #include "node/registry/peers/registration_body.h"
 #include "node/registry/peers/routes.h"
-#include "node/system/log.h"
 
 /* --- Reading --- */
 
@@ -91,72 +88,52 @@ void api_v1_register(struct api *api, const struct api_call *call)
     registration_body_free(&body);
 }
 
-/* Validates the peer's ID, reads the lease token, and checks the caller's rights. Returns false if
- * it has answered with an error. */
-static bool may_act(struct api *api, const struct api_call *call, struct span *token)
+/* Completes a command for the peer in the path, with the client's lease token and permit. Returns
+ * false if it has answered with an error. */
+static bool peer_command_read(struct api *api, const struct api_call *call,
+                              enum write_action action, struct command *command)
 {
-    return id_is_fine(api, call->exchange, call->id) &&
-           token_read(api, call->request, call->exchange, token) &&
-           caller_may_renew(api, call->exchange, &call->caller, call->id);
+    struct span token;
+
+    if (!id_is_fine(api, call->exchange, call->id) ||
+        !token_read(api, call->request, call->exchange, &token))
+        return false;
+    command->peer_id = call->id;
+    command->permit = caller_permit(api, &call->caller, action);
+    command->has_token = token.len > 0;
+    if (command->has_token)
+        token_hash(token, command->token_hash);
+    return true;
 }
 
 void api_v1_heartbeat(struct api *api, const struct api_call *call)
 {
-    /* Unlike POST /heartbeat, this route requires the lease's token, if the lease has one. So
-     * has_token is always set. If the client sent no token, the hash is all zeros, and matches no
-     * token. */
-    struct command command = {.kind = COMMAND_HEARTBEAT, .peer_id = call->id, .has_token = true};
-    struct span token;
+    struct command command = {.kind = COMMAND_HEARTBEAT};
 
-    if (presync_request_wait(api, call, api_v1_heartbeat) || !may_act(api, call, &token))
+    if (presync_request_wait(api, call, api_v1_heartbeat) ||
+        !peer_command_read(api, call, WRITE_AS_OWNER, &command))
         return;
-    if (token.len > 0)
-        token_hash(token, command.token_hash);
-    api_heartbeat(api, call->exchange, &call->caller, call->request->body, &command);
-}
-
-/* Nobody has a static service's lease token, and without a cluster key there are no administrators'
- * tokens either. Programs on the node's machine then take the administrator's place. */
-static bool may_report_static(struct api *api, const struct api_call *call)
-{
-    if (access_has_keys(api->options.access))
-        return caller_may(api, call->exchange, &call->caller, RIGHT_ADMIN);
-    if (origin_is_this_machine(call->request, &api->options.names))
-        return true;
-    api_error(api, call->exchange, 403,
-              "this peer is a static service; send the request from the node's own machine");
-    return false;
-}
-
-/* Checks the lease token here, because the home node gets only a note, and sends no reply. */
-static bool may_report(struct api *api, const struct api_call *call, struct span token)
-{
-    uint8_t hash[LEASE_TOKEN_HASH_BYTES];
-    struct record record;
-    struct api_answer answer = {.headers = token.len > 0 ? NULL : WANTS_TOKEN};
-
-    if (view_is_static_service(&api->view, call->id))
-        return may_report_static(api, call);
-    statement_record_of(view_peer_find(&api->view, call->id)->record, &record);
-    token_hash(token, hash);
-    if (!record.has_token || key_equal(record.token_hash, hash, sizeof hash) ||
-        (call->caller.claims != NULL && claims_can(call->caller.claims, "admin")))
-        return true;
-    const char *text =
-        api_refusal_of(token.len > 0 ? RESULT_WRONG_TOKEN : RESULT_TOKEN_NEEDED, &answer.status);
-    api_error_about(api, call->exchange, answer, text, span_of("", 0));
-    return false;
+    /* Unlike POST /heartbeat, this route requires the lease's token, if the lease has one. If the
+     * client sent no token, the hash is all zeros, and matches no token. */
+    command.has_token = true;
+    api_tell_home(api, call->exchange, &command);
 }
 
 static void report_health(struct api *api, const struct api_call *call)
 {
     struct health_change change;
-    struct span token;
+    struct command command = {0};
 
     bool is_known = view_peer_find(&api->view, call->id) != NULL;
     if (!(is_known ? api_is_ready : api_is_complete)(api, call->exchange) ||
-        !confirmation_read_query(api, call) || !may_act(api, call, &token))
+        !confirmation_read_query(api, call) ||
+        !peer_command_read(api, call, WRITE_REPORT, &command))
         return;
+    command.permit.overrides_token = command.permit.is_admin;
+    /* Without a cluster key, there are no administrators' tokens. For static services, programs on
+     * the node's machine then take the administrator's place. */
+    if (!access_has_keys(api->options.access))
+        command.permit.is_admin = origin_is_this_machine(call->request, &api->options.names);
     const char *fault = health_change_read(&change, call->request->body);
     if (fault != NULL)
         api_error(api, call->exchange, 400, fault);
@@ -164,8 +141,8 @@ static void report_health(struct api *api, const struct api_call *call)
         api_error_about(api, call->exchange,
                         (struct api_answer){.status = 404, .is_about_peers = true}, "unknown peer",
                         call->id);
-    else if (may_report(api, call, token))
-        checks_report(api, call->exchange, call->id, &change);
+    else
+        health_reports_add(&api->checks->reports, call, &command, &change);
 }
 
 void api_v1_report_health(struct api *api, const struct api_call *call)
@@ -177,53 +154,29 @@ void api_v1_report_health(struct api *api, const struct api_call *call)
         report_health(api, call);
 }
 
-/* Lets an administrator deregister a peer without its lease token: copies the token's hash from the
- * peer's record, and logs the administrator's name. */
-static bool lease_hash(struct api *api, const struct api_call *call,
-                       uint8_t hash[LEASE_TOKEN_HASH_BYTES])
+/* Keeps the administrator's name for pending_log_removal. */
+static void removal_prepare_log(struct api *api, const struct api_call *call,
+                                const struct permit *permit)
 {
     const struct view_peer *peer = view_peer_find(&api->view, call->id);
-    char who[CLAIMS_WHO_SIZE], peer_id[PEER_ID_MAX_BYTES + 1];
     struct record record;
+    struct span refused;
 
-    if (call->caller.claims == NULL || !claims_can(call->caller.claims, "admin") || peer == NULL ||
-        !statement_read_record(blob_span(peer->record), &record))
-        return false;
-    memcpy(peer_id, call->id.data, call->id.len);
-    peer_id[call->id.len] = '\0';
-    log_say(LOG_LEVEL_INFO, "peer.ended", "an administrator deregistered a peer",
-            log_text("peer", peer_id), log_text("by", claims_who(call->caller.claims, who)));
-    memcpy(hash, record.token_hash, LEASE_TOKEN_HASH_BYTES);
-    return record.has_token;
-}
-
-/* The node that declared a taken-over service may never return to remove it. */
-static bool may_delete_static(const struct api *api, const struct api_call *call)
-{
-    struct record record;
-    struct health health;
-
-    statement_record_of(view_peer_find(&api->view, call->id)->record, &record);
-    return health_read(&record, &health) && health.check == CHECK_TAKEN_OVER &&
-           call->caller.claims != NULL && claims_can(call->caller.claims, "admin");
+    call->exchange->note = claims_who(call->caller.claims, mem_alloc(CLAIMS_WHO_SIZE));
+    pending_of(call->exchange)->is_listed_removal =
+        peer != NULL && statement_read_record(blob_span(peer->record), &record) &&
+        permit_check(permit, &record, &refused) == RESULT_OK;
 }
 
 void api_v1_delete(struct api *api, const struct api_call *call)
 {
-    struct command command = {.kind = COMMAND_DEREGISTER, .peer_id = call->id};
-    struct span token;
+    struct command command = {.kind = COMMAND_DEREGISTER};
 
     if (presync_request_wait(api, call, api_v1_delete) || !confirmation_read_query(api, call) ||
-        !may_act(api, call, &token))
+        !peer_command_read(api, call, WRITE_REMOVE, &command))
         return;
-    if (view_is_static_service(&api->view, call->id) && !may_delete_static(api, call)) {
-        api_error(api, call->exchange, 409,
-                  "this peer is a static service; remove it from its node's configuration and "
-                  "reload the node, or put it in maintenance");
-        return;
-    }
-    if (token.len > 0)
-        token_hash(token, command.token_hash);
-    command.has_token = token.len > 0 || lease_hash(api, call, command.token_hash);
+    command.permit.overrides_token = command.permit.is_admin && !command.has_token;
+    if (command.permit.overrides_token)
+        removal_prepare_log(api, call, &command.permit);
     api_tell_home(api, call->exchange, &command);
 }

@@ -525,12 +525,6 @@ void checks_on_update(struct api *api, const struct gossip_event *event,
     checks_update(api, event->kind == GOSSIP_EVENT_PEER_DOWN ? NULL : event->peer.record, record);
 }
 
-void checks_report(struct api *api, struct http_exchange *exchange, struct span peer_id,
-                   const struct health_change *change)
-{
-    health_reports_add(&api->checks->reports, exchange, peer_id, change);
-}
-
 void checks_on_note(struct api *api, struct span note)
 {
     if (checks_run_here(api))

@@ -54,8 +54,6 @@ void checks_update(struct api *, struct blob *, const struct record *);
 bool checks_reclaim(struct api *, struct span peer_id, const struct health *accepted);
 
 /* These pass a call on to health_reports.h and static_services.h. */
-void checks_report(struct api *, struct http_exchange *, struct span peer_id,
-                   const struct health_change *);
 void checks_on_note(struct api *, struct span note);
 void checks_set_services(struct api *, const struct service_list *);
 

@@ -5,7 +5,9 @@
 #include "base/input.h"
 #include "base/json_scan.h"
 #include "base/mem.h"
+#include "crypto/key.h"
 #include "crypto/number.h"
+#include "gossip/lease/permit.h"
 #include "node/cluster/control_message.h"
 #include "node/registry/api/api_answer.h"
 #include "node/registry/api/api_command.h"
@@ -34,8 +36,9 @@ struct open_report {
     struct blob *record;
     uint64_t asked_ms; /* when it was first requested for that record */
     uint64_t repeat_ms, until_ms;
-    size_t id_len;
-    uint8_t id[PEER_ID_MAX_BYTES];
+    struct command command; /* points into the exchange and `claims` */
+    struct caller caller;
+    struct claims claims;
 };
 
 /* --- Changes --- */
@@ -251,12 +254,45 @@ static void report_request(struct open_report *report, const struct view_peer *p
     loop_timer_start(&report->timer, is_new ? CONFIRM_TIMEOUT_MS : OVERDUE_MS);
 }
 
+/* The decision cannot go stale, because the core and the home node ignore a change that is about
+ * another record. The lease token is checked here, because the home node gets only a note. */
+static enum gossip_result report_authorize(const struct open_report *report,
+                                           const struct record *record, struct span *refused)
+{
+    const struct command *command = &report->command;
+    enum gossip_result result = permit_check(&command->permit, record, refused);
+
+    if (result != RESULT_OK || !record->has_token || command->permit.overrides_token ||
+        view_is_static_service(&report->reports->api->view, command->peer_id) ||
+        key_equal(record->token_hash, command->token_hash, LEASE_TOKEN_HASH_BYTES))
+        return result;
+    return RESULT_WRONG_TOKEN;
+}
+
+static void report_refuse(struct open_report *report, const struct gossip_reply *refusal)
+{
+    struct api *api = report->reports->api;
+    struct http_exchange *exchange = report->exchange;
+    struct caller caller = report->caller;
+    struct claims claims = report->claims;
+
+    caller.claims = caller.claims != NULL ? &claims : NULL;
+    report_free(report);
+    if (refusal->result != RESULT_STATIC)
+        api_reply(api, exchange, refusal);
+    else if (access_has_keys(api->options.access))
+        (void)caller_may(api, exchange, &caller, RIGHT_ADMIN);
+    else
+        api_error(api, exchange, 403,
+                  "this peer is a static service; send the request from the node's own machine");
+}
+
 /* Ends the report if its change is made or has failed, and otherwise requests the change again. */
 static void report_go_on(void *context)
 {
     struct open_report *report = context;
     struct api *api = report->reports->api;
-    struct view_peer *peer = view_peer_find(&api->view, span_of(report->id, report->id_len));
+    struct view_peer *peer = view_peer_find(&api->view, report->command.peer_id);
     struct http_exchange *exchange = report->exchange;
     struct record record;
     struct health health;
@@ -264,6 +300,12 @@ static void report_go_on(void *context)
 
     if (peer != NULL) {
         statement_record_of(peer->record, &record);
+        struct gossip_reply refusal = {0};
+        refusal.result = report_authorize(report, &record, &refusal.archetype);
+        if (refusal.result != RESULT_OK) {
+            report_refuse(report, &refusal);
+            return;
+        }
         is_made = !health_after(&record, &report->change, &health);
     }
     if (peer != NULL && !is_made && clock_mono_ms() < report->until_ms) {
@@ -274,9 +316,11 @@ static void report_go_on(void *context)
     report_answer(api, exchange, peer, is_made);
 }
 
-void health_reports_add(struct health_reports *reports, struct http_exchange *exchange,
-                        struct span peer_id, const struct health_change *change)
+void health_reports_add(struct health_reports *reports, const struct api_call *call,
+                        const struct command *command, const struct health_change *change)
 {
+    struct http_exchange *exchange = call->exchange;
+
     if (reports->count == OPEN_MAX) {
         api_error(reports->api, exchange, 503,
                   "too many health reports are in progress; try again");
@@ -287,8 +331,12 @@ void health_reports_add(struct health_reports *reports, struct http_exchange *ex
     report->reports = reports;
     report->change = *change;
     report->until_ms = clock_mono_ms() + WAIT_MS;
-    report->id_len = peer_id.len;
-    memcpy(report->id, peer_id.data, peer_id.len);
+    report->caller = call->caller;
+    if (call->caller.claims != NULL)
+        report->claims = *call->caller.claims;
+    report->command = *command;
+    report->command.permit.scope.data = (const uint8_t *)report->claims.scope;
+    report->command.peer_id = pending_name(exchange, ROUTE_V1_REPORT, command->peer_id);
     loop_timer_init(&report->timer, reports->loop, report_go_on, report);
     TAILQ_INSERT_TAIL(&reports->open, report, next);
     reports->count++;
@@ -302,7 +350,7 @@ void health_reports_on_update(struct health_reports *reports, const struct recor
     struct open_report *report;
 
     TAILQ_FOREACH(report, &reports->open, next)
-        if (span_equal(span_of(report->id, report->id_len), record->peer.peer_id))
+        if (span_equal(report->command.peer_id, record->peer.peer_id))
             loop_timer_start(&report->timer, 0);
 }
 

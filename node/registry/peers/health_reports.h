@@ -13,7 +13,7 @@
 #include "node/system/loop.h"
 
 struct api;
-struct http_exchange;
+struct api_call;
 
 enum maintenance_change { MAINTENANCE_UNCHANGED = 0, MAINTENANCE_ON, MAINTENANCE_OFF };
 
@@ -40,8 +40,9 @@ struct health_reports {
 
 void health_reports_begin(struct health_reports *, struct api *, struct loop *);
 void health_reports_free(struct health_reports *);
-/* Makes the change, then answers the request with the peer's record. */
-void health_reports_add(struct health_reports *, struct http_exchange *, struct span peer_id,
+/* Makes the change, then answers the request with the peer's record. `command` has the peer's ID,
+ * the lease token and the permit, which are checked for each record that the change meets. */
+void health_reports_add(struct health_reports *, const struct api_call *, const struct command *,
                         const struct health_change *);
 void health_reports_on_update(struct health_reports *, const struct record *);
 void health_reports_on_note(struct health_reports *, struct span note);

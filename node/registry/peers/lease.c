@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* lease.c - registers peers on this node, and sends heartbeats to the peers' home nodes */
+/* lease.c - registers peers on this node */
 #include "node/registry/peers/lease.h"
 
 #include <stdio.h>
@@ -9,43 +9,9 @@
 #include "node/registry/api/api_answer.h"
 #include "node/registry/peers/default_address.h"
 #include "node/registry/peers/registration_body.h"
-#include "node/registry/peers/service.h"
 #include "node/system/log.h"
 
 #define WARNING_LIMITS 61
-
-/* POST /heartbeat needs no lease token. If it reached the core while a static service's node is
- * down, any client could move the service, and keep it listed. */
-static void heartbeat_send(struct api *api, struct http_exchange *exchange,
-                           const struct command *command)
-{
-    struct pending *pending = pending_of(exchange);
-
-    if (!view_is_static_service(&api->view, command->peer_id)) {
-        api_tell_home(api, exchange, command);
-        return;
-    }
-    pending->route = ROUTE_HEARTBEAT;
-    pending->peer_id_bytes = command->peer_id.len;
-    memcpy(pending->peer_id, command->peer_id.data, command->peer_id.len);
-    api_reply(api, exchange, &(struct gossip_reply){.expires_in_ms = SERVICE_TTL_S * 1000ull});
-}
-
-void api_heartbeat(struct api *api, struct http_exchange *exchange, const struct caller *caller,
-                   struct span said, struct command *command)
-{
-    struct registration_body body = {0};
-
-    if (command->peer_id.len > 0) {
-        api_tell_home(api, exchange, command);
-    } else if (!heartbeat_body_read(&body, said)) {
-        api_error(api, exchange, body.status, body.error);
-    } else if (caller_may_renew(api, exchange, caller, body.peer_id)) {
-        command->peer_id = body.peer_id;
-        heartbeat_send(api, exchange, command);
-    }
-    registration_body_free(&body);
-}
 
 /* Limits each text separately, so that one client's mistake rarely hides another's. */
 static void warning_log(struct api *api, const struct registration_body *body,

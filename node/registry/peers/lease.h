@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* lease.h - registers peers on this node, and sends heartbeats to the peers' home nodes */
+/* lease.h - registers peers on this node */
 #pragma once
 
 #include "node/registry/api/api_command.h"
@@ -16,7 +16,3 @@ void api_register(struct api *, struct http_exchange *, enum pending_route,
 /* Like api_register, for any kind of change. */
 void api_change_record(struct api *, struct http_exchange *, enum pending_route,
                        struct record_change *);
-/* Sends a heartbeat to the peer's home node. `said` is the client's JSON object. If `command` has
- * no peer_id, takes it from that object and checks that the caller may renew the peer. */
-void api_heartbeat(struct api *, struct http_exchange *, const struct caller *, struct span said,
-                   struct command *);

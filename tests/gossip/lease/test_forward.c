@@ -377,6 +377,46 @@ static enum gossip_result ask(struct cluster *cluster, size_t node, const char *
     return result;
 }
 
+/* Node 0 misses the registration at node 1, so it finds the record only by a lookup. */
+Test(forward, permit_is_checked_after_a_lookup)
+{
+    static const struct {
+        const char *archetype;
+        bool has_token, overrides_token;
+        enum gossip_result result;
+    } cases[] = {
+        {"web", false, false, RESULT_OK},          {"db", false, false, RESULT_FORBIDDEN},
+        {"web", true, false, RESULT_TOKEN_NEEDED}, {"web", true, true, RESULT_OK},
+        {"db", true, true, RESULT_FORBIDDEN},
+    };
+    static const char scope[] = "register:web";
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        struct cluster *cluster = scene_with_peer(3);
+        struct gossip_registration registration = cluster_registration("b", 200);
+        registration.peer.archetypes[0] = span_of_text(cases[i].archetype);
+        registration.has_token = cases[i].has_token;
+        registration.token_hash[0] = cases[i].has_token;
+        cluster_cut_one_way(cluster, NODES(1, 2), NODES(0));
+        cr_assert_eq(cluster_register_as(cluster, 1, &registration), RESULT_OK);
+        cluster_run_for(cluster, 5);
+        cluster_heal(cluster);
+        cr_assert_not(cluster_sees_peer(cluster, 0, "b"));
+
+        struct command command = {.kind = COMMAND_DEREGISTER,
+                                  .peer_id = span_of_text("b"),
+                                  .permit = {.scope = span_of(scope, sizeof scope),
+                                             .action = WRITE_REMOVE,
+                                             .overrides_token = cases[i].overrides_token}};
+        uint64_t request = cluster_ask_home(cluster, 0, &command);
+        cluster_run_for(cluster, 5000);
+        cr_assert(cluster_answer(cluster, request).is_done);
+        cr_assert_eq(cluster_answer(cluster, request).result, cases[i].result, "case %zu", i);
+        for (size_t node = 0; node < 3; node++)
+            cr_assert_eq(cluster_sees_peer(cluster, node, "b"), cases[i].result != RESULT_OK);
+        scene_end();
+    }
+}
+
 Test(forward, wrong_token_moves_no_orphan)
 {
     static const uint8_t wrong[LEASE_TOKEN_HASH_BYTES] = {9};

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* test_claims.c - the claims in access tokens, and the rights that they grant */
+#include "gossip/lease/permit.h"
 #include "node/registry/access/claims.h"
 
 #include <criterion/criterion.h>
@@ -24,7 +25,7 @@ static bool may(const char *scope, const char *archetype, const char *peer_id)
 {
     struct claims claims = claims_with(scope);
 
-    return claims_can_register(&claims, span_of_text(archetype), span_of_text(peer_id));
+    return permit_can_register(claims.scope, span_of_text(archetype), span_of_text(peer_id));
 }
 
 Test(claims, come_back_as_they_were)
@@ -99,8 +100,9 @@ Test(claims, a_name_may_be_taken_with_any_archetype_that_the_pattern_allows)
     const struct claims agent = claims_with("register:agent/kai"), admin = claims_with("admin");
     const struct span any = {NULL, 0}, kai = span_of_text("kai");
 
-    cr_assert(claims_can_register(&agent, any, kai) && claims_can_register(&admin, any, kai));
-    cr_assert_not(claims_can_register(&agent, any, span_of_text("mia")));
+    cr_assert(permit_can_register(agent.scope, any, kai) &&
+              permit_can_register(admin.scope, any, kai));
+    cr_assert_not(permit_can_register(agent.scope, any, span_of_text("mia")));
 }
 
 Test(claims, who_registers_servers_for_browsers_may_name_them)
