@@ -5,6 +5,7 @@ for nodes."""
 import asyncio
 import json
 import socket
+import time
 
 import pytest
 import requests
@@ -31,10 +32,13 @@ def test_who_asks_too_often_waits_and_others_do_not(cluster):
     assert int(refused[0].headers["Retry-After"]) == 1
     assert "--client-requests" in refused[0].json()["error"]
     assert status("192.0.2.2").ok
-    registered = [status("2001:db8::1", "POST", "/register", {**PEER, "peer_id": f"p{number}"})
-                  for number in range(12)]
-    assert [answer.ok for answer in registered] == [True] * 10 + [False] * 2
-    assert status("2001:db8::2", "POST", "/register", PEER).status_code == 429, "one household"
+    # Two addresses of one household share a burst of 10, which refills by 2 each second.
+    started, count = time.monotonic(), 0
+    while count < 500 and (answer := status(f"2001:db8::{1 + count % 2}", "POST", "/register",
+                                            {**PEER, "peer_id": f"p{count}"})).ok:  # fmt: skip
+        count += 1
+    assert answer.status_code == 429
+    assert 10 <= count <= 10 + 2 * (time.monotonic() - started)
     assert status("2001:db8:0:1::1", "POST", "/register", PEER).ok
     assert node.metric("aurora_http_paced_total") > len(refused)
 

@@ -151,6 +151,8 @@ def test_every_state_is_told_with_its_reason(cluster: Cluster, make: Make) -> No
     node.start()
     wait_until(lambda: client.state() == "registered", 60, "registered again")
     client.deregister()
+    # The driver passes events on from another thread, so the last one may follow the reply.
+    wait_until(lambda: client.heard[-1][1] == "ended", SOON_S, "the last event has arrived")
     assert [state for _, state, reason in client.heard if reason] == [
         "starting", "registered", "lost", "registered", "ending", "ended"]  # fmt: skip
 
