@@ -10,7 +10,7 @@ import signal
 import subprocess
 from typing import Dict, List
 
-from harness import NODE, Cluster, Node, TimedOut, wait_until
+from harness import NODE, Cluster, Node, TimedOut, signal_twice, wait_until
 from shape import Offer, either, type_of
 
 CONFIG = """
@@ -108,10 +108,8 @@ def strangers(folder: pathlib.Path, first: Node) -> str:
 
     try:
         wait_until(lambda: all_say("ready") and heard_of <= set(events(folder)), 10, "heard of")
-        for event in ("leaving", "stopped"):
-            for process in nodes.values():
-                process.send_signal(signal.SIGTERM)
-            wait_until(lambda said=event: all_say(said), 10, event)
+        for process in nodes.values():
+            signal_twice(process)
         return "|".join(sorted({str(process.wait(10)) for process in nodes.values()}))
     finally:
         for process in nodes.values():

@@ -13,7 +13,7 @@ import time
 
 import pytest
 import requests
-from harness import BUILD, NODE, aurora, ended, free_port, wait_until
+from harness import BUILD, NODE, aurora, ended, free_port, signal_twice, wait_until
 
 
 def run(*options):
@@ -63,13 +63,10 @@ def test_sigterm_leaves_within_two_seconds_and_tidies_up(cluster):
 
 def test_a_second_signal_stops_at_once(cluster):
     node = cluster.start(2)[0]
-    node.process.send_signal(signal.SIGINT)
-    wait_until(lambda: "leaving: " in node.log(), 2, "the first one leaves")
-    started = time.monotonic()
-    node.process.send_signal(signal.SIGINT)
-    assert node.process.wait(2) == 0
-    assert time.monotonic() - started < 0.5
-    assert "stopping immediately" in node.log()
+    signal_twice(node.process)
+    assert node.process.wait(10) == 0
+    assert node.said("leaving") and "stopping immediately" in node.log()
+    assert not node.said("left")
 
 
 def test_sighup_reads_seeds_and_log_level_again(cluster, tmp_path):

@@ -102,6 +102,15 @@ def secret_file(path, text):
     return str(path)
 
 
+def signal_twice(process):
+    """Delivers SIGTERM and SIGINT together. A node might have left its cluster and exited before a
+    second signal that follows later."""
+    process.send_signal(signal.SIGSTOP)
+    os.waitid(os.P_PID, process.pid, os.WSTOPPED)
+    for number in (signal.SIGTERM, signal.SIGINT, signal.SIGCONT):
+        process.send_signal(number)
+
+
 class Node:
     """One aurora-node: its process, folder and addresses."""
 
