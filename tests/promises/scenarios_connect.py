@@ -5,6 +5,7 @@ from __future__ import annotations
 
 import asyncio
 import signal
+from socket import SO_RCVBUF, SOL_SOCKET
 
 from harness import Cluster, wait_until
 from recorder import TIMEOUT_S, Recorder
@@ -126,10 +127,12 @@ async def groups(record: Recorder, cluster: Cluster) -> None:
     await member.request("leave", "left", group="room", id="4")
 
     slow = await record.connect(node, max_queue=1)
+    # Linux would otherwise grow this buffer until it holds the whole flood.
+    slow.socket.transport.get_extra_info("socket").setsockopt(SOL_SOCKET, SO_RCVBUF, 1 << 18)
     await slow.request("join", "joined", group="flood", id="1")
     for _ in range(FLOOD_MIB):
         await writer.request("publish", "published", group="flood", data="x" * (1 << 20), id="5")
-    missed = asyncio.ensure_future(slow.receive("missed"))
+    missed = asyncio.ensure_future(asyncio.wait_for(slow.receive("missed"), 120))
     while not missed.done():  # the node reports the gap before the next message that fits
         await writer.request("publish", "published", group="flood", data=1, id="6")
         await asyncio.wait({missed}, timeout=0.05)

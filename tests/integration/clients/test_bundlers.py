@@ -17,7 +17,7 @@ pytestmark = pytest.mark.extended("needs a browser")
 
 SOURCES = pathlib.Path(__file__).resolve().parent / "bundlers"
 BUILD_TIMEOUT_S = 180  # the first run also compiles esbuild
-PAGE_TIMEOUT_S = 20
+PAGE_TIMEOUT_S = 90  # includes the start of Chromium
 
 
 @pytest.fixture(scope="module")
