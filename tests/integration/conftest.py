@@ -190,6 +190,12 @@ def pytest_ignore_collect(collection_path, config):
     return None
 
 
+def pytest_runtest_setup(item):
+    for mark in item.iter_markers("extended"):
+        if not (mark.args and mark.args[0] or mark.kwargs.get("reason")):
+            pytest.fail("the marker `extended` needs a reason", pytrace=False)
+
+
 def minutes_of(item):
     mark = item.get_closest_marker("extended")
     return mark.kwargs.get("minutes", 0) if mark else 0
@@ -201,7 +207,5 @@ def pytest_collection_modifyitems(items):
     unless its tests name others. The longest start first, since the last group runs alone."""
     items.sort(key=minutes_of, reverse=True)
     for item in items:
-        if any(not mark.args for mark in item.iter_markers("extended")):
-            raise pytest.UsageError(f"{item.nodeid}: the marker `extended` needs a reason")
         if not item.get_closest_marker("xdist_group"):
             item.add_marker(pytest.mark.xdist_group(item.path.stem))

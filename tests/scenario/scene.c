@@ -18,7 +18,7 @@ bool scene_is_thorough(void)
 
 uint64_t scene_seeds(uint64_t all)
 {
-    const char *wanted = getenv("AURORA_SEEDS");
+    const char *wanted = getenv("AURORA_TEST_SEEDS");
 
     if (wanted == NULL || *wanted == '\0' || strcmp(wanted, "one") == 0)
         return 1;
@@ -26,7 +26,7 @@ uint64_t scene_seeds(uint64_t all)
         return (all + 2) / 3;
     if (strcmp(wanted, "all") == 0)
         return all;
-    fprintf(stderr, "AURORA_SEEDS is '%s', but must be one, third or all\n", wanted);
+    fprintf(stderr, "AURORA_TEST_SEEDS is '%s', but must be one, third or all\n", wanted);
     abort();
 }
 

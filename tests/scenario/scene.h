@@ -8,10 +8,10 @@
 
 #include "sim/cluster/cluster.h"
 
-/* Returns how many of `all` simulations to run, each with a different seed. AURORA_SEEDS chooses:
- * `one` (the default), `third` (.ci/run) or `all` (make release-check). */
+/* Returns how many of `all` simulations to run, each with a different seed. AURORA_TEST_SEEDS
+ * chooses: `one` (the default), `third` (.ci/run) or `all` (make release-check). */
 uint64_t scene_seeds(uint64_t all);
-/* Returns true if AURORA_SEEDS asks for more than one seed. */
+/* Returns true if AURORA_TEST_SEEDS asks for more than one seed. */
 bool scene_is_thorough(void);
 
 /* Creates a cluster without starting any nodes. */

@@ -184,7 +184,8 @@ def test_criterion_suites_are_selected_by_name(tmp_path, program, only, summary)
 
 def test_a_pattern_that_matches_no_test_fails(tmp_path, program) -> None:
     assert runner(tmp_path, f"{program}::suite/fails")[0] == 0
-    assert runner(tmp_path, f"{program}::typo/*")[0] == 1
+    status, lines = runner(tmp_path, f"{program}::typo/*", f"{program}::suite/fails")
+    assert status == 1 and "typo/*: no test matches" in lines[-2]
 
 
 def test_a_hanging_program_shows_progress_and_is_killed(tmp_path, program) -> None:
