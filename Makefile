@@ -336,7 +336,7 @@ help:
 	@echo 'test            run the C tests, the scenarios, and the quick tests with real nodes'
 	@echo 'test-all        run all the tests that `test` leaves out; needs root and many packages'
 	@echo 'unit, scenario, integration    run all tests of that kind'
-	@echo 'release-check   run the checks that are too slow for .ci/run (about an hour)'
+	@echo 'release-check   run the checks that are too slow for .ci/run (over an hour)'
 	@echo 'test-agents     run the tests that use real coding agents'
 	@echo 'test-no-addons  run the registry, DNS and health tests on a node without add-ons'
 	@echo 'test-systemd    install by each method, and boot each 50 times with systemd'
