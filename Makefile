@@ -194,8 +194,9 @@ test: all $(UNIT) $(SCENARIO)
 	$(Q)$(RUN) --only quick tests/integration $(SCENARIO) $(UNIT)
 test-all: all static $(UNIT) $(SCENARIO) $(BUILD)/tests/bench/asker
 	$(Q)$(RUN) --only extended $(if $(RETRY),--retry) tests/integration $(SCENARIO) $(UNIT)
+# Criterion itself leaks memory if tests with time limits run at once, which sanitizers report.
 unit: $(UNIT)
-	$(Q)$(RUN) $(UNIT)
+	$(Q)$(RUN) $(if $(SANITIZE),--jobs 1) $(UNIT)
 scenario: $(SCENARIO)
 	$(Q)$(RUN) $(SCENARIO)
 integration: all static $(BUILD)/tests/bench/asker
