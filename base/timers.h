@@ -41,6 +41,7 @@ enum timer_kind {
     TIMER_MOVED,     /* reconsiders a lease whose record has lost to another (resolve.c) */
     TIMER_DELETIONS, /* writes deletions again that other nodes may lack (resolve.c) */
     TIMER_CONFIRM,   /* continues waiting for members to confirm writes (confirm.c) */
+    TIMER_REPEAT,    /* asks members about a repeated write again, or makes it (repeat.c) */
     TIMER_LOOKUP,    /* continues catching up before reporting unknown peers (lookup.c) */
     TIMER_REPORT,    /* sends a status event to the host program (report.c) */
     TIMER_PACE,      /* sends queued packets as soon as the rate limit allows (outbox.c) */

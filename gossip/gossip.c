@@ -16,6 +16,7 @@
 #include "gossip/lease/observe.h"
 #include "gossip/lease/register.h"
 #include "gossip/lease/reissue.h"
+#include "gossip/lease/repeat.h"
 #include "gossip/lease/resolve.h"
 #include "gossip/letters/arrival.h"
 #include "gossip/letters/sending.h"
@@ -53,6 +54,7 @@ void gossip_config_defaults(struct gossip_config *config)
     config->forget_after_s = 0;
     config->forward_timeout_ms = FORWARD_TIMEOUT_MS;
     config->records_max = RECORDS_MAX;
+    config->deletions_max = DELETIONS_MAX;
     config->records_per_home_max = RECORDS_PER_HOME_MAX;
     config->egress_bytes_per_s = EGRESS_BYTES_PER_S;
     config->relay = RELAY_ON;
@@ -154,6 +156,7 @@ void gossip_free(struct gossip *g)
     sending_free_all(g);
     arrival_free_all(g);
     stream_free(g);
+    repeat_free(g);
     forward_free(g);
     confirm_free(g);
     reissue_free(g);
@@ -267,6 +270,7 @@ static void fire(struct gossip *g, struct timer *timer)
     case TIMER_FLOOR: deletes_on_floor_timer(g); break;
     case TIMER_FORWARD: forward_on_timer(g, timer); break;
     case TIMER_CONFIRM: confirm_on_timer(g, timer); break;
+    case TIMER_REPEAT: repeat_on_timer(g, timer); break;
     case TIMER_LOOKUP: forward_on_lookup(g, lookup_on_timer(g)); break;
     case TIMER_SENDING: sending_on_timer(g, timer); break;
     case TIMER_ARRIVAL: arrival_on_timer(g, timer); break;
@@ -361,7 +365,10 @@ void gossip_command(struct gossip *g, struct gossip_time now,
         switch (command->kind) {
         case GOSSIP_REGISTER: done = register_all(g, commands, count); break;
         case GOSSIP_LOOK_UP:
-        case GOSSIP_TELL_HOME: forward_enter(g, command); break;
+        case GOSSIP_TELL_HOME:
+            if (!repeat_report(g, command))
+                forward_enter(g, command);
+            break;
         case GOSSIP_SEND: sending_enter(g, command->request, &command->letter); break;
         case GOSSIP_SET_GROUP: presence_set(g, command->request, &command->attendance); break;
         case GOSSIP_PUBLISH: publish(g, command->request, &command->publication); break;

@@ -23,6 +23,7 @@
 #include "gossip/records/view_digest.h"
 #include "gossip/wire/blob.h"
 #include "gossip/wire/health_data.h"
+#include "gossip/wire/peer_health.h"
 #include "gossip/wire/sealed.h"
 
 void gossip_config_defaults(struct gossip_config *);
@@ -105,6 +106,8 @@ void gossip_command(struct gossip *, struct gossip_time now, struct gossip_comma
  * a different number until it times out, unless GOSSIP_LETTER_FINAL is added to `number`. Its
  * sender then gets RESULT_LOST, the only failure that nodes of all releases report at once. */
 #define GOSSIP_LETTER_FINAL (UINT64_C(1) << 63)
+/* Added to `number` to hand the letter back to the host that sent it (gossip_reply.returned). */
+#define GOSSIP_LETTER_RETURNED (UINT64_C(1) << 62)
 void gossip_letter_answer(struct gossip *, struct gossip_time now, uint64_t number, bool is_taken);
 /* The host must call this for each GOSSIP_EVENT_BARRIER. `is_saved` is false if its disk has
  * failed.

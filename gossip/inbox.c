@@ -5,6 +5,7 @@
 #include "gossip/bodies.h"
 #include "gossip/lease/command.h"
 #include "gossip/lease/reissue.h"
+#include "gossip/lease/repeat.h"
 #include "gossip/letters/arrival.h"
 #include "gossip/letters/sending.h"
 #include "gossip/membership/liveness.h"
@@ -143,7 +144,9 @@ static void inbox_dispatch(struct gossip *g, struct member *from, const struct a
     case WIRE_CONFIRMED:
         confirm_on_response(g, from, message);
         lookup_on_response(g, from, message);
+        repeat_on_response(g, from, message);
         break;
+    case WIRE_REPEAT: repeat_on_request(g, from, message); break;
     case WIRE_LETTER: arrival_on_part(g, from, message); break;
     case WIRE_LETTER_ACK: sending_on_ack(g, from, message); break;
     case WIRE_STREAM: bodies_on_part(g, from, &message->stream); break;

@@ -48,7 +48,7 @@
 struct state {
     struct gossip gossip; /* first, so that a pointer to it also points to the struct state */
     struct members members;
-    struct health health;
+    struct local_health health;
     struct outbox outbox;
     struct detector detector;
     struct registry registry;

@@ -45,7 +45,7 @@ static_assert(STATEMENT_MAX_BYTES + SPREAD_OVERHEAD_MAX_BYTES <= MESSAGE_MAX_BYT
 #define WIRE_LIST_MAX  128 /* maximum length of any list in a message */
 
 /* The latest protocol version that this program understands (docs/PROTOCOL.md, "Versions"). */
-#define PROTOCOL_VERSION 8
+#define PROTOCOL_VERSION 9
 
 /* --- Fields of a peer --- */
 #define PEER_ID_MAX_BYTES        128
@@ -107,7 +107,10 @@ static_assert(STATEMENT_MAX_BYTES + SPREAD_OVERHEAD_MAX_BYTES <= MESSAGE_MAX_BYT
 #define RECORDS_MAX 1000000
 /* With three nodes, the two that remain after a failure can take over all peers. */
 #define RECORDS_PER_HOME_MAX 500000
-#define REPLAY_WINDOW        64 /* packets this far behind the newest one are dropped */
+/* A node that remembers this many deletions rejects unknown peer IDs, because forgetting a deletion
+ * early could bring its peer back. It is enough to replace all peers of a full cluster twice. */
+#define DELETIONS_MAX 2000000
+#define REPLAY_WINDOW 64 /* packets this far behind the newest one are dropped */
 /* Maximum number of packets in the send queue, about 20 MB. When it is full, the oldest bulk
  * packets are dropped and counted. */
 #define OUTBOX_PACKETS_MAX 16384

@@ -92,6 +92,7 @@ struct gossip_config {
     uint32_t join_alone_ms;
     uint32_t forward_timeout_ms;
     uint32_t records_max;
+    uint32_t deletions_max;
     uint32_t records_per_home_max;
     uint32_t egress_bytes_per_s;
 };

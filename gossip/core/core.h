@@ -34,7 +34,7 @@ struct gossip {
 
     /* Shared state. Higher modules may read it, but only the owner changes it. */
     struct members *members;
-    struct health *health;
+    struct local_health *health;
     struct registry *registry;
     struct sync *sync;
     /* Private state. Only the folder that defines the struct may follow the pointer. */

@@ -107,7 +107,7 @@ struct gossip_status {
     uint64_t version_needed, version_needed_by;
     uint32_t health; /* Lifeguard's local health multiplier, from 0 (healthy) to HEALTH_MAX */
     uint32_t members_alive, members; /* both include this node */
-    uint64_t peers_visible, records_held;
+    uint64_t peers_visible, records_held, deletions_held;
     /* Checksum of all visible peers (view_digest.h). It is equal on nodes that show the same
      * peers. */
     uint64_t view_digest[2];
@@ -197,6 +197,7 @@ struct gossip_event {
         struct {
             struct letter *letter; /* owned by the host program */
             uint64_t number;       /* identifies the letter in gossip_letter_answer */
+            bool may_return;       /* it comes from another node that can take it back */
         } letter;
         struct {
             /* The message to a group. Its sender is a peer_id or "", and its receiver is the group.

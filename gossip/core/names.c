@@ -48,6 +48,7 @@ static const char *const result_names[RESULTS] = {
     [RESULT_NOT_SAVED] = "not_saved",
     [RESULT_FORBIDDEN] = "forbidden",
     [RESULT_STATIC] = "static",
+    [RESULT_ABANDONED] = "abandoned",
 };
 
 static const char *const member_names[] = {

@@ -40,6 +40,7 @@ enum gossip_result {
     RESULT_NOT_SAVED, /* the write is visible, but no node could save it */
     RESULT_FORBIDDEN, /* the permit does not cover the peer's record */
     RESULT_STATIC,    /* the permit does not allow this write to a static service */
+    RESULT_ABANDONED, /* the client gave up while this node was frozen */
     RESULTS
 };
 const char *gossip_result_name(enum gossip_result);
@@ -65,11 +66,10 @@ struct gossip_registration {
     struct permit permit;
 };
 
-/* A client's request to change a peer's health data. */
+/* A client's report that a node of an older release has passed on. */
 struct gossip_write {
-    uint64_t seq;       /* seq of the record that the change is about */
-    uint64_t wall_ms;   /* when another node passed the request on, or 0 if this one received it */
-    uint64_t waited_ms; /* for how long the peer's home node has not made the change */
+    uint64_t seq;     /* seq of the record that the change is about */
+    uint64_t wall_ms; /* when that node passed it on, or 0 if unknown */
 };
 
 /* An observation of the host program about a peer, such as the result of a health
@@ -169,7 +169,9 @@ struct gossip_command {
         struct gossip_observed seen;                    /* for GOSSIP_OBSERVE */
         struct span peer_id;                            /* for GOSSIP_CONFIRM */
     };
-    uint32_t wait; /* for registrations, deregistrations and GOSSIP_CONFIRM */
+    uint32_t wait; /* for registrations, deregistrations, reports and GOSSIP_CONFIRM */
+    /* The client had closed its side of the connection when the host read this request. */
+    bool is_abandoned;
 };
 
 /* How many members a group has on one node. GOSSIP_COUNT returns an array of these. */
@@ -196,4 +198,7 @@ struct gossip_reply {
      * fewer nodes have confirmed than it asked for, an array of the other members' tags. The
      * recipient of the reply owns it. May be NULL. */
     struct letter *nodes;
+    /* For GOSSIP_SEND, the letter if the recipient's home node has returned it, or NULL. Owned like
+     * `nodes`. */
+    struct letter *returned;
 };

@@ -12,6 +12,7 @@
 #include "gossip/lease/batch.h"
 #include "gossip/lease/forward.h"
 #include "gossip/lease/lease.h"
+#include "gossip/lease/observe.h"
 #include "gossip/lease/permit.h"
 #include "gossip/lease/register.h"
 #include "gossip/lease/reissue.h"
@@ -19,6 +20,7 @@
 #include "gossip/membership/members.h"
 #include "gossip/membership/outbox.h"
 #include "gossip/membership/probes.h"
+#include "gossip/records/conflict.h"
 #include "gossip/records/registry.h"
 #include "gossip/records/sync.h"
 
@@ -221,12 +223,14 @@ void command_run(struct gossip *g, struct peer *peer, struct command *command,
     if (command->is_farewell && !peer_is_ours(g, peer))
         return;
     command_authorize(g, peer, command, reply);
-    if (reply->result == RESULT_OK && command->kind != COMMAND_DEREGISTER && !peer_is_ours(g, peer))
+    if (reply->result == RESULT_OK && command->kind == COMMAND_HEARTBEAT && !peer_is_ours(g, peer))
         reply->result = take_over(g, peer, command);
     if (reply->result != RESULT_OK)
         return;
     if (command->kind == COMMAND_DEREGISTER)
         lease_deregister(g, peer, command, reply);
+    else if (command->kind == COMMAND_REPORT)
+        observe_report(g, peer, command, reply);
     else if (command->is_farewell)
         lease_farewell(g, peer, command, reply);
     else
@@ -281,12 +285,21 @@ static uint64_t seq_of(const struct blob *statement)
     return record.seq;
 }
 
+/* Returns true if a forwarded write would override a later one. A report with a stamp of its own
+ * cannot, and never needs to be repeated. */
+static bool is_outdated(const struct gossip *g, const struct peer *peer,
+                        const struct command *command)
+{
+    return command->seq != 0 && command->seq <= conflict_highest_seq(g, peer) &&
+           !(command->kind == COMMAND_REPORT && conflict_stamps_reports(g));
+}
+
 static void command_answer(struct gossip *g, struct command *command, struct answered *answer)
 {
     struct peer *peer;
     struct member *home;
     struct gossip_reply reply = {0};
-    if (command->kind > COMMAND_DEREGISTER) {
+    if (command->kind > COMMAND_REPORT) {
         /* Reject commands that only newer protocol versions support. */
         answer->result = RESULT_INVALID;
         return;
@@ -300,9 +313,9 @@ static void command_answer(struct gossip *g, struct command *command, struct ans
         break;
     case ROUTE_LOCAL:
     case ROUTE_ADOPT:
-        if (command->seq != 0 && command->seq <= lease_known_seq(g, peer)) {
+        if (is_outdated(g, peer, command)) {
             answer->result = FORWARD_RESULT_OUTDATED;
-            answer->seq = lease_known_seq(g, peer);
+            answer->seq = conflict_known_seq(g, peer);
             break;
         }
         command_run(g, peer, command, &reply);
@@ -312,7 +325,8 @@ static void command_answer(struct gossip *g, struct command *command, struct ans
             batch_hurry(g); /* the sender holds its reply until the deletion has arrived there */
         answer->result = reply.result;
         answer->expires_in_ms = reply.expires_in_ms;
-        answer->seq = seq_of(reply.record);
+        answer->seq =
+            command->kind == COMMAND_REPORT ? g->registry->own->applied : seq_of(reply.record);
         blob_release(reply.record);
         break;
     }

@@ -19,6 +19,7 @@
 #include "gossip/membership/outbox.h"
 #include "gossip/membership/relay.h"
 #include "gossip/records/conflict.h"
+#include "gossip/records/logs.h"
 #include "gossip/records/registry.h"
 #include "gossip/records/sync.h"
 
@@ -26,8 +27,8 @@
  * the nodes disagree about where the peer is. This node then adopts the peer after a timeout. All
  * nodes accept its new record, which has the highest sequence number. */
 #define MOVES_MAX 3
-/* How often to check whether a deletion has arrived on this node. Only then do we confirm the
- * deregistration to the client. forward_on_packet usually notices it sooner. */
+/* How often to check whether a write's operation has arrived on this node. Only then do we confirm
+ * the write to the client. forward_on_packet usually notices it sooner. */
 #define SETTLE_INTERVAL_MS 5
 /* Request numbers start at epoch << 24, so that they keep increasing across restarts. An epoch is
  * at least the Unix time in seconds at which it began, and no node forwards 2^24 commands a
@@ -37,8 +38,7 @@
 struct forward {
     struct timer timer;       /* TIMER_FORWARD */
     LIST_ENTRY(forward) next; /* list of all forwarded commands */
-    /* `command.peer_id` points to `peer_id` below. `command.request` is 0 while the command is not
-     * being sent. */
+    /* `command.request` is 0 while the command is not being sent. */
     struct command command;
     struct blob *statement; /* the signed command; owned */
     uint64_t request;       /* request number of the host program's command */
@@ -52,15 +52,14 @@ struct forward {
     /* For GOSSIP_LOOK_UP with an empty peer ID, which succeeds only if another member responds. */
     bool needs_witness;
     bool is_looking; /* the command is in forwards.unknown */
-    /* True if the home node has deleted the peer's record, but we are still waiting for the
-     * deletion to arrive on this node. */
+    /* True if the home node has made the write, but we are still waiting for its operation
+     * to arrive on this node. */
     bool is_settling;
     TAILQ_ENTRY(forward) queued; /* entry in forwards.settling or forwards.unknown */
-    /* The home node's answer, held back from the client until the deletion has arrived here. */
+    /* The home node's answer, held back from the client until then. */
     struct gossip_reply settled;
-    uint64_t settled_seq;
-    uint8_t peer_id[PEER_ID_MAX_BYTES];
-    uint8_t scope[]; /* `command.permit.scope` points here */
+    uint64_t settled_seq; /* for a report, the version of the home node's log instead */
+    uint8_t strings[];    /* of `command` */
 };
 
 void forward_init(struct gossip *g)
@@ -105,18 +104,14 @@ uint64_t forward_next_number(const struct gossip *g, uint64_t *next)
 
 static struct forward *forward_make(struct gossip *g, const struct gossip_command *asked)
 {
-    struct forward *forward = mem_alloc(sizeof *forward + asked->to_home.permit.scope.len);
-    struct span *peer_id = &forward->command.peer_id;
+    struct forward *forward = mem_alloc(sizeof *forward + command_bytes(&asked->to_home));
     forward->request = asked->request;
     forward->wait = asked->wait;
     forward->is_lookup_only = asked->kind == GOSSIP_LOOK_UP;
     forward->needs_witness = forward->is_lookup_only && asked->to_home.peer_id.len == 0;
     forward->command = asked->to_home;
     forward->command.origin = g->tag;
-    assert(peer_id->len <= sizeof forward->peer_id);
-    memcpy(forward->peer_id, peer_id->data, peer_id->len);
-    peer_id->data = forward->peer_id;
-    span_take(&forward->command.permit.scope, &(uint8_t *){forward->scope});
+    command_copy(&forward->command, forward->strings);
     LIST_INSERT_HEAD(&g->forwards->all, forward, next);
     g->forwards->count++;
     return forward;
@@ -151,6 +146,11 @@ void forward_free(struct gossip *g)
 static bool is_ending(const struct command *command)
 {
     return command->kind == COMMAND_DEREGISTER || command->is_farewell;
+}
+
+static bool is_write(const struct command *command)
+{
+    return command->kind != COMMAND_HEARTBEAT;
 }
 
 /* Sends the reply to the client. Takes ownership of the reply's record. */
@@ -200,7 +200,8 @@ static void forward_end_here(struct gossip *g, struct forward *forward)
         .request = forward->request, .wall_ms = g->now.wall_ms, .wait = forward->wait};
     uint64_t applied_before = g->registry->own->applied;
     enum command_route route = command_route(g, forward->command.peer_id, &peer, &home);
-    forward->command.seq = 0; /* newer operations may have arrived, so take a new one */
+    if (forward->command.kind == COMMAND_DEREGISTER)
+        forward->command.seq = 0; /* newer operations may have arrived, so take a new one */
     if (route != ROUTE_UNKNOWN) {
         command_run(g, peer, &forward->command, &reply);
     } else if (is_ending(&forward->command) && conflict_is_deregistered(g, peer)) {
@@ -213,22 +214,26 @@ static void forward_end_here(struct gossip *g, struct forward *forward)
     forward_drop(g, forward);
 }
 
-/* Returns true if this node still shows the record that the peer's home node has deleted. */
+/* Returns true if this node still shows the record that the peer's home node has replaced. */
 static bool is_still_shown(const struct gossip *g, const struct forward *forward)
 {
-    const struct peer *peer = registry_peer(g, forward->command.peer_id);
+    const struct command *command = &forward->command;
+    if (command->kind == COMMAND_REPORT) {
+        const struct log *log = logs_find(g, command->target, command->target_epoch);
+        return (log == NULL ? 0 : log->applied) < forward->settled_seq;
+    }
+    const struct peer *peer = registry_peer(g, command->peer_id);
     return peer != NULL && peer_is_visible(g, peer) &&
            entry_order(peer_winner(g, peer)).seq <= forward->settled_seq;
 }
 
-/* Returns when this node stops waiting for the home node. A deregistration is a write, which a
- * failed node may delay only briefly. Unlike a heartbeat, it does not need an adoption. */
+/* Returns when this node stops waiting for the home node. A failed node may delay a write only
+ * briefly. */
 static uint64_t forward_end_ms(const struct gossip *g, const struct forward *forward)
 {
     const struct member *home = members_find(g, forward->command.target);
     uint32_t ms = g->config.forward_timeout_ms;
-    if (forward->command.kind == COMMAND_DEREGISTER && home != NULL &&
-        confirm_timeout_ms(g, home) < ms)
+    if (is_write(&forward->command) && home != NULL && confirm_timeout_ms(g, home) < ms)
         ms = confirm_timeout_ms(g, home);
     return forward->began_ms + ms;
 }
@@ -239,7 +244,7 @@ static void forward_settle(struct gossip *g, struct forward *forward)
         timer_set(&g->timers, &forward->timer, TIMER_FORWARD, g->now.mono_ms + SETTLE_INTERVAL_MS);
         return;
     }
-    if (is_still_shown(g, forward) && forward->command.kind == COMMAND_DEREGISTER) {
+    if (is_still_shown(g, forward) && is_write(&forward->command)) {
         forward_end_here(g, forward); /* the home node may have crashed before sending it */
         return;
     }
@@ -258,8 +263,8 @@ void forward_on_packet(struct gossip *g)
         forward_settle(g, forward);
 }
 
-/* Handles the home node's answer. A deregistration is confirmed only when the deletion has also
- * arrived on this node. Otherwise, the client might still find the peer here. */
+/* Handles the home node's answer. A write is confirmed only when its operation has also arrived on
+ * this node. Otherwise, the client might still find the old record here. */
 static void forward_on_result(struct gossip *g, struct forward *forward,
                               const struct wire_message *message)
 {
@@ -271,7 +276,9 @@ static void forward_on_result(struct gossip *g, struct forward *forward,
     };
     if (peer != NULL && (entry_is_record(peer_winner(g, peer)) || forward->wait != WAIT_NONE))
         forward->settled.record = blob_retain(peer_winner(g, peer)->blob);
-    forward->settled_seq = 0;
+    bool is_reported =
+        forward->command.kind == COMMAND_REPORT && forward->settled.result == RESULT_OK;
+    forward->settled_seq = is_reported ? message->forward_reply.seq : 0;
     if (is_ending(&forward->command) && forward->settled.result == RESULT_OK &&
         forward->settled.expires_in_ms == 0)
         forward->settled_seq = message->forward_reply.seq > forward->command.seq
@@ -280,7 +287,8 @@ static void forward_on_result(struct gossip *g, struct forward *forward,
     /* The last connection has closed, so a standby lease here must not bring the peer back. */
     if (forward->command.is_farewell && forward->settled.result == RESULT_OK &&
         forward->settled.expires_in_ms == 0 && peer != NULL && peer->is_leased &&
-        peer_lease(g, peer)->conn_sets == NULL && forward->settled_seq >= lease_known_seq(g, peer))
+        peer_lease(g, peer)->conn_sets == NULL &&
+        forward->settled_seq >= conflict_highest_seq(g, peer))
         lease_end(g, peer_lease(g, peer), DELETE_DEREGISTERED);
     forward_forget_number(g, forward);
     forward->is_settling = true;
@@ -326,13 +334,13 @@ static void command_sign(struct gossip *g, struct forward *forward, const struct
     command->request = forward_next_number(g, &g->forwards->next_number);
     table_add(&g->forwards->by_number, forward_hash(command->request), forward);
     forward->statement = statement_of_command(command, &g->config.identity, &g->scope);
-    /* A command always fits into a statement, because it contains little more than a peer_id and a
-     * token. */
+    /* A command always fits into a statement, because a peer_id, a scope and a reason have at most
+     * 630 bytes together. */
     assert(forward->statement != NULL);
     signing_made(g, forward->statement);
 }
 
-/* Sends the command if its permit allows that, because the home node never sees the permit. Returns
+/* Sends the command if its permit allows that, which an older home node does not check. Returns
  * false otherwise, and may then have freed `forward`. */
 static bool forward_aim(struct gossip *g, struct forward *forward, struct member *home)
 {
@@ -345,6 +353,10 @@ static bool forward_aim(struct gossip *g, struct forward *forward, struct member
     }
     if (reply.result != RESULT_OK && reply.result != RESULT_UNKNOWN_PEER) {
         forward_end(g, forward, reply);
+        return false;
+    }
+    if (command->kind == COMMAND_REPORT && home->life->protocol_version < REPORTS_VERSION) {
+        forward_end_here(g, forward);
         return false;
     }
     command_sign(g, forward, home);
@@ -381,7 +393,7 @@ void forward_on_timer(struct gossip *g, struct timer *timer)
     if (route == ROUTE_FORWARD && home != target && forward_follow(g, forward, home))
         return;
     bool is_late = g->now.mono_ms >= forward_end_ms(g, forward);
-    if (is_late && target != NULL && forward->command.kind == COMMAND_DEREGISTER)
+    if (is_late && target != NULL && is_write(&forward->command))
         target->is_lagging = true;
     if (is_late || target == NULL || !member_is_live(g, target) || route == ROUTE_LOCAL) {
         forward_end_here(g, forward);
@@ -399,7 +411,6 @@ static void forward_route(struct gossip *g, struct forward *forward, enum gossip
     struct peer *peer;
     struct member *home;
     enum command_route route = command_route(g, forward->command.peer_id, &peer, &home);
-    bool is_deletion = forward->command.kind == COMMAND_DEREGISTER;
     if (home != NULL && forward->command.permit.scope.len > 0 && peer_winner(g, peer)->is_delete)
         route = ROUTE_UNKNOWN; /* the peer has moved, and the permit needs its new record */
     if (route == ROUTE_UNKNOWN && if_unknown != RESULT_OK) {
@@ -409,11 +420,12 @@ static void forward_route(struct gossip *g, struct forward *forward, enum gossip
     } else if (forward->is_lookup_only) {
         forward_fail(g, forward, RESULT_OK);
     } else if (route != ROUTE_FORWARD ||
-               (is_deletion && home->is_lagging && peer_is_visible(g, peer))) {
+               (is_write(&forward->command) && home->is_lagging && peer_is_visible(g, peer))) {
         forward_end_here(g, forward);
     } else {
-        if (is_deletion)
-            forward->command.seq = conflict_write_seq(g, lease_known_seq(g, peer));
+        if (forward->command.kind == COMMAND_DEREGISTER ||
+            (forward->command.kind == COMMAND_REPORT && forward->command.seq == 0))
+            forward->command.seq = conflict_write_seq(g, conflict_known_seq(g, peer));
         if (forward_aim(g, forward, home))
             g->stats.forwards++;
     }
@@ -446,8 +458,9 @@ void forward_enter(struct gossip *g, const struct gossip_command *asked)
     uint64_t applied_before = g->registry->own->applied;
     enum command_route route;
     command.origin = g->tag;
-    if (!g->sync->is_first_done || g->is_leaving || g->is_stopped) {
-        reply.result = g->sync->is_first_done ? RESULT_LEAVING : RESULT_NOT_READY;
+    enum gossip_result refusal = lease_admit(g, asked);
+    if (refusal != RESULT_OK) {
+        reply.result = refusal;
     } else if (command.peer_id.len > PEER_ID_MAX_BYTES) {
         reply.result = RESULT_UNKNOWN_PEER;
     } else if ((route = command_route(g, command.peer_id, &peer, &home)) == ROUTE_LOCAL ||

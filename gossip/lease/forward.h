@@ -22,9 +22,11 @@ struct gossip;
 
 struct forwards {
     LIST_HEAD(, forward) all;
-    TAILQ_HEAD(, forward) settling; /* those that wait for their deletion, oldest first */
+    TAILQ_HEAD(, forward) settling; /* those that wait for their operation, oldest first */
     TAILQ_HEAD(, forward) unknown;  /* those that wait for a lookup, oldest first */
     struct lookups lookups;
+    LIST_HEAD(, repeat) repeats; /* repeated writes that are being checked (repeat.h) */
+    struct table repeats_by_request;
     struct table by_number;
     size_t count;
     /* Next request number. The number is part of the signed command and must never be reused, not
@@ -57,6 +59,6 @@ void forward_enter(struct gossip *, const struct gossip_command *);
 /* Continues the commands that were waiting for the lookup that has ended, if any. */
 void forward_on_lookup(struct gossip *, enum lookup_outcome);
 void forward_on_timer(struct gossip *, struct timer *);
-/* Call this after each received packet. Confirms deregistrations whose deletions have arrived. */
+/* Call this after each received packet. Confirms the writes whose operations have arrived. */
 void forward_on_packet(struct gossip *);
 void forward_on_reply(struct gossip *, struct member *from, const struct wire_message *);

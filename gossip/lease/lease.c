@@ -24,6 +24,8 @@
 /* For this long after losing contact with a member, expiries are postponed by up to the second. */
 #define LOST_RECENT_MS   20000
 #define LOST_POSTPONE_MS 10000
+/* After a freeze, the host program reads the requests that have waited within this time. */
+#define BACKLOG_MS 3000
 
 void lease_init(struct gossip *g)
 {
@@ -139,11 +141,44 @@ struct peer *lease_issue(struct gossip *g, const struct record *record, uint64_t
                          int64_t heartbeat_ms)
 {
     struct issue issue = {.record = *record, .runs_ms = runs_ms, .heartbeat_ms = heartbeat_ms};
-    uint8_t tail[STATEMENT_MAX_BYTES];
+    uint8_t adopted[STATEMENT_MAX_BYTES], merged[STATEMENT_MAX_BYTES];
+    struct reports reports = reports_of_record(record);
     if (record->home != g->tag)
-        health_data_adopt(&issue.record, g->tag, NULL, tail);
+        health_data_adopt(&issue.record, g->tag, NULL, adopted);
+    struct record unmerged = issue.record;
+    (void)conflict_merge_reports(g, registry_peer(g, record->peer.peer_id), &reports);
+    (void)reports_put(&issue.record, &reports, g->now.wall_ms, 0, merged);
     lease_sign(g, &(struct issue *){&issue}, 1);
+    if (issue.statement == NULL) { /* losing a report is better than losing the peer */
+        issue.record = unmerged;
+        lease_sign(g, &(struct issue *){&issue}, 1);
+    }
     return lease_begin(g, &issue);
+}
+
+bool lease_update(struct gossip *g, struct lease *lease, const struct record *record)
+{
+    uint64_t runs_ms = peer_expires_in_ms(g, lease->peer);
+    if (lease_issue(g, record, runs_ms > 0 ? runs_ms : 1, lease->heartbeat_ms) == NULL)
+        return false;
+    lease_operation_made(g);
+    batch_hurry(g); /* a client of another node may be waiting for the new record */
+    if (entry_log(g, peer_winner(g, lease->peer)) != g->registry->own)
+        lease_report_standby(g, lease);
+    return true;
+}
+
+/* A request gets its stamp when it is read. If it has waited through a freeze, it would therefore
+ * undo what its client has done at other nodes since it gave up. At other times, a client that has
+ * closed its side of the connection may well be waiting for the response. */
+enum gossip_result lease_admit(const struct gossip *g, const struct gossip_command *command)
+{
+    if (g->is_leaving || g->is_stopped)
+        return RESULT_LEAVING;
+    if (!g->sync->is_first_done)
+        return RESULT_NOT_READY;
+    bool is_stale = command->is_abandoned && g->now.mono_ms < g->leases->backlog_until_ms;
+    return is_stale ? RESULT_ABANDONED : RESULT_OK;
 }
 
 void lease_operation_made(struct gossip *g)
@@ -202,13 +237,6 @@ struct blob *lease_record(const struct gossip *g, const struct lease *lease)
     struct entry *entry = log_entry_of(g, g->registry->own, lease->peer);
     assert(entry != NULL && !entry->is_delete);
     return entry->blob;
-}
-
-uint64_t lease_known_seq(const struct gossip *g, const struct peer *peer)
-{
-    uint64_t known = conflict_highest_seq(g, peer);
-    const struct lease *lease = peer == NULL ? NULL : peer_lease(g, peer);
-    return lease != NULL && lease->repeated_seq > known ? lease->repeated_seq : known;
 }
 
 enum gossip_result lease_token_check(const struct record *record, const uint8_t *token_hash,
@@ -290,7 +318,7 @@ void lease_deregister(struct gossip *g, struct peer *peer, const struct command 
     if (reply->result != RESULT_OK)
         return;
     uint64_t seq =
-        command->seq != 0 ? command->seq : conflict_write_seq(g, lease_known_seq(g, peer));
+        command->seq != 0 ? command->seq : conflict_write_seq(g, conflict_known_seq(g, peer));
     struct deletion deletion = conflict_deregistration(g, peer, seq);
     lease_delete(g, peer, &deletion);
 }
@@ -316,6 +344,7 @@ void lease_farewell(struct gossip *g, struct peer *peer, const struct command *c
  * still have enough time left on their leases. */
 void lease_on_stall(struct gossip *g, uint64_t ms)
 {
+    g->leases->backlog_until_ms = g->now.mono_ms + BACKLOG_MS;
     for (size_t i = 0; i < g->leases->count; i++) {
         struct lease *lease = g->leases->all[i];
         uint64_t amnesty_ms = lease->ttl_s * 1000ull / RENEW_DIVISOR;

@@ -23,11 +23,14 @@ struct lease {
     struct conn_set *conn_sets;
     /* Time of the last heartbeat; negative if it was before this node started. */
     int64_t heartbeat_ms;
-    uint64_t repeated_seq; /* the seq of the last repeated registration, or 0 (conflict.h) */
-    uint32_t index;        /* index in leases.all */
+    uint32_t index; /* index in leases.all */
     uint32_t ttl_s : 31;
     uint32_t has_token : 1; /* true if the lease is protected by a token */
 };
+
+/* How much space to leave in a new record. If another home node adopts the peer, the numbers for
+ * epoch, version and seq may get longer, and the record must still fit into a packet. */
+#define RECORD_SLACK_BYTES 16
 
 /* After an interruption, such as a restart, each lease lasts for at least a third of its TTL, so
  * that the client has time to notice and renew it. */
@@ -85,7 +88,8 @@ struct leases {
     struct batch_reply *waiting;
     size_t waiting_first, waiting_count, waiting_capacity;
     uint64_t last_operation_ms;
-    bool is_awaited; /* a client is waiting for the pending operations (batch_hurry) */
+    uint64_t backlog_until_ms; /* until then, a request may have waited through a freeze */
+    bool is_awaited;           /* a client is waiting for the pending operations (batch_hurry) */
     /* An operation on each peer whose deletion may have to be written again (resolve.c). Owned. */
     struct blob **due;
     size_t due_count, due_capacity;
@@ -110,8 +114,6 @@ void lease_on_timer(struct gossip *, struct lease *);
 /* Call this after the process was paused for `ms`. Extends the leases that clients could not renew
  * in the meantime. */
 void lease_on_stall(struct gossip *, uint64_t ms);
-/* Returns the highest seq that a write must exceed. `peer` may be NULL. */
-uint64_t lease_known_seq(const struct gossip *, const struct peer *);
 /* Returns the lease at this index, or NULL if there are no more. Indexes are valid only until the
  * next input. */
 const struct lease *lease_at(const struct gossip *, size_t index);
@@ -127,9 +129,13 @@ void lease_sign(struct gossip *, struct issue *const *, size_t count);
  * large. Afterwards, call lease_operation_made, or batch_skip if there were many records. */
 struct peer *lease_begin(struct gossip *, struct issue *);
 /* Signs a single record and starts its lease. Combines lease_sign and lease_begin. If the record
- * is another home node's, pauses its health check (health_data.h). */
+ * is another home node's, pauses its health check (health_data.h). Adds the newest reports. */
 struct peer *lease_issue(struct gossip *, const struct record *, uint64_t runs_ms,
                          int64_t heartbeat_ms);
+/* Replaces the lease's record without renewing it. Returns false if the record is too large. */
+bool lease_update(struct gossip *, struct lease *, const struct record *);
+/* Returns RESULT_OK, or why this node cannot carry out a client's command now. */
+enum gossip_result lease_admit(const struct gossip *, const struct gossip_command *);
 void lease_operation_made(struct gossip *);
 /* Tells the host program to save a lease whose record is not the winner. */
 void lease_report_standby(struct gossip *, const struct lease *);

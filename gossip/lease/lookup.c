@@ -87,7 +87,7 @@ static void lookup_begin(struct gossip *g)
 enum lookup_outcome lookup_want(struct gossip *g)
 {
     struct lookups *lookups = &g->forwards->lookups;
-    const struct health *health = g->health;
+    const struct local_health *health = g->health;
     size_t at = 0;
     while (at < g->members->count && !must_ask(g, g->members->ring[at]))
         at++;

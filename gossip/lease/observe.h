@@ -5,8 +5,11 @@
 #include "gossip/core/request.h"
 
 struct gossip;
+struct peer;
 
 /* Handles GOSSIP_OBSERVE. On the peer's home node, this does not extend the lease. Any other node
- * adopts the peer if it is told to, or for a client's write if the home node is gone or too
- * slow. */
+ * adopts the peer if it is told to. */
 void observe_enter(struct gossip *, const struct gossip_observed *);
+/* Carries out a COMMAND_REPORT on the peer's winning record, and adopts the peer if that is another
+ * node's. Sets the reply's result and record. */
+void observe_report(struct gossip *, struct peer *, const struct command *, struct gossip_reply *);

@@ -117,3 +117,14 @@ enum gossip_result permit_check(const struct permit *permit, const struct record
                       (permit->action == WRITE_REMOVE && health_data_is_taken_over(record));
     return is_allowed && permit->is_admin ? RESULT_OK : RESULT_STATIC;
 }
+
+enum gossip_result permit_check_report(const struct command *command, const struct record *record,
+                                       struct span *refused)
+{
+    enum gossip_result result = permit_check(&command->permit, record, refused);
+    if (result != RESULT_OK || !record->has_token || command->permit.overrides_token ||
+        health_data_is_static(record) ||
+        key_equal(record->token_hash, command->token_hash, LEASE_TOKEN_HASH_BYTES))
+        return result;
+    return RESULT_WRONG_TOKEN;
+}

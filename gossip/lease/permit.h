@@ -2,7 +2,8 @@
 /* permit.h - decides whether a client may change a peer's record
  *
  * Each write carries a struct permit. The core checks it against the peer's current record, even a
- * hidden one, just before it changes that record or forwards the write.
+ * hidden one, just before it changes that record. A forwarded write takes its permit along. The
+ * forwarding node checks it too, because a home node of an older release does not.
  *
  * A scope is an access token's list of rights, separated by spaces, such as "read register:web/a*".
  * node/registry/access/claims.h describes the rights. */
@@ -24,6 +25,9 @@
  *     administrator can report its health. An administrator can also remove it once it has been
  *     taken over, because the node that declared it may never return. */
 enum gossip_result permit_check(const struct permit *, const struct record *, struct span *refused);
+/* The same for a report, including its lease token. */
+enum gossip_result permit_check_report(const struct command *, const struct record *,
+                                       struct span *refused);
 
 /* Returns true if the scope allows registering this peer with all its archetypes. Otherwise sets
  * *wrong to the first one that is not allowed. A peer without archetypes is treated as if it had an

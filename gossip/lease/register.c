@@ -11,12 +11,9 @@
 #include "gossip/lease/holder.h"
 #include "gossip/lease/lease.h"
 #include "gossip/lease/permit.h"
+#include "gossip/lease/repeat.h"
 #include "gossip/records/conflict.h"
-#include "gossip/records/sync.h"
-
-/* How much space to leave in a new record. If another home node adopts the peer, the numbers for
- * epoch, version and seq may get longer, and the record must still fit into a packet. */
-#define RECORD_SLACK_BYTES 16
+#include "gossip/wire/peer_health.h"
 
 /* Checks whether the quotas allow another record. `others` is the number of records that are being
  * created together with this one. */
@@ -93,9 +90,12 @@ static void issue_fill(const struct gossip *g, const struct peer *peer,
                        const struct gossip_registration *registration, struct issue *issue)
 {
     struct record *record = &issue->record;
-    uint64_t known = lease_known_seq(g, peer);
-    record->seq = registration->is_automatic ? conflict_automatic_seq(g, known)
-                                             : conflict_write_seq(g, known);
+    record->home = g->tag;
+    record->epoch = g->registry->own->epoch;
+    record->version = g->registry->own->applied + SIGNED_TOGETHER_MAX; /* for measuring its size */
+    record->seq = registration->is_automatic
+                      ? conflict_automatic_seq(g, conflict_highest_seq(g, peer))
+                      : conflict_write_seq(g, conflict_known_seq(g, peer));
     record->registered_at_ms = g->now.wall_ms;
     record->has_token = registration->has_token;
     memcpy(record->token_hash, registration->token_hash, sizeof record->token_hash);
@@ -110,10 +110,56 @@ struct entrant {
     const struct gossip_registration *registration;
     struct gossip_reply reply;
     struct issue issue;
-    /* Memory for the encoded observation about the peer, to which issue.record points. */
-    uint8_t tail[OBSERVED_MAX_BYTES + OBSERVED_HEADER_BYTES];
-    bool is_new; /* true if a new record must be signed */
+    /* Memory for the health data and its stamps, to which issue.record points. */
+    uint8_t tail[STATEMENT_MAX_BYTES];
+    bool is_new;    /* true if a new record must be signed */
+    bool is_repeat; /* true if a client has repeated the current record (repeat.h) */
 };
+
+/* Returns the reports that a registration keeps. A peer that has ended starts afresh, and so does a
+ * static service that replaces a client's peer. */
+static struct reports reports_inherited(const struct gossip *g, const struct peer *peer,
+                                        bool is_same_peer)
+{
+    struct reports reports = conflict_reports(g, peer);
+    if (is_same_peer)
+        return reports;
+    for (size_t i = 0; i < REPORT_FIELDS; i++)
+        reports.stamps[i] += reports.stamps[i] != 0;
+    reports.values = (struct health_report){0};
+    return reports;
+}
+
+/* Writes the new record's health data. A client's registration replaces the reported state, and may
+ * begin maintenance or a kept report, but never ends them. They outlast a restart of the service,
+ * which is often the reason for them. */
+static void entrant_put_health(const struct gossip *g, const struct peer *peer,
+                               const struct record *known, struct entrant *entrant)
+{
+    uint8_t data[OBSERVED_MAX_BYTES + OBSERVED_HEADER_BYTES];
+    struct record *record = &entrant->issue.record;
+    struct health requested, previous = {0};
+    statement_observe(record, entrant->registration->seen, data, sizeof data);
+    (void)health_read(record, &requested);
+    if (known != NULL)
+        (void)health_read(known, &previous);
+    bool is_same_peer = known != NULL && (previous.is_static || !requested.is_static);
+    struct reports reports = reports_inherited(g, peer, is_same_peer);
+    uint64_t stamp = seq_stamp(record->seq);
+    if (stamp <= reports_highest_stamp(&reports))
+        stamp = reports_highest_stamp(&reports) + 1;
+    struct reports change = {.values = requested.report,
+                             .stamps[REPORT_STATE] = stamp,
+                             .stamps[REPORT_KEPT] = requested.report.is_kept ? stamp : 0,
+                             .stamps[REPORT_MAINTENANCE] =
+                                 requested.report.is_in_maintenance ? stamp : 0};
+    if (!is_same_peer || !entrant->registration->is_automatic)
+        (void)reports_merge(&reports, &change);
+    (void)conflict_merge_reports(g, NULL, &reports);
+    uint64_t since_ms = requested.since_ms != 0 ? requested.since_ms : previous.since_ms;
+    (void)reports_put(record, &reports, since_ms != 0 ? since_ms : g->now.wall_ms,
+                      RECORD_SLACK_BYTES, entrant->tail);
+}
 
 /* Keeps the record `known` instead of the fallback. A hidden orphan is adopted, as by a heartbeat.
  */
@@ -157,20 +203,21 @@ static bool entrant_check(struct gossip *g, struct entrant *entrant, size_t othe
     reply->result = known_check(g, peer, known, fresh, registration);
     if (reply->result != RESULT_OK)
         return false;
+    issue_fill(g, peer, registration, &entrant->issue);
+    entrant_put_health(g, peer, known, entrant);
     if (known != NULL && peer->is_leased &&
         entry_log(g, peer_winner(g, peer)) == g->registry->own &&
         peer_description_is_same(&known->peer, fresh) && is_same_token(known, registration) &&
-        span_equal(statement_observed(known), registration->seen)) {
+        span_equal(statement_observed(known), statement_observed(&entrant->issue.record))) {
         lease_heartbeat(g, peer, &(struct command){0}, reply);
-        if (!registration->is_automatic)
-            peer_lease(g, peer)->repeated_seq = conflict_write_seq(g, lease_known_seq(g, peer));
+        entrant->is_repeat = !registration->is_automatic;
         conn_set_registered(g, peer_lease(g, peer), registration->conn_set);
         return false;
     }
-    issue_fill(g, peer, registration, &entrant->issue);
-    statement_observe(&entrant->issue.record, registration->seen, entrant->tail,
-                      sizeof entrant->tail);
     reply->result = quota_check(g, peer, registration->client, others);
+    if (peer == NULL && !registration->is_automatic &&
+        g->registry->deletes_held >= g->config.deletions_max)
+        reply->result = RESULT_QUOTA_CLUSTER;
     return reply->result == RESULT_OK;
 }
 
@@ -189,7 +236,10 @@ static void entrant_answer(struct gossip *g, struct entrant *entrant)
             reply->expires_in_ms = peer_expires_in_ms(g, peer);
         }
     }
-    batch_reply(g, *reply, applied_before);
+    if (entrant->is_repeat)
+        repeat_registration(g, &entrant->issue.record, *reply);
+    else
+        batch_reply(g, *reply, applied_before);
 }
 
 /* Handles several registrations at once, and signs their records together. They must be for
@@ -205,11 +255,8 @@ static void register_some(struct gossip *g, struct gossip_command *const *comman
         entrant->reply.request = commands[i]->request;
         entrant->reply.wait = commands[i]->wait;
         entrant->reply.wall_ms = g->now.wall_ms;
-        if (g->is_leaving || g->is_stopped)
-            entrant->reply.result = RESULT_LEAVING;
-        else if (!g->sync->is_first_done)
-            entrant->reply.result = RESULT_NOT_READY;
-        else
+        entrant->reply.result = lease_admit(g, commands[i]);
+        if (entrant->reply.result == RESULT_OK)
             entrant->is_new = entrant_check(g, entrant, new_count);
         if (entrant->is_new)
             issues[new_count++] = &entrant->issue;

@@ -12,7 +12,7 @@ struct peer;
 
 /* Carries out the registrations at the front of the list, up to the first command of a different
  * kind. Returns how many there were. If a registration changes nothing, it only renews the lease
- * like a heartbeat, and nothing is sent to other nodes. */
+ * like a heartbeat, unless another node may have a different record (repeat.h). */
 size_t register_all(struct gossip *, struct gossip_command *const *, size_t count);
 /* Adopts a peer whose record is from another home node or from an earlier epoch of this node, by
  * signing the record with our key and the next turn. Whatever the peer itself has signed stays the

@@ -44,16 +44,36 @@ static void announce_end(struct gossip *g, const struct lease *lease)
                                                       .expires_in_ms = MOVED_DELAY_MS}});
 }
 
+/* Signs the lease's record again if another operation has a newer report (rule 5). Does nothing if
+ * the stamps do not fit, because the record would still look older. */
+static void take_newer_reports(struct gossip *g, struct lease *lease)
+{
+    uint8_t tail[STATEMENT_MAX_BYTES];
+    struct record record;
+    statement_record_of(lease_record(g, lease), &record);
+    struct reports reports = reports_of_record(&record);
+    if (!g->is_leaving && conflict_merge_reports(g, lease->peer, &reports) &&
+        reports_put(&record, &reports, g->now.wall_ms, RECORD_SLACK_BYTES, tail))
+        (void)lease_update(g, lease, &record);
+}
+
 /* An outdated lease ends only when the timer fires. By then, the winner has reached the other
  * nodes, so our deletion does not make the peer disappear there for a moment. */
 static void lease_resolve(struct gossip *g, struct lease *lease, bool may_end)
 {
-    if (is_winning(g, lease)) {
-        timer_cancel(&g->timers, &lease->moved);
+    const struct entry *own = log_entry_of(g, g->registry->own, lease->peer);
+    if (own == NULL) /* the epoch was raised, and the lease has yet to be signed again */
+        return;
+    if (timer_is_set(&lease->moved) && conflict_standby_has_ended(g, own)) {
+        lease_end(g, lease, DELETE_DEREGISTERED);
         return;
     }
-    struct losing_lease losing = {.renewed_wall_ms = lease_wall_ms(g, lease->heartbeat_ms),
-                                  .repeated_seq = lease->repeated_seq};
+    if (is_winning(g, lease)) {
+        timer_cancel(&g->timers, &lease->moved);
+        take_newer_reports(g, lease);
+        return;
+    }
+    struct losing_lease losing = {.renewed_wall_ms = lease_wall_ms(g, lease->heartbeat_ms)};
     statement_record_of(lease_record(g, lease), &losing.record);
     enum conflict_verdict verdict = conflict_judge(g, lease->peer, &losing);
     if (verdict == CONFLICT_REWRITE && rewrite_lease(g, lease, &losing.record))
@@ -62,6 +82,8 @@ static void lease_resolve(struct gossip *g, struct lease *lease, bool may_end)
         lease_end(g, lease, DELETE_MOVED);
         return;
     }
+    if (verdict == CONFLICT_STANDBY)
+        take_newer_reports(g, lease);
     if (verdict == CONFLICT_STANDBY && losing.may_reclaim)
         lease_report_standby(g, lease);
     if (verdict == CONFLICT_END)
@@ -86,7 +108,7 @@ static void deletions_wait(struct gossip *g, uint64_t ms)
 
 static uint64_t deletion_delay_ms(struct gossip *g)
 {
-    return 1 + prng_below(&g->prng, DELETION_DELAY_MS * (uint32_t)g->members->count);
+    return 1 + prng_below(&g->prng, DELETION_DELAY_MS * (uint32_t)members_n(g->members));
 }
 
 static void deletion_queue(struct gossip *g, struct blob *operation)

@@ -208,7 +208,8 @@ void detector_init(struct gossip *g)
 {
     struct detector *d = g->detector;
     uint64_t now_ms = g->now.mono_ms;
-    *g->health = (struct health){.policy = &g->policy, .config = &g->config, .heard_ms = now_ms};
+    *g->health =
+        (struct local_health){.policy = &g->policy, .config = &g->config, .heard_ms = now_ms};
     d->round = 1;
     timer_set(&g->timers, &d->period, TIMER_PROBE_PERIOD, now_ms + schedule_first_ms(g));
     timer_set(&g->timers, &d->old_members, TIMER_OLD_MEMBERS,

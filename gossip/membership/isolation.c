@@ -10,7 +10,7 @@
 /* Sets whether this node considers itself cut off from all others. */
 static void isolation_set(struct gossip *g, bool is_cut_off)
 {
-    struct health *health = g->health;
+    struct local_health *health = g->health;
     health->is_cut_off = is_cut_off;
     if (is_cut_off) {
         health->cut_off_since_ms = g->now.mono_ms;
@@ -38,7 +38,7 @@ void isolation_on_packet(struct gossip *g, struct member *from)
 
 void isolation_on_timer(struct gossip *g)
 {
-    struct health *health = g->health;
+    struct local_health *health = g->health;
     bool has_third_member = health_has_third_member(members_n(g->members));
     uint64_t now_ms = g->now.mono_ms;
     if (!g->policy.variant->detects_isolation)

@@ -153,7 +153,7 @@ bool rejoin_is_seed(const struct gossip *g, const struct member *member)
 static void rejoin_seed(struct gossip *g)
 {
     struct join *join = g->join;
-    const struct health *health = g->health;
+    const struct local_health *health = g->health;
     /* This node also counts as isolated if hardly anybody answers, not even relays. For example,
      * two nodes whose keys are in use elsewhere may receive packets only from each other. */
     bool is_lost = health->is_cut_off || health_hears_few(health);

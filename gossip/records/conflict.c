@@ -10,7 +10,6 @@
 #include "gossip/records/registry.h"
 #include "gossip/wire/health_data.h"
 
-#define TURN_BITS 10
 enum { TURN_ENDED = 0, TURN_STANDBY, TURN_FIRST };
 /* A lower seq counts milliseconds. They reach this value in the year 37,000, and stamps did in
  * January 1970. */
@@ -23,16 +22,11 @@ static bool is_stamped(uint64_t seq)
     return seq >= STAMPED_FROM;
 }
 
-static uint64_t stamp_of(uint64_t seq)
-{
-    return seq >> TURN_BITS;
-}
-
 static uint64_t make_seq(uint64_t stamp, unsigned turn)
 {
     /* Among operations that have reached the maximum, the home node with the higher tag wins. */
-    return stamp > stamp_of(STATEMENT_NUMBER_MAX) ? STATEMENT_NUMBER_MAX
-                                                  : stamp << TURN_BITS | turn;
+    return stamp > seq_stamp(STATEMENT_NUMBER_MAX) ? STATEMENT_NUMBER_MAX
+                                                   : stamp << SEQ_TURN_BITS | turn;
 }
 
 /* Returns the seq that ends one lease on this record. In milliseconds, the first lease on a
@@ -40,7 +34,7 @@ static uint64_t make_seq(uint64_t stamp, unsigned turn)
 static uint64_t end_seq(const struct statement_order *record)
 {
     if (is_stamped(record->seq))
-        return make_seq(stamp_of(record->seq), TURN_ENDED);
+        return make_seq(seq_stamp(record->seq), TURN_ENDED);
     uint64_t registered_ms = record->registered_at_ms;
     return registered_ms > 0 && registered_ms <= record->seq ? registered_ms - 1 : record->seq;
 }
@@ -143,7 +137,63 @@ bool conflict_is_deregistered(const struct gossip *g, const struct peer *peer)
 bool conflict_is_rolled_back(uint64_t record_seq, uint64_t deletion_seq)
 {
     return !is_stamped(record_seq) && is_stamped(deletion_seq) &&
-           record_seq > stamp_of(deletion_seq) / 1000;
+           record_seq > seq_stamp(deletion_seq) / 1000;
+}
+
+/* --- Reports and maintenance --- */
+
+bool conflict_stamps_reports(const struct gossip *g)
+{
+    return versions_all_read(g, REPORTS_VERSION);
+}
+
+/* A deregistration ends all fields at its stamp. The end of a lease only passes them on. */
+static struct reports entry_reports(const struct entry *entry)
+{
+    struct record record;
+    struct deletion deletion;
+    if (entry_is_record(entry)) {
+        statement_record_of(entry->blob, &record);
+        return reports_of_record(&record);
+    }
+    if (!statement_read_deletion(blob_span(entry->blob), &deletion))
+        return (struct reports){0};
+    uint64_t stamp = seq_stamp(deletion.seq);
+    if (deletion.reason == DELETE_DEREGISTERED && deletion.seq >= make_seq(stamp, TURN_FIRST))
+        (void)reports_merge(&deletion.reports, &(struct reports){.stamps = {stamp, stamp, stamp}});
+    return deletion.reports;
+}
+
+bool conflict_merge_reports(const struct gossip *g, const struct peer *peer,
+                            struct reports *reports)
+{
+    const struct entry *entry;
+    bool has_newer = false;
+    if (!conflict_stamps_reports(g)) {
+        *reports = (struct reports){.values = reports->values};
+    } else if (peer != NULL) {
+        PEER_FOREACH(entry, g, peer) {
+            struct reports other = entry_reports(entry);
+            has_newer |= reports_merge(reports, &other);
+        }
+    }
+    return has_newer;
+}
+
+struct reports conflict_reports(const struct gossip *g, const struct peer *peer)
+{
+    struct reports reports = {0};
+    if (peer != NULL)
+        reports = entry_reports(peer_winner(g, peer));
+    (void)conflict_merge_reports(g, peer, &reports);
+    return reports;
+}
+
+bool conflict_has_newer_reports(const struct gossip *g, const struct peer *peer,
+                                const struct record *record)
+{
+    struct reports reports = reports_of_record(record);
+    return conflict_merge_reports(g, peer, &reports);
 }
 
 /* --- New operations --- */
@@ -158,6 +208,13 @@ uint64_t conflict_highest_seq(const struct gossip *g, const struct peer *peer)
     return highest;
 }
 
+uint64_t conflict_known_seq(const struct gossip *g, const struct peer *peer)
+{
+    struct reports reports = conflict_reports(g, peer);
+    uint64_t seq = conflict_highest_seq(g, peer), stamp = reports_highest_stamp(&reports);
+    return stamp > seq_stamp(seq) ? make_seq(stamp, TURN_FIRST) : seq;
+}
+
 uint64_t conflict_highest_peer_version(const struct gossip *g, const struct peer *peer)
 {
     return entry_order(peer_winner(g, peer)).peer_version;
@@ -170,7 +227,7 @@ uint64_t conflict_adoption_seq(uint64_t seq)
 
 uint64_t conflict_standby_seq(uint64_t seq)
 {
-    return is_stamped(seq) ? make_seq(stamp_of(seq), TURN_STANDBY) : seq - (seq > 0);
+    return is_stamped(seq) ? make_seq(seq_stamp(seq), TURN_STANDBY) : seq - (seq > 0);
 }
 
 static bool counts_milliseconds(const struct gossip *g, uint64_t known)
@@ -180,7 +237,8 @@ static bool counts_milliseconds(const struct gossip *g, uint64_t known)
 
 static uint64_t seq_after(uint64_t known, uint64_t least_stamp)
 {
-    return make_seq(stamp_of(known) < least_stamp ? least_stamp : stamp_of(known) + 1, TURN_FIRST);
+    return make_seq(seq_stamp(known) < least_stamp ? least_stamp : seq_stamp(known) + 1,
+                    TURN_FIRST);
 }
 
 uint64_t conflict_write_seq_at(const struct gossip *g, uint64_t known, uint64_t wall_ms)
@@ -201,7 +259,15 @@ uint64_t conflict_write_seq(const struct gossip *g, uint64_t known)
 uint64_t conflict_automatic_seq(const struct gossip *g, uint64_t known)
 {
     return counts_milliseconds(g, known) ? conflict_write_seq(g, known)
-                                         : seq_after(known, stamp_of(STAMPED_FROM));
+                                         : seq_after(known, seq_stamp(STAMPED_FROM));
+}
+
+/* Returns the reports that a deletion passes on. Most peers never had any, and need no room. */
+static struct reports reports_to_pass_on(struct reports reports)
+{
+    if (reports.stamps[REPORT_STATE] == reports.record_stamp && !reports.values.is_kept)
+        reports.stamps[REPORT_STATE] = 0;
+    return reports;
 }
 
 /* Describes a deletion that overrides `like`. It must be remembered for as long as a record that it
@@ -242,8 +308,10 @@ struct deletion conflict_lease_end(const struct gossip *g, const struct entry *o
                                    enum delete_reason reason)
 {
     struct statement_order order = entry_order(own_record);
-    return deletion_over(g, own_record, reason == DELETE_MOVED ? order.seq : end_seq(&order),
-                         reason);
+    struct deletion deletion =
+        deletion_over(g, own_record, reason == DELETE_MOVED ? order.seq : end_seq(&order), reason);
+    deletion.reports = reports_to_pass_on(entry_reports(own_record));
+    return deletion;
 }
 
 bool conflict_expiry_of(const struct gossip *g, const struct blob *record, struct deletion *out)
@@ -327,7 +395,7 @@ static bool is_same_registration(const struct record *a, const struct record *b)
 static bool is_same_content(const struct record *a, const struct record *b)
 {
     bool is_stamp_same =
-        stamp_of(a->seq) == stamp_of(b->seq) || (!is_stamped(a->seq) && !is_stamped(b->seq));
+        seq_stamp(a->seq) == seq_stamp(b->seq) || (!is_stamped(a->seq) && !is_stamped(b->seq));
     return is_stamp_same && is_same_registration(a, b);
 }
 
@@ -349,11 +417,28 @@ static bool must_resume_check(const struct gossip *g, const struct losing_lease 
            health_data_can_resume(winner, &lease->record);
 }
 
+static bool may_take_lead(const struct gossip *g, const struct entry *winner)
+{
+    return log_is_over(entry_log(g, winner)) && !g->health->is_cut_off &&
+           entry_order(winner).seq < STATEMENT_NUMBER_MAX;
+}
+
+bool conflict_standby_has_ended(const struct gossip *g, const struct entry *own_record)
+{
+    struct statement_order order = entry_order(own_record);
+    const struct entry *entry;
+    if (!is_stamped(order.seq) || order.seq != conflict_standby_seq(order.seq))
+        return false;
+    PEER_FOREACH(entry, g, entry_peer(g, own_record))
+        if (is_deregistration(entry) && entry_order(entry).seq == end_seq(&order))
+            return true;
+    return false;
+}
+
 enum conflict_verdict conflict_judge(const struct gossip *g, const struct peer *peer,
                                      struct losing_lease *lease)
 {
     const struct entry *entry = peer_winner(g, peer);
-    struct statement_order order = entry_order(entry);
     struct record winner;
     bool is_record = entry_is_record(entry);
     if (is_record)
@@ -365,21 +450,20 @@ enum conflict_verdict conflict_judge(const struct gossip *g, const struct peer *
             return CONFLICT_STANDBY;
         /* Take the lead if the winner's home node is gone, or the peer would be hidden with its
          * orphans. */
-        if (!resumes && (!log_is_over(entry_log(g, entry)) || g->health->is_cut_off ||
-                         winner.seq == STATEMENT_NUMBER_MAX))
+        if (!resumes && !may_take_lead(g, entry))
             return CONFLICT_STANDBY;
         return rewrite_as(g, lease, winner, conflict_adoption_seq(winner.seq));
     }
-    if (lease->repeated_seq > order.seq && lease->record.peer.peer_version == order.peer_version) {
-        lease->record.seq = lease->repeated_seq;
-        return CONFLICT_REWRITE;
-    }
+    /* The winner's home node cannot add the newer reports, because it is gone. */
+    if (is_record && may_take_lead(g, entry) && conflict_has_newer_reports(g, peer, &winner))
+        return rewrite_as(g, lease, winner, conflict_adoption_seq(winner.seq));
     if (resumes)
         return rewrite_as(g, lease, winner,
                           lease->may_reclaim ? conflict_standby_seq(winner.seq)
                                              : conflict_adoption_seq(winner.seq));
     if (!is_record || !is_stamped(winner.seq) ||
         lease->renewed_wall_ms <= winner.registered_at_ms + ROUNDING_MS)
-        return CONFLICT_END;
+        return is_record && conflict_has_newer_reports(g, peer, &winner) ? CONFLICT_STANDBY
+                                                                         : CONFLICT_END;
     return rewrite_as(g, lease, winner, conflict_standby_seq(winner.seq));
 }

@@ -15,9 +15,10 @@
  *     by its turn therefore stays, as a standby, until it runs out. A record that is dropped
  *     without a deletion, such as an orphan, leaves an expiry, so older content cannot return.
  *  4. If a node has renewed a lease after newer content was registered elsewhere, it carries the
- *     renewal over, as a standby lease on the newer content.
- *  5. A repeated registration is not broadcast, but it is a write. The lease remembers its stamp,
- *     and the record is signed with that stamp if an earlier write turns up.
+ *     renewal over, as a standby lease on the newer content. No client holds that lease, so it ends
+ *     when the peer's last connection closes.
+ *  5. A report or a change of maintenance keeps the seq, and has a stamp of its own (reports.h).
+ *     Each lease takes the newest ones from all operations on its peer, even those that have lost.
  *  6. A deletion outlives its log (deletes.h). If it overrides a record that other nodes may still
  *     list, any node writes it again.
  *  7. Adoption pauses a health check. The node that was running it takes the peer back with the
@@ -25,7 +26,8 @@
  *     runs the check anyway, that node stands by, and its host program decides.
  *
  * Nodes older than STAMPS_VERSION count seq in milliseconds. While one of them is a member, new
- * peers do the same, because that node's writes would otherwise always lose. */
+ * peers do the same, because that node's writes would otherwise always lose. While one is older
+ * than REPORTS_VERSION, rule 5 is suspended, and a report is a write of the whole record. */
 #pragma once
 
 #include <stdbool.h>
@@ -55,10 +57,24 @@ bool conflict_awaits_deletion(const struct gossip *, const struct entry *winner)
  * Its seq is then lower, although it is newer. */
 bool conflict_is_rolled_back(uint64_t record_seq, uint64_t deletion_seq);
 
+/* --- Reports and maintenance (rule 5). `peer` may be NULL. --- */
+
+/* Returns false while an older member suspends the rule. */
+bool conflict_stamps_reports(const struct gossip *);
+/* Takes each field that is newer in any operation on the peer, and returns true if there was one.
+ * While the rule is suspended, removes the stamps instead, because older nodes do not update them.
+ */
+bool conflict_merge_reports(const struct gossip *, const struct peer *, struct reports *);
+/* Returns the newest of each field. The reason points into one of the operations. */
+struct reports conflict_reports(const struct gossip *, const struct peer *);
+bool conflict_has_newer_reports(const struct gossip *, const struct peer *, const struct record *);
+
 /* --- New operations --- */
 
 /* Returns the highest seq of the peer in any log, or 0 if `peer` is NULL. */
 uint64_t conflict_highest_seq(const struct gossip *, const struct peer *);
+/* Returns the seq that a client's write must exceed, which includes the stamps of reports. */
+uint64_t conflict_known_seq(const struct gossip *, const struct peer *);
 uint64_t conflict_highest_peer_version(const struct gossip *, const struct peer *);
 /* Returns the seq for a client's write, which is higher than `known`. */
 uint64_t conflict_write_seq(const struct gossip *, uint64_t known);
@@ -87,8 +103,7 @@ bool conflict_deletion_is_due(const struct gossip *, const struct peer *, struct
 struct losing_lease {
     struct record record;
     uint64_t renewed_wall_ms;
-    uint64_t repeated_seq; /* the seq of the last repeated registration, or 0 */
-    bool may_reclaim;      /* set by conflict_judge: the winner runs this lease's check (rule 7) */
+    bool may_reclaim; /* set by conflict_judge: the winner runs this lease's check (rule 7) */
     uint8_t tail[STATEMENT_MAX_BYTES]; /* memory for the rewritten record's health data */
 };
 
@@ -100,3 +115,5 @@ enum conflict_verdict {
 /* After CONFLICT_REWRITE, `record` may point into the winner. */
 enum conflict_verdict conflict_judge(const struct gossip *, const struct peer *,
                                      struct losing_lease *);
+/* Returns true if our record is a standby of rule 4 whose peer has closed its last connection. */
+bool conflict_standby_has_ended(const struct gossip *, const struct entry *own_record);

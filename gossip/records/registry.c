@@ -367,6 +367,9 @@ struct peer *registry_entry_set(struct gossip *g, struct log *log, struct blob *
      */
     if (log->home == g->tag && !entry->is_delete && is_winner != (log == g->registry->own))
         notice_conflict(g, entry);
+    /* An operation that has lost may still have the newest report. */
+    if (peer->is_leased && !is_winner && log != g->registry->own)
+        notice_conflict(g, entry);
     drop_superseded(g, peer);
     registry_check_deletion(g, peer);
     return peer;

@@ -21,6 +21,7 @@
 #include "gossip/base/limits.h"
 #include "gossip/wire/blob.h"
 #include "gossip/wire/merkle.h"
+#include "gossip/wire/reports.h"
 
 /* Values up to STATEMENT_PEER are the same as in enum sign_domain, so that statement_domain can
  * cast them. */
@@ -56,6 +57,13 @@ enum statement_kind {
  * limit, `known + 1` never overflows, and languages without unsigned 64-bit integers can read these
  * numbers. Tags and request numbers use all 64 bits. */
 #define STATEMENT_NUMBER_MAX ((uint64_t)INT64_MAX)
+
+/* An operation's seq is a stamp, followed by a turn with this many bits (conflict.h). */
+#define SEQ_TURN_BITS 10
+static inline uint64_t seq_stamp(uint64_t seq)
+{
+    return seq >> SEQ_TURN_BITS;
+}
 
 /* Value of alive.whole_at while a restarted home node is still re-issuing its leases. */
 #define WHOLE_LATER STATEMENT_NUMBER_MAX
@@ -146,9 +154,10 @@ struct peer_description {
 /* Encoded as:
  * [4, home, epoch, version, peer_id, [archetype...], address, port, metadata, ttl_s, seq,
  *  registered_at_ms, token_hash | nil, peer_version | nil, peer_signature | nil,
- *  weight, seen]
+ *  weight, stamps, seen]
  *
- * `weight` is left out if it is 0, and `seen` if it is empty (statement_observed). */
+ * `weight` and `stamps` (reports.h) are left out if they are 0, and `seen` if it is empty
+ * (statement_observed). */
 struct record {
     uint64_t home;
     uint64_t epoch;
@@ -170,7 +179,8 @@ enum delete_reason {
     DELETE_MOVED = 3,        /* the peer is now registered on another node */
 };
 
-/* Encoded as [5, home, epoch, version, peer_id, seq, ttl_s, reason, peer_version | nil]. */
+/* Encoded as [5, home, epoch, version, peer_id, seq, ttl_s, reason, peer_version | nil,
+ * reports]. */
 struct deletion {
     uint64_t home;
     uint64_t epoch;
@@ -181,6 +191,8 @@ struct deletion {
     uint64_t reason;
     bool is_signed; /* true if the deleted record was signed by its peer */
     uint64_t peer_version;
+    /* What the lease that has ended passes on to any others. Left out if it has no stamps. */
+    struct reports reports;
 };
 
 /* Encoded as:
@@ -224,7 +236,7 @@ struct head {
 /* WRITE_AS_OWNER is any write that needs the peer's lease token even from an administrator. */
 enum write_action { WRITE_AS_OWNER, WRITE_TOKENLESS_HEARTBEAT, WRITE_REMOVE, WRITE_REPORT };
 
-/* What the client of a write may change (permit.h). It is never encoded. Zeros add no limits. */
+/* What the client of a write may change (permit.h). Zeros add no limits. */
 struct permit {
     struct span scope; /* the access token's rights with a final NUL, or empty for all peers */
     enum write_action action;
@@ -234,11 +246,11 @@ struct permit {
 
 /* Commands that a client can send to its peer's home node. Any other kind is answered with
  * "invalid". */
-enum command_kind { COMMAND_HEARTBEAT = 1, COMMAND_DEREGISTER = 2 };
+enum command_kind { COMMAND_HEARTBEAT = 1, COMMAND_DEREGISTER = 2, COMMAND_REPORT = 3 };
 
 /* Encoded as:
  * [7, origin, target, request, kind, peer_id, token_hash | nil, target_epoch, keeper, is_farewell,
- *  seq]
+ *  seq, [action, is_admin, overrides_token, scope, state, maintenance, reason]]
  *
  * A client's command for its peer. If another node is the peer's home, the receiving node signs the
  * command and forwards it there. */
@@ -255,6 +267,7 @@ struct command {
      * lease. Older home nodes treat it as a heartbeat. */
     bool is_farewell;
     struct permit permit;
+    struct health_change change; /* for COMMAND_REPORT */
     /* --- Set by the node that forwards the command --- */
     uint64_t origin;
     uint64_t target;
@@ -262,8 +275,8 @@ struct command {
     /* Epoch of the home node to which the command is addressed, or 0 if not stated, as in release
      * 1.1. */
     uint64_t target_epoch;
-    /* Deregistrations only: the seq for the deletion, or 0 if not stated. The forwarding node
-     * chooses it, so that a delayed command cannot delete a later registration. */
+    /* The seq for a deregistration or a report, or 0 if not stated. The forwarding node chooses it,
+     * so that a delayed command cannot undo a later write. */
     uint64_t seq;
 };
 
@@ -271,6 +284,20 @@ struct command {
 static inline const uint8_t *command_token(const struct command *command)
 {
     return command->has_token ? command->token_hash : NULL;
+}
+
+/* Returns the total length of the command's strings. */
+static inline size_t command_bytes(const struct command *command)
+{
+    return command->peer_id.len + command->permit.scope.len + command->change.reason.len;
+}
+
+/* Copies the strings to `room`, which must be command_bytes long, and points the spans there. */
+static inline void command_copy(struct command *command, uint8_t *room)
+{
+    span_take(&command->peer_id, &room);
+    span_take(&command->permit.scope, &room);
+    span_take(&command->change.reason, &room);
 }
 
 uint64_t node_tag(const struct key_public *id);
@@ -327,7 +354,7 @@ bool statement_read_record(struct span bytes, struct record *);
 /* Reads a record that is known to be well-formed. */
 void statement_record_of(const struct blob *, struct record *);
 /* Returns what the peer's home node has observed about the peer, such as its health, or an empty
- * span. The gossip core passes this on without interpreting it. */
+ * span. peer_health.h decodes it. */
 struct span statement_observed(const struct record *);
 /* Replaces what the peer's home node has observed about the peer. This changes the record's `tail`,
  * which then points into `room`. */

@@ -279,7 +279,8 @@ struct blob *statement_of_deletion(const struct deletion *deletion, const struct
                                    const struct sign_scope *scope)
 {
     struct draft draft;
-    struct wire_writer *writer = draft_begin(&draft, STATEMENT_DELETION, 9);
+    bool has_reports = reports_highest_stamp(&deletion->reports) != 0;
+    struct wire_writer *writer = draft_begin(&draft, STATEMENT_DELETION, 9U + has_reports);
     wire_put_uint(writer, deletion->home);
     wire_put_uint(writer, deletion->epoch);
     wire_put_uint(writer, deletion->version);
@@ -288,6 +289,8 @@ struct blob *statement_of_deletion(const struct deletion *deletion, const struct
     wire_put_uint(writer, deletion->ttl_s);
     wire_put_uint(writer, deletion->reason);
     put_peer_version(writer, deletion->is_signed, deletion->peer_version);
+    if (has_reports)
+        reports_write(writer, &deletion->reports);
     return draft_sign(&draft, pair, scope);
 }
 
@@ -305,6 +308,18 @@ struct blob *statement_of_head(const struct head *head, const struct key_pair *p
     return draft_sign(&draft, pair, scope);
 }
 
+static void put_command_details(struct wire_writer *writer, const struct command *command)
+{
+    wire_put_array(writer, 7);
+    wire_put_uint(writer, command->permit.action);
+    wire_put_uint(writer, command->permit.is_admin);
+    wire_put_uint(writer, command->permit.overrides_token);
+    wire_put_bin(writer, command->permit.scope);
+    wire_put_uint(writer, command->change.is_kept ? HEALTH_KEPT : command->change.state);
+    wire_put_uint(writer, command->change.maintenance);
+    wire_put_text(writer, command->change.reason);
+}
+
 struct blob *statement_of_command(const struct command *command, const struct key_pair *pair,
                                   const struct sign_scope *scope)
 {
@@ -314,7 +329,9 @@ struct blob *statement_of_command(const struct command *command, const struct ke
     uint32_t count = sizeof tail / sizeof *tail;
     while (count > 0 && tail[count - 1] == 0)
         count--;
-    struct wire_writer *writer = draft_begin(&draft, STATEMENT_COMMAND, 7 + count);
+    bool has_details = command->kind == COMMAND_REPORT || command->permit.scope.len > 0 ||
+                       command->permit.action != WRITE_AS_OWNER;
+    struct wire_writer *writer = draft_begin(&draft, STATEMENT_COMMAND, 7 + count + has_details);
     wire_put_uint(writer, command->origin);
     wire_put_uint(writer, command->target);
     wire_put_uint(writer, command->request);
@@ -323,6 +340,8 @@ struct blob *statement_of_command(const struct command *command, const struct ke
     put_token_hash(writer, command->has_token, command->token_hash);
     for (uint32_t i = 0; i < count; i++)
         wire_put_uint(writer, tail[i]);
+    if (has_details)
+        put_command_details(writer, command);
     return draft_sign(&draft, pair, scope);
 }
 

@@ -6,6 +6,7 @@
 #include "base/text.h"
 #include "crypto/number.h"
 #include "gossip/wire/cursor.h"
+#include "gossip/wire/peer_health.h"
 #include "gossip/wire/statement.h"
 #include "gossip/wire/wire.h"
 
@@ -308,6 +309,8 @@ bool statement_read_deletion(struct span bytes, struct deletion *deletion)
     deletion->ttl_s = (uint32_t)body_number(&body, PEER_TTL_MIN_S, PEER_TTL_MAX_S);
     deletion->reason = body_number(&body, DELETE_EXPIRED, STATEMENT_NUMBER_MAX);
     deletion->is_signed = body_peer_version(&body, &deletion->peer_version);
+    if (body.unknown > 0)
+        deletion->reports = reports_read(body.cursor);
     return body_close(&body);
 }
 
@@ -340,6 +343,25 @@ static uint64_t body_number_if_any(struct body *body)
     return number;
 }
 
+/* Reads the permit and the change, if they follow. Returns false if they are malformed. */
+static bool read_command_details(struct cursor cursor, struct command *command)
+{
+    if (cursor_array(&cursor) < 7)
+        return true;
+    uint64_t action = cursor_uint(&cursor);
+    bool is_admin = cursor_uint(&cursor) != 0, overrides_token = cursor_uint(&cursor) != 0;
+    struct span scope = cursor_bin(&cursor);
+    uint64_t state = cursor_uint(&cursor), maintenance = cursor_uint(&cursor);
+    struct span reason = cursor_text(&cursor);
+    command->permit = (struct permit){scope, (enum write_action)action, is_admin, overrides_token};
+    command->change =
+        (struct health_change){state == HEALTH_KEPT ? HEALTH_UNHEALTHY : (enum health_state)state,
+                               (enum maintenance_change)maintenance, state == HEALTH_KEPT, reason};
+    return !cursor.is_bad && action <= WRITE_REPORT && state <= HEALTH_KEPT &&
+           maintenance <= MAINTENANCE_OFF && health_reason_is_fine(reason) &&
+           (scope.len == 0 || scope.data[scope.len - 1] == '\0');
+}
+
 bool statement_read_command(struct span bytes, struct command *command)
 {
     *command = (struct command){0};
@@ -355,7 +377,7 @@ bool statement_read_command(struct span bytes, struct command *command)
     command->is_farewell = body_number_if_any(&body) == 1;
     uint64_t seq = body_number_if_any(&body);
     command->seq = seq <= STATEMENT_NUMBER_MAX ? seq : 0;
-    return body_close(&body);
+    return read_command_details(body.cursor, command) && body_close(&body);
 }
 
 bool statement_read_later_operation(struct span bytes, struct later_operation *operation)

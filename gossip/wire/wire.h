@@ -85,6 +85,7 @@ enum wire_type {
     /* --- Confirming writes (confirm.h, lookup.h) --- */
     WIRE_CONFIRM,   /* fields: request, home, epoch, version, save_from */
     WIRE_CONFIRMED, /* fields: request, is_shown, has_more, logs */
+    WIRE_REPEAT,    /* fields: request, peer_id, digest (repeat.h) */
     WIRE_TYPES
 };
 
@@ -234,6 +235,10 @@ struct wire_message {
             uint64_t number, fate, parts[2];
         } letter_ack;
         struct wire_confirm confirm;
+        struct {
+            uint64_t request, digest;
+            struct span peer_id;
+        } repeat;
         struct {
             uint64_t request;
             bool is_shown, has_more;

@@ -90,6 +90,8 @@ static const struct wire_shape shapes[WIRE_TYPES] = {
                           AT(UINT, confirm.save_from)}},
     [WIRE_CONFIRMED] = {4, {AT(UINT, confirmed.request), AT(BOOL, confirmed.is_shown),
                             AT(BOOL, confirmed.has_more), AT(LISTS, confirmed.logs)}},
+    [WIRE_REPEAT] = {3,
+                     {AT(UINT, repeat.request), AT(BIN, repeat.peer_id), AT(UINT, repeat.digest)}},
 };
 
 const struct wire_shape wire_batch_shape = {

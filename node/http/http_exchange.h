@@ -115,6 +115,8 @@ void http_put_number(struct http_exchange *, uint64_t);
 
 /* Returns the client that sent the request. */
 struct http_client *http_exchange_client(const struct http_exchange *);
+/* Returns true if the client has closed its side of the connection, even if that is unread. */
+bool http_exchange_is_half_closed(const struct http_exchange *);
 
 /* Counts these bytes towards the client's message budget (http_budget.h) until the response has
  * been sent. Returns false, and counts nothing, if that would exceed the budget. */

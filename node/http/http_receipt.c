@@ -7,7 +7,7 @@
 #include <netinet/tcp.h>
 #include <sys/ioctl.h>
 
-#include "node/http/http_conn.h"
+#include "node/http/http_socket.h"
 #include "node/system/net.h"
 
 void http_receipt_await(struct http_conn *conn, struct http_receipt *receipt)
@@ -26,6 +26,18 @@ static unsigned tcp_state_of(int fd)
     socklen_t len = sizeof info;
 
     return getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &len) == 0 ? info.tcpi_state : 0;
+}
+
+bool http_exchange_is_half_closed(const struct http_exchange *exchange)
+{
+    const struct http_conn *conn = exchange->conn;
+
+    if (!conn->has_socket)
+        return false;
+    const struct http_socket *socket =
+        (const void *)((const char *)conn - offsetof(struct http_socket, conn));
+    unsigned state = tcp_state_of(socket->number);
+    return state == TCP_CLOSE_WAIT || state == TCP_CLOSE;
 }
 
 void http_receipts_check(struct http_conn *conn, int fd)

@@ -45,6 +45,7 @@ static const char *const names[WIRE_TYPES] = {
     [WIRE_PROOF] = "proof",
     [WIRE_CONFIRM] = "confirm",
     [WIRE_CONFIRMED] = "confirmed",
+    [WIRE_REPEAT] = "repeat",
 };
 
 /* Appends a message's name to `out` and returns the new length. Omits the name if it does not

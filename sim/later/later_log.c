@@ -51,7 +51,7 @@ bool later_log_operation(struct cluster *cluster, const struct later_writer *wri
 
     end_silently(cluster, writer->node, peer_id);
     struct peer *peer = registry_peer(core, span_of_text(peer_id));
-    uint64_t seq = conflict_write_seq(core, lease_known_seq(core, peer));
+    uint64_t seq = conflict_write_seq(core, conflict_known_seq(core, peer));
     struct later_operation operation = {
         .home = core->tag,
         .epoch = core->registry->own->epoch,
@@ -110,7 +110,7 @@ bool later_log_tail(struct cluster *cluster, const struct later_writer *writer, 
         entry_log(core, peer_winner(core, peer)) != core->registry->own ||
         !statement_read_record(blob_span(peer_winner(core, peer)->blob), &record))
         return false;
-    record.seq = conflict_write_seq(core, lease_known_seq(core, peer));
+    record.seq = conflict_write_seq(core, conflict_known_seq(core, peer));
     record.tail = later_tail(core, bytes);
     record.tail_count = LATER_TAIL_ELEMENTS;
     uint64_t runs_ms = peer_expires_in_ms(core, peer);

@@ -434,6 +434,11 @@ static void fill_rest(struct wire_message *message, struct some_list *list, stru
         message->confirm = (struct wire_confirm){some_number(), some_tag(), CAST_EPOCH + roll(2),
                                                  some_number(), roll(2) == 0 ? 0 : some_number()};
         break;
+    case WIRE_REPEAT:
+        message->repeat.request = some_number();
+        message->repeat.peer_id = span_of(asked, roll(4));
+        message->repeat.digest = some_number();
+        break;
     case WIRE_CONFIRMED:
         message->confirmed.request = some_answer(WIRE_CONFIRM);
         message->confirmed.has_more = roll(4) == 0;

@@ -41,6 +41,7 @@ MESSAGES = [
     ("proof_question", 33, [OTHER, 0x0123456789ABCDEF, b""]),
     ("confirm", 34, [0x0123456789AB0001, TAG, 1763812800, 18, 0]),
     ("confirmed", 35, [0x0123456789AB0001, True, False, [[TAG, 1763812800, 18]]]),
+    ("repeat", 36, [0x8123456789AB0001, b"web-1", 0x1122334455667788]),
 ]
 
 

@@ -103,7 +103,7 @@ static size_t command_tail_bytes(const struct gossip_command *command)
                peer_description_bytes(&command->registration->peer) +
                command->registration->seen.len + command->registration->permit.scope.len;
     case GOSSIP_LOOK_UP:
-    case GOSSIP_TELL_HOME: return command->to_home.peer_id.len + command->to_home.permit.scope.len;
+    case GOSSIP_TELL_HOME: return command_bytes(&command->to_home);
     case GOSSIP_SEND: return letter->from.len + letter->to.len + letter->text.len;
     case GOSSIP_PUBLISH: return publication->from.len + publication->text.len;
     case GOSSIP_TELL_HOST: return command->note.text.len;
@@ -134,10 +134,7 @@ struct gossip_command *bridge_command_new(struct bridge_end *end,
         copy->registration = registration;
         break;
     case GOSSIP_LOOK_UP:
-    case GOSSIP_TELL_HOME:
-        span_take(&copy->to_home.peer_id, &tail);
-        span_take(&copy->to_home.permit.scope, &tail);
-        break;
+    case GOSSIP_TELL_HOME: command_copy(&copy->to_home, tail); break;
     case GOSSIP_SEND:
         span_take(&copy->letter.from, &tail);
         span_take(&copy->letter.to, &tail);

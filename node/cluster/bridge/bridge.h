@@ -83,6 +83,8 @@ void bridge_event_retain(const struct gossip_event *);
 void bridge_take_letter(const struct gossip_event *);
 /* Makes the letter fail at once if no thread takes it, instead of being offered again. */
 void bridge_refuse_letter(const struct gossip_event *);
+/* Hands a letter back to the node that sent it. The event must have `may_return`. */
+void bridge_return_letter(const struct gossip_event *);
 /* Returns the approximate number of events in this thread's queue. */
 size_t bridge_event_count(const struct bridge_end *);
 /* Makes the loop call `on_events` again in its next iteration. */

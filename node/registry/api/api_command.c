@@ -122,8 +122,12 @@ static struct gossip_command *command_begin(struct api *api, struct http_exchang
     }
     struct gossip_command *copy = bridge_command_new(api->options.bridge, command);
     copy->request = pending->number;
-    if (route_is_write(route))
+    if (route_is_write(route)) {
+        bool is_farewell = command->kind == GOSSIP_TELL_HOME && command->to_home.is_farewell;
+
         copy->wait = confirmation_wait(api, exchange);
+        copy->is_abandoned = !is_farewell && http_exchange_is_half_closed(exchange);
+    }
     return copy;
 }
 
@@ -172,7 +176,9 @@ bool api_tell_core(struct api *api, const struct gossip_command *command)
 void api_tell_home(struct api *api, struct http_exchange *exchange, const struct command *command)
 {
     api_command(api, exchange,
-                command->kind == COMMAND_HEARTBEAT ? ROUTE_HEARTBEAT : ROUTE_V1_DELETE,
+                command->kind == COMMAND_HEARTBEAT ? ROUTE_HEARTBEAT
+                : command->kind == COMMAND_REPORT  ? ROUTE_V1_REPORT
+                                                   : ROUTE_V1_DELETE,
                 &(struct gossip_command){.kind = GOSSIP_TELL_HOME, .to_home = *command});
 }
 
@@ -233,7 +239,29 @@ static const struct refusal refusals[RESULTS] = {
     [RESULT_STATIC] = {409, 0,
                        "this peer is a static service; remove it from its node's configuration and "
                        "reload the node, or put it in maintenance"},
+    [RESULT_ABANDONED] = {503, 1,
+                          "this node was frozen, and the client had closed the connection when "
+                          "it read the request; try again"},
 };
+
+/* These results mean something else for a health report. */
+static struct refusal report_refusal(const struct api *api, const struct pending *pending,
+                                     enum gossip_result result)
+{
+    if (result == RESULT_TOO_LARGE)
+        return (struct refusal){
+            503, 0,
+            "the peer's record has no room for this report; shorten the reason, "
+            "or register the peer with less metadata"};
+    if (result != RESULT_STATIC)
+        return refusals[result];
+    if (!access_has_keys(api->options.access))
+        return (struct refusal){
+            403, 0, "this peer is a static service; send the request from the node's own machine"};
+    return (struct refusal){pending->has_access_token ? 403 : 401, 0,
+                            "access token: this peer is a static service, so the request needs "
+                            "the `admin` permission"};
+}
 
 const char *api_refusal_of(enum gossip_result result, unsigned *status)
 {
@@ -267,7 +295,9 @@ static void answer_refusal(struct api *api, struct http_exchange *exchange,
                            const struct gossip_reply *reply)
 {
     enum gossip_result result = reply->result;
-    struct refusal refusal = refusals[result];
+    bool is_report = pending_of(exchange)->route == ROUTE_V1_REPORT;
+    struct refusal refusal =
+        is_report ? report_refusal(api, pending_of(exchange), result) : refusals[result];
     char text[TEXT_MAX_BYTES];
 
     assert(refusal.status >= 400);
@@ -294,9 +324,10 @@ static void answer_refusal(struct api *api, struct http_exchange *exchange,
     struct api_answer answer = {
         .status = refusal.status,
         .retry_after_s = refusal.retry_after_s,
-        .headers = result == RESULT_TOKEN_NEEDED ? WANTS_TOKEN
-                   : result == RESULT_FORBIDDEN  ? WANTS_SCOPE
-                                                 : NULL,
+        .headers = refusal.status == 401 ? WANTS_TOKEN
+                   : result == RESULT_FORBIDDEN || (is_report && result == RESULT_STATIC)
+                       ? WANTS_SCOPE
+                       : NULL,
         .is_about_peers = result == RESULT_UNKNOWN_PEER,
     };
     bool names_peer = result == RESULT_UNKNOWN_PEER || result == RESULT_FORBIDDEN;

@@ -67,7 +67,7 @@ struct pending {
     TAILQ_ENTRY(pending) by_age;
     size_t peer_id_bytes;
     char peer_id[PEER_ID_MAX_BYTES];
-    bool has_shown_token, has_wait, is_websocket;
+    bool has_shown_token, has_access_token, has_wait, is_websocket;
     bool is_in_window;      /* counted in http_client.sent_count */
     bool is_listed_removal; /* an administrator may deregister the peer, and it is listed */
     /* The lease token to return to the client; only for ROUTE_V1_REGISTER. */

@@ -121,8 +121,8 @@ void api_v1_heartbeat(struct api *api, const struct api_call *call)
 
 static void report_health(struct api *api, const struct api_call *call)
 {
-    struct health_change change;
-    struct command command = {0};
+    struct command command = {.kind = COMMAND_REPORT};
+    uint8_t reason[HEALTH_REASON_MAX_BYTES];
 
     bool is_known = view_peer_find(&api->view, call->id) != NULL;
     if (!(is_known ? api_is_ready : api_is_complete)(api, call->exchange) ||
@@ -134,7 +134,8 @@ static void report_health(struct api *api, const struct api_call *call)
      * the node's machine then take the administrator's place. */
     if (!access_has_keys(api->options.access))
         command.permit.is_admin = origin_is_this_machine(call->request, &api->options.names);
-    const char *fault = health_change_read(&change, call->request->body);
+    pending_of(call->exchange)->has_access_token = call->caller.claims != NULL;
+    const char *fault = health_change_read(&command.change, call->request->body, reason);
     if (fault != NULL)
         api_error(api, call->exchange, 400, fault);
     else if (!is_known)
@@ -142,7 +143,7 @@ static void report_health(struct api *api, const struct api_call *call)
                         (struct api_answer){.status = 404, .is_about_peers = true}, "unknown peer",
                         call->id);
     else
-        health_reports_add(&api->checks->reports, call, &command, &change);
+        health_reports_add(&api->checks->reports, call->exchange, &command);
 }
 
 void api_v1_report_health(struct api *api, const struct api_call *call)

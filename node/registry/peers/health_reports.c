@@ -5,7 +5,6 @@
 #include "base/input.h"
 #include "base/json_scan.h"
 #include "base/mem.h"
-#include "crypto/key.h"
 #include "crypto/number.h"
 #include "gossip/lease/permit.h"
 #include "node/cluster/control_message.h"
@@ -17,8 +16,6 @@
 /* Protocol versions from which nodes may know NOTE_HEALTH, and know NOTE_HEALTH_STAMPED. */
 #define NOTES_VERSION   6
 #define STAMPED_VERSION 8
-#define REPEAT_MS       250  /* for notes */
-#define OVERDUE_MS      25   /* for the core, which gives a distant home node more time */
 #define WAIT_MS         3000 /* less than the clients' timeout of 5 s, so that they get the error */
 #define OPEN_MAX        4096 /* each change of a peer walks over all open reports */
 /* A note has its kind, the state, the maintenance and the reason's length in one byte each. If it
@@ -31,19 +28,14 @@ struct open_report {
     struct http_exchange *exchange;
     struct health_reports *reports;
     struct loop_timer timer;
-    struct health_change change;
-    /* The record for which the change was last requested, or NULL. Owned. */
-    struct blob *record;
-    uint64_t asked_ms; /* when it was first requested for that record */
-    uint64_t repeat_ms, until_ms;
-    struct command command; /* points into the exchange and `claims` */
-    struct caller caller;
-    struct claims claims;
+    uint64_t began_ms;
+    struct command command;
+    uint8_t strings[]; /* of `command` */
 };
 
 /* --- Changes --- */
 
-static const char *reason_read(struct health_change *change, struct span value)
+static const char *reason_read(struct health_change *change, struct span value, uint8_t *reason)
 {
     uint8_t room[6 * HEALTH_REASON_MAX_BYTES + 2]; /* an escape has up to 6 bytes for each byte */
     struct span text;
@@ -51,8 +43,8 @@ static const char *reason_read(struct health_change *change, struct span value)
     if (value.len > sizeof room || !json_scan_text(value, room, &text) ||
         !health_reason_is_fine(text))
         return "reason: must be a string of at most 100 bytes, without control characters";
-    memcpy(change->reason, text.data, text.len);
-    change->reason_len = text.len;
+    change->reason = text;
+    span_take(&change->reason, &reason);
     return NULL;
 }
 
@@ -62,14 +54,14 @@ static bool is_json_string(struct span value, const char *text)
 }
 
 static const char *change_member_read(struct health_change *change,
-                                      const struct json_member *member)
+                                      const struct json_member *member, uint8_t *reason)
 {
     struct span value = member->value;
 
     if (span_equal(value, span_of_text("null")))
         return NULL;
     if (is_json_string(member->key, "reason"))
-        return reason_read(change, value);
+        return reason_read(change, value, reason);
     if (is_json_string(member->key, "health")) {
         change->state = is_json_string(value, "healthy") ? HEALTH_HEALTHY : HEALTH_UNHEALTHY;
         return is_json_string(value, health_name(change->state))
@@ -88,7 +80,8 @@ static const char *change_member_read(struct health_change *change,
                                                         : "maintenance: must be true or false";
 }
 
-const char *health_change_read(struct health_change *change, struct span text)
+const char *health_change_read(struct health_change *change, struct span text,
+                               uint8_t room[HEALTH_REASON_MAX_BYTES])
 {
     static const char wanted[] =
         "expected a JSON object such as {\"health\":\"unhealthy\"} or {\"maintenance\":true}";
@@ -100,7 +93,7 @@ const char *health_change_read(struct health_change *change, struct span text)
     if (text.len == 0 || !json_scan_members_begin(&members, input_trim(text)))
         return wanted;
     while (json_scan_members_next(&members, &member))
-        if ((fault = change_member_read(change, &member)) != NULL)
+        if ((fault = change_member_read(change, &member, room)) != NULL)
             return fault;
     if (change->is_kept && change->state != HEALTH_UNHEALTHY)
         return "keep: is valid only with \"health\":\"unhealthy\"";
@@ -108,32 +101,14 @@ const char *health_change_read(struct health_change *change, struct span text)
     return !json_scan_members_ended(&members) || is_empty ? wanted : NULL;
 }
 
-void health_change_apply(const struct health_change *change, struct health_report *report)
-{
-    if (change->state != HEALTH_UNKNOWN)
-        report->state = change->state;
-    report->is_kept = report->state == HEALTH_UNHEALTHY && (report->is_kept || change->is_kept);
-    if (change->maintenance != MAINTENANCE_UNCHANGED)
-        report->is_in_maintenance = change->maintenance == MAINTENANCE_ON;
-    /* A record has room for one reason, and that of the maintenance takes precedence. */
-    if (!report->is_in_maintenance || change->maintenance == MAINTENANCE_ON)
-        report->reason = span_of(change->reason, change->reason_len);
-    if (!report->is_in_maintenance && report->state != HEALTH_UNHEALTHY)
-        report->reason.len = 0;
-}
-
 /* Decodes the record's health, with the change applied. Returns false if that changes nothing. */
 static bool health_after(const struct record *record, const struct health_change *change,
                          struct health *health)
 {
-    uint8_t room[OBSERVED_MAX_BYTES], before[OBSERVED_MAX_BYTES];
-
     (void)health_read(record, health);
-    struct span known = health_write(health, before);
     health_change_apply(change, &health->report);
-    bool is_changed = !span_equal(health_write(health, room), known);
     health->since_ms = clock_wall_ms();
-    return is_changed;
+    return !reports_match(record, &health->report);
 }
 
 /* --- Notes --- */
@@ -146,7 +121,7 @@ static void note_send(struct api *api, const struct record *record,
     uint8_t text[STAMPED_HEAD_BYTES + HEALTH_REASON_MAX_BYTES + PEER_ID_MAX_BYTES] = {
         is_stamped ? NOTE_HEALTH_STAMPED : NOTE_HEALTH,
         (uint8_t)(change->is_kept ? HEALTH_KEPT : change->state), (uint8_t)change->maintenance,
-        (uint8_t)change->reason_len};
+        (uint8_t)change->reason.len};
     struct span id = record->peer.peer_id;
     size_t len = NOTE_HEAD_BYTES;
 
@@ -155,8 +130,8 @@ static void note_send(struct api *api, const struct record *record,
         number_to_bytes(clock_wall_ms(), text + len + NUMBER_BYTES);
         len = STAMPED_HEAD_BYTES;
     }
-    memcpy(text + len, change->reason, change->reason_len);
-    len += change->reason_len;
+    memcpy(text + len, change->reason.data, change->reason.len);
+    len += change->reason.len;
     memcpy(text + len, id.data, id.len);
     (void)control_message_send(api->options.bridge, record->home, 0, span_of(text, len + id.len));
 }
@@ -174,12 +149,11 @@ void health_reports_on_note(struct health_reports *reports, struct span note)
     struct span reason = span_of(note.data + head_bytes, note.data[3]);
     struct span id = span_of(reason.data + reason.len, note.len - head_bytes - reason.len);
     bool is_kept = note.data[1] == HEALTH_KEPT;
-    struct health_change change = {
-        is_kept ? HEALTH_UNHEALTHY : note.data[1], note.data[2], reason.len, {0}, is_kept};
+    struct health_change change = {is_kept ? HEALTH_UNHEALTHY : note.data[1], note.data[2], is_kept,
+                                   reason};
 
     if (!health_reason_is_fine(reason) || !view_is_home_of(&reports->api->view, id))
         return;
-    memcpy(change.reason, reason.data, reason.len);
     statement_record_of(view_peer_find(&reports->api->view, id)->record, &record);
     struct gossip_write write = {.seq = record.seq};
     if (is_stamped) {
@@ -192,13 +166,17 @@ void health_reports_on_note(struct health_reports *reports, struct span note)
 
 /* --- Open reports --- */
 
-static void report_free(struct open_report *report)
+static void report_close(struct open_report *report)
 {
     TAILQ_REMOVE(&report->reports->open, report, next);
     report->reports->count--;
     loop_timer_stop(&report->timer);
     pending_end(report->exchange);
-    blob_release(report->record);
+}
+
+static void report_free(struct open_report *report)
+{
+    report_close(report);
     mem_free(report);
 }
 
@@ -208,135 +186,69 @@ static void report_cancel(struct api *api, struct http_exchange *exchange)
     report_free(pending_of(exchange)->state);
 }
 
-static void report_answer(struct api *api, struct http_exchange *exchange, struct view_peer *peer,
-                          bool is_made)
+/* Returns the peer's home node and record if the report must be sent as a note, or NULL. The permit
+ * is checked for each note, which applies only to this record. The core words any refusal. */
+static const struct view_member *older_home(const struct api *api, const struct command *command,
+                                            struct record *record)
 {
-    if (peer == NULL) {
-        api_error(api, exchange, 404, "unknown peer");
-    } else if (!is_made) {
-        api_error(api, exchange, 503,
-                  "the peer's home node did not confirm the change; it may run an older release, "
-                  "or the peer's record may have no room for the reason");
-    } else {
-        struct span peer_id = statement_peer_id_of(blob_span(peer->record));
+    const struct view_peer *peer = view_peer_find(&api->view, command->peer_id);
 
-        api_command(api, exchange, ROUTE_V1_REPORT,
-                    &(struct gossip_command){.kind = GOSSIP_CONFIRM, .peer_id = peer_id});
-    }
-}
-
-/* Requests the change from the peer's home node, and from this node's core, which makes it if the
- * home node does not. An older home node would not resume its check afterwards, so it is replaced
- * only when it is gone. */
-static void report_request(struct open_report *report, const struct view_peer *peer,
-                           const struct record *record, struct health *health)
-{
-    struct api *api = report->reports->api;
+    if (peer == NULL || view_peer_is_orphaned(&api->view, peer))
+        return NULL;
+    statement_record_of(peer->record, record);
     const struct view_member *home = view_member_find(&api->view, record->home);
-    bool is_here = record->home == api->view.own_tag;
-    bool is_stamped = view_member_reads(home, STAMPED_VERSION);
-    bool is_new = report->record != peer->record;
-    uint64_t now_ms = clock_mono_ms();
-
-    if (is_new) {
-        blob_release(report->record);
-        report->record = blob_retain(peer->record);
-        report->asked_ms = report->repeat_ms = now_ms;
-    }
-    if (!is_here && now_ms >= report->repeat_ms && view_member_reads(home, NOTES_VERSION)) {
-        note_send(api, record, &report->change, is_stamped);
-        report->repeat_ms = now_ms + REPEAT_MS;
-    }
-    if (is_here || is_stamped || view_peer_is_orphaned(&api->view, peer))
-        (void)peer_record_observe(
-            api, record, health,
-            &(struct gossip_write){.seq = record->seq, .waited_ms = now_ms - report->asked_ms});
-    loop_timer_start(&report->timer, is_new ? CONFIRM_TIMEOUT_MS : OVERDUE_MS);
+    return record->home == api->view.own_tag || view_member_reads(home, REPORTS_VERSION) ||
+                   permit_check_report(command, record, &(struct span){0}) != RESULT_OK
+               ? NULL
+               : home;
 }
 
-/* The decision cannot go stale, because the core and the home node ignore a change that is about
- * another record. The lease token is checked here, because the home node gets only a note. */
-static enum gossip_result report_authorize(const struct open_report *report,
-                                           const struct record *record, struct span *refused)
-{
-    const struct command *command = &report->command;
-    enum gossip_result result = permit_check(&command->permit, record, refused);
-
-    if (result != RESULT_OK || !record->has_token || command->permit.overrides_token ||
-        view_is_static_service(&report->reports->api->view, command->peer_id) ||
-        key_equal(record->token_hash, command->token_hash, LEASE_TOKEN_HASH_BYTES))
-        return result;
-    return RESULT_WRONG_TOKEN;
-}
-
-static void report_refuse(struct open_report *report, const struct gossip_reply *refusal)
-{
-    struct api *api = report->reports->api;
-    struct http_exchange *exchange = report->exchange;
-    struct caller caller = report->caller;
-    struct claims claims = report->claims;
-
-    caller.claims = caller.claims != NULL ? &claims : NULL;
-    report_free(report);
-    if (refusal->result != RESULT_STATIC)
-        api_reply(api, exchange, refusal);
-    else if (access_has_keys(api->options.access))
-        (void)caller_may(api, exchange, &caller, RIGHT_ADMIN);
-    else
-        api_error(api, exchange, 403,
-                  "this peer is a static service; send the request from the node's own machine");
-}
-
-/* Ends the report if its change is made or has failed, and otherwise requests the change again. */
+/* Sends the note again, or ends the report. A home node from before STAMPED_VERSION would not
+ * resume its check after an adoption, so the core replaces it only when it is gone. */
 static void report_go_on(void *context)
 {
     struct open_report *report = context;
     struct api *api = report->reports->api;
-    struct view_peer *peer = view_peer_find(&api->view, report->command.peer_id);
-    struct http_exchange *exchange = report->exchange;
+    const struct command *command = &report->command;
     struct record record;
-    struct health health;
-    bool is_made = false;
+    const struct view_member *home = older_home(api, command, &record);
+    bool is_stamped = view_member_reads(home, STAMPED_VERSION);
+    bool is_made = home != NULL && !health_after(&record, &command->change, &(struct health){0});
+    uint64_t timeout_ms = is_stamped ? CONFIRM_TIMEOUT_MS + 3 * (home->rtt_us / 1000) : WAIT_MS;
 
-    if (peer != NULL) {
-        statement_record_of(peer->record, &record);
-        struct gossip_reply refusal = {0};
-        refusal.result = report_authorize(report, &record, &refusal.archetype);
-        if (refusal.result != RESULT_OK) {
-            report_refuse(report, &refusal);
-            return;
-        }
-        is_made = !health_after(&record, &report->change, &health);
-    }
-    if (peer != NULL && !is_made && clock_mono_ms() < report->until_ms) {
-        report_request(report, peer, &record, &health);
+    if (home != NULL && !is_made && clock_mono_ms() - report->began_ms < timeout_ms) {
+        if (view_member_reads(home, NOTES_VERSION))
+            note_send(api, &record, &command->change, is_stamped);
+        loop_timer_start(&report->timer, CONFIRM_TIMEOUT_MS / 2);
         return;
     }
-    report_free(report);
-    report_answer(api, exchange, peer, is_made);
+    report_close(report);
+    if (is_made)
+        api_command(api, report->exchange, ROUTE_V1_REPORT,
+                    &(struct gossip_command){.kind = GOSSIP_CONFIRM, .peer_id = command->peer_id});
+    else if (home == NULL || is_stamped)
+        api_tell_home(api, report->exchange, command);
+    else
+        api_error(api, report->exchange, 503,
+                  "the peer's home node did not confirm the change; it runs an older release, so "
+                  "upgrade it");
+    mem_free(report);
 }
 
-void health_reports_add(struct health_reports *reports, const struct api_call *call,
-                        const struct command *command, const struct health_change *change)
+void health_reports_add(struct health_reports *reports, struct http_exchange *exchange,
+                        const struct command *command)
 {
-    struct http_exchange *exchange = call->exchange;
-
     if (reports->count == OPEN_MAX) {
         api_error(reports->api, exchange, 503,
                   "too many health reports are in progress; try again");
         return;
     }
-    struct open_report *report = mem_alloc(sizeof *report);
+    struct open_report *report = mem_alloc(sizeof *report + command_bytes(command));
     report->exchange = exchange;
     report->reports = reports;
-    report->change = *change;
-    report->until_ms = clock_mono_ms() + WAIT_MS;
-    report->caller = call->caller;
-    if (call->caller.claims != NULL)
-        report->claims = *call->caller.claims;
+    report->began_ms = clock_mono_ms();
     report->command = *command;
-    report->command.permit.scope.data = (const uint8_t *)report->claims.scope;
-    report->command.peer_id = pending_name(exchange, ROUTE_V1_REPORT, command->peer_id);
+    command_copy(&report->command, report->strings);
     loop_timer_init(&report->timer, reports->loop, report_go_on, report);
     TAILQ_INSERT_TAIL(&reports->open, report, next);
     reports->count++;

@@ -37,13 +37,11 @@ static bool may_check(const struct api *api, const struct addr *client)
 }
 
 /* Keeps the last result if the check is the same. A peer that was failing its jobs starts afresh,
- * because it may have been fixed, and so does one that seemed to be replaced. Maintenance outlasts
- * a restart of the service, which is often the reason for it. */
+ * because it may have been fixed, and so does one that seemed to be replaced. */
 static bool health_register(const struct api *api, const struct current *current,
                             struct health *health)
 {
     const struct health *known = &current->health;
-    struct health_report *report = &health->report;
     /* A loopback or link-local address may be a different service on each host. */
     bool is_same = health_is_same_check(known, health) &&
                    (current->is_checked_here || net_is_routable(&health->at));
@@ -54,14 +52,6 @@ static bool health_register(const struct api *api, const struct current *current
     if (is_same && known->sight != SEEN_FAILING && known->sight != SEEN_REPLACED) {
         health->since_ms = known->since_ms;
         health->sight = known->sight;
-    }
-    if (known->report.is_kept) {
-        report->state = HEALTH_UNHEALTHY;
-        report->is_kept = true;
-    }
-    if (!report->is_in_maintenance && (known->report.is_in_maintenance || known->report.is_kept)) {
-        report->is_in_maintenance = known->report.is_in_maintenance;
-        report->reason = known->report.reason;
     }
     return true;
 }

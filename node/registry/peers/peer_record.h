@@ -2,7 +2,7 @@
 /* peer_record.h - decides what a peer's next record keeps from its current one
  *
  * Every registration passes through peer_record_change, so that no route has to remember the check,
- * its result, the report, maintenance or the reputation. */
+ * its result or the reputation. The gossip core adds the reported health and maintenance. */
 #pragma once
 
 #include "node/cluster/view/health.h"
@@ -39,8 +39,8 @@ struct record_change {
  * therefore only checks programs on its own host, and peers that it checks already. */
 bool peer_record_change(struct api *, struct record_change *);
 
-/* Writes back health that was read from this record and then changed. `write` is NULL unless a
- * client has requested the change. The gossip core ignores it if the record has been replaced.
+/* Writes back health that was read from this record and then changed. `write` is NULL unless an
+ * older node has passed on a report. The gossip core ignores it if the record has been replaced.
  * Returns false if it changes nothing, or if the core's queue is full. */
 bool peer_record_observe(struct api *, const struct record *, struct health *,
                          const struct gossip_write *write);

@@ -401,18 +401,20 @@ static bool check_read(struct registration_body *body, const struct addr *from,
 /* Reads the peer's health check and its own report, and encodes them for its record. */
 static bool health_fields_read(struct registration_body *body, const struct addr *from)
 {
+    uint8_t reason[HEALTH_REASON_MAX_BYTES];
+    struct health_change change;
     struct health health = {0};
 
     if (is_absent(body, BODY_CHECK) && is_absent(body, BODY_HEALTH_REPORT))
         return true;
     if (!is_absent(body, BODY_HEALTH_REPORT)) {
-        const char *fault = health_change_read(&body->change, body->values[BODY_HEALTH_REPORT]);
+        const char *fault = health_change_read(&change, body->values[BODY_HEALTH_REPORT], reason);
 
-        if (fault == NULL && body->change.maintenance == MAINTENANCE_OFF)
+        if (fault == NULL && change.maintenance == MAINTENANCE_OFF)
             fault = "maintenance: to end maintenance, use POST /v1/peers/{id}/health";
         if (fault != NULL)
             return refuse(body, 400, "health_report: %s", fault);
-        health_change_apply(&body->change, &health.report);
+        health_change_apply(&change, &health.report);
     }
     if (!check_read(body, from, &health))
         return false;

@@ -49,7 +49,6 @@ struct registration_body {
     const char *address_doubt; /* why other machines may not reach the default address, or NULL */
     uint8_t seen[OBSERVED_MAX_BYTES]; /* the health check that the peer asks for, encoded for its
                                          record */
-    struct health_change change;      /* the field health_report */
     /* Names of the unknown fields in `check` that were ignored, separated by commas. */
     char ignored[128];
     struct span stray;         /* an ignored member that seems meant as a health check, or empty */

@@ -3,9 +3,8 @@
 #include <criterion/criterion.h>
 #include <string.h>
 
-#include "crypto/number.h"
 #include "gossip/lease/permit.h"
-#include "gossip/wire/health_data.h"
+#include "gossip/wire/peer_health.h"
 
 static enum gossip_result check_scope(const char *scope, struct span *refused)
 {
@@ -31,17 +30,15 @@ enum kind { ORDINARY, STATIC, TAKEN_OVER };
 
 static enum gossip_result check_action(enum kind kind, enum write_action action, bool is_admin)
 {
-    enum { FLAGS_AT = HEALTH_DATA_HEAD_BYTES + HEALTH_DATA_MORE_BYTES - 1 };
-    uint8_t health[FLAGS_AT + 2] = {0}, room[STATEMENT_MAX_BYTES];
+    struct health health = {.by = 7,
+                            .is_static = kind != ORDINARY,
+                            .check = kind == TAKEN_OVER ? CHECK_TAKEN_OVER : CHECK_PAUSED};
+    uint8_t data[OBSERVED_MAX_BYTES], room[STATEMENT_MAX_BYTES];
     struct permit permit = {.action = action, .is_admin = is_admin};
     struct record record = {.home = 7};
     struct span refused;
 
-    number_to_bytes(record.home, health);
-    health[HEALTH_DATA_HEAD_BYTES - 1] = HEALTH_DATA_HAS_MORE;
-    health[FLAGS_AT] = kind == ORDINARY ? 0 : HEALTH_FLAG_STATIC;
-    health[FLAGS_AT + 1] = kind == TAKEN_OVER ? HEALTH_DATA_TAKEN_OVER : 0;
-    statement_observe(&record, span_of(health, sizeof health), room, sizeof room);
+    statement_observe(&record, health_write(&health, data), room, sizeof room);
     return permit_check(&permit, &record, &refused);
 }
 

@@ -11,15 +11,15 @@
 static const struct gossip_config config = {.probe_interval_ms = 1000};
 static struct policy policy;
 
-static struct health health_of(enum gossip_detector detector)
+static struct local_health health_of(enum gossip_detector detector)
 {
     policy = policy_new(gossip_variant(detector));
-    return (struct health){.policy = &policy, .config = &config};
+    return (struct local_health){.policy = &policy, .config = &config};
 }
 
 Test(health, it_stays_within_its_bounds)
 {
-    struct health health = health_of(DETECTOR_AURORA);
+    struct local_health health = health_of(DETECTOR_AURORA);
     health_improve(&health);
     cr_assert_eq(health.doubts, 0);
     for (int i = 0; i < 20; i++)
@@ -31,7 +31,7 @@ Test(health, it_stays_within_its_bounds)
 
 Test(health, doubts_stretch_interval_and_timeout)
 {
-    struct health health = health_of(DETECTOR_AURORA);
+    struct local_health health = health_of(DETECTOR_AURORA);
     cr_assert_eq(health_interval_ms(&health), 1000);
     cr_assert_eq(health_timeout_ms(&health, 100), 100);
     health_worsen(&health, 3);
@@ -40,7 +40,7 @@ Test(health, doubts_stretch_interval_and_timeout)
     cr_assert_eq(health_timeout_ms(&health, 900), 2000, "half of the interval at most");
 }
 
-static void answer(struct health *health, uint32_t rtt_ms)
+static void answer(struct local_health *health, uint32_t rtt_ms)
 {
     for (int i = 0; i < 40; i++)
         health_on_answer(health, rtt_ms * 1000);
@@ -48,7 +48,7 @@ static void answer(struct health *health, uint32_t rtt_ms)
 
 Test(health, where_all_answer_late_everybody_has_longer)
 {
-    struct health health = health_of(DETECTOR_AURORA);
+    struct local_health health = health_of(DETECTOR_AURORA);
     health_on_answer(&health, 1000 * 1000);
     cr_assert_eq(health_slowness(&health), 1, "one may be late");
     answer(&health, 300);
@@ -62,7 +62,7 @@ Test(health, where_all_answer_late_everybody_has_longer)
 
 Test(health, swim_knows_no_health)
 {
-    struct health health = health_of(DETECTOR_SWIM);
+    struct local_health health = health_of(DETECTOR_SWIM);
     health_worsen(&health, 5);
     answer(&health, 5000);
     cr_assert_eq(health_interval_ms(&health), 1000);
@@ -70,7 +70,7 @@ Test(health, swim_knows_no_health)
 
 Test(health, being_cut_off_has_an_aftermath)
 {
-    struct health health = health_of(DETECTOR_AURORA);
+    struct local_health health = health_of(DETECTOR_AURORA);
     health.is_cut_off = true;
     health_worsen(&health, 1);
     cr_assert_eq(health.doubts, 0, "we know what is wrong");
@@ -98,7 +98,7 @@ static uint64_t start_members(struct policy *p, int count, uint64_t gap_ms, bool
 
 Test(health, a_mass_start_on_a_busy_machine_suspends_accusations_until_it_ends)
 {
-    struct health health = health_of(DETECTOR_AURORA);
+    struct local_health health = health_of(DETECTOR_AURORA);
     uint64_t now_ms = start_members(&policy, 2 * MASS_START_MEMBERS, 10, true);
 
     cr_assert_eq(health_slowness(&health), SLOWNESS_MAX);

@@ -261,6 +261,10 @@ Test(wire, elements_of_a_confirmation_land_in_their_fields)
     EQ(m.confirmed.request, 101U);
     cr_assert(m.confirmed.is_shown && m.confirmed.has_more);
     expect_lists(m.confirmed.logs, 104);
+    m = message_of(WIRE_REPEAT, "usu");
+    EQ(m.repeat.request, 101U);
+    BIN(m.repeat.peer_id, 102);
+    EQ(m.repeat.digest, 103U);
 }
 
 Test(wire, elements_of_forwarding_land_in_their_fields)

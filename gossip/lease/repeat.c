@@ -1,0 +1,233 @@
+// SPDX-License-Identifier: Apache-2.0
+/* repeat.c - skips a write that changes nothing, but only if the other nodes agree */
+#include "gossip/lease/repeat.h"
+
+#include "base/fnv.h"
+#include "base/mem.h"
+#include "crypto/number.h"
+#include "gossip/lease/batch.h"
+#include "gossip/lease/confirm.h"
+#include "gossip/lease/forward.h"
+#include "gossip/lease/lease.h"
+#include "gossip/lease/permit.h"
+#include "gossip/membership/members.h"
+#include "gossip/membership/outbox.h"
+#include "gossip/records/conflict.h"
+
+struct repeat {
+    struct timer timer; /* TIMER_REPEAT */
+    LIST_ENTRY(repeat) next;
+    uint64_t request, digest, end_ms;
+    uint64_t awaited[LOOKUP_MEMBERS_MAX]; /* tags of the members that have yet to agree */
+    size_t awaited_count;
+    struct gossip_reply reply; /* owns the record that the write has matched */
+    struct command report;     /* zeros for a registration */
+    struct record restamped;   /* for a registration */
+    uint8_t strings[];         /* of `report`, or the tail of `restamped` */
+};
+
+/* Covers the last write of each field, but not the home node or the result of a check. */
+static uint64_t state_digest(const struct gossip *g, const struct peer *peer)
+{
+    if (peer == NULL || !entry_is_record(peer_winner(g, peer)))
+        return 0;
+    struct reports reports = conflict_reports(g, peer);
+    uint8_t stamps[REPORT_FIELDS + 1][NUMBER_BYTES];
+    number_to_bytes(seq_stamp(conflict_highest_seq(g, peer)), stamps[0]);
+    for (size_t i = 0; i < REPORT_FIELDS; i++)
+        number_to_bytes(reports.stamps[i], stamps[i + 1]);
+    return fnv64_add(FNV64_START, span_of(stamps, sizeof stamps));
+}
+
+static struct span repeat_peer_id(const struct repeat *repeat)
+{
+    return statement_peer_id_of(blob_span(repeat->reply.record));
+}
+
+static void repeat_drop(struct gossip *g, struct repeat *repeat)
+{
+    timer_cancel(&g->timers, &repeat->timer);
+    table_remove(&g->forwards->repeats_by_request, repeat->request, repeat);
+    LIST_REMOVE(repeat, next);
+    blob_release(repeat->reply.record);
+    mem_free(repeat);
+}
+
+void repeat_free(struct gossip *g)
+{
+    for (struct repeat *repeat = LIST_FIRST(&g->forwards->repeats), *next; repeat != NULL;
+         repeat = next) {
+        next = LIST_NEXT(repeat, next);
+        repeat_drop(g, repeat);
+    }
+    table_free(&g->forwards->repeats_by_request);
+}
+
+/* Signs the registration with the stamp that it took on arrival, unless it has lost since. */
+static enum gossip_result registration_write(struct gossip *g, const struct record *record)
+{
+    struct peer *peer = registry_peer(g, record->peer.peer_id);
+    if (g->is_leaving)
+        return RESULT_LEAVING;
+    if (peer == NULL || !peer->is_leased || record->seq <= conflict_highest_seq(g, peer))
+        return RESULT_OK;
+    if (record->peer.peer_version < conflict_highest_peer_version(g, peer))
+        return RESULT_OLD_VERSION;
+    return lease_update(g, peer_lease(g, peer), record) ? RESULT_OK : RESULT_TOO_LARGE;
+}
+
+static void repeat_end(struct gossip *g, struct repeat *repeat, bool must_write)
+{
+    struct gossip_reply reply = repeat->reply;
+    uint64_t applied_before = g->registry->own->applied;
+    must_write |= state_digest(g, registry_peer(g, repeat_peer_id(repeat))) != repeat->digest;
+    if (must_write && repeat->report.kind == COMMAND_REPORT) {
+        forward_enter(g, &(struct gossip_command){.request = reply.request,
+                                                  .kind = GOSSIP_TELL_HOME,
+                                                  .to_home = repeat->report,
+                                                  .wait = reply.wait});
+    } else {
+        if (must_write)
+            reply.result = registration_write(g, &repeat->restamped);
+        blob_retain(reply.record);
+        batch_reply(g, reply, applied_before);
+    }
+    repeat_drop(g, repeat);
+}
+
+/* An older member cannot compare. It gets an empty lookup, which shows that it is in contact. */
+static void repeat_ask(struct gossip *g, struct repeat *repeat)
+{
+    struct wire_message request = {
+        .type = WIRE_REPEAT, .repeat = {repeat->request, repeat->digest, repeat_peer_id(repeat)}};
+    struct wire_message lookup = {.type = WIRE_CONFIRM,
+                                  .confirm = {.request = repeat->request, .home = UINT64_MAX}};
+    for (size_t i = 0; i < repeat->awaited_count; i++) {
+        struct member *member = members_find(g, repeat->awaited[i]);
+        if (member != NULL)
+            outbox_send(g, member, PRIORITY_SPREAD,
+                        member->life->protocol_version >= REPORTS_VERSION ? &request : &lookup);
+    }
+    timer_set(&g->timers, &repeat->timer, TIMER_REPEAT, g->now.mono_ms + CONFIRM_TIMEOUT_MS / 4);
+}
+
+/* Returns false if the member may have a write that it cannot report. One that has been gone for
+ * longer than a deregistration is remembered does not count, or a single dead machine would turn
+ * all repetitions into writes for a day. */
+static bool member_await(const struct gossip *g, struct repeat *repeat, const struct member *member)
+{
+    if (member == g->members->self || member->state == MEMBER_LEFT || member->is_dismissed)
+        return true;
+    if (!member_is_live(g, member))
+        return (int64_t)g->now.mono_ms - member->since_ms > (int64_t)g->config.delete_keep_min_ms;
+    uint64_t end_ms = g->now.mono_ms + confirm_timeout_ms(g, member);
+    if (member->life->protocol_version >= CONFIRM_VERSION &&
+        repeat->awaited_count < LOOKUP_MEMBERS_MAX)
+        repeat->awaited[repeat->awaited_count++] = member->life->tag;
+    if (end_ms > repeat->end_ms)
+        repeat->end_ms = end_ms;
+    return member->state == MEMBER_ALIVE && !member->is_lagging;
+}
+
+/* Asks the peer's home node and those that follow it on the ring, which in a large cluster are a
+ * random sample. A write is left to the timer, because other registrations may be half signed. */
+static void repeat_begin(struct gossip *g, struct repeat *repeat)
+{
+    const struct members *members = g->members;
+    const struct peer *peer = registry_peer(g, repeat_peer_id(repeat));
+    size_t first = members_index(members, entry_log(g, peer_winner(g, peer))->home);
+    bool can_ask = true;
+    repeat->request = prng_next(&g->prng) | UINT64_C(1) << 63; /* unlike those of confirm.c */
+    repeat->digest = state_digest(g, peer);
+    LIST_INSERT_HEAD(&g->forwards->repeats, repeat, next);
+    table_add(&g->forwards->repeats_by_request, repeat->request, repeat);
+    for (size_t i = 0; i < members->count && can_ask; i++)
+        can_ask = member_await(g, repeat, members->ring[(first + i) % members->count]);
+    if (!can_ask) {
+        repeat->awaited_count = repeat->end_ms = 0;
+        timer_set(&g->timers, &repeat->timer, TIMER_REPEAT, g->now.mono_ms);
+    } else if (repeat->awaited_count == 0) {
+        repeat_end(g, repeat, false);
+    } else {
+        repeat_ask(g, repeat);
+    }
+}
+
+void repeat_registration(struct gossip *g, const struct record *restamped,
+                         struct gossip_reply reply)
+{
+    struct repeat *repeat = mem_alloc(sizeof *repeat + restamped->tail.len);
+    repeat->reply = reply;
+    statement_record_of(reply.record, &repeat->restamped);
+    repeat->restamped.seq = restamped->seq;
+    repeat->restamped.tail = restamped->tail;
+    repeat->restamped.tail_count = restamped->tail_count;
+    span_take(&repeat->restamped.tail, &(uint8_t *){repeat->strings});
+    repeat_begin(g, repeat);
+}
+
+bool repeat_report(struct gossip *g, const struct gossip_command *command)
+{
+    const struct command *report = &command->to_home;
+    const struct peer *peer =
+        report->kind == COMMAND_REPORT ? registry_peer(g, report->peer_id) : NULL;
+    struct record record;
+    if (peer == NULL || !peer_is_visible(g, peer) || lease_admit(g, command) != RESULT_OK)
+        return false;
+    statement_record_of(peer_winner(g, peer)->blob, &record);
+    struct health_report values = reports_of_record(&record).values;
+    health_change_apply(&report->change, &values);
+    if (!reports_match(&record, &values) || conflict_has_newer_reports(g, peer, &record) ||
+        permit_check_report(report, &record, &(struct span){0}) != RESULT_OK)
+        return false;
+    struct repeat *repeat = mem_alloc(sizeof *repeat + command_bytes(report));
+    repeat->reply = (struct gossip_reply){.request = command->request,
+                                          .wait = command->wait,
+                                          .wall_ms = g->now.wall_ms,
+                                          .record = blob_retain(peer_winner(g, peer)->blob)};
+    repeat->report = *report;
+    repeat->report.seq = conflict_write_seq(g, conflict_known_seq(g, peer));
+    command_copy(&repeat->report, repeat->strings);
+    repeat_begin(g, repeat);
+    return true;
+}
+
+void repeat_on_timer(struct gossip *g, struct timer *timer)
+{
+    struct repeat *repeat = TIMER_OWNER(timer, struct repeat, timer);
+    if (g->now.mono_ms < repeat->end_ms) {
+        repeat_ask(g, repeat);
+        return;
+    }
+    for (size_t i = 0; i < repeat->awaited_count; i++) {
+        struct member *member = members_find(g, repeat->awaited[i]);
+        if (member != NULL)
+            member->is_lagging = true;
+    }
+    repeat_end(g, repeat, true);
+}
+
+void repeat_on_request(struct gossip *g, struct member *from, const struct wire_message *message)
+{
+    uint64_t digest = state_digest(g, registry_peer(g, message->repeat.peer_id));
+    struct wire_message response = {.type = WIRE_CONFIRMED,
+                                    .confirmed = {.request = message->repeat.request,
+                                                  .is_shown = digest == message->repeat.digest}};
+    outbox_send(g, from, PRIORITY_MEMBERSHIP, &response);
+}
+
+void repeat_on_response(struct gossip *g, struct member *from, const struct wire_message *message)
+{
+    struct repeat *repeat;
+    TABLE_FOREACH(repeat, &g->forwards->repeats_by_request, message->confirmed.request)
+        if (repeat->request == message->confirmed.request)
+            break;
+    for (size_t i = 0; repeat != NULL && i < repeat->awaited_count; i++) {
+        if (repeat->awaited[i] != from->life->tag)
+            continue;
+        repeat->awaited[i] = repeat->awaited[--repeat->awaited_count];
+        if (!message->confirmed.is_shown || repeat->awaited_count == 0)
+            repeat_end(g, repeat, !message->confirmed.is_shown);
+        return;
+    }
+}

@@ -1,0 +1,180 @@
+// SPDX-License-Identifier: Apache-2.0
+/* reports.c - merges and encodes a peer's reported health and maintenance */
+#include "gossip/wire/reports.h"
+
+#include <string.h>
+
+#include "gossip/wire/cursor.h"
+#include "gossip/wire/peer_health.h"
+#include "gossip/wire/wire.h"
+
+/* --- Merging --- */
+
+void health_change_apply(const struct health_change *change, struct health_report *report)
+{
+    struct reports reports = {.values = *report}, changed = reports_of_change(change, report, 1);
+    (void)reports_merge(&reports, &changed);
+    *report = reports.values;
+}
+
+struct reports reports_of_change(const struct health_change *change,
+                                 const struct health_report *current, uint64_t stamp)
+{
+    bool is_kept = change->state == HEALTH_UNHEALTHY && (change->is_kept || current->is_kept);
+    return (struct reports){
+        .values = {change->state, is_kept, change->maintenance == MAINTENANCE_ON, change->reason},
+        .stamps[REPORT_STATE] = change->state != HEALTH_UNKNOWN ? stamp : 0,
+        .stamps[REPORT_KEPT] = is_kept || change->state == HEALTH_HEALTHY ? stamp : 0,
+        .stamps[REPORT_MAINTENANCE] = change->maintenance != MAINTENANCE_UNCHANGED ? stamp : 0};
+}
+
+/* An older release sets a field without a stamp, but gives the whole record a new one. */
+static const struct reports *newer_of(const struct reports *known, const struct reports *other,
+                                      enum report_field field, bool is_set)
+{
+    uint64_t stamp =
+        known->stamps[field] == 0 && is_set ? known->record_stamp : known->stamps[field];
+    return other->stamps[field] > stamp ? other : known;
+}
+
+bool reports_merge(struct reports *reports, const struct reports *from)
+{
+    const struct reports known = *reports;
+    const struct reports *kept = newer_of(&known, from, REPORT_KEPT, known.values.is_kept);
+    const struct reports *state =
+        kept->values.is_kept ? kept : newer_of(&known, from, REPORT_STATE, false);
+    const struct reports *maintenance =
+        newer_of(&known, from, REPORT_MAINTENANCE, known.values.is_in_maintenance);
+    reports->stamps[REPORT_STATE] = state->stamps[REPORT_STATE];
+    reports->stamps[REPORT_KEPT] = kept->stamps[REPORT_KEPT];
+    reports->stamps[REPORT_MAINTENANCE] = maintenance->stamps[REPORT_MAINTENANCE];
+    reports->values = (struct health_report){
+        state->values.state, kept->values.is_kept, maintenance->values.is_in_maintenance, {0}};
+    /* A record has room for one reason, and that of the maintenance takes precedence. */
+    if (maintenance->values.is_in_maintenance)
+        reports->values.reason = maintenance->values.reason;
+    else if (state->values.state == HEALTH_UNHEALTHY && !state->values.is_in_maintenance)
+        reports->values.reason = state->values.reason;
+    return state == from || kept == from || maintenance == from;
+}
+
+uint64_t reports_highest_stamp(const struct reports *reports)
+{
+    uint64_t highest = 0;
+    for (size_t i = 0; i < REPORT_FIELDS; i++)
+        if (reports->stamps[i] > highest)
+            highest = reports->stamps[i];
+    return highest;
+}
+
+/* --- Encoding --- */
+
+/* Reads the start of an array of `count` elements. Returns false if it is anything else. */
+static bool stamps_read(struct cursor *cursor, uint32_t count, struct reports *reports)
+{
+    bool is_array = cursor_array(cursor) == count;
+    for (size_t i = 0; i < REPORT_FIELDS; i++)
+        reports->stamps[i] = cursor_uint(cursor);
+    if (is_array && !cursor->is_bad &&
+        reports_highest_stamp(reports) <= seq_stamp(STATEMENT_NUMBER_MAX))
+        return true;
+    memset(reports->stamps, 0, sizeof reports->stamps);
+    return false;
+}
+
+static void stamps_write(struct wire_writer *writer, uint32_t count, const struct reports *reports)
+{
+    wire_put_array(writer, count);
+    for (size_t i = 0; i < REPORT_FIELDS; i++)
+        wire_put_uint(writer, reports->stamps[i]);
+}
+
+struct reports reports_of_record(const struct record *record)
+{
+    struct cursor cursor = cursor_of(record->tail);
+    struct health health;
+    (void)health_read(record, &health);
+    struct reports reports = {.values = health.report, .record_stamp = seq_stamp(record->seq)};
+    (void)stamps_read(&cursor, REPORT_FIELDS, &reports);
+    /* Each registration writes the state, so most records need no stamps. */
+    if (reports.stamps[REPORT_STATE] == 0)
+        reports.stamps[REPORT_STATE] = reports.record_stamp;
+    return reports;
+}
+
+/* Compares the encoded forms, because encoding may shorten the reason. */
+bool reports_match(const struct record *record, const struct health_report *values)
+{
+    uint8_t before[OBSERVED_MAX_BYTES], after[OBSERVED_MAX_BYTES];
+    struct health health;
+    (void)health_read(record, &health);
+    struct span known = health_write(&health, before);
+    health.report = *values;
+    return span_equal(health_write(&health, after), known);
+}
+
+/* The stamps are the first element of the record's tail, unless they are all 0. */
+static void stamps_replace(struct record *record, const struct reports *reports,
+                           uint8_t room[STATEMENT_MAX_BYTES])
+{
+    struct wire_writer writer = {room, 0, STATEMENT_MAX_BYTES, false};
+    struct cursor cursor = cursor_of(record->tail);
+    if (stamps_read(&cursor, REPORT_FIELDS, &(struct reports){0})) {
+        record->tail = cursor.rest;
+        record->tail_count--;
+    }
+    if (reports_highest_stamp(reports) != 0) {
+        stamps_write(&writer, REPORT_FIELDS, reports);
+        record->tail_count++;
+    }
+    wire_put_encoded(&writer, record->tail);
+    record->tail = span_of(room, writer.len);
+}
+
+bool reports_put(struct record *record, const struct reports *reports, uint64_t since_ms,
+                 size_t slack_bytes, uint8_t room[STATEMENT_MAX_BYTES])
+{
+    uint8_t data[OBSERVED_MAX_BYTES], tail[STATEMENT_MAX_BYTES];
+    struct record changed = *record;
+    struct reports stated = *reports;
+    struct statement_draft draft;
+    struct health health;
+    if (!reports_match(record, &reports->values)) {
+        (void)health_read(record, &health);
+        health.by = record->home;
+        health.since_ms = since_ms;
+        health.report = reports->values;
+        statement_observe(&changed, health_write(&health, data), tail, sizeof tail);
+    }
+    if (stated.stamps[REPORT_STATE] == seq_stamp(record->seq))
+        stated.stamps[REPORT_STATE] = 0;
+    *record = changed;
+    stamps_replace(record, &stated, room);
+    if (reports_highest_stamp(&stated) == 0 || statement_draft_record(&draft, record, slack_bytes))
+        return true;
+    *record = changed;
+    stamps_replace(record, &(struct reports){0}, room);
+    return false;
+}
+
+void reports_write(struct wire_writer *writer, const struct reports *reports)
+{
+    stamps_write(writer, REPORT_FIELDS + 3, reports);
+    wire_put_uint(writer, reports->values.is_kept ? HEALTH_KEPT : reports->values.state);
+    wire_put_uint(writer, reports->values.is_in_maintenance);
+    wire_put_text(writer, reports->values.reason);
+}
+
+struct reports reports_read(struct cursor cursor)
+{
+    struct reports reports = {0};
+    bool has_stamps = stamps_read(&cursor, REPORT_FIELDS + 3, &reports);
+    uint64_t state = cursor_uint(&cursor);
+    reports.values.is_kept = state == HEALTH_KEPT;
+    reports.values.state = state >= HEALTH_KEPT ? HEALTH_UNHEALTHY : (enum health_state)state;
+    reports.values.is_in_maintenance = cursor_uint(&cursor) != 0;
+    reports.values.reason = cursor_text(&cursor);
+    return has_stamps && !cursor.is_bad && health_reason_is_fine(reports.values.reason)
+               ? reports
+               : (struct reports){0};
+}

@@ -1,0 +1,78 @@
+// SPDX-License-Identifier: Apache-2.0
+/* reports.h - a peer's reported health and maintenance, and the stamps that order their changes
+ *
+ * A service and its operator write independently, so each field has a stamp of its own, and the
+ * newest change of each field wins. A record has the values in its health data, where all releases
+ * read them, and the stamps in an element that older releases ignore. */
+#pragma once
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/span.h"
+#include "gossip/base/limits.h"
+
+struct cursor;
+struct record;
+struct wire_writer;
+
+/* First protocol version with these stamps, COMMAND_REPORT and WIRE_REPEAT. */
+#define REPORTS_VERSION 9
+
+enum health_state { HEALTH_UNKNOWN = 0, HEALTH_HEALTHY, HEALTH_UNHEALTHY, HEALTH_STATES };
+
+#define HEALTH_REASON_MAX_BYTES 100
+
+/* In records and notes, takes the place of HEALTH_UNHEALTHY if the report is kept. */
+#define HEALTH_KEPT 3u
+
+/* What the peer or an operator has reported, independently of any health check. */
+struct health_report {
+    enum health_state state; /* HEALTH_UNKNOWN if nothing was reported */
+    bool is_kept;            /* the state is HEALTH_UNHEALTHY, and outlasts new registrations */
+    bool is_in_maintenance;
+    struct span reason;
+};
+
+enum maintenance_change { MAINTENANCE_UNCHANGED = 0, MAINTENANCE_ON, MAINTENANCE_OFF };
+
+/* A client's request to change some fields of a struct health_report. */
+struct health_change {
+    enum health_state state; /* HEALTH_UNKNOWN leaves it unchanged */
+    enum maintenance_change maintenance;
+    bool is_kept; /* HEALTH_UNHEALTHY lasts until a report of HEALTH_HEALTHY */
+    struct span reason;
+};
+
+enum report_field { REPORT_STATE, REPORT_KEPT, REPORT_MAINTENANCE, REPORT_FIELDS };
+
+struct reports {
+    struct health_report values;
+    /* When each field was last written, in microseconds, or 0 if that is not known. */
+    uint64_t stamps[REPORT_FIELDS];
+    uint64_t record_stamp; /* of the record that these were read from, or 0 */
+};
+
+/* The report's reason may then point into the change. */
+void health_change_apply(const struct health_change *, struct health_report *);
+
+/* Returns what a change with this stamp writes, for a peer that has the `current` values. */
+struct reports reports_of_change(const struct health_change *, const struct health_report *current,
+                                 uint64_t stamp);
+struct reports reports_of_record(const struct record *);
+/* Takes each field that is newer in `from`. Returns true if there was one. */
+bool reports_merge(struct reports *, const struct reports *from);
+uint64_t reports_highest_stamp(const struct reports *);
+
+/* Returns true if the record's health data would stay the same with these values. */
+bool reports_match(const struct record *, const struct health_report *);
+/* Writes the values and stamps into the record, which then points into `room`. `since_ms` dates its
+ * health if the values change. Returns false if the stamps had to be left out, because fewer than
+ * `slack_bytes` would remain free. */
+bool reports_put(struct record *, const struct reports *, uint64_t since_ms, size_t slack_bytes,
+                 uint8_t room[STATEMENT_MAX_BYTES]);
+
+/* In a deletion: [state stamp, kept stamp, maintenance stamp, state, maintenance, reason]. */
+void reports_write(struct wire_writer *, const struct reports *);
+/* Returns zeros if the next element is anything else. */
+struct reports reports_read(struct cursor);
