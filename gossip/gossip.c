@@ -263,6 +263,7 @@ static void fire(struct gossip *g, struct timer *timer)
     case TIMER_HEAD: head_on_timer(g); break;
     case TIMER_LEASE: lease_on_timer(g, TIMER_OWNER(timer, struct lease, timer)); break;
     case TIMER_MOVED: resolve_on_lease_timer(g, TIMER_OWNER(timer, struct lease, moved)); break;
+    case TIMER_COPIES: break;
     case TIMER_DELETIONS: resolve_on_deletions_timer(g); break;
     case TIMER_ORPHANS:
         orphans_on_timer(g, TIMER_OWNER(timer, struct log, home_state.timer));

@@ -52,10 +52,12 @@ bool gossip_restore_lease(struct gossip *, struct blob *record, uint64_t heartbe
 /* Adds a deletion from a GOSSIP_EVENT_DELETION, which is needed until this wall time. Its signature
  * is not verified. Returns false if the statement is invalid. */
 bool gossip_restore_deletion(struct gossip *, struct span statement, uint64_t until_wall_ms);
-/* Adds a record from a GOSSIP_EVENT_ORPHAN. If the cluster turns out to have lost it, this node
- * lists it until this wall time. Its signature is not verified. Returns false if the record is
- * invalid. */
-bool gossip_restore_orphan(struct gossip *, struct span record, uint64_t until_wall_ms);
+/* Adds another node's record that was visible when this node stopped. If the cluster turns out to
+ * have lost it, this node lists it as an orphan: until `until_wall_ms` if it already was one, and
+ * otherwise (0) for a grace period from `stopped_wall_ms`. Call this after restoring the leases.
+ * The signature is not verified. Returns false if the record is invalid. */
+bool gossip_restore_copy(struct gossip *, struct span record, uint64_t until_wall_ms,
+                         uint64_t stopped_wall_ms);
 /* Returns true if the next start should wait for this member: it has not left, or it has left peers
  * behind. */
 bool gossip_must_save_member(const struct gossip *, uint64_t tag);

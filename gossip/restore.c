@@ -49,8 +49,10 @@ bool gossip_restore_deletion(struct gossip *g, struct span statement, uint64_t u
     return true;
 }
 
-bool gossip_restore_orphan(struct gossip *g, struct span statement, uint64_t until_wall_ms)
+bool gossip_restore_copy(struct gossip *g, struct span statement, uint64_t until_wall_ms,
+                         uint64_t stopped_wall_ms)
 {
+    (void)stopped_wall_ms;
     struct record record;
     if (!statement_read_record(statement, &record))
         return false;

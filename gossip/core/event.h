@@ -78,8 +78,8 @@ enum gossip_event_kind {
     GOSSIP_EVENT_NOTE,
     /* A peer was deleted. The host program must save the deletion, for gossip_restore_deletion. */
     GOSSIP_EVENT_DELETION,
-    /* A peer's home node is gone. The host program must save the record, for gossip_restore_orphan.
-     */
+    /* A visible peer's home node is gone, so its saved copy is needed only for `keep_ms`. If that
+     * is 0, the home node is back. */
     GOSSIP_EVENT_ORPHAN,
     /* This node has a lease whose record is not the winner. The host program must save it, and
      * may take the peer back if another node has taken over its check. */

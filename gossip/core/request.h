@@ -150,7 +150,7 @@ enum gossip_command_kind {
 struct gossip_barrier {
     uint64_t node, request; /* for the core */
     /* The earlier changes of these kinds must also survive a crash of the process. */
-    bool saves_records, saves_deletions;
+    bool saves_records, saves_copies, saves_deletions;
     bool must_sync; /* and they must survive a power cut */
 };
 

@@ -76,6 +76,7 @@ struct leases {
     struct lease **all;
     size_t count, capacity;
     struct restored *restored;
+    struct copies *copies; /* other nodes' records from before the restart, or NULL (copies.h) */
     /* TIMER_BATCH: sends pending operations, or continues to sign restored leases. */
     struct timer batch_timer;
     uint64_t batch_from; /* version up to which our log has been broadcast */

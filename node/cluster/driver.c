@@ -400,7 +400,7 @@ static bool restore_deletion(void *gossip, struct span statement, uint64_t until
 
 static bool restore_orphan(void *gossip, struct span record, uint64_t until_wall_ms)
 {
-    return gossip_restore_orphan(gossip, record, until_wall_ms);
+    return gossip_restore_copy(gossip, record, until_wall_ms, 0);
 }
 
 void driver_restore_statements(struct driver *driver, const char *cluster)
