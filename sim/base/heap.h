@@ -19,6 +19,7 @@ enum heap_kind {
     HEAP_SERVED,     /* a slow CPU has finished a packet or timer */
     HEAP_FLAP,       /* next step of a fault such as a flapping link */
     HEAP_CLIENT,     /* a client sends a heartbeat */
+    HEAP_DISK,       /* a slow disk completes a barrier */
 };
 
 /* An entry in the heap. If all fields are zero, it is not in a heap. */

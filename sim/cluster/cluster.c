@@ -7,6 +7,7 @@
 #include "sim/checks/checks.h"
 #include "sim/cluster/cluster_impl.h"
 #include "sim/cluster/flap.h"
+#include "sim/host/drive.h"
 #include "sim/host/host.h"
 #include "sim/host/life.h"
 
@@ -92,7 +93,7 @@ void cluster_free(struct cluster *cluster)
     }
     for (size_t i = 0; i < world->options.nodes; i++)
         if (world->nodes[i].core != NULL)
-            host_end(world, i);
+            host_end(world, i, true);
     clients_free(cluster);
     flaps_free(world);
     checks_free(world->checks);
@@ -173,10 +174,7 @@ void cluster_copy_disk(struct cluster *cluster, size_t index)
 {
     struct node *node = &cluster->world->nodes[index];
 
-    if (node->core != NULL)
-        disk_save(&node->old_disk, node->core, node->epoch);
-    else
-        disk_copy(&node->old_disk, &node->disk);
+    drive_copy(cluster->world, node, &node->old_disk);
 }
 
 void cluster_leave(struct cluster *cluster, size_t node)

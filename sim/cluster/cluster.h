@@ -183,9 +183,11 @@ void cluster_boot_known(struct cluster *);
 /* Starts all nodes now and returns immediately. */
 void cluster_start_all(struct cluster *);
 void cluster_start(struct cluster *, size_t node);
-/* Stops the node like `kill -9`. Its disk then contains a snapshot from that moment. */
+/* Stops the node like `kill -9`. Its disk keeps what has been written. */
 void cluster_crash(struct cluster *, size_t node);
 void cluster_crash_all(struct cluster *);
+/* Like cluster_crash, but the disk keeps only what has been synced. */
+void cluster_power_cut(struct cluster *, size_t node);
 void cluster_restart(struct cluster *, size_t node, enum disk);
 /* Sets whether a stopped node runs a later release when it starts again. */
 void cluster_set_later(struct cluster *, size_t node, bool is_later);
@@ -271,6 +273,9 @@ void cluster_slow(struct cluster *, size_t node, uint32_t service_us);
  * This does not count as a fault, so all invariants must still hold for the node. 0 means that its
  * work takes no time. */
 void cluster_set_processor(struct cluster *, size_t node, double share);
+/* Makes the node's disk slow or full, even after restarts. Zeros end the fault. The node must keep
+ * working, so world_had_fault ignores it. */
+void cluster_set_disk(struct cluster *, size_t node, struct disk_faults);
 /* Makes both of the node's clocks run fast by `ppm` parts per million from now on, or slow if `ppm`
  * is negative. */
 void cluster_set_drift(struct cluster *, size_t node, int32_t ppm);

@@ -200,6 +200,8 @@ static void heal_node(struct cluster *cluster, struct node *node)
         cluster_slow(cluster, index, 0);
     if (node->clock.drift_ppm != 0)
         cluster_set_drift(cluster, index, 0);
+    if (node->drive.faults.is_full || node->drive.faults.delay_ms > 0)
+        cluster_set_disk(cluster, index, (struct disk_faults){0});
     if (node->skew_ms != 0)
         cluster_set_clock(cluster, index, 0);
     cluster_resume(cluster, index);

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-/* cluster_machine.c - faults of a node's machine: it is paused, blocked or slow, or its clocks are
- * wrong */
+/* cluster_machine.c - faults of a node's machine: it is paused, blocked or slow, its disk fails, or
+ * its clocks are wrong */
 #include "sim/cluster/cluster_impl.h"
 
+#include "sim/host/drive.h"
 #include "sim/host/host.h"
 #include "sim/host/work.h"
 
@@ -128,6 +129,24 @@ void cluster_set_processor(struct cluster *cluster, size_t index, double process
         node->busy_us = 0;
         catch_up(world, node);
     }
+}
+
+void cluster_set_disk(struct cluster *cluster, size_t index, struct disk_faults faults)
+{
+    struct world *world = cluster->world;
+
+    trace_add(&world->trace, TRACE_FAULT, world->now_us, index, faults.is_full ? 'F' : 'D',
+              faults.delay_ms, 0);
+    drive_set_faults(world, &world->nodes[index], faults);
+}
+
+void cluster_power_cut(struct cluster *cluster, size_t index)
+{
+    struct world *world = cluster->world;
+
+    trace_add(&world->trace, TRACE_FAULT, world->now_us, index, 'P', 0, 0);
+    disk_save_members(&world->nodes[index].disk, world->nodes[index].core);
+    host_end(world, index, false);
 }
 
 void cluster_set_drift(struct cluster *cluster, size_t index, int32_t ppm)

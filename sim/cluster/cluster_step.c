@@ -4,6 +4,7 @@
 
 #include "sim/checks/checks.h"
 #include "sim/cluster/flap.h"
+#include "sim/host/drive.h"
 #include "sim/host/host.h"
 
 #include <assert.h>
@@ -26,6 +27,10 @@ static void entry_happen(struct cluster *cluster, struct heap_entry *entry)
     case HEAP_DEADLINE: host_wake(world, NODE_OF(entry, deadline)); break;
     case HEAP_SERVED: host_finish(world, NODE_OF(entry, served)); break;
     case HEAP_RESUME: cluster_resume(cluster, NODE_OF(entry, resume)->index); break;
+    case HEAP_DISK:
+        if (drive_on_due(world, NODE_OF(entry, drive.due)))
+            host_drain(world, NODE_OF(entry, drive.due)->index);
+        break;
     case HEAP_FLAP: flap_step(world, (struct flap *)entry); break;
     case HEAP_CLIENT: client_beat(cluster, (struct client *)entry); break;
     }

@@ -8,6 +8,7 @@
 #include "sim/checks/check.h"
 #include "sim/checks/checks.h"
 #include "sim/host/contents.h"
+#include "sim/host/drive.h"
 #include "sim/host/refuse.h"
 #include "sim/host/withhold.h"
 #include "sim/host/work.h"
@@ -37,12 +38,13 @@ static void yield_identity(struct world *world, const struct node *node)
             world_claim_tag(world, &world->nodes[i]);
 }
 
-void host_end(struct world *world, size_t index)
+void host_end(struct world *world, size_t index, bool has_power)
 {
     struct node *node = &world->nodes[index];
 
     assert(node->core != NULL);
     trace_add(&world->trace, TRACE_STOP, world->now_us, index, node->tag, node->epoch, 0);
+    drive_stop(world, node, has_power);
     checks_on_stop(world, index);
     gossip_free(node->core);
     node->core = NULL;
@@ -61,8 +63,8 @@ void host_stop(struct world *world, size_t index)
 {
     struct node *node = &world->nodes[index];
 
-    disk_save(&node->disk, node->core, node->epoch);
-    host_end(world, index);
+    disk_save_members(&node->disk, node->core);
+    host_end(world, index, true);
 }
 
 /* --- Output of a core --- */
@@ -254,10 +256,7 @@ static bool drain_events(struct world *world, struct node *node)
             answer_letter(world, node, &event);
             has_answered = true;
         }
-        if (event.kind == GOSSIP_EVENT_BARRIER) {
-            gossip_barrier_done(node->core, world_time(world, node->index), &event.barrier, true);
-            has_answered = true;
-        }
+        has_answered |= drive_on_event(world, node, &event);
         if (world->guest != NULL)
             has_answered |= world->guest->hear(world->guest, node->index, &event);
         gossip_event_release(&event);

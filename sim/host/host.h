@@ -35,10 +35,10 @@ void host_finish(struct world *, struct node *);
 
 /* --- Stopping a node --- */
 
-/* Stops a running node without warning. Its disk keeps a snapshot of this moment. */
+/* Stops a running node without warning. Its disk keeps what has been written. */
 void host_stop(struct world *, size_t node);
-/* Stops a running node without saving its disk. Used at the end of a simulation, when saving would
- * only cost time. */
-void host_end(struct world *, size_t node);
+/* Like host_stop, but does not save the members, which would only cost time at the end of a
+ * simulation. Without power, the disk keeps only what has been synced. */
+void host_end(struct world *, size_t node, bool has_power);
 /* Cancels the work that a slow CPU is doing. Packets stay in the socket. */
 void host_drop_work(struct world *, struct node *);

@@ -4,6 +4,7 @@
 
 #include "sim/checks/checks.h"
 #include "sim/checks/model.h"
+#include "sim/host/drive.h"
 #include "sim/host/host.h"
 
 #include <assert.h>
@@ -111,7 +112,8 @@ void node_start(struct world *world, size_t index, enum disk disk)
     node->core = gossip_new(&config, time);
     if (!world->options.has_no_memo)
         gossip_share_sealed(node->core, &world->sealed);
-    disk_restore(&node->disk, node->core);
+    node->drive.wall_ahead_ms = (int64_t)(time.wall_ms - time.mono_ms);
+    disk_restore(&node->disk, node->core, time.wall_ms);
     world->running++;
     host_drain(world, index);
 }
@@ -121,10 +123,7 @@ void node_start_copy(struct world *world, size_t from, size_t to)
     struct node *original = &world->nodes[from], *copy = &world->nodes[to];
 
     assert(copy->core == NULL && original->tag != 0);
-    if (original->core != NULL)
-        disk_save(&copy->disk, original->core, original->epoch);
-    else
-        disk_copy(&copy->disk, &original->disk);
+    drive_copy(world, original, &copy->disk);
     copy->identity = original->identity;
     copy->tag = original->tag;
     copy->number = original->number;

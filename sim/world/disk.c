@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* disk.c - saves a core's state, and loads it when the node starts again */
+/* disk.c - holds what a node has saved, and loads it when the node starts again */
 #include "sim/world/disk.h"
 
 #include "sim/base/memory.h"
@@ -12,26 +12,73 @@ static struct blob *blob_keep(const struct blob *lent)
     return blob_retain((struct blob *)(uintptr_t)lent);
 }
 
-static void save_deletions(struct disk_image *image, const struct gossip *core)
+static void entry_set(struct disk_entry *entry, struct disk_entry to)
 {
-    struct gossip_position at = {0};
-    const struct blob *statement;
-    uint64_t until_wall_ms;
-    size_t capacity = 0;
-
-    while ((statement = gossip_next_deletion(core, &at, &until_wall_ms)) != NULL) {
-        image->deletions = memory_grow(image->deletions, &capacity, image->deletion_count,
-                                       sizeof(*image->deletions));
-        image->deletions[image->deletion_count++] =
-            (struct disk_deletion){blob_keep(statement), until_wall_ms};
-    }
+    if (to.statement != NULL)
+        blob_retain(to.statement);
+    blob_release(entry->statement);
+    *entry = to;
 }
 
-void disk_save(struct disk_image *image, const struct gossip *core, uint64_t epoch)
+static struct statement_order order_of(const struct disk_entry *entry)
 {
-    assert(epoch > 0);
-    disk_clear(image);
-    image->epoch = epoch;
+    return statement_order_of(blob_span(entry->statement));
+}
+
+static void earlier_add(struct disk_image *image, struct disk_earlier copy)
+{
+    image->earlier =
+        memory_grow(image->earlier, &image->earlier_capacity, image->earlier_count, sizeof copy);
+    image->earlier[image->earlier_count++] = copy;
+    blob_retain(copy.entry.statement);
+}
+
+static void earlier_clear(struct disk_image *image)
+{
+    while (image->earlier_count > 0)
+        blob_release(image->earlier[--image->earlier_count].entry.statement);
+}
+
+static void table_put_change(struct disk_table *table, const struct disk_change *change)
+{
+    struct disk_entry to = change->entry;
+
+    table->entries = memory_grow(table->entries, &table->count, change->peer, sizeof to);
+    struct disk_entry *entry = &table->entries[change->peer];
+    if (change->kind == DISK_PUT_SIGNED && entry->statement != NULL &&
+        order_of(entry).seq == order_of(&to).seq)
+        to.wall_ms = entry->wall_ms;
+    entry_set(entry, to);
+}
+
+void disk_apply(struct disk_image *image, enum disk_file file, const struct disk_change *change)
+{
+    struct disk_table *table = &image->files[file];
+
+    switch (change->kind) {
+    case DISK_PUT:
+    case DISK_PUT_SIGNED: table_put_change(table, change); break;
+    case DISK_CLOCK_SET:
+        for (size_t i = 0; i < table->count; i++)
+            table->entries[i].wall_ms += change->entry.wall_ms;
+        break;
+    case DISK_CHECKPOINT:
+    case DISK_CONVERGED: image->checkpoint_wall_ms = change->entry.wall_ms; break;
+    }
+    if (change->kind == DISK_CONVERGED)
+        earlier_clear(image);
+}
+
+static void members_clear(struct disk_image *image)
+{
+    while (image->alive_count > 0)
+        blob_release(image->alives[--image->alive_count]);
+    free(image->alives);
+}
+
+void disk_save_members(struct disk_image *image, const struct gossip *core)
+{
+    members_clear(image);
     size_t count = gossip_member_count(core);
     image->alives = memory_new(count, sizeof(struct blob *));
     for (size_t i = 0; i < count; i++) {
@@ -40,16 +87,6 @@ void disk_save(struct disk_image *image, const struct gossip *core, uint64_t epo
             member.tag != gossip_tag(core))
             image->alives[image->alive_count++] = blob_keep(member.alive);
     }
-    const struct blob *record;
-    uint64_t heartbeat_wall_ms;
-    size_t capacity = 0;
-    while (gossip_lease_at(core, image->lease_count, &record, &heartbeat_wall_ms)) {
-        image->leases =
-            memory_grow(image->leases, &capacity, image->lease_count, sizeof(*image->leases));
-        image->leases[image->lease_count++] =
-            (struct disk_lease){blob_keep(record), heartbeat_wall_ms};
-    }
-    save_deletions(image, core);
 }
 
 void disk_copy(struct disk_image *to, const struct disk_image *from)
@@ -57,18 +94,15 @@ void disk_copy(struct disk_image *to, const struct disk_image *from)
     disk_clear(to);
     to->epoch = from->epoch;
     to->alives = memory_new(from->alive_count, sizeof(*to->alives));
-    to->leases = memory_new(from->lease_count, sizeof(*to->leases));
     for (; to->alive_count < from->alive_count; to->alive_count++)
         to->alives[to->alive_count] = blob_retain(from->alives[to->alive_count]);
-    for (; to->lease_count < from->lease_count; to->lease_count++) {
-        to->leases[to->lease_count] = from->leases[to->lease_count];
-        blob_retain(to->leases[to->lease_count].record);
-    }
-    to->deletions = memory_new(from->deletion_count, sizeof(*to->deletions));
-    for (; to->deletion_count < from->deletion_count; to->deletion_count++) {
-        to->deletions[to->deletion_count] = from->deletions[to->deletion_count];
-        blob_retain(to->deletions[to->deletion_count].statement);
-    }
+    for (enum disk_file file = 0; file < DISK_FILES; file++)
+        for (size_t i = 0; i < from->files[file].count; i++)
+            disk_apply(to, file,
+                       &(struct disk_change){.peer = i, .entry = from->files[file].entries[i]});
+    to->checkpoint_wall_ms = from->checkpoint_wall_ms;
+    for (size_t i = 0; i < from->earlier_count; i++)
+        earlier_add(to, from->earlier[i]);
 }
 
 /* Returns how many entries of a truncated file survive. The loader stops at the first damaged
@@ -92,56 +126,64 @@ static void tear_members(struct disk_image *image, struct random *random, size_t
     }
 }
 
-static void tear_leases(struct disk_image *image, struct random *random, size_t kept)
-{
-    for (; image->lease_count > kept; image->lease_count--) {
-        size_t lost = random_below(random, image->lease_count);
-
-        blob_release(image->leases[lost].record);
-        image->leases[lost] = image->leases[image->lease_count - 1];
-    }
-}
-
-/* Removes random members and leases, as if their files had been truncated. The epoch is either kept
- * or lost: its own file is replaced atomically, so a crash cannot truncate it, but a failing disk
- * may lose it. */
+/* Removes random members and entries, as if their files had been truncated. The epoch is either
+ * kept or lost: its own file is replaced atomically, so a crash cannot truncate it, but a failing
+ * disk may lose it. */
 void disk_tear(struct disk_image *image, struct random *random)
 {
     enum { PARTS = 1000 };
     size_t kept_parts = random_below(random, PARTS);
     size_t members = keep_some(random, kept_parts, PARTS, image->alive_count);
-    size_t leases = keep_some(random, kept_parts, PARTS, image->lease_count);
 
-    assert(members <= image->alive_count && leases <= image->lease_count);
+    assert(members <= image->alive_count);
     tear_members(image, random, members);
-    tear_leases(image, random, leases);
-    for (size_t kept = image->deletion_count * kept_parts / PARTS; image->deletion_count > kept;)
-        blob_release(image->deletions[--image->deletion_count].statement);
+    for (struct disk_table *table = image->files; table < image->files + DISK_FILES; table++)
+        for (size_t i = 0; i < table->count; i++)
+            if (table->entries[i].statement != NULL && random_below(random, PARTS) >= kept_parts)
+                entry_set(&table->entries[i], (struct disk_entry){0});
     if (random_chance(random, 0.5))
         image->epoch = 0;
 }
 
-void disk_restore(const struct disk_image *image, struct gossip *core)
+/* Returns true if the entry stays in its table. */
+static bool entry_restore(struct disk_image *image, enum disk_file file,
+                          const struct disk_entry *entry, struct gossip *core, uint64_t wall_ms)
+{
+    if (file == DISK_COPIES) {
+        earlier_add(image, (struct disk_earlier){*entry, image->checkpoint_wall_ms});
+        return false;
+    }
+    if (file == DISK_DELETIONS)
+        return gossip_restore_deletion(core, blob_span(entry->statement), entry->wall_ms);
+    gossip_restore_lease(core, entry->statement, entry->wall_ms);
+    return wall_ms <= entry->wall_ms + order_of(entry).ttl_s * UINT64_C(1000);
+}
+
+void disk_restore(struct disk_image *image, struct gossip *core, uint64_t wall_ms)
 {
     for (size_t i = 0; i < image->alive_count; i++)
         gossip_restore_member(core, blob_span(image->alives[i]));
-    for (size_t i = 0; i < image->lease_count; i++)
-        gossip_restore_lease(core, image->leases[i].record, image->leases[i].heartbeat_wall_ms);
-    for (size_t i = 0; i < image->deletion_count; i++)
-        gossip_restore_deletion(core, blob_span(image->deletions[i].statement),
-                                image->deletions[i].until_wall_ms);
+    for (enum disk_file file = 0; file < DISK_FILES; file++)
+        for (size_t i = 0; i < image->files[file].count; i++) {
+            struct disk_entry *entry = &image->files[file].entries[i];
+
+            if (entry->statement != NULL && !entry_restore(image, file, entry, core, wall_ms))
+                entry_set(entry, (struct disk_entry){0});
+        }
+    for (size_t i = 0; i < image->earlier_count; i++)
+        gossip_restore_copy(core, blob_span(image->earlier[i].entry.statement),
+                            image->earlier[i].entry.wall_ms, image->earlier[i].stopped_wall_ms);
 }
 
 void disk_clear(struct disk_image *image)
 {
-    for (size_t i = 0; i < image->alive_count; i++)
-        blob_release(image->alives[i]);
-    for (size_t i = 0; i < image->lease_count; i++)
-        blob_release(image->leases[i].record);
-    for (size_t i = 0; i < image->deletion_count; i++)
-        blob_release(image->deletions[i].statement);
-    free(image->deletions);
-    free(image->alives);
-    free(image->leases);
+    members_clear(image);
+    for (struct disk_table *table = image->files; table < image->files + DISK_FILES; table++) {
+        for (size_t i = 0; i < table->count; i++)
+            blob_release(table->entries[i].statement);
+        free(table->entries);
+    }
+    earlier_clear(image);
+    free(image->earlier);
     *image = (struct disk_image){0};
 }

@@ -78,6 +78,7 @@ struct node {
      * effect. */
     uint64_t due_us;
     struct disk_image disk, old_disk;
+    struct drive drive;
     struct packet_queue inbound, outbound; /* packets of a paused, blocked or busy node */
     struct observer seen;
 };
