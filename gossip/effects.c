@@ -34,12 +34,14 @@ static void on_member_over(struct gossip *g, uint64_t tag, bool is_dismissed)
     members_forget(g, member, is_dismissed);
 }
 
-/* Keeps the member's key while its records are stored or may still arrive. Once the member is
- * removed from the table, this node rejects them. */
+/* Keeps the member's key while its records or deletes are stored or may still arrive, because new
+ * nodes need it to verify them. */
 static void on_member_expired(struct gossip *g, uint64_t tag)
 {
     struct member *member = members_find(g, tag);
-    if (member != NULL && (logs_have_records(member) || logs_expect_records(g, member)))
+    if (member == NULL || member->state < MEMBER_UNREACHABLE) /* it may have just returned */
+        return;
+    if (logs_need_member(g, member))
         members_dismiss(g, member);
     else
         on_member_over(g, tag, true);

@@ -37,8 +37,7 @@ const struct blob *gossip_next_deletion(const struct gossip *g, struct gossip_po
             const struct entry *entry = slot_entry(log, at->slot++);
             if (entry == NULL || !entry->is_delete || peer_winner(g, entry_peer(g, entry)) != entry)
                 continue;
-            *until_wall_ms = lease_wall_ms(g, (int64_t)entry->applied_ms) +
-                             registry_keep_ms(g, entry_order(entry).ttl_s);
+            *until_wall_ms = lease_wall_ms(g, (int64_t)entry->until_ms);
             return entry->blob;
         }
     }

@@ -14,6 +14,7 @@
 #include "gossip/membership/path.h"
 #include "gossip/membership/probes.h"
 #include "gossip/membership/refute.h"
+#include "gossip/membership/roster.h"
 #include "gossip/membership/rounds.h"
 #include "gossip/membership/suspicion.h"
 
@@ -75,12 +76,29 @@ static void admit_count_start(struct gossip *g, const struct alive *alive)
         join_settle_again(g);
 }
 
+static bool is_forgotten(const struct gossip *g, const struct alive *alive)
+{
+    const struct forgotten_life *old = forgotten_last(&g->members->forgotten, node_tag(&alive->id));
+    return old != NULL && (alive->epoch < old->epoch ||
+                           (alive->epoch == old->epoch && alive->incarnation <= old->incarnation));
+}
+
+bool admit_dismissed(struct gossip *g, struct span statement, const struct alive *alive,
+                     uint64_t flags, int64_t since_ms)
+{
+    if ((flags & (is_forgotten(g, alive) ? ROSTER_HAS_LOGS : ROSTER_DISMISSED)) == 0 ||
+        g->members->count >= MEMBERS_MAX)
+        return false;
+    struct blob *blob = signing_verify(g, statement, STATEMENT_ALIVE, &alive->id);
+    if (blob != NULL)
+        detector_on_unproven_death(g, members_insert_dismissed(g, life_read(blob)), since_ms);
+    return blob != NULL;
+}
+
 static enum news_verdict admit_stranger(struct gossip *g, struct span statement,
                                         const struct alive *alive, struct member **out)
 {
-    const struct forgotten_life *old = forgotten_last(&g->members->forgotten, node_tag(&alive->id));
-    if (old != NULL && (alive->epoch < old->epoch ||
-                        (alive->epoch == old->epoch && alive->incarnation <= old->incarnation)))
+    if (is_forgotten(g, alive))
         return admit_forgotten(g, statement, alive);
     if (g->members->count >= MEMBERS_MAX) {
         drop_count(g, DROP_LIMIT);

@@ -17,6 +17,7 @@
 
 #include "gossip/core/core.h"
 #include "gossip/membership/detector.h"
+#include "gossip/membership/ephemeral.h"
 #include "gossip/membership/join.h"
 #include "gossip/membership/members.h"
 #include "gossip/membership/outbox.h"
@@ -321,6 +322,8 @@ static void send_better(struct gossip *g, struct member *to, struct part part, u
         for (size_t i = stretch.begin; i < stretch.end; i++) {
             const struct member *member = g->members->ring[i];
             const struct fact *fact = fact_of(facts, count, member->life->tag);
+            if (fact == NULL && !member->is_dismissed)
+                ephemeral_on_unlisted(g, member);
             /* A node that still lists a dismissed member may need the proof of its death. */
             if (fact == NULL ? !member->is_dismissed : fact_compare(member, fact) > 0)
                 answer_put(g, to, &answer, member);

@@ -512,6 +512,14 @@ static void await_refutation(struct gossip *g, struct suspicion *s, int64_t died
     probes_soon(g, s->subject, 0);
 }
 
+void detector_on_unproven_death(struct gossip *g, struct member *subject, int64_t died_ms)
+{
+    struct suspicion *s = suspicion_of(subject);
+    s->is_hearsay = true;
+    s->died_ms = died_ms;
+    detector_transition(g, subject, ON_REPORT_UNPROVEN, died_ms);
+}
+
 /* A report is proven if its accusers and those that we know of are a quorum together; the reporter
  * may have known fewer members. If we have found the member UNREACHABLE ourselves, one accuser is
  * enough: it may have died in a cluster of two or three, and our larger quorum may never be
@@ -535,10 +543,7 @@ void detector_on_death_report(struct gossip *g, struct member *subject, struct s
     if (evidence->count == 0 || evidence->count + others < quorum) {
         if (subject->state != MEMBER_ALIVE || !is_new_to_us)
             return;
-        s = suspicion_of(subject);
-        s->is_hearsay = true;
-        s->died_ms = died_ms;
-        detector_transition(g, subject, ON_REPORT_UNPROVEN, died_ms);
+        detector_on_unproven_death(g, subject, died_ms);
         if (g->members->counts[MEMBER_UNREACHABLE] <= UNPROVEN_PROBES_MAX)
             probes_soon(g, subject, 0);
     } else if (is_new_to_us || is_unreachable) {

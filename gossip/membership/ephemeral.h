@@ -6,7 +6,11 @@
 #pragma once
 
 struct gossip;
+struct member;
 
 /* Queues NOTICE_MEMBER_EXPIRED for each dead or departed member whose delay has passed. Also does
- * so for dismissed members, because one may be waiting for records that have never arrived. */
+ * so for dismissed members, because their logs may have run out. */
 void ephemeral_forget_due(struct gossip *);
+/* Call this if another node's table lacks the member. Only then does the delay also apply to an
+ * unreachable member, because otherwise the other nodes may still reach it. */
+void ephemeral_on_unlisted(struct gossip *, const struct member *);

@@ -220,7 +220,7 @@ void member_set_state(struct gossip *g, struct member *member, enum member_state
     if (!is_new)
         return;
     if ((state == MEMBER_UNREACHABLE || state == MEMBER_DEAD) && !link_is_refused(member->link) &&
-        since_ms > g->members->lost_ms)
+        !member->is_dismissed && since_ms > g->members->lost_ms)
         g->members->lost_ms = since_ms;
     if (state == MEMBER_DEAD) {
         struct suspicion *suspicion = member_suspicion(member);
@@ -239,7 +239,7 @@ void member_set_state(struct gossip *g, struct member *member, enum member_state
 static bool is_namesake(const struct member *a, const struct member *b)
 {
     return a != b && span_equal(a->life->name, b->life->name) &&
-           member_class_of(a->state) == CLASS_ALIVE;
+           member_class_of(a->state) == CLASS_ALIVE && !a->is_dismissed;
 }
 
 /* Marks members that have the same name as a new or renamed one. This is not a conflict yet,
@@ -307,24 +307,35 @@ static void ring_put(struct members *members, size_t index, struct member *membe
     members->own_index += members->self != NULL && index <= members->own_index;
 }
 
-struct member *members_insert(struct gossip *g, struct life *life)
+static struct member *member_add(struct gossip *g, struct life *life, bool is_dismissed)
 {
     struct members *members = g->members;
     struct member *member = cells_new(&members->cells);
     member->life = life;
     member->state = MEMBER_ALIVE;
+    member->is_dismissed = is_dismissed;
     member->since_ms = (int64_t)g->now.mono_ms;
     size_t index = members_index(members, life->tag);
     assert(index == members->count || members->tags[index] != life->tag);
     ring_put(members, index, member);
-    members->counts[MEMBER_ALIVE]++;
-    members->digest += member_digest(member);
+    member_count(members, member, 1);
     members_on_life(g, life);
     if (members->self == NULL) {
         members->self = member;
         members->own_tag = life->tag;
     }
-    member_seek_namesakes(members, member);
+    return member;
+}
+
+struct member *members_insert_dismissed(struct gossip *g, struct life *life)
+{
+    return member_add(g, life, true);
+}
+
+struct member *members_insert(struct gossip *g, struct life *life)
+{
+    struct member *member = member_add(g, life, false);
+    member_seek_namesakes(g->members, member);
     member_report(g, member);
     return member;
 }
@@ -447,7 +458,7 @@ void members_init(struct gossip *g, struct life *own)
     assert(g->members->count == 0 && g->tag == node_tag(&g->config.identity.public));
     g->members->cells.item_bytes = sizeof(struct member);
     g->members->links.item_bytes = sizeof(struct link);
-    g->members->versions.all_read = g->config.protocol_version;
+    g->members->versions.all_read = g->members->versions.active_read = g->config.protocol_version;
     members_insert(g, own);
     g->members->self->knows_our_life = true;
 }

@@ -48,6 +48,7 @@ struct dossier {
     /* The member's logs up to this epoch have expired on this node and must not be created
      * again. */
     uint64_t ended_epoch;
+    uint64_t needed_until_ms; /* see logs_need_member */
 };
 
 /* Kept small, because every node stores one for every other node. Rarely needed state is in
@@ -68,7 +69,7 @@ struct member {
     bool is_replaced : 1;
     /* True if another member has the same name, and this one has not answered since we noticed. */
     bool is_namesake : 1;
-    bool is_dismissed : 1;  /* removed by an administrator (members_dismiss) */
+    bool is_dismissed : 1;  /* forgotten, except for its logs (members_dismiss) */
     bool is_lagging : 1;    /* writes do not wait for the member, as it was too slow (confirm.h) */
     bool has_sent_logs : 1; /* the member has sent its incomplete list of logs (sync_first.c) */
 };
@@ -87,7 +88,7 @@ struct members {
     uint64_t own_tag;
     size_t own_index;
     uint64_t digest; /* sum over all members of hash(tag, epoch, incarnation, alive|dead|left) */
-    /* Number of members in each state, except those that an administrator has removed. */
+    /* Number of members in each state, except dismissed ones. */
     size_t counts[MEMBER_FORGOTTEN];
     size_t dismissed;
     struct versions versions;
@@ -163,13 +164,16 @@ size_t members_pick(struct gossip *, struct member **out, size_t want, uint64_t 
 void member_set_state(struct gossip *, struct member *, enum member_state, int64_t since_ms);
 /* Removes a member from the table. Its logs of peer records must already have been removed. */
 void members_forget(struct gossip *, struct member *, bool is_dismissed);
-/* Marks a member as forgotten at an administrator's request. Quorums and digests then exclude it,
- * but its entry stays as long as its peers are shown or may be adopted by another node, because we
- * need its key to verify them. If the member answers or signs a new ALIVE, this is undone. */
+/* Marks a member as forgotten. Quorums and digests then exclude it, but its entry stays until its
+ * records and deletes have run out, because we need its key to verify them. If the member answers
+ * or signs a new ALIVE, this is undone. */
 void members_dismiss(struct gossip *, struct member *);
 
 /* Adds a member. Like member_renew(), takes ownership of the reference to the ALIVE statement. */
 struct member *members_insert(struct gossip *, struct life *);
+/* Adds a member that is already dismissed, so the host program gets no event. The caller must set
+ * its state. */
+struct member *members_insert_dismissed(struct gossip *, struct life *);
 /* Allocates space for this many members in advance. */
 void members_reserve(struct members *, size_t capacity);
 /* Replaces a member's ALIVE with a newer one. Returns true if the member's name has changed. */

@@ -19,6 +19,7 @@ struct entry_read {
     struct span alive;
     struct span extra[ACCUSATIONS_MAX];
     size_t extra_count;
+    uint64_t flags;
 };
 
 static bool entry_read(struct wire_list list, struct entry_read *out)
@@ -31,6 +32,8 @@ static bool entry_read(struct wire_list list, struct entry_read *out)
     while (out->extra_count < ACCUSATIONS_MAX &&
            wire_list_bin(&statements, &out->extra[out->extra_count]))
         out->extra_count++;
+    if (!wire_list_uint(&list, &out->flags))
+        out->flags = 0;
     return out->age_ms <= INT64_MAX / 2;
 }
 
@@ -53,10 +56,14 @@ static void entry_admit(struct gossip *g, const struct entry_read *entry)
 {
     struct member *member;
     struct alive alive;
-    /* Do not add an unknown member that died or left too long ago. */
-    if (entry->class != CLASS_ALIVE && entry->age_ms >= g->config.old_member_forget_ms &&
-        statement_read_alive(entry->alive, &alive) && members_find(g, node_tag(&alive.id)) == NULL)
-        return;
+    if (entry->class != CLASS_ALIVE && statement_read_alive(entry->alive, &alive) &&
+        members_find(g, node_tag(&alive.id)) == NULL) {
+        int64_t since_ms = (int64_t)g->now.mono_ms - (int64_t)entry->age_ms;
+        /* Do not add an unknown member that died or left too long ago. */
+        if (entry->age_ms >= g->config.old_member_forget_ms ||
+            admit_dismissed(g, entry->alive, &alive, entry->flags, since_ms))
+            return;
+    }
     if (admit_alive(g, entry->alive, &member) == NEWS_BAD)
         drop_count(g, DROP_BAD_SIGNATURE);
 }

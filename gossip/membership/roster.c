@@ -5,7 +5,8 @@
  *     [class, age_ms, [ALIVE, accusation...]]        DEAD: accusations by a quorum
  *     [class, age_ms, [ALIVE, LEFT]]
  *
- * SUSPECT and UNREACHABLE are not sent, because each node decides them for itself. */
+ * The last two can end with flags. SUSPECT and UNREACHABLE are not sent, because each node decides
+ * them for itself. */
 #include "gossip/membership/roster.h"
 
 #include <assert.h>
@@ -59,13 +60,18 @@ static bool put_with(const struct gossip *g, struct wire_writer *writer,
     enum member_class class = entry_class(member);
     int64_t age_ms = (int64_t)g->now.mono_ms - member->since_ms;
     size_t before = writer->len;
-    wire_put_array(writer, 3);
+    uint64_t flags = member->is_dismissed ? ROSTER_DISMISSED : 0;
+    if (class != CLASS_ALIVE && member_logs(member) != NULL)
+        flags |= ROSTER_HAS_LOGS;
+    wire_put_array(writer, flags != 0 ? 4 : 3);
     wire_put_uint(writer, class);
     wire_put_uint(writer, class == CLASS_ALIVE ? 0 : (uint64_t)age_ms);
     wire_put_array(writer, (uint32_t)(1 + extra_count));
     wire_put_bin(writer, blob_span(member->life->statement));
     for (size_t i = 0; i < extra_count; i++)
         wire_put_bin(writer, blob_span(extra[i]));
+    if (flags != 0)
+        wire_put_uint(writer, flags);
     if (!writer->overflowed)
         return true;
     writer->len = before;
@@ -110,8 +116,7 @@ static uint64_t page_write(struct gossip *g, const struct member *to, uint64_t a
     size_t i = members_index(g->members, after + 1);
     for (; i < g->members->count && count < WIRE_LIST_MAX; i++) {
         const struct member *member = g->members->ring[i];
-        /* A member that an administrator has removed stays in the table only while it has peers.
-         * Joining nodes need its key to verify their records. */
+        /* Dismissed members are included, because joining nodes must verify their logs. */
         bool is_listed = member != to;
         size_t before = entries->len;
         if (is_listed && !roster_put_entry(g, entries, member))

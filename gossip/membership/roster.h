@@ -9,6 +9,9 @@
 struct addr;
 struct gossip;
 struct member;
+
+/* Flags in the entry of a member that is gone. */
+enum { ROSTER_DISMISSED = 1, ROSTER_HAS_LOGS = 2 };
 struct wire_message;
 struct wire_writer;
 

@@ -10,11 +10,16 @@
 static void versions_sum_up(const struct gossip *g)
 {
     struct versions *versions = &g->members->versions;
-    *versions =
-        (struct versions){.digest = g->members->digest, .all_read = g->config.protocol_version};
+    *versions = (struct versions){.digest = g->members->digest,
+                                  .all_read = g->config.protocol_version,
+                                  .active_read = g->config.protocol_version};
     for (size_t i = 0; i < g->members->count; i++) {
         const struct member *member = g->members->ring[i];
         members_on_life(g, member->life);
+        if (member->is_dismissed)
+            continue;
+        if (member->state != MEMBER_LEFT && member->life->protocol_version < versions->active_read)
+            versions->active_read = member->life->protocol_version;
         if (member->life->protocol_version < versions->all_read)
             versions->all_read = member->life->protocol_version;
         if (member->life->oldest > versions->needed && member_is_live(g, member)) {
@@ -34,7 +39,7 @@ const struct versions *versions_now(const struct gossip *g)
 
 bool versions_all_read(const struct gossip *g, uint64_t version)
 {
-    return versions_now(g)->all_read >= version;
+    return versions_now(g)->active_read >= version;
 }
 
 /* After our LEFT, we must not sign a new ALIVE, because other members would believe that this node

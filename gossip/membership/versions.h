@@ -18,13 +18,16 @@ struct gossip;
 struct versions {
     bool is_mixed; /* true once any member could not read our version, or wrote a newer one */
     uint64_t digest;
-    uint64_t all_read;  /* highest protocol version that every member can read */
-    uint64_t needed;    /* lowest protocol version that can read what live members write */
-    uint64_t needed_by; /* tag of the first member that writes formats of version `needed` */
+    uint64_t all_read;    /* highest protocol version that every member can read */
+    uint64_t active_read; /* the same without the members that have left */
+    uint64_t needed;      /* lowest protocol version that can read what live members write */
+    uint64_t needed_by;   /* tag of the first member that writes formats of version `needed` */
 };
 const struct versions *versions_now(const struct gossip *);
 
-/* Returns true if every member supports this protocol version. */
+/* Returns true if every member that may be running supports this protocol version. That includes
+ * dead ones, which may be beyond a partition. A member that has left can return, so use this only
+ * for behaviour and formats that older releases tolerate. */
 bool versions_all_read(const struct gossip *, uint64_t version);
 /* Call this before writing a format of this protocol version. If it returns false, some member
  * cannot read the format: write an older one, or refuse the request. */

@@ -37,8 +37,7 @@ void deletes_keep(struct gossip *g, struct deletion deletion, uint64_t keep_ms)
 
 static uint64_t left_ms(const struct gossip *g, const struct entry *delete)
 {
-    uint64_t until_ms = delete->applied_ms + registry_keep_ms(g, entry_order(delete).ttl_s);
-    return until_ms > g->now.mono_ms ? until_ms - g->now.mono_ms : 0;
+    return delete->until_ms > g->now.mono_ms ? delete->until_ms - g->now.mono_ms : 0;
 }
 
 void deletes_keep_from(struct gossip *g, const struct log *log)
@@ -85,6 +84,30 @@ static bool hides_stale_record(const struct gossip *g, const struct entry *delet
     return false;
 }
 
+/* Returns true if a deregistration that lasts as long has made this delete unnecessary. It still
+ * stays for the minimum time, because members that lack a forgotten delete must copy the whole
+ * log. */
+static bool is_redundant(const struct gossip *g, const struct entry *delete)
+{
+    const struct entry *winner = peer_winner(g, entry_peer(g, delete));
+    struct deletion newer;
+    if (winner == delete || !winner->is_delete || entry_log(g, winner) == &g->registry->kept)
+        return false;
+    struct statement_order order = entry_order(delete);
+    return left_ms(g, delete) + g->config.delete_keep_min_ms <= registry_keep_ms(g, order.ttl_s) &&
+           winner->until_ms >= delete->until_ms &&
+           statement_read_deletion(blob_span(winner->blob), &newer) &&
+           newer.reason == DELETE_DEREGISTERED && newer.seq >= order.seq;
+}
+
+/* Returns true if the log's digest depends on this delete, which nodes would forget at different
+ * times: it is the last one, or no HEAD proves that the log extends that far. */
+static bool is_in_digest(const struct gossip *g, const struct log *log, const struct entry *delete)
+{
+    return home_state_is_final(log) && g->now.mono_ms < log->deletes.until_ms &&
+           (log->held_count == log->live_count + 1 || entry_version(delete) > log->head.version);
+}
+
 /* Returns true if the delete is old enough and no record could wrongly reappear without it.
  *
  * A delete with a version above `applied` must be kept, because earlier operations are still
@@ -96,7 +119,9 @@ static bool may_forget(const struct gossip *g, const struct log *log, const stru
 {
     if (entry_version(entry) > log->applied && !home_state_is_final(log))
         return false;
-    return left_ms(g, entry) == 0 && !hides_stale_record(g, entry);
+    if (is_in_digest(g, log, entry))
+        return false;
+    return left_ms(g, entry) == 0 ? !hides_stale_record(g, entry) : is_redundant(g, entry);
 }
 
 /* Forgets old deletes in up to *budget slots of the log, starting where the previous call stopped.

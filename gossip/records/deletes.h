@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 /* deletes.h - keeps deletes (tombstones) until they are old enough, even without their log
  *
- * A log ends with its home node's membership, and all logs end when the whole cluster restarts. An
- * older record can return after that. Such deletes therefore move to registry.kept. */
+ * All logs end when the whole cluster restarts, and a limit can end one before its deletes have run
+ * out. An older record can return after that. Such deletes therefore move to registry.kept. */
 #pragma once
 
 #include <stdint.h>

@@ -42,7 +42,7 @@ struct entry {
             uint32_t next_in_leaf; /* next record in the same leaf of the hash tree, or 0 */
             uint32_t key;          /* position in the hash tree (root.c) */
         };                         /* only for records */
-        uint64_t applied_ms; /* only for deletes: time at which this node applied the delete */
+        uint64_t until_ms;         /* only for deletes: time at which the delete runs out */
     };
     /* The peer's next entry or, if is_last is set, the peer itself. */
     uint32_t next;
@@ -117,12 +117,20 @@ struct log {
     /* True once we have noticed that the home node has begun a new epoch (sync.c). */
     uint32_t is_end_seen : 1;
     uint32_t is_doubted : 1; /* true if the log is behind or differs from its signed HEAD */
+    /* True if the log is over, and is compared only because of its deletes (sync.c). */
+    uint32_t is_residual : 1;
     /* Out-of-order batches, sorted by v0, at most REORDER_BATCHES_MAX. */
     struct buffered_batch *reorder_buffer;
     uint64_t seen;            /* highest version in any signed statement for this log */
     uint64_t moved_ms;        /* time at which `applied` last increased */
     uint64_t behind_since_ms; /* time at which the log fell behind, or 0 (log_state.c) */
     uint64_t made_ms;
+    struct {
+        uint64_t until_ms; /* time at which the last of the log's deletes runs out */
+        /* Another member has reported that time for the deletes up to this version. If each copy
+         * started its own time, new nodes could pass a delete on for ever. */
+        uint64_t inherited_version;
+    } deletes;
     /* A batch omits operations that later ones have replaced. Until this version is applied, a peer
      * may therefore be older than `applied` suggests. */
     uint64_t holes_until;

@@ -17,6 +17,9 @@
 #include "gossip/records/sync.h"
 
 #define LOGS_FIRST_CAPACITY 16
+/* Orphans expire a little later on some nodes. If we dropped their home node at once, we would lose
+ * the time at which it went, and accept them from those nodes again. */
+#define MEMBER_LINGER_MS 20000
 
 size_t logs_index(const struct registry *registry, uint64_t home, uint64_t epoch)
 {
@@ -86,19 +89,24 @@ static void member_unlink_log(struct member *member, struct log *log)
 }
 
 /* Makes room for another log of this home node. A log for the current epoch can always be created.
- * It never replaces one that has records, or that has yet to be pulled. */
+ * It never replaces one that has records, or that has yet to be pulled, and one with deletes only
+ * as a last resort. */
 static bool room_for(struct gossip *g, struct member *member, uint64_t epoch)
 {
     size_t count = 0;
-    struct log *spare = NULL;
+    struct log *spare = NULL, *empty = NULL;
     for (struct log *log = member_logs(member); log != NULL; log = log->older) {
         if (log->live_count == 0 && log->applied >= log->wanted.version && log != g->registry->own)
             spare = log;
+        if (spare == log && log->held_count == 0)
+            empty = log;
         count++;
     }
     if (epoch != member->life->epoch)
         return count < LOGS_PER_HOME_MAX;
-    if (count >= LOGS_PER_HOME_KEPT && spare != NULL)
+    if (count >= LOGS_PER_HOME_KEPT && empty != NULL)
+        logs_drop(g, empty);
+    else if (count >= LOGS_PER_HOME_MAX && spare != NULL)
         logs_drop(g, spare);
     return true;
 }
@@ -108,13 +116,14 @@ static uint64_t ended_epoch(const struct member *member)
     return member->dossier == NULL ? 0 : member->dossier->ended_epoch;
 }
 
-struct log *logs_make(struct gossip *g, uint64_t home, uint64_t epoch)
+static struct log *find_or_create(struct gossip *g, uint64_t home, uint64_t epoch, bool may_return)
 {
     struct log *log = logs_find(g, home, epoch);
     if (log != NULL)
         return log;
     struct member *member = members_find(g, home);
-    if (member == NULL || epoch > member->life->epoch || epoch <= ended_epoch(member))
+    if (member == NULL || epoch > member->life->epoch ||
+        epoch <= (may_return ? 0 : ended_epoch(member)))
         return NULL;
     if (!room_for(g, member, epoch))
         return NULL;
@@ -129,6 +138,16 @@ struct log *logs_make(struct gossip *g, uint64_t home, uint64_t epoch)
     home_state_begin(g, log);
     log_state_check(g, log); /* ignore the result: an empty log never needs a repair */
     return log;
+}
+
+struct log *logs_make(struct gossip *g, uint64_t home, uint64_t epoch)
+{
+    return find_or_create(g, home, epoch, false);
+}
+
+struct log *logs_remake(struct gossip *g, uint64_t home, uint64_t epoch)
+{
+    return find_or_create(g, home, epoch, true);
 }
 
 static void log_free(struct gossip *g, struct log *log)
@@ -152,7 +171,7 @@ void logs_close(struct gossip *g, struct log *log)
     sync_log_settled(g, log);
 }
 
-/* Drops a log. If its epoch has ended, also makes sure that the log is never created again.
+/* Drops a log. If its epoch has ended, also makes sure that logs_make never creates it again.
  * Otherwise, nodes that still have it would send it back to us, and its peers would never
  * disappear. */
 void logs_drop(struct gossip *g, struct log *log)
@@ -180,12 +199,14 @@ bool logs_have_records(const struct member *member)
     return log != NULL;
 }
 
-bool logs_expect_records(const struct gossip *g, const struct member *member)
+bool logs_need_member(const struct gossip *g, struct member *member)
 {
     const struct log *log = member_logs(member);
-    while (log != NULL && log->pull == NULL && !log->wanted.is_waiting)
+    while (log != NULL && log->held_count == 0 && log->pull == NULL && !log->wanted.is_waiting)
         log = log->older;
-    return log != NULL || !g->sync->is_first_done;
+    if (log != NULL)
+        member_dossier(member)->needed_until_ms = g->now.mono_ms + MEMBER_LINGER_MS;
+    return !g->sync->is_first_done || g->now.mono_ms < member_dossier(member)->needed_until_ms;
 }
 
 void logs_member_gone(struct gossip *g, struct member *member)

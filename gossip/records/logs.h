@@ -18,6 +18,9 @@ struct log *logs_find(const struct gossip *, uint64_t home, uint64_t epoch);
 /* Returns the log, creating it if necessary. Returns NULL if the home node is unknown, the epoch is
  * later than the member's current one, or the log was dropped before. */
 struct log *logs_make(struct gossip *, uint64_t home, uint64_t epoch);
+/* Like logs_make, but also for a log that was dropped before. Use it if another member has deletes
+ * in the log that have not run out. */
+struct log *logs_remake(struct gossip *, uint64_t home, uint64_t epoch);
 void logs_drop(struct gossip *, struct log *);
 void logs_free(struct gossip *);
 /* Cancels the log's pull and everything else that is waiting for its operations. Call this when the
@@ -25,9 +28,10 @@ void logs_free(struct gossip *);
 void logs_close(struct gossip *, struct log *);
 /* Returns true if any of this member's logs contains a record. */
 bool logs_have_records(const struct member *);
-/* Returns true if this node has yet to pull one of the member's logs. During the first sync, that
- * applies to every member, because the list of logs may not have arrived. */
-bool logs_expect_records(const struct gossip *, const struct member *);
+/* Returns true if the member's logs have operations or have yet to be pulled, and for a while after
+ * the last call that found this. During the first sync, it applies to every member, because the
+ * list of logs may not have arrived. */
+bool logs_need_member(const struct gossip *, struct member *);
 /* Drops all logs of a member that is about to be forgotten. */
 void logs_member_gone(struct gossip *, struct member *);
 /* Creates a new log for this node if its epoch has changed. */

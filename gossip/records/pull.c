@@ -345,7 +345,7 @@ void pull_end(struct gossip *g, struct pull *pull)
  * is proven by a signature (log->seen) is not forgotten. */
 void pull_give_up(struct gossip *g, struct pull *pull)
 {
-    pull->log->wanted.version = pull->log->holes_until = 0;
+    pull->log->wanted.version = pull->log->holes_until = pull->log->deletes.inherited_version = 0;
     if (pull->kind == PULL_RESET)
         drop_unproved(g, pull->log);
     pull_end(g, pull);

@@ -226,8 +226,20 @@ void registry_forget_later(struct gossip *g)
                   g->now.mono_ms + (round_ms < ROUND_MIN_MS ? ROUND_MIN_MS : round_ms));
 }
 
+/* Sets the time at which a new delete runs out. */
+static void entry_start_retention(const struct gossip *g, struct log *log, struct entry *entry)
+{
+    entry->until_ms = g->now.mono_ms + registry_keep_ms(g, entry_order(entry).ttl_s);
+    if (entry->until_ms <= log->deletes.until_ms)
+        return;
+    if (entry_version(entry) <= log->deletes.inherited_version)
+        entry->until_ms = log->deletes.until_ms;
+    else
+        log->deletes.until_ms = entry->until_ms;
+}
+
 /* Creates an entry that is not linked yet, and returns its reference. */
-static uint32_t entry_new(struct gossip *g, const struct log *log, struct blob *statement)
+static uint32_t entry_new(struct gossip *g, struct log *log, struct blob *statement)
 {
     enum statement_kind kind = statement_kind_of(blob_span(statement));
     uint32_t reference;
@@ -238,7 +250,7 @@ static uint32_t entry_new(struct gossip *g, const struct log *log, struct blob *
     entry->is_delete = kind == STATEMENT_DELETION;
     entry->is_newer = kind == STATEMENT_LATER_OPERATION;
     if (entry->is_delete)
-        entry->applied_ms = g->now.mono_ms;
+        entry_start_retention(g, log, entry);
     return reference;
 }
 
@@ -328,7 +340,7 @@ uint64_t registry_keep_ms(const struct gossip *g, uint32_t ttl_s)
 
 static void deletion_report(struct gossip *g, const struct entry *entry)
 {
-    uint64_t keep_ms = registry_keep_ms(g, entry_order(entry).ttl_s);
+    uint64_t keep_ms = entry->until_ms > g->now.mono_ms ? entry->until_ms - g->now.mono_ms : 0;
     event_push(g, (struct gossip_event){.kind = GOSSIP_EVENT_DELETION,
                                         .kept = {blob_retain(entry->blob), keep_ms}});
 }
@@ -341,6 +353,18 @@ void registry_drop_outdated(struct gossip *g, struct span peer_id, uint64_t seq)
         registry_entry_drop(g, kept, PEER_DOWN_SWEPT);
 }
 
+/* A restarted node reads each delete from its disk, and then receives it again in its log. */
+static void drop_kept_copy(struct gossip *g, const struct peer *peer, struct entry *delete)
+{
+    struct entry *kept = log_entry_of(g, &g->registry->kept, peer);
+    if (kept == NULL || kept == delete || entry_order(kept).seq != entry_order(delete).seq ||
+        entry_order(kept).peer_version != entry_order(delete).peer_version)
+        return;
+    if (kept->until_ms > delete->until_ms)
+        delete->until_ms = kept->until_ms;
+    registry_entry_drop(g, kept, PEER_DOWN_SWEPT);
+}
+
 struct peer *registry_entry_set(struct gossip *g, struct log *log, struct blob *statement,
                                 uint64_t runs_ms)
 {
@@ -349,7 +373,7 @@ struct peer *registry_entry_set(struct gossip *g, struct log *log, struct blob *
         registry_drop_outdated(g, order.peer_id, order.seq);
     }
     uint32_t reference = entry_new(g, log, statement);
-    const struct entry *entry = entry_by_reference(g, reference);
+    struct entry *entry = entry_by_reference(g, reference);
     uint32_t peer_reference = peer_with_id(g, entry_peer_id(entry));
     struct peer *peer = cells_at(&g->registry->peers, peer_reference);
     const struct entry *before = peer_winner(g, peer);
@@ -370,6 +394,8 @@ struct peer *registry_entry_set(struct gossip *g, struct log *log, struct blob *
     /* An operation that has lost may still have the newest report. */
     if (peer->is_leased && !is_winner && log != g->registry->own)
         notice_conflict(g, entry);
+    if (entry->is_delete)
+        drop_kept_copy(g, peer, entry);
     drop_superseded(g, peer);
     registry_check_deletion(g, peer);
     return peer;

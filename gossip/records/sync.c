@@ -18,6 +18,9 @@
 #include "gossip/membership/versions.h"
 #include "gossip/records/registry.h"
 
+/* First protocol version that compares a log for as long as its deletes last. */
+#define RESIDUAL_LOGS_VERSION 9
+
 /* --- The digest --- */
 
 /* Returns the values that nodes use to compare a log. If its home node has equivocated, these are
@@ -28,6 +31,10 @@ struct log_summary log_summary_of(const struct log *log)
     if (log->evidence != NULL)
         return (struct log_summary){0, UINT64_MAX, 0};
     struct log_summary facts = {.applied = log->applied};
+    /* If the log ended with records that have been dropped, a new copy can't reach `applied`. */
+    if (log->is_residual && log->head.version < log->applied && entries_highest(log) < log->applied)
+        facts.applied =
+            entries_highest(log) > log->head.version ? entries_highest(log) : log->head.version;
     if (log->head_blob != NULL) {
         facts.head_version = log->head.version;
         facts.head_root = number_from_bytes(log->head.root.bytes);
@@ -51,8 +58,17 @@ static bool is_orphan_log(const struct gossip *g, const struct log *log)
            (log->live_count > 0 || home_state_age_ms(g, log) < g->config.orphan_grace_ms);
 }
 
-/* Returns the log's part of the digest, or 0 if the log is not compared. This is the case for old
- * logs without records, which nodes keep for different lengths of time, and for empty logs, because
+/* Returns true if only deletes are left of the log. A node that lacks them would list the records
+ * that they override. Older members leave such logs out, and all digests must be equal. */
+static bool is_residual(const struct gossip *g, const struct log *log)
+{
+    return log->held_count > 0 && log->applied > 0 && g->now.mono_ms < log->deletes.until_ms &&
+           home_state_is_final(log) && !is_orphan_log(g, log) &&
+           versions_all_read(g, RESIDUAL_LOGS_VERSION);
+}
+
+/* Returns the log's part of the digest, or 0 if the log is not compared. This is the case for logs
+ * that have run out, which nodes keep for different lengths of time, and for empty logs, because
  * other nodes may not have them at all. */
 static uint64_t log_digest(const struct gossip *g, const struct log *log)
 {
@@ -62,7 +78,7 @@ static uint64_t log_digest(const struct gossip *g, const struct log *log)
                                                       'd', 'i', 'g', 'e', 's', 't', '-', '1'};
     struct log_summary facts = log_summary_of(log);
     uint8_t bytes[40];
-    if (!is_current(log) && !is_orphan_log(g, log))
+    if (!log->is_residual && !is_current(log) && !is_orphan_log(g, log))
         return 0;
     number_to_bytes(log->home, bytes);
     number_to_bytes(log->epoch, bytes + 8);
@@ -74,6 +90,7 @@ static uint64_t log_digest(const struct gossip *g, const struct log *log)
 
 void sync_log_changed(struct gossip *g, struct log *log)
 {
+    log->is_residual = is_residual(g, log);
     uint64_t digest = log_digest(g, log);
     g->records_digest += digest - log->digest;
     log->digest = digest;

@@ -29,8 +29,8 @@
 /* Size of a LOGS_LIST without its entries: type, flags, buckets and list header. */
 #define LIST_OVERHEAD_BYTES 24
 #define LIST_BYTES          (MESSAGE_MAX_BYTES - LIST_OVERHEAD_BYTES)
-/* Maximum size of an entry: [home, epoch, applied, head_version, head_root, gone_ms]. */
-#define ENTRY_MAX_BYTES 55
+/* Maximum size of an entry: [home, epoch, applied, head_version, head_root, gone_ms, keep_ms]. */
+#define ENTRY_MAX_BYTES 60
 /* Maximum number of messages in an answer. Any differences that remain will be found by the next
  * comparison. */
 #define LIST_MESSAGES_MAX 32
@@ -89,28 +89,40 @@ static bool draft_has_room(const struct draft *draft, size_t bytes, uint32_t cou
     return draft->writer.len + bytes <= draft->room && draft->count + count <= WIRE_LIST_MAX;
 }
 
-/* Appends a log to the list. `gone_ms` is included only if it is not 0. */
-static void draft_put(struct draft *draft, const struct log *log, uint64_t gone_ms)
+/* Returns the time until the log's deletes have run out, but at least 1, or 0 if it has none. */
+static uint64_t deletes_left_ms(const struct gossip *g, const struct log *log)
 {
+    if (log->held_count == log->live_count)
+        return 0;
+    return log->deletes.until_ms > g->now.mono_ms ? log->deletes.until_ms - g->now.mono_ms : 1;
+}
+
+/* Appends a log to the list. Trailing times of 0 are omitted. */
+static void draft_put(const struct gossip *g, struct draft *draft, const struct log *log,
+                      uint64_t gone_ms)
+{
+    uint64_t keep_ms = deletes_left_ms(g, log);
     struct log_summary facts = log_summary_of(log);
     assert(draft_has_room(draft, ENTRY_MAX_BYTES, 1));
-    wire_put_array(&draft->writer, gone_ms > 0 ? 6 : 5);
+    wire_put_array(&draft->writer, keep_ms > 0 ? 7 : gone_ms > 0 ? 6 : 5);
     wire_put_uint(&draft->writer, log->home);
     wire_put_uint(&draft->writer, log->epoch);
     wire_put_uint(&draft->writer, facts.applied);
     wire_put_uint(&draft->writer, facts.head_version);
     wire_put_uint(&draft->writer, facts.head_root);
-    if (gone_ms > 0)
+    if (gone_ms > 0 || keep_ms > 0)
         wire_put_uint(&draft->writer, gone_ms);
+    if (keep_ms > 0)
+        wire_put_uint(&draft->writer, keep_ms);
     draft->count++;
     draft->last_home = log->home;
 }
 
-/* Appends a log to the list. If its epoch has ended, includes how long ago that was, because nodes
- * find out at different times. */
+/* Appends a log to the list. If it is over, includes for how long, because nodes find out
+ * at different times. */
 static void draft_add(const struct gossip *g, struct draft *draft, const struct log *log)
 {
-    draft_put(draft, log, log_is_ended(log) ? home_state_age_ms(g, log) : 0);
+    draft_put(g, draft, log, log_is_over(log) ? home_state_age_ms(g, log) : 0);
 }
 
 /* --- Comparing --- */
@@ -172,7 +184,7 @@ static void send_buckets(struct gossip *g, struct member *to, uint64_t flags, ui
 
 static bool is_old_epoch(const struct log *log)
 {
-    return log_is_ended(log) && log->digest != 0;
+    return log_is_ended(log) && log->digest != 0 && !log->is_residual;
 }
 
 static void send_old_epochs(struct gossip *g, struct member *to)
@@ -199,6 +211,7 @@ struct entry_read {
     struct log_summary facts;
     /* How long the home node has been gone; 0 if it is present, or if this is unknown. */
     uint64_t gone_ms;
+    uint64_t keep_ms; /* see deletes_left_ms; 0 if unknown */
 };
 
 static bool entry_next(struct wire_list *entries, struct entry_read *out)
@@ -211,6 +224,8 @@ static bool entry_next(struct wire_list *entries, struct entry_read *out)
         return false;
     if (!wire_list_uint(&entry, &out->gone_ms))
         out->gone_ms = 0;
+    if (!wire_list_uint(&entry, &out->keep_ms) || out->keep_ms > PEER_TTL_MAX_S * UINT64_C(1000))
+        out->keep_ms = 0;
     return true;
 }
 
@@ -244,21 +259,34 @@ static void send_head_pull(struct gossip *g, struct member *to, struct draft *he
     outbox_send(g, to, PRIORITY_SET, &message);
 }
 
+/* Makes the deletes that we are about to pull run out no later than the other node's. */
+static void inherit_retention(const struct gossip *g, struct log *log,
+                              const struct entry_read *entry)
+{
+    if (entry->keep_ms == 0 || log == g->registry->own || (log->applied > 0 && !log_is_over(log)))
+        return;
+    log->deletes.inherited_version = entry->facts.applied;
+    if (g->now.mono_ms + entry->keep_ms > log->deletes.until_ms)
+        log->deletes.until_ms = g->now.mono_ms + entry->keep_ms;
+}
+
 /* Handles an entry in another node's list of logs, and pulls what we lack. Returns false if the
  * home node or its epoch is unknown to us. */
 static bool take_entry(struct gossip *g, struct member *from, const struct entry_read *entry,
                        bool is_first, struct draft *heads)
 {
     const struct member *home = members_find(g, entry->home);
-    struct log *log = logs_make(g, entry->home, entry->epoch);
+    struct log *log = entry->keep_ms > AGE_TOLERANCE_MS ? logs_remake(g, entry->home, entry->epoch)
+                                                        : logs_make(g, entry->home, entry->epoch);
     if (log == NULL) /* the log has expired, or its home node or epoch is unknown */
         return home != NULL && entry->epoch <= home->life->epoch;
-    if (is_first || log_is_ended(log))
+    if (is_first || log_is_ended(log) || (log->applied == 0 && log->member->is_dismissed))
         home_state_age_told(g, log, entry->gone_ms);
     if (head_differs(entry->facts, log_summary_of(log)))
         want_head(heads, entry);
     if (entry->facts.applied <= log->applied)
         return true;
+    inherit_retention(g, log, entry);
     if (is_first)
         sync_wait_for(g, log, entry->facts.applied);
     if (is_first || !log_is_moving(g, log))
@@ -330,7 +358,7 @@ static void list_answer(struct gossip *g, struct member *to, const struct wire_m
             continue;
         /* The other node may not know this home node, and then rejects its log. Comparing member
          * tables would not help, because they exclude dismissed members. */
-        if (!is_there && log->member->is_dismissed && log->live_count > 0)
+        if (!is_there && log->member->is_dismissed && log->held_count > 0)
             compare_tell(g, to, log->member);
         if (!draft_has_room(&ours, ENTRY_MAX_BYTES, 1))
             draft_send(g, to, SYNC_ANSWER | SYNC_PARTIAL, &ours);
@@ -364,11 +392,11 @@ static bool draft_page(const struct gossip *g, size_t *at, struct draft *page)
         if (!fits && page->count > 0)
             return true;
         /* If a home node has more logs than fit on a page, skip the oldest ones. Comparisons find
-         * them later if they have records. */
+         * them later unless they have run out. */
         for (; *at < next; ++*at)
             if (log_is_listed(logs[*at]) &&
                 (fits || draft_has_room(page, (next - *at) * ENTRY_MAX_BYTES, 1)))
-                draft_put(page, logs[*at], home_state_age_ms(g, logs[*at]));
+                draft_put(g, page, logs[*at], home_state_age_ms(g, logs[*at]));
     }
     return false;
 }

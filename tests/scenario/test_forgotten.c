@@ -91,9 +91,7 @@ static struct cluster *one_is_replaced(void)
     cluster_run_for(c, 10000);
     cluster_start(c, 5);
     cr_assert_leq(cluster_wait_at(c, 5, converged(), 10000), 10000);
-    /* Node 5 must also forget node 4. In a real cluster, it would receive the admin command as a
-     * record. */
-    dismiss(c, 5, tag, epoch);
+    cr_assert_eq(cluster_sees_member(c, 5, 4), MEMBER_FORGOTTEN);
     return c;
 }
 
@@ -157,8 +155,7 @@ Test(forgotten, an_order_during_the_first_sync_loses_no_peers)
         struct cluster *c = five_with_a_peer((struct cluster_options){0});
 
         cluster_leave(c, 4);
-        for (size_t i = 0; i < 4; i++)
-            dismiss_when_gone(c, i, MEMBER_LEFT);
+        cr_assert_leq(cluster_wait_everywhere(c, member_is(4, MEMBER_LEFT), 1000), 1000);
         cluster_start(c, 5);
         cr_assert_leq(cluster_wait_at(c, 5, member_is(4, MEMBER_LEFT), 1000), 1000);
         cluster_run_for(c, delay_ms);
@@ -201,7 +198,7 @@ Test(forgotten, a_node_without_peers_that_is_dismissed_during_the_first_sync_is_
     cluster_run_for(c, 3000);
     cluster_start(c, 5);
     dismiss_when_gone(c, 5, MEMBER_LEFT);
-    cluster_run_for(c, 2 * OLD_MEMBER_PROBE_MS);
+    cluster_run_for(c, DELETE_KEEP_MIN_MS * 5 / 4);
     cr_assert_eq(members_held(c, 5), 5, "seed %" PRIu64, cluster_seed(c));
 }
 
@@ -243,16 +240,15 @@ Test(forgotten, a_dismissed_node_whose_death_is_unproven_does_not_return_as_aliv
 {
     struct cluster *c = one_dies_in_a_smaller_cluster(NULL);
 
-    for (size_t i = 0; i < 3; i++)
-        dismiss_when_gone(c, i, MEMBER_DEAD);
     cluster_start(c, 5);
     dismiss_when_gone(c, 5, MEMBER_UNREACHABLE);
+    for (size_t i = 0; i < 3; i++)
+        dismiss_when_gone(c, i, MEMBER_DEAD);
     cluster_run_for(c, 1000);
     cluster_start(c, 6);
     cluster_set_seed(c, 6, 5);
     cr_assert_leq(cluster_wait_at(c, 6, converged(), 10000), 10000);
-    cr_assert_eq(cluster_sees_member(c, 6, 4), MEMBER_UNREACHABLE, "seed %" PRIu64,
-                 cluster_seed(c));
+    cr_assert_eq(cluster_sees_member(c, 6, 4), MEMBER_FORGOTTEN, "seed %" PRIu64, cluster_seed(c));
     cr_assert(cluster_sees_peer(c, 6, "a"));
     cr_assert_eq(cluster_heartbeat(c, 6, "never"), RESULT_UNKNOWN_PEER);
 }
@@ -264,7 +260,7 @@ Test(forgotten, a_joiner_applies_forget_after_although_the_quorum_has_grown)
     gossip_config_defaults(&config);
     config.forget_after_s = 60;
     struct cluster *c = one_dies_in_a_smaller_cluster(&config);
-    cr_assert_leq(cluster_wait_everywhere(c, member_is(4, MEMBER_FORGOTTEN), 80000), 80000);
+    cluster_run_for(c, 55000);
     cluster_start(c, 5);
     cr_assert_leq(cluster_wait_at(c, 5, member_is(4, MEMBER_UNREACHABLE), 1000), 1000);
     cr_assert_leq(cluster_wait_at(c, 5, member_is(4, MEMBER_FORGOTTEN), 20000), 20000);

@@ -64,6 +64,19 @@ Test(versions, an_older_member_holds_new_forms_back_even_when_it_is_gone)
     cr_assert(versions_may_write(cast->core, LATER), "it has returned, and was upgraded");
 }
 
+Test(versions, older_member_stops_counting_when_it_has_left_or_is_forgotten)
+{
+    struct cast *cast = later_core(2);
+    speaks(cast, 1, PROTOCOL_VERSION, 1);
+    cr_assert_not(versions_all_read(cast->core, LATER));
+    cr_assert_eq(cast_give_left(cast, 1, cast->actors[1].epoch, 1), NEWS_NEW);
+    cr_assert(versions_all_read(cast->core, LATER));
+    members_dismiss(cast->core, members_find(cast->core, cast->actors[1].tag));
+    cr_assert(versions_may_write(cast->core, LATER));
+    speaks(cast, 1, PROTOCOL_VERSION, 1);
+    cr_assert_not(versions_all_read(cast->core, LATER), "it has returned");
+}
+
 Test(versions, a_new_epoch_begins_with_old_forms_when_an_older_member_joins)
 {
     struct cast *cast = later_core(2);

@@ -171,7 +171,7 @@ Test(sync, ended_life_counts_while_it_has_records)
     cr_assert_eq(stage->core->records_digest, empty);
 }
 
-Test(sync, ended_life_of_deletes_alone_counts_as_long)
+Test(sync, ended_life_of_deletes_alone_counts_until_they_run_out)
 {
     struct stage_list list;
     uint64_t empty = stage->core->records_digest;
@@ -184,6 +184,9 @@ Test(sync, ended_life_of_deletes_alone_counts_as_long)
     cr_assert_neq(filled, empty);
     cr_assert_eq(stage->core->records_digest, filled);
     cast_run(stage, ORPHAN_GRACE_MS + 1);
+    sync_list_on_digest(stage->core, cast_member(stage, 1), empty);
+    cr_assert_eq(stage->core->records_digest, filled);
+    cast_run(stage, DELETE_KEEP_MIN_MS - ORPHAN_GRACE_MS);
     cast_forget(stage);
     /* Actor 1 has already dropped the log of actor 0's previous epoch, so its digest does not cover
      * that log. The core must then leave the log out of its own digest, and find no difference. */
