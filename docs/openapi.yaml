@@ -2050,6 +2050,7 @@ components:
           type: string
           enum: [ok, failing, none]
           description: Whether the node can write to its disk, or `none` without --data
+        slow_disk: {type: boolean, description: Whether saving a change has recently taken a second or more}
         view: {type: string}
         peers: {type: integer}
         peers_unhealthy: {type: integer, description: "The number of unhealthy peers, including those in maintenance"}

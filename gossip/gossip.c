@@ -13,6 +13,7 @@
 #include "gossip/host_note.h"
 #include "gossip/inbox.h"
 #include "gossip/lease/batch.h"
+#include "gossip/lease/copies.h"
 #include "gossip/lease/observe.h"
 #include "gossip/lease/register.h"
 #include "gossip/lease/reissue.h"
@@ -160,6 +161,7 @@ void gossip_free(struct gossip *g)
     forward_free(g);
     confirm_free(g);
     reissue_free(g);
+    copies_free(g);
     lease_free(g);
     check_free(g);
     pull_free(g);
@@ -263,7 +265,7 @@ static void fire(struct gossip *g, struct timer *timer)
     case TIMER_HEAD: head_on_timer(g); break;
     case TIMER_LEASE: lease_on_timer(g, TIMER_OWNER(timer, struct lease, timer)); break;
     case TIMER_MOVED: resolve_on_lease_timer(g, TIMER_OWNER(timer, struct lease, moved)); break;
-    case TIMER_COPIES: break;
+    case TIMER_COPIES: copies_step(g); break;
     case TIMER_DELETIONS: resolve_on_deletions_timer(g); break;
     case TIMER_ORPHANS:
         orphans_on_timer(g, TIMER_OWNER(timer, struct log, home_state.timer));

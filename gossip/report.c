@@ -3,6 +3,7 @@
 #include "gossip/report.h"
 
 #include "base/mem.h"
+#include "gossip/lease/copies.h"
 #include "gossip/lease/reissue.h"
 #include "gossip/records/entries.h"
 #include "gossip/records/log_state.h"
@@ -20,7 +21,8 @@ void gossip_status_now(const struct gossip *g, struct gossip_status *status)
     *status = (struct gossip_status){
         .converged = sync_is_converged(g) && sync_is_complete(g) && !reissue_lacks_peers(g),
         .synced = g->sync->is_first_done,
-        .partial = g->sync->is_first_done && !sync_is_complete(g),
+        .partial = g->sync->is_first_done && !g->sync->is_complete &&
+                   (!sync_is_complete(g) || copies_are_pending(g)),
         .cut_off = g->health->is_cut_off,
         .leaving = g->is_leaving,
         .health = g->health->doubts,

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* restore.c - restores what a node saved before it restarted */
 #include "gossip/core/signing.h"
+#include "gossip/lease/copies.h"
 #include "gossip/lease/reissue.h"
 #include "gossip/records/deletes.h"
 #include "gossip/records/logs.h"
@@ -46,18 +47,25 @@ bool gossip_restore_deletion(struct gossip *g, struct span statement, uint64_t u
     uint64_t left_ms = until_wall_ms - g->now.wall_ms;
     uint64_t full_ms = registry_keep_ms(g, deletion.ttl_s);
     deletes_keep(g, deletion, left_ms < full_ms ? left_ms : full_ms);
+    if (deletion.home == g->tag && left_ms + home_state_grace_ms(g, deletion.ttl_s) > full_ms)
+        reissue_restore_deletion(g, statement);
     return true;
 }
 
 bool gossip_restore_copy(struct gossip *g, struct span statement, uint64_t until_wall_ms,
                          uint64_t stopped_wall_ms)
 {
-    (void)stopped_wall_ms;
     struct record record;
     if (!statement_read_record(statement, &record))
         return false;
-    if (until_wall_ms > g->now.wall_ms && record.home != g->tag)
-        reissue_restore_orphan(g, statement, until_wall_ms - g->now.wall_ms);
+    uint64_t grace_ms = home_state_grace_ms(g, record.peer.ttl_s);
+    if (until_wall_ms == 0)
+        until_wall_ms = stopped_wall_ms + grace_ms;
+    if (until_wall_ms <= g->now.wall_ms || record.home == g->tag || reissue_overrides(g, &record))
+        return true;
+    /* More than a TTL is left only if the wall clock has been set back. */
+    uint64_t left_ms = until_wall_ms - g->now.wall_ms;
+    copies_add(g, statement, left_ms <= record.peer.ttl_s * UINT64_C(1000) ? left_ms : grace_ms);
     return true;
 }
 

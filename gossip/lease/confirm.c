@@ -7,12 +7,12 @@
 #include "base/mem.h"
 #include "gossip/core/core.h"
 #include "gossip/core/letter.h"
-#include "gossip/lease/lease.h"
 #include "gossip/membership/link.h"
 #include "gossip/membership/members.h"
 #include "gossip/membership/outbox.h"
 #include "gossip/records/gap.h"
 #include "gossip/records/logs.h"
+#include "gossip/records/registry.h"
 #include "gossip/records/sync.h"
 
 /* A request number is the time at which it was sent, followed by a counter with this many bits. */
@@ -34,9 +34,10 @@ struct round {
     uint64_t end_ms;
     uint32_t wait;
     bool has_record, has_deletion;
-    bool has_home_declined; /* the record is another node's, which cannot save it */
+    bool needs_their_disks; /* ours has failed, so members confirm only what they have saved */
+    bool is_saved_at_home;  /* the record is another node's, which has confirmed it */
     /* SAVING_WRITE or SAVING_SYNC while our own barrier is outstanding. */
-    enum { SAVING_WRITE = 1, SAVING_SYNC, SAVED, SYNCED, NOT_SAVED, SAVING_ELSEWHERE } disk;
+    enum { SAVING_WRITE = 1, SAVING_SYNC, SAVED, SYNCED, NOT_SAVED } disk;
     struct asked *asked;
     size_t asked_count, awaited_count, confirmed_count;
     struct gossip_reply *replies;
@@ -114,7 +115,7 @@ static void round_add(struct gossip *g, struct round *round, const struct member
 }
 
 /* Chooses the nearby members that follow this node on the ring, which spreads the work evenly. If
- * the record is another node's, that node is asked as well, because only it saves the record. */
+ * the record is another node's, that node is asked as well, and saves it before it responds. */
 static void round_choose(struct gossip *g, struct round *round)
 {
     const struct members *members = g->members;
@@ -152,7 +153,7 @@ static void request_send(struct gossip *g, struct member *to, struct wire_confir
 static void round_send_requests(struct gossip *g, struct round *round, bool is_first)
 {
     struct wire_confirm request = {round->request, round->home, round->epoch, round->version,
-                                   round->disk == SAVING_ELSEWHERE ? round->first_version : 0};
+                                   round->needs_their_disks ? round->first_version : 0};
     uint64_t pause_ms = CONFIRM_REPEAT_MS;
     for (size_t i = 0; i < round->asked_count; i++) {
         struct member *member = members_find(g, round->asked[i].tag);
@@ -175,6 +176,7 @@ static void round_save(struct gossip *g, struct round *round, bool must_sync)
     barrier_request(
         g, (struct gossip_barrier){.request = round->request,
                                    .saves_records = round->has_record && round->home == g->tag,
+                                   .saves_copies = round->has_record && round->home != g->tag,
                                    .saves_deletions = round->has_deletion,
                                    .must_sync = must_sync});
 }
@@ -219,20 +221,22 @@ static void round_finish(struct gossip *g, struct round *round, enum gossip_resu
 /* Takes the round's next step, if the members and our disk have answered. May free the round. */
 static void round_advance(struct gossip *g, struct round *round)
 {
-    bool is_elsewhere = round->disk == SAVING_ELSEWHERE;
+    bool is_confirmed = round->confirmed_count > 0;
     bool is_enough =
-        round->confirmed_count + 1 >= round->wait && (!is_elsewhere || round->confirmed_count > 0);
-    bool has_declined = round->has_record && round->has_home_declined && !is_elsewhere;
-    if (round->disk == NOT_SAVED || has_declined) {
-        round->disk = SAVING_ELSEWHERE;
+        round->confirmed_count + 1 >= round->wait && (is_confirmed || !round->needs_their_disks);
+    /* A deletion waits for our own disk, so that we do not list the peer again after a crash. */
+    bool needs_our_disk = !round->is_saved_at_home || round->has_deletion;
+    if (needs_our_disk && round->disk == NOT_SAVED && !round->needs_their_disks) {
+        round->needs_their_disks = true;
         round_ask(g, round);
         if (round->awaited_count == 0)
             round_finish(g, round, RESULT_NOT_SAVED);
-    } else if ((round->awaited_count > 0 && !is_enough) || round->disk <= SAVING_SYNC) {
+    } else if ((round->awaited_count > 0 && !is_enough) ||
+               (needs_our_disk && round->disk <= SAVING_SYNC)) {
         return;
-    } else if (round->confirmed_count > 0 || round->disk == SYNCED) {
+    } else if (is_confirmed || round->disk == SYNCED) {
         round_finish(g, round, RESULT_OK);
-    } else if (is_elsewhere) {
+    } else if (round->disk == NOT_SAVED) {
         round_finish(g, round, RESULT_NOT_SAVED);
     } else {
         round_save(g, round, true); /* no other node would have the write after a power cut */
@@ -285,7 +289,7 @@ void confirm_on_response(struct gossip *g, struct member *from, const struct wir
         if (asked->tag != from->life->tag || asked->state == ASKED_CONFIRMED)
             continue;
         round->awaited_count -= asked->state == ASKED_AWAITED;
-        round->has_home_declined |= asked->tag == round->home && !message->confirmed.is_shown;
+        round->is_saved_at_home |= asked->tag == round->home && message->confirmed.is_shown;
         round->confirmed_count += message->confirmed.is_shown;
         asked->state = message->confirmed.is_shown ? ASKED_CONFIRMED : ASKED_SKIPPED;
         round_advance(g, round);
@@ -380,14 +384,12 @@ static bool request_answer(struct gossip *g, struct member *from, const struct w
         gap_announced(g, log, from, needed);
         return false;
     }
-    bool must_save = asked->save_from != 0 || log == g->registry->own;
-    if (asked->save_from != 0 && !lease_stand_by(g, log, asked->save_from, asked->version))
-        response_send(g, from, asked->request, false);
-    else
-        barrier_request(g, (struct gossip_barrier){.node = from->life->tag,
-                                                   .request = asked->request,
-                                                   .saves_records = must_save,
-                                                   .saves_deletions = must_save});
+    bool is_home = log == g->registry->own, must_save = is_home || asked->save_from != 0;
+    barrier_request(g, (struct gossip_barrier){.node = from->life->tag,
+                                               .request = asked->request,
+                                               .saves_records = is_home,
+                                               .saves_copies = must_save && !is_home,
+                                               .saves_deletions = must_save});
     return true;
 }
 

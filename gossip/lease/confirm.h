@@ -7,7 +7,10 @@
  *       |                                            | BARRIER to its host: show it to clients
  *       | <------------------------------ CONFIRMED  |
  *       | if nobody has confirmed: BARRIER to sync the disk
- *       | if our disk has failed: CONFIRM again, asking the members to save the write
+ *       | if our disk has failed: CONFIRM again, to be answered after their disks
+ *
+ * Every node saves what it shows, and a write succeeds once it is on any disk. The members' disks
+ * are normally not awaited, so that a slow one delays nobody else.
  *
  * The writes of one input share a round. A member that misses a round's deadline is lagging: it is
  * still asked, but not awaited, until it answers in time again. */

@@ -196,37 +196,6 @@ void lease_report_standby(struct gossip *g, const struct lease *lease)
                                     .expires_in_ms = peer_expires_in_ms(g, lease->peer)}});
 }
 
-/* Declines a record with health data, because our copy could not run its check. */
-static bool stand_by_for(struct gossip *g, const struct entry *entry)
-{
-    struct record record;
-    statement_record_of(entry->blob, &record);
-    record.seq = conflict_standby_seq(record.seq);
-    uint64_t ttl_ms = record.peer.ttl_s * 1000ull;
-    struct peer *peer = g->leases->count < g->config.records_per_home_max
-                            ? lease_issue(g, &record, ttl_ms, (int64_t)g->now.mono_ms)
-                            : NULL;
-    if (peer == NULL)
-        return false;
-    lease_operation_made(g);
-    lease_report_standby(g, peer_lease(g, peer));
-    return true;
-}
-
-bool lease_stand_by(struct gossip *g, const struct log *log, uint64_t first_version,
-                    uint64_t version)
-{
-    if (log == g->registry->own || g->is_leaving || version - first_version >= CONFIRM_SAVE_MAX)
-        return false;
-    for (size_t at = entries_after(log, first_version - 1);
-         at < log->slot_count && slot_version(log, at) <= version; at++) {
-        const struct entry *entry = slot_entry(log, at);
-        if (entry != NULL && entry->is_shown && !stand_by_for(g, entry))
-            return false;
-    }
-    return true;
-}
-
 const struct lease *lease_at(const struct gossip *g, size_t index)
 {
     return index < g->leases->count ? g->leases->all[index] : NULL;

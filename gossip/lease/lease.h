@@ -140,9 +140,6 @@ enum gossip_result lease_admit(const struct gossip *, const struct gossip_comman
 void lease_operation_made(struct gossip *);
 /* Tells the host program to save a lease whose record is not the winner. */
 void lease_report_standby(struct gossip *, const struct lease *);
-/* Takes standby leases on the winning records with these versions, so that our host saves them.
- * Returns false if there is no room. */
-bool lease_stand_by(struct gossip *, const struct log *, uint64_t first_version, uint64_t version);
 /* Ends our lease, but no other node's. */
 void lease_end(struct gossip *, struct lease *, enum delete_reason);
 /* Signs the deletion and appends it to our log. Ends the peer's lease if it has one here. */

@@ -10,6 +10,7 @@
 #include "gossip/core/core.h"
 #include "gossip/core/signing.h"
 #include "gossip/lease/batch.h"
+#include "gossip/lease/copies.h"
 #include "gossip/lease/holder.h"
 #include "gossip/lease/lease.h"
 #include "gossip/membership/members.h"
@@ -20,7 +21,6 @@
 #include "gossip/records/operation.h"
 #include "gossip/records/sync.h"
 #include "gossip/records/sync_first.h"
-#include "gossip/wire/health_data.h"
 
 /* How many leases to sign at a time. Each takes about 30 microseconds. Signing 200,000 in one go
  * would block this node for seconds, and others would suspect it. */
@@ -53,6 +53,8 @@ struct restored {
     /* Records whose peers are not listed until they are re-signed, or not for long. Owned. */
     struct blob **urgent;
     size_t urgent_count;
+    struct blob **deletions; /* owned; signed after the leases */
+    size_t deletion_count;
     int64_t since_ms; /* when the leases were restored; they do not expire while they wait here */
     struct earlier_epoch lives[EPOCHS_KNOWN_MAX];
     size_t next_life; /* index in `lives` of the entry to overwrite next */
@@ -140,7 +142,8 @@ bool reissue_has_saved(const struct gossip *g, const struct wire_batch *batch)
 
 bool reissue_lacks_peers(const struct gossip *g)
 {
-    return g->leases->restored != NULL && g->leases->restored->urgent_count > 0;
+    return (g->leases->restored != NULL && g->leases->restored->urgent_count > 0) ||
+           copies_are_pending(g);
 }
 
 void reissue_free(struct gossip *g)
@@ -152,6 +155,9 @@ void reissue_free(struct gossip *g)
         blob_release(restored->all[i].record);
     for (size_t i = 0; i < restored->urgent_count; i++)
         blob_release(restored->urgent[i]);
+    for (size_t i = 0; i < restored->deletion_count; i++)
+        blob_release(restored->deletions[i]);
+    mem_free(restored->deletions);
     mem_free(restored->urgent);
     refs_free(&restored->by_id);
     mem_free(restored->all);
@@ -216,35 +222,41 @@ bool reissue_restore(struct gossip *g, struct blob *statement, int64_t heartbeat
     return true;
 }
 
-void reissue_restore_orphan(struct gossip *g, struct span record, uint64_t left_ms)
+void reissue_restore_deletion(struct gossip *g, struct span deletion)
 {
-    struct statement_order order = statement_order_of(record);
     struct restored *restored = restored_of(g);
-    uint64_t hash = hash_of_peer(g, order.peer_id);
-    struct restored_lease *known = restored_hashed(restored, hash, order.peer_id);
-    if (known != NULL) {
-        struct record held;
-        statement_record_of(known->record, &held);
-        if (held.home == g->tag || held.seq > order.seq)
-            return;
-        restored_remove(g, known);
-    }
-    if (restored->count >= g->config.records_per_home_max)
-        return;
-    int64_t heartbeat_ms = (int64_t)(g->now.mono_ms + left_ms) - order.ttl_s * INT64_C(1000);
-    restored_add(restored, hash,
-                 (struct restored_lease){blob_new(record), heartbeat_ms, heartbeat_ms});
+    restored->deletions =
+        mem_resize(restored->deletions, (restored->deletion_count + 1) * sizeof(struct blob *));
+    restored->deletions[restored->deletion_count++] = blob_new(deletion);
     if (g->members->own_whole_at == 0)
         own_say_whole(g, WHOLE_LATER);
 }
 
-/* Returns the remaining time of the lease, or 0 if it has expired. */
+bool reissue_overrides(const struct gossip *g, const struct record *record)
+{
+    const struct restored_lease *lease = restored_find(g, record->peer.peer_id);
+    return lease != NULL && statement_order_of(blob_span(lease->record)).seq > record->seq;
+}
+
+/* Returns for how much longer the cluster keeps the peer, if it lists our earlier record. */
+static uint64_t orphan_remaining_ms(const struct gossip *g, const struct record *record)
+{
+    const struct peer *peer = registry_peer(g, record->peer.peer_id);
+    if (peer == NULL || !peer_is_visible(g, peer))
+        return 0;
+    const struct log *log = entry_log(g, peer_winner(g, peer));
+    int64_t left_ms = home_state_ttl_end(log, record->peer.ttl_s) - (int64_t)g->now.mono_ms;
+    return log->home == g->tag && log_is_ended(log) && left_ms > 0 ? (uint64_t)left_ms : 0;
+}
+
+/* Returns the remaining time of the lease, or 0 if it has expired. A wrong wall clock or a full
+ * disk makes a lease look expired, so in that case the running nodes have the last word. */
 static uint64_t remaining_ms(const struct gossip *g, const struct record *record,
                              const struct restored_lease *lease)
 {
     int64_t ttl_ms = record->peer.ttl_s * INT64_C(1000), now_ms = (int64_t)g->now.mono_ms;
     if (g->leases->restored->since_ms - lease->heartbeat_ms >= ttl_ms)
-        return 0;
+        return orphan_remaining_ms(g, record);
     int64_t left_ms = lease->renewed_by_ms + ttl_ms - now_ms;
     return (uint64_t)(left_ms > ttl_ms / RENEW_DIVISOR ? left_ms : ttl_ms / RENEW_DIVISOR);
 }
@@ -278,7 +290,8 @@ static void reissue_own(struct gossip *g, struct restored_lease *lease, struct l
     registry_drop_outdated(g, record->peer.peer_id, record->seq);
     const struct peer *peer = registry_peer(g, record->peer.peer_id);
     bool is_outdated = conflict_overrides_saved(g, peer, record) &&
-                       (peer->is_leased || conflict_judge(g, peer, saved) == CONFLICT_END);
+                       (peer->is_leased || (!copies_has_lost_reports(g, peer, record) &&
+                                            conflict_judge(g, peer, saved) == CONFLICT_END));
     uint64_t runs_ms = remaining_ms(g, record, lease);
     if (is_outdated)
         report_superseded(g, lease);
@@ -288,28 +301,22 @@ static void reissue_own(struct gossip *g, struct restored_lease *lease, struct l
         keep_expiry(g, lease, record->peer.ttl_s);
 }
 
-/* Takes a standby lease on a saved orphan, if the cluster has lost it. It stays orphaned until it
- * sends a heartbeat, and its home node wins if it returns after all. */
-static void reissue_orphan(struct gossip *g, struct restored_lease *lease, struct record *record)
+static void reissue_deletion(struct gossip *g, struct blob *saved)
 {
-    uint64_t runs_ms = remaining_ms(g, record, lease);
-    if (runs_ms == 0 || !conflict_is_lost(g, lease->record))
-        return;
-    uint8_t tail[STATEMENT_MAX_BYTES];
-    struct record standby = *record;
-    health_data_adopt_orphan(&standby, g->tag, tail);
-    standby.seq = conflict_standby_seq(record->seq);
-    lease_issue(g, &standby, runs_ms, lease->heartbeat_ms);
+    struct peer *peer = registry_peer(g, statement_peer_id_of(blob_span(saved)));
+    const struct entry *kept = peer == NULL ? NULL : log_entry_of(g, &g->registry->kept, peer);
+    struct deletion deletion;
+    if (kept != NULL && log_entry_of(g, g->registry->own, peer) == NULL && g->members->count > 1 &&
+        statement_read_deletion(blob_span(saved), &deletion))
+        lease_delete(g, peer, &deletion);
+    blob_release(saved);
 }
 
 static void reissue_one(struct gossip *g, struct restored_lease *lease)
 {
     struct losing_lease saved = {.renewed_wall_ms = lease_wall_ms(g, lease->heartbeat_ms)};
     statement_record_of(lease->record, &saved.record);
-    if (saved.record.home == g->tag)
-        reissue_own(g, lease, &saved);
-    else
-        reissue_orphan(g, lease, &saved.record);
+    reissue_own(g, lease, &saved);
     restored_remove(g, lease);
 }
 
@@ -350,7 +357,10 @@ void reissue_step(struct gossip *g)
             reissue_one(g, lease);
     }
     bulk_end(g);
-    if (restored->count == 0) {
+    for (int i = 0; i < REISSUE_STEP_COUNT && restored->count == 0 && restored->deletion_count > 0;
+         i++)
+        reissue_deletion(g, restored->deletions[--restored->deletion_count]);
+    if (restored->count + restored->deletion_count == 0) {
         reissue_free(g);
         say_whole(g);
     } else {
@@ -376,6 +386,7 @@ static bool can_wait(const struct gossip *g, const struct restored_lease *lease)
 void reissue_begin(struct gossip *g)
 {
     struct restored *restored = g->leases->restored;
+    copies_step(g);
     if (restored == NULL)
         return;
     sync_first_want_old_logs(g);
@@ -389,11 +400,23 @@ void reissue_begin(struct gossip *g)
 void reissue_now(struct gossip *g, struct span peer_id)
 {
     struct restored_lease *lease = restored_find(g, peer_id);
-    if (lease == NULL)
-        return;
-    batch_flush(g);
-    reissue_one(g, lease);
-    bulk_end(g);
+    if (lease != NULL) {
+        batch_flush(g);
+        reissue_one(g, lease);
+        bulk_end(g);
+    }
+    copies_restore_now(g, peer_id);
+}
+
+/* Compares two of our records. Reports and check results keep the seq. */
+static bool is_newer_record(const struct blob *record, const struct blob *than)
+{
+    struct record a, b;
+    statement_record_of(record, &a);
+    statement_record_of(than, &b);
+    if (a.seq != b.seq)
+        return a.seq > b.seq;
+    return a.epoch != b.epoch ? a.epoch > b.epoch : a.version > b.version;
 }
 
 void reissue_recover(struct gossip *g, struct peer *peer)
@@ -407,7 +430,7 @@ void reissue_recover(struct gossip *g, struct peer *peer)
     struct restored *restored = g->leases->restored;
     struct restored_lease *saved =
         restored == NULL ? NULL : restored_hashed(restored, hash, order.peer_id);
-    if (saved != NULL && statement_order_of(blob_span(saved->record)).seq >= order.seq)
+    if (saved != NULL && !is_newer_record(winner->blob, saved->record))
         return;
     /* The registration is the last renewal that we can be sure of. Counting from any later time
      * would let repeated restarts keep a dead client's lease alive. */

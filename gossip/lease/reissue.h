@@ -11,14 +11,17 @@
 struct blob;
 struct gossip;
 struct peer;
+struct record;
 struct wire_batch;
 
 /* Restores a lease from the snapshot (gossip_restore_lease). Returns false if the record is invalid
  * or not from an earlier epoch of this node. */
 bool reissue_restore(struct gossip *, struct blob *record, int64_t heartbeat_ms);
-/* Restores another node's valid record (gossip_restore_orphan), unless this node has restored a
- * lease of its own on the peer. */
-void reissue_restore_orphan(struct gossip *, struct span record, uint64_t left_ms);
+/* Restores a recent deletion of ours, to sign it again if the cluster has lost it. A node that was
+ * down at the time would otherwise restore its copy of the record (copies.h). */
+void reissue_restore_deletion(struct gossip *, struct span deletion);
+/* Returns true if a restored lease has replaced this record of another node. */
+bool reissue_overrides(const struct gossip *, const struct record *);
 /* Restores the peer's lease if its winner is a record from an earlier epoch of this node. The other
  * nodes may have received that record before a crash kept it from reaching our disk. */
 void reissue_recover(struct gossip *, struct peer *);

@@ -121,14 +121,6 @@ bool conflict_overrides_saved(const struct gossip *g, const struct peer *peer,
     return entry != NULL;
 }
 
-bool conflict_is_lost(const struct gossip *g, const struct blob *record)
-{
-    struct statement_order order = statement_order_of(blob_span(record));
-    const struct peer *peer = registry_peer(g, order.peer_id);
-    return peer == NULL || (conflict_highest_peer_version(g, peer) <= order.peer_version &&
-                            conflict_highest_seq(g, peer) < end_seq(&order));
-}
-
 bool conflict_is_deregistered(const struct gossip *g, const struct peer *peer)
 {
     return peer != NULL && is_deregistration(peer_winner(g, peer));

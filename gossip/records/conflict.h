@@ -46,8 +46,6 @@ bool conflict_is_superseded(const struct gossip *, const struct entry *record);
 /* Returns true if an operation overrides this record from an earlier epoch of this node. `peer` may
  * be NULL. */
 bool conflict_overrides_saved(const struct gossip *, const struct peer *, const struct record *);
-/* Returns true if no operation on this record's content, or on newer content, is known. */
-bool conflict_is_lost(const struct gossip *, const struct blob *record);
 /* Returns true if the winner is a deregistration. `peer` may be NULL. */
 bool conflict_is_deregistered(const struct gossip *, const struct peer *);
 /* Returns true if the winner was deregistered at a node that lacked its peer_version. It must not

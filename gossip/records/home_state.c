@@ -16,8 +16,6 @@
 
 /* A node that waits to refute its death sends PINGs at least this often. */
 #define RETURNING_MS 3000
-/* This many live members, which follow a home node on the ring, save its orphans. */
-#define ORPHAN_SAVERS 2
 
 bool log_is_ended(const struct log *log)
 {
@@ -109,23 +107,13 @@ void home_state_log_settle(struct gossip *g, struct log *log)
         home_state_timer_at(g, log, end);
 }
 
-/* A home node that has restarted saves its peers itself. */
-bool home_state_saves_orphans(const struct gossip *g, const struct log *log)
-{
-    const struct members *members = g->members;
-    size_t at = members_index(members, log->home), before = 0;
-    while (before < ORPHAN_SAVERS && (at = (at + 1) % members->count) != members->own_index)
-        before += member_is_live(g, members->ring[at]);
-    return before < ORPHAN_SAVERS && !log_is_ended(log);
-}
-
 /* Sets the timer to the earliest time at which any orphan (a peer whose home node is gone) can
  * expire, or must be saved. When it fires, orphans.c checks all entries. */
 static void timer_restart(struct gossip *g, struct log *log)
 {
     assert(log->home_state.is == HOME_GONE);
     log->home_state.looked = 0;
-    if (log->live_count > 0 && home_state_saves_orphans(g, log))
+    if (log->live_count > 0 && !log_is_ended(log))
         home_state_timer_at(g, log, (int64_t)g->now.mono_ms);
     else if (log->live_count > 0)
         home_state_timer_at(g, log, home_state_grace_end(g, log, log->home_state.ttl_min_s));
@@ -155,6 +143,8 @@ void home_state_entry_added(struct gossip *g, struct log *log, struct entry *ent
         entry->is_hidden = true;
         log->hidden_count++;
         due = home_state_ttl_end(log, ttl_s);
+    } else if (!log_is_ended(log)) {
+        due = (int64_t)g->now.mono_ms; /* its saved copy needs an expiry time */
     }
     /* orphans.c may be in the middle of a pass over this log, and already beyond this entry. Update
      * the earliest expiry time that it has found, or the entry could expire too late. */

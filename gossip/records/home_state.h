@@ -36,7 +36,7 @@ struct home_state {
     /* Version up to which orphans.c has checked the log in its current pass, or 0 if none is
      * running. */
     uint64_t looked;
-    uint64_t saved; /* version up to which orphans.c has had the orphans saved */
+    uint64_t saved; /* version up to which orphans.c has reported the orphans */
     int64_t due;    /* earliest expiry time of any orphan found in the current pass over the log */
 };
 
@@ -61,8 +61,6 @@ void home_state_age_told(struct gossip *, struct log *, uint64_t age_ms);
 /* Returns true if the home node has died, left or begun a new epoch, so that all members consider
  * it gone. */
 bool home_state_is_final(const struct log *);
-/* Returns true if this node is one of those that save the log's orphans. */
-bool home_state_saves_orphans(const struct gossip *, const struct log *);
 /* Call this after adding an entry to the log. Hides the entry if the home node has been gone for
  * longer than the grace period. */
 void home_state_entry_added(struct gossip *, struct log *, struct entry *);

@@ -6,7 +6,7 @@
  * that a client that comes back late can still be adopted. Both periods start when the home
  * disappears. A joining node learns this time from other members.
  *
- * Two members save the visible orphans, because the home node's disk may never come back.
+ * The host program saves when each orphan will be hidden, so that a restart does not postpone it.
  *
  * If the home has restarted, an orphan from its previous epoch is also dropped as soon as the new
  * epoch contains an operation on the same peer (registry.c). */
@@ -50,12 +50,11 @@ static int64_t entry_step(struct gossip *g, struct log *log, struct entry *entry
     return gone;
 }
 
-static void orphan_save(struct gossip *g, struct entry *entry, int64_t hidden_ms)
+static void orphan_save(struct gossip *g, struct entry *entry, uint64_t keep_ms)
 {
     if (entry->is_shown)
         event_push(g, (struct gossip_event){.kind = GOSSIP_EVENT_ORPHAN,
-                                            .kept = {blob_retain(entry->blob),
-                                                     (uint64_t)hidden_ms - g->now.mono_ms}});
+                                            .kept = {blob_retain(entry->blob), keep_ms}});
 }
 
 /* Checks the next few entries of the log, and hides or drops orphans (peers whose home node is
@@ -65,7 +64,7 @@ static bool pass_step(struct gossip *g, struct log *log)
 {
     struct home_state *state = &log->home_state;
     size_t at = entries_after(log, state->looked);
-    bool must_save = home_state_saves_orphans(g, log);
+    bool must_save = !log_is_ended(log); /* a restarted home node is about to replace them */
     if (state->looked == 0) {
         state->due = INT64_MAX;
         state->seen_min_s = UINT32_MAX;
@@ -78,7 +77,7 @@ static bool pass_step(struct gossip *g, struct log *log)
         uint32_t ttl_s = entry_order(entry).ttl_s;
         int64_t due = entry_step(g, log, entry, ttl_s);
         if (must_save && state->looked > state->saved && due != INT64_MAX && !entry->is_hidden) {
-            orphan_save(g, entry, due);
+            orphan_save(g, entry, (uint64_t)due - g->now.mono_ms);
             state->saved = state->looked;
         }
         if (due < state->due)
@@ -140,10 +139,12 @@ static void log_returned(struct gossip *g, struct log *log)
 {
     timer_cancel(&g->timers, &log->home_state.timer);
     log->home_state.looked = 0;
-    for (size_t i = 0; log->hidden_count > 0 && i < log->slot_count; i++) {
+    for (size_t i = 0; i < log->slot_count; i++) {
         struct entry *entry = slot_entry(log, i);
         if (entry != NULL && entry->is_hidden)
             registry_entry_hide(g, entry, false);
+        else if (entry != NULL)
+            orphan_save(g, entry, 0);
     }
     assert(log->hidden_count == 0);
     for (size_t i = 0; g->registry->deletes_held > 0 && i < log->slot_count; i++)

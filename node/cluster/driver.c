@@ -96,6 +96,7 @@ static void act_on(struct driver *driver, const struct gossip_event *event)
     case GOSSIP_EVENT_STATUS:
         driver->is_synced = event->status->synced;
         follow_size(driver, event->status);
+        barriers_probe(&driver->barriers);
         break;
     case GOSSIP_EVENT_ALONE: driver->is_alone = true; break;
     case GOSSIP_EVENT_JOINED: driver->is_joined = true; break;
@@ -254,7 +255,7 @@ static void driver_on_readable(void *context, unsigned ready)
  * failures. */
 static void tell_disk(struct driver *driver, struct gossip_time now)
 {
-    if (driver->saver.store != NULL && store_is_failing(driver->saver.store)) {
+    if (driver->saver.store != NULL && store_health(driver->saver.store) == SAVE_FAILED) {
         driver->disk_failed_ms = now.mono_ms;
         gossip_set_disk(driver->gossip, now, DISK_FAILING);
     } else if (driver->disk_failed_ms != 0 &&
@@ -393,25 +394,12 @@ struct driver *driver_new(struct loop *loop, struct gossip *gossip, uint64_t epo
     return driver;
 }
 
-static bool restore_deletion(void *gossip, struct span statement, uint64_t until_wall_ms)
+void driver_use_files(struct driver *driver, struct statement_file *deletions,
+                      struct statement_file *orphans)
 {
-    return gossip_restore_deletion(gossip, statement, until_wall_ms);
-}
-
-static bool restore_orphan(void *gossip, struct span record, uint64_t until_wall_ms)
-{
-    return gossip_restore_copy(gossip, record, until_wall_ms, 0);
-}
-
-void driver_restore_statements(struct driver *driver, const char *cluster)
-{
-    int dir = store_directory(driver->saver.store);
-
-    driver->saver.deletions = statement_file_open(dir, FILE_OF_DELETIONS, cluster, driver->loop,
-                                                  restore_deletion, driver->gossip);
-    driver->saver.orphans = statement_file_open(dir, FILE_OF_ORPHANS, cluster, driver->loop,
-                                                restore_orphan, driver->gossip);
-    barriers_use(&driver->barriers, driver->saver.store, driver->saver.deletions);
+    driver->saver.deletions = deletions;
+    driver->saver.orphans = orphans;
+    barriers_use(&driver->barriers, driver->saver.store, deletions, orphans);
 }
 
 void driver_start(struct driver *driver)
@@ -512,6 +500,8 @@ void driver_watch_access(struct driver *driver)
 void driver_set_keyring(struct driver *driver, const struct seal_keyring *ring)
 {
     gossip_set_keyring(driver->gossip, ring);
+    statement_file_set_keys(driver->saver.deletions, ring);
+    statement_file_set_keys(driver->saver.orphans, ring);
 }
 
 /* Leaves the request number at 0, which no client request uses, so the reply is discarded. */

@@ -22,15 +22,17 @@ enum driver_end {
 struct gossip_time driver_now(void);
 
 struct driver;
+struct statement_file;
 
 /* Takes ownership of the gossip core, whose epoch is `epoch`; everything else must outlive the
  * driver. `store` may be NULL. The driver stops the loop when it ends. */
 struct driver *driver_new(struct loop *, struct gossip *, uint64_t epoch, struct udp *,
                           struct bridge *, struct store *);
 void driver_free(struct driver *);
-/* Gives the core the saved deletions and orphans, and saves new ones. Call this after restoring the
- * leases, and before driver_start. */
-void driver_restore_statements(struct driver *, const char *cluster);
+/* Takes ownership of the files in which to save deletions and other nodes' records. Call this
+ * before driver_start. */
+void driver_use_files(struct driver *, struct statement_file *deletions,
+                      struct statement_file *orphans);
 /* Starts watching the sockets, and runs the gossip core's timers for the first time. */
 void driver_start(struct driver *);
 enum driver_end driver_ended(const struct driver *);

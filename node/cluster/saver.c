@@ -61,12 +61,17 @@ void saver_on_event(struct saver *saver, const struct gossip_event *event)
     case GOSSIP_EVENT_MEMBER: save_member(saver, event); break;
     case GOSSIP_EVENT_PEER_UP:
     case GOSSIP_EVENT_PEER_UPDATE:
+        if (event->peer.home != saver->self)
+            statement_file_add(saver->orphans, event->peer.record, 0);
         /* Save only leases that this process has signed. Other members may still send older ones,
          * whose clients have not contacted us since the restart. */
-        if (event->peer.home == saver->self && event->peer.epoch == saver->epoch)
+        else if (event->peer.epoch == saver->epoch)
             store_lease(
                 saver->store, event->peer.record,
                 heartbeat_wall_ms(saver, event, event->peer.record, event->peer.expires_in_ms));
+        break;
+    case GOSSIP_EVENT_PEER_DOWN:
+        statement_file_end(saver->orphans, statement_peer_id_of(blob_span(event->peer.record)));
         break;
     case GOSSIP_EVENT_STANDBY:
         store_heartbeat(saver->store, event->heartbeat.record,
@@ -80,7 +85,8 @@ void saver_on_event(struct saver *saver, const struct gossip_event *event)
     case GOSSIP_EVENT_DELETION:
     case GOSSIP_EVENT_ORPHAN:
         statement_file_add(event->kind == GOSSIP_EVENT_ORPHAN ? saver->orphans : saver->deletions,
-                           event->kept.statement, event->wall_ms + event->kept.keep_ms);
+                           event->kept.statement,
+                           event->kept.keep_ms == 0 ? 0 : event->wall_ms + event->kept.keep_ms);
         break;
     case GOSSIP_EVENT_LOG:
         if (event->log.live_count == 0 && !gossip_must_save_member(saver->gossip, event->log.tag))
@@ -90,7 +96,11 @@ void saver_on_event(struct saver *saver, const struct gossip_event *event)
         saver->epoch = event->epoch.epoch;
         store_set_epoch(saver->store, saver->epoch);
         break;
-    case GOSSIP_EVENT_STATUS: follow_clock(saver, event); break;
+    case GOSSIP_EVENT_STATUS:
+        follow_clock(saver, event);
+        statement_file_checkpoint(saver->orphans, event->status->converged,
+                                  event->status->peers_visible);
+        break;
     default: break;
     }
 }

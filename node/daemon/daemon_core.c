@@ -9,6 +9,7 @@
 #include "node/daemon/app/app.h"
 #include "node/daemon/daemon_parts.h"
 #include "node/daemon/notify.h"
+#include "node/storage/statement_file.h"
 #include "node/system/log.h"
 #include "node/system/net.h"
 #include "version.h"
@@ -55,6 +56,33 @@ static void configure_gossip(struct daemon *daemon, struct gossip_config *out)
     out->join_alone_ms = config->join_wait_ms;
 }
 
+static void restore_statement(void *gossip, struct span statement, uint64_t until_wall_ms,
+                              uint64_t stopped_wall_ms)
+{
+    if (statement_kind_of(statement) == STATEMENT_DELETION)
+        (void)gossip_restore_deletion(gossip, statement, until_wall_ms);
+    else
+        (void)gossip_restore_copy(gossip, statement, until_wall_ms, stopped_wall_ms);
+}
+
+static struct statement_file *restore_file(struct daemon *daemon, struct gossip *gossip,
+                                           enum statement_file_kind kind)
+{
+    return statement_file_open(store_directory(daemon->store), kind, daemon->config->cluster,
+                               &daemon->secrets.keyring, daemon->loop, restore_statement, gossip);
+}
+
+/* A deregistration waits only for the file of deletions, so the snapshot may still have its peer.
+ */
+static bool is_deleted(const struct gossip *gossip, const struct blob *record)
+{
+    struct statement_order saved = statement_order_of(blob_span(record));
+    struct gossip_peer_info known;
+
+    return gossip_peer_find(gossip, saved.peer_id, &known) &&
+           statement_order_of(blob_span(known.record)).seq >= saved.seq;
+}
+
 static bool restore_lease(struct daemon *daemon, struct gossip *gossip, struct gossip_time now,
                           const struct mirror_entry *entry)
 {
@@ -62,7 +90,9 @@ static bool restore_lease(struct daemon *daemon, struct gossip *gossip, struct g
 
     if (!gossip_restore_lease(gossip, entry->blob, entry->wall_ms))
         return false;
-    remembered_add(daemon->http_options.remembered, entry->blob, (int64_t)(now.mono_ms - age_ms));
+    if (!is_deleted(gossip, entry->blob))
+        remembered_add(daemon->http_options.remembered, entry->blob,
+                       (int64_t)(now.mono_ms - age_ms));
     return true;
 }
 
@@ -147,9 +177,10 @@ static bool start_http_and_restore(struct daemon *daemon, struct gossip *gossip)
 
     daemon->http_options.remembered = remembered;
     bool is_started = start_http(daemon);
+    struct statement_file *deletions = restore_file(daemon, gossip, FILE_OF_DELETIONS);
     restore(daemon, gossip);
-    driver_restore_statements(daemon->driver, daemon->config->cluster);
     remembered_end(remembered);
+    driver_use_files(daemon->driver, deletions, restore_file(daemon, gossip, FILE_OF_ORPHANS));
     remembered_release(remembered); /* each thread holds its own reference */
     daemon->http_options.remembered = NULL;
     if (!store_start(daemon->store))

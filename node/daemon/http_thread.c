@@ -308,6 +308,7 @@ static struct api_options api_options_of(const struct http_options *options)
     out.takes_over_checks = config->takes_over_checks;
     out.ttl_s = config->ttl_s;
     out.write_wait = config->write_wait;
+    out.has_write_wait = config->has_write_wait;
     out.orphan_grace_ms = config->orphan_grace_ms;
     out.connections_max = config->http_connections_max;
     out.connections_per_address_max = config->http_connections_per_address_max;

@@ -314,7 +314,7 @@ static const char *storage_of(const struct store *store)
 {
     if (store == NULL)
         return "none";
-    return store_is_failing(store) ? "failing" : "ok";
+    return store_health(store) == SAVE_FAILED ? "failing" : "ok";
 }
 
 static void put_flags(struct api *api, struct json_writer *json)
@@ -334,6 +334,8 @@ static void put_flags(struct api *api, struct json_writer *json)
     writer_put_bool(json, "compatible", mixture != MIXTURE_INCOMPATIBLE);
     writer_put_bool(json, "too_old", status->version_needed != 0);
     writer_put_string(json, "storage", storage_of(api->options.store));
+    writer_put_bool(json, "slow_disk",
+                    api->options.store != NULL && store_health(api->options.store) == SAVE_PENDING);
 }
 
 /* Returns who can give jobs without any credential, or NULL if nobody can. Members before 1.4.0 do

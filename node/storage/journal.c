@@ -13,6 +13,7 @@
 #include "base/mem.h"
 #include "node/storage/journal_squeeze.h"
 #include "node/storage/limits.h"
+#include "node/system/counters.h"
 #include "node/system/file.h"
 #include "node/system/log.h"
 #include "node/system/thread.h"
@@ -36,9 +37,10 @@ struct journal {
     bool has_thread;
 
     /* Only the journal's thread uses these fields. */
-    int fd;        /* -1 until the first record is written */
-    off_t cut_at;  /* where a failed write began that has not been undone yet, or -1 */
-    bool may_gain; /* there are new records since room was last made */
+    int fd;         /* -1 until the first record is written */
+    off_t cut_at;   /* where a failed write began that has not been undone yet, or -1 */
+    bool must_sync; /* the records that are being written need a sync */
+    bool may_gain;  /* there are new records since room was last made */
     struct log_limit failures;
     struct rewrite rewrite; /* its thread reads `source_bytes` and fills `shorter` */
 
@@ -47,7 +49,8 @@ struct journal {
     struct buffer queued; /* unwritten records */
     struct buffer kept;   /* the same without the offers: what is tried again after a failure */
     uint64_t added, written;
-    uint64_t last_kept, last_offer; /* numbers of the latest records of each sort */
+    uint64_t last_kept, last_offer;      /* numbers of the latest records of each sort */
+    uint64_t last_synced, shorten_after; /* the latest records before a sync, and a rewrite */
     struct journal_progress progress;
     bool must_shorten, must_stop, is_rewrite_ready;
     uint64_t stop_by_ms;
@@ -135,7 +138,8 @@ static bool append(struct journal *journal, struct span records)
         return false;
     off_t end = lseek(journal->fd, 0, SEEK_END);
     if ((end > 0 || (end == 0 && write_first_record(journal->fd))) &&
-        file_write_all(journal->fd, records.data, records.len) && fdatasync(journal->fd) == 0) {
+        file_write_all(journal->fd, records.data, records.len) &&
+        (!journal->must_sync || fdatasync(journal->fd) == 0)) {
         journal->may_gain = true;
         return true;
     }
@@ -287,6 +291,7 @@ static bool save(struct journal *journal, struct span queued, struct buffer *kep
         if (has_offers && append(journal, buffer_span(kept)))
             buffer_clear(kept);
     }
+    counter_add(store_errors, 1);
     if (log_limit_pass(&journal->failures, steady_ms(), &repeated))
         log_say(LOG_LEVEL_WARNING, "journal.not_saved", "cannot write this file; trying again",
                 log_text("file", journal->type->name), log_text("error", strerror(error)));
@@ -331,6 +336,7 @@ static void write_queued(struct journal *journal, uint64_t *tried)
 
     journal->may_gain |= journal->last_kept > *tried;
     *tried = journal->last_kept;
+    journal->must_sync = journal->last_synced > journal->written;
     buffer_init(&journal->queued, SIZE_MAX);
     buffer_init(&journal->kept, SIZE_MAX);
     pthread_mutex_unlock(&journal->mutex);
@@ -358,15 +364,17 @@ static void *journal_run(void *context)
     for (bool is_last = false; !is_last;) {
         /* Decided before the work, so that there is always one attempt after journal_close. */
         is_last = journal->must_stop && steady_ms() >= journal->stop_by_ms;
+        bool may_shorten = journal->must_shorten && !journal->rewrite.is_running &&
+                           journal->written >= journal->shorten_after;
         if (journal->is_rewrite_ready) {
             journal->is_rewrite_ready = false;
             pthread_mutex_unlock(&journal->mutex);
             rewrite_finish(journal);
             pthread_mutex_lock(&journal->mutex);
             is_last = false; /* the last attempt is for the queued records */
-        } else if (journal->written < journal->added) {
+        } else if (journal->written < journal->added && (is_last || !may_shorten)) {
             write_queued(journal, &tried);
-        } else if (journal->must_shorten && !journal->rewrite.is_running) {
+        } else if (may_shorten) {
             journal->must_shorten = false;
             pthread_mutex_unlock(&journal->mutex);
             rewrite_begin(journal);
@@ -451,7 +459,8 @@ static void journal_changed(struct journal *journal)
     pthread_cond_signal(&journal->changed);
 }
 
-static uint64_t journal_queue(struct journal *journal, struct span payload, bool is_offer)
+static uint64_t journal_queue(struct journal *journal, struct span payload, bool is_offer,
+                              bool must_sync)
 {
     uint64_t number = 0;
 
@@ -463,6 +472,7 @@ static uint64_t journal_queue(struct journal *journal, struct span payload, bool
         if (!is_offer)
             buffer_add(&journal->kept, journal->queued.data + at, journal->queued.len - at);
         number = ++journal->added;
+        journal->last_synced = must_sync ? number : journal->last_synced;
         *(is_offer ? &journal->last_offer : &journal->last_kept) = number;
     }
     pthread_mutex_unlock(&journal->mutex);
@@ -472,12 +482,17 @@ static uint64_t journal_queue(struct journal *journal, struct span payload, bool
 
 uint64_t journal_add(struct journal *journal, struct span payload)
 {
-    return journal_queue(journal, payload, false);
+    return journal_queue(journal, payload, false, true);
+}
+
+void journal_add_unsynced(struct journal *journal, struct span payload)
+{
+    (void)journal_queue(journal, payload, false, false);
 }
 
 uint64_t journal_offer(struct journal *journal, struct span payload)
 {
-    return journal_queue(journal, payload, true);
+    return journal_queue(journal, payload, true, true);
 }
 
 struct journal_progress journal_progress(struct journal *journal)
@@ -500,6 +515,7 @@ void journal_shorten(struct journal *journal)
 {
     pthread_mutex_lock(&journal->mutex);
     journal->must_shorten = true;
+    journal->shorten_after = journal->added;
     pthread_mutex_unlock(&journal->mutex);
     journal_changed(journal);
 }

@@ -62,6 +62,8 @@ void journal_close(struct journal *, uint64_t wait_ms);
 /* Queues a record, which is tried again and again if the disk fails. Returns its number, which is
  * higher than all previous ones, or 0 if too many bytes are waiting. */
 uint64_t journal_add(struct journal *, struct span payload);
+/* Like journal_add, for a record that is not worth a sync of its own. */
+void journal_add_unsynced(struct journal *, struct span payload);
 /* Like journal_add, but if writing fails, this and all other queued offers are dropped for good, so
  * that the owner can refuse what they stand for. Returns 0 from then on until journal_resume. */
 uint64_t journal_offer(struct journal *, struct span payload);
@@ -77,5 +79,5 @@ struct journal_progress journal_progress(struct journal *);
 void journal_report_to(struct journal *, struct loop_wake *);
 /* Confirms that the owner has seen has_dropped, so that the journal takes offers again. */
 void journal_resume(struct journal *);
-/* Schedules the file to be shortened as soon as all queued records are written. */
+/* Schedules the file to be shortened once the records queued so far are written. */
 void journal_shorten(struct journal *);

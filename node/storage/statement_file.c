@@ -3,96 +3,117 @@
  */
 #include "node/storage/statement_file.h"
 
+#include <errno.h>
+#include <stdatomic.h>
+#include <unistd.h>
+
 #include "base/mem.h"
 #include "crypto/hash.h"
-#include "crypto/number.h"
-#include "node/storage/journal.h"
 #include "node/storage/limits.h"
-#include "node/storage/store.h"
+#include "node/storage/statement_index.h"
 #include "node/system/clock.h"
+#include "node/system/file.h"
 #include "node/system/log.h"
 
-#define HEADER_BYTES ((size_t)2 * NUMBER_BYTES)
-/* The file is compacted after this many new statements at the earliest. */
-#define COMPACT_COUNT_MIN 4096
+/* The file is compacted after this many new records at the earliest. */
+#define COMPACT_COUNT_MIN 1024
 
 struct statement_file {
     const struct journal_type *type;
     struct journal *journal;
     uint64_t cluster;
+    struct key_tags keys;
+    uint8_t flags;       /* of the next checkpoint */
+    bool has_checkpoint; /* this run has written one */
     /* Payloads, each preceded by its length. The journal syncs the disk for whatever it is given,
      * so they are collected here until the timer fires. */
     struct buffer waiting;
     struct loop_timer timer;
-    /* Estimated number of records that the last compaction kept, and the number added since. */
-    size_t kept_count, added_count;
-    uint64_t compacted_ms;
+    atomic_size_t kept_count; /* records that the last compaction kept; set by its thread */
+    size_t added_count;       /* records since then */
+    size_t peer_count;
     uint64_t mark; /* the journal's number for the last record, or UINT64_MAX if it was lost */
     struct log_limit losses;
-    statement_restore *restore;
-    void *context;
 };
 
-static bool is_statement_needed(struct span payload, uint64_t wall_ms)
+/* --- Compacting --- */
+
+static void add_part(void *parts, struct journal_part part, uint64_t stopped_wall_ms)
 {
-    return payload.len > HEADER_BYTES && number_from_bytes(payload.data) > wall_ms;
+    (void)stopped_wall_ms;
+    buffer_add(parts, &part, sizeof part);
 }
 
-static bool copy_if_needed(void *out, const struct journal_record *record)
+static void sift(const void *context, struct span content, struct buffer *parts)
 {
-    if (is_statement_needed(record->payload, clock_wall_ms()))
-        journal_record_put(out, record->payload);
-    return true;
+    struct statement_file *file = (struct statement_file *)(uintptr_t)context;
+
+    (void)statement_index_scan(file->type, content, file->cluster, &(struct key_tags){0}, add_part,
+                               parts);
+    file->kept_count = parts->len / sizeof(struct journal_part);
 }
 
-static void compact(const void *type, struct span file, struct buffer *out)
+static void compact(const void *file, struct span content, struct buffer *out)
 {
-    (void)journal_parse(type, file, copy_if_needed, out);
+    struct buffer list;
+
+    buffer_init(&list, SIZE_MAX);
+    sift(file, content, &list);
+    const struct journal_part *parts = (const void *)list.data;
+    for (size_t i = 0; i < list.len / sizeof *parts; i++)
+        buffer_add(out, content.data + parts[i].at, parts[i].end - parts[i].at);
+    buffer_free(&list);
 }
 
 static const struct journal_type file_types[] = {
     [FILE_OF_DELETIONS] = {.name = "deletions",
                            .unwritten_max_bytes = JOURNAL_UNWRITTEN_SMALL_BYTES,
-                           .shorten = compact},
+                           .shorten = compact,
+                           .sift = sift},
     [FILE_OF_ORPHANS] = {.name = "orphans",
                          .unwritten_max_bytes = JOURNAL_UNWRITTEN_MAX_BYTES,
-                         .shorten = compact},
+                         .shorten = compact,
+                         .sift = sift},
 };
 
-static bool load(void *context, const struct journal_record *record)
-{
-    struct statement_file *file = context;
-    struct span payload = record->payload;
-
-    if (payload.len <= HEADER_BYTES || record->kind != JOURNAL_RECORD)
-        return false;
-    if (!is_statement_needed(payload, clock_wall_ms()) ||
-        number_from_bytes(payload.data + NUMBER_BYTES) != file->cluster)
-        return true;
-    file->kept_count++;
-    return file->restore(file->context,
-                         span_of(payload.data + HEADER_BYTES, payload.len - HEADER_BYTES),
-                         number_from_bytes(payload.data));
-}
-
-/* Compacts the file once it has doubled. No deletion expires sooner than DELETE_KEEP_MIN_MS, so
- * doing it more often would only copy the same records. */
+/* Compacts the file once it has doubled, unless the registry has grown with it. */
 static void compact_if_due(struct statement_file *file)
 {
     if (file->added_count < file->kept_count + COMPACT_COUNT_MIN ||
-        clock_mono_ms() - file->compacted_ms < DELETE_KEEP_MIN_MS)
+        file->kept_count + file->added_count < 2 * file->peer_count)
         return;
     journal_shorten(file->journal);
-    file->kept_count = file->added_count / 2;
     file->added_count = 0;
-    file->compacted_ms = clock_mono_ms();
+}
+
+/* --- Writing --- */
+
+static void checkpoint_write(struct statement_file *file)
+{
+    uint8_t payload[STATEMENT_HEADER_BYTES + CHECKPOINT_HEAD_BYTES + sizeof file->keys.bytes] = {0};
+    uint8_t *content = payload + STATEMENT_HEADER_BYTES;
+
+    number_to_bytes(PAYLOAD_CHECKPOINT, payload);
+    number_to_bytes(file->cluster, payload + NUMBER_BYTES);
+    content[0] = file->flags;
+    number_to_bytes(clock_wall_ms(), content + 1);
+    memcpy(content + CHECKPOINT_HEAD_BYTES, file->keys.bytes, file->keys.len);
+    journal_add_unsynced(
+        file->journal,
+        span_of(payload, STATEMENT_HEADER_BYTES + CHECKPOINT_HEAD_BYTES + file->keys.len));
+    file->flags &= CHECKPOINT_CONVERGED;
+    file->has_checkpoint = true;
+    file->added_count++;
 }
 
 static void flush(void *context)
 {
     struct statement_file *file = context;
+    bool has_copies = file->type == &file_types[FILE_OF_ORPHANS];
     uint64_t lost = 0, repeated;
 
+    if (file->waiting.len > 0 && (has_copies || !file->has_checkpoint))
+        checkpoint_write(file);
     for (size_t at = 0; at < file->waiting.len; file->added_count++) {
         size_t len = (size_t)number_from_bytes(buffer_span(&file->waiting).data + at);
 
@@ -110,26 +131,152 @@ static void flush(void *context)
                 "the disk is full or too slow to save all deletions or orphans; if all nodes "
                 "restart now, deleted peers may return, or orphans be lost",
                 log_text("file", file->type->name), log_number("statements", lost));
+    if (!has_copies) /* otherwise, wait for the current number of peers */
+        compact_if_due(file);
+}
+
+static void payload_add(struct statement_file *file, uint64_t until_wall_ms, struct span content)
+{
+    uint8_t *front =
+        (uint8_t *)buffer_extend(&file->waiting, NUMBER_BYTES + STATEMENT_HEADER_BYTES);
+    uint8_t *payload = front + NUMBER_BYTES;
+
+    number_to_bytes(STATEMENT_HEADER_BYTES + content.len, front);
+    number_to_bytes(until_wall_ms, payload);
+    number_to_bytes(file->cluster, payload + NUMBER_BYTES);
+    buffer_add_span(&file->waiting, content);
+    if (!loop_timer_is_running(&file->timer))
+        loop_timer_start(&file->timer, STORE_DELAY_MS);
+}
+
+void statement_file_add(struct statement_file *file, const struct blob *statement,
+                        uint64_t until_wall_ms)
+{
+    if (file != NULL)
+        payload_add(file, until_wall_ms, blob_span(statement));
+}
+
+/* A node that has never saved a statement needs neither the file nor its thread. */
+static bool is_in_use(const struct statement_file *file)
+{
+    return file != NULL && (file->has_checkpoint || file->kept_count > 0 || file->waiting.len > 0);
+}
+
+void statement_file_end(struct statement_file *file, struct span peer_id)
+{
+    if (is_in_use(file))
+        payload_add(file, PAYLOAD_END, peer_id);
+}
+
+void statement_file_set_keys(struct statement_file *file, const struct seal_keyring *ring)
+{
+    if (file == NULL)
+        return;
+    file->keys.len = ring->count * SEAL_TAG_BYTES;
+    for (size_t i = 0; i < ring->count; i++)
+        memcpy(file->keys.bytes + i * SEAL_TAG_BYTES, ring->keys[i].tag, SEAL_TAG_BYTES);
+    if (is_in_use(file))
+        checkpoint_write(file);
+}
+
+void statement_file_checkpoint(struct statement_file *file, bool is_converged, size_t peer_count)
+{
+    if (!is_in_use(file) || journal_progress(file->journal).is_failing)
+        return;
+    flush(file);
+    if (peer_count > 0)
+        checkpoint_write(file);
+    /* Takes effect with the next checkpoint, when the restored leases are in the snapshot. */
+    file->flags |= is_converged ? CHECKPOINT_CONVERGED : 0;
+    file->peer_count = peer_count;
     compact_if_due(file);
 }
 
+/* --- Opening and closing --- */
+
+struct loader {
+    struct statement_file *file;
+    struct span content;
+    const struct seal_keyring *ring;
+    struct key_tags saved_keys;
+    uint64_t stopped_wall_ms;
+    statement_restore *restore;
+    void *context;
+};
+
+/* Each step of a key rotation keeps one of the keys. The files of release 1.5.0 name none. */
+static bool is_same_cluster(const struct loader *loader)
+{
+    for (size_t at = 0; at < loader->saved_keys.len; at += SEAL_TAG_BYTES)
+        for (size_t i = 0; i < loader->ring->count; i++)
+            if (memcmp(loader->saved_keys.bytes + at, loader->ring->keys[i].tag, SEAL_TAG_BYTES) ==
+                0)
+                return true;
+    return loader->saved_keys.len == 0;
+}
+
+static bool load_record(void *context, const struct journal_record *record)
+{
+    const struct loader *loader = context;
+    const uint8_t *payload = record->payload.data;
+
+    loader->file->kept_count++;
+    if (number_from_bytes(payload + NUMBER_BYTES) == loader->file->cluster &&
+        number_from_bytes(payload) != PAYLOAD_CHECKPOINT)
+        loader->restore(
+            loader->context,
+            span_of(payload + STATEMENT_HEADER_BYTES, record->payload.len - STATEMENT_HEADER_BYTES),
+            number_from_bytes(payload), loader->stopped_wall_ms);
+    return true;
+}
+
+static void load_part(void *context, struct journal_part part, uint64_t stopped_wall_ms)
+{
+    struct loader *loader = context;
+
+    loader->stopped_wall_ms = stopped_wall_ms;
+    if (is_same_cluster(loader))
+        (void)journal_parse(loader->file->type,
+                            span_of(loader->content.data + part.at, part.end - part.at),
+                            load_record, loader);
+}
+
+static struct journal_report load(struct loader *loader, int dir)
+{
+    const struct journal_type *type = loader->file->type;
+
+    errno = 0;
+    loader->content = file_take(dir, type->name, SIZE_MAX);
+    int error = loader->content.len == 0 && errno != ENOENT ? errno : 0;
+    struct journal_report report = statement_index_scan(
+        type, loader->content, loader->file->cluster, &loader->saved_keys, load_part, loader);
+    mem_free((void *)(uintptr_t)loader->content.data);
+    report.error = error;
+    if (!is_same_cluster(loader) && unlinkat(dir, type->name, 0) == 0)
+        log_say(LOG_LEVEL_INFO, "store.other_cluster",
+                "discarded this file, because it is from a cluster with other keys",
+                log_text("file", type->name));
+    return report;
+}
+
 struct statement_file *statement_file_open(int dir, enum statement_file_kind kind,
-                                           const char *cluster, struct loop *loop,
-                                           statement_restore *restore, void *context)
+                                           const char *cluster, const struct seal_keyring *ring,
+                                           struct loop *loop, statement_restore *restore,
+                                           void *context)
 {
     struct statement_file *file = mem_alloc(sizeof *file);
+    struct loader loader = {.file = file, .ring = ring, .restore = restore, .context = context};
     struct hash name;
 
     hash_of("deletions", cluster, strlen(cluster), &name);
     file->cluster = number_from_bytes(name.bytes);
     file->type = &file_types[kind];
-    file->restore = restore;
-    file->context = context;
-    file->compacted_ms = clock_mono_ms();
+    file->flags = kind == FILE_OF_ORPHANS ? CHECKPOINT_NEW_RUN : 0;
     buffer_init(&file->waiting, SIZE_MAX);
     loop_timer_init(&file->timer, loop, flush, file);
-    struct journal_report report = journal_load(file->type, dir, load, file);
-    file->journal = journal_open(file->type, dir, &report, file->type, loop);
+    struct journal_report report = load(&loader, dir);
+    file->journal = journal_open(file->type, dir, &report, file, loop);
+    statement_file_set_keys(file, ring);
     if (report.count > 2 * file->kept_count)
         journal_shorten(file->journal);
     return file;
@@ -146,19 +293,7 @@ void statement_file_close(struct statement_file *file)
     mem_free(file);
 }
 
-void statement_file_add(struct statement_file *file, const struct blob *statement,
-                        uint64_t until_wall_ms)
-{
-    if (file == NULL)
-        return;
-    uint8_t *front = (uint8_t *)buffer_extend(&file->waiting, NUMBER_BYTES + HEADER_BYTES);
-    number_to_bytes(HEADER_BYTES + statement->len, front);
-    number_to_bytes(until_wall_ms, front + NUMBER_BYTES);
-    number_to_bytes(file->cluster, front + HEADER_BYTES);
-    buffer_add_span(&file->waiting, blob_span(statement));
-    if (!loop_timer_is_running(&file->timer))
-        loop_timer_start(&file->timer, STORE_DELAY_MS);
-}
+/* --- Waiting for the disk --- */
 
 uint64_t statement_file_hurry(struct statement_file *file)
 {

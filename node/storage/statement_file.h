@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 /* statement_file.h - a journal of statements from anywhere in the cluster, each needed for a while
  *
- *     payload:  needed until (wall ms) 8 | cluster 8 | statement        (big endian)
- *
- * `cluster` is a hash of the cluster's name, because a node can be moved. */
+ * statement_index.h describes the format. A node can be moved to another cluster, so the file is
+ * discarded if the node starts with none of the keys that it had last. */
 #pragma once
 
 #include <stdbool.h>
 #include <stdint.h>
 
 #include "base/span.h"
+#include "crypto/seal.h"
 #include "gossip/wire/blob.h"
 #include "node/storage/store.h"
 #include "node/system/loop.h"
@@ -20,22 +20,28 @@ enum statement_file_kind {
     /* DATA/deletions. Without it, a node that was off during a deregistration would bring the peer
      * back after a restart of all nodes. */
     FILE_OF_DELETIONS,
-    /* DATA/orphans. Without it, the peers of a node that never returns would be on no disk. */
+    /* DATA/orphans: the other nodes' visible records, in case their disks are full or lost. */
     FILE_OF_ORPHANS,
 };
 
-/* Receives a saved statement. Returns false if it is invalid. */
-typedef bool statement_restore(void *context, struct span statement, uint64_t until_wall_ms);
+/* Receives a saved statement, and when the node that saved it was last known to run. */
+typedef void statement_restore(void *context, struct span statement, uint64_t until_wall_ms,
+                               uint64_t stopped_wall_ms);
 
 /* Passes the cluster's saved statements to `restore`, and opens the file for more. */
 struct statement_file *statement_file_open(int dir, enum statement_file_kind, const char *cluster,
-                                           struct loop *, statement_restore *restore,
-                                           void *context);
+                                           const struct seal_keyring *, struct loop *,
+                                           statement_restore *restore, void *context);
 /* Writes what is still waiting. NULL is allowed. */
 void statement_file_close(struct statement_file *);
-/* Saves a statement within STORE_DELAY_MS, without waiting for the disk. NULL is allowed. */
+/* The next four functions save something within STORE_DELAY_MS, and do nothing for NULL. A record
+ * whose `until_wall_ms` is 0 stays until its peer's next statement or end. */
 void statement_file_add(struct statement_file *, const struct blob *statement,
                         uint64_t until_wall_ms);
+void statement_file_end(struct statement_file *, struct span peer_id);
+void statement_file_set_keys(struct statement_file *, const struct seal_keyring *);
+/* Records that the file is up to date now. `peer_count` is the number of visible peers. */
+void statement_file_checkpoint(struct statement_file *, bool is_converged, size_t peer_count);
 /* These functions work like those of the store, except that this file is always synced. */
 uint64_t statement_file_hurry(struct statement_file *);
 enum save_state statement_file_state(struct statement_file *, uint64_t mark);

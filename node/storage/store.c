@@ -49,6 +49,7 @@ struct store {
     struct loop_wake *progress;
 
     atomic_bool is_failing; /* the last attempt to write has failed */
+    _Atomic enum save_state health;
 
     /* Used only by the writing thread. */
     struct output output;
@@ -217,6 +218,16 @@ uint64_t store_epoch(const struct store *store)
 bool store_is_failing(const struct store *store)
 {
     return atomic_load(&store->is_failing);
+}
+
+void store_set_health(struct store *store, enum save_state health)
+{
+    atomic_store(&store->health, health);
+}
+
+enum save_state store_health(const struct store *store)
+{
+    return store_is_failing(store) ? SAVE_FAILED : atomic_load(&store->health);
 }
 
 int store_directory(const struct store *store)

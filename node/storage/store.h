@@ -48,6 +48,10 @@ const struct key_pair *store_identity(const struct store *);
 uint64_t store_epoch(const struct store *); /* the epoch of this run */
 /* Returns true while changes cannot be written to the disk. Any thread may call this. */
 bool store_is_failing(const struct store *);
+/* How the last probe of all the registry's files went (barriers.h): SAVE_PENDING means that the
+ * disk is slow. A failing store overrides it. Any thread may call these functions. */
+void store_set_health(struct store *, enum save_state);
+enum save_state store_health(const struct store *);
 /* Returns a descriptor of the directory, for creating other files in it. */
 int store_directory(const struct store *);
 /* Returns the content of the snapshot, to be read with mirror_walk_begin and mirror_walk_next. Call
@@ -81,5 +85,5 @@ enum save_state store_state(struct store *, uint64_t mark, bool must_sync);
 /* Sets the wake-up that is sent when store_state changes, or removes it if NULL. */
 void store_report_to(struct store *, struct loop_wake *);
 
-/* For tests: returns true if all changes have been written. */
+/* Returns true if all changes have been written. */
 bool store_is_clean(struct store *);

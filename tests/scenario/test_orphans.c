@@ -80,15 +80,16 @@ Test(orphans, nobody_knows_them_when_their_ttl_has_run)
             cr_assert_eq(cluster_heartbeat(c, i, "p"), RESULT_UNKNOWN_PEER, "at n%zu", i);
 }
 
-/* The peer's home node has restarted without its disk. A new node learns from the member list that
- * the home's old epoch has ended, but not when. It must still hide the peer at the same time as the
- * others. */
+/* The peer's home node has restarted, and crashed again before it has reissued the lease. A new
+ * node learns from the member list that the home's old epoch has ended, but not when. It must still
+ * hide the peer at the same time as the others. */
 Test(orphans, joiner_hides_an_ended_lifes_peers_when_the_others_do)
 {
     struct cluster *c = five_and_a_loss();
     cluster_run_for(c, 60000);
     cluster_restart(c, 4, DISK_KEY_ONLY);
-    cr_assert_leq(cluster_wait_everywhere(c, all_alive(), 15000), 15000U);
+    cr_assert_leq(cluster_wait_at(c, 0, member_is(4, MEMBER_ALIVE), 15000), 15000U);
+    cluster_crash(c, 4);
     join(c, 5);
     expect_everywhere(c, "p", true);
     cluster_run_for(c, GRACE_MS - 60000);

@@ -50,17 +50,18 @@ static enum exit_status status_run(const struct request *request)
     /* Add new fields at the end, since scripts rely on line numbers. Load and limits appear only
      * with --json. */
     static const struct column fields[] = {
-        {"name", "name"},           {"id", "id"},
-        {"cluster", "cluster"},     {"converged", "converged"},
-        {"members", "members"},     {"peers", "peers"},
-        {"view", "view"},           {"version", "version"},
-        {"mixed", "mixed"},         {"compatible", "compatible"},
-        {"ready", "ready"},         {"trouble", "trouble.text"},
-        {"storage", "storage"},     {"unready", "unready"},
-        {"too_old", "too_old"},     {"leaving", "leaving"},
-        {"alive", "members_alive"}, {"zone", "zone"},
-        {"http", "http"},           {"gossip", "gossip"},
-        {"started", "started_at"},  {"summary", "summary"},
+        {"name", "name"},       {"id", "id"},
+        {"cluster", "cluster"}, {"converged", "converged"},
+        {"members", "members"}, {"peers", "peers"},
+        {"view", "view"},       {"version", "version"},
+        {"mixed", "mixed"},     {"compatible", "compatible"},
+        {"ready", "ready"},     {"trouble", "trouble.text"},
+        {"storage", "storage"}, {"slow_disk", "slow_disk"},
+        {"unready", "unready"}, {"too_old", "too_old"},
+        {"leaving", "leaving"}, {"alive", "members_alive"},
+        {"zone", "zone"},       {"http", "http"},
+        {"gossip", "gossip"},   {"started", "started_at"},
+        {"summary", "summary"},
     };
     static const struct column homes[] = {
         {"HOME", "name"},     {"EPOCH", "epoch"}, {"VERSION", "version"},
@@ -142,6 +143,7 @@ const struct command command_status = {
         "  trouble       why this node cannot communicate with the others, and how to fix it\n"
         "  storage       ok, none (no --data), or failing. While disk writes are failing, the\n"
         "                node keeps running and retries, but a crash would lose recent changes\n"
+        "  slow_disk     whether saving a change has recently taken a second or more\n"
         "  too_old       whether this node needs an upgrade to read all the cluster's data\n"
         "\n"
         "The table lists each home node, which is a node that owns peer or token records, and the\n"

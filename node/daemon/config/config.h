@@ -106,6 +106,7 @@ struct node_config {
     uint32_t http_connections_max;
     uint32_t http_connections_per_address_max;
     uint32_t write_wait;
+    bool has_write_wait; /* the user has set --write-wait */
     uint32_t orphan_grace_ms;
     bool is_grace_fixed; /* the user has set --orphan-grace */
     uint32_t probe_interval_ms;

@@ -232,8 +232,8 @@ static const struct refusal refusals[RESULTS] = {
                      "have been delivered"},
     [RESULT_NOT_SAVED] =
         {503, 1,
-         "the change is visible, but a crash would lose it, because the peer's home node "
-         "cannot write to its data directory; free some disk space, or use another node"},
+         "the change is visible, but a crash would lose it, because no node could save it; "
+         "check whether the disk of the data directory is full or slow"},
     [RESULT_FORBIDDEN] = {403, 0,
                           "access token: no permission to register, renew or remove this peer"},
     [RESULT_STATIC] = {409, 0,
@@ -428,7 +428,7 @@ void api_reply(struct api *api, struct http_exchange *exchange, const struct gos
     }
     if (reply->result == RESULT_OK || reply->result == RESULT_NOT_SAVED)
         pending_log_removal(exchange);
-    if (reply->result != RESULT_OK) {
+    if (!confirmation_accept(api, exchange, reply)) {
         answer_refusal(api, exchange, reply);
         return;
     }
@@ -442,7 +442,7 @@ void api_reply(struct api *api, struct http_exchange *exchange, const struct gos
     if (route_is_write(pending->route) &&
         (pending->route != ROUTE_REGISTER || pending->is_websocket)) {
         confirmation_put_fields(api, &json, reply);
-        if (exchange->note != NULL) /* set by api_register_prepare */
+        if (exchange->note != NULL) /* set by api_register_prepare or confirmation_accept */
             writer_put_string(&json, "warning", exchange->note);
     }
     api_json_end(&json);

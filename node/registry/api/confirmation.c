@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/digits.h"
+#include "base/mem.h"
 #include "gossip/core/letter.h"
 #include "node/http/http_query.h"
 
@@ -78,6 +79,21 @@ bool confirmation_read_json(struct api *api, struct http_exchange *exchange, str
 uint32_t confirmation_wait(const struct api *api, struct http_exchange *exchange)
 {
     return pending_of(exchange)->has_wait ? pending_of(exchange)->wait : api->options.write_wait;
+}
+
+bool confirmation_accept(const struct api *api, struct http_exchange *exchange,
+                         const struct gossip_reply *reply)
+{
+    static const char warning[] = "No node could save this change, so a crash would lose it. Check "
+                                  "whether the disk of the data directory is full or slow.";
+
+    if (reply->result != RESULT_NOT_SAVED || pending_of(exchange)->has_wait ||
+        api->options.has_write_wait)
+        return reply->result == RESULT_OK;
+    size_t len = exchange->note != NULL ? strlen(exchange->note) : 0;
+    char *note = exchange->note = mem_resize(exchange->note, len + 1 + sizeof warning);
+    (void)snprintf(note + len, 1 + sizeof warning, "%s%s", len > 0 ? " " : "", warning);
+    return true;
 }
 
 static size_t unconfirmed_count(const struct gossip_reply *reply)

@@ -17,6 +17,9 @@ void confirmation_read_legacy_query(struct api *, const struct api_call *);
 /* Returns what this request's write should wait for. */
 uint32_t confirmation_wait(const struct api *, struct http_exchange *);
 
+/* Returns true if the reply counts as a success. A write that no node could save has taken effect,
+ * so it only gets a warning, unless the client or the operator has chosen a `wait`. */
+bool confirmation_accept(const struct api *, struct http_exchange *, const struct gossip_reply *);
 /* Adds the fields `confirmed` and `unconfirmed` to a response. */
 void confirmation_put_fields(struct api *, struct json_writer *, const struct gossip_reply *);
 /* Responds with status 200, the scratch buffer and the headers about the confirmation. */

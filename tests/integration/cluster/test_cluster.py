@@ -94,7 +94,7 @@ def test_a_full_disk_stops_nothing(cluster, tmp_path):
                 pass  # the disk is full
         node.wait_converged()
         for i in range(100):
-            assert node.register(f"peer-{i}").status_code in (200, 503)
+            assert node.register(f"peer-{i}").status_code == 200
         wait_until(lambda: "No space left" in node.log(), 10, "the log names the full disk")
         assert len(node.peers()) == 100
         (folder / "ballast").unlink()

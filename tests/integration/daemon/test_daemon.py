@@ -180,7 +180,7 @@ def test_a_disk_that_refuses_changes_stops_no_start_and_is_used_when_it_takes_th
     wait_until(lambda: node.said("store.write_failed"), 10, "the log says so")
     assert node.said("ports.failed") and node.said("control.failed")
     node.wait_converged()
-    assert node.register("late").status_code == 503 and "late" in node.peers()
+    assert node.register("late").status_code == 200 and "late" in node.peers()
     told = aurora("--node", node.url(""), "status")
     assert re.search("^storage +failing$", told, re.M), told
     for path in in_the_way:

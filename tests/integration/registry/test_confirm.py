@@ -260,7 +260,7 @@ def test_former_home_does_not_restore_a_replaced_record(cluster, has_saved_the_l
     new.kill()
     old.options += ["--bind", old.gossip]
     old.start(old.seeds).wait_converged(20)
-    assert ("p" in old.peers()) != has_saved_the_loss
+    assert (read_http(old) == peer("p")["address"]) != has_saved_the_loss
     wait_until(lambda: time.monotonic() > expires, 15, "the TTL has passed")
     new.options += ["--bind", new.gossip]
     new.start(new.seeds)
@@ -271,7 +271,7 @@ def test_former_home_does_not_restore_a_replaced_record(cluster, has_saved_the_l
 @pytest.mark.parametrize("count", [1, 3])
 def test_full_disk_never_makes_a_success_false(cluster, disk, count):  # noqa: F811
     """A lone node reports the failure. In a cluster, other nodes save the write instead."""
-    full = start(cluster, count)[0]
+    full = start(cluster, count, "--write-wait", "nearby")[0]
     fill(disk)
     # Enough writes to use up the rest of any block that the node's files already have.
     statuses = {f"p{n}": send(full, "POST", "/register", peer(f"p{n}")).status for n in range(60)}
@@ -324,7 +324,7 @@ def test_standby_lease_is_saved_with_the_newer_content(cluster):
 def test_unsaved_registration_returns_its_lease_token(cluster, disk):  # noqa: F811
     [node] = start(cluster, 1)
     fill(disk)
-    responses = ((n, node.post("/v1/peers", peer(f"p{n}"))) for n in range(1000))
+    responses = ((n, node.post("/v1/peers?wait=1", peer(f"p{n}"))) for n in range(1000))
     number, refusal = next(pair for pair in responses if pair[1].status_code == 503)
     headers = {"Authorization": f"Bearer {refusal.json()['lease_token']}"}
     assert node.post(f"/v1/peers/p{number}/heartbeat", {}, headers=headers).status_code == 200
@@ -334,12 +334,59 @@ def test_writes_succeed_again_when_the_disk_has_space(cluster, disk):  # noqa: F
     [node] = start(cluster, 1)
     fill(disk)
     names = (f"p{number}" for number in range(1000))
-    assert any(send(node, "POST", "/register", peer(name)).status == 503 for name in names)
+    assert any("save" in register(node, name).headers.get("X-Aurora-Warning", "") for name in names)
+    assert "save" in write(node, "DELETE", "/v1/peers/p0").body["warning"]
+    assert node.get("/v1/status").json()["storage"] == "failing"
     register(node, "unsaved", "none")
     os.unlink(disk / "ballast")
-    wait_until(lambda: send(node, "POST", "/register", peer("p")).status == 200, 15, "recovery")
+    wait_until(lambda: send(node, "POST", "/register?wait=1", peer("p")).status == 200, 15, "saved")
     crash(cluster)
     wait_until(lambda: "p" in node.peers(), 15, "restored")
+
+
+def test_stalled_disk_is_reported(cluster):
+    """Opening a named pipe blocks, like a write to a disk that does not respond."""
+    home, stalled = start(cluster, 2)
+    register(home, "p")
+    os.mkfifo(stalled.data / "deletions")
+    write(home, "DELETE", "/v1/peers/p")
+    wait_until(lambda: stalled.get("/v1/status").json()["slow_disk"], 15, "the status shows it")
+    wait_until(lambda: stalled.said("store.slow"), 15, "the log shows it")
+    assert "aurora_store_dropped_total 0" not in stalled.get("/metrics").text
+    stalled.kill()
+
+
+def test_deregistered_peer_is_not_listed_from_an_older_snapshot(cluster):
+    home, other = start(cluster, 2)
+    register(home, "p")
+    register(home, "kept")
+    snapshot = (home.data / "snapshot").read_bytes()
+    write(home, "DELETE", "/v1/peers/p")
+    home.kill()
+    other.kill()
+    (home.data / "snapshot").write_bytes(snapshot)
+    home.options += ["--join-wait", "600"]
+    home.start()
+    wait_until(lambda: "kept" in home.peers(), 15, "the saved peers are listed")
+    assert "p" not in home.peers()
+
+
+def test_rollback_keeps_orphans_and_deletions(cluster):
+    node, home = start(cluster, 2, "--join-wait", "0.1")
+    register(home, "orphan")
+    register(node, "deleted")
+    snapshot = (node.data / "snapshot").read_bytes()
+    write(node, "DELETE", "/v1/peers/deleted")
+    assert home.stop() == 0
+    wait_until(lambda: (node.data / "orphans").exists()
+               and (node.data / "orphans").read_bytes().count(b"orphan") > 1, 15, "it is an orphan")
+    for program in (releases.program(releases.RELEASES[5]), node.program):
+        assert node.stop() == 0
+        (node.data / "snapshot").write_bytes(snapshot)
+        node.program = program
+        node.start().wait_converged(20)
+        wait_until(lambda: set(node.peers()) - {"probe"} == {"orphan"}, 15, "it is restored")
+        assert not node.said("journal.damaged")
 
 
 # --- The parameter `wait` ---

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* test_statement_file.c - DATA/deletions gives a restarted core its deletions back */
+/* test_statement_file.c - what DATA/deletions and DATA/orphans give back after a restart */
 #include "node/storage/statement_file.h"
 
 #include <criterion/criterion.h>
@@ -17,10 +17,27 @@
 static struct loop *loop;
 static struct gossip *core;
 static struct statement_file *file;
+static enum statement_file_kind kind = FILE_OF_DELETIONS;
+static const char *keys = "a"; /* one letter for each key */
+static size_t restored_count;
+static uint64_t stopped_ms;
 
-static bool restore(void *context, struct span statement, uint64_t until_wall_ms)
+static void restore(void *context, struct span statement, uint64_t until_wall_ms,
+                    uint64_t stopped_wall_ms)
 {
-    return gossip_restore_deletion(context, statement, until_wall_ms);
+    restored_count++;
+    stopped_ms = stopped_wall_ms;
+    (void)gossip_restore_deletion(context, statement, until_wall_ms);
+}
+
+static const struct seal_keyring *ring_of(const char *letters)
+{
+    static struct seal_keyring ring;
+
+    seal_keyring_init(&ring, "one");
+    for (; *letters != '\0'; letters++)
+        seal_keyring_add(&ring, (uint8_t[SEAL_KEY_BYTES]){(uint8_t)*letters});
+    return &ring;
 }
 
 static void restart(const char *cluster)
@@ -30,7 +47,8 @@ static void restart(const char *cluster)
     statement_file_close(file);
     gossip_free(core);
     core = core_sample("node", 0, &own, NULL);
-    file = statement_file_open(folder_at, FILE_OF_DELETIONS, cluster, loop, restore, core);
+    restored_count = 0;
+    file = statement_file_open(folder_at, kind, cluster, ring_of(keys), loop, restore, core);
 }
 
 static void begin(void)
@@ -91,15 +109,67 @@ Test(statement_file, another_cluster_does_not_get_them)
     cr_assert(has("p"));
 }
 
+Test(statement_file, survives_a_key_rotation_but_not_a_move)
+{
+    add("p", clock_wall_ms() + HOUR_MS);
+    keys = "ba";
+    restart("one");
+    keys = "b";
+    restart("one");
+    statement_file_set_keys(file, ring_of("cb"));
+    keys = "c";
+    restart("one");
+    cr_assert(has("p"));
+    keys = "x";
+    restart("one");
+    add("q", clock_wall_ms() + HOUR_MS);
+    cr_assert_not(has("p"));
+    restart("one");
+    cr_assert(has("q") && !has("p"));
+}
+
+Test(statement_file, keeps_one_entry_per_peer)
+{
+    for (int i = 0; i < 2000; i++)
+        add("p", clock_wall_ms() + HOUR_MS);
+    statement_file_close(file);
+    file = NULL;
+    cr_assert_lt(folder_size("deletions"), 300U);
+    restart("one");
+    cr_assert(has("p"));
+}
+
+Test(statement_file, copies_keep_the_time_of_their_run_until_a_later_one_converges)
+{
+    uint64_t began_ms = clock_wall_ms();
+
+    kind = FILE_OF_ORPHANS;
+    restart("one");
+    add("listed", 0);
+    add("ended", 0);
+    statement_file_end(file, span_of_text("ended"));
+    restart("one");
+    uint64_t first_ms = stopped_ms;
+    cr_assert(restored_count == 1 && first_ms >= began_ms);
+    for (int i = 0; i < 2000; i++)
+        statement_file_checkpoint(file, false, 1);
+    restart("one");
+    cr_assert(restored_count == 1 && stopped_ms == first_ms);
+    statement_file_checkpoint(file, true, 1);
+    statement_file_checkpoint(file, true, 1);
+    restart("one");
+    cr_assert_eq(restored_count, 0);
+}
+
 Test(statement_file, start_removes_old_records)
 {
     for (int i = 0; i < 100; i++)
-        add("old", 1);
+        add("old", HOUR_MS);
     add("needed", clock_wall_ms() + HOUR_MS);
     restart("one");
     restart("one");
     cr_assert(has("needed"));
-    cr_assert_lt(folder_size("deletions"), 300U);
+    cr_assert_lt(folder_size("deletions"), 400U);
 }
 
 Test(statement_file, truncation_loses_only_the_last_record)
@@ -108,7 +178,8 @@ Test(statement_file, truncation_loses_only_the_last_record)
 
     add("first", clock_wall_ms() + HOUR_MS);
     add("second", clock_wall_ms() + HOUR_MS);
-    restart("one");
+    statement_file_close(file);
+    file = NULL;
     folder_put("deletions", bytes, folder_read("deletions", bytes, sizeof bytes) - 5);
     restart("one");
     cr_assert(has("first"));
@@ -130,7 +201,8 @@ Test(statement_file, arbitrary_payloads_do_not_affect_valid_ones)
     printf("seed %u\n", seed[0]);
     prng_seed(&prng, seed);
     add("p", clock_wall_ms() + HOUR_MS);
-    restart("one");
+    statement_file_close(file);
+    file = NULL;
     struct span valid = span_of(bytes, folder_read("deletions", bytes, sizeof bytes));
     journal_reader_begin(&reader, valid, JOURNAL_LINES_FIRST);
     while (journal_reader_next(&reader, &record))

@@ -1,0 +1,255 @@
+// SPDX-License-Identifier: Apache-2.0
+/* copies.c - after a restart, lists other nodes' records again if the cluster has lost them */
+#include "gossip/lease/copies.h"
+
+#include "base/buffer.h"
+#include "base/mem.h"
+#include "gossip/core/core.h"
+#include "gossip/lease/lease.h"
+#include "gossip/membership/members.h"
+#include "gossip/records/conflict.h"
+#include "gossip/records/sync.h"
+#include "gossip/wire/health_data.h"
+#include "gossip/wire/peer_health.h"
+
+/* Work per millisecond, in lookups, and the cost of a signature in the same unit. */
+#define STEP_BUDGET    1024
+#define SIGNATURE_COST 16
+/* Pause between two passes over the copies, in which another node's records can arrive. */
+#define PASS_PAUSE_MS 200
+
+enum copy_state {
+    COPY_PENDING,
+    COPY_SIGNED,
+    /* Our lease is no longer needed. It stays for another pass, until all nodes have the winner. */
+    COPY_REPLACED,
+    COPY_DONE,
+};
+
+struct copy {
+    size_t at; /* offset in `bytes` */
+    uint32_t len;
+    enum copy_state state;
+    uint64_t until_ms;
+};
+
+struct copies {
+    struct timer timer; /* TIMER_COPIES */
+    /* All records share one allocation, so that freeing them returns the memory to the system. */
+    struct buffer bytes;
+    struct buffer all; /* array of struct copy, oldest first; a peer can have several */
+    struct refs by_id; /* maps a peer_id to indexes in `all`, plus 1 */
+    size_t counts[COPY_DONE + 1];
+    size_t next;          /* number of copies that the current pass has yet to visit */
+    unsigned idle_passes; /* passes since another node last supplied a record */
+};
+
+static struct copy *copy_at(const struct copies *copies, size_t index)
+{
+    return (struct copy *)(void *)copies->all.data + index;
+}
+
+static uint64_t copy_hash(const struct gossip *g, struct span peer_id)
+{
+    return hash_short(peer_id.data, peer_id.len, g->registry->hash_key);
+}
+
+void copies_add(struct gossip *g, struct span record, uint64_t left_ms)
+{
+    struct copies *copies = g->leases->copies;
+    if (copies == NULL) {
+        copies = g->leases->copies = mem_alloc(sizeof *copies);
+        buffer_init(&copies->bytes, SIZE_MAX);
+        buffer_init(&copies->all, SIZE_MAX);
+    }
+    struct copy copy = {copies->bytes.len, (uint32_t)record.len, COPY_PENDING,
+                        g->now.mono_ms + left_ms};
+    buffer_add_span(&copies->bytes, record);
+    buffer_add(&copies->all, &copy, sizeof copy);
+    copies->next = ++copies->counts[COPY_PENDING];
+    refs_add(&copies->by_id, copy_hash(g, statement_peer_id_of(record)), (uint32_t)copies->next);
+}
+
+void copies_free(struct gossip *g)
+{
+    struct copies *copies = g->leases->copies;
+    if (copies == NULL)
+        return;
+    timer_cancel(&g->timers, &copies->timer);
+    buffer_free(&copies->bytes);
+    buffer_free(&copies->all);
+    refs_free(&copies->by_id);
+    mem_free(copies);
+    g->leases->copies = NULL;
+}
+
+bool copies_are_pending(const struct gossip *g)
+{
+    return g->leases->copies != NULL && g->leases->copies->counts[COPY_PENDING] > 0;
+}
+
+/* --- One copy --- */
+
+/* Returns true if the operation is the saved record, outranks it, or ends it. Another node's lease
+ * with a lower turn does not count, because it may end sooner, unless it is a restored copy too. */
+static bool entry_settles(const struct entry *entry, const struct record *saved, bool is_signed)
+{
+    struct statement_order order = entry_order(entry);
+    uint64_t standby_seq = conflict_standby_seq(saved->seq);
+    struct deletion deletion;
+    struct record record;
+    struct health health;
+    if (order.peer_version != saved->peer.peer_version)
+        return order.peer_version > saved->peer.peer_version;
+    if (order.seq > standby_seq && order.seq >= saved->seq)
+        return true;
+    if (statement_read_deletion(blob_span(entry->blob), &deletion))
+        return order.seq + 1 >= standby_seq &&
+               (deletion.home == saved->home || deletion.reason == DELETE_DEREGISTERED);
+    if (order.seq != standby_seq || !statement_read_record(blob_span(entry->blob), &record))
+        return false;
+    /* If two nodes have signed the copy, they must not both withdraw. */
+    return record.home == saved->home ||
+           (!is_signed && health_read(&record, &health) && health_is_paused(&health));
+}
+
+bool copies_has_lost_reports(const struct gossip *g, const struct peer *peer,
+                             const struct record *saved)
+{
+    if (peer == NULL || !peer_is_visible(g, peer) || !conflict_stamps_reports(g))
+        return false;
+    struct reports known = conflict_reports(g, peer), reports = reports_of_record(saved);
+    return reports_merge(&known, &reports);
+}
+
+static bool copy_is_lost(const struct gossip *g, const struct peer *peer,
+                         const struct record *saved, bool is_signed)
+{
+    const struct entry *entry = peer == NULL ? NULL : peer_winner(g, peer);
+    while (entry != NULL && !entry_settles(entry, saved, is_signed))
+        entry = entry_next_of_peer(g, entry);
+    return entry == NULL || copies_has_lost_reports(g, peer, saved);
+}
+
+/* Returns the time of a heartbeat that would keep the peer for as long as the copy does. */
+static int64_t copy_heartbeat_ms(const struct copy *copy, const struct record *saved)
+{
+    return (int64_t)copy->until_ms - saved->peer.ttl_s * INT64_C(1000);
+}
+
+/* Takes a standby lease on the record, or extends our lease if that has the same content. */
+static enum copy_state copy_sign(struct gossip *g, const struct copy *copy, struct record record,
+                                 const struct lease *lease)
+{
+    uint8_t tail[STATEMENT_MAX_BYTES];
+    uint64_t runs_ms = copy->until_ms - g->now.mono_ms;
+    int64_t heartbeat_ms = copy_heartbeat_ms(copy, &record);
+    struct record own = {0};
+    if (lease != NULL)
+        statement_record_of(lease_record(g, lease), &own);
+    if (own.seq > record.seq || g->leases->count >= g->config.records_per_home_max)
+        return COPY_DONE;
+    record.seq = conflict_standby_seq(record.seq);
+    bool is_extension = lease != NULL && own.seq >= record.seq;
+    if (is_extension) {
+        health_data_adopt(&record, g->tag, &own, tail);
+        record.seq = own.seq;
+        heartbeat_ms = lease->heartbeat_ms;
+        if (runs_ms < peer_expires_in_ms(g, lease->peer))
+            runs_ms = peer_expires_in_ms(g, lease->peer);
+    } else {
+        health_data_adopt_orphan(&record, g->tag, tail);
+    }
+    const struct peer *peer = lease_issue(g, &record, runs_ms, heartbeat_ms);
+    if (peer == NULL)
+        return COPY_DONE;
+    lease_operation_made(g);
+    lease_report_standby(g, peer_lease(g, peer));
+    return is_extension ? COPY_DONE : COPY_SIGNED;
+}
+
+static enum copy_state copy_next_state(struct gossip *g, const struct copy *copy, bool may_sign)
+{
+    struct record saved;
+    if (copy->state == COPY_DONE || g->now.mono_ms >= copy->until_ms ||
+        !statement_read_record(span_of(g->leases->copies->bytes.data + copy->at, copy->len),
+                               &saved))
+        return COPY_DONE;
+    const struct peer *peer = registry_peer(g, saved.peer.peer_id);
+    struct lease *lease = peer == NULL ? NULL : peer_lease(g, peer);
+    bool is_lost = copy_is_lost(g, peer, &saved, copy->state != COPY_PENDING);
+    if (copy->state == COPY_PENDING)
+        return !is_lost ? COPY_DONE : may_sign ? copy_sign(g, copy, saved, lease) : COPY_PENDING;
+    /* Once a client has renewed the lease, or it has taken the lead, it is an ordinary one. */
+    if (lease == NULL || lease->heartbeat_ms != copy_heartbeat_ms(copy, &saved) ||
+        statement_order_of(blob_span(lease_record(g, lease))).seq !=
+            conflict_standby_seq(saved.seq))
+        return COPY_DONE;
+    if (is_lost || copy->state == COPY_SIGNED)
+        return is_lost ? COPY_SIGNED : COPY_REPLACED;
+    lease_end(g, lease, DELETE_EXPIRED);
+    return COPY_DONE;
+}
+
+static void copy_advance(struct gossip *g, struct copy *copy, bool may_sign)
+{
+    struct copies *copies = g->leases->copies;
+    enum copy_state before = copy->state;
+    copy->state = copy_next_state(g, copy, may_sign && !g->is_leaving);
+    copies->counts[before]--;
+    copies->counts[copy->state]++;
+    if (before == COPY_PENDING && copy->state == COPY_DONE && !may_sign)
+        copies->idle_passes = 0;
+    if (before == COPY_PENDING && !copies_are_pending(g))
+        event_status_soon(g);
+}
+
+/* --- All copies --- */
+
+/* Most nodes have the same copies, so they take turns: first the live member with the lowest tag,
+ * and then twice as many members every two passes. */
+static unsigned passes_to_wait(const struct gossip *g)
+{
+    unsigned rank = 1, passes = 1;
+    for (size_t i = 0; i < g->members->own_index; i++)
+        rank += member_is_live(g, g->members->ring[i]);
+    for (; rank > 1; rank /= 2)
+        passes += 2;
+    return passes;
+}
+
+void copies_step(struct gossip *g)
+{
+    struct copies *copies = g->leases->copies;
+    if (copies == NULL)
+        return;
+    bool may_sign = copies->idle_passes >= passes_to_wait(g);
+    for (uint64_t work = 0; work < STEP_BUDGET && copies->next > 0; work++) {
+        uint64_t version = g->registry->own->applied;
+        copy_advance(g, copy_at(copies, --copies->next), may_sign);
+        work += (g->registry->own->applied - version) * SIGNATURE_COST;
+    }
+    uint64_t pause_ms = 1;
+    if (copies->next == 0) {
+        copies->next = copies->by_id.count;
+        /* Home nodes that are still signing their own leases come first. */
+        copies->idle_passes = sync_is_complete(g) ? copies->idle_passes + 1 : 0;
+        pause_ms = copies_are_pending(g) ? PASS_PAUSE_MS : MOVED_DELAY_MS;
+    }
+    timer_set(&g->timers, &copies->timer, TIMER_COPIES, g->now.mono_ms + pause_ms);
+    if (copies->counts[COPY_DONE] == copies->by_id.count)
+        copies_free(g);
+}
+
+void copies_restore_now(struct gossip *g, struct span peer_id)
+{
+    const struct copies *copies = g->leases->copies;
+    size_t cursor = 0;
+    uint32_t number;
+    if (!copies_are_pending(g) || !sync_is_complete(g))
+        return;
+    /* Another peer with the same hash is merely restored early. */
+    while ((number = refs_next(&copies->by_id, copy_hash(g, peer_id), &cursor)) != 0)
+        if (copy_at(copies, number - 1)->state == COPY_PENDING)
+            copy_advance(g, copy_at(copies, number - 1), true);
+}
