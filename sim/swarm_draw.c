@@ -114,6 +114,13 @@ static const struct draw draws[] = {
     {SET_CLIENT_BURST, 0, 0.5, 10, LOG},
     {SET_REFUSALS, 0.3, 0, 0, EVEN},
     {SET_FALSE_REFUSAL, 0.3, 0.001, 1, LOG},
+
+    {SET_OPERATORS, 0.5, 1, 2, EVEN},
+    {SET_REPLACE, 0, 0.2, 3, LOG},
+    {SET_CRASH_ALL, 0, 0.1, 0.5, LOG},
+    {SET_POWER_CUT, 0, 0.3, 4, LOG},
+    {SET_DISK_SLOW, 0, 0.3, 6, LOG},
+    {SET_DISK_FULL, 0, 0.3, 6, LOG},
 };
 
 static double draw_value(const struct draw *draw, struct random *random)
@@ -163,6 +170,9 @@ static void fit_together(struct settings *settings, size_t nodes)
      * write. */
     for (size_t i = SET_LATER_WRITE; i <= SET_LATER_EARLY && value[SET_UPGRADE] == 0; i++)
         value[i] = 0;
+
+    /* Keep the number of clients, which determines how long a run takes. */
+    value[SET_PEERS] = ceil(value[SET_PEERS] / (1 + value[SET_OPERATORS]));
 
     /* If heartbeats were rarer than this, leases would expire between them even without faults. */
     if (value[SET_HEARTBEAT_S] > value[SET_TTL_S] / 2)

@@ -159,7 +159,7 @@ uint64_t bound_egress_bytes(uint64_t bytes_per_s, uint64_t window_us);
 #define BOUND_SLOT_BYTES    8
 #define BOUND_SLOTS_FACTOR  8
 #define BOUND_SLOTS_LEAST   128
-#define BOUND_LOGS_PER_HOME 8
+#define BOUND_LOGS_PER_HOME 64
 /* Memory for streams: 64 MiB each for outgoing and incoming bodies. */
 #define BOUND_STREAM_BYTES (2u << 26)
 /* Memory for streams per member: the queues of a stream's eight lanes, in both directions. */

@@ -18,6 +18,7 @@ enum {
     LEASE_SPARE_S = 2,      /* a lease this close to its end may already have ended */
     CLOCKS_APART_US = 1000, /* how much the nodes' clocks differ without any fault */
     CLIENTS_EVERY_S = 4,    /* each peer is checked at this interval */
+    KEY_SENT_US = 1,        /* second key in checks.requests, for the time of a registration */
 };
 
 static struct client_check *client_of(struct world *world, size_t peer)
@@ -56,6 +57,8 @@ void check_client_command(struct world *world, uint64_t request, enum check_comm
         ttl_s = TTL_DEFAULT_S;
     *map_put(&world->checks->requests, request, 0, 0) =
         (uint64_t)peer << 32 | (uint64_t)command << 24 | (ttl_s & 0xffffff);
+    if (command == CHECK_REGISTER)
+        *map_put(&world->checks->requests, request, KEY_SENT_US, 0) = world->now_us;
     if (ttl_s > client->ttl_s)
         client->ttl_s = ttl_s;
     if (ttl_s > world->checks->ttl_most_s)
@@ -67,7 +70,6 @@ void check_client_command(struct world *world, uint64_t request, enum check_comm
     }
     client->ending_us = world->now_us > 0 ? world->now_us : 1;
     client->endings++;
-    client->ending = request;
     client->expected_us = 0;
 }
 
@@ -78,11 +80,12 @@ void check_client_command(struct world *world, uint64_t request, enum check_comm
 static void registered(struct world *world, size_t node, struct client_check *client,
                        uint64_t request, uint32_t ttl_s)
 {
-    uint64_t until_us = client->acted_us + ttl_s * BOUND_SECOND_US;
+    uint64_t sent_us = *map_find(&world->checks->requests, request, KEY_SENT_US, 0);
+    uint64_t until_us = sent_us + ttl_s * BOUND_SECOND_US;
     bool is_elsewhere = client->expected_us != 0 && client->home != node;
 
-    if (client->endings > 0 || request < client->ending ||
-        (client->ending != 0 && client->acted_us < client->ending_us + CLOCKS_APART_US))
+    if (client->endings > 0 ||
+        (client->ended_us != 0 && sent_us < client->ended_us + CLOCKS_APART_US))
         return;
     if (client->expected_us == 0 || client->lease_until_us < world->now_us)
         client->since_us = world->now_us;
@@ -110,7 +113,11 @@ static void answered(struct world *world, size_t node, const struct gossip_reply
         if (reply->result == RESULT_OK && client->expected_us != 0)
             client->lease_until_us = world->now_us + reply->expires_in_ms * 1000;
         break;
-    case CHECK_DEREGISTER: client->endings--; break;
+    case CHECK_DEREGISTER:
+        client->endings--;
+        client->ended_us = world->now_us;
+        break;
+    case CHECK_REPORT: break;
     }
 }
 
@@ -138,20 +145,31 @@ static void renewed(struct world *world, size_t node, const struct gossip_event 
     client_acts(world, client_of(world, peer));
 }
 
+/* Returns true if a node that has just started may have brought back the lease or the deletion:
+ * `node` itself, the sender of the current packet, or one that had removed the peer. */
+static bool is_restored(const struct world *world, size_t node, const struct client_check *client)
+{
+    for (size_t i = 0; i < world->options.nodes && client->ending_us != 0; i++)
+        if ((i == node || i == world->heard_from || (client->removers >> (i % 64) & 1) != 0) &&
+            world->nodes[i].started_us + BOUND_COMMAND_US >= world->now_us)
+            return true;
+    return false;
+}
+
 /* When a home node reports the end of a lease, checks that a client requested it. Skipped if a
  * clock was ever wrong: a deletion with a future date also ends later registrations, and a home
- * that lost its disk learns of such a deletion late. Also skipped if a node has just
- * started, because it may have brought back the lease or the deletion. */
+ * that lost its disk learns of such a deletion late. */
 static void ended(struct world *world, size_t node, const struct gossip_event *event)
 {
     size_t peer = world_peer_of(world, event->peer.record);
 
-    if (peer != INTERN_NONE && !world->checks->had_wrong_clock &&
-        world->checks->last_start_us + BOUND_COMMAND_US < world->now_us &&
-        event->peer.home == world->nodes[node].tag &&
-        event->peer.epoch == world->nodes[node].epoch &&
-        event->peer.reason == PEER_DOWN_DEREGISTERED)
-        must_have_asked(world, node, peer, client_of(world, peer)->ending_us,
+    if (peer == INTERN_NONE || event->peer.reason != PEER_DOWN_DEREGISTERED)
+        return;
+    struct client_check *client = client_of(world, peer);
+    client->removers |= UINT64_C(1) << (node % 64);
+    if (!world->checks->had_wrong_clock && event->peer.home == world->nodes[node].tag &&
+        event->peer.epoch == world->nodes[node].epoch && !is_restored(world, node, client))
+        must_have_asked(world, node, peer, client->ending_us,
                         "was deregistered without a request from its client");
 }
 
@@ -163,7 +181,6 @@ void check_client_start(struct world *world, size_t node)
     int64_t skew_ms = world->nodes[node].skew_ms;
     bool is_back = world->nodes[node].lives > 1 && skew_ms < checks->nodes[node].skew_most_ms;
 
-    checks->last_start_us = world->now_us;
     if (skew_ms > checks->nodes[node].skew_most_ms || world->nodes[node].lives <= 1)
         checks->nodes[node].skew_most_ms = skew_ms;
     for (size_t i = 0; is_back && i < checks->client_capacity; i++)

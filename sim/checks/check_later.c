@@ -314,7 +314,8 @@ static uint64_t read_by_all(const struct world *world, size_t node)
     struct alive alive;
 
     for (size_t i = 0; gossip_member_at(core, i, &member); i++)
-        if (statement_read_alive(blob_span(member.alive), &alive) &&
+        if (member.state != MEMBER_FORGOTTEN &&
+            statement_read_alive(blob_span(member.alive), &alive) &&
             alive.protocol_version < lowest)
             lowest = alive.protocol_version;
     return lowest;

@@ -82,6 +82,17 @@ static void must_be(struct world *world, size_t node, const char *what, uint64_t
                      what, bound);
 }
 
+/* A deletion is kept for a day if its home node was out of reach. That allows one more for each
+ * peer, but none in a cluster that has never had a fault or a restart. */
+static uint64_t lasting_deletes_max(const struct world *world)
+{
+    for (size_t i = 0; i < world->options.nodes; i++)
+        if (world->nodes[i].lives > 1 || world->nodes[i].core == NULL ||
+            world->nodes[i].processor > 0 || world_had_fault(world, i, 0))
+            return world->peer_ids.count;
+    return 0;
+}
+
 static void check_counts(struct world *world, size_t node, const struct gossip_memory *memory)
 {
     const struct checks *checks = world->checks;
@@ -95,9 +106,9 @@ static void check_counts(struct world *world, size_t node, const struct gossip_m
     must_be(world, node, "logs", memory->logs, BOUND_LOGS_PER_HOME * memory->members);
     must_be(world, node, "records", memory->records,
             records.live + checks->operations - records.operations + SPARE);
-    /* A joining node copies deletions from others and restarts their retention time, so check the
-     * number of deletions only if no node has started or stopped recently. Those whose home node
-     * was out of reach are kept for a day, which is longer than a simulation. */
+    must_be(world, node, "deletes for a day", memory->lasting_deletes,
+            lasting_deletes_max(world) + SPARE);
+    /* A joining node copies deletions from others, and may keep them for longer than those do. */
     if (checks->changes == deletes.changes)
         must_be(world, node, "deletes", memory->deletes - memory->lasting_deletes,
                 checks->operations - deletes.operations + SPARE);

@@ -10,6 +10,8 @@
 
 #include "sim/base/memory.h"
 
+#include <stdio.h>
+
 enum { COMPARE_EVERY_S = 2 };
 
 static const struct seen_peer *listing(const struct world *world, size_t node, size_t number)
@@ -17,8 +19,8 @@ static const struct seen_peer *listing(const struct world *world, size_t node, s
     return observe_peer(&world->nodes[node].seen, number);
 }
 
-static void peer_failed(struct world *world, size_t node, enum invariant which, size_t number,
-                        const char *what, size_t other)
+void check_registry_failed(struct world *world, size_t node, enum invariant which, size_t number,
+                           const char *what, size_t other)
 {
     struct span id = intern_name(&world->peer_ids, number);
 
@@ -26,56 +28,66 @@ static void peer_failed(struct world *world, size_t node, enum invariant which, 
                  other);
 }
 
-static enum invariant invariant_of(const struct model_peer *peer, size_t write)
+/* Returns I40 if a deregistration may be the newest known write, and otherwise I39. */
+static enum invariant invariant_of(const struct model_peer *peer,
+                                   const struct model_knowledge *knows)
 {
-    return peer->writes[write].kind == REQUEST_DEREGISTER ? I40 : I39;
+    WRITE_SET_FOREACH(i, peer->deregistrations) {
+        if (peer->writes[i].sent_us == knows->written_us)
+            return I40;
+    }
+    return I39;
 }
 
-/* Checks that `node`, which lists `write`, is not behind what the node `witness` has. */
-static void must_not_be_older(struct world *world, size_t node, const struct model_peer *peer,
-                              size_t write, size_t witness)
+/* Reports that `node` lists a value that is outdated at `witness`. SIZE_MAX stands for the disks of
+ * all nodes. */
+static void value_failed(struct world *world, size_t node, const struct model_peer *peer,
+                         enum field field, size_t witness)
 {
-    size_t newest = peer->replicas[witness].write;
-    bool is_deregistered = invariant_of(peer, newest) == I40;
-    bool is_repeated = !is_deregistered && peer->writes[write].port == peer->writes[newest].port;
+    static const char *const names[FIELDS] = {"registration", "health", "kept report",
+                                              "maintenance"};
+    const struct model_knowledge *knows =
+        witness == SIZE_MAX ? &peer->saved : &peer->replicas[witness].knows;
+    enum invariant which = field == FIELD_REGISTRATION ? invariant_of(peer, knows) : I39;
+    struct span id = intern_name(&world->peer_ids, peer->number);
+    char where[32] = "been saved";
 
-    if (!is_repeated && !exception_may_win(peer, write, newest))
-        peer_failed(world, node, invariant_of(peer, newest), peer->number,
-                    is_deregistered ? "is listed although its deregistration had reached"
-                                    : "has old content although an update had reached",
-                    witness);
+    if (witness != SIZE_MAX)
+        snprintf(where, sizeof(where), "reached n%zu", witness);
+    check_failed(world, node, which, "peer %.*s has its old %s although a %s had %s", (int)id.len,
+                 (const char *)id.data, names[field],
+                 which == I40 ? "deregistration" : "newer write", where);
+}
+
+/* Returns true if `node` lists a running lease, and is in contact with its home node. */
+static bool lists_live_lease(const struct world *world, const struct model_peer *peer, size_t node)
+{
+    size_t home = model_listed_home(world, peer, node);
+
+    return home != SIZE_MAX && !exception_is_cut_off(world, home, node);
 }
 
 /* --- Each change of a node's list --- */
 
-/* Returns the node with the running lease whose record `node` lists, or SIZE_MAX. */
-static size_t listed_home(const struct world *world, size_t node, const struct model_peer *peer)
-{
-    const struct seen_peer *seen = listing(world, node, peer->number);
-    size_t home = seen->is_visible ? world_node_of_tag(world, seen->home) : SIZE_MAX;
-
-    if (home == SIZE_MAX)
-        return SIZE_MAX;
-    const struct model_lease *lease = &peer->replicas[home].lease;
-    bool is_listed = lease->epoch == seen->epoch && lease->version == seen->version;
-    return is_listed && model_lease_runs(world, peer, lease) ? home : SIZE_MAX;
-}
-
-void check_registry_listed(struct world *world, size_t node, const struct model_peer *peer,
+void check_registry_listed(struct world *world, size_t node, struct model_peer *peer, uint16_t port,
                            struct model_record record)
 {
-    size_t home = listed_home(world, node, peer);
+    struct model_knowledge *knows = &peer->replicas[node].knows;
 
-    check_asked(world, invariant_of(peer, peer->replicas[node].write));
-    if (!exception_is_forgotten(world, node, peer, peer->replicas[node].write, record) ||
-        (home != SIZE_MAX && !exception_is_cut_off(world, home, node)))
-        must_not_be_older(world, node, peer, record.write, node);
+    check_asked(world, peer->replicas[node].is_deregistered ? I40 : I39);
+    if (!model_is_outdated(peer, knows, FIELD_REGISTRATION, port))
+        return;
+    if (!exception_is_forgotten(world, node, peer, knows, port, record) ||
+        (lists_live_lease(world, peer, node) &&
+         port != peer->replicas[node].listed[FIELD_REGISTRATION]))
+        value_failed(world, node, peer, FIELD_REGISTRATION, node);
+    *knows = peer->saved = (struct model_knowledge){0};
 }
 
 void check_registry_removed(struct world *world, size_t node, const struct model_peer *peer,
                             enum peer_down_reason reason)
 {
-    size_t home = listed_home(world, node, peer);
+    size_t home = model_listed_home(world, peer, node);
 
     check_asked(world, I41);
     if (home == SIZE_MAX)
@@ -83,21 +95,16 @@ void check_registry_removed(struct world *world, size_t node, const struct model
     const struct model_lease *lease = &peer->replicas[home].lease;
     if (!exception_may_expire(peer, lease->write) &&
         !exception_may_remove(world, node, peer, home, reason))
-        peer_failed(world, node, I41, peer->number, "was removed before the end of its lease on",
-                    home);
-}
-
-void check_registry_renewal(struct world *world, size_t node, const struct model_peer *peer)
-{
-    if (peer->renewed_us < peer->sent_us)
-        peer_failed(world, node, I41, peer->number,
-                    "was not renewed by a heartbeat acknowledged by", node);
+        check_registry_failed(world, node, I41, peer->number,
+                              "was removed before the end of its lease on", home);
 }
 
 /* --- Nodes that are in contact and claim to be converged --- */
 
 struct group {
     size_t *nodes, count;
+    struct node_set members;
+    bool is_complete; /* all nodes belong to it */
 };
 
 static bool is_old(const struct world *world, uint64_t at_us)
@@ -105,8 +112,8 @@ static bool is_old(const struct world *world, uint64_t at_us)
     return at_us + BOUND_CATCH_UP_US <= world->now_us;
 }
 
-/* Returns true if the home node's lease obliges nodes in contact with it to list the peer. */
-static bool is_live_at(const struct world *world, const struct model_peer *peer, size_t home)
+bool check_registry_is_live_at(const struct world *world, const struct model_peer *peer,
+                               size_t home)
 {
     const struct model_lease *lease = &peer->replicas[home].lease;
 
@@ -124,45 +131,136 @@ static bool can_restore(const struct world *world, const struct group *group,
     for (size_t i = 0; lease->is_unsaved && i < group->count; i++) {
         const struct model_replica *replica = &peer->replicas[group->nodes[i]];
 
-        if (replica->write == lease->write && replica->since_us < world->nodes[home].started_us &&
+        if (replica->listed[FIELD_REGISTRATION] == peer->writes[lease->write].request.port &&
+            replica->since_us < world->nodes[home].started_us &&
             listing(world, group->nodes[i], peer->number)->home == world->nodes[home].tag)
             return true;
     }
     return !lease->is_unsaved;
 }
 
-static void compare_with_model(struct world *world, const struct group *group,
-                               const struct model_peer *peer)
+static void compare_leases(struct world *world, const struct group *group,
+                           const struct model_peer *peer)
 {
-    size_t witness = SIZE_MAX, home = SIZE_MAX, newest = 0;
+    size_t home = SIZE_MAX;
 
-    for (size_t i = 0; i < group->count; i++) {
-        size_t node = group->nodes[i];
-        const struct model_replica *replica = &peer->replicas[node];
-
-        if (replica->write > newest && is_old(world, replica->since_us)) {
-            newest = replica->write;
-            witness = node;
-        }
-        if (is_live_at(world, peer, node) && can_restore(world, group, peer, node))
-            home = node;
-    }
-    if (witness == SIZE_MAX)
-        return;
-    check_asked(world, invariant_of(peer, newest));
-    for (size_t i = 0; i < group->count; i++) {
+    for (size_t i = 0; i < group->count; i++)
+        if (check_registry_is_live_at(world, peer, group->nodes[i]) &&
+            can_restore(world, group, peer, group->nodes[i]))
+            home = group->nodes[i];
+    for (size_t i = 0; home != SIZE_MAX && i < group->count; i++) {
         size_t node = group->nodes[i];
         const struct seen_peer *seen = listing(world, node, peer->number);
-        struct model_record record = {peer->replicas[node].write, seen->home, seen->epoch};
 
-        if (seen->is_visible &&
-            (home != SIZE_MAX || !exception_is_forgotten(world, node, peer, newest, record)))
-            must_not_be_older(world, node, peer, record.write, witness);
-        if (!seen->is_visible && home != SIZE_MAX &&
-            !exception_is_held_by_liar(world, node, peer->number) &&
+        if (!seen->is_visible && !exception_is_held_by_liar(world, node, peer->number) &&
             (is_old(world, seen->since_us) || !exception_is_new_home_gone(world, node, peer, home)))
-            peer_failed(world, node, I41, peer->number, "is missing before the end of its lease on",
-                        home);
+            check_registry_failed(world, node, I41, peer->number,
+                                  "is missing before the end of its lease on", home);
+    }
+}
+
+/* After any crash, a registration that was acknowledged as saved must be listed again. */
+static void compare_saved(struct world *world, const struct group *group,
+                          const struct model_peer *peer)
+{
+    struct model_lease lease = {.write = peer->saved.registration};
+    size_t home = peer->writes[lease.write].request.node;
+
+    lease.renewed_us = peer->writes[lease.write].sent_us;
+    if (!group->is_complete || peer->has_closed || !is_old(world, lease.renewed_us) ||
+        !model_lease_runs(world, peer, &lease) || exception_may_expire(peer, lease.write) ||
+        exception_may_be_orphaned(world, &lease))
+        return;
+    for (size_t i = 0; i < group->count; i++)
+        if (!listing(world, group->nodes[i], peer->number)->is_visible)
+            check_registry_failed(world, group->nodes[i], I41, peer->number,
+                                  "is missing although it was saved through", home);
+}
+
+/* Returns true if the value that `node` lists is outdated at `witness` without an excuse. SIZE_MAX
+ * stands for the disks of all nodes. */
+static bool is_behind(const struct world *world, struct model_peer *peer, size_t node,
+                      enum field field, size_t witness)
+{
+    const struct model_replica *replica = &peer->replicas[node];
+    struct model_knowledge *knows =
+        witness == SIZE_MAX ? &peer->saved : &peer->replicas[witness].knows;
+    uint16_t value = replica->listed[field];
+
+    if (!model_is_outdated(peer, knows, field, value))
+        return false;
+    if (field != FIELD_REGISTRATION)
+        return true;
+    if (witness != SIZE_MAX && peer->replicas[witness].listed[field] != value &&
+        lists_live_lease(world, peer, witness))
+        return true;
+    if (!exception_is_forgotten(world, node, peer, knows, value, replica->record))
+        return true;
+    *knows = (struct model_knowledge){0};
+    return false;
+}
+
+/* Reports a value that has been outdated for longer than the newer one needs to arrive. That takes
+ * longer if the node that wrote it may be gone. */
+static void compare_value(struct world *world, const struct group *group, struct model_peer *peer,
+                          size_t node, enum field field)
+{
+    uint64_t *wrong_us = &peer->replicas[node].wrong_us[field];
+    uint64_t limit_us =
+        group->is_complete ? bound_visible_us(world->options.nodes) : BOUND_CATCH_UP_US;
+
+    for (size_t i = 0; i < group->count + group->is_complete; i++) {
+        size_t witness = i < group->count ? group->nodes[i] : SIZE_MAX;
+
+        if (!is_behind(world, peer, node, field, witness))
+            continue;
+        if (*wrong_us == 0)
+            *wrong_us = world->now_us;
+        if (world->now_us >= *wrong_us + limit_us)
+            value_failed(world, node, peer, field, witness);
+        return;
+    }
+    *wrong_us = 0;
+}
+
+static void knowledge_add(struct model_knowledge *sum, const struct model_knowledge *knows)
+{
+    for (enum field field = 0; field < FIELDS; field++)
+        write_set_add(&sum->outdated[field], knows->outdated[field]);
+}
+
+static void knowledge_expire(const struct world *world, struct model_knowledge *knows)
+{
+    for (enum field field = FIELD_HEALTH; field < FIELDS; field++)
+        if (exception_has_expired(world, knows, field))
+            knows->outdated[field] = (struct write_set){{0}};
+}
+
+static void compare_values(struct world *world, const struct group *group, struct model_peer *peer)
+{
+    /* Most values are outdated nowhere, which the sum shows without a comparison of each pair. */
+    struct model_knowledge sum = peer->saved;
+
+    for (size_t i = 0; i < world->options.nodes; i += world->checks->watch_every) {
+        model_extend(world, peer, i, &peer->replicas[i].knows);
+        knowledge_expire(world, &peer->replicas[i].knows);
+        knowledge_add(&sum, &peer->replicas[i].knows);
+    }
+    if (group->is_complete)
+        model_extend(world, peer, group->nodes[0], &peer->saved);
+    knowledge_expire(world, &peer->saved);
+    for (size_t i = 0; i < world->options.nodes; i += world->checks->watch_every) {
+        struct model_replica *replica = &peer->replicas[i];
+        bool is_compared = node_set_has(&group->members, i);
+
+        if (is_compared)
+            check_asked(world, replica->is_deregistered ? I40 : I39);
+        for (enum field field = 0; field < FIELDS; field++)
+            if (is_compared && replica->listed[FIELD_REGISTRATION] != 0 &&
+                model_is_outdated(peer, &sum, field, replica->listed[field]))
+                compare_value(world, group, peer, i, field);
+            else
+                replica->wrong_us[field] = 0;
     }
 }
 
@@ -185,10 +283,11 @@ static void compare_lists(struct world *world, size_t node, size_t other)
         size_t lacking = here->is_visible ? other : node;
         if (!exception_is_hidden_sooner(world, lacking, here->is_visible ? node : other, i) &&
             !exception_is_remembered_longer(world, lacking, i))
-            peer_failed(world, node, I42, i,
-                        here->is_visible ? "is listed here, but not on the converged node"
-                                         : "is not listed here, but is on the converged node",
-                        other);
+            check_registry_failed(world, node, I42, i,
+                                  here->is_visible
+                                      ? "is listed here, but not on the converged node"
+                                      : "is not listed here, but is on the converged node",
+                                  other);
     }
 }
 
@@ -203,8 +302,14 @@ void check_registry_second(struct world *world)
         if (world->nodes[i].seen.is_converged && !world_is_foreign(world, i) &&
             !exception_is_cut_off(world, i, group.count > 0 ? group.nodes[0] : i))
             group.nodes[group.count++] = i;
-    for (size_t i = 0; i < model->peer_count; i++)
-        compare_with_model(world, &group, &model->peers[i]);
+    for (size_t i = 0; i < group.count; i++)
+        node_set_add(&group.members, group.nodes[i]);
+    group.is_complete = group.count == world->options.nodes - world->options.foreign;
+    for (size_t i = 0; i < model->peer_count; i++) {
+        compare_leases(world, &group, &model->peers[i]);
+        compare_saved(world, &group, &model->peers[i]);
+        compare_values(world, &group, &model->peers[i]);
+    }
     for (size_t i = 1; i < group.count; i++)
         compare_lists(world, group.nodes[i], group.nodes[0]);
     free(group.nodes);
@@ -233,6 +338,13 @@ static bool knows_of(const struct world *world, size_t node, size_t other)
     return other != node && other < world->options.seeds;
 }
 
+static bool lists_newest(const struct model_peer *peer, size_t node)
+{
+    const struct model_replica *replica = &peer->replicas[node];
+
+    return replica->listed[FIELD_REGISTRATION] != 0 && !exception_may_expire(peer, replica->write);
+}
+
 /* Returns a node that the starting node should have received the peer from, or SIZE_MAX. If a node
  * that is no longer waiting lacks the peer too, the starting node may have synced from that one. */
 static size_t source_of(const struct world *world, size_t node, const struct model_peer *peer)
@@ -242,11 +354,11 @@ static size_t source_of(const struct world *world, size_t node, const struct mod
 
     for (size_t i = 0; i < world->options.nodes - world->options.foreign; i++) {
         const struct model_replica *replica = &peer->replicas[i];
-        const struct seen_peer *seen = listing(world, i, peer->number);
         bool is_ready = world->nodes[i].core != NULL && !is_waiting(world, i);
-        bool is_saved = is_live_at(world, peer, i) && !replica->lease.is_unsaved;
+        bool is_saved = check_registry_is_live_at(world, peer, i) && !replica->lease.is_unsaved;
 
-        if (is_ready && !(seen->is_visible && seen->since_us < world->nodes[node].started_us))
+        if (is_ready &&
+            !(lists_newest(peer, i) && replica->since_us < world->nodes[node].started_us))
             return SIZE_MAX;
         is_live |= is_saved && !exception_may_hide(world, peer, &replica->lease);
         if ((is_ready || is_saved) && knows_of(world, node, i))
@@ -268,8 +380,8 @@ void check_registry_first_claim(struct world *world, size_t node)
         size_t source = is_listed ? SIZE_MAX : source_of(world, node, peer);
 
         if (source != SIZE_MAX)
-            peer_failed(world, node, I42, peer->number,
-                        "is missing on a starting node that claims to be converged, but exists on",
-                        source);
+            check_registry_failed(
+                world, node, I42, peer->number,
+                "is missing on a starting node that claims to be converged, but exists on", source);
     }
 }

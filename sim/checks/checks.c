@@ -127,6 +127,7 @@ void checks_on_start(struct world *world, size_t node, enum disk disk)
 void checks_on_stop(struct world *world, size_t node)
 {
     check_crash_stop(world, node);
+    model_request_on_stop(world, node);
     check_egress_stop(world, node);
     check_memory_stop(world, node);
     check_later_stop(world, node);

@@ -54,7 +54,7 @@ void check_later_form(struct world *, size_t node, uint64_t version);
 void check_later_wrote(struct world *, size_t node, struct blob *statement);
 /* Runs the periodic checks. Call this once per second of virtual time. */
 void checks_on_second(struct world *);
-enum check_command { CHECK_REGISTER = 1, CHECK_HEARTBEAT, CHECK_DEREGISTER };
+enum check_command { CHECK_REGISTER = 1, CHECK_HEARTBEAT, CHECK_DEREGISTER, CHECK_REPORT };
 /* Reports a client's command before the core receives it. ttl_s is 0 except for registrations. */
 void checks_on_command(struct world *, uint64_t request, enum check_command, struct span peer_id,
                        uint32_t ttl_s);

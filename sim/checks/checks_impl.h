@@ -102,7 +102,8 @@ struct client_check {
     size_t home;             /* the node where the peer was last registered */
     uint32_t ttl_s;          /* longest ttl that the client ever requested */
     uint32_t endings;        /* number of deregistrations without a reply yet */
-    uint64_t ending;         /* request number of the last deregistration */
+    uint64_t ended_us;       /* time of the last reply to a deregistration, or 0 */
+    uint64_t removers;       /* bit `node % 64` is set if a deregistration has removed it there */
     bool is_looked_at;       /* the current registration has been checked for visibility */
     bool is_over, is_gone;   /* the lease has certainly ended; no node shows the peer */
 };
@@ -181,15 +182,14 @@ struct job_check {
 
 struct checks {
     struct node_checks *nodes;
-    uint64_t seconds;       /* seconds of virtual time so far */
-    uint64_t changes;       /* how many times nodes started or stopped */
-    uint64_t last_start_us; /* when a node last started */
-    uint64_t healed_us;     /* when the last faults ended, or 0 during faults */
-    uint64_t faults_us;     /* how long the faults lasted */
-    uint32_t ttl_most_s;    /* the longest ttl of any registration */
-    bool had_wrong_clock;   /* true if any wall clock was ever set wrong */
-    bool is_settled;        /* all views have been equal since the last faults ended */
-    struct crash *crashes;  /* stopped nodes, to be checked at their due_us */
+    uint64_t seconds;      /* seconds of virtual time so far */
+    uint64_t changes;      /* how many times nodes started or stopped */
+    uint64_t healed_us;    /* when the last faults ended, or 0 during faults */
+    uint64_t faults_us;    /* how long the faults lasted */
+    uint32_t ttl_most_s;   /* the longest ttl of any registration */
+    bool had_wrong_clock;  /* true if any wall clock was ever set wrong */
+    bool is_settled;       /* all views have been equal since the last faults ended */
+    struct crash *crashes; /* stopped nodes, to be checked at their due_us */
     size_t crash_count, crash_capacity;
     struct client_check *clients; /* state of each peer's client, indexed by peer number */
     size_t client_capacity;

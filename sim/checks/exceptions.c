@@ -1,77 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
-/* exceptions.c - what an available system cannot promise: the only exceptions to I39 to I42 */
+/* exceptions.c - what an available system cannot promise: the only exceptions to I39 to I42
+ *
+ * Each section is one sentence of the list in docs/CONCEPTS.md. */
 #include "sim/checks/checks_impl.h"
 
-/* Two writes whose nodes did not know of each other's are ordered by the nodes' clocks. Returns
- * true if `write` may therefore win against `over`, or simply is not older. */
-bool exception_may_win(const struct model_peer *peer, size_t write, size_t over)
+/* --- 1. If two nodes change the same field of a peer before either has heard of the other's
+ * change, their clocks decide, and a lease token does not prevent it. --- */
+
+/* Returns the earlier writes that may therefore win against this one. */
+struct write_set exception_clocks_decide(const struct model_peer *peer, size_t write)
 {
-    return write >= over || peer->writes[write].stamp_max_us >= peer->writes[over].stamp_min_us;
-}
+    struct write_set ahead = {{0}};
 
-/* If the newest content expires while only an older copy is renewed, the peer is removed. So a
- * lease protects the peer only if its write, `leased`, is certain to be the newest. A registration
- * that is repeated at another node is a new write. */
-bool exception_may_expire(const struct model_peer *peer, size_t leased)
-{
-    return leased != peer->write_count || exception_may_win(peer, leased - 1, leased);
-}
-
-/* A write that only one node has is lost with that node's disk, and so is a heartbeat. Returns true
- * if a restarting node no longer has its write. A node saves deregistrations and its own leases,
- * which expire by the wall clock; everything else survives only as long as some running node has
- * it. */
-bool exception_is_lost(const struct world *world, const struct model_peer *peer, size_t node,
-                       enum disk disk)
-{
-    const struct model_replica *replica = &peer->replicas[node];
-
-    return disk != DISK_LATEST || node_set_has(&world->checks->model.had_wrong_clock, node) ||
-           (peer->writes[replica->write].kind != REQUEST_DEREGISTER &&
-            replica->write != replica->lease.write);
-}
-
-/* Returns true if a restarting node cannot restore its leases, even from other nodes: it has a new
- * key, or a wrong clock may make them look expired. Only the wall clock shows how long a node was
- * down. Its own clock dates a saved lease, and any node's may date a record from the cluster. */
-bool exception_is_lease_lost(const struct world *world, size_t node, enum disk disk)
-{
-    if (disk == DISK_LATEST)
-        return node_set_has(&world->checks->model.had_wrong_clock, node);
-    return disk == DISK_NONE || world->checks->had_wrong_clock;
-}
-
-/* Returns true if `node` must have learned from the record's home node that it is outdated. */
-static bool is_known_outdated(const struct world *world, size_t node, const struct model_peer *peer,
-                              struct model_record record)
-{
-    size_t home = world_node_of_tag(world, record.home);
-
-    if (home == SIZE_MAX || world->nodes[home].tag != record.home ||
-        world->nodes[home].epoch != record.epoch)
-        return false;
-    const struct model_replica *replica = &peer->replicas[home];
-    return !exception_may_win(peer, record.write, replica->write) &&
-           replica->since_us > world->nodes[home].started_us &&
-           replica->since_us + BOUND_CATCH_UP_US <= world->now_us &&
-           !exception_is_cut_off(world, node, home) && !exception_is_cut_off(world, home, node);
-}
-
-/* A deregistration or an expiry is remembered for max(delete_keep, TTL). Returns true if `node` may
- * list an older record after that, because the record's home node has missed `write` or is out of
- * reach. No limit would be long enough: a health check can renew that lease for ever, and its node
- * cannot tell a deregistered peer from one that nobody has touched. */
-bool exception_is_forgotten(const struct world *world, size_t node, const struct model_peer *peer,
-                            size_t write, struct model_record record)
-{
-    const struct model_write *made = &peer->writes[write];
-    uint64_t keep_us = world->config.delete_keep_min_ms * UINT64_C(1000);
-
-    if (keep_us < peer->ttl_us)
-        keep_us = peer->ttl_us;
-    return world->now_us >= made->sent_us + bound_early_us(keep_us) &&
-           !calm_is_everywhere(world, made->sent_us, SIZE_MAX) &&
-           !is_known_outdated(world, node, peer, record);
+    for (size_t i = 1; i < write; i++)
+        if (peer->writes[i].stamp_max_us >= peer->writes[write].clock_min_us)
+            write_set_add(&ahead, write_set_of(i));
+    return write_set_without(ahead, peer->writes[write].follows);
 }
 
 /* Nodes forget a deletion at different times. If a wrong clock has dated it in the future, a later
@@ -86,16 +30,24 @@ bool exception_is_remembered_longer(const struct world *world, size_t node, size
            statement_kind_of(blob_span(peer.record)) == STATEMENT_DELETION;
 }
 
+/* --- 2. A node that cannot reach the others answers from what it has, and hides their peers after
+ * the grace period unless they send it heartbeats. --- */
+
+/* Returns true if the grace period may have passed since the lease's last renewal. */
+bool exception_may_be_orphaned(const struct world *world, const struct model_lease *lease)
+{
+    return world->now_us >=
+           lease->renewed_us + bound_early_us(world->config.orphan_grace_ms * UINT64_C(1000));
+}
+
 /* A peer whose home node is gone is hidden after the grace period, unless it sends a heartbeat. To
  * a node that is cut off, the home node may have been gone since before the last renewal. */
 bool exception_may_hide(const struct world *world, const struct model_peer *peer,
                         const struct model_lease *lease)
 {
-    uint64_t grace_us = world->config.orphan_grace_ms * UINT64_C(1000);
     uint64_t since_us = lease->renewed_us > BOUND_CALM_US ? lease->renewed_us - BOUND_CALM_US : 0;
 
-    return !model_lease_runs(world, peer, lease) ||
-           world->now_us >= lease->renewed_us + bound_early_us(grace_us) ||
+    return !model_lease_runs(world, peer, lease) || exception_may_be_orphaned(world, lease) ||
            !calm_is_everywhere(world, since_us, SIZE_MAX);
 }
 
@@ -158,6 +110,17 @@ bool exception_is_held_by_liar(const struct world *world, size_t node, size_t nu
            identity_is_byzantine(world, peer.home);
 }
 
+static bool has_deregistration(const struct world *world, size_t node, size_t number)
+{
+    struct gossip_peer_info peer;
+    struct deletion deletion;
+
+    return gossip_peer_find(world->nodes[node].core, intern_name(&world->peer_ids, number),
+                            &peer) &&
+           statement_read_deletion(blob_span(peer.record), &deletion) &&
+           deletion.reason == DELETE_DEREGISTERED;
+}
+
 /* Each node counts the grace period from when it lost contact with the home node. Returns true if
  * `node` may therefore have hidden a peer that `other` lists: it is cut off from a running home
  * node, or has received as much as `other` from one that is gone. */
@@ -172,7 +135,142 @@ bool exception_is_hidden_sooner(const struct world *world, size_t node, size_t o
     if (home != SIZE_MAX && world->nodes[home].core != NULL &&
         world->nodes[home].tag == seen->home && world->nodes[home].epoch == seen->epoch)
         return exception_is_cut_off(world, home, node);
-    return gossip_log_find(world->nodes[node].core, seen->home, seen->epoch, &here) &&
+    return !has_deregistration(world, node, number) &&
+           gossip_log_find(world->nodes[node].core, seen->home, seen->epoch, &here) &&
            gossip_log_find(world->nodes[other].core, seen->home, seen->epoch, &there) &&
            here.applied == there.applied && here.presence == HOME_GONE;
+}
+
+/* To a node that does not list the peer, a registration is that of a new peer. */
+bool exception_may_start_afresh(const struct model_write *write)
+{
+    return write->found.home == 0;
+}
+
+/* --- 3. A request that got no response may still take effect. --- */
+
+/* The model assumes that of each write until it is refused. Returns true if it remains possible
+ * after that, because the node may have forwarded the request and got no response itself. */
+bool exception_may_take_effect(const struct world *world, const struct model_write *write)
+{
+    return !model_is_registration(write->request.kind) && world->now_us > write->sent_us;
+}
+
+/* --- 4. A node that was away for longer than a deregistration is remembered can bring back a peer
+ * that it has kept alive. --- */
+
+/* A deregistration or an expiry is remembered for max(delete_keep, TTL). */
+bool exception_may_forget(const struct world *world, const struct model_peer *peer,
+                          const struct model_knowledge *knows)
+{
+    uint64_t keep_us = world->config.delete_keep_min_ms * UINT64_C(1000);
+
+    if (keep_us < peer->ttl_us)
+        keep_us = peer->ttl_us;
+    return world->now_us >= knows->written_us + bound_early_us(keep_us);
+}
+
+/* Returns true if `node` must have learned from the record's home node that it is outdated. */
+static bool is_known_outdated(const struct world *world, size_t node, const struct model_peer *peer,
+                              uint16_t port, struct model_record record)
+{
+    size_t home = world_node_of_tag(world, record.home);
+
+    if (home == SIZE_MAX || world->nodes[home].tag != record.home ||
+        world->nodes[home].epoch != record.epoch)
+        return false;
+    const struct model_replica *replica = &peer->replicas[home];
+    return model_is_outdated(peer, &replica->knows, FIELD_REGISTRATION, port) &&
+           replica->since_us > world->nodes[home].started_us &&
+           replica->since_us + BOUND_CATCH_UP_US <= world->now_us &&
+           !exception_is_cut_off(world, node, home) && !exception_is_cut_off(world, home, node);
+}
+
+/* Returns true if `node` may list an outdated record, because its home node has missed the newer
+ * write or is out of reach. No limit would be long enough: a health check can renew that lease for
+ * ever. If the home node was known to be unreachable, the limit is a day, which no run reaches. */
+bool exception_is_forgotten(const struct world *world, size_t node, const struct model_peer *peer,
+                            const struct model_knowledge *knows, uint16_t port,
+                            struct model_record record)
+{
+    struct write_set sources = model_sources(peer, FIELD_REGISTRATION, port);
+
+    return exception_may_forget(world, peer, knows) &&
+           !write_set_is_empty(write_set_without(sources, knows->lasting)) &&
+           !calm_is_everywhere(world, knows->written_us, SIZE_MAX) &&
+           !is_known_outdated(world, node, peer, port, record);
+}
+
+/* --- 5. If all nodes stop at once, the last second of heartbeats can be lost (after a power cut,
+ * also of writes), and the wall clock decides what has expired. ---
+ *
+ * These functions limit only what a restarting node must have by itself. What any running node has
+ * is still required of all. */
+
+/* Returns true if the node may start without something that it had saved. */
+bool exception_is_disk_lost(const struct world *world, size_t node, enum disk disk)
+{
+    return disk != DISK_LATEST || node_set_has(&world->checks->model.had_wrong_clock, node);
+}
+
+/* Returns true if a power cut may lose an acknowledged write: it is recent, and another
+ * node is down too, or cannot save it. */
+bool exception_is_unsynced(const struct world *world, const struct model_peer *peer)
+{
+    bool is_shared = false;
+
+    for (size_t i = 0; i < world->options.nodes; i++) {
+        const struct node *node = &world->nodes[i];
+
+        is_shared |=
+            node->core == NULL || node->started_us > peer->written_us || model_has_disk_fault(node);
+    }
+    return is_shared && world->now_us < peer->written_us + BOUND_SECOND_US;
+}
+
+/* Returns true if the node may no longer have its newest write. It must keep deregistrations and
+ * its own leases. */
+bool exception_is_lost(const struct world *world, const struct model_peer *peer, size_t node,
+                       enum disk disk)
+{
+    const struct model_replica *replica = &peer->replicas[node];
+
+    return exception_is_disk_lost(world, node, disk) || world->nodes[node].drive.lost_count > 0 ||
+           (!replica->is_deregistered && replica->record.home != world->nodes[node].tag);
+}
+
+/* Returns true if the node cannot restore its lease: it has a new key, or a wrong clock makes the
+ * lease look expired and no running node lists it. The node's own clock dates a saved lease, and
+ * any node's may date a record from the cluster. */
+bool exception_is_lease_lost(const struct world *world, const struct model_peer *peer, size_t node,
+                             enum disk disk)
+{
+    if (disk != DISK_LATEST)
+        return disk == DISK_NONE || world->checks->had_wrong_clock;
+    for (size_t i = 0; i < world->options.nodes; i++)
+        if (world->nodes[i].core != NULL && model_listed_home(world, peer, i) == node)
+            return false;
+    return node_set_has(&world->checks->model.had_wrong_clock, node);
+}
+
+/* --- 6. An update that expires removes the older record. --- */
+
+/* A lease therefore protects the peer only if its registration, `leased`, is certain to be the
+ * newest. A registration that is repeated at another node is a new write. */
+bool exception_may_expire(const struct model_peer *peer, size_t leased)
+{
+    struct write_set rivals = write_set_without(peer->registrations, peer->renewals);
+
+    write_set_add(&rivals, peer->deregistrations);
+    write_set_add(&rivals, peer->closes);
+    rivals = write_set_without(rivals, peer->refused);
+    rivals = write_set_without(rivals, peer->writes[leased].overrides[FIELD_REGISTRATION]);
+    return !write_set_is_empty(write_set_without(rivals, write_set_of(leased)));
+}
+
+/* A report is an update too, and may end with the last lease that has it. */
+bool exception_has_expired(const struct world *world, const struct model_knowledge *knows,
+                           enum field field)
+{
+    return world->now_us >= knows->expires_us[field];
 }

@@ -1,25 +1,23 @@
 // SPDX-License-Identifier: Apache-2.0
-/* model.c - records what clients requested, what they were told, and what each node has listed */
+/* model.c - records what each node lists, and what follows from that */
 #include "sim/checks/checks_impl.h"
 
+#include "gossip/wire/peer_health.h"
 #include "sim/base/memory.h"
 
-/* How long a forwarded command may wait at a frozen home node. */
-#define ABANDONED_US (60 * BOUND_SECOND_US)
-
-static struct model_peer *peer_by_key(struct model *model, const struct map *map, uint64_t key)
+static struct model_peer *peer_find(struct model *model, size_t number)
 {
-    const uint64_t *index = map_find(map, key, 0, 0);
+    const uint64_t *index = map_find(&model->peer_of, number, 0, 0);
 
     return index == NULL ? NULL : &model->peers[*index];
 }
 
-static struct model_peer *peer_named(struct world *world, const char *peer_id)
+struct model_peer *model_peer_named(struct world *world, const char *peer_id)
 {
     struct model *model = &world->checks->model;
     size_t number = intern_add(&world->peer_ids, span_of_text(peer_id));
 
-    if (peer_by_key(model, &model->peer_of, number) == NULL) {
+    if (peer_find(model, number) == NULL) {
         model->peers = memory_grow(model->peers, &model->peer_capacity, model->peer_count,
                                    sizeof(*model->peers));
         struct model_peer *peer = &model->peers[model->peer_count];
@@ -28,7 +26,7 @@ static struct model_peer *peer_named(struct world *world, const char *peer_id)
         peer->replicas = memory_new(world->options.nodes, sizeof(*peer->replicas));
         *map_put(&model->peer_of, number, 0, 0) = model->peer_count++;
     }
-    return peer_by_key(model, &model->peer_of, number);
+    return peer_find(model, number);
 }
 
 void model_free(struct model *model)
@@ -42,161 +40,154 @@ void model_free(struct model *model)
     map_free(&model->request_of);
 }
 
+/* --- Values and their writes --- */
+
+struct write_set model_sources(const struct model_peer *peer, enum field field, uint16_t value)
+{
+    struct write_set sources = {{0}};
+
+    if (field != FIELD_REGISTRATION)
+        return write_set_without(peer->setting[field][value], peer->refused);
+    for (size_t i = 1; i <= peer->write_count; i++)
+        if (peer->writes[i].request.port == value)
+            write_set_add(&sources, write_set_of(i));
+    return write_set_without(write_set_common(sources, peer->registrations), peer->refused);
+}
+
+bool model_is_outdated(const struct model_peer *peer, const struct model_knowledge *knows,
+                       enum field field, uint16_t value)
+{
+    struct write_set sources = model_sources(peer, field, value);
+
+    /* A kept report outlasts the registrations that override other reports. */
+    if (field == FIELD_HEALTH && value == HEALTH_UNHEALTHY &&
+        !write_set_is_empty(
+            write_set_without(model_sources(peer, FIELD_KEPT, true), knows->outdated[FIELD_KEPT])))
+        return false;
+    return write_set_is_empty(write_set_without(sources, knows->outdated[field]));
+}
+
+/* Returns the registrations that may have made this record. */
+static struct write_set sources_of(const struct model_peer *peer, const struct record *record)
+{
+    struct write_set all = model_sources(peer, FIELD_REGISTRATION, record->peer.port);
+    struct write_set dated = {{0}};
+
+    WRITE_SET_FOREACH(i, all) {
+        const struct model_write *write = &peer->writes[i];
+
+        if (write->clock_min_us / 1000 <= record->registered_at_ms &&
+            (write_set_has(peer->pending, i) ||
+             record->registered_at_ms <= write->clock_max_us / 1000))
+            write_set_add(&dated, write_set_of(i));
+    }
+    return write_set_is_empty(dated) ? all : dated;
+}
+
+void model_learn(const struct world *world, struct model_peer *peer, size_t node,
+                 struct write_set one_of)
+{
+    struct model_replica *replica = &peer->replicas[node];
+    struct model_knowledge *knows = &replica->knows;
+    size_t first = write_set_next(one_of, 0);
+
+    if (first == WRITES_MAX)
+        return;
+    const struct model_write *write = &peer->writes[first];
+    for (enum field field = 0; field < FIELDS; field++) {
+        struct write_set overridden = write->overrides[field];
+
+        WRITE_SET_FOREACH(i, one_of) {
+            overridden = write_set_common(overridden, peer->writes[i].overrides[field]);
+        }
+        if (!write_set_is_empty(write_set_without(overridden, knows->outdated[field])))
+            knows->expires_us[field] = 0;
+        write_set_add(&knows->outdated[field], overridden);
+        if (field == FIELD_REGISTRATION)
+            write_set_add(&replica->heard, write_set_common(overridden, peer->registrations));
+    }
+    if (write_set_next(one_of, first + 1) == WRITES_MAX)
+        write_set_add(&replica->heard, one_of);
+    if (write->request.kind != REQUEST_REPORT && write->sent_us > knows->written_us)
+        knows->written_us = write->sent_us;
+    model_extend(world, peer, node, knows);
+}
+
+/* --- Leases --- */
+
 bool model_lease_runs(const struct world *world, const struct model_peer *peer,
                       const struct model_lease *lease)
 {
     return lease->write != 0 && world->now_us < lease->renewed_us + bound_early_us(peer->ttl_us);
 }
 
-/* --- Requests --- */
-
-static bool is_registration(enum request_kind kind)
+size_t model_listed_home(const struct world *world, const struct model_peer *peer, size_t node)
 {
-    return kind == REQUEST_UPDATE || kind == REQUEST_REPEAT;
+    const struct model_replica *replica = &peer->replicas[node];
+
+    if (replica->listed[FIELD_REGISTRATION] == 0)
+        return SIZE_MAX;
+    size_t home = world_node_of_tag(world, replica->record.home);
+    if (home == SIZE_MAX)
+        return SIZE_MAX;
+    const struct model_lease *lease = &peer->replicas[home].lease;
+    bool is_listed =
+        lease->epoch == replica->record.epoch && lease->version == replica->record.version;
+    return is_listed && model_lease_runs(world, peer, lease) ? home : SIZE_MAX;
 }
 
-static bool is_write(enum request_kind kind)
+void model_extend(const struct world *world, const struct model_peer *peer, size_t node,
+                  struct model_knowledge *knows)
 {
-    return kind != REQUEST_HEARTBEAT && kind != REQUEST_CLOSE_OLD;
+    size_t home = model_listed_home(world, peer, node);
+
+    for (enum field field = FIELD_HEALTH; home != SIZE_MAX && field < FIELDS; field++)
+        if (!model_is_outdated(peer, knows, field, peer->replicas[node].listed[field]))
+            knows->expires_us[field] =
+                peer->replicas[home].lease.renewed_us + bound_early_us(peer->ttl_us);
 }
 
-static uint64_t wall_us(const struct world *world, size_t node)
-{
-    struct gossip_time now = world_time(world, node);
-
-    return now.wall_ms * 1000 + now.wall_rest_us;
-}
-
-static void stamp_include(struct model_write *write, uint64_t stamp_us)
-{
-    if (stamp_us < write->stamp_min_us)
-        write->stamp_min_us = stamp_us;
-    if (stamp_us > write->stamp_max_us)
-        write->stamp_max_us = stamp_us;
-}
-
-/* A deregistration may be forwarded, so any node's clock may date it. */
-static void stamp_anywhere(const struct world *world, struct model_write *write, uint64_t later_us)
-{
-    for (size_t i = 0; i < world->options.nodes; i++)
-        stamp_include(write, wall_us(world, i) + later_us);
-}
-
-static void write_add(struct world *world, size_t node, struct model_peer *peer)
-{
-    peer->writes = memory_grow(peer->writes, &peer->write_capacity, ++peer->write_count,
-                               sizeof(*peer->writes));
-    struct model_write *write = &peer->writes[peer->write_count];
-    size_t known = peer->replicas[node].write;
-
-    *write = (struct model_write){peer->pending, world->now_us, .stamp_min_us = UINT64_MAX,
-                                  .stamp_max_us = write[-1].stamp_max_us + 1};
-    write->port = write->kind == REQUEST_UPDATE ? write[-1].port % UINT16_MAX + 1 : write[-1].port;
-    write->registered_at_ms = world_time(world, node).wall_ms;
-    stamp_include(write, wall_us(world, node));
-    if (!is_registration(write->kind))
-        stamp_anywhere(world, write, 0);
-    /* A write wins against what its node lists, whatever the clocks say. */
-    if (observe_peer(&world->nodes[node].seen, peer->number)->is_visible &&
-        write->stamp_min_us <= peer->writes[known].stamp_min_us)
-        write->stamp_min_us = peer->writes[known].stamp_min_us + 1;
-}
-
-uint16_t model_request(struct world *world, size_t node, enum request_kind kind,
-                       const char *peer_id, uint32_t ttl_s)
-{
-    struct model *model = &world->checks->model;
-    struct model_peer *peer = peer_named(world, peer_id);
-
-    *map_put(&model->request_of, world->requests + 1, 0, 0) = (uint64_t)(peer - model->peers);
-    /* Closing the old connection gives up all leases that the new one has not renewed. */
-    for (size_t i = 0; kind == REQUEST_CLOSE_OLD && i < world->options.nodes; i++)
-        if (peer->replicas[i].lease.renewed_us < peer->renewed_us)
-            peer->replicas[i].lease.write = 0;
-    peer->ttl_us = ttl_s * BOUND_SECOND_US;
-    peer->has_closed |= kind == REQUEST_CLOSE || kind == REQUEST_CLOSE_OLD;
-    peer->pending = kind;
-    peer->sent_us = world->now_us;
-    if (is_write(kind))
-        write_add(world, node, peer);
-    return peer->writes[peer->write_count].port;
-}
-
-void model_abandon(struct world *world, const char *peer_id)
-{
-    struct model_peer *peer = peer_named(world, peer_id);
-
-    if (peer->pending == REQUEST_DEREGISTER || peer->pending == REQUEST_CLOSE)
-        stamp_anywhere(world, &peer->writes[peer->write_count], ABANDONED_US);
-}
-
-/* --- Replies and events --- */
-
-static size_t write_of(const struct model_peer *peer, const struct record *record)
-{
-    size_t i = peer->write_count;
-
-    while (i > 0 &&
-           !(is_registration(peer->writes[i].kind) && peer->writes[i].port == record->peer.port &&
-             peer->writes[i].registered_at_ms == record->registered_at_ms))
-        i--;
-    return i;
-}
-
-static void replica_take(const struct world *world, struct model_replica *replica, size_t write)
-{
-    if (replica->write != write)
-        replica->since_us = world->now_us;
-    replica->write = write;
-}
-
-static void on_renewed(struct model_peer *peer, size_t node, const struct blob *blob,
-                       uint64_t at_us)
+void model_renew(struct model_peer *peer, size_t node, const struct blob *blob, uint64_t at_us)
 {
     struct model_lease *lease = &peer->replicas[node].lease;
     struct record record;
 
     statement_record_of(blob, &record);
+    size_t write = write_set_next(sources_of(peer, &record), 0) % WRITES_MAX;
     bool is_same = lease->epoch == record.epoch && lease->version == record.version;
-    *lease = (struct model_lease){write_of(peer, &record),           record.epoch, record.version,
-                                  is_same ? lease->began_us : at_us, at_us,        false};
-    peer->renewed_us = at_us;
+    *lease = (struct model_lease){
+        write, record.epoch, record.version, is_same ? lease->began_us : at_us, at_us, false};
+    if (at_us > peer->renewed_us)
+        peer->renewed_us = at_us;
 }
 
-/* A registration that is repeated at its home node only renews the lease. It makes no new record,
- * but the old one now ranks as this write. */
-static void on_repeated(struct model_peer *peer, size_t renewed)
+/* Continues the node's lease on the record that it now lists, which has the registration `write`.
+ */
+static void lease_follow(const struct world *world, struct model_peer *peer, size_t node,
+                         size_t write)
 {
-    uint64_t stamp_us = peer->writes[peer->write_count--].stamp_max_us;
+    struct model_record record = peer->replicas[node].record;
+    struct model_lease *lease = &peer->replicas[node].lease;
 
-    for (size_t i = renewed; i <= peer->write_count; i++)
-        stamp_include(&peer->writes[i], stamp_us);
-}
-
-static void on_reply(struct world *world, size_t node, struct model_peer *peer,
-                     const struct gossip_reply *reply)
-{
-    bool is_forwarded = !is_registration(peer->pending) && world->now_us > peer->sent_us;
-
-    if (is_write(peer->pending) && is_forwarded)
-        stamp_anywhere(world, &peer->writes[peer->write_count], 0);
-    if (reply->result != RESULT_OK) {
-        peer->write_count -= is_write(peer->pending) && !is_forwarded;
+    if (!model_lease_runs(world, peer, lease))
         return;
-    }
-    if (peer->pending == REQUEST_HEARTBEAT) {
-        check_registry_renewal(world, node, peer);
-    } else if (peer->pending == REQUEST_REPEAT && peer->renewed_us == peer->sent_us) {
-        on_repeated(peer, peer->replicas[node].lease.write);
-    } else if (is_registration(peer->pending)) {
-        on_renewed(peer, node, reply->record, peer->sent_us);
-        replica_take(world, &peer->replicas[node], peer->write_count);
-    } else if (peer->pending == REQUEST_DEREGISTER &&
-               (!is_forwarded || peer->replicas[node].write + 1 == peer->write_count) &&
-               !observe_peer(&world->nodes[node].seen, peer->number)->is_visible) {
-        /* A node that has yet to receive the previous write may reply before it has this one. */
-        replica_take(world, &peer->replicas[node], peer->write_count);
-    }
+    /* A report changes the record, but not its lease. */
+    if (lease->write == write && record.home == world->nodes[node].tag &&
+        record.epoch == lease->epoch)
+        lease->version = record.version;
+    /* A renewal of older content carries over once its node has the newer content. */
+    if (lease->write < write && !world->checks->had_wrong_clock &&
+        lease->renewed_us > peer->writes[write].sent_us + BOUND_SECOND_US)
+        *lease =
+            (struct model_lease){write, .began_us = world->now_us, .renewed_us = lease->renewed_us};
+}
+
+/* --- Events --- */
+
+static void reports_forget(struct model_knowledge *knows)
+{
+    for (enum field field = FIELD_HEALTH; field < FIELDS; field++)
+        knows->outdated[field] = (struct write_set){{0}};
 }
 
 static void on_listed(struct world *world, size_t node, struct model_peer *peer,
@@ -204,22 +195,71 @@ static void on_listed(struct world *world, size_t node, struct model_peer *peer,
 {
     struct model_replica *replica = &peer->replicas[node];
     struct record record;
+    struct health health;
 
     statement_record_of(blob, &record);
-    size_t write = write_of(peer, &record);
+    (void)health_read(&record, &health);
+    struct model_record listed = {record.home, record.epoch, record.version};
+    uint16_t values[FIELDS] = {record.peer.port, (uint16_t)health.report.state,
+                               health.report.is_kept, health.report.is_in_maintenance};
+    if (world->trace.file != NULL)
+        trace_say(&world->trace, world->now_us, node,
+                  "model lists %.*s port=%u health=%u kept=%u maintenance=%u",
+                  (int)record.peer.peer_id.len, (const char *)record.peer.peer_id.data, values[0],
+                  values[1], values[2], values[3]);
     /* A starting node may list an old record before it has loaded the newer one. */
     if (node_set_has(&world->checks->model.has_converged, node))
-        check_registry_listed(world, node, peer,
-                              (struct model_record){write, record.home, record.epoch});
-    else if (!exception_may_win(peer, write, replica->write))
-        return;
-    replica_take(world, replica, write);
-    /* A renewal of older content carries over once its node has the newer content. */
-    if (replica->lease.write < write && model_lease_runs(world, peer, &replica->lease) &&
-        !world->checks->had_wrong_clock &&
-        replica->lease.renewed_us > peer->writes[write].sent_us + BOUND_SECOND_US)
-        replica->lease = (struct model_lease){write, .began_us = world->now_us,
-                                              .renewed_us = replica->lease.renewed_us};
+        check_registry_listed(world, node, peer, record.peer.port, listed);
+    if (replica->listed[FIELD_REGISTRATION] == 0 &&
+        exception_may_forget(world, peer, &replica->knows)) {
+        replica->heard = (struct write_set){{0}};
+        reports_forget(&replica->knows);
+        reports_forget(&peer->saved);
+    }
+    if (replica->listed[FIELD_REGISTRATION] != record.peer.port)
+        replica->since_us = world->now_us;
+    for (enum field field = 0; field < FIELDS; field++)
+        if (replica->listed[field] != values[field])
+            replica->wrong_us[field] = 0;
+    memcpy(replica->listed, values, sizeof(values));
+    replica->record = listed;
+    replica->is_deregistered = false;
+    if (record.home != world->nodes[node].tag)
+        replica->former = listed;
+    struct write_set sources = sources_of(peer, &record);
+    replica->write = write_set_next(sources, 0) % WRITES_MAX;
+    lease_follow(world, peer, node, replica->write);
+    model_learn(world, peer, node, sources);
+}
+
+/* Returns true if `node` has recently lost contact with a home node that still has the peer. */
+static bool is_home_unreachable(const struct world *world, const struct model_peer *peer,
+                                size_t node)
+{
+    struct model_record former = peer->replicas[node].former;
+    size_t home = world_node_of_tag(world, former.home);
+
+    if (home == SIZE_MAX || model_listed_home(world, peer, home) != home ||
+        !model_is_same_record(former, peer->replicas[home].record))
+        return false;
+    const struct seen_member *member =
+        observe_member(&world->nodes[node].seen, world->nodes[home].number);
+    return member->state == MEMBER_DEAD && world->now_us < member->since_us + peer->ttl_us / 2;
+}
+
+/* The event does not say which deregistration has arrived. */
+static void on_deregistered(struct world *world, size_t node, struct model_peer *peer)
+{
+    struct model_knowledge *knows = &peer->replicas[node].knows;
+    struct write_set possible = write_set_without(peer->deregistrations, peer->refused);
+    const struct model_write *last = &peer->writes[peer->write_count];
+
+    possible = write_set_without(possible, knows->outdated[FIELD_REGISTRATION]);
+    model_learn(world, peer, node, possible);
+    peer->replicas[node].is_deregistered = true;
+    if (write_set_has(possible, peer->write_count) && last->request.node == node &&
+        last->sent_us == world->now_us && is_home_unreachable(world, peer, node))
+        knows->lasting = last->overrides[FIELD_REGISTRATION];
 }
 
 static void on_removed(struct world *world, size_t node, struct model_peer *peer,
@@ -228,18 +268,13 @@ static void on_removed(struct world *world, size_t node, struct model_peer *peer
     struct model_replica *replica = &peer->replicas[node];
 
     check_registry_removed(world, node, peer, reason);
-    if (reason != PEER_DOWN_DEREGISTERED || peer->has_closed)
-        return;
-    /* The event does not say which deregistration arrived, so assume the one that may rank lowest.
-     * That is not the oldest one if a slow clock has dated a later one. */
-    size_t lowest = 0;
-    for (size_t i = 1; i <= peer->write_count; i++)
-        if (peer->writes[i].kind == REQUEST_DEREGISTER &&
-            exception_may_win(peer, i, replica->write) &&
-            (lowest == 0 || peer->writes[i].stamp_min_us < peer->writes[lowest].stamp_min_us))
-            lowest = i;
-    if (lowest != 0)
-        replica_take(world, replica, lowest);
+    memset(replica->listed, 0, sizeof(replica->listed));
+    replica->since_us = world->now_us;
+    /* Reports end with the peer. */
+    reports_forget(&replica->knows);
+    replica->heard = write_set_common(replica->heard, peer->registrations);
+    if (reason == PEER_DOWN_DEREGISTERED && !peer->has_closed)
+        on_deregistered(world, node, peer);
 }
 
 void model_event(struct world *world, size_t node, const struct gossip_event *event)
@@ -250,19 +285,16 @@ void model_event(struct world *world, size_t node, const struct gossip_event *ev
     if (model->peer_count == 0)
         return;
     switch (event->kind) {
-    case GOSSIP_EVENT_REPLY:
-        if ((peer = peer_by_key(model, &model->request_of, event->reply.request)) != NULL)
-            on_reply(world, node, peer, &event->reply);
-        break;
+    case GOSSIP_EVENT_REPLY: model_request_on_reply(world, node, &event->reply); break;
     case GOSSIP_EVENT_HEARTBEAT:
-        peer = peer_by_key(model, &model->peer_of, world_peer_of(world, event->heartbeat.record));
+        peer = peer_find(model, world_peer_of(world, event->heartbeat.record));
         if (peer != NULL)
-            on_renewed(peer, node, event->heartbeat.record, world->now_us);
+            model_renew(peer, node, event->heartbeat.record, world->now_us);
         break;
     case GOSSIP_EVENT_PEER_UP:
     case GOSSIP_EVENT_PEER_UPDATE:
     case GOSSIP_EVENT_PEER_DOWN:
-        peer = peer_by_key(model, &model->peer_of, world_peer_of(world, event->peer.record));
+        peer = peer_find(model, world_peer_of(world, event->peer.record));
         if (peer != NULL && event->kind == GOSSIP_EVENT_PEER_DOWN)
             on_removed(world, node, peer, event->peer.reason);
         else if (peer != NULL)
@@ -278,19 +310,35 @@ void model_event(struct world *world, size_t node, const struct gossip_event *ev
     }
 }
 
+void model_power_cut(struct world *world)
+{
+    struct model *model = &world->checks->model;
+
+    for (size_t i = 0; i < model->peer_count; i++)
+        if (exception_is_unsynced(world, &model->peers[i]))
+            model->peers[i].saved = (struct model_knowledge){0};
+}
+
 void model_start(struct world *world, size_t node, enum disk disk)
 {
     struct model *model = &world->checks->model;
 
     node_set_remove(&model->has_converged, node);
     for (size_t i = 0; i < model->peer_count; i++) {
-        struct model_replica *replica = &model->peers[i].replicas[node];
+        struct model_peer *peer = &model->peers[i];
+        struct model_replica *replica = &peer->replicas[node];
 
-        if (exception_is_lost(world, &model->peers[i], node, disk))
-            replica->write = 0;
-        if (exception_is_lease_lost(world, node, disk))
+        if (exception_is_disk_lost(world, node, disk))
+            peer->saved = (struct model_knowledge){0};
+        if (exception_is_lost(world, peer, node, disk))
+            replica->knows = (struct model_knowledge){0};
+        if (exception_is_lease_lost(world, peer, node, disk))
             replica->lease.write = 0;
-        if (disk != DISK_LATEST) {
+        reports_forget(&replica->knows);
+        replica->heard = (struct write_set){{0}};
+        replica->former = (struct model_record){0};
+        memset(replica->listed, 0, sizeof(replica->listed));
+        if (exception_is_disk_lost(world, node, disk) || world->nodes[node].drive.lost_count > 0) {
             replica->lease.renewed_us = replica->lease.began_us;
             replica->lease.is_unsaved = true;
         }

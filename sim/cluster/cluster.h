@@ -312,6 +312,8 @@ uint64_t cluster_ask_register_as(struct cluster *, size_t node, const struct gos
  * together. Returns the first request number. The others are consecutive. */
 uint64_t cluster_ask_register_all(struct cluster *, size_t node, const struct gossip_registration *,
                                   size_t count);
+/* The same for any commands of the kinds GOSSIP_REGISTER and GOSSIP_TELL_HOME. */
+uint64_t cluster_ask_all(struct cluster *, size_t node, struct gossip_command *, size_t count);
 uint64_t cluster_ask_home(struct cluster *, size_t node, const struct command *);
 uint64_t cluster_ask_heartbeat(struct cluster *, size_t node, const char *peer_id);
 uint64_t cluster_ask_deregister(struct cluster *, size_t node, const char *peer_id);

@@ -23,27 +23,58 @@ void cluster_set_wait(struct cluster *cluster, uint32_t wait)
     cluster->wait = wait;
 }
 
-uint64_t cluster_ask_register_all(struct cluster *cluster, size_t node,
-                                  const struct gossip_registration *registrations, size_t count)
+/* Numbers the command, and reports it to the trace and the checks. */
+static void command_announce(struct world *world, size_t node, struct gossip_command *command)
+{
+    const struct command *to_home = &command->to_home;
+    enum check_command kind = CHECK_HEARTBEAT;
+    const char *name = "heartbeat";
+
+    command->request = world_request(world);
+    if (command->kind == GOSSIP_REGISTER) {
+        const struct peer_description *peer = &command->registration->peer;
+
+        narrate_command(world, node, command->request, "register", peer->peer_id, peer->ttl_s);
+        checks_on_command(world, command->request, CHECK_REGISTER, peer->peer_id, peer->ttl_s);
+        return;
+    }
+    if (to_home->kind == COMMAND_DEREGISTER || to_home->is_farewell) {
+        kind = CHECK_DEREGISTER;
+        name = to_home->is_farewell ? "farewell" : "deregister";
+    } else if (to_home->kind == COMMAND_REPORT) {
+        kind = CHECK_REPORT;
+        name = "report";
+    }
+    narrate_command(world, node, command->request, name, to_home->peer_id, 0);
+    checks_on_command(world, command->request, kind, to_home->peer_id, 0);
+}
+
+uint64_t cluster_ask_all(struct cluster *cluster, size_t node, struct gossip_command *commands,
+                         size_t count)
 {
     struct gossip *core = core_for(cluster, node);
-    struct gossip_command commands[CLUSTER_REGISTER_MAX], *all[CLUSTER_REGISTER_MAX];
+    struct gossip_command *all[CLUSTER_REGISTER_MAX];
 
     assert(count >= 1 && count <= CLUSTER_REGISTER_MAX);
     for (size_t i = 0; i < count; i++) {
-        const struct peer_description *peer = &registrations[i].peer;
-        uint64_t request = world_request(cluster->world);
-
-        commands[i] =
-            (struct gossip_command){request, GOSSIP_REGISTER, .registration = &registrations[i]};
-        commands[i].wait = cluster->wait;
+        command_announce(cluster->world, node, &commands[i]);
         all[i] = &commands[i];
-        narrate_command(cluster->world, node, request, "register", peer->peer_id, peer->ttl_s);
-        checks_on_command(cluster->world, request, CHECK_REGISTER, peer->peer_id, peer->ttl_s);
     }
     gossip_command(core, world_time(cluster->world, node), all, count);
     host_drain(cluster->world, node);
     return commands[0].request;
+}
+
+uint64_t cluster_ask_register_all(struct cluster *cluster, size_t node,
+                                  const struct gossip_registration *registrations, size_t count)
+{
+    struct gossip_command commands[CLUSTER_REGISTER_MAX];
+
+    assert(count <= CLUSTER_REGISTER_MAX);
+    for (size_t i = 0; i < count; i++)
+        commands[i] = (struct gossip_command){
+            .kind = GOSSIP_REGISTER, .registration = &registrations[i], .wait = cluster->wait};
+    return cluster_ask_all(cluster, node, commands, count);
 }
 
 uint64_t cluster_ask_register_as(struct cluster *cluster, size_t node,
@@ -73,20 +104,10 @@ uint64_t cluster_ask_register(struct cluster *cluster, size_t node, const char *
 
 uint64_t cluster_ask_home(struct cluster *cluster, size_t node, const struct command *command)
 {
-    struct gossip *core = core_for(cluster, node);
-    uint64_t request = world_request(cluster->world);
-    struct gossip_command sent = {request, GOSSIP_TELL_HOME, .to_home = *command}, *all = &sent;
-    bool is_ending = command->kind == COMMAND_DEREGISTER || command->is_farewell;
-    const char *name = is_ending ? "deregister" : "heartbeat";
+    struct gossip_command sent = {.kind = GOSSIP_TELL_HOME, .to_home = *command};
 
-    sent.wait = command->kind == COMMAND_DEREGISTER ? cluster->wait : WAIT_NONE;
-    narrate_command(cluster->world, node, request, command->is_farewell ? "farewell" : name,
-                    command->peer_id, 0);
-    checks_on_command(cluster->world, request, is_ending ? CHECK_DEREGISTER : CHECK_HEARTBEAT,
-                      command->peer_id, 0);
-    gossip_command(core, world_time(cluster->world, node), &all, 1);
-    host_drain(cluster->world, node);
-    return request;
+    sent.wait = command->kind == COMMAND_HEARTBEAT ? WAIT_NONE : cluster->wait;
+    return cluster_ask_all(cluster, node, &sent, 1);
 }
 
 uint64_t cluster_ask_heartbeat(struct cluster *cluster, size_t node, const char *peer_id)

@@ -4,6 +4,7 @@
 
 #include "sim/base/memory.h"
 #include "sim/checks/checks.h"
+#include "sim/checks/model.h"
 #include "sim/cluster/cluster_impl.h"
 #include "sim/cluster/flap.h"
 #include "sim/world/narrate.h"
@@ -100,7 +101,9 @@ struct network_faults cluster_faults(const struct cluster *cluster)
 
 void cluster_set_clock(struct cluster *cluster, size_t node, int64_t skew_ms)
 {
+    model_request_on_clock(cluster->world, node);
     cluster->world->nodes[node].skew_ms = skew_ms;
+    model_request_on_clock(cluster->world, node);
     if (skew_ms != 0)
         checks_on_clock(cluster->world, node);
     world_fault(cluster->world, node, 'w', (uint64_t)skew_ms);

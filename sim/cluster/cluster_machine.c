@@ -3,6 +3,7 @@
  * its clocks are wrong */
 #include "sim/cluster/cluster_impl.h"
 
+#include "sim/checks/model.h"
 #include "sim/host/drive.h"
 #include "sim/host/host.h"
 #include "sim/host/work.h"
@@ -145,6 +146,7 @@ void cluster_power_cut(struct cluster *cluster, size_t index)
     struct world *world = cluster->world;
 
     trace_add(&world->trace, TRACE_FAULT, world->now_us, index, 'P', 0, 0);
+    model_power_cut(world);
     disk_save_members(&world->nodes[index].disk, world->nodes[index].core);
     host_end(world, index, false);
 }

@@ -186,6 +186,14 @@ static const struct setting_info table[SETTINGS] = {
     [SET_FALSE_REFUSAL] =
         {"false_refusal", N, "", 0, 1, 0, false, NULL,
          "probability per packet of a false \"port unreachable\" reply for a live node"},
+    [SET_OPERATORS] =
+        {"operators", S, "", 0, 16, 0, true, NULL,
+         "number of other clients that change each peer, report its health or set maintenance"},
+    [SET_REPLACE] = FAULT("replace", "a node stops, is forgotten, and is replaced by a new one"),
+    [SET_CRASH_ALL] = FAULT("crash_all", "all nodes are killed or lose power at the same moment"),
+    [SET_POWER_CUT] = FAULT("power_cut", "a node stops and loses what its disk has not synced"),
+    [SET_DISK_SLOW] = FAULT("disk_slow", "each write to a node's disk takes up to four seconds"),
+    [SET_DISK_FULL] = FAULT("disk_full", "a node's disk is full"),
 };
 
 #undef W

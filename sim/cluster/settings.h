@@ -114,6 +114,13 @@ enum setting {
      * seed their random generators. */
     SET_REFUSALS,
     SET_FALSE_REFUSAL,
+    SET_OPERATORS, /* belongs to GROUP_SCENARIO */
+    /* These belong to GROUP_FAULT. */
+    SET_REPLACE,
+    SET_CRASH_ALL,
+    SET_POWER_CUT,
+    SET_DISK_SLOW,
+    SET_DISK_FULL,
 
     SETTINGS,
     SETTINGS_FAULTS /* stands for all of GROUP_FAULT in a list of settings */

@@ -11,6 +11,7 @@
 #define EACH_SCENARIO(IT) \
     IT(idle) \
     IT(storm) \
+    IT(writes) \
     IT(converge) \
     IT(detect) \
     IT(limits) \

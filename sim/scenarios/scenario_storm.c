@@ -3,8 +3,7 @@
 #include "sim/scenarios/grid.h"
 #include "sim/scenarios/storm.h"
 
-static void tell_faults(const struct run *run, const struct outcome *outcomes,
-                        struct report *report)
+void storm_tell_faults(const struct run *run, const struct outcome *outcomes, struct report *report)
 {
     struct sheet *sheet = report_sheet(report, "faults", "fault|setting:g|times");
 
@@ -41,7 +40,7 @@ static void plot_samples(const struct outcome *outcome, struct report *report)
 
 static void storm_tell(const struct run *run, const struct outcome *outcomes, struct report *report)
 {
-    tell_faults(run, outcomes, report);
+    storm_tell_faults(run, outcomes, report);
     plot_samples(outcomes, report);
 }
 
@@ -53,7 +52,7 @@ const struct scenario scenario_storm = {
     .nodes = 8,
     .takes = TAKES({SET_REPETITIONS, 0}, {SET_PEERS, 0}, {SET_TTL_S, 0}, {SET_HEARTBEAT_S, 0},
                    {SET_OPERATIONS_PER_S, 0}, {SET_CHURN_PER_MIN, 0}, {SET_TRAITORS, 0},
-                   {SET_FAULTS_S, 0}, {SETTINGS_FAULTS, 0}),
+                   {SET_FAULTS_S, 0}, {SET_OPERATORS, 0}, {SETTINGS_FAULTS, 0}),
     .change = storm_add_others,
     .starts_itself = true,
     .values = STORM_VALUES,

@@ -126,7 +126,8 @@ static void run_event(struct storm *storm, struct storm_event *event)
     case EVENT_NODE_START: storm_start_node(storm, ((struct storm_start *)event)->node); break;
     case EVENT_FAULT_START: storm_fault_next(storm, (struct storm_source *)event); break;
     case EVENT_FAULT_END: storm_fault_over(storm, (struct fault *)event); break;
-    case EVENT_CLIENT: storm_client_step(storm, (struct storm_client *)event); break;
+    case EVENT_CLIENT: storm_peer_step(storm, (struct storm_client *)event); break;
+    case EVENT_UNREAD: storm_peer_read(storm, (struct storm_unread *)event); break;
     case EVENT_OPERATION: storm_operate(storm); break;
     case EVENT_LOOK: storm_look(storm); break;
     case EVENT_SAMPLE: take_sample(storm); break;
@@ -278,6 +279,7 @@ void storm_live(struct cell *cell, struct cluster *cluster)
     storm_faults_free(storm);
     heap_free(&storm->schedule);
     free(storm->starts);
+    free(storm->peers);
     free(storm->clients);
     free(storm->is_copy);
     free(storm->visible_ms);

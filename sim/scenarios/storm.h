@@ -37,3 +37,5 @@ enum storm_value {
 void storm_add_others(const struct run *, struct cluster_options *);
 /* Runs one world with random faults, and stores the measurements. */
 void storm_live(struct cell *, struct cluster *);
+/* Reports how often each fault occurred. */
+void storm_tell_faults(const struct run *, const struct outcome *outcomes, struct report *);

@@ -451,6 +451,11 @@ const struct fault_kind fault_kinds[] = {
     {SET_UPGRADE, RATE, storm_later_upgrade, start_again, 0.5, 10, 0},
     {SET_LATER_WRITE, RATE, storm_later_write, NULL, 0, 0, 0},
     {SET_LATER_EARLY, RATE, storm_later_write, NULL, 0, 0, 0},
+    {SET_REPLACE, RATE, storm_machine_retire, storm_machine_replace, 1, 30, 0},
+    {SET_CRASH_ALL, RATE, storm_machine_crash_all, storm_machine_start_all, 0.01, 20, 0},
+    {SET_POWER_CUT, RATE, storm_machine_cut_power, start_again, 0.01, 60, 0},
+    {SET_DISK_SLOW, RATE, storm_machine_break_disk, storm_machine_repair_disk, 5, 90, 0},
+    {SET_DISK_FULL, RATE, storm_machine_break_disk, storm_machine_repair_disk, 5, 90, 0},
 };
 const size_t fault_kind_count = sizeof(fault_kinds) / sizeof(*fault_kinds);
 

@@ -15,6 +15,7 @@ struct storm_event {
         EVENT_FAULT_START,    /* begins the next fault of one kind */
         EVENT_FAULT_END,      /* ends a fault */
         EVENT_CLIENT,         /* a client reads a reply, or sends its next request */
+        EVENT_UNREAD,         /* a node that has thawed reads a request */
         EVENT_OPERATION,      /* performs a random registration, heartbeat or deregistration */
         EVENT_LOOK,           /* measures how far a registration has spread */
         EVENT_SAMPLE,         /* records values for the plots */
@@ -44,11 +45,8 @@ struct fault {
     int64_t off_ms; /* change to the node's wall clock */
 };
 
-/* A client that behaves like a real program. It sends one request at a time, and is the only one
- * that uses its peer, so that the reference model can judge the result (model.h). */
-struct storm_client {
-    struct storm_event event;
-    struct random random;
+/* A peer that the reference model follows (model.h). */
+struct storm_peer {
     char id[STORM_ID_BYTES];
     enum client_kind {
         CLIENT_PLAIN = 0,
@@ -59,18 +57,30 @@ struct storm_client {
     } kind;
     uint8_t token_hash[LEASE_TOKEN_HASH_BYTES];
     struct key_pair key;
-    uint64_t peer_version;
-    double move_chance;  /* probability that a request goes to a random node */
-    double write_chance; /* probability that a request is more than a heartbeat */
-    /* The request that awaits a reply, or 0, with its kind, its node and that node's start count.
-     */
-    uint64_t request;
-    enum request_kind sent;
-    size_t node;
-    uint64_t life, sent_us;
+    uint16_t port; /* of the latest update, which is also a self-certifying peer's version */
+    struct storm_client *clients; /* the peer's own program, followed by its operators */
+};
+
+/* A client that behaves like a real program, and sends one request at a time. */
+struct storm_client {
+    struct storm_event event;
+    struct random random;
+    struct storm_peer *peer;
+    double move_chance;        /* probability that a request goes to a random node */
+    double write_chance;       /* probability that a request is more than a heartbeat */
+    struct model_request sent; /* the latest request */
+    /* Its number if it awaits a reply, or 0. Also the start count of its node. */
+    uint64_t request, life, sent_us;
+    /* A request that waits in the socket of a frozen node, unless its kind is 0. */
+    struct storm_unread {
+        struct storm_event event;
+        struct storm_client *client;
+        struct model_request request;
+        uint64_t life;
+    } unread;
     size_t connected;       /* the node that last accepted a request, or SIZE_MAX */
     enum request_kind next; /* the next request if a fault has chosen it, or 0 */
-    bool must_move, is_registered, is_silent;
+    bool must_move, is_waiting, is_registered, is_silent;
 };
 
 struct storm {
@@ -87,6 +97,8 @@ struct storm {
     bool *is_copy; /* true for each node that runs with a copied key */
     size_t liars[16];
     size_t liar_count;
+    struct storm_peer *peers;
+    size_t peer_names; /* how many IDs they have had */
     struct storm_client *clients;
     size_t client_count;
     /* Events that perform random operations, measure how a registration spreads, and take samples
@@ -141,10 +153,19 @@ void storm_fault_over(struct storm *, struct fault *);
 void storm_faults_heal(struct storm *);
 void storm_faults_free(struct storm *);
 
+/* --- storm_peer.c --- */
+
+/* Reports the request to the model, and sends it. Returns its number. */
+uint64_t storm_peer_send(struct cluster *, const struct storm_peer *, const struct model_request *);
+void storm_peers_start(struct storm *);
+void storm_peer_step(struct storm *, struct storm_client *);
+void storm_peer_read(struct storm *, struct storm_unread *);
+/* Makes a client send this request now, or as its next one if it is waiting for a reply. */
+void storm_peer_prompt(struct storm *, struct storm_client *, enum request_kind, bool must_move);
+
 /* --- storm_client.c --- */
 
 void storm_clients_start(struct storm *);
-void storm_client_step(struct storm *, struct storm_client *);
 void storm_operate(struct storm *);
 void storm_look(struct storm *);
 /* Begin and end the faults of clients, for use in struct fault_kind. */
@@ -155,6 +176,16 @@ bool client_begin_anywhere(struct storm *, struct fault *, struct random *);
 bool client_begin_twice(struct storm *, struct fault *, struct random *);
 bool client_begin_two_nodes(struct storm *, struct fault *, struct random *);
 bool client_begin_burst(struct storm *, struct fault *, struct random *);
+
+/* --- storm_machine.c: begin and end functions for struct fault_kind --- */
+
+bool storm_machine_retire(struct storm *, struct fault *, struct random *);
+void storm_machine_replace(struct storm *, struct fault *);
+bool storm_machine_cut_power(struct storm *, struct fault *, struct random *);
+bool storm_machine_crash_all(struct storm *, struct fault *, struct random *);
+void storm_machine_start_all(struct storm *, struct fault *);
+bool storm_machine_break_disk(struct storm *, struct fault *, struct random *);
+void storm_machine_repair_disk(struct storm *, struct fault *);
 
 /* --- storm_later.c: begin functions for struct fault_kind --- */
 

@@ -26,6 +26,8 @@ const char trace_legend[] =
     "#             peer-up, peer-update, peer-down, heartbeat, lease-end, home, log, status,\n"
     "#             epoch, conflict, joined, alone, left or reply\n"
     "#   fault     the simulator injects a fault: cut, paused, blocked, clock, ...\n"
+    "#   model     the reference model records a write, its reply, or the values that a node "
+    "lists\n"
     "#   traitor   a malicious member that holds the cluster key misbehaves\n"
     "#   later     a node with a newer release writes a format that older nodes cannot read\n"
     "# Nodes of another cluster and unknown senders are numbered from 16384.\n"

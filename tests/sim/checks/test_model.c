@@ -3,7 +3,7 @@
  *
  * The cores behave correctly here. The tests send the model the events that a faulty core would. */
 #include "sim/checks/checks_impl.h"
-#include "sim/cluster/cluster.h"
+#include "sim/scenarios/storm_impl.h"
 
 #include <criterion/criterion.h>
 #include <stdio.h>
@@ -13,21 +13,58 @@ enum { TTL_S = 60, KEEP_S = 70, GRACE_S = 30, SPREAD_MS = 1000, SETTLE_MS = 1800
 static struct cluster *cluster;
 static struct world *world;
 static struct blob *first_record;
+static struct storm_peer printer = {.id = "printer"};
+
+static uint64_t start_request(struct model_request request)
+{
+    if (request.kind == REQUEST_UPDATE)
+        printer.port++;
+    request.port = printer.port;
+    request.ttl_s = TTL_S;
+    return storm_peer_send(cluster, &printer, &request);
+}
+
+static void complete_request(struct model_request request)
+{
+    uint64_t number = start_request(request);
+
+    do
+        cluster_run_for(cluster, SPREAD_MS);
+    while (!cluster_answer(cluster, number).is_done);
+    cr_assert_eq(cluster_answer(cluster, number).result, RESULT_OK);
+}
 
 static void send_request(size_t node, enum request_kind kind)
 {
-    struct gossip_registration registration = cluster_registration("printer", TTL_S);
-    enum gossip_result result = RESULT_OK;
+    complete_request((struct model_request){kind, .node = node});
+}
 
-    registration.peer.port = model_request(world, node, kind, "printer", TTL_S);
-    if (kind == REQUEST_HEARTBEAT)
-        result = cluster_heartbeat(cluster, node, "printer");
-    else if (kind == REQUEST_DEREGISTER)
-        result = cluster_deregister(cluster, node, "printer");
-    else
-        result = cluster_register_as(cluster, node, &registration);
-    cr_assert_eq(result, RESULT_OK);
-    cluster_run_for(cluster, SPREAD_MS);
+static void set_maintenance(size_t node, enum maintenance_change maintenance)
+{
+    complete_request((struct model_request){REQUEST_REPORT, node, .wait = WAIT_NEARBY,
+                                            .change.maintenance = maintenance});
+}
+
+/* Tells the model that a request has succeeded, which no core has received. */
+static void fake_success(struct model_request request)
+{
+    request.ttl_s = TTL_S;
+    model_request(world, "printer", &request);
+    model_request_on_reply(world, request.node,
+                           &(struct gossip_reply){.request = world_request(world)});
+}
+
+static bool overrides(size_t write, size_t earlier)
+{
+    return write_set_has(world->checks->model.peers->writes[write].overrides[FIELD_REGISTRATION],
+                         earlier);
+}
+
+static bool is_outdated_at(size_t node, size_t write)
+{
+    const struct model_replica *replica = &world->checks->model.peers->replicas[node];
+
+    return write_set_has(replica->knows.outdated[FIELD_REGISTRATION], write);
 }
 
 /* Creates three nodes, and registers a peer on node 0. */
@@ -119,21 +156,100 @@ Test(model, concurrent_writes_are_ordered_by_clocks)
     send_request(0, REQUEST_UPDATE);
     send_request(1, REQUEST_UPDATE);
     send_request(2, REQUEST_UPDATE);
-    cr_assert(exception_may_win(world->checks->model.peers, 2, 3));
-    cr_assert_not(exception_may_win(world->checks->model.peers, 3, 4));
+    cr_assert_not(overrides(3, 2));
+    cr_assert(overrides(4, 3));
+    expect_failures(I39, 0);
+}
+
+Test(model, overlapping_writes_may_take_effect_in_either_order)
+{
+    start_request((struct model_request){REQUEST_UPDATE, 1, .wait = WAIT_ALL});
+    cluster_run_for(cluster, 1);
+    send_request(2, REQUEST_UPDATE);
+    cr_assert_not(overrides(3, 2));
+    cr_assert(overrides(3, 1));
     expect_failures(I39, 0);
 }
 
 Test(model, removal_is_attributed_to_the_deregistration_that_may_rank_lowest)
 {
     cluster_isolate(cluster, 2);
-    send_request(0, REQUEST_DEREGISTER);
     send_request(0, REQUEST_UPDATE);
+    send_request(0, REQUEST_DEREGISTER);
     cluster_set_clock(cluster, 2, -60000);
-    model_request(world, 2, REQUEST_DEREGISTER, "printer", TTL_S);
-    remove_peer(2, PEER_DOWN_DEREGISTERED);
-    cr_assert_eq(world->checks->model.peers->replicas[2].write, 4);
+    send_request(2, REQUEST_DEREGISTER);
+    cr_assert(is_outdated_at(2, 1));
+    cr_assert_not(is_outdated_at(2, 2));
     expect_failures(I40, 0);
+}
+
+Test(model, lost_maintenance_is_reported)
+{
+    set_maintenance(1, MAINTENANCE_ON);
+    list_first_record(2);
+    cluster_run_for(cluster, 6000);
+    expect_failures(I39, 1);
+}
+
+Test(model, write_outside_its_scope_is_reported)
+{
+    while (model_is_in_scope(printer.port))
+        send_request(0, REQUEST_UPDATE);
+    fake_success((struct model_request){REQUEST_DEREGISTER, 1, .is_scoped = true});
+    expect_failures(I39, 1);
+}
+
+Test(model, success_of_an_abandoned_request_is_reported)
+{
+    fake_success((struct model_request){REQUEST_DEREGISTER, 1, .is_abandoned = true});
+    expect_failures(I39, 1);
+}
+
+Test(model, confirmed_write_that_no_node_shows_is_reported)
+{
+    cluster_run_for(cluster, SETTLE_MS);
+    fake_success((struct model_request){REQUEST_REPORT, 1, .wait = WAIT_NEARBY,
+                                        .change.state = HEALTH_UNHEALTHY});
+    expect_failures(I39, 1);
+}
+
+Test(model, report_that_waited_at_a_frozen_home_node_does_not_undo_a_later_one)
+{
+    cluster_pause(cluster, 0);
+    set_maintenance(1, MAINTENANCE_ON);
+    set_maintenance(1, MAINTENANCE_OFF);
+    cluster_resume(cluster, 0);
+    cluster_run_for(cluster, 2 * SETTLE_MS);
+    expect_failures(I39, 0);
+}
+
+Test(model, deregistration_is_remembered_while_the_former_home_node_is_unreachable)
+{
+    cluster_isolate(cluster, 0);
+    cluster_run_for(cluster, SETTLE_MS);
+    send_request(1, REQUEST_HEARTBEAT);
+    send_request(1, REQUEST_DEREGISTER);
+    for (int i = 0; i < 3 * KEEP_S; i++)
+        send_request(0, REQUEST_HEARTBEAT);
+    cluster_heal(cluster);
+    cluster_run_for(cluster, TTL_S * 1000);
+    expect_failures(I40, 0);
+}
+
+Test(model, new_node_gets_the_deregistration_of_a_forgotten_node)
+{
+    cluster_leave(cluster, 0);
+    cluster_run_for(cluster, SPREAD_MS);
+    send_request(1, REQUEST_DEREGISTER);
+    cluster_leave(cluster, 1);
+    cluster_run_for(cluster, 2 * SPREAD_MS);
+    cr_assert(gossip_forget(cluster_core(cluster, 2), cluster_time(cluster, 2),
+                            cluster_tag(cluster, 1), UINT64_MAX));
+    cluster_drain(cluster, 2);
+    cluster_restart(cluster, 1, DISK_NONE);
+    cluster_join(cluster, 1, 2);
+    cluster_run_for(cluster, 2 * SETTLE_MS);
+    expect_failures(I42, 0);
 }
 
 Test(model, returning_peer_is_reported)
@@ -171,8 +287,8 @@ Test(model, wrong_clock_excuses_only_the_restart_of_its_own_node)
     const struct model_peer *peer = world->checks->model.peers;
 
     cluster_set_clock(cluster, 2, 1000);
-    cr_assert_not(exception_is_lease_lost(world, 0, DISK_LATEST));
-    cr_assert(exception_is_lease_lost(world, 2, DISK_LATEST));
+    cr_assert_not(exception_is_lease_lost(world, peer, 0, DISK_LATEST));
+    cr_assert(exception_is_lease_lost(world, peer, 2, DISK_LATEST));
     send_request(1, REQUEST_DEREGISTER);
     cr_assert_not(exception_is_lost(world, peer, 1, DISK_LATEST));
     cr_assert(exception_is_lost(world, peer, 2, DISK_LATEST));
@@ -181,13 +297,11 @@ Test(model, wrong_clock_excuses_only_the_restart_of_its_own_node)
 
 Test(model, deregistration_is_lost_only_with_the_disk)
 {
-    const struct model_peer *peer = world->checks->model.peers;
-
     send_request(1, REQUEST_DEREGISTER);
     cluster_restart(cluster, 1, DISK_LATEST);
     cluster_restart(cluster, 2, DISK_KEY_ONLY);
-    cr_assert_eq(peer->replicas[1].write, 2);
-    cr_assert_eq(peer->replicas[2].write, 0);
+    cr_assert(is_outdated_at(1, 1));
+    cr_assert_not(is_outdated_at(2, 1));
     expect_failures(I40, 0);
 }
 
@@ -195,8 +309,9 @@ Test(model, own_lease_is_lost_when_the_disk_is_replaced_by_a_copy)
 {
     const struct model_peer *peer = world->checks->model.peers;
 
+    send_request(0, REQUEST_UPDATE);
     cluster_start_copy(cluster, 1, 0);
-    cr_assert_eq(peer->replicas[0].write, 0);
+    cr_assert_not(is_outdated_at(0, 1));
     cr_assert_eq(peer->replicas[0].lease.write, 0);
     expect_failures(I39, 0);
 }
