@@ -78,7 +78,7 @@ static bool report_apply(const struct gossip *g, const struct peer *peer,
     uint64_t known = conflict_known_seq(g, peer);
     uint64_t seq = command->seq != 0 ? command->seq : conflict_write_seq(g, known);
     struct reports reports = conflict_reports(g, peer);
-    struct reports change = reports_of_change(&command->change, &reports.values, seq_stamp(seq));
+    struct reports change = reports_of_change(&command->change, seq_stamp(seq));
     if (!reports_merge(&reports, &change))
         return false;
     if (!reports_put(record, &reports, g->now.wall_ms, RECORD_SLACK_BYTES, tail) ||

@@ -149,7 +149,7 @@ static void entrant_put_health(const struct gossip *g, const struct peer *peer,
     if (stamp <= reports_highest_stamp(&reports))
         stamp = reports_highest_stamp(&reports) + 1;
     struct reports change = {.values = requested.report,
-                             .stamps[REPORT_STATE] = stamp,
+                             .stamps[REPORT_STATE] = reports.values.is_kept ? 0 : stamp,
                              .stamps[REPORT_KEPT] = requested.report.is_kept ? stamp : 0,
                              .stamps[REPORT_MAINTENANCE] =
                                  requested.report.is_in_maintenance ? stamp : 0};

@@ -20,6 +20,7 @@ struct repeat {
     uint64_t request, digest, end_ms;
     uint64_t awaited[LOOKUP_MEMBERS_MAX]; /* tags of the members that have yet to agree */
     size_t awaited_count;
+    bool is_answered;          /* the client did not want to wait */
     struct gossip_reply reply; /* owns the record that the write has matched */
     struct command report;     /* zeros for a registration */
     struct record restamped;   /* for a registration */
@@ -89,8 +90,10 @@ static void repeat_end(struct gossip *g, struct repeat *repeat, bool must_write)
     } else {
         if (must_write)
             reply.result = registration_write(g, &repeat->restamped);
-        blob_retain(reply.record);
-        batch_reply(g, reply, applied_before);
+        if (!repeat->is_answered) {
+            blob_retain(reply.record);
+            batch_reply(g, reply, applied_before);
+        }
     }
     repeat_drop(g, repeat);
 }
@@ -158,6 +161,11 @@ void repeat_registration(struct gossip *g, const struct record *restamped,
 {
     struct repeat *repeat = mem_alloc(sizeof *repeat + restamped->tail.len);
     repeat->reply = reply;
+    repeat->is_answered = reply.wait == WAIT_NONE;
+    if (repeat->is_answered) {
+        blob_retain(reply.record);
+        event_reply(g, reply);
+    }
     statement_record_of(reply.record, &repeat->restamped);
     repeat->restamped.seq = restamped->seq;
     repeat->restamped.tail = restamped->tail;

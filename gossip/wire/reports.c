@@ -12,15 +12,14 @@
 
 void health_change_apply(const struct health_change *change, struct health_report *report)
 {
-    struct reports reports = {.values = *report}, changed = reports_of_change(change, report, 1);
+    struct reports reports = {.values = *report}, changed = reports_of_change(change, 1);
     (void)reports_merge(&reports, &changed);
     *report = reports.values;
 }
 
-struct reports reports_of_change(const struct health_change *change,
-                                 const struct health_report *current, uint64_t stamp)
+struct reports reports_of_change(const struct health_change *change, uint64_t stamp)
 {
-    bool is_kept = change->state == HEALTH_UNHEALTHY && (change->is_kept || current->is_kept);
+    bool is_kept = change->state == HEALTH_UNHEALTHY && change->is_kept;
     return (struct reports){
         .values = {change->state, is_kept, change->maintenance == MAINTENANCE_ON, change->reason},
         .stamps[REPORT_STATE] = change->state != HEALTH_UNKNOWN ? stamp : 0,
@@ -41,10 +40,11 @@ bool reports_merge(struct reports *reports, const struct reports *from)
 {
     const struct reports known = *reports;
     const struct reports *kept = newer_of(&known, from, REPORT_KEPT, known.values.is_kept);
-    const struct reports *state =
-        kept->values.is_kept ? kept : newer_of(&known, from, REPORT_STATE, false);
+    const struct reports *state = newer_of(&known, from, REPORT_STATE, false);
     const struct reports *maintenance =
         newer_of(&known, from, REPORT_MAINTENANCE, known.values.is_in_maintenance);
+    if (kept->values.is_kept && state->values.state != HEALTH_UNHEALTHY)
+        state = kept;
     reports->stamps[REPORT_STATE] = state->stamps[REPORT_STATE];
     reports->stamps[REPORT_KEPT] = kept->stamps[REPORT_KEPT];
     reports->stamps[REPORT_MAINTENANCE] = maintenance->stamps[REPORT_MAINTENANCE];

@@ -56,9 +56,8 @@ struct reports {
 /* The report's reason may then point into the change. */
 void health_change_apply(const struct health_change *, struct health_report *);
 
-/* Returns what a change with this stamp writes, for a peer that has the `current` values. */
-struct reports reports_of_change(const struct health_change *, const struct health_report *current,
-                                 uint64_t stamp);
+/* Returns what a change with this stamp writes. */
+struct reports reports_of_change(const struct health_change *, uint64_t stamp);
 struct reports reports_of_record(const struct record *);
 /* Takes each field that is newer in `from`. Returns true if there was one. */
 bool reports_merge(struct reports *, const struct reports *from);

@@ -329,8 +329,9 @@ struct blob *statement_of_command(const struct command *command, const struct ke
     uint32_t count = sizeof tail / sizeof *tail;
     while (count > 0 && tail[count - 1] == 0)
         count--;
-    bool has_details = command->kind == COMMAND_REPORT || command->permit.scope.len > 0 ||
-                       command->permit.action != WRITE_AS_OWNER;
+    bool has_details = command->change.state != HEALTH_UNKNOWN ||
+                       command->change.maintenance != MAINTENANCE_UNCHANGED ||
+                       command->permit.scope.len > 0 || command->permit.action != WRITE_AS_OWNER;
     struct wire_writer *writer = draft_begin(&draft, STATEMENT_COMMAND, 7 + count + has_details);
     wire_put_uint(writer, command->origin);
     wire_put_uint(writer, command->target);

@@ -79,6 +79,20 @@ static void see(struct span bytes)
     blob_release(made);
 }
 
+/* Whatever a record contains, it must read back the maintenance and the stamp that are put in. */
+static void put_maintenance(struct span bytes)
+{
+    const struct reports change = {.values.is_in_maintenance = true,
+                                   .stamps[REPORT_MAINTENANCE] = 7};
+    uint8_t room[STATEMENT_MAX_BYTES];
+    struct record record;
+
+    if (!statement_read_record(bytes, &record) || !reports_put(&record, &change, 1, 0, room))
+        return;
+    struct reports read = reports_of_record(&record);
+    require(read.values.is_in_maintenance && read.stamps[REPORT_MAINTENANCE] == 7);
+}
+
 static void forge(struct span bytes)
 {
     enum statement_kind kind = statement_kind_of(bytes);
@@ -99,6 +113,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     uint8_t *copy = guard_copy(data, size);
     read_with_all(span_of(copy, size));
     see(span_of(copy, size));
+    put_maintenance(span_of(copy, size));
     ask_again(span_of(copy, size));
     forge(span_of(copy, size));
     guard_free(copy, size);

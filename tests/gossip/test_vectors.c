@@ -186,6 +186,9 @@ static struct deletion deletion_from(const json_t *fields)
 
     if (deletion.is_signed)
         deletion.peer_version = NUMBER("peer_version");
+    if (json_object_get(fields, "text") != NULL)
+        deletion.reports = (struct reports){
+            {HEALTH_UNHEALTHY, true, true, TEXT("text")}, {1, 2, NUMBER("maintenance_stamp")}, 0};
     return deletion;
 }
 
@@ -218,6 +221,12 @@ static struct command command_from(const json_t *fields)
     }
     if (json_object_get(fields, "seq") != NULL)
         command.seq = NUMBER("seq");
+    if (json_object_get(fields, "text") != NULL) {
+        command.permit = (struct permit){TEXT("scope"), WRITE_REPORT, true, false};
+        command.permit.scope.len++;
+        command.change =
+            (struct health_change){HEALTH_UNHEALTHY, MAINTENANCE_OFF, true, TEXT("text")};
+    }
     return command;
 }
 

@@ -55,7 +55,8 @@ def elements(kind, f):
                 *([f["weight"]] if "weight" in f else [])]
     if kind == "deletion":
         return [number, f["home"], f["epoch"], f["version"], f["peer_id"], f["seq"], f["ttl_s"],
-                f["reason"], f["peer_version"]]
+                f["reason"], f["peer_version"], *(
+                    [[1, 2, f["maintenance_stamp"], 3, 1, f["text"]]] if "text" in f else [])]
     if kind == "head":
         return [number, f["home"], f["epoch"], f["version"], f["live_count"], f["root"],
                 f["wall_ms"]]
@@ -63,7 +64,9 @@ def elements(kind, f):
         since_1_2 = [f[name] for name in ("target_epoch", "keeper", "is_farewell", "seq")
                      if name in f]
         return [number, f["origin"], f["target"], f["request"], f["kind"], f["peer_id"],
-                f["token_hash"], *since_1_2]
+                f["token_hash"], *since_1_2, *(
+                    [[3, 1, 0, f["scope"].encode() + b"\0", 3, 2, f["text"]]]
+                    if "text" in f else [])]
     assert kind == "peer"
     return [number, f["peer_id"], f["address"], f["port"], f["archetypes"], f["metadata"],
             f["ttl_s"], f["peer_version"]]
@@ -154,11 +157,14 @@ def good_statements():
     yield "deletion_full", "deletion", with_(DELETION, epoch=MAX, version=MAX, peer_id="p" * 128,
                                              seq=MAX, ttl_s=86400, reason=3)
     yield "deletion_later_reason", "deletion", with_(DELETION, reason=200)
+    yield "deletion_with_reports", "deletion", with_(DELETION, maintenance_stamp=1763812900123456,
+                                                     text="new disk")
     yield "head", "head", HEAD
     yield "head_empty", "head", with_(HEAD, version=0, live_count=0)
     yield "head_full", "head", with_(HEAD, epoch=MAX, version=MAX, live_count=MAX, wall_ms=MAX)
     yield "command", "command", COMMAND
     yield "command_later_kind", "command", with_(COMMAND, kind=3)
+    yield "command_report", "command", with_(COMMAND, kind=3, scope="register:web", text="slow")
     yield "command_with_token", "command", with_(COMMAND, kind=2, token_hash=bytes(range(16)))
     yield "command_for_a_life", "command", with_(COMMAND, target_epoch=1763812900)
     yield "command_farewell", "command", with_(COMMAND, target_epoch=1763812900, keeper=2,

@@ -24,8 +24,8 @@ enum {
     SETTLE_MS = 60000,
 };
 
-/* Runs a random client command. Each peer stays on one node, so that its operations do not depend
- * on what the network delivers. */
+/* Runs a random client command. Each peer stays on one node and never repeats a registration, so
+ * that its operations do not depend on what the network delivers. */
 static void operate(struct cluster *cluster, struct random *random)
 {
     uint64_t number = random_below(random, PEERS_PER_NODE * cluster_nodes(cluster));
@@ -34,12 +34,14 @@ static void operate(struct cluster *cluster, struct random *random)
     char id[24];
 
     snprintf(id, sizeof(id), "twin-%" PRIu64, number);
+    struct gossip_registration registration = cluster_registration(id, ttl_s);
+    registration.peer.port = (uint16_t)(cluster_now_us(cluster) / 1000);
     uint64_t choice = random_below(random, 5);
     /* A request for an unknown peer would wait for the other nodes. */
     switch (cluster_sees_peer(cluster, home, id) ? choice : 2) {
     case 0: cluster_ask_deregister(cluster, home, id); break;
     case 1: cluster_ask_heartbeat(cluster, home, id); break;
-    default: cluster_ask_register(cluster, home, id, ttl_s); break;
+    default: cluster_ask_register_as(cluster, home, &registration); break;
     }
 }
 
