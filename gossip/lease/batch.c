@@ -163,6 +163,10 @@ void batch_reply(struct gossip *g, struct gossip_reply reply, uint64_t applied_b
 {
     struct leases *leases = g->leases;
     uint64_t applied = g->registry->own->applied;
+    if (reply.request == REQUEST_ANSWERED) {
+        blob_release(reply.record);
+        return;
+    }
     if (applied == applied_before || leases->batch_from == applied) {
         confirm_reply(g, reply);
         return;

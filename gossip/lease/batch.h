@@ -30,3 +30,6 @@ void batch_on_room(struct gossip *);
 /* Replies to a client once all operations after version `applied_before` have been sent. This way,
  * a confirmed registration can't be lost if this node crashes. */
 void batch_reply(struct gossip *, struct gossip_reply, uint64_t applied_before);
+/* The request number of a command whose client already has its reply. batch_reply drops the reply.
+ */
+#define REQUEST_ANSWERED UINT64_MAX

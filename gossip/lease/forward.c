@@ -158,7 +158,7 @@ static void forward_end(struct gossip *g, struct forward *forward, struct gossip
 {
     reply.request = forward->request;
     reply.wait = forward->wait;
-    confirm_reply(g, reply);
+    batch_reply(g, reply, g->registry->own->applied);
     forward_drop(g, forward);
 }
 

@@ -215,7 +215,7 @@ static bool entrant_check(struct gossip *g, struct entrant *entrant, size_t othe
         return false;
     }
     reply->result = quota_check(g, peer, registration->client, others);
-    if (peer == NULL && !registration->is_automatic &&
+    if (peer == NULL && !registration->is_automatic && registration->client != 0 &&
         g->registry->deletes_held >= g->config.deletions_max)
         reply->result = RESULT_QUOTA_CLUSTER;
     return reply->result == RESULT_OK;

@@ -20,7 +20,6 @@ struct repeat {
     uint64_t request, digest, end_ms;
     uint64_t awaited[LOOKUP_MEMBERS_MAX]; /* tags of the members that have yet to agree */
     size_t awaited_count;
-    bool is_answered;          /* the client did not want to wait */
     struct gossip_reply reply; /* owns the record that the write has matched */
     struct command report;     /* zeros for a registration */
     struct record restamped;   /* for a registration */
@@ -81,7 +80,6 @@ static void repeat_end(struct gossip *g, struct repeat *repeat, bool must_write)
 {
     struct gossip_reply reply = repeat->reply;
     uint64_t applied_before = g->registry->own->applied;
-    must_write |= state_digest(g, registry_peer(g, repeat_peer_id(repeat))) != repeat->digest;
     if (must_write && repeat->report.kind == COMMAND_REPORT) {
         forward_enter(g, &(struct gossip_command){.request = reply.request,
                                                   .kind = GOSSIP_TELL_HOME,
@@ -90,12 +88,32 @@ static void repeat_end(struct gossip *g, struct repeat *repeat, bool must_write)
     } else {
         if (must_write)
             reply.result = registration_write(g, &repeat->restamped);
-        if (!repeat->is_answered) {
-            blob_retain(reply.record);
-            batch_reply(g, reply, applied_before);
-        }
+        blob_retain(reply.record);
+        batch_reply(g, reply, applied_before);
     }
     repeat_drop(g, repeat);
+}
+
+/* Takes the next step while all members agree. The client waits only for those that a write would
+ * wait for, so a distant member can still cause the write after the reply. */
+static void repeat_advance(struct gossip *g, struct repeat *repeat)
+{
+    struct gossip_reply *reply = &repeat->reply;
+    uint64_t home = operation_key_of(blob_span(reply->record)).home;
+    if (repeat->awaited_count == 0) {
+        repeat_end(g, repeat, false);
+        return;
+    }
+    for (size_t i = 0; reply->wait != WAIT_NONE && i < repeat->awaited_count; i++) {
+        const struct member *member = members_find(g, repeat->awaited[i]);
+        if (reply->wait == WAIT_ALL || repeat->awaited[i] == home ||
+            (member != NULL && confirm_timeout_ms(g, member) == CONFIRM_TIMEOUT_MS))
+            return;
+    }
+    blob_retain(reply->record);
+    batch_reply(g, *reply, g->registry->own->applied);
+    reply->request = REQUEST_ANSWERED;
+    reply->wait = WAIT_NONE;
 }
 
 /* An older member cannot compare. It gets an empty lookup, which shows that it is in contact. */
@@ -149,10 +167,9 @@ static void repeat_begin(struct gossip *g, struct repeat *repeat)
     if (!can_ask) {
         repeat->awaited_count = repeat->end_ms = 0;
         timer_set(&g->timers, &repeat->timer, TIMER_REPEAT, g->now.mono_ms);
-    } else if (repeat->awaited_count == 0) {
-        repeat_end(g, repeat, false);
     } else {
         repeat_ask(g, repeat);
+        repeat_advance(g, repeat);
     }
 }
 
@@ -161,11 +178,6 @@ void repeat_registration(struct gossip *g, const struct record *restamped,
 {
     struct repeat *repeat = mem_alloc(sizeof *repeat + restamped->tail.len);
     repeat->reply = reply;
-    repeat->is_answered = reply.wait == WAIT_NONE;
-    if (repeat->is_answered) {
-        blob_retain(reply.record);
-        event_reply(g, reply);
-    }
     statement_record_of(reply.record, &repeat->restamped);
     repeat->restamped.seq = restamped->seq;
     repeat->restamped.tail = restamped->tail;
@@ -234,8 +246,10 @@ void repeat_on_response(struct gossip *g, struct member *from, const struct wire
         if (repeat->awaited[i] != from->life->tag)
             continue;
         repeat->awaited[i] = repeat->awaited[--repeat->awaited_count];
-        if (!message->confirmed.is_shown || repeat->awaited_count == 0)
-            repeat_end(g, repeat, !message->confirmed.is_shown);
+        if (message->confirmed.is_shown)
+            repeat_advance(g, repeat);
+        else
+            repeat_end(g, repeat, true);
         return;
     }
 }

@@ -50,10 +50,13 @@ bool reports_merge(struct reports *reports, const struct reports *from)
     reports->stamps[REPORT_MAINTENANCE] = maintenance->stamps[REPORT_MAINTENANCE];
     reports->values = (struct health_report){
         state->values.state, kept->values.is_kept, maintenance->values.is_in_maintenance, {0}};
-    /* A record has room for one reason, and that of the maintenance takes precedence. */
-    if (maintenance->values.is_in_maintenance)
+    /* A record has room for one reason. That of the maintenance takes precedence, and a request
+     * that only ends maintenance replaces it. */
+    bool is_unhealthy = state->values.state == HEALTH_UNHEALTHY;
+    if (maintenance->values.is_in_maintenance ||
+        (is_unhealthy && maintenance == from && from->stamps[REPORT_STATE] == 0))
         reports->values.reason = maintenance->values.reason;
-    else if (state->values.state == HEALTH_UNHEALTHY && !state->values.is_in_maintenance)
+    else if (is_unhealthy && !state->values.is_in_maintenance)
         reports->values.reason = state->values.reason;
     return state == from || kept == from || maintenance == from;
 }

@@ -338,10 +338,9 @@ async def test_connection_loses_a_peer_that_it_may_no_longer_change(cluster, kin
         assert (case.id in stage.peers(stage.home)) != is_removed, case
 
 
-@pytest.mark.parametrize("record", REGISTERED[1:4:2], ids=["other archetype", "protected"])
-def test_open_report_is_decided_again_for_a_new_record(cluster, record):
+def test_report_without_room_is_refused_at_once(cluster):
+    """If it stayed open, it could change the record that replaces this one."""
     stage = Stage(cluster, nodes=1)
-    # The report stays open, because a full record has no room for its reason.
     assert any(
         stage.register("full", Record(("web", *(c * 64 for c in "abc")), "open"),
                        address="a" * 250, metadata={"d": "e" * size}).status() == 200
@@ -351,9 +350,7 @@ def test_open_report_is_decided_again_for_a_new_record(cluster, record):
                    *(f"--can=register:{c}*" for c in "abc"))  # fmt: skip
     change = {"maintenance": True, "reason": "f" * 100}
     report = Client(stage.home).send("POST", "/v1/peers/full/health", change, token)
-    assert stage.peers(stage.home) == {"full": (OWNER_PORT, False)}
-    assert stage.register("full", record).status() == 200
-    assert report.status() == (401 if record.kind == "protected" else 403)
+    assert report.status() == 503 and b"no room" in report.body
     assert stage.peers(stage.home) == {"full": (OWNER_PORT, False)}
 
 

@@ -1,0 +1,71 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What the simulator cannot show of competing writes: real sockets, and nodes of the last release."""
+
+import json
+import socket
+
+import pytest
+
+import releases
+from harness import wait_until
+
+
+def send_and_hang_up(node, method, path, body):
+    """Closes only the sending side, so that the test can tell when the node has responded."""
+    text = json.dumps(body)
+    connection = node.dial(15)
+    connection.sendall(f"{method} {path} HTTP/1.1\r\nHost: localhost\r\n"
+                       f"Content-Length: {len(text)}\r\n\r\n{text}".encode())  # fmt: skip
+    connection.shutdown(socket.SHUT_WR)
+    return connection
+
+
+def state_of(node):
+    peer = node.get("/v1/peers/web").json()
+    return peer.get("port"), peer.get("maintenance", False)
+
+
+@pytest.mark.extended("waits for the failure detector")
+def test_thawed_node_refuses_only_abandoned_writes(cluster):
+    frozen, other = cluster.add("a"), cluster.add("b")
+    cluster.wait_all_alive(30)
+    assert frozen.register("web", port=1).ok
+    frozen.freeze()
+    abandoned = [
+        send_and_hang_up(frozen, "POST", "/register", {"peer_id": "web", "address": "a", "port": 2}),
+        send_and_hang_up(frozen, "POST", "/v1/peers/web/health", {"maintenance": True}),
+        send_and_hang_up(frozen, "DELETE", "/v1/peers/web", {}),
+    ]
+    wait_until(lambda: other.get("/v1/peers/web").json().get("status") == "orphaned", 60,
+               "the freeze is noticed")  # fmt: skip
+    frozen.thaw()
+    assert frozen.register("patient").ok
+    for connection in abandoned:
+        with connection:
+            assert connection.recv(12, socket.MSG_WAITALL) == b"HTTP/1.1 503"
+    assert state_of(frozen) == (1, False)
+
+
+@pytest.mark.extended("builds older releases")
+def test_maintenance_survives_an_upgrade_and_a_rollback(cluster):
+    nodes = [cluster.add(name) for name in "ab"]
+    current = nodes[0].program
+    older = releases.program(next(one for one in releases.RELEASES if one.version == "1.5.0"))
+    port, is_on = 1, False
+
+    def expect_state():
+        wait_until(lambda: all(state_of(node) == (port, is_on) for node in nodes), 20, (port, is_on))
+
+    cluster.wait_all_alive(30)
+    assert nodes[0].register("web", port=port).ok
+    for index, program in ((0, older), (1, older), (0, current), (1, current), (1, older)):
+        for home, reporter in ((0, 1), (1, 0), (1, 1)):
+            port += 1
+            assert nodes[home].register("web", port=port).ok
+            expect_state()
+            is_on = not is_on
+            assert nodes[reporter].post("/v1/peers/web/health", {"maintenance": is_on}).ok
+            expect_state()
+        nodes[index].replace(program)
+        cluster.wait_all_alive(30)
+        expect_state()
