@@ -905,6 +905,7 @@ paths:
                   members: {type: array, items: {$ref: "#/components/schemas/Member"}}
                   count: {type: integer}
                   trouble: {$ref: "#/components/schemas/Trouble"}
+                  outdated: {$ref: "#/components/schemas/Outdated"}
   "/v1/members/{name}":
     parameters: [{name: name, in: path, required: true, schema: {type: string}, description: The node's name or ID}]
     delete:
@@ -1975,6 +1976,13 @@ components:
         standing: {type: string, enum: [vouches, doubted, gone]}
         grace_seconds: {type: integer, description:
             "The maximum time for which the peers of a dead or departed node stay listed"}
+    Outdated:
+      type: object
+      nullable: true
+      description: A member whose older release suspends the consistency guarantees, or null if there is none
+      properties:
+        name: {type: string}
+        text: {type: string, description: What to do about it}
     Trouble:
       type: object
       nullable: true
@@ -2045,6 +2053,7 @@ components:
         refused_since: {type: string, nullable: true, description: The time of the first of these rejections}
         mixed: {type: boolean, description: Whether the members run different releases}
         compatible: {type: boolean, description: Whether every member can read everything that the others send}
+        outdated: {$ref: "#/components/schemas/Outdated"}
         too_old: {type: boolean, description: Whether the cluster contains data that this node's release cannot read}
         storage:
           type: string

@@ -2,6 +2,7 @@
 /* api_v1_status.c - /v1/members, /v1/status and /v1/why: the cluster as this node sees it */
 #include "node/observability/api_v1_status.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -128,6 +129,30 @@ static int member_by_name(const void *a, const void *b)
     return order != 0 ? order : (left->tag > right->tag) - (left->tag < right->tag);
 }
 
+static void put_outdated(struct api *api, struct json_writer *json)
+{
+    const struct view_member *member = view_outdated_member(&api->view);
+    char room[NUMBER_HEX_SIZE], tag[NUMBER_HEX_SIZE], text[NODE_NAME_MAX_BYTES + 200];
+
+    if (member == NULL) {
+        writer_put_string(json, "outdated", NULL);
+        return;
+    }
+    struct span name = view_node_name(&api->view, member->tag, room);
+    bool is_gone = member->state >= MEMBER_UNREACHABLE;
+    /* The advice uses the ID, because the member's replacement often has the same name. */
+    number_to_hex(member->tag, tag);
+    snprintf(text, sizeof text,
+             "the consistency guarantees are suspended, because %.*s has an older release; %s%s",
+             (int)name.len, (const char *)name.data,
+             is_gone ? "if it will not return, run: sudo aurora forget " : "upgrade it",
+             is_gone ? tag : "");
+    writer_put_object(json, "outdated");
+    writer_put_text(json, "name", name);
+    writer_put_string(json, "text", text);
+    writer_object_close(json);
+}
+
 static void members_write(struct api *api, struct view_member **sorted, size_t count)
 {
     struct json_writer json;
@@ -139,6 +164,7 @@ static void members_write(struct api *api, struct view_member **sorted, size_t c
     writer_array_close(&json);
     writer_put_number(&json, "count", count);
     trouble_put(trouble_now(api), &json);
+    put_outdated(api, &json);
     api_json_end(&json);
 }
 
@@ -286,6 +312,7 @@ static void put_load(struct api *api, struct json_writer *json)
     writer_put_number(json, "health", status->health);
     writer_put_number(json, "outbox_packets", status->outbox_packets);
     writer_put_number(json, "records_held", status->records_held);
+    writer_put_number(json, "deletions_held", status->deletions_held);
     writer_put_number(json, "http_connections", stat_read(&http.connections));
     writer_put_number(json, "http_requests", stat_read(&http.requests));
     writer_put_number(json, "waiting", stat_read(api_stat(&http, waiting)));
@@ -297,6 +324,7 @@ static void put_limits(struct api *api, struct json_writer *json)
     writer_put_object(json, "limits");
     writer_put_number(json, "records", RECORDS_MAX);
     writer_put_number(json, "records_per_home", RECORDS_PER_HOME_MAX);
+    writer_put_number(json, "deletions", DELETIONS_MAX);
     writer_put_number(json, "members", MEMBERS_MAX);
     writer_put_number(json, "record_bytes", STATEMENT_MAX_BYTES);
     writer_put_number(json, "metadata_bytes", PEER_METADATA_MAX_BYTES);
@@ -323,7 +351,7 @@ static void put_flags(struct api *api, struct json_writer *json)
     enum mixture_kind mixture = view_mixture(&api->view);
     enum unready why = ready_why_not(api);
 
-    writer_put_bool(json, "converged", status->converged);
+    writer_put_bool(json, "converged", api_is_converged(api));
     writer_put_bool(json, "synced", status->synced);
     writer_put_bool(json, "cut_off", status->cut_off);
     writer_put_bool(json, "leaving", status->leaving);
@@ -333,6 +361,7 @@ static void put_flags(struct api *api, struct json_writer *json)
     writer_put_bool(json, "mixed", mixture != MIXTURE_NONE);
     writer_put_bool(json, "compatible", mixture != MIXTURE_INCOMPATIBLE);
     writer_put_bool(json, "too_old", status->version_needed != 0);
+    put_outdated(api, json);
     writer_put_string(json, "storage", storage_of(api->options.store));
     writer_put_bool(json, "slow_disk",
                     api->options.store != NULL && store_health(api->options.store) == SAVE_PENDING);

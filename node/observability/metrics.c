@@ -151,7 +151,7 @@ static void put_state(struct buffer *out, const struct api *api)
     uint64_t wall_ms = api->http.wall_us / 1000;
 
     gauge_put(out, "converged", "1 if this node's registry is up to date, as far as it can tell",
-              status->converged);
+              api_is_converged(api));
     gauge_put(out, "synced", "1 if this node has completed its initial sync", status->synced);
     gauge_put(out, "cut_off", "1 if this node receives no packets from any other node",
               status->cut_off);
@@ -159,11 +159,16 @@ static void put_state(struct buffer *out, const struct api *api)
     gauge_put(out, "mixed", "1 if the members run different releases", mixture != MIXTURE_NONE);
     gauge_put(out, "compatible", "1 if the releases of all members are compatible",
               mixture != MIXTURE_INCOMPATIBLE);
+    gauge_put(out, "guarantees_suspended",
+              "1 if a member with an older release suspends the consistency guarantees",
+              view_outdated_member(&api->view) != NULL);
     gauge_put(out, "health", "Lifeguard local health multiplier; 0 is healthy", status->health);
     gauge_put(out, "epoch", "This node's epoch, which increases at every start", status->epoch);
     gauge_put(out, "members_alive", "Live members, including this node", status->members_alive);
     gauge_put(out, "peers", "Peers visible on this node", view_peer_count(&api->view));
     gauge_put(out, "records", "Peer records stored, including hidden ones", status->records_held);
+    gauge_put(out, "deletions", "Deregistrations and expiries that this node remembers",
+              status->deletions_held);
     gauge_put(out, "outbox_packets", "Packets waiting to be sent", status->outbox_packets);
     gauge_put(out, "stream_bytes", "Bytes buffered for messages in transit between nodes",
               status->stream_bytes);

@@ -40,6 +40,8 @@ enum unready ready_why_not(const struct api *api)
 
     if (api->http.is_stopping || api->view.status.leaving)
         return UNREADY_LEAVING;
+    if (why == READY && api_was_frozen(api))
+        why = UNREADY_BEHIND;
     return why != UNREADY_LEAVING && !view_is_complete(&api->view) ? UNREADY_STARTING : why;
 }
 

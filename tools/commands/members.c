@@ -50,6 +50,13 @@ static void say_causes(const json_t *members)
     }
 }
 
+static void warn_outdated(const json_t *answer)
+{
+    const char *text = json_text_of(json_object_get(answer, "outdated"), "text");
+    if (text != NULL)
+        output_say("%s", text);
+}
+
 static enum exit_status list(const struct request *request)
 {
     /* Add new columns at the end, since scripts rely on their positions. */
@@ -65,6 +72,7 @@ static enum exit_status list(const struct request *request)
     if (answer != NULL)
         output_table(members, columns, sizeof columns / sizeof *columns);
     say_causes(members);
+    warn_outdated(answer);
     output_trouble(answer);
     return status;
 }
@@ -244,6 +252,7 @@ static enum exit_status ask_all(const struct request *request)
         output_json(text);
     } else {
         agreement_show(agreement, json_array_size(nodes));
+        warn_outdated(answer);
     }
     status = json_is_true(json_object_get(agreement, "agree")) ? EXIT_DONE : EXIT_DIFFERENT;
     return status;

@@ -32,7 +32,7 @@ static bool is_distracting(const json_t *status, const char *title)
     const json_t *value = json_object_get(status, title);
     if (has_option_name("mixed too_old leaving", title))
         return !json_is_true(value);
-    if (has_option_name("trouble unready zone summary", title))
+    if (has_option_name("trouble unready zone summary outdated", title))
         return !json_is_object(value) && json_string_length(value) == 0;
     return strcmp(title, "view") == 0 || (strcmp(title, "compatible") == 0 && json_is_true(value));
 }
@@ -50,18 +50,30 @@ static enum exit_status status_run(const struct request *request)
     /* Add new fields at the end, since scripts rely on line numbers. Load and limits appear only
      * with --json. */
     static const struct column fields[] = {
-        {"name", "name"},       {"id", "id"},
-        {"cluster", "cluster"}, {"converged", "converged"},
-        {"members", "members"}, {"peers", "peers"},
-        {"view", "view"},       {"version", "version"},
-        {"mixed", "mixed"},     {"compatible", "compatible"},
-        {"ready", "ready"},     {"trouble", "trouble.text"},
-        {"storage", "storage"}, {"slow_disk", "slow_disk"},
-        {"unready", "unready"}, {"too_old", "too_old"},
-        {"leaving", "leaving"}, {"alive", "members_alive"},
-        {"zone", "zone"},       {"http", "http"},
-        {"gossip", "gossip"},   {"started", "started_at"},
+        {"name", "name"},
+        {"id", "id"},
+        {"cluster", "cluster"},
+        {"converged", "converged"},
+        {"members", "members"},
+        {"peers", "peers"},
+        {"view", "view"},
+        {"version", "version"},
+        {"mixed", "mixed"},
+        {"compatible", "compatible"},
+        {"ready", "ready"},
+        {"trouble", "trouble.text"},
+        {"storage", "storage"},
+        {"unready", "unready"},
+        {"too_old", "too_old"},
+        {"leaving", "leaving"},
+        {"alive", "members_alive"},
+        {"zone", "zone"},
+        {"http", "http"},
+        {"gossip", "gossip"},
+        {"started", "started_at"},
         {"summary", "summary"},
+        {"outdated", "outdated.text"},
+        {"slow_disk", "slow_disk"},
     };
     static const struct column homes[] = {
         {"HOME", "name"},     {"EPOCH", "epoch"}, {"VERSION", "version"},
@@ -145,6 +157,7 @@ const struct command command_status = {
         "                node keeps running and retries, but a crash would lose recent changes\n"
         "  slow_disk     whether saving a change has recently taken a second or more\n"
         "  too_old       whether this node needs an upgrade to read all the cluster's data\n"
+        "  outdated      a member whose older release suspends the consistency guarantees\n"
         "\n"
         "The table lists each home node, which is a node that owns peer or token records, and the\n"
         "state of the local copy of those records:\n"

@@ -8,6 +8,7 @@
 #include "base/mem.h"
 #include "crypto/hex.h"
 #include "crypto/number.h"
+#include "gossip/wire/reports.h"
 
 /* Inserts an item into a sorted array. Moving the rest is cheap enough, because these arrays change
  * only when nodes join or leave, not with every peer. */
@@ -274,6 +275,22 @@ enum mixture_kind view_mixture(const struct view *view)
         mixture_add(&mixture, view->members[i]->state, &dialect);
     }
     return mixture.kind;
+}
+
+/* Counts the same members as versions_all_read in the core. */
+const struct view_member *view_outdated_member(const struct view *view)
+{
+    const struct view_member *found = NULL;
+
+    for (size_t i = 0; i < view->member_count; i++) {
+        const struct view_member *member = view->members[i];
+        uint64_t version = member->alive.protocol_version;
+
+        if (member->state < MEMBER_LEFT && version > 0 && version < REPORTS_VERSION &&
+            (found == NULL || member->state > found->state))
+            found = member;
+    }
+    return found;
 }
 
 bool view_member_is_old(const struct view_member *member)

@@ -113,6 +113,8 @@ static void stall_detect(struct api *api, uint64_t now_ms, bool is_status)
 
     if (has_stalled)
         api->stalled_ms = now_ms;
+    if (has_stalled && now_ms > api->running_ms + API_FROZEN_MS)
+        api->thawing_until_ms = now_ms + SETTLE_MS;
     if ((has_stalled || is_status) && now_ms > api->running_ms)
         api->running_ms = now_ms;
 }

@@ -112,6 +112,7 @@ struct api {
     /* Whether this node may have missed the revocation of a token; see api_v1_access.c. */
     enum { CONTACT_KEPT, CONTACT_NEVER, CONTACT_LOST, CONTACT_REGAINED } contact;
     uint64_t contact_regained_ms;
+    uint64_t thawing_until_ms; /* see api_was_frozen */
     uint64_t running_ms, stalled_ms, caught_up_ms;
     bool has_had_members;
     struct query query; /* the current request's parsed query; too large for the stack */

@@ -40,6 +40,19 @@ static void put_cors(const struct api *api, struct http_exchange *exchange,
         HTTP_PUT_LINE(exchange, "Access-Control-Allow-Private-Network: true");
 }
 
+bool api_was_frozen(const struct api *api)
+{
+    uint64_t now_ms = api->http.now_ms;
+
+    return api->view.status.members > 1 && api->running_ms != 0 &&
+           (now_ms > api->running_ms + API_FROZEN_MS || now_ms < api->thawing_until_ms);
+}
+
+bool api_is_converged(const struct api *api)
+{
+    return api->view.status.converged && !api_was_frozen(api);
+}
+
 static void put_peers_headers(struct api *api, struct http_exchange *exchange)
 {
     if (memcmp(api->shown_digest, api->view.digest, sizeof api->shown_digest) != 0) {
@@ -48,7 +61,7 @@ static void put_peers_headers(struct api *api, struct http_exchange *exchange)
     }
     HTTP_PUT(exchange, "X-Aurora-View: ");
     http_put(exchange, api->digest_text, sizeof api->digest_text - 1);
-    if (api->view.status.converged)
+    if (api_is_converged(api))
         HTTP_PUT_LINE(exchange, "\r\nX-Aurora-Converged: true");
     else
         HTTP_PUT_LINE(exchange, "\r\nX-Aurora-Converged: false");

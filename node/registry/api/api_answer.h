@@ -73,3 +73,10 @@ bool api_can_list(struct api *, struct http_exchange *);
 /* Returns true if this request may be answered with a stream or another long-lived connection.
  * Otherwise answers with 503. Only for routes that run on the first thread (ON_FIRST). */
 bool api_may_stream(struct api *, struct http_exchange *);
+
+/* After this long without a status from the core, the other nodes have gone on without this one. */
+#define API_FROZEN_MS 3500
+/* Returns true if the process has just resumed, and cannot know yet what it has missed. Each HTTP
+ * thread decides this itself, because it can read queued requests before the core wakes up. */
+bool api_was_frozen(const struct api *);
+bool api_is_converged(const struct api *);

@@ -204,7 +204,8 @@ static const struct refusal refusals[RESULTS] = {
                            "reserved for addresses with few peers"},
     [RESULT_QUOTA_CLUSTER] = {429, 60,
                               "quota: the cluster has reached its peer limit; any remaining "
-                              "capacity is reserved for addresses with few peers"},
+                              "capacity is reserved for addresses with few peers. Recently removed "
+                              "peers have a limit too: see the metric aurora_deletions"},
     [RESULT_BUSY] = {503, 1, "too many forwarded requests are in progress on this node; try again"},
     [RESULT_WRONG_TOKEN] = {403, 0, "token: does not match this peer's lease token"},
     [RESULT_TOKEN_NEEDED] = {401, 0,

@@ -150,7 +150,7 @@ static bool require_complete(struct api *api, const struct api_call *call)
 {
     bool is_isolated = api->view.status.cut_off && view_is_complete(&api->view);
 
-    if (api->view.status.converged ||
+    if (api_is_converged(api) ||
         (is_isolated && query_allows_isolated(&api->query, call->request->query)))
         return true;
     api_error(api, call->exchange, 503,

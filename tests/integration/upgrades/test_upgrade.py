@@ -13,7 +13,7 @@ from typing import List, Sequence
 import pytest
 
 from clients import NEWS_MAX_S, Client, at_work
-from harness import NODE, Cluster, Node, TimedOut, secret_file, wait_until
+from harness import BUILD, NODE, Cluster, Node, TimedOut, aurora, ended, secret_file, wait_until
 from releases import RELEASES, TODAY, Release, program
 from test_asking import ask, serving
 from test_connect import connect
@@ -152,3 +152,25 @@ async def test_peers_at_nodes_of_the_last_release_get_large_messages_and_jobs(
             wait_until(lambda: there.name in here.peers(), 10, "the other node knows the peer")
             given = b"c" * MESSAGE_MAX
             assert ask(here, there.name, given=given)[0] == given
+
+
+def test_status_names_an_older_member_until_it_has_left_or_is_forgotten(cluster: Cluster) -> None:
+    cluster.options += ["--probe-interval", "0.2", "--suspicion-min", "0.5"]
+    new, old = cluster.start(2)
+    assert new.status()["outdated"] is None
+    old.replace(program(RELEASES[5]))
+    wait_until(lambda: new.status()["outdated"], 10, "the older member suspends the guarantees")
+    assert new.status()["outdated"]["name"] == old.name
+    for words in (["status"], ["members"], ["members", "--all"]):
+        done = ended(BUILD / "aurora", *words, "--node", new.url(""))
+        assert new.status()["outdated"]["text"] in done.stdout + done.stderr
+    old.stop()
+    wait_until(lambda: new.metric("aurora_guarantees_suspended") == 0, 10, "it has left")
+
+    old.start([new])
+    cluster.wait_all_alive()
+    old.kill()
+    wait_until(lambda: "aurora forget" in new.status()["outdated"]["text"], 15, "it is dead")
+    assert new.metric("aurora_guarantees_suspended") == 1
+    aurora("forget", new.status()["outdated"]["text"].split()[-1], "--data", new.data)
+    wait_until(lambda: new.status()["outdated"] is None, 10, "it is forgotten")

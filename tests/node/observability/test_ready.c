@@ -4,6 +4,8 @@
 
 #include <criterion/criterion.h>
 
+#include "node/registry/api/api_answer.h"
+#include "node/system/clock.h"
 #include "tests/node/asking.h"
 
 static struct ready_sign sign;
@@ -86,4 +88,23 @@ Test(ready, who_asks_is_remembered_for_when_the_node_leaves)
     cr_assert_eq(sign.asked_ms, 0);
     cr_assert(answers("GET", "/ready", NULL, 200, "true"));
     cr_assert_eq(sign.asked_ms, STAGE_MONO_MS);
+}
+
+static void assert_caught_up(bool has_caught_up)
+{
+    stage->api.view.status.members = 2;
+    cr_assert(answers("GET", "/ready", NULL, has_caught_up ? 200 : 503, ""));
+    cr_assert(answers("GET", "/discover", NULL, 200,
+                      has_caught_up ? "X-Aurora-Converged: true" : "X-Aurora-Converged: false"));
+}
+
+Test(ready, thawed_node_is_neither_ready_nor_converged_at_first)
+{
+    stage_wait(stage, clock_mono_ms() - stage->mono_ms); /* stalls are measured in real time */
+    stage->api.running_ms = stage->mono_ms - API_FROZEN_MS - 1;
+    assert_caught_up(false);
+    stage_status(stage, true, true);
+    assert_caught_up(false);
+    stage_wait(stage, stage->api.thawing_until_ms - stage->mono_ms);
+    assert_caught_up(true);
 }
