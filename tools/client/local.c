@@ -211,6 +211,16 @@ const char *local_own_folder(void)
     return folder;
 }
 
+bool local_is_own_folder(const char *path)
+{
+    const char *own = local_own_folder();
+    if (own == NULL)
+        return false;
+    auto_free char *real_own = realpath(own, NULL);
+    auto_free char *real = realpath(path, NULL);
+    return strcmp(real != NULL ? real : path, real_own != NULL ? real_own : own) == 0;
+}
+
 const char *local_find(const char *folder)
 {
     json_auto_t *ports = ports_in(folder);

@@ -14,6 +14,8 @@
 /* Returns the default data directory of a node that belongs to the user, or NULL if the user has no
  * home directory. The string stays valid until the program ends. */
 const char *local_own_folder(void);
+/* Returns true if the path leads to that directory, however it is spelled. */
+bool local_is_own_folder(const char *path);
 
 /* Returns the URL of the node that uses this data directory, or NULL and sets errno if it is not
  * running. The string stays valid until the program ends. */

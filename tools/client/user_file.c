@@ -25,7 +25,8 @@ char *user_file_path(const char *variable, const char *standard, const char *nam
     bool is_set = folder != NULL && folder[0] == '/';
     if (!is_set && home == NULL)
         return NULL;
-    if (asprintf(&path, "%s/%s/%s", is_set ? folder : home, is_set ? "" : standard, name) < 0)
+    if ((is_set ? asprintf(&path, "%s/%s", folder, name)
+                : asprintf(&path, "%s/%s/%s", home, standard, name)) < 0)
         abort();
     return path;
 }

@@ -230,9 +230,8 @@ static enum exit_status run_reset(const struct request *request)
 {
     struct reset reset = {request->data, request_option(request, "purge") != NULL, ""};
     bool is_service = reset.data != NULL && strcmp(reset.data, SERVICE_DATA) == 0;
-    const char *own = local_own_folder();
     /* Any other directory may contain files that are not the node's. */
-    if (reset.data != NULL && !is_service && (own == NULL || strcmp(reset.data, own) != 0))
+    if (reset.data != NULL && !is_service && !local_is_own_folder(reset.data))
         return request_refuse(request,
                               "%s is not the data directory of an installed node. Stop that node "
                               "with `aurora leave`, and use a new directory for the next cluster",

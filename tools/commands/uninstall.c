@@ -15,7 +15,7 @@ static enum exit_status run_uninstall(const struct request *request)
     bool purges = request_option(request, "purge") != NULL;
     folder[strlen(folder) - 1] = '\0';
     if (request->data != NULL && strcmp(request->data, SERVICE_DATA) != 0 &&
-        (local_own_folder() == NULL || strcmp(request->data, local_own_folder()) != 0))
+        !local_is_own_folder(request->data))
         return request_refuse(request, "--data: %s is not the directory of an installed node",
                               request->data);
     if (access(script, F_OK) == 0) {

@@ -146,7 +146,7 @@ def test_invited_node_joins_and_is_reset(cluster, pair, tmp_path):
     cluster.options, cluster.folder = [], own.parent
     new = cluster.add("aurora", ["--config", str(own / "node.conf")], seeds=[])
     cluster.wait_all_alive()
-    harness.aurora("reset", "--yes", "--data", own, HOME=str(tmp_path), XDG_DATA_HOME="")
+    harness.aurora("reset", "--yes", "--data", own, XDG_DATA_HOME=f"{own.parent}/")
     assert new.process.wait(TIMEOUT_S) == 0
     assert not (own / "keys").exists()
 
