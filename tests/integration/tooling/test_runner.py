@@ -196,6 +196,12 @@ def test_a_hanging_program_shows_progress_and_is_killed(tmp_path, program) -> No
     assert "    [RUN ] suite_extended::passes" in lines
 
 
+@pytest.mark.parametrize("value", ["5m", "0", "nan"])
+def test_an_invalid_timeout_is_reported(tmp_path, value) -> None:
+    done = ended(HERE.parents[1] / "run", tmp_path, env=environment(AURORA_TEST_TIMEOUT=value))
+    assert done.returncode == 1 and done.stderr.startswith(f"AURORA_TEST_TIMEOUT: '{value}'")
+
+
 def test_files_that_make_test_does_not_import_have_only_extended_tests() -> None:
     def collected(*options: str) -> List[str]:
         output = run(sys.executable, "-m", "pytest", "-q", "-p", "no:cacheprovider",
