@@ -16,7 +16,8 @@
 #include "node/http/http_server.h"
 #include "node/http/tls.h"
 
-#define OUTPUT_PIECES 64
+#define OUTPUT_PIECES  64
+#define LAST_READS_MAX 16 /* limits the time that a broken connection can take */
 
 /* --- Sending and receiving, with or without TLS --- */
 
@@ -160,6 +161,22 @@ void http_socket_close(struct http_socket *socket)
     close(socket->number);
     http_team_leave(socket->server->http->team, socket->address, socket->is_lingering);
     socket_forget(socket);
+}
+
+/* Closes the connection after a failed write. A WebSocket first gets the unread input, because a
+ * close frame in it shows that the client has left on purpose, and has not crashed. */
+static void socket_close_broken(struct http_socket *socket)
+{
+    struct http_stream *stream = socket->conn.stream;
+    ssize_t len;
+
+    if (stream != NULL && stream->functions->input != NULL && !stream->is_ending) {
+        socket->conn.is_over = true;
+        (void)stream->functions->input(stream, socket->stalled.data, socket->stalled.len);
+        for (int i = 0; i < LAST_READS_MAX && (len = socket_receive_some(socket)) > 0; i++)
+            (void)stream->functions->input(stream, socket->server->room, (size_t)len);
+    }
+    http_socket_close(socket);
 }
 
 bool http_socket_is_silent(const struct http_socket *socket)
@@ -344,7 +361,7 @@ static void socket_advance(struct http_socket *socket)
     case SOCKET_STAYS: socket_wait(socket); break;
     case SOCKET_MOVES: socket_forget(socket); break;
     case SOCKET_IS_DONE: socket_finish(socket); break;
-    case SOCKET_IS_BROKEN: http_socket_close(socket); break;
+    case SOCKET_IS_BROKEN: socket_close_broken(socket); break;
     }
 }
 

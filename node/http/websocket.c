@@ -296,12 +296,35 @@ static void read_frames(struct websocket *websocket)
     }
 }
 
+/* Skips everything up to the close frame, since nobody would get the responses. */
+static void read_close_frame(struct websocket *websocket)
+{
+    struct frame *frame = &websocket->frame;
+    struct span *input = &websocket->input;
+    uint8_t room[PIECE_BYTES];
+
+    while (input->len > 0 && frame_read_head(frame, &input->data, &input->len) == FRAME_HAS_HEAD) {
+        if (frame_opcode(frame) == OPCODE_CLOSE) {
+            (void)frame_take(websocket);
+            return;
+        }
+        (void)frame_read_data(frame, &input->data, &input->len, room, sizeof room);
+        if (frame->at == frame->data_bytes) {
+            websocket->is_in_frame = false;
+            *frame = (struct frame){0};
+        }
+    }
+}
+
 static size_t on_websocket_input(struct http_stream *stream, const void *data, size_t len)
 {
     struct websocket *websocket = websocket_of(stream);
 
     websocket->input = span_of(data, len);
-    read_frames(websocket);
+    if (stream->conn->is_over)
+        read_close_frame(websocket);
+    else
+        read_frames(websocket);
     size_t left = websocket->close_code == 0 ? websocket->input.len : 0;
     websocket->input = span_of(NULL, 0);
     return len - left;

@@ -4,6 +4,9 @@
 import signal
 import sys
 
+import pytest
+import websockets
+
 from dialogue import Program
 from harness import wait_until
 
@@ -51,3 +54,23 @@ def test_a_peer_stays_while_another_node_has_a_connection(cluster):
         first.tell(GOODBYE)
         first.says("deregistered")
         assert "p" not in node.peers()
+
+
+@pytest.mark.extended("waits for a removal")
+async def test_a_close_frame_counts_even_if_the_node_cannot_respond_any_more(node):
+    """Clients leave a slow node like this. Its responses then hit a closed socket."""
+    url, sockets = f"ws://{node.http}/v1/connect", {}
+    for peer_id in ("closed", "cut"):
+        sockets[peer_id] = await websockets.connect(url, close_timeout=0.1)
+        await sockets[peer_id].send(REGISTER % peer_id)
+        assert '"registered"' in await sockets[peer_id].recv()
+    node.freeze()
+    for _ in range(5):
+        await sockets["closed"].send('{"type":"heartbeat"}')
+    await sockets["closed"].close()
+    node.thaw()
+    wait_until(lambda: node.metric("aurora_http_connects") == 1, 10, "the node has noticed")
+    sockets["cut"].transport.abort()
+    await sockets["cut"].wait_closed()
+    wait_until(lambda: "cut" not in node.peers(), 10, "the later connection's peer is removed")
+    assert "closed" in node.peers()
