@@ -389,7 +389,8 @@ void gossip_command(struct gossip *g, struct gossip_time now,
 void gossip_letter_answer(struct gossip *g, struct gossip_time now, uint64_t number, bool is_taken)
 {
     time_pass(g, now);
-    arrival_on_answer(g, number & ~GOSSIP_LETTER_FINAL, is_taken, number & GOSSIP_LETTER_FINAL);
+    arrival_on_answer(g, number & ~(GOSSIP_LETTER_FINAL | GOSSIP_LETTER_RETURNED), is_taken,
+                      number & GOSSIP_LETTER_FINAL, number & GOSSIP_LETTER_RETURNED);
     effects_run(g);
 }
 

@@ -94,8 +94,10 @@ void gossip_event_release(struct gossip_event *event)
         letter_release(event->published.letter);
     if (event->kind == GOSSIP_EVENT_NOTE)
         letter_release(event->note.letter);
-    if (event->kind == GOSSIP_EVENT_REPLY)
+    if (event->kind == GOSSIP_EVENT_REPLY) {
         letter_release(event->reply.nodes);
+        letter_release(event->reply.returned);
+    }
     event->kind = 0;
 }
 

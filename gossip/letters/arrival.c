@@ -61,6 +61,7 @@ struct arrival {
     /* Number of the last letter that was accepted in the current run (letters sent back to back),
      * or 0 if the run has ended. */
     uint64_t run_last;
+    uint64_t returned; /* see struct run_outcome */
 };
 
 /* --- Lookup and memory --- */
@@ -167,7 +168,8 @@ static void arrival_answer(struct gossip *g, const struct arrival *arrival)
     if (arrival->origin == g->tag)
         sending_on_fate(g, arrival->number, arrival->fate);
     else if (origin != NULL && arrival->is_in_run)
-        run_send_fate(g, origin, &arrival->pair, arrival->number, arrival->fate);
+        run_send_fate(g, origin, &arrival->pair,
+                      (struct run_outcome){arrival->number, arrival->fate, arrival->returned});
     else if (origin != NULL)
         outbox_send(g, origin, PRIORITY_LETTER, &message);
 }
@@ -204,6 +206,8 @@ static bool is_whole(const struct arrival *arrival)
 static void arrival_offer(struct gossip *g, struct arrival *arrival)
 {
     uint64_t wait_ms = (uint64_t)OFFER_FIRST_MS << (arrival->offers < 8 ? arrival->offers : 8);
+    const struct member *origin = arrival->is_in_run ? members_find(g, arrival->origin) : NULL;
+    bool may_return = origin != NULL && origin->life->protocol_version >= LETTER_RETURN_VERSION;
     arrival->offers++;
     arrival->offer_ms =
         g->now.mono_ms + (wait_ms < LETTER_OFFER_MS ? wait_ms : (uint64_t)LETTER_OFFER_MS);
@@ -212,7 +216,7 @@ static void arrival_offer(struct gossip *g, struct arrival *arrival)
     timer_cancel(&g->timers, &arrival->timer);
     event_push(g, (struct gossip_event){
                       .kind = GOSSIP_EVENT_LETTER,
-                      .letter = {letter_retain(arrival->letter), arrival->offer},
+                      .letter = {letter_retain(arrival->letter), arrival->offer, may_return},
                   });
 }
 
@@ -288,12 +292,17 @@ void arrival_on_timer(struct gossip *g, struct timer *timer)
         arrival_end(g, arrival);
 }
 
-void arrival_on_answer(struct gossip *g, uint64_t number, bool is_taken, bool is_final)
+void arrival_on_answer(struct gossip *g, uint64_t number, bool is_taken, bool is_final,
+                       bool is_returned)
 {
     struct arrival *arrival = offered_find(g, number);
     assert(arrival != NULL && "one answer for each event");
     offer_end(g, arrival);
     g->stats.letters_taken += is_taken;
+    if (!is_taken && is_returned) {
+        arrival->returned = arrival->number;
+        is_taken = true; /* so that the run continues */
+    }
     if (is_taken || arrival->is_overtaken)
         arrival_settle(g, arrival, is_taken ? LETTER_TAKEN : LETTER_REFUSED);
     else if (is_final)
@@ -394,7 +403,7 @@ void arrival_on_run(struct gossip *g, struct member *from, struct span body)
     bool is_next = step.after == 0 || (arrival != NULL && arrival->run_last == step.after);
     if (is_next && !run_take(g, arrival, from->life->tag, &pair, &step, letter)) {
         drop_count(g, DROP_LIMIT);
-        run_send_fate(g, from, &pair, step.number, LETTER_NO_ROOM);
+        run_send_fate(g, from, &pair, (struct run_outcome){step.number, LETTER_NO_ROOM, 0});
     }
     letter_release(letter);
 }

@@ -31,5 +31,6 @@ void arrival_on_run(struct gossip *, struct member *from, struct span body);
 void arrival_on_own(struct gossip *, const struct attempt *, struct letter *);
 void arrival_on_timer(struct gossip *, struct timer *);
 /* Handles the host program's reply to a GOSSIP_EVENT_LETTER. */
-void arrival_on_answer(struct gossip *, uint64_t offer, bool is_taken, bool is_final);
+void arrival_on_answer(struct gossip *, uint64_t offer, bool is_taken, bool is_final,
+                       bool is_returned);
 void arrival_free_all(struct gossip *);

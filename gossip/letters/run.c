@@ -6,7 +6,7 @@
  *
  *     kind 1 | length of from 1 | length of to 1 | number 8 | after 8 | seq 8 | left_ms 4 |
  *         from | to | text
- *     kind 1 | fate 1 | number 8 */
+ *     kind 1 | fate 1 | number 8 | returned 8, unless it is 0 */
 #include "gossip/letters/run.h"
 
 #include "base/big_endian.h"
@@ -65,19 +65,22 @@ struct letter *run_read(struct span body, struct run_step *step)
 }
 
 void run_send_fate(struct gossip *g, struct member *origin, const struct hash *pair,
-                   uint64_t number, enum letter_fate fate)
+                   struct run_outcome outcome)
 {
-    struct body body = {
-        .lane = pair_lane(pair), .head_len = FATE_BYTES, .head = {BODY_LETTER_FATE, (uint8_t)fate}};
-    big_endian_put(body.head + 2, number, 8);
+    struct body body = {.lane = pair_lane(pair),
+                        .head_len = FATE_BYTES + (outcome.returned != 0 ? 8 : 0),
+                        .head = {BODY_LETTER_FATE, (uint8_t)outcome.fate}};
+    big_endian_put(body.head + 2, outcome.number, 8);
+    big_endian_put(body.head + FATE_BYTES, outcome.returned, 8);
     stream_send(g, origin, &body); /* if this fails, the sending node will abandon the letter */
 }
 
-bool run_read_fate(struct span body, uint64_t *number, enum letter_fate *fate)
+bool run_read_fate(struct span body, struct run_outcome *outcome)
 {
     if (body.len < FATE_BYTES || body.data[1] >= LETTER_FATES)
         return false;
-    *fate = (enum letter_fate)body.data[1];
-    *number = big_endian_get(body.data + 2, 8);
+    outcome->fate = (enum letter_fate)body.data[1];
+    outcome->number = big_endian_get(body.data + 2, 8);
+    outcome->returned = body.len < FATE_BYTES + 8 ? 0 : big_endian_get(body.data + FATE_BYTES, 8);
     return true;
 }

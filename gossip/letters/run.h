@@ -29,13 +29,21 @@ struct run_step {
     uint64_t left_ms;
 };
 
+#define LETTER_RETURN_VERSION 9 /* the first protocol version that reads `returned` */
+
+struct run_outcome {
+    uint64_t number;
+    enum letter_fate fate;
+    uint64_t returned; /* the pair's last letter that the home node has handed back, or 0 */
+};
+
 /* Sends a letter without waiting for the outcome of earlier ones. Returns false if the queue for
  * this home node is full. */
 bool run_send(struct gossip *, struct member *home, const struct hash *pair,
               const struct run_step *, struct letter *);
 /* Decodes a letter, which the caller then owns. Returns NULL if it is malformed. */
 struct letter *run_read(struct span body, struct run_step *);
-void run_send_fate(struct gossip *, struct member *origin, const struct hash *pair, uint64_t number,
-                   enum letter_fate);
+void run_send_fate(struct gossip *, struct member *origin, const struct hash *pair,
+                   struct run_outcome);
 /* Decodes the outcome of a letter. Returns false if it is malformed. */
-bool run_read_fate(struct span body, uint64_t *number, enum letter_fate *);
+bool run_read_fate(struct span body, struct run_outcome *);

@@ -55,6 +55,7 @@ struct sending {
     /* True if the stream has abandoned the letter. It may have arrived anyway, so later letters to
      * the same receiver must wait for its outcome. */
     bool is_doubtful;
+    bool is_returned; /* the home node has handed the letter back */
 };
 
 /* --- Lookup and memory --- */
@@ -140,8 +141,13 @@ static void sending_end(struct gossip *g, struct sending *sending, enum gossip_r
 {
     if (result == RESULT_OK && sending->behind != NULL)
         sending->behind->entered_ms = g->now.mono_ms;
-    count_end(&g->stats, result, sending->message_count);
-    sending_reply(g, sending->request, result, NULL);
+    if (sending->is_returned) {
+        event_reply(g, (struct gossip_reply){.request = sending->request,
+                                             .returned = letter_retain(sending->letter)});
+    } else {
+        count_end(&g->stats, result, sending->message_count);
+        sending_reply(g, sending->request, result, NULL);
+    }
     sending_free(g, sending);
 }
 
@@ -502,29 +508,30 @@ void sending_on_fate(struct gossip *g, uint64_t number, enum letter_fate fate)
 }
 
 /* Handles the outcome of a letter in a run (letters sent back to back). Letters are delivered in
- * order and a run ends with the first refusal, so all earlier letters must have been delivered. */
+ * order and a run ends with the first refusal, so all earlier letters must have been delivered,
+ * except those that the home node may have returned in an outcome that was lost. */
 void sending_on_run_fate(struct gossip *g, struct member *from, struct span body)
 {
-    uint64_t number;
-    enum letter_fate fate;
-    if (!run_read_fate(body, &number, &fate)) {
+    struct run_outcome outcome;
+    if (!run_read_fate(body, &outcome)) {
         drop_count(g, DROP_MALFORMED);
         return;
     }
-    struct sending *sending = sending_find(g, number), *first;
+    struct sending *sending = sending_find(g, outcome.number), *first;
     if (sending == NULL || sending->aim.home != from->life->tag)
         /* The letter was already abandoned, or is being resent because an earlier one was
          * refused. */
         return;
-    if (fate == LETTER_NO_ROOM) {
+    if (outcome.fate == LETTER_NO_ROOM) {
         run_cut(g, sending, LETTER_LOOK_MS);
         return;
     }
     while ((first = first_of(g, &sending->pair)) != sending)
-        sending_end(g, first, RESULT_OK);
-    if (fate == LETTER_REFUSED)
+        sending_end(g, first, first->number <= outcome.returned ? RESULT_LOST : RESULT_OK);
+    if (outcome.fate == LETTER_REFUSED)
         run_cut(g, sending->behind, 0);
-    sending_on_fate(g, number, fate);
+    sending->is_returned = outcome.fate == LETTER_TAKEN && outcome.number == outcome.returned;
+    sending_on_fate(g, outcome.number, outcome.fate);
 }
 
 /* Called when the stream has delivered or abandoned a letter. Only a letter that was never sent can

@@ -62,7 +62,7 @@ struct event_box {
     atomic_uint references;
     struct bridge *bridge;
     atomic_bool is_taken; /* one of the threads has found the message's receiver */
-    atomic_bool is_refused;
+    atomic_bool is_refused, is_returned;
 };
 static_assert((LETTERS_MAX & (LETTERS_MAX - 1)) == 0, "no more are offered, and all come back");
 static_assert(offsetof(struct event_box, event) == 0, "event_box_of");
@@ -344,6 +344,12 @@ void bridge_refuse_letter(const struct gossip_event *event)
     atomic_store(&((struct event_box *)(uintptr_t)event)->is_refused, true);
 }
 
+void bridge_return_letter(const struct gossip_event *event)
+{
+    assert(event->kind == GOSSIP_EVENT_LETTER && event->letter.may_return);
+    atomic_store(&((struct event_box *)(uintptr_t)event)->is_returned, true);
+}
+
 static size_t published_bytes(const struct gossip_event *event)
 {
     return event->kind == GOSSIP_EVENT_PUBLISHED ? letter_size(event->published.letter) : 0;
@@ -404,7 +410,8 @@ bool bridge_next_answer(struct bridge *bridge, uint64_t *number, bool *is_taken)
 
     if (box == NULL)
         return false;
-    *number = box->event.letter.number | (atomic_load(&box->is_refused) ? GOSSIP_LETTER_FINAL : 0);
+    *number = box->event.letter.number | (atomic_load(&box->is_refused) ? GOSSIP_LETTER_FINAL : 0) |
+              (atomic_load(&box->is_returned) ? GOSSIP_LETTER_RETURNED : 0);
     *is_taken = atomic_load(&box->is_taken);
     gossip_event_release(&box->event);
     spares_give(box);
@@ -456,6 +463,7 @@ void bridge_push_event(struct bridge *bridge, const struct gossip_event *event)
     box->bridge = bridge;
     atomic_init(&box->is_taken, false);
     atomic_init(&box->is_refused, false);
+    atomic_init(&box->is_returned, false);
     if (event->kind == GOSSIP_EVENT_REPLY) {
         size_t number = (size_t)(event->reply.request >> BRIDGE_REQUEST_BITS);
 

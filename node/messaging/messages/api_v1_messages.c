@@ -101,17 +101,23 @@ static void answer_state(struct api *api, struct http_exchange *exchange, unsign
 struct sending_request {
     struct message_sender sender; /* must be first, because on_result casts it to this struct */
     struct http_exchange *exchange;
+    bool is_direct; /* its response has no ID or state, and a full mailbox gives 503 */
 };
 
 static void on_result(struct api *api, struct message_sender *sender,
                       const struct message_result *result)
 {
     struct http_exchange *exchange = ((struct sending_request *)(void *)sender)->exchange;
+    bool is_direct = ((struct sending_request *)(void *)sender)->is_direct;
 
     mem_free(sender);
     pending_end(exchange);
     if (result->refusal != NULL)
         api_reply(api, exchange, result->refusal);
+    else if (is_direct && result->message != NULL)
+        api_reply(api, exchange, &(struct gossip_reply){.result = RESULT_OK});
+    else if (is_direct && result->status == 429)
+        api_reply(api, exchange, &(struct gossip_reply){.result = RESULT_AWAY});
     else if (result->message == NULL)
         api_error(api, exchange, result->status, result->error);
     else
@@ -126,6 +132,23 @@ static void sending_request_cancel(struct api *api, struct http_exchange *exchan
     mem_free(pending_of(exchange)->state);
 }
 
+static struct message_sender *sending_request_begin(struct http_exchange *exchange, bool is_direct)
+{
+    struct sending_request *request = mem_alloc(sizeof *request);
+
+    *request = (struct sending_request){{.done = on_result}, exchange, is_direct};
+    pending_begin(exchange, sending_request_cancel, &request->sender);
+    return &request->sender;
+}
+
+void message_send_returned(struct api *api, const struct gossip_reply *reply)
+{
+    struct http_exchange *exchange = waiting_take(&api->waiting, reply->request);
+
+    message_submit_returned(api, exchange != NULL ? sending_request_begin(exchange, true) : NULL,
+                            reply->returned);
+}
+
 void message_send(struct api *api, struct http_exchange *exchange, const struct caller *caller,
                   const struct message_request *message)
 {
@@ -135,15 +158,11 @@ void message_send(struct api *api, struct http_exchange *exchange, const struct 
     if (!caller_may_reach_agents(api, exchange, caller) ||
         !caller_may_send_to(api, exchange, caller, message->to))
         return;
-    struct sending_request *request = mem_alloc(sizeof *request);
-    request->sender.done = on_result;
-    request->exchange = exchange;
-    pending_begin(exchange, sending_request_cancel, &request->sender);
     pending->route = ROUTE_ADDON;
     pending->respond = message_respond_sent;
     pending->peer_id_bytes = message->to.len <= PEER_ID_MAX_BYTES ? message->to.len : 0;
     memcpy(pending->peer_id, message->to.data, pending->peer_id_bytes);
-    (void)message_submit(api, &request->sender, caller, message);
+    (void)message_submit(api, sending_request_begin(exchange, false), caller, message);
 }
 
 static bool path_has_peer(struct api *api, const struct api_call *call)

@@ -58,6 +58,9 @@ bool receiver_is_known(const struct api *, const struct receiver *);
 void message_tell_senders(struct api *, struct message *);
 /* Like message_apply, for an event that senders may be waiting for. Also saves the message. */
 void message_advance(struct api *, struct message *, enum message_event);
+/* Returns true if message_admit would accept the message. */
+bool message_fits(struct api *, const struct receiver *, const struct message_head *,
+                  struct span data, enum message_excess *excess);
 /* The only way into a mailbox, for direct and queued messages, from clients and from other nodes.
  * Applies the quotas, and ties the message to its access token, so it is already deleted if that
  * was revoked. Returns NULL if it exceeds the share *excess, or with EXCESS_NONE any other limit.
@@ -77,6 +80,13 @@ void message_tie(struct api *, struct message *, struct span token_id);
 /* Remembers the sender if it is not registered, so that replies to it are stored until it is
  * back. */
 void message_note_sender(struct api *, const struct letter *);
+
+/* --- message_submit.c and api_v1_messages.c --- */
+
+/* Queues a direct message that its recipient's home node has returned. The sender may be NULL. */
+void message_submit_returned(struct api *, struct message_sender *, const struct letter *);
+/* Calls that function for reply->returned, and responds to the request if it is still waiting. */
+void message_send_returned(struct api *, const struct gossip_reply *);
 
 /* --- transfer.c --- */
 

@@ -60,7 +60,8 @@ bool message_head_read(struct span text, struct message_head *head, struct span 
         return true;
     if (format == FORMAT)
         take_id_and_origin(&reader, head);
-    if (format == FORMAT_DIRECT)
+    head->is_direct = format == FORMAT_DIRECT;
+    if (head->is_direct)
         head->token_id = bytes_take_text(&reader, 1);
     *data = reader.rest;
     return !reader.is_short;

@@ -26,6 +26,7 @@ struct message_head {
     uint64_t written_ms;   /* when the message was written, according to `origin` */
     uint64_t origin;       /* tag (short id) of the node where the message was written */
     bool is_from_stranger; /* see caller.is_stranger; if true, nothing else is encoded */
+    bool is_direct;        /* it was decoded from the header of a direct message */
     /* The sender, only in batches; and the id of its access token, or an empty span. */
     struct span from, token_id;
     struct message_retry retry;

@@ -142,16 +142,28 @@ void message_tie(struct api *api, struct message *message, struct span token_id)
 
 /* --- The way into a mailbox --- */
 
+bool message_fits(struct api *api, const struct receiver *receiver, const struct message_head *head,
+                  struct span data, enum message_excess *excess)
+{
+    size_t bytes = head->from.len + receiver->name_len + data.len;
+    uint64_t holder = claims_id_number(head->token_id);
+
+    *excess = message_excess_of(receiver, head->from, holder, bytes);
+    /* The home node had room for a direct message that it has returned. It makes a fast sender
+     * wait, but does not know of the messages that are still on their way. */
+    if (*excess == EXCESS_SENDER && head->is_direct && head->origin == api->options.tag)
+        *excess = EXCESS_NONE;
+    return *excess == EXCESS_NONE &&
+           message_has_room(&messages_of(api)->store, receiver, holder, bytes);
+}
+
 struct message *message_admit(struct api *api, struct receiver *receiver,
                               const struct message_head *head, struct span data,
                               enum message_excess *excess)
 {
     struct message_store *store = &messages_of(api)->store;
-    size_t bytes = head->from.len + receiver->name_len + data.len;
-    uint64_t holder = claims_id_number(head->token_id);
 
-    *excess = message_excess_of(receiver, head->from, holder, bytes);
-    if (*excess != EXCESS_NONE || !message_has_room(store, receiver, holder, bytes))
+    if (!message_fits(api, receiver, head, data, excess))
         return NULL;
     struct message *message =
         message_add(store, head->id, letter_with_text(head->from, receiver_name(receiver), data),

@@ -76,7 +76,7 @@ static const char *no_room_text(const struct receiver *receiver,
 /* `key` is NULL if the request has none. */
 static bool message_accept(struct api *api, struct message_sender *sender,
                            const struct message_request *request, struct span client_id,
-                           const struct message_key *key)
+                           const struct message_key *key, bool is_direct)
 {
     if (messages_are_off_for(api, request->to))
         return sender_refuse(api, sender, 404, MESSAGES_OFF_AT_HOME);
@@ -91,6 +91,7 @@ static bool message_accept(struct api *api, struct message_sender *sender,
         .id = span_of_text(key != NULL ? key->id : ""),
         .written_ms = last != NULL && last->written_ms > now_ms ? last->written_ms : now_ms,
         .origin = api->options.tag,
+        .is_direct = is_direct,
         .from = request->from,
         .token_id = client_id};
     struct message *message = message_admit(api, receiver, &head, request->data, &excess);
@@ -108,7 +109,7 @@ static bool message_accept(struct api *api, struct message_sender *sender,
         /* The peer may have come and gone while this node was off. */
         if (receiver->inquiry == NULL)
             inquiry_begin(api, receiver, false);
-    } else if (sender != NULL) {
+    } else if (sender != NULL || is_direct) {
         message_note_sender(api, message->letter);
     }
     receiver_continue(api, receiver);
@@ -130,14 +131,27 @@ bool message_submit(struct api *api, struct message_sender *sender, const struct
     if (request->data.len > HTTP_MESSAGE_MAX_BYTES)
         return sender_refuse(api, sender, 413, HTTP_MESSAGE_TOO_LARGE);
     if (request->key.len == 0)
-        return message_accept(api, sender, request, client_id, NULL);
+        return message_accept(api, sender, request, client_id, NULL, false);
     message_key_derive(request, client_id, &key);
     struct message *known = message_key_find(api, &key);
     if (known == NULL)
-        return message_accept(api, sender, request, client_id, &key);
+        return message_accept(api, sender, request, client_id, &key, false);
     sender_wait(sender, known, true);
     message_tell_senders(api, known);
     return true;
+}
+
+void message_submit_returned(struct api *api, struct message_sender *sender,
+                             const struct letter *letter)
+{
+    struct message_request request = {.from = letter_from(letter), .to = letter_to(letter)};
+    struct message_head head;
+
+    if (message_head_read(letter_text(letter), &head, &request.data) && head.is_direct &&
+        head.token_id.len < CLAIMS_ID_SIZE && messages_of(api)->has_begun)
+        (void)message_accept(api, sender, &request, head.token_id, NULL, true);
+    else
+        (void)sender_refuse(api, sender, 503, "the recipient's node did not accept the message");
 }
 
 /* Returns true if the recipient's home node reads this version. An unknown peer may yet appear on

@@ -152,6 +152,26 @@ static bool intake_discard(const struct api *api, const struct gossip_event *eve
     return true;
 }
 
+/* Hands a direct message back to the node that accepted it, which then queues it. If only this node
+ * stored it, later messages would overtake it while this node is down. A message that does not fit
+ * stays with the gossip core, which offers it again. Returns false for other letters. */
+static bool intake_return(struct api *api, const struct receiver *receiver,
+                          const struct gossip_event *event)
+{
+    const struct letter *letter = event->letter.letter;
+    struct message_head head;
+    enum message_excess excess;
+    struct span data;
+
+    if (!event->letter.may_return || !message_head_read(letter_text(letter), &head, &data) ||
+        !head.is_direct)
+        return false;
+    head.from = letter_from(letter);
+    if (is_valid(api, &head, data) && message_fits(api, receiver, &head, data, &excess))
+        bridge_return_letter(event);
+    return true;
+}
+
 void messages_on_letter(struct api *api, const struct gossip_event *event)
 {
     struct messages *messages = messages_of(api);
@@ -160,7 +180,7 @@ void messages_on_letter(struct api *api, const struct gossip_event *event)
     if (!messages->has_begun || intake_discard(api, event))
         return;
     struct receiver *receiver = receiver_find(&messages->store, letter_to(event->letter.letter));
-    if (receiver == NULL || receiver->mailbox == NULL)
+    if (receiver == NULL || receiver->mailbox == NULL || intake_return(api, receiver, event))
         return;
     bool is_complete = intake_add_all(api, receiver, &intake, event->letter.letter);
     if (is_complete && intake.save_number == 0) {

@@ -6,6 +6,7 @@
 
 #include <criterion/criterion.h>
 
+#include "base/big_endian.h"
 #include "gossip/core/letter.h"
 #include "tests/gossip/stage.h"
 #include "tests/support/guard.h"
@@ -46,18 +47,20 @@ static void ack_parts(struct cast *stage, size_t n)
     cast_run(stage, 1);
 }
 
-static void say_fate(struct cast *stage, uint64_t part, uint64_t number, enum letter_fate fate)
+static void say_fate(struct cast *stage, uint64_t part, uint64_t number, enum letter_fate fate,
+                     uint64_t returned)
 {
-    uint8_t bytes[10] = {BODY_LETTER_FATE, (uint8_t)fate};
-    for (size_t i = 0; i < 8; i++)
-        bytes[2 + i] = (uint8_t)(number >> (56 - 8 * i));
+    uint8_t bytes[18] = {BODY_LETTER_FATE, (uint8_t)fate};
+    size_t len = returned != 0 ? 18 : 10;
+    big_endian_put(bytes + 2, number, 8);
+    big_endian_put(bytes + 10, returned, 8);
     struct wire_message message = {.type = WIRE_STREAM,
                                    .stream = {.epoch = stage->core->epoch,
                                               .lane = 1,
                                               .session = 1,
                                               .number = part,
-                                              .size = sizeof bytes,
-                                              .bytes = span_of(bytes, sizeof bytes)}};
+                                              .size = len,
+                                              .bytes = span_of(bytes, len)}};
     cast_say(stage, 0, &message);
     cast_run(stage, 1);
 }
@@ -87,10 +90,30 @@ Test(run, letters_follow_once_the_home_has_answered)
     cr_assert_eq(first.after, 0U);
     cr_assert_eq(second.after, first.number);
     cr_assert_eq(third.after, second.number);
-    say_fate(stage, 1, second.number, LETTER_TAKEN);
+    say_fate(stage, 1, second.number, LETTER_TAKEN, 0);
     cr_assert_eq(replies(stage, RESULT_OK), 2U, "and so the first was taken, too");
-    say_fate(stage, 2, third.number, LETTER_TAKEN);
+    say_fate(stage, 2, third.number, LETTER_TAKEN, 0);
     cr_assert_eq(replies(stage, RESULT_OK), 3U);
+}
+
+Test(run, a_returned_letter_is_never_reported_as_delivered)
+{
+    struct cast *stage = stage_with_peer();
+    struct run_step steps[4];
+    for (size_t i = 0; i < 4; i++)
+        send_letter(stage, 1 + i, "text");
+    ack_parts(stage, 0);
+    for (size_t i = 0; i < 4; i++)
+        letter_release(letter_at(stage, i, &steps[i]));
+    say_fate(stage, 1, steps[0].number, LETTER_TAKEN, steps[0].number);
+    const struct letter *returned = cast_event(stage, GOSSIP_EVENT_REPLY)->reply.returned;
+    cr_assert(returned != NULL && span_equal(letter_text(returned), span_of_text("text")));
+    cast_forget(stage);
+    /* The outcomes of the second letter, which was returned, and of the third are lost. */
+    say_fate(stage, 2, steps[3].number, LETTER_TAKEN, steps[1].number);
+    cr_assert_eq(replies(stage, RESULT_LOST), 1U);
+    cr_assert_eq(replies(stage, RESULT_OK), 2U);
+    cr_assert(cast_event(stage, GOSSIP_EVENT_REPLY)->reply.returned == NULL);
 }
 
 Test(run, a_malformed_letter_is_no_letter)
