@@ -25,6 +25,7 @@ from own_network import own_network  # noqa: F401  (a fixture)
 pytestmark = pytest.mark.extended("needs a browser")
 
 PAGE = pathlib.Path(__file__).resolve().parents[1] / "console" / "browser" / "hostile.html"
+BROWSING_S = 300  # Firefox needs most of a minute on a moderately busy machine
 SITE = "203.0.113.80"
 # Browsers send Sec-Fetch-Site only to the first two.
 HOSTS = ["127.0.0.1", "localhost", "0.0.0.0", "[::ffff:127.0.0.1]", socket.gethostname()]
@@ -209,7 +210,7 @@ def test_a_page_of_another_site_has_no_effect(
         before = node.status()["load"]["http_requests"]
 
         stack.enter_context(browsing(browser, site + "/page", tmp_path / "profile"))
-        wait_until(lambda: "/done" in seen, 120, "the page has tried everything")
+        wait_until(lambda: "/done" in seen, BROWSING_S, "the page has tried everything")
 
         assert node.status()["load"]["http_requests"] - before > 4 * len(targets["gets"])
         assert reached == []
@@ -217,7 +218,7 @@ def test_a_page_of_another_site_has_no_effect(
         assert set(node.peers()) == {"mia", "wiki"}
 
         links = follow_links(tmp_path / "profile", site, nodes[0] + "/to/wiki", reached)
-        asyncio.run(asyncio.wait_for(links, 120))
+        asyncio.run(asyncio.wait_for(links, BROWSING_S))
 
 
 def test_links_need_confirmation_even_from_the_allowed_origin(cluster):
