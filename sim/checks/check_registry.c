@@ -129,11 +129,11 @@ static bool can_restore(const struct world *world, const struct group *group,
     const struct model_lease *lease = &peer->replicas[home].lease;
 
     for (size_t i = 0; lease->is_unsaved && i < group->count; i++) {
-        const struct model_replica *replica = &peer->replicas[group->nodes[i]];
+        const struct seen_peer *seen = listing(world, group->nodes[i], peer->number);
 
-        if (replica->listed[FIELD_REGISTRATION] == peer->writes[lease->write].request.port &&
-            replica->since_us < world->nodes[home].started_us &&
-            listing(world, group->nodes[i], peer->number)->home == world->nodes[home].tag)
+        if (peer->replicas[group->nodes[i]].write == lease->write &&
+            seen->changed_us < world->nodes[home].started_us &&
+            seen->home == world->nodes[home].tag)
             return true;
     }
     return !lease->is_unsaved;

@@ -326,10 +326,13 @@ Test(faults, a_torn_disk_keeps_some_of_what_it_had_and_the_key)
         uint64_t epoch = cluster_epoch(c, 2);
         cluster_restart(c, 2, DISK_TORN);
         cr_assert_eq(cluster_tag(c, 2), tag);
-        cr_assert(disk->alive_count <= 8 && disk->lease_count <= 8);
+        size_t lease_count = 0;
+        for (size_t i = 0; i < disk->files[DISK_LEASES].count; i++)
+            lease_count += disk->files[DISK_LEASES].entries[i].statement != NULL;
+        cr_assert(disk->alive_count <= 8 && lease_count <= 8);
         members += disk->alive_count;
-        leases += disk->lease_count;
-        whole += disk->alive_count == 8 && disk->lease_count == 8;
+        leases += lease_count;
+        whole += disk->alive_count == 8 && lease_count == 8;
         lost_epochs += cluster_epoch(c, 2) < epoch;
         cr_assert(scene_settles(c, 30000));
     }
