@@ -136,15 +136,28 @@ size_t model_listed_home(const struct world *world, const struct model_peer *pee
     return is_listed && model_lease_runs(world, peer, lease) ? home : SIZE_MAX;
 }
 
-void model_extend(const struct world *world, const struct model_peer *peer, size_t node,
-                  struct model_knowledge *knows)
+/* No reply shows the lease of a node that has adopted the peer for a report, but it must not end
+ * before the one that it replaces. */
+static void lease_end_read(const struct world *world, struct model_peer *peer, size_t node)
 {
     size_t home = model_listed_home(world, peer, node);
 
-    for (enum field field = FIELD_HEALTH; home != SIZE_MAX && field < FIELDS; field++)
-        if (!model_is_outdated(peer, knows, field, peer->replicas[node].listed[field]))
-            knows->expires_us[field] =
-                peer->replicas[home].lease.renewed_us + bound_early_us(peer->ttl_us);
+    if (home != SIZE_MAX)
+        peer->replicas[node].lease_end_us =
+            peer->replicas[home].lease.renewed_us + bound_early_us(peer->ttl_us);
+}
+
+void model_extend(const struct world *world, struct model_peer *peer, size_t node,
+                  struct model_knowledge *knows)
+{
+    const struct model_replica *replica = &peer->replicas[node];
+
+    if (replica->listed[FIELD_REGISTRATION] == 0)
+        return;
+    lease_end_read(world, peer, node);
+    for (enum field field = FIELD_HEALTH; field < FIELDS; field++)
+        if (!model_is_outdated(peer, knows, field, replica->listed[field]))
+            knows->expires_us[field] = replica->lease_end_us;
 }
 
 void model_renew(struct model_peer *peer, size_t node, const struct blob *blob, uint64_t at_us)
@@ -221,6 +234,7 @@ static void on_listed(struct world *world, size_t node, struct model_peer *peer,
     for (enum field field = 0; field < FIELDS; field++)
         if (replica->listed[field] != values[field])
             replica->wrong_us[field] = 0;
+    lease_end_read(world, peer, node);
     memcpy(replica->listed, values, sizeof(values));
     replica->record = listed;
     replica->is_deregistered = false;

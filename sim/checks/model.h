@@ -82,6 +82,7 @@ struct model_replica {
     struct model_record record; /* the record that it lists, or last listed */
     struct model_record former; /* the last one that it listed from another home node */
     uint64_t since_us;          /* when the registration last changed */
+    uint64_t lease_end_us;      /* the earliest end of the lease that it lists */
     uint64_t wrong_us[FIELDS];  /* since when the value is outdated at other nodes, or 0 */
     bool is_deregistered;       /* a deregistration has removed the peer */
     struct model_lease {
@@ -171,8 +172,7 @@ bool model_lease_runs(const struct world *, const struct model_peer *, const str
 /* Returns the node with the running lease whose record `node` lists, or SIZE_MAX. */
 size_t model_listed_home(const struct world *, const struct model_peer *, size_t node);
 /* Extends the life of the known values that `node` lists to that of their lease. */
-void model_extend(const struct world *, const struct model_peer *, size_t node,
-                  struct model_knowledge *);
+void model_extend(const struct world *, struct model_peer *, size_t node, struct model_knowledge *);
 
 /* --- check_reply.c --- */
 
