@@ -36,9 +36,6 @@ static void operate(struct cluster *cluster, struct random *random)
     snprintf(id, sizeof(id), "twin-%" PRIu64, number);
     struct gossip_registration registration = cluster_registration(id, ttl_s);
     registration.peer.port = (uint16_t)(cluster_now_us(cluster) / 1000);
-    /* An unchanged registration would be written or not, depending on which packets are lost. */
-    struct gossip_registration registration = cluster_registration(id, ttl_s);
-    registration.peer.port = (uint16_t)(cluster_now_us(cluster) / 1000);
     uint64_t choice = random_below(random, 5);
     /* A request for an unknown peer would wait for the other nodes. */
     switch (cluster_sees_peer(cluster, home, id) ? choice : 2) {
