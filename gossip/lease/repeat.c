@@ -7,12 +7,15 @@
 #include "crypto/number.h"
 #include "gossip/lease/batch.h"
 #include "gossip/lease/confirm.h"
+#include "gossip/lease/copies.h"
 #include "gossip/lease/forward.h"
 #include "gossip/lease/lease.h"
 #include "gossip/lease/permit.h"
+#include "gossip/lease/reissue.h"
 #include "gossip/membership/members.h"
 #include "gossip/membership/outbox.h"
 #include "gossip/records/conflict.h"
+#include "gossip/records/sync.h"
 
 struct repeat {
     struct timer timer; /* TIMER_REPEAT */
@@ -37,6 +40,12 @@ static uint64_t state_digest(const struct gossip *g, const struct peer *peer)
     for (size_t i = 0; i < REPORT_FIELDS; i++)
         number_to_bytes(reports.stamps[i], stamps[i + 1]);
     return fnv64_add(FNV64_START, span_of(stamps, sizeof stamps));
+}
+
+/* Returns true while a newer write may still be waiting among what this node has saved. */
+static bool is_restoring(const struct gossip *g)
+{
+    return !g->sync->is_first_done || reissue_waits(g) || copies_are_pending(g);
 }
 
 static struct span repeat_peer_id(const struct repeat *repeat)
@@ -157,7 +166,7 @@ static void repeat_begin(struct gossip *g, struct repeat *repeat)
     const struct members *members = g->members;
     const struct peer *peer = registry_peer(g, repeat_peer_id(repeat));
     size_t first = members_index(members, entry_log(g, peer_winner(g, peer))->home);
-    bool can_ask = true;
+    bool can_ask = !is_restoring(g);
     repeat->request = prng_next(&g->prng) | UINT64_C(1) << 63; /* unlike those of confirm.c */
     repeat->digest = state_digest(g, peer);
     LIST_INSERT_HEAD(&g->forwards->repeats, repeat, next);
@@ -230,9 +239,10 @@ void repeat_on_timer(struct gossip *g, struct timer *timer)
 void repeat_on_request(struct gossip *g, struct member *from, const struct wire_message *message)
 {
     uint64_t digest = state_digest(g, registry_peer(g, message->repeat.peer_id));
-    struct wire_message response = {.type = WIRE_CONFIRMED,
-                                    .confirmed = {.request = message->repeat.request,
-                                                  .is_shown = digest == message->repeat.digest}};
+    bool is_same = digest == message->repeat.digest && !is_restoring(g);
+    struct wire_message response = {
+        .type = WIRE_CONFIRMED,
+        .confirmed = {.request = message->repeat.request, .is_shown = is_same}};
     outbox_send(g, from, PRIORITY_MEMBERSHIP, &response);
 }
 

@@ -304,6 +304,18 @@ static void change_add(struct watchers *watch, struct watch_change change)
     watch->has_news = true;
 }
 
+/* Returns true if the records differ only in their stamps, as after a repeated write. */
+static bool is_restamped(const struct blob *before, const struct blob *after)
+{
+    struct record a, b;
+
+    statement_record_of(before, &a);
+    statement_record_of(after, &b);
+    return a.home == b.home && a.epoch == b.epoch && a.registered_at_ms == b.registered_at_ms &&
+           a.has_token == b.has_token && peer_description_is_same(&a.peer, &b.peer) &&
+           span_equal(statement_observed(&a), statement_observed(&b));
+}
+
 static void change_note_peer(struct api *api, const struct gossip_event *event,
                              struct watch_facts *before)
 {
@@ -312,6 +324,10 @@ static void change_note_peer(struct api *api, const struct gossip_event *event,
 
     if (peer == NULL && before == NULL)
         return;
+    if (peer != NULL && before != NULL && is_restamped(before->record, peer->record)) {
+        watch_facts_free(before);
+        return;
+    }
     if (peer != NULL) {
         change.after = watch_facts_new(peer->record);
         change.text = peer_text(api, peer);

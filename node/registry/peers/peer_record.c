@@ -128,7 +128,8 @@ bool peer_record_change(struct api *api, struct record_change *change)
     registration->seen = health_write(&health, change->room);
     registration->is_automatic =
         change->kind == RECORD_MOVE ? current.exists : change->kind != RECORD_REGISTER;
-    registration->is_fallback = change->kind == RECORD_DESCRIBE && !current.exists;
+    /* The core may have a newer description than the view, which these must not undo. */
+    registration->is_fallback = change->kind == (current.exists ? RECORD_MOVE : RECORD_DESCRIBE);
     return true;
 }
 

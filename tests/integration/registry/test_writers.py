@@ -69,3 +69,19 @@ def test_maintenance_survives_an_upgrade_and_a_rollback(cluster):
         nodes[index].replace(program)
         cluster.wait_all_alive(30)
         expect_state()
+
+
+def test_watch_gets_no_event_if_a_repetition_is_written(cluster):
+    node, frozen = cluster.add("a"), cluster.add("b")
+    cluster.wait_all_alive(30)
+    assert node.register("web", port=1).ok
+    version = node.get("/v1/peers/web").json()["version"]
+    frozen.freeze()
+    with node.get("/v1/watch", stream=True) as watch:
+        events = (json.loads(line[5:]) for line in watch.iter_lines(1) if line.startswith(b"data:"))
+        assert next(events)["peers"]
+        assert node.register("web", port=1).ok
+        assert node.get("/v1/peers/web").json()["version"] > version
+        assert node.register("web", port=2).ok
+        assert next(event["peer"] for event in events if "peer" in event)["port"] == 2
+    frozen.thaw()

@@ -476,6 +476,7 @@ static void change_something(struct prng *dice)
 {
     const char *name = peer_name(prng_below(dice, 300));
 
+    stage->wall_ms++; /* a record that differs only in its stamp causes no event */
     if (prng_below(dice, 3) > 0)
         up(name, prng_below(dice, 2) == 0 ? "a" : "b");
     else if (view_peer_find(&stage->api.view, span_of_text(name)) != NULL)
@@ -495,7 +496,7 @@ static void watch_through_changes(uint64_t seed, const char *query)
 
     prng_seed(&dice, bytes);
     buffer_init(&heard, 64u << 20);
-    for (int i = 0; i < 200; i++)
+    for (int i = 0; i < 200; i++, stage->wall_ms++)
         up(peer_name(prng_below(&dice, 300)), i % 2 == 0 ? "a" : "b");
     for (int i = 0; i < 600; i++) {
         change_something(&dice);
