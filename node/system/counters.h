@@ -15,7 +15,7 @@
     X(store_writes, "Batches of changes written to the data directory")                       \
     X(store_errors, "Failed writes to the data directory (each is retried)")                  \
     X(store_compactions, "Snapshot compactions")                                              \
-    X(store_dropped, "Changes whose write was postponed because the disk was too slow")       \
+    X(store_dropped, "Times that changes were found waiting for a slow disk")                 \
     X(resolve_failures, "Seed host names that could not be resolved")                         \
     X(commands_refused, "Requests refused because the command queue was full")                \
     X(checks_delayed, "Health checks that had to wait for over a second to start")            \
