@@ -3,7 +3,7 @@
 #include "gossip/lease/copies.h"
 
 #include "base/buffer.h"
-#include "base/mem.h"
+#include "base/large_block.h"
 #include "gossip/core/core.h"
 #include "gossip/lease/lease.h"
 #include "gossip/membership/members.h"
@@ -76,8 +76,8 @@ void copies_free(struct gossip *g)
     if (copies == NULL)
         return;
     timer_cancel(&g->timers, &copies->timer);
-    buffer_free(&copies->bytes);
-    buffer_free(&copies->all);
+    large_block_free(copies->bytes.data);
+    large_block_free(copies->all.data);
     refs_free(&copies->by_id);
     mem_free(copies);
     g->leases->copies = NULL;

@@ -6,11 +6,12 @@
 #include <fcntl.h>
 #include <pthread.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
 
-#include "base/mem.h"
+#include "base/large_block.h"
 #include "node/storage/journal_squeeze.h"
 #include "node/storage/limits.h"
 #include "node/system/counters.h"
@@ -91,6 +92,32 @@ struct journal_report journal_load(const struct journal_type *type, int dir, jou
     return report;
 }
 
+struct span journal_map(const struct journal_type *type, int dir)
+{
+    int fd = openat(dir, type->name, O_RDONLY | O_CLOEXEC);
+    off_t len = fd < 0 ? 0 : lseek(fd, 0, SEEK_END);
+    void *data = len > 0 ? mmap(NULL, (size_t)len, PROT_READ, MAP_PRIVATE, fd, 0) : MAP_FAILED;
+
+    if (fd >= 0)
+        close(fd);
+#ifdef MADV_POPULATE_READ
+    /* Detects a read error now, because it would later raise SIGBUS. */
+    if (data != MAP_FAILED && madvise(data, (size_t)len, MADV_POPULATE_READ) != 0 &&
+        errno == EFAULT) {
+        munmap(data, (size_t)len);
+        data = MAP_FAILED;
+        errno = EIO;
+    }
+#endif
+    return data == MAP_FAILED ? (struct span){0} : span_of(data, (size_t)len);
+}
+
+void journal_unmap(struct span file)
+{
+    if (file.len > 0)
+        munmap((void *)(uintptr_t)file.data, file.len);
+}
+
 /* --- The file; only on the journal's thread, without the mutex --- */
 
 static void file_close(struct journal *journal)
@@ -157,13 +184,19 @@ static void *rewrite_run(void *context)
 {
     struct journal *journal = context;
     struct rewrite *rewrite = &journal->rewrite;
-    struct span file = file_take(journal->dir, journal->type->name, rewrite->source_bytes);
+    struct span file = journal->type->is_mapped
+                           ? journal_map(journal->type, journal->dir)
+                           : file_take(journal->dir, journal->type->name, rewrite->source_bytes);
 
-    if (file.len == rewrite->source_bytes) {
+    if (file.len >= rewrite->source_bytes) {
         journal_record_put(&rewrite->shorter, span_of("", 0));
-        journal->type->shorten(journal->context, file, &rewrite->shorter);
+        journal->type->shorten(journal->context, span_of(file.data, rewrite->source_bytes),
+                               &rewrite->shorter);
     }
-    mem_free((void *)(uintptr_t)file.data);
+    if (journal->type->is_mapped)
+        journal_unmap(file);
+    else
+        mem_free((void *)(uintptr_t)file.data);
     pthread_mutex_lock(&journal->mutex);
     journal->is_rewrite_ready = true;
     pthread_cond_signal(&journal->changed);
@@ -220,7 +253,7 @@ static void rewrite_finish(struct journal *journal)
                     log_text("file", name), log_text("error", strerror(errno)));
         file_close(journal);
     }
-    buffer_free(shorter);
+    large_block_free(shorter->data);
     rewrite->is_running = false;
 }
 
@@ -281,8 +314,9 @@ static bool save(struct journal *journal, struct span queued, struct buffer *kep
     if (append(journal, queued))
         return true;
     int error = errno;
+    bool is_mapped = journal->type->is_mapped && journal->rewrite.is_running; /* must not shrink */
     if ((error == ENOSPC || error == EDQUOT || error == EFBIG) && journal->type->sift != NULL &&
-        journal->may_gain && journal->fd >= 0 && journal->cut_at < 0 &&
+        journal->may_gain && journal->fd >= 0 && journal->cut_at < 0 && !is_mapped &&
         squeeze_file(journal, kept)) {
         if (append(journal, has_offers ? queued : buffer_span(kept)))
             return true;

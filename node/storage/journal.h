@@ -21,6 +21,7 @@ struct journal;
 struct journal_type {
     const char *name;
     enum journal_lines lines;
+    bool is_mapped; /* the file can be larger than the heap, so it is shortened from a mapping */
     size_t unwritten_max_bytes; /* limit on the records that wait for a slow or full disk */
     /* Writes the records that are still needed to `out`, with journal_record_put. */
     void (*shorten)(const void *context, struct span file, struct buffer *out);
@@ -47,6 +48,10 @@ struct journal_report journal_parse(const struct journal_type *, struct span fil
 /* Like journal_parse, for the file in the directory `dir`. Any thread may call this. */
 struct journal_report journal_load(const struct journal_type *, int dir, journal_taker,
                                    void *context);
+
+/* Maps the file into memory. Returns an empty span and sets errno if that fails. */
+struct span journal_map(const struct journal_type *, int dir);
+void journal_unmap(struct span file);
 
 /* --- Writing --- */
 

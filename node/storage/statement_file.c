@@ -12,7 +12,6 @@
 #include "node/storage/limits.h"
 #include "node/storage/statement_index.h"
 #include "node/system/clock.h"
-#include "node/system/file.h"
 #include "node/system/log.h"
 
 /* The file is compacted after this many new records at the earliest. */
@@ -67,10 +66,12 @@ static void compact(const void *file, struct span content, struct buffer *out)
 
 static const struct journal_type file_types[] = {
     [FILE_OF_DELETIONS] = {.name = "deletions",
+                           .is_mapped = true,
                            .unwritten_max_bytes = JOURNAL_UNWRITTEN_SMALL_BYTES,
                            .shorten = compact,
                            .sift = sift},
     [FILE_OF_ORPHANS] = {.name = "orphans",
+                         .is_mapped = true,
                          .unwritten_max_bytes = JOURNAL_UNWRITTEN_MAX_BYTES,
                          .shorten = compact,
                          .sift = sift},
@@ -246,11 +247,11 @@ static struct journal_report load(struct loader *loader, int dir)
     const struct journal_type *type = loader->file->type;
 
     errno = 0;
-    loader->content = file_take(dir, type->name, SIZE_MAX);
+    loader->content = journal_map(type, dir);
     int error = loader->content.len == 0 && errno != ENOENT ? errno : 0;
     struct journal_report report = statement_index_scan(
         type, loader->content, loader->file->cluster, &loader->saved_keys, load_part, loader);
-    mem_free((void *)(uintptr_t)loader->content.data);
+    journal_unmap(loader->content);
     report.error = error;
     if (!is_same_cluster(loader) && unlinkat(dir, type->name, 0) == 0)
         log_say(LOG_LEVEL_INFO, "store.other_cluster",

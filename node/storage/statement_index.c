@@ -2,6 +2,7 @@
 /* statement_index.c - finds the records of a statement file that are still needed */
 #include "node/storage/statement_index.h"
 
+#include "base/large_block.h"
 #include "base/refs.h"
 #include "crypto/hash.h"
 #include "crypto/key.h"
@@ -126,6 +127,6 @@ struct journal_report statement_index_scan(const struct journal_type *type, stru
         if (item->is_needed && !has_expired)
             visit(context, item->part, stopped_wall_ms);
     }
-    buffer_free(&index.all);
+    large_block_free(index.all.data);
     return report;
 }
