@@ -11,11 +11,14 @@ A history is a list of events in the order of their `time`. By `kind`, they are:
                 a request for `peer` from `began` to `time`, with its `version`, `ttl_s` and
                 `outcome`: ok, not found, failed (it had no effect) or unknown; `server` has the
                 addresses that were tried, and `confirmed` the number of nodes that show a write
+    report      an operator's request, like those above, to set the `field` maintenance or
+                unhealthy to `value`
     read        the client has looked up its `peer`, and got `version` or None
     watch       the watcher of `node` has seen `peer` change to `version`, or to None for a `reason`
     audit       `lists`: each node's peers, or None if it is down or does not claim convergence
-    checkpoint  two `samples` of all `lists` and of what the watchers have `watched`, taken after a
-                fault; the nodes that have `exited`; and whether all `digests_match`
+    checkpoint  two `samples` of all `lists`, of those fields in `reports`, and of what the watchers
+                have `watched`, taken after a fault; the nodes that have `exited`; and whether all
+                `digests_match`
 """
 
 import bisect
@@ -28,6 +31,7 @@ from typing import NamedTuple, Optional
 # These anomalies remain after all nodes report convergence, or occur without a fault.
 LASTING = {
     "update lost": "both samples show another version than the last acknowledged one",
+    "report lost": "both samples show another maintenance or health than was last acknowledged",
     "deleted peer listed": "both samples show a peer whose DELETE was acknowledged",
     "delete got 404, peer listed": "both samples show a registered peer whose DELETE got 404",
     "live peer missing": "both samples lack a peer whose acknowledged lease has not run out",
@@ -46,7 +50,7 @@ INCONSISTENCIES = ("own write not read (calm)", "404 right after a write (calm)"
 DISAGREEMENTS = ("nodes differ", "watch differs from list", "node exited",
                  "cluster did not recover")  # fmt: skip
 # The faults during which all running nodes can reach each other.
-CONNECTED = ("none", "kill", "kill-wipe", "term", "kill-all", "upgrade", "rollback")
+CONNECTED = ("none", "kill", "kill-wipe", "term", "kill-all", "replace", "upgrade", "rollback")
 # The faults during which one node receives nothing from the others.
 PARTITIONS = ("isolate-4", "isolate-15", "one-way")
 OLD_NODES = "some nodes run a release that does not confirm writes"
@@ -72,7 +76,7 @@ class Anomaly(NamedTuple):
 
 @dataclasses.dataclass
 class Expected:
-    """What a peer's only writer knows about it."""
+    """What a peer's client knows about it."""
 
     state: str = "new"  # or live, deleted, or refused if its DELETE got 404
     version: Optional[int] = None
@@ -106,6 +110,9 @@ class Checker:
         self.changes = collections.defaultdict(list)
         for event in self.events("register", "heartbeat", "delete", "read"):
             self.requests[event["peer"]].append(event)
+        self.reports = collections.defaultdict(list)
+        for event in self.events("report"):
+            self.reports[event["peer"], event["field"]].append(event)
         for event in self.events("watch"):
             self.changes[event["peer"]].append(event)
         self.anomalies, self.reported = [], set()
@@ -170,6 +177,31 @@ class Checker:
             if event["kind"] == "register" or event["time"] < known.lease_end:
                 known.lease_end = event["began"] + event["ttl_s"]
         return known
+
+    def may_have_expired(self, peer, began, ended):
+        """A client that registers again hides an expiry, but the peer's reports have ended."""
+        for event in self.requests[peer]:
+            if event["kind"] == "register" and began < event["time"] < ended:
+                known = self.expected(peer, event["began"] - 1e-7)
+                if not known or not known.is_live(event["time"]):
+                    return True
+                if self.crash_limit(peer, event["time"]):
+                    return True
+        return any(began < each["time"] < ended and each["reason"] == "expired"
+                   for each in self.changes[peer])  # fmt: skip
+
+    def expected_report(self, peer, field, began, ended):
+        """Returns the field's value during this period, or None if it is uncertain."""
+        reports = [each for each in self.reports[peer, field] if each["began"] < ended
+                   and each["outcome"] in ("ok", "unknown")]  # fmt: skip
+        if not reports or any(each["outcome"] != "ok" or each["time"] > began for each in reports):
+            return None
+        last = reports[-1]
+        deletes = [each for each in self.requests[peer] if each["kind"] == "delete"
+                   and each["outcome"] == "ok" and last["began"] < each["time"] < ended]
+        if deletes:
+            return False if deletes[-1]["began"] > last["time"] else None
+        return None if self.may_have_expired(peer, last["began"], ended) else last["value"]
 
     # --- The known limits of the registry ---
 
@@ -369,6 +401,20 @@ class Checker:
                 self.report("watch differs from list", peer, time)
             steady = [one for one, other in zip(first, second) if one == other]
             self.check_listing(peer, steady, samples[0]["began"], time)
+        for peer, field in self.reports:
+            self.check_report(peer, field, samples, time)
+
+    def check_report(self, peer, field, samples, time):
+        first, second = ([peers.get(peer, {}).get(field) for peers in each["reports"]]
+                         for each in samples)  # fmt: skip
+        shown = {one for one, other in zip(first, second) if one == other} - {None}
+        if not shown or self.expected(peer, time) is None:
+            return
+        value = self.expected_report(peer, field, samples[0]["began"] - MARGIN_S, time)
+        if value is not None:
+            self.checked["report lost"] += 1
+            if shown != {value}:
+                self.report("report lost", peer, time, (field, value))
 
     def check_listing(self, peer, versions, began, time):
         """Compares what nodes have shown from `began` to `time` with what the client was told."""
@@ -421,7 +467,7 @@ class Checker:
 
     def summary(self):
         """Returns a table of all anomalies, with the faults during which they were noticed."""
-        requests = self.events("register", "heartbeat", "delete")
+        requests = self.events("register", "heartbeat", "delete", "report")
         failed = collections.Counter(
             "calm" if self.is_calm(each["began"], each["time"]) else self.fault_name(each["time"])
             for each in requests if each["outcome"] in ("failed", "unknown"))  # fmt: skip

@@ -64,6 +64,46 @@ def discover(address, archetype="all"):
     return versions_of(json.loads(body)["peers"])
 
 
+def reports_at(address):
+    """Returns what operators have set for each peer. Maintenance hides the health report."""
+    status, _, body = request(address, "GET", "/v1/peers?archetype=all")
+    return {peer["peer_id"]: {"maintenance": True} if peer.get("maintenance")
+            else {"maintenance": False, "unhealthy": peer["health"] == "unhealthy"}
+            for peer in (json.loads(body)["peers"] if status == 200 else ())}  # fmt: skip
+
+
+class Operator:
+    """The second writer of a client's peers, which changes their maintenance and health. Its
+    requests overlap the client's if `overlaps`, and otherwise precede them."""
+
+    def __init__(self, recording, seed, number, addresses, overlaps):
+        self.recording, self.addresses, self.overlaps = recording, addresses, overlaps
+        self.random = random.Random(f"{seed} operator {number}")
+
+    def report(self, peer):
+        field, value = self.random.choice(["maintenance", "unhealthy"]), self.random.random() < 0.5
+        body = {"maintenance": value}
+        if field == "unhealthy":  # without `keep`, the next registration would end the report
+            body = {"health": "unhealthy", "keep": True} if value else {"health": "healthy"}
+        address, began = self.random.choice(self.addresses), self.recording.now()
+        status, headers, _ = request(address, "POST", f"/v1/peers/{peer}/health", body)
+        self.recording.add("report", began=began, peer=peer, field=field, value=value,
+                           outcome=OUTCOMES.get(status, "unknown"), status=status,
+                           server=headers.get("X-Upstream", address))  # fmt: skip
+
+    def accompany(self, peer, write):
+        """Calls `write`, usually together with a report, and returns its result."""
+        if self.random.random() < 0.25:
+            return write()
+        thread = threading.Thread(target=self.report, args=[peer])
+        thread.start()
+        if not self.overlaps:
+            thread.join()
+        result = write()
+        thread.join()
+        return result
+
+
 class Watcher:
     """Keeps a copy of one node's list with /v1/watch, and resumes after each interruption."""
 
@@ -113,7 +153,7 @@ class Watcher:
 
 
 class Client:
-    """The only writer of its peers. Its requests never overlap, so their expected state is known.
+    """Registers and deregisters its own peers. Its requests never overlap, so their order is known.
 
     It sends each request to a random one of `addresses`, or if `is_sticky`, to the same one until
     that fails. A steady client keeps its peer for the whole run."""
@@ -125,7 +165,7 @@ class Client:
         self.random = random.Random(f"{seed} client {number}")
         self.name, self.turn = f"c{number}", number
         self.ttl_s, self.is_steady = (10, 60)[number % 2], number % 8 < 2
-        self.peer, self.version = None, 0
+        self.peer, self.version, self.operator = None, 0, None
 
     def address(self):
         if self.is_sticky:
@@ -182,6 +222,9 @@ class Client:
             self.recording.add("read", began=began, peer=self.peer, version=peers.get(self.peer))
         return True
 
+    def with_operator(self, write):
+        return self.operator.accompany(self.peer, write) if self.operator else write()
+
     def use_peer(self):
         """Registers the peer, and uses it for a while. Returns True if it was then deregistered."""
         first = self.random.choices([self.read, self.heartbeat, self.register, None, self.delete],
@@ -196,11 +239,11 @@ class Client:
             if not self.recording.may_write.is_set() or choice < (0.9 if self.is_steady else 0.5):
                 is_known = self.heartbeat()
             elif choice < 0.75 or self.is_steady:
-                is_known = self.register() and self.read()
+                is_known = self.with_operator(self.register) and self.read()
             elif choice < 0.8:
                 return False  # the program crashes, so its lease must expire
             else:
-                return self.delete() and self.read()
+                return self.with_operator(self.delete) and self.read()
         return False
 
     def run(self):

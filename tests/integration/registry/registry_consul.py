@@ -161,6 +161,9 @@ class Consul:
                    START_TIMEOUT_S, "the clients' node is registered")  # fmt: skip
         return nodes
 
+    def reports(self, node):
+        return {}
+
     def member_count(self, node):
         status, _, body = request(node.http, "GET", "/v1/operator/raft/configuration")
         return sum(each["Voter"] for each in json.loads(body)["Servers"]) if status == 200 else 0

@@ -3,18 +3,20 @@
 """Runs clients against real nodes under faults, and compares the registry with what they were told.
 
     registry_history.py --passes 5               # all faults; about 4 minutes per pass
-    registry_history.py --upgrade-from 1.4.0     # a rolling upgrade to this build, and a rollback
+    registry_history.py --upgrade-from 1.5.0     # a rolling upgrade to this build, and a rollback
     registry_history.py --system consul          # the same clients and faults against Consul
     registry_history.py --check history.jsonl    # checks the history of an earlier run again
 
 Clients behind nginx register, update, renew, read and deregister peers, and each node has a
-watcher. After each fault, clients only send heartbeats. Once all nodes have converged, their lists
-are sampled twice. registry_check.py defines the anomalies. A lasting one fails the run, and so
-does a stale read or a false 404 without a fault, unless it is printed with a known limit in
-brackets. Transient anomalies during a fault are only counted.
+watcher. While a client writes, an operator changes the same peer's maintenance or health. After
+each fault, clients only send heartbeats. Once all nodes have converged, their lists are sampled
+twice. registry_check.py defines the anomalies. A lasting one fails the run, and so does a stale
+read or a false 404 without a fault, unless it is printed with a known limit in brackets. Transient
+anomalies during a fault are only counted.
 
 With --upgrade-from and --faults, the faults also occur between the steps of the upgrade. Older
-releases lose writes under faults, so the nodes then only have to agree.
+releases lose writes under faults, so the nodes then only have to agree. Beside 1.5.0, operators and
+clients take turns, and beside earlier releases, there are no operators.
 
 The seed fixes the faults and the clients' choices, but not their timing. The logs and the history
 of a failed run are kept. It runs in its own network namespace, and needs root, nftables and nginx.
@@ -36,21 +38,22 @@ import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
 
-from harness import NODE, TimedOut, wait_until
+from harness import NODE, TimedOut, aurora, wait_until
 from partitions import Unavailable, private_network
 from registry_check import DISAGREEMENTS, INCONSISTENCIES, LASTING, Checker
-from registry_clients import Client, Recording, Watcher, discover, request
+from registry_clients import Client, Operator, Recording, Watcher, discover, reports_at, request
 from registry_consul import Consul
 from releases import RELEASES, program
 
 # A number is a duration in seconds, or for `loss`, a percentage of packets.
 FAULTS = ("none", "kill", "kill-wipe", "term", "kill-all", "pause-3", "pause-15", "isolate-4",
-          "isolate-15", "one-way", "bridge", "loss-30", "isolate-kill")  # fmt: skip
+          "isolate-15", "one-way", "bridge", "loss-30", "isolate-kill", "replace")  # fmt: skip
 CALM_S = 4  # before each fault
 SETTLE_S = 4  # from convergence to the first sample
 RECOVERY_MAX_S = 60
 AUDIT_INTERVAL_S = 0.5
 CONFIRMS_SINCE = (1, 5, 0)  # the first release that confirms writes
+MERGES_SINCE = (1, 6, 0)  # the first release that keeps both a report and a simultaneous update
 NGINX = """
 daemon off; master_process off; pid nginx.pid;
 events {{}}
@@ -108,6 +111,9 @@ class Aurora:
     def start(self, network, count):
         return network.start(count)
 
+    def reports(self, node):
+        return reports_at(node.http)
+
     def member_count(self, node):
         return sum(each["state"] == "alive" for each in node.get("/v1/members").json()["members"])
 
@@ -136,6 +142,17 @@ class Trial:
         time.sleep(self.random.choice([0.2, 2, 6]))
         self.network.launch(node)
 
+    def replace(self, nodes):
+        """The second node deregisters orphans of the first, and then both are forgotten."""
+        ids = [node.status()["id"] for node in nodes]
+        for node in nodes:
+            time.sleep(2)
+            node.stop(30)
+            shutil.rmtree(node.data)
+        for survivor, member in itertools.product(self.network.running(), ids):
+            aurora("forget", member, "--data", survivor.data)
+        self.network.launch(*nodes)
+
     def disturb(self, fault, node):
         network, others = self.network, [other for other in self.nodes if other is not node]
         name, _, number = fault.rpartition("-")
@@ -147,6 +164,8 @@ class Trial:
             network.launch(node)
         elif fault in ("kill", "kill-wipe", "term"):
             self.restart(fault, node)
+        elif fault == "replace":
+            self.replace([node, *others[1:2]])
         elif fault == "kill-all":
             network.kill(*self.nodes)
             network.launch(*self.nodes)
@@ -210,6 +229,7 @@ class Trial:
 
     def sample(self):
         return {"began": self.recording.now(), "lists": self.lists(),
+                "reports": [self.system.reports(node) for node in self.nodes],
                 "watched": [dict(watcher.peers) for watcher in self.watchers]}  # fmt: skip
 
     def run_round(self, fault, node):
@@ -239,6 +259,10 @@ class Trial:
         is_sticky = options.via == "sticky"
         clients = [self.system.client(recording, options.seed, number, addresses, is_sticky)
                    for number in range(options.clients)]  # fmt: skip
+        if options.system == "aurora" and (not old or old >= CONFIRMS_SINCE):
+            for number, client in enumerate(clients):
+                client.operator = Operator(recording, options.seed, number, addresses,
+                                           overlaps=not old or old >= MERGES_SINCE)  # fmt: skip
         tasks = [self.audit, *(each.run for each in self.watchers + clients)]
         with concurrent.futures.ThreadPoolExecutor(len(tasks)) as pool:
             threads = [pool.submit(task) for task in tasks]
@@ -303,10 +327,11 @@ def parse(words):
     add("--keep", action="store_true", help="keep the logs and the history of a run that passes")
     add("--check", type=pathlib.Path, metavar="FILE", help="only check this history")
     options = parser.parse_args(words)
+    faults = [each for each in FAULTS if each != "replace" or options.system == "aurora"]
     if options.faults is None:
-        options.faults = [] if options.upgrade_from else FAULTS
-    if not set(options.faults) <= set(FAULTS):
-        parser.error(f"--faults: expected some of {','.join(FAULTS)}")
+        options.faults = [] if options.upgrade_from else faults
+    if not set(options.faults) <= set(faults):
+        parser.error(f"--faults: expected some of {','.join(faults)}")
     if options.upgrade_from and options.system != "aurora":
         parser.error("--upgrade-from works only with --system aurora")
     if options.nodes < 2 or options.passes < 1 or options.clients < 1:

@@ -15,6 +15,10 @@ def request(kind, time, version=1, outcome="ok", ttl_s=60, server="a", confirmed
             "confirmed": confirmed}  # fmt: skip
 
 
+def report(time, value=True, field="maintenance", outcome="ok"):
+    return [{**request("report", time, outcome=outcome), "field": field, "value": value}]
+
+
 def watch(time, version, reason=None, nodes=(0, 1)):
     return [{"kind": "watch", "time": time, "node": node, "peer": "p", "version": version,
              "reason": reason} for node in nodes]  # fmt: skip
@@ -43,6 +47,14 @@ def checkpoint(*versions, time=40, watched=None, then=None, **fields):
              "digests_match": True, **fields}]  # fmt: skip
 
 
+def showing(version, time=40, **fields):
+    """A checkpoint at which both nodes show this version, maintenance and health."""
+    events = checkpoint(version, version, time=time)
+    for sample in events[0]["samples"]:
+        sample["reports"] = lists([fields, fields])
+    return events
+
+
 def audits(times, *versions):
     return [{"kind": "audit", "time": time, "lists": lists(versions)} for time in times]
 
@@ -59,6 +71,13 @@ PARTITION = fault("isolate-15", 5, seconds=70) + [request("heartbeat", 50)]
 REFUSED = [request("delete", 8, outcome="not found")] + checkpoint(2, 2)
 WRITE_AT_NODE_1 = [request("register", 6, 2, server="b", confirmed=1)]
 WRONG = [
+    ("report lost", report(5) + update(5) + showing(2, maintenance=False)),
+    ("report lost", report(5) + report(6, False) + showing(1, maintenance=True)),
+    ("report lost", report(5, field="unhealthy") + report(6, False, outcome="unknown")
+     + fault("replace", 7) + showing(1, maintenance=False, unhealthy=False)),
+    ("report lost", report(5) + [request("delete", 6)] + update(7) + showing(2, maintenance=True)),
+    ("update lost", report(5) + update(5) + showing(1, maintenance=True)),
+    ("deleted peer listed", report(5) + [request("delete", 5)] + showing(1, maintenance=True)),
     ("update lost", update(5) + fault("kill-all", 5.01) + checkpoint(1, 1)),
     ("deleted peer listed", [request("delete", 5)] + fault("kill-all", 5.01) + checkpoint(1, 1)),
     ("live peer missing", update(59) + fault("kill-all", 59.5) + checkpoint(None, None, time=80)),
@@ -97,6 +116,10 @@ WRONG = [
     ("cluster did not recover", fault("kill", 5, is_whole=False)),
 ]  # fmt: skip
 RIGHT = {
+    "report and update": report(5) + update(5) + showing(2, maintenance=True),
+    "hidden report": report(5, field="unhealthy") + report(6) + showing(1, maintenance=True),
+    "late report": report(5, outcome="unknown") + report(6, False) + showing(1, maintenance=True),
+    "report that expired": report(5) + update(70) + showing(2, time=80, maintenance=False),
     "update": update(5) + checkpoint(2, 2),
     "delete": [request("delete", 5), *watch(5, None, "left")] + checkpoint(None, None),
     "expiry": watch(61, None, "expired") + checkpoint(None, None, time=64),

@@ -25,7 +25,7 @@ def run_history(*options):
 
 
 def test_acknowledged_writes_and_live_leases_survive_partitions_and_crashes():
-    run_history("--faults", "none,isolate-15,one-way,kill,kill-all")
+    run_history("--faults", "replace,isolate-15,one-way,kill,kill-all")
 
 
 @pytest.mark.parametrize("old", [RELEASES[4], RELEASES[-1]], ids=lambda release: release.version)
