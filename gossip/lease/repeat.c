@@ -14,6 +14,7 @@
 #include "gossip/lease/reissue.h"
 #include "gossip/membership/members.h"
 #include "gossip/membership/outbox.h"
+#include "gossip/membership/rejoin.h"
 #include "gossip/records/conflict.h"
 #include "gossip/records/sync.h"
 
@@ -166,7 +167,7 @@ static void repeat_begin(struct gossip *g, struct repeat *repeat)
     const struct members *members = g->members;
     const struct peer *peer = registry_peer(g, repeat_peer_id(repeat));
     size_t first = members_index(members, entry_log(g, peer_winner(g, peer))->home);
-    bool can_ask = !is_restoring(g);
+    bool can_ask = !is_restoring(g) && !rejoin_lacks_members(g);
     repeat->request = prng_next(&g->prng) | UINT64_C(1) << 63; /* unlike those of confirm.c */
     repeat->digest = state_digest(g, peer);
     LIST_INSERT_HEAD(&g->forwards->repeats, repeat, next);

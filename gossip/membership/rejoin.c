@@ -139,6 +139,20 @@ bool rejoin_awaits(struct gossip *g, struct member **next)
     return awaits_saved(g, next) || *next != NULL || unknown > join->is_own_seed;
 }
 
+bool rejoin_lacks_members(struct gossip *g)
+{
+    const struct join *join = g->join;
+    size_t other_seeds = 0;
+    if (g->now.mono_ms >= join->started_ms + g->config.delete_keep_min_ms)
+        return false;
+    for (size_t i = 0; i < join->saved_count && i < SEEDS_MAX; i++)
+        if (saved_or_successor(g, &join->saved[i]) == NULL)
+            return true;
+    for (size_t i = 0; i < join->seed_count && g->members->count == 1; i++)
+        other_seeds += !own_has_address(g, &join->seeds[i]);
+    return !join->is_joined && other_seeds > join->is_own_seed;
+}
+
 bool rejoin_is_seed(const struct gossip *g, const struct member *member)
 {
     return is_seed(g, member) ||

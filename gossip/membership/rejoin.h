@@ -17,5 +17,8 @@ size_t rejoin_ask_seeds(struct gossip *);
  * its list of logs. Sends a JOIN to the unknown ones, and sets *next to one of the others, if any.
  */
 bool rejoin_awaits(struct gossip *, struct member **next);
+/* Returns true if this node may have started during a partition: it has not met a saved member, or
+ * has seeds but is alone. This lasts only for the minimum time that a deletion is remembered. */
+bool rejoin_lacks_members(struct gossip *);
 /* Returns true if the member announces the address of a seed, or has answered there. */
 bool rejoin_is_seed(const struct gossip *, const struct member *);

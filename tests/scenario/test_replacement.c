@@ -214,3 +214,25 @@ Test(replacement, limit_of_deletions_rejects_only_unknown_peers)
     cluster_run_for(c, 2 * KEEP_MS);
     cr_assert_eq(cluster_register_as(c, 1, &unknown), RESULT_OK);
 }
+
+Test(replacement, repeated_registration_counts_at_a_node_that_started_during_a_partition)
+{
+    for (size_t node = 0; node <= 3; node += 3) { /* the seed restarts, or a new node starts */
+        struct cluster *c = ephemeral_cluster(3, 4, PROTOCOL_VERSION);
+
+        cluster_isolate(c, node);
+        if (node == 0) {
+            cluster_crash(c, node);
+            cluster_restart(c, node, DISK_LATEST);
+        } else {
+            cluster_start(c, node);
+        }
+        cluster_run_for(c, 15000);
+        cr_assert_eq(cluster_register(c, node, "web"), RESULT_OK);
+        cluster_run_for(c, 100);
+        register_and_deregister(c, 1, "web", 60);
+        cr_assert_eq(cluster_register(c, node, "web"), RESULT_OK);
+        cluster_heal(c);
+        cr_assert_leq(cluster_wait_everywhere(c, peer_visible("web"), 40000), 40000, "n%zu", node);
+    }
+}
