@@ -52,6 +52,15 @@ static void messages_addon_on_event(struct api *api, const struct gossip_event *
         messages_on_letter(api, event);
 }
 
+static bool messages_addon_on_reply(struct api *api, const struct gossip_reply *reply)
+{
+    if (messages_on_reply(api, reply))
+        return true;
+    if (reply->returned != NULL)
+        message_send_returned(api, reply);
+    return reply->returned != NULL;
+}
+
 static void messages_addon_on_control_message(struct api *api, uint64_t node, uint8_t kind,
                                               struct span text)
 {
@@ -106,7 +115,7 @@ const struct addon messages_addon = {
     .begin = messages_addon_begin,
     .free = messages_free,
     .on_event = messages_addon_on_event,
-    .on_reply = messages_on_reply,
+    .on_reply = messages_addon_on_reply,
     .on_control_message = messages_addon_on_control_message,
     .turn = messages_addon_turn,
     .flush = messages_flush,

@@ -81,12 +81,10 @@ void message_tie(struct api *, struct message *, struct span token_id);
  * back. */
 void message_note_sender(struct api *, const struct letter *);
 
-/* --- message_submit.c and api_v1_messages.c --- */
+/* --- message_submit.c --- */
 
 /* Queues a direct message that its recipient's home node has returned. The sender may be NULL. */
 void message_submit_returned(struct api *, struct message_sender *, const struct letter *);
-/* Calls that function for reply->returned, and responds to the request if it is still waiting. */
-void message_send_returned(struct api *, const struct gossip_reply *);
 
 /* --- transfer.c --- */
 

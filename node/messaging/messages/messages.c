@@ -55,11 +55,8 @@ void receiver_continue(struct api *api, struct receiver *receiver)
 
 bool messages_on_reply(struct api *api, const struct gossip_reply *reply)
 {
-    if ((reply->request & (REPLY_TO_LETTER | REPLY_TO_REGISTRATION)) == 0) {
-        if (reply->returned != NULL)
-            message_send_returned(api, reply);
-        return reply->returned != NULL;
-    }
+    if ((reply->request & (REPLY_TO_LETTER | REPLY_TO_REGISTRATION)) == 0)
+        return false;
     struct receiver *receiver =
         receiver_of_number(&messages_of(api)->store, reply->request & (REPLY_TO_REGISTRATION - 1));
     if (receiver == NULL)

@@ -97,6 +97,8 @@ void message_send(struct api *, struct http_exchange *, const struct caller *,
  * error if there is neither that nor a connection. `data` is JSON. */
 void message_send_now(struct api *, struct http_exchange *, const struct caller *, struct span from,
                       struct span to, struct span data);
+/* Queues the direct message in reply->returned, and responds to its request if that still waits. */
+void message_send_returned(struct api *, const struct gossip_reply *);
 pending_responder message_respond_sent; /* for the command GOSSIP_SEND */
 
 /* Deletes a queued message, here and on the other nodes that are known to have a copy. Returns
