@@ -122,6 +122,19 @@ bool copies_has_lost_reports(const struct gossip *g, const struct peer *peer,
     return reports_merge(&known, &reports);
 }
 
+void copies_merge_reports(struct gossip *g, const struct peer *peer, const struct record *saved)
+{
+    if (!copies_has_lost_reports(g, peer, saved) || !peer->is_leased)
+        return;
+    struct reports known = conflict_reports(g, peer), reports = reports_of_record(saved);
+    uint8_t tail[STATEMENT_MAX_BYTES];
+    struct record own;
+    statement_record_of(lease_record(g, peer_lease(g, peer)), &own);
+    (void)reports_merge(&known, &reports);
+    (void)reports_put(&own, &known, g->now.wall_ms, 0, tail);
+    (void)lease_update(g, peer_lease(g, peer), &own);
+}
+
 static bool copy_is_lost(const struct gossip *g, const struct peer *peer,
                          const struct record *saved, bool is_signed)
 {
@@ -177,6 +190,7 @@ static enum copy_state copy_next_state(struct gossip *g, const struct copy *copy
         return COPY_DONE;
     const struct peer *peer = registry_peer(g, saved.peer.peer_id);
     struct lease *lease = peer == NULL ? NULL : peer_lease(g, peer);
+    copies_merge_reports(g, peer, &saved);
     bool is_lost = copy_is_lost(g, peer, &saved, copy->state != COPY_PENDING);
     if (copy->state == COPY_PENDING)
         return !is_lost ? COPY_DONE : may_sign ? copy_sign(g, copy, saved, lease) : COPY_PENDING;

@@ -27,5 +27,7 @@ void copies_restore_now(struct gossip *, struct span peer_id);
  * maintenance. That record must be signed again even if it loses. `peer` may be NULL. */
 bool copies_has_lost_reports(const struct gossip *, const struct peer *,
                              const struct record *saved);
+/* Adds such reports to our lease on the peer, if there is one. */
+void copies_merge_reports(struct gossip *, const struct peer *, const struct record *saved);
 /* Returns true while this node may have a saved peer that it should list, but does not. */
 bool copies_are_pending(const struct gossip *);

@@ -289,6 +289,7 @@ static void reissue_own(struct gossip *g, struct restored_lease *lease, struct l
     struct record *record = &saved->record;
     registry_drop_outdated(g, record->peer.peer_id, record->seq);
     const struct peer *peer = registry_peer(g, record->peer.peer_id);
+    copies_merge_reports(g, peer, record);
     bool is_outdated = conflict_overrides_saved(g, peer, record) &&
                        (peer->is_leased || (!copies_has_lost_reports(g, peer, record) &&
                                             conflict_judge(g, peer, saved) == CONFLICT_END));

@@ -7,7 +7,7 @@
 #include <stdatomic.h>
 #include <unistd.h>
 
-#include "base/mem.h"
+#include "base/large_block.h"
 #include "crypto/hash.h"
 #include "node/storage/limits.h"
 #include "node/storage/statement_index.h"
@@ -22,8 +22,9 @@ struct statement_file {
     struct journal *journal;
     uint64_t cluster;
     struct key_tags keys;
-    uint8_t flags;       /* of the next checkpoint */
-    bool has_checkpoint; /* this run has written one */
+    uint8_t flags;         /* of the next checkpoint */
+    bool has_earlier_runs; /* with enough copies to compact them away as soon as possible */
+    bool has_checkpoint;   /* this run has written one */
     /* Payloads, each preceded by its length. The journal syncs the disk for whatever it is given,
      * so they are collected here until the timer fires. */
     struct buffer waiting;
@@ -61,7 +62,7 @@ static void compact(const void *file, struct span content, struct buffer *out)
     const struct journal_part *parts = (const void *)list.data;
     for (size_t i = 0; i < list.len / sizeof *parts; i++)
         buffer_add(out, content.data + parts[i].at, parts[i].end - parts[i].at);
-    buffer_free(&list);
+    large_block_free(list.data);
 }
 
 static const struct journal_type file_types[] = {
@@ -80,8 +81,12 @@ static const struct journal_type file_types[] = {
 /* Compacts the file once it has doubled, unless the registry has grown with it. */
 static void compact_if_due(struct statement_file *file)
 {
-    if (file->added_count < file->kept_count + COMPACT_COUNT_MIN ||
-        file->kept_count + file->added_count < 2 * file->peer_count)
+    bool has_doubled = file->added_count >= file->kept_count + COMPACT_COUNT_MIN &&
+                       file->kept_count + file->added_count >= 2 * file->peer_count;
+
+    if (file->has_earlier_runs && (file->flags & CHECKPOINT_CONVERGED) != 0)
+        file->has_earlier_runs = false;
+    else if (!has_doubled)
         return;
     journal_shorten(file->journal);
     file->added_count = 0;
@@ -187,10 +192,10 @@ void statement_file_checkpoint(struct statement_file *file, bool is_converged, s
     flush(file);
     if (peer_count > 0)
         checkpoint_write(file);
-    /* Takes effect with the next checkpoint, when the restored leases are in the snapshot. */
-    file->flags |= is_converged ? CHECKPOINT_CONVERGED : 0;
     file->peer_count = peer_count;
     compact_if_due(file);
+    /* Takes effect with the next checkpoint, when the restored leases are in the snapshot. */
+    file->flags |= is_converged ? CHECKPOINT_CONVERGED : 0;
 }
 
 /* --- Opening and closing --- */
@@ -278,7 +283,8 @@ struct statement_file *statement_file_open(int dir, enum statement_file_kind kin
     struct journal_report report = load(&loader, dir);
     file->journal = journal_open(file->type, dir, &report, file, loop);
     statement_file_set_keys(file, ring);
-    if (report.count > 2 * file->kept_count)
+    file->has_earlier_runs = kind == FILE_OF_ORPHANS && file->kept_count > COMPACT_COUNT_MIN;
+    if (report.count > 2 * file->kept_count && !file->has_earlier_runs)
         journal_shorten(file->journal);
     return file;
 }

@@ -110,6 +110,19 @@ Test(disks, saved_maintenance_survives_an_update_while_its_node_is_down)
     cr_assert(is_in_maintenance(c));
 }
 
+Test(disks, saved_maintenance_survives_a_registration_that_overtakes_its_copy)
+{
+    struct cluster *c = boot_with_peer(2);
+
+    begin_maintenance(c, HOME);
+    cluster_crash_all(c);
+    cluster_start(c, 0);
+    while (cluster_register_ttl(c, 0, "p", TTL_S) == RESULT_NOT_READY)
+        cluster_run_for(c, 10);
+    cluster_run_for(c, START_MS);
+    cr_assert(is_in_maintenance(c));
+}
+
 Test(disks, write_that_no_disk_takes_is_listed_but_not_saved)
 {
     struct cluster *c = boot(2);

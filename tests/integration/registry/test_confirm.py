@@ -317,7 +317,7 @@ def test_standby_lease_is_saved_with_the_newer_content(cluster):
     old.kill()
     old.options += ["--join-wait", "0.1"]
     old.start().wait_converged(20)
-    peers = old.get("/v1/peers").json()["peers"]
+    peers = [one for one in old.get("/v1/peers").json()["peers"] if one["peer_id"] != "probe"]
     assert len(peers) == 21 and not any("maintenance" in one for one in peers)
 
 

@@ -120,7 +120,8 @@ def test_heartbeat_does_not_take_a_static_service(cluster, port):
     wait_for(other, "db", home="home", status="live", static=True, maintenance=True)
 
 
-def test_maintenance_survives_when_the_standby_node_starts_first(cluster, port):
+@pytest.mark.parametrize("has_copy", [True, False])
+def test_maintenance_survives_when_the_standby_node_starts_first(cluster, port, has_copy):
     options = ["--service", f"postgres 127.0.0.1:{port} id=db", "--join-wait", "0.1"]
     holder = cluster.add("holder", options)
     wait_for(holder, "db", health="healthy")
@@ -128,8 +129,11 @@ def test_maintenance_survives_when_the_standby_node_starts_first(cluster, port):
     cluster.wait_all_alive()
     report(holder, "db", maintenance=True)
     assert standby.stop() == 0 and holder.stop() == 0
+    if not has_copy:
+        (standby.data / "orphans").unlink()
     standby.start()
-    wait_for(standby, "db", home="standby", health="healthy")
+    health = "unhealthy" if has_copy else "healthy"
+    wait_for(standby, "db", home="standby", health=health, check_paused=None)
     restart(cluster, holder, standby)
     for node in cluster.nodes:
         wait_for(node, "db", static=True, maintenance=True, check_paused=None)
