@@ -26,24 +26,6 @@ size_t gossip_operation_count(const struct gossip *g)
     return g->registry->records_held + g->registry->deletes_held;
 }
 
-const struct blob *gossip_next_deletion(const struct gossip *g, struct gossip_position *at,
-                                        uint64_t *until_wall_ms)
-{
-    const struct registry *registry = g->registry;
-    for (; at->log <= registry->log_count; at->log++, at->slot = 0) {
-        const struct log *log =
-            at->log < registry->log_count ? registry->logs[at->log] : &registry->kept;
-        while (at->slot < log->slot_count) {
-            const struct entry *entry = slot_entry(log, at->slot++);
-            if (entry == NULL || !entry->is_delete || peer_winner(g, entry_peer(g, entry)) != entry)
-                continue;
-            *until_wall_ms = lease_wall_ms(g, (int64_t)entry->until_ms);
-            return entry->blob;
-        }
-    }
-    return NULL;
-}
-
 size_t gossip_member_count(const struct gossip *g)
 {
     return g->members->count;

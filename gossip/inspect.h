@@ -60,13 +60,6 @@ void gossip_view_digest(const struct gossip *, uint64_t out[2]);
 const struct gossip_stats *gossip_stats_now(const struct gossip *); /* valid until the next input */
 /* Returns the number of records and deletes in all logs. */
 size_t gossip_operation_count(const struct gossip *);
-/* Returns the next deletion that a host would have saved, and until when it is needed. Start with a
- * zeroed position. Returns NULL after the last one. */
-struct gossip_position {
-    size_t log, slot;
-};
-const struct blob *gossip_next_deletion(const struct gossip *, struct gossip_position *,
-                                        uint64_t *until_wall_ms);
 
 struct gossip_member_info {
     uint64_t tag;

@@ -8,6 +8,7 @@
 #include "gossip/core/core.h"
 #include "gossip/lease/batch.h"
 #include "gossip/lease/conn_set.h"
+#include "gossip/lease/copies.h"
 #include "gossip/lease/holder.h"
 #include "gossip/lease/lease.h"
 #include "gossip/lease/permit.h"
@@ -187,6 +188,7 @@ static bool entrant_check(struct gossip *g, struct entrant *entrant, size_t othe
     reply->result = description_complete(fresh, &reply->field);
     if (reply->result != RESULT_OK)
         return false;
+    copies_restore_now(g, fresh->peer_id); /* the saved record may be protected */
     struct peer *peer = registry_peer(g, fresh->peer_id);
     const struct record *known = winner_read(g, peer, &record) ? &record : NULL;
     if (known != NULL)

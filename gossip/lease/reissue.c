@@ -266,7 +266,8 @@ static uint64_t remaining_ms(const struct gossip *g, const struct record *record
  * peer, so this must not be done if the peer has a new lease here. */
 static void report_superseded(struct gossip *g, const struct restored_lease *lease)
 {
-    if (!registry_peer(g, restored_peer_id(lease))->is_leased)
+    const struct peer *peer = registry_peer(g, restored_peer_id(lease));
+    if (peer == NULL || !peer->is_leased)
         event_push(g, (struct gossip_event){.kind = GOSSIP_EVENT_LEASE_END,
                                             .heartbeat.record = blob_retain(lease->record)});
 }
@@ -278,8 +279,16 @@ static void keep_expiry(struct gossip *g, const struct restored_lease *lease, ui
     int64_t expired_ms = lease->heartbeat_ms + ttl_s * INT64_C(1000);
     int64_t left_ms = expired_ms + (int64_t)registry_keep_ms(g, ttl_s) - (int64_t)g->now.mono_ms;
     struct deletion expiry;
-    if (left_ms > 0 && conflict_expiry_of(g, lease->record, &expiry))
-        deletes_keep(g, expiry, (uint64_t)left_ms);
+    report_superseded(g, lease);
+    if (left_ms <= 0 || !conflict_expiry_of(g, lease->record, &expiry))
+        return;
+    expiry.home = g->registry->kept.home; /* never signed as ours, because the clock may be wrong */
+    deletes_keep(g, expiry, (uint64_t)left_ms);
+    const struct entry *winner = peer_winner(g, registry_peer(g, expiry.peer_id));
+    if (winner->is_delete && entry_order(winner).seq == expiry.seq)
+        event_push(g,
+                   (struct gossip_event){.kind = GOSSIP_EVENT_DELETION,
+                                         .kept = {blob_retain(winner->blob), (uint64_t)left_ms}});
 }
 
 /* Signs the lease again if it is still valid. The seq stays the same, because with a higher one,

@@ -112,12 +112,15 @@ static void restore(struct daemon *daemon, struct gossip *gossip)
         mirror_entries_release(&entry, 1);
     }
     /* The core needs the expired leases too, because other nodes may restore older content. The
-     * store has dropped their heartbeat times, so pass one that is just over a TTL ago. */
+     * store has dropped their heartbeat times, so pass one that is just over a TTL ago. They stay
+     * saved until the core has replaced them with expiries. */
     struct blob *expired;
     for (size_t i = 0; (expired = store_expired_at(daemon->store, i)) != NULL; i++) {
         uint64_t ttl_ms = statement_order_of(blob_span(expired)).ttl_s * UINT64_C(1000);
+        uint64_t heartbeat_wall_ms = now.wall_ms - ttl_ms - 1000;
 
-        (void)gossip_restore_lease(gossip, expired, now.wall_ms - ttl_ms - 1000);
+        if (gossip_restore_lease(gossip, expired, heartbeat_wall_ms))
+            store_heartbeat(daemon->store, expired, heartbeat_wall_ms);
     }
     if (leases + members > 0)
         log_say(LOG_LEVEL_INFO, "restored", "restored the leases and members of the previous run",

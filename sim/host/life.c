@@ -113,7 +113,7 @@ void node_start(struct world *world, size_t index, enum disk disk)
     if (!world->options.has_no_memo)
         gossip_share_sealed(node->core, &world->sealed);
     node->drive.wall_ahead_ms = (int64_t)(time.wall_ms - time.mono_ms);
-    disk_restore(&node->disk, node->core, time.wall_ms);
+    disk_restore(&node->disk, node->core);
     world->running++;
     host_drain(world, index);
 }

@@ -147,7 +147,7 @@ void disk_tear(struct disk_image *image, struct random *random)
 
 /* Returns true if the entry stays in its table. */
 static bool entry_restore(struct disk_image *image, enum disk_file file,
-                          const struct disk_entry *entry, struct gossip *core, uint64_t wall_ms)
+                          const struct disk_entry *entry, struct gossip *core)
 {
     if (file == DISK_COPIES) {
         earlier_add(image, (struct disk_earlier){*entry, image->checkpoint_wall_ms});
@@ -155,11 +155,10 @@ static bool entry_restore(struct disk_image *image, enum disk_file file,
     }
     if (file == DISK_DELETIONS)
         return gossip_restore_deletion(core, blob_span(entry->statement), entry->wall_ms);
-    gossip_restore_lease(core, entry->statement, entry->wall_ms);
-    return wall_ms <= entry->wall_ms + order_of(entry).ttl_s * UINT64_C(1000);
+    return gossip_restore_lease(core, entry->statement, entry->wall_ms);
 }
 
-void disk_restore(struct disk_image *image, struct gossip *core, uint64_t wall_ms)
+void disk_restore(struct disk_image *image, struct gossip *core)
 {
     for (size_t i = 0; i < image->alive_count; i++)
         gossip_restore_member(core, blob_span(image->alives[i]));
@@ -167,7 +166,7 @@ void disk_restore(struct disk_image *image, struct gossip *core, uint64_t wall_m
         for (size_t i = 0; i < image->files[file].count; i++) {
             struct disk_entry *entry = &image->files[file].entries[i];
 
-            if (entry->statement != NULL && !entry_restore(image, file, entry, core, wall_ms))
+            if (entry->statement != NULL && !entry_restore(image, file, entry, core))
                 entry_set(entry, (struct disk_entry){0});
         }
     for (size_t i = 0; i < image->earlier_count; i++)

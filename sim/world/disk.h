@@ -94,6 +94,5 @@ void disk_save_members(struct disk_image *, const struct gossip *);
 void disk_copy(struct disk_image *to, const struct disk_image *from);
 /* Truncates the files at random, as if the machine had crashed while writing them. */
 void disk_tear(struct disk_image *, struct random *);
-/* Gives the content to a core that starts at this wall time. */
-void disk_restore(struct disk_image *, struct gossip *, uint64_t wall_ms);
+void disk_restore(struct disk_image *, struct gossip *);
 void disk_clear(struct disk_image *);

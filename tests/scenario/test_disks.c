@@ -216,6 +216,21 @@ Test(disks, node_that_missed_the_end_of_a_peer_does_not_restore_it)
     }
 }
 
+Test(disks, expired_update_outlasts_several_restarts)
+{
+    struct cluster *c = boot(2);
+
+    cr_assert_eq(cluster_register_ttl(c, 0, "p", 10 * TTL_S), RESULT_OK);
+    cluster_crash(c, 0);
+    cr_assert_eq(cluster_register_ttl(c, HOME, "p", TTL_S), RESULT_OK);
+    cluster_crash(c, HOME);
+    cluster_run_for(c, TTL_MS + 1000);
+    cluster_start(c, HOME);
+    restart_only(c, NODES(HOME));
+    restart_only(c, NODES(0, HOME));
+    cr_assert(is_gone(c));
+}
+
 Test(disks, nothing_is_restored_after_the_grace_period)
 {
     struct cluster *c = boot_with_peer(2);
