@@ -9,12 +9,12 @@
 #include "base/mem.h"
 #include "gossip/core/core.h"
 #include "gossip/core/signing.h"
+#include "gossip/lease/adopt.h"
 #include "gossip/lease/batch.h"
 #include "gossip/lease/forward.h"
 #include "gossip/lease/lease.h"
 #include "gossip/lease/observe.h"
 #include "gossip/lease/permit.h"
-#include "gossip/lease/register.h"
 #include "gossip/lease/reissue.h"
 #include "gossip/membership/link.h"
 #include "gossip/membership/members.h"
@@ -184,7 +184,7 @@ static enum gossip_result take_over(struct gossip *g, struct peer *peer,
     struct record record;
     statement_record_of(peer_winner(g, peer)->blob, &record);
     enum gossip_result result = lease_token_check(&record, command_token(command), false);
-    if (result == RESULT_OK && register_adopt(g, peer, &result))
+    if (result == RESULT_OK && adopt_peer(g, peer, &result))
         return RESULT_OK;
     return result;
 }

@@ -76,3 +76,15 @@ bool holder_has_room(const struct gossip *g, uint64_t client, size_t held, size_
     size_t own = holder == NULL ? 0 : holder->count;
     return held < holder_places(max) && own < holder_places(max) - held;
 }
+
+enum gossip_result holder_check_quota(const struct gossip *g, const struct peer *peer,
+                                      uint64_t client, size_t others)
+{
+    if (peer != NULL && peer->is_leased)
+        return RESULT_OK; /* the new record replaces the old one, so it needs no additional space */
+    if (!holder_has_room(g, client, g->leases->count + others, g->config.records_per_home_max))
+        return RESULT_QUOTA_HOME;
+    if (!holder_has_room(g, client, g->registry->records_held + others, g->config.records_max))
+        return RESULT_QUOTA_CLUSTER;
+    return RESULT_OK;
+}

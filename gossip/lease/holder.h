@@ -11,8 +11,11 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "gossip/core/request.h"
+
 struct gossip;
 struct lease;
+struct peer;
 
 struct holder {
     uint64_t client, hash;
@@ -28,3 +31,7 @@ size_t holder_places(size_t max);
 /* Returns true if this client may create another record. `held` is the number of records that exist
  * for all clients, and `max` is the quota. */
 bool holder_has_room(const struct gossip *, uint64_t client, size_t held, size_t max);
+/* Checks whether the quotas allow another record. `others` is the number of records that are being
+ * created together with this one. */
+enum gossip_result holder_check_quota(const struct gossip *, const struct peer *, uint64_t client,
+                                      size_t others);

@@ -147,7 +147,7 @@ struct peer *lease_issue(struct gossip *g, const struct record *record, uint64_t
         health_data_adopt(&issue.record, g->tag, NULL, adopted);
     struct record unmerged = issue.record;
     (void)conflict_merge_reports(g, registry_peer(g, record->peer.peer_id), &reports);
-    (void)reports_put(&issue.record, &reports, g->now.wall_ms, 0, merged);
+    (void)health_data_put_reports(&issue.record, &reports, g->now.wall_ms, 0, merged);
     lease_sign(g, &(struct issue *){&issue}, 1);
     if (issue.statement == NULL) { /* losing a report is better than losing the peer */
         issue.record = unmerged;

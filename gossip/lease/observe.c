@@ -5,11 +5,12 @@
 #include <assert.h>
 
 #include "gossip/core/core.h"
+#include "gossip/lease/adopt.h"
 #include "gossip/lease/lease.h"
 #include "gossip/lease/permit.h"
-#include "gossip/lease/register.h"
 #include "gossip/records/conflict.h"
 #include "gossip/records/sync.h"
+#include "gossip/wire/health_data.h"
 
 /* Unless an older node has passed on a report, the seq stays the same. With a higher one, the
  * record would override changes that the client is making on another node. Returns false if the
@@ -51,7 +52,7 @@ static void observe_by_takeover(struct gossip *g, struct peer *peer,
         return;
     record.home = g->tag;
     record.seq = conflict_adoption_seq(record.seq);
-    (void)register_adopt_as(g, peer, &record);
+    (void)adopt_with(g, peer, &record);
 }
 
 void observe_enter(struct gossip *g, const struct gossip_observed *seen)
@@ -81,7 +82,7 @@ static bool report_apply(const struct gossip *g, const struct peer *peer,
     struct reports change = reports_of_change(&command->change, seq_stamp(seq));
     if (!reports_merge(&reports, &change))
         return false;
-    if (!reports_put(record, &reports, g->now.wall_ms, RECORD_SLACK_BYTES, tail) ||
+    if (!health_data_put_reports(record, &reports, g->now.wall_ms, RECORD_SLACK_BYTES, tail) ||
         !conflict_stamps_reports(g))
         record->seq = seq > known ? seq : conflict_write_seq(g, known);
     return true;
@@ -102,7 +103,7 @@ void observe_report(struct gossip *g, struct peer *peer, const struct command *c
         record.seq = conflict_adoption_seq(record.seq);
     if (reply->result == RESULT_OK && report_apply(g, peer, command, &record, tail)) {
         if (!is_home)
-            reply->result = register_adopt_as(g, peer, &record);
+            reply->result = adopt_with(g, peer, &record);
         else if (!lease_update(g, peer_lease(g, peer), &record))
             reply->result = RESULT_TOO_LARGE;
     }

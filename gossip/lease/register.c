@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-/* register.c - validates peers' registrations, and adopts peers from other home nodes */
+/* register.c - validates peers' registrations, and signs their records */
 #include "gossip/lease/register.h"
 
 #include <assert.h>
 #include <string.h>
 
 #include "gossip/core/core.h"
+#include "gossip/lease/adopt.h"
 #include "gossip/lease/batch.h"
 #include "gossip/lease/conn_set.h"
 #include "gossip/lease/copies.h"
@@ -14,21 +15,8 @@
 #include "gossip/lease/permit.h"
 #include "gossip/lease/repeat.h"
 #include "gossip/records/conflict.h"
+#include "gossip/wire/health_data.h"
 #include "gossip/wire/peer_health.h"
-
-/* Checks whether the quotas allow another record. `others` is the number of records that are being
- * created together with this one. */
-static enum gossip_result quota_check(const struct gossip *g, const struct peer *peer,
-                                      uint64_t client, size_t others)
-{
-    if (peer != NULL && peer->is_leased)
-        return RESULT_OK; /* the new record replaces the old one, so it needs no additional space */
-    if (!holder_has_room(g, client, g->leases->count + others, g->config.records_per_home_max))
-        return RESULT_QUOTA_HOME;
-    if (!holder_has_room(g, client, g->registry->records_held + others, g->config.records_max))
-        return RESULT_QUOTA_CLUSTER;
-    return RESULT_OK;
-}
 
 /* Fills in defaults, then validates the peer's description and its signature. The signature covers
  * the description as it is stored, including the TTL and without duplicate archetypes. */
@@ -158,8 +146,8 @@ static void entrant_put_health(const struct gossip *g, const struct peer *peer,
         (void)reports_merge(&reports, &change);
     (void)conflict_merge_reports(g, NULL, &reports);
     uint64_t since_ms = requested.since_ms != 0 ? requested.since_ms : previous.since_ms;
-    (void)reports_put(record, &reports, since_ms != 0 ? since_ms : g->now.wall_ms,
-                      RECORD_SLACK_BYTES, entrant->tail);
+    (void)health_data_put_reports(record, &reports, since_ms != 0 ? since_ms : g->now.wall_ms,
+                                  RECORD_SLACK_BYTES, entrant->tail);
 }
 
 /* Keeps the record `known` instead of the fallback. A hidden orphan is adopted, as by a heartbeat.
@@ -172,7 +160,7 @@ static void fallback_decline(struct gossip *g, struct peer *peer, const struct r
     enum gossip_result *result = &entrant->reply.result;
     *result = lease_token_check(known, shown, true);
     if (*result == RESULT_OK && !peer_is_visible(g, peer))
-        (void)register_adopt(g, peer, result);
+        (void)adopt_peer(g, peer, result);
 }
 
 /* Validates a registration. Returns true if a new record must be signed, or false if the reply is
@@ -216,7 +204,7 @@ static bool entrant_check(struct gossip *g, struct entrant *entrant, size_t othe
         conn_set_registered(g, peer_lease(g, peer), registration->conn_set);
         return false;
     }
-    reply->result = quota_check(g, peer, registration->client, others);
+    reply->result = holder_check_quota(g, peer, registration->client, others);
     if (peer == NULL && !registration->is_automatic && registration->client != 0 &&
         g->registry->deletes_held >= g->config.deletions_max)
         reply->result = RESULT_QUOTA_CLUSTER;
@@ -291,35 +279,4 @@ size_t register_all(struct gossip *g, struct gossip_command *const *commands, si
         done += some;
     }
     return done;
-}
-
-enum gossip_result register_adopt_as(struct gossip *g, struct peer *peer,
-                                     const struct record *record)
-{
-    enum gossip_result result = quota_check(g, peer, 0, 0);
-    if (result != RESULT_OK)
-        return result;
-    if (!lease_issue(g, record, record->peer.ttl_s * 1000ull, (int64_t)g->now.mono_ms))
-        return RESULT_TOO_LARGE;
-    g->stats.adoptions++;
-    lease_operation_made(g);
-    return RESULT_OK;
-}
-
-bool register_adopt(struct gossip *g, struct peer *peer, enum gossip_result *why)
-{
-    uint8_t tail[STATEMENT_MAX_BYTES];
-    struct record record;
-    if (!winner_read(g, peer, &record)) {
-        *why = RESULT_UNKNOWN_PEER;
-        return false;
-    }
-    record.seq = conflict_adoption_seq(record.seq);
-    *why = register_adopt_as(g, peer, &record);
-    /* A report may have used up the record's slack. Losing it is better than losing the peer. */
-    if (*why == RESULT_TOO_LARGE) {
-        statement_observe(&record, span_of(NULL, 0), tail, sizeof tail);
-        *why = register_adopt_as(g, peer, &record);
-    }
-    return *why == RESULT_OK;
 }

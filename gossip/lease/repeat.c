@@ -162,7 +162,7 @@ static bool member_await(const struct gossip *g, struct repeat *repeat, const st
 
 /* Asks the peer's home node and those that follow it on the ring, which in a large cluster are a
  * random sample. A write is left to the timer, because other registrations may be half signed. */
-static void repeat_begin(struct gossip *g, struct repeat *repeat)
+static void repeat_start(struct gossip *g, struct repeat *repeat)
 {
     const struct members *members = g->members;
     const struct peer *peer = registry_peer(g, repeat_peer_id(repeat));
@@ -193,7 +193,7 @@ void repeat_registration(struct gossip *g, const struct record *restamped,
     repeat->restamped.tail = restamped->tail;
     repeat->restamped.tail_count = restamped->tail_count;
     span_take(&repeat->restamped.tail, &(uint8_t *){repeat->strings});
-    repeat_begin(g, repeat);
+    repeat_start(g, repeat);
 }
 
 bool repeat_report(struct gossip *g, const struct gossip_command *command)
@@ -218,7 +218,7 @@ bool repeat_report(struct gossip *g, const struct gossip_command *command)
     repeat->report = *report;
     repeat->report.seq = conflict_write_seq(g, conflict_known_seq(g, peer));
     command_copy(&repeat->report, repeat->strings);
-    repeat_begin(g, repeat);
+    repeat_start(g, repeat);
     return true;
 }
 

@@ -10,6 +10,7 @@
 #include "gossip/membership/members.h"
 #include "gossip/records/conflict.h"
 #include "gossip/records/sync.h"
+#include "gossip/wire/health_data.h"
 
 /* All nodes may find the same deletion due. Each waits for a random time of up to this per member,
  * so that about one of them writes it. */
@@ -53,7 +54,7 @@ static void take_newer_reports(struct gossip *g, struct lease *lease)
     statement_record_of(lease_record(g, lease), &record);
     struct reports reports = reports_of_record(&record);
     if (!g->is_leaving && conflict_merge_reports(g, lease->peer, &reports) &&
-        reports_put(&record, &reports, g->now.wall_ms, RECORD_SLACK_BYTES, tail))
+        health_data_put_reports(&record, &reports, g->now.wall_ms, RECORD_SLACK_BYTES, tail))
         (void)lease_update(g, lease, &record);
 }
 

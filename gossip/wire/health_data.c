@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* health_data.c - carries the health data in a peer's record over to a new home node */
+/* health_data.c - changes the health data in a peer's record, for a new home node or a report */
 #include "gossip/wire/health_data.h"
 
 #include "gossip/wire/peer_health.h"
@@ -64,4 +64,17 @@ void health_data_adopt_orphan(struct record *record, uint64_t tag,
                               uint8_t room[STATEMENT_MAX_BYTES])
 {
     adopt_as(record, tag, CHECK_PAUSED, room);
+}
+
+bool health_data_put_reports(struct record *record, const struct reports *reports,
+                             uint64_t since_ms, size_t slack_bytes,
+                             uint8_t room[STATEMENT_MAX_BYTES])
+{
+    const struct record original = *record;
+    struct statement_draft draft;
+    if (!reports_put(record, reports, since_ms, room) ||
+        statement_draft_record(&draft, record, slack_bytes))
+        return true;
+    *record = original;
+    return reports_put(record, &(struct reports){.values = reports->values}, since_ms, room);
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* health_data.h - carries the health data in a peer's record over to a new home node
+/* health_data.h - changes the health data in a peer's record, for a new home node or a report
  *
  * Adoption changes the data's author, and pauses or resumes its health check. A paused check stays
  * in the record, but does not run unless the host program takes it over. Without that, a member
@@ -25,3 +25,7 @@ void health_data_adopt(struct record *, uint64_t tag, const struct record *own,
 /* Like health_data_adopt, for a peer of which nothing is known since its home node has gone. Marks
  * it as paused even if it has no check, so that it stays orphaned until it sends a heartbeat. */
 void health_data_adopt_orphan(struct record *, uint64_t tag, uint8_t room[STATEMENT_MAX_BYTES]);
+/* Like reports_put, but leaves out the stamps and returns false if fewer than `slack_bytes` would
+ * remain free. */
+bool health_data_put_reports(struct record *, const struct reports *, uint64_t since_ms,
+                             size_t slack_bytes, uint8_t room[STATEMENT_MAX_BYTES]);

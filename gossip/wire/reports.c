@@ -135,29 +135,22 @@ static void stamps_replace(struct record *record, const struct reports *reports,
 }
 
 bool reports_put(struct record *record, const struct reports *reports, uint64_t since_ms,
-                 size_t slack_bytes, uint8_t room[STATEMENT_MAX_BYTES])
+                 uint8_t room[STATEMENT_MAX_BYTES])
 {
     uint8_t data[OBSERVED_MAX_BYTES], tail[STATEMENT_MAX_BYTES];
-    struct record changed = *record;
     struct reports stated = *reports;
-    struct statement_draft draft;
     struct health health;
     if (!reports_match(record, &reports->values)) {
         (void)health_read(record, &health);
         health.by = record->home;
         health.since_ms = since_ms;
         health.report = reports->values;
-        statement_observe(&changed, health_write(&health, data), tail, sizeof tail);
+        statement_observe(record, health_write(&health, data), tail, sizeof tail);
     }
     if (stated.stamps[REPORT_STATE] == seq_stamp(record->seq))
         stated.stamps[REPORT_STATE] = 0;
-    *record = changed;
     stamps_replace(record, &stated, room);
-    if (reports_highest_stamp(&stated) == 0 || statement_draft_record(&draft, record, slack_bytes))
-        return true;
-    *record = changed;
-    stamps_replace(record, &(struct reports){0}, room);
-    return false;
+    return reports_highest_stamp(&stated) != 0;
 }
 
 void reports_write(struct wire_writer *writer, const struct reports *reports)

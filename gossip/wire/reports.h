@@ -66,9 +66,8 @@ uint64_t reports_highest_stamp(const struct reports *);
 /* Returns true if the record's health data would stay the same with these values. */
 bool reports_match(const struct record *, const struct health_report *);
 /* Writes the values and stamps into the record, which then points into `room`. `since_ms` dates its
- * health if the values change. Returns false if the stamps had to be left out, because fewer than
- * `slack_bytes` would remain free. */
-bool reports_put(struct record *, const struct reports *, uint64_t since_ms, size_t slack_bytes,
+ * health if the values change. Returns false if the record needs no element for the stamps. */
+bool reports_put(struct record *, const struct reports *, uint64_t since_ms,
                  uint8_t room[STATEMENT_MAX_BYTES]);
 
 /* In a deletion: [state stamp, kept stamp, maintenance stamp, state, maintenance, reason]. */

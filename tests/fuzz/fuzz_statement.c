@@ -4,6 +4,7 @@
  *
  * The input is a statement with its signature, and is passed to the parser of each kind. Accepted
  * statements must round-trip unchanged. */
+#include "gossip/wire/health_data.h"
 #include "gossip/wire/statement.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/support/guard.h"
@@ -87,7 +88,8 @@ static void put_maintenance(struct span bytes)
     uint8_t room[STATEMENT_MAX_BYTES];
     struct record record;
 
-    if (!statement_read_record(bytes, &record) || !reports_put(&record, &change, 1, 0, room))
+    if (!statement_read_record(bytes, &record) ||
+        !health_data_put_reports(&record, &change, 1, 0, room))
         return;
     struct reports read = reports_of_record(&record);
     require(read.values.is_in_maintenance && read.stamps[REPORT_MAINTENANCE] == 7);

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What the simulator cannot show of competing writes: real sockets, and nodes of the last release."""
+"""What the simulator cannot show of competing writes: real sockets, and older nodes."""
 
 import json
 import socket
@@ -32,7 +32,8 @@ def test_thawed_node_refuses_only_abandoned_writes(cluster):
     assert frozen.register("web", port=1).ok
     frozen.freeze()
     abandoned = [
-        send_and_hang_up(frozen, "POST", "/register", {"peer_id": "web", "address": "a", "port": 2}),
+        send_and_hang_up(frozen, "POST", "/register", {"peer_id": "web", "address": "a",
+                                                       "port": 2}),
         send_and_hang_up(frozen, "POST", "/v1/peers/web/health", {"maintenance": True}),
         send_and_hang_up(frozen, "DELETE", "/v1/peers/web", {}),
     ]
@@ -54,7 +55,7 @@ def test_maintenance_survives_an_upgrade_and_a_rollback(cluster):
     port, is_on = 1, False
 
     def expect_state():
-        wait_until(lambda: all(state_of(node) == (port, is_on) for node in nodes), 20, (port, is_on))
+        wait_until(lambda: all(state_of(node) == (port, is_on) for node in nodes), 20, port)
 
     cluster.wait_all_alive(30)
     assert nodes[0].register("web", port=port).ok

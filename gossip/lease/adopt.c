@@ -1,0 +1,37 @@
+// SPDX-License-Identifier: Apache-2.0
+/* adopt.c - adopts peers from other home nodes */
+#include "gossip/lease/adopt.h"
+
+#include "gossip/lease/holder.h"
+#include "gossip/lease/lease.h"
+#include "gossip/records/conflict.h"
+
+enum gossip_result adopt_with(struct gossip *g, struct peer *peer, const struct record *record)
+{
+    enum gossip_result result = holder_check_quota(g, peer, 0, 0);
+    if (result != RESULT_OK)
+        return result;
+    if (!lease_issue(g, record, record->peer.ttl_s * 1000ull, (int64_t)g->now.mono_ms))
+        return RESULT_TOO_LARGE;
+    g->stats.adoptions++;
+    lease_operation_made(g);
+    return RESULT_OK;
+}
+
+bool adopt_peer(struct gossip *g, struct peer *peer, enum gossip_result *why)
+{
+    uint8_t tail[STATEMENT_MAX_BYTES];
+    struct record record;
+    if (!statement_read_record(blob_span(peer_winner(g, peer)->blob), &record)) {
+        *why = RESULT_UNKNOWN_PEER;
+        return false;
+    }
+    record.seq = conflict_adoption_seq(record.seq);
+    *why = adopt_with(g, peer, &record);
+    /* A report may have used up the record's slack. Losing it is better than losing the peer. */
+    if (*why == RESULT_TOO_LARGE) {
+        statement_observe(&record, span_of(NULL, 0), tail, sizeof tail);
+        *why = adopt_with(g, peer, &record);
+    }
+    return *why == RESULT_OK;
+}
