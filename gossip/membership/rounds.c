@@ -14,7 +14,7 @@
 #define OLD_BACKOFF_MAX_MS (10 * 60 * 1000)
 
 /* A dismissed member may be merely UNREACHABLE, and stay so for as long as its logs last. */
-static bool is_gone(const struct member *member)
+static bool rounds_is_gone(const struct member *member)
 {
     return member->is_dismissed || member_class_of(member->state) != CLASS_ALIVE;
 }
@@ -29,7 +29,7 @@ struct member *rounds_next(const struct members *members, uint32_t *round, size_
         for (size_t i = 0; i < n; i++) {
             struct member *member = members->ring[(from + i) % n];
             if (member->round == *round || member == members->self || member->probes > 0 ||
-                is_gone(member))
+                rounds_is_gone(member))
                 continue;
             member->round = *round;
             return member;
@@ -51,7 +51,7 @@ bool rounds_is_observer(const struct members *members, const struct member *subj
         const struct member *member = members->ring[(index + i) % n];
         if (member == members->self)
             return true;
-        observers += !is_gone(member) && !member->is_replaced;
+        observers += !rounds_is_gone(member) && !member->is_replaced;
     }
     return false;
 }
@@ -62,7 +62,7 @@ static bool rounds_is_due(const struct member *member, uint64_t now_ms)
     uint64_t probed_ms = member_probed_ms(member);
     if (pause_ms > OLD_BACKOFF_MAX_MS)
         pause_ms = OLD_BACKOFF_MAX_MS;
-    return is_gone(member) && (probed_ms == 0 || now_ms >= probed_ms + pause_ms);
+    return rounds_is_gone(member) && (probed_ms == 0 || now_ms >= probed_ms + pause_ms);
 }
 
 /* Picks the member that has gone longest without a probe. Picks at random among members that were

@@ -15,6 +15,7 @@
 #include "gossip/records/operation.h"
 #include "gossip/records/registry.h"
 #include "gossip/records/reorder.h"
+#include "gossip/records/sync.h"
 
 #define STEP_SLOTS 4096
 #define STEP_MS    100
@@ -150,6 +151,8 @@ static bool step_log(struct gossip *g, struct log *log, size_t *budget)
      * up the buffer that all logs share. */
     if (home_state_is_final(log) && home_state_age_ms(g, log) >= g->config.delete_keep_min_ms)
         reorder_free(g->registry, log);
+    if (home_state_is_final(log))
+        sync_log_changed(g, log); /* the last older member may have been upgraded (sync.c) */
     home_state_log_settle(g, log);
     return true;
 }
