@@ -45,6 +45,10 @@ bool reports_merge(struct reports *reports, const struct reports *from)
         newer_of(&known, from, REPORT_MAINTENANCE, known.values.is_in_maintenance);
     if (kept->values.is_kept && state->values.state != HEALTH_UNHEALTHY)
         state = kept;
+    /* A kept report had ended before the record was registered, so that did reset the state. */
+    const struct reports registered = {.stamps[REPORT_STATE] = known.record_stamp};
+    if (known.values.is_kept && !kept->values.is_kept)
+        state = newer_of(state, &registered, REPORT_STATE, false);
     reports->stamps[REPORT_STATE] = state->stamps[REPORT_STATE];
     reports->stamps[REPORT_KEPT] = kept->stamps[REPORT_KEPT];
     reports->stamps[REPORT_MAINTENANCE] = maintenance->stamps[REPORT_MAINTENANCE];

@@ -127,6 +127,19 @@ Test(reports, only_a_kept_report_outlasts_a_registration_that_has_missed_it)
     }
 }
 
+Test(reports, registration_resets_a_report_whose_keep_had_ended_elsewhere)
+{
+    struct cluster *c = three_with_peer();
+
+    report(c, 0, kept);
+    cluster_isolate(c, 2);
+    report(c, 0, healthy);
+    report(c, 0, unhealthy);
+    write_port(c, 2, 2);
+    heal(c);
+    expect_peer(c, 2, HEALTH_UNKNOWN, false);
+}
+
 Test(reports, maintenance_outlasts_the_lease_that_it_was_written_on)
 {
     struct cluster *c = three_with_peer();
