@@ -88,19 +88,11 @@ static bool pass_step(struct gossip *g, struct log *log)
     return at >= log->slot_count;
 }
 
-/* If an operator has removed this member, forgets it once its last record has expired. */
-static void dismissed_is_over(struct gossip *g, const struct member *member)
-{
-    if (member->is_dismissed && !logs_have_records(member))
-        notice_leave(g, (struct notice){.kind = NOTICE_MEMBER_EXPIRED, .tag = member->life->tag});
-}
-
 /* Call this after all entries of the log have been checked. Sets the timer for the next check, or
  * drops the log if it is empty. */
 static void pass_ended(struct gossip *g, struct log *log)
 {
     int64_t now = (int64_t)g->now.mono_ms;
-    dismissed_is_over(g, log->member);
     log->home_state.looked = 0;
     log->home_state.ttl_min_s = log->home_state.seen_min_s;
     entries_trim(log);

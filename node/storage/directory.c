@@ -11,6 +11,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "node/system/clock.h"
+#include "node/system/counters.h"
+#include "node/system/log.h"
+
 /* Returns true if the error means that the disk is full or read-only, which may be temporary. */
 static bool is_for_now(int error)
 {
@@ -95,4 +99,24 @@ void directory_close(struct directory *directory)
     if (directory->fd >= 0)
         close(directory->fd);
     *directory = (struct directory){-1, -1};
+}
+
+void directory_report_write(bool is_done, bool was_failing)
+{
+    static struct log_limit limit;
+    uint64_t repeated;
+    int error = errno;
+
+    if (is_done && was_failing)
+        log_say(LOG_LEVEL_INFO, "store.recovered", "the data directory is writable again");
+    if (is_done)
+        return;
+    counter_add(store_errors, 1);
+    if (!was_failing)
+        atomic_store(&limit.next_ms, 0);
+    if (log_limit_pass(&limit, clock_mono_ms(), &repeated))
+        log_say(LOG_LEVEL_ERROR, "store.write_failed",
+                "cannot write to the data directory; retrying every second. Until then, a crash "
+                "would lose recent changes",
+                log_text("error", strerror(error)), log_number("repeated", repeated));
 }

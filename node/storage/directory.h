@@ -17,3 +17,5 @@ struct directory {
 /* Returns false and sets `error` on failure. Call directory_close in either case. */
 bool directory_open(struct directory *, const char *path, char error[ERROR_MAX_BYTES]);
 void directory_close(struct directory *);
+/* Logs and counts a failed write, whose error is in errno, or logs the recovery. */
+void directory_report_write(bool is_done, bool was_failing);

@@ -38,17 +38,17 @@ struct statement_file {
 
 /* --- Compacting --- */
 
-static void add_part(void *parts, struct journal_part part, uint64_t stopped_wall_ms)
+static void keep_part(void *parts, struct journal_part part, uint64_t stopped_wall_ms)
 {
     (void)stopped_wall_ms;
     buffer_add(parts, &part, sizeof part);
 }
 
-static void sift(const void *context, struct span content, struct buffer *parts)
+static void list_needed(const void *context, struct span content, struct buffer *parts)
 {
     struct statement_file *file = (struct statement_file *)(uintptr_t)context;
 
-    (void)statement_index_scan(file->type, content, file->cluster, &(struct key_tags){0}, add_part,
+    (void)statement_index_scan(file->type, content, file->cluster, &(struct key_tags){0}, keep_part,
                                parts);
     file->kept_count = parts->len / sizeof(struct journal_part);
 }
@@ -58,7 +58,7 @@ static void compact(const void *file, struct span content, struct buffer *out)
     struct buffer list;
 
     buffer_init(&list, SIZE_MAX);
-    sift(file, content, &list);
+    list_needed(file, content, &list);
     const struct journal_part *parts = (const void *)list.data;
     for (size_t i = 0; i < list.len / sizeof *parts; i++)
         buffer_add(out, content.data + parts[i].at, parts[i].end - parts[i].at);
@@ -70,12 +70,12 @@ static const struct journal_type file_types[] = {
                            .is_mapped = true,
                            .unwritten_max_bytes = JOURNAL_UNWRITTEN_SMALL_BYTES,
                            .shorten = compact,
-                           .sift = sift},
+                           .sift = list_needed},
     [FILE_OF_ORPHANS] = {.name = "orphans",
                          .is_mapped = true,
                          .unwritten_max_bytes = JOURNAL_UNWRITTEN_MAX_BYTES,
                          .shorten = compact,
-                         .sift = sift},
+                         .sift = list_needed},
 };
 
 /* Compacts the file once it has doubled, unless the registry has grown with it. */

@@ -78,26 +78,6 @@ static bool write_self(struct store *store)
 
 /* --- Opening --- */
 
-static void say_outcome(bool is_done, bool was_failing)
-{
-    static struct log_limit limit;
-    uint64_t repeated;
-    int error = errno;
-
-    if (is_done && was_failing)
-        log_say(LOG_LEVEL_INFO, "store.recovered", "the data directory is writable again");
-    if (is_done)
-        return;
-    counter_add(store_errors, 1);
-    if (!was_failing)
-        atomic_store(&limit.next_ms, 0);
-    if (log_limit_pass(&limit, clock_mono_ms(), &repeated))
-        log_say(LOG_LEVEL_ERROR, "store.write_failed",
-                "cannot write to the data directory; retrying every second. Until then, a crash "
-                "would lose recent changes",
-                log_text("error", strerror(error)), log_number("repeated", repeated));
-}
-
 /* Renames a damaged snapshot to keep it for inspection. The entries before the damage have been
  * loaded, because they form a valid older state. */
 static void set_aside(struct store *store, size_t good_bytes, size_t bytes)
@@ -167,7 +147,7 @@ static bool open_contents(struct store *store, uint64_t wall_ms, char *error)
     /* Save the identity and the epoch before other nodes learn of them. If that fails, log it and
      * continue, because the writing thread will retry. */
     bool is_saved = write_self(store);
-    say_outcome(is_saved, false);
+    directory_report_write(is_saved, false);
     atomic_store(&store->is_failing, !is_saved);
     return load_snapshot(store, wall_ms, error);
 }
@@ -565,7 +545,7 @@ static void *store_run(void *context)
 
         bool is_done = save_others(store);
         is_done = store_write(store) && is_done;
-        say_outcome(is_done, store_is_failing(store));
+        directory_report_write(is_done, store_is_failing(store));
         is_failing = !is_done;
         atomic_store(&store->is_failing, is_failing);
         if (is_failing)
