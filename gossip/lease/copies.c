@@ -131,7 +131,7 @@ void copies_merge_reports(struct gossip *g, const struct peer *peer, const struc
     struct record own;
     statement_record_of(lease_record(g, peer_lease(g, peer)), &own);
     (void)reports_merge(&known, &reports);
-    (void)reports_put(&own, &known, g->now.wall_ms, 0, tail);
+    (void)health_data_put_reports(&own, &known, g->now.wall_ms, 0, tail);
     (void)lease_update(g, peer_lease(g, peer), &own);
 }
 

@@ -258,7 +258,8 @@ void history_note(struct api *api, const struct gossip_event *event, const struc
         return;
     history_begin(api);
     switch (event->kind) {
-    case GOSSIP_EVENT_PEER_UP: history->now.came++; break;
+    /* The peers that a restarted cluster restores are not new. */
+    case GOSSIP_EVENT_PEER_UP: history->now.came += !api->view.status.partial; break;
     case GOSSIP_EVENT_PEER_DOWN: history->now.went++; break;
     case GOSSIP_EVENT_MEMBER:
         member = view_member_find(&api->view, event->member.tag);
