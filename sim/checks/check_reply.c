@@ -36,7 +36,7 @@ static bool may_be_permitted(const struct model_peer *peer, size_t number)
 }
 
 /* Returns true if the write met neither a fault nor another write. */
-static bool is_undisturbed(const struct world *world, const struct model_peer *peer, size_t number)
+static bool is_write_undisturbed(const struct world *world, const struct model_peer *peer, size_t number)
 {
     if (!peer->writes[number].is_alone || number != peer->write_count ||
         world->checks->had_wrong_clock || world->options.processor > 0 ||
@@ -104,7 +104,7 @@ void check_reply_write(struct world *world, const struct model_peer *peer, size_
     if (write->request.is_scoped && !may_be_permitted(peer, number))
         check_registry_failed(world, node, I39, peer->number,
                               "was changed without permission through", node);
-    if (!is_undisturbed(world, peer, number))
+    if (!is_write_undisturbed(world, peer, number))
         return;
     if (write->request.wait != WAIT_NONE)
         check_shown(world, peer, write, reply->confirmed);

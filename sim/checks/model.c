@@ -5,7 +5,7 @@
 #include "gossip/wire/peer_health.h"
 #include "sim/base/memory.h"
 
-static struct model_peer *peer_find(struct model *model, size_t number)
+static struct model_peer *model_peer_find(struct model *model, size_t number)
 {
     const uint64_t *index = map_find(&model->peer_of, number, 0, 0);
 
@@ -17,7 +17,7 @@ struct model_peer *model_peer_named(struct world *world, const char *peer_id)
     struct model *model = &world->checks->model;
     size_t number = intern_add(&world->peer_ids, span_of_text(peer_id));
 
-    if (peer_find(model, number) == NULL) {
+    if (model_peer_find(model, number) == NULL) {
         model->peers = memory_grow(model->peers, &model->peer_capacity, model->peer_count,
                                    sizeof(*model->peers));
         struct model_peer *peer = &model->peers[model->peer_count];
@@ -26,7 +26,7 @@ struct model_peer *model_peer_named(struct world *world, const char *peer_id)
         peer->replicas = memory_new(world->options.nodes, sizeof(*peer->replicas));
         *map_put(&model->peer_of, number, 0, 0) = model->peer_count++;
     }
-    return peer_find(model, number);
+    return model_peer_find(model, number);
 }
 
 void model_free(struct model *model)
@@ -41,31 +41,6 @@ void model_free(struct model *model)
 }
 
 /* --- Values and their writes --- */
-
-struct write_set model_sources(const struct model_peer *peer, enum field field, uint16_t value)
-{
-    struct write_set sources = {{0}};
-
-    if (field != FIELD_REGISTRATION)
-        return write_set_without(peer->setting[field][value], peer->refused);
-    for (size_t i = 1; i <= peer->write_count; i++)
-        if (peer->writes[i].request.port == value)
-            write_set_add(&sources, write_set_of(i));
-    return write_set_without(write_set_common(sources, peer->registrations), peer->refused);
-}
-
-bool model_is_outdated(const struct model_peer *peer, const struct model_knowledge *knows,
-                       enum field field, uint16_t value)
-{
-    struct write_set sources = model_sources(peer, field, value);
-
-    /* A kept report outlasts the registrations that override other reports. */
-    if (field == FIELD_HEALTH && value == HEALTH_UNHEALTHY &&
-        !write_set_is_empty(
-            write_set_without(model_sources(peer, FIELD_KEPT, true), knows->outdated[FIELD_KEPT])))
-        return false;
-    return write_set_is_empty(write_set_without(sources, knows->outdated[field]));
-}
 
 /* Returns the registrations that may have made this record. */
 static struct write_set sources_of(const struct model_peer *peer, const struct record *record)
@@ -114,27 +89,6 @@ void model_learn(const struct world *world, struct model_peer *peer, size_t node
 }
 
 /* --- Leases --- */
-
-bool model_lease_runs(const struct world *world, const struct model_peer *peer,
-                      const struct model_lease *lease)
-{
-    return lease->write != 0 && world->now_us < lease->renewed_us + bound_early_us(peer->ttl_us);
-}
-
-size_t model_listed_home(const struct world *world, const struct model_peer *peer, size_t node)
-{
-    const struct model_replica *replica = &peer->replicas[node];
-
-    if (replica->listed[FIELD_REGISTRATION] == 0)
-        return SIZE_MAX;
-    size_t home = world_node_of_tag(world, replica->record.home);
-    if (home == SIZE_MAX)
-        return SIZE_MAX;
-    const struct model_lease *lease = &peer->replicas[home].lease;
-    bool is_listed =
-        lease->epoch == replica->record.epoch && lease->version == replica->record.version;
-    return is_listed && model_lease_runs(world, peer, lease) ? home : SIZE_MAX;
-}
 
 /* No reply shows the lease of a node that has adopted the peer for a report, but it must not end
  * before the one that it replaces. */
@@ -301,14 +255,14 @@ void model_event(struct world *world, size_t node, const struct gossip_event *ev
     switch (event->kind) {
     case GOSSIP_EVENT_REPLY: model_request_on_reply(world, node, &event->reply); break;
     case GOSSIP_EVENT_HEARTBEAT:
-        peer = peer_find(model, world_peer_of(world, event->heartbeat.record));
+        peer = model_peer_find(model, world_peer_of(world, event->heartbeat.record));
         if (peer != NULL)
             model_renew(peer, node, event->heartbeat.record, world->now_us);
         break;
     case GOSSIP_EVENT_PEER_UP:
     case GOSSIP_EVENT_PEER_UPDATE:
     case GOSSIP_EVENT_PEER_DOWN:
-        peer = peer_find(model, world_peer_of(world, event->peer.record));
+        peer = model_peer_find(model, world_peer_of(world, event->peer.record));
         if (peer != NULL && event->kind == GOSSIP_EVENT_PEER_DOWN)
             on_removed(world, node, peer, event->peer.reason);
         else if (peer != NULL)

@@ -142,6 +142,17 @@ static inline bool model_is_same_record(struct model_record a, struct model_reco
     return a.home == b.home && a.epoch == b.epoch && a.version == b.version;
 }
 
+/* --- model_query.c --- */
+
+/* Returns the writes that may have given the field this value. */
+struct write_set model_sources(const struct model_peer *, enum field, uint16_t value);
+bool model_is_outdated(const struct model_peer *, const struct model_knowledge *, enum field,
+                       uint16_t value);
+/* Returns true if the lease is certain to be running now. */
+bool model_lease_runs(const struct world *, const struct model_peer *, const struct model_lease *);
+/* Returns the node with the running lease whose record `node` lists, or SIZE_MAX. */
+size_t model_listed_home(const struct world *, const struct model_peer *, size_t node);
+
 /* --- model_request.c --- */
 
 /* Reports the next command (world_request) just before its node reads it. */
@@ -159,18 +170,10 @@ void model_start(struct world *, size_t node, enum disk);
 /* Call this before a node loses power. */
 void model_power_cut(struct world *);
 void model_free(struct model *);
-/* Returns the writes that may have given the field this value. */
-struct write_set model_sources(const struct model_peer *, enum field, uint16_t value);
-bool model_is_outdated(const struct model_peer *, const struct model_knowledge *, enum field,
-                       uint16_t value);
 /* Records that the node has one of these writes. */
 void model_learn(const struct world *, struct model_peer *, size_t node, struct write_set);
 /* Records that the node has granted or renewed a lease on this record. */
 void model_renew(struct model_peer *, size_t node, const struct blob *record, uint64_t at_us);
-/* Returns true if the lease is certain to be running now. */
-bool model_lease_runs(const struct world *, const struct model_peer *, const struct model_lease *);
-/* Returns the node with the running lease whose record `node` lists, or SIZE_MAX. */
-size_t model_listed_home(const struct world *, const struct model_peer *, size_t node);
 /* Extends the life of the known values that `node` lists to that of their lease. */
 void model_extend(const struct world *, struct model_peer *, size_t node, struct model_knowledge *);
 

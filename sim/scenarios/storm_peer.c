@@ -53,7 +53,7 @@ static struct gossip_registration registration_of(const struct storm_peer *peer,
     return registration;
 }
 
-static struct command command_of(const struct storm_peer *peer, const struct model_request *request)
+static struct command home_command_of(const struct storm_peer *peer, const struct model_request *request)
 {
     struct command command = {.kind = COMMAND_HEARTBEAT,
                               .peer_id = span_of_text(peer->id),
@@ -86,7 +86,7 @@ uint64_t storm_peer_send(struct cluster *cluster, const struct storm_peer *peer,
         command.registration = &registration;
     } else {
         command.kind = GOSSIP_TELL_HOME;
-        command.to_home = command_of(peer, request);
+        command.to_home = home_command_of(peer, request);
         command.to_home.permit.scope = scope;
     }
     model_request(cluster_world(cluster), peer->id, request);
