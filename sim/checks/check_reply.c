@@ -36,7 +36,8 @@ static bool may_be_permitted(const struct model_peer *peer, size_t number)
 }
 
 /* Returns true if the write met neither a fault nor another write. */
-static bool is_write_undisturbed(const struct world *world, const struct model_peer *peer, size_t number)
+static bool is_write_undisturbed(const struct world *world, const struct model_peer *peer,
+                                 size_t number)
 {
     if (!peer->writes[number].is_alone || number != peer->write_count ||
         world->checks->had_wrong_clock || world->options.processor > 0 ||

@@ -4,8 +4,8 @@
  * Each section is one sentence of the list in docs/CONCEPTS.md. */
 #include "sim/checks/checks_impl.h"
 
-/* --- 1. If two nodes change the same field of a peer before either has heard of the other's
- * change, their clocks decide, and a lease token does not prevent it. --- */
+/* --- 1. If two nodes change the same field of a peer before either has received the other's
+ * change, their clocks decide, and a token does not prevent it. --- */
 
 /* Returns the earlier writes that may therefore win against this one. */
 struct write_set exception_clocks_decide(const struct model_peer *peer, size_t write)
@@ -30,7 +30,7 @@ bool exception_is_remembered_longer(const struct world *world, size_t node, size
            statement_kind_of(blob_span(peer.record)) == STATEMENT_DELETION;
 }
 
-/* --- 2. A node that cannot reach the others answers from what it has, and hides their peers after
+/* --- 2. A node that cannot reach the others responds from what it has, and hides their peers after
  * the grace period unless they send it heartbeats. --- */
 
 /* Returns true if the grace period may have passed since the lease's last renewal. */
@@ -156,8 +156,8 @@ bool exception_may_take_effect(const struct world *world, const struct model_wri
     return !model_is_registration(write->request.kind) && world->now_us > write->sent_us;
 }
 
-/* --- 4. A node that was away for longer than a deregistration is remembered can bring back a peer
- * that it has kept alive. --- */
+/* --- 4. A node that was away for longer than a deregistration is remembered can bring back a
+ * record that it has kept alive. --- */
 
 /* A deregistration or an expiry is remembered for max(delete_keep, TTL). */
 bool exception_may_forget(const struct world *world, const struct model_peer *peer,
@@ -253,7 +253,8 @@ bool exception_is_lease_lost(const struct world *world, const struct model_peer 
     return node_set_has(&world->checks->model.had_wrong_clock, node);
 }
 
-/* --- 6. An update that expires removes the older record. --- */
+/* --- 6. An update that expires on one side of a partition also removes the older record that the
+ * other side has renewed. --- */
 
 /* A lease therefore protects the peer only if its registration, `leased`, is certain to be the
  * newest. A registration that is repeated at another node is a new write. */

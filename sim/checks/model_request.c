@@ -102,10 +102,7 @@ static void registration_add(const struct world *world, struct model_peer *peer,
 
     write_set_add(&peer->registrations, write_set_of(peer->write_count));
     field_set(peer, FIELD_REGISTRATION, write->request.port, earlier);
-    if (peer->replicas[write->request.node].listed[FIELD_KEPT])
-        field_may_set(peer, FIELD_HEALTH, HEALTH_UNKNOWN);
-    else
-        field_set(peer, FIELD_HEALTH, HEALTH_UNKNOWN, earlier);
+    field_set(peer, FIELD_HEALTH, HEALTH_UNKNOWN, earlier);
     for (enum field field = FIELD_KEPT; field < FIELDS; field++)
         if (has_expired_everywhere(world, peer))
             field_set(peer, field, false, earlier);
