@@ -53,7 +53,8 @@ static struct gossip_registration registration_of(const struct storm_peer *peer,
     return registration;
 }
 
-static struct command home_command_of(const struct storm_peer *peer, const struct model_request *request)
+static struct command home_command_of(const struct storm_peer *peer,
+                                      const struct model_request *request)
 {
     struct command command = {.kind = COMMAND_HEARTBEAT,
                               .peer_id = span_of_text(peer->id),
