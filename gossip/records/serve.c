@@ -29,8 +29,9 @@ struct serving {
 
 bool serve_allows(const struct log *log)
 {
-    return log != NULL && log->state != LOG_DIVERGED && log->state != LOG_EQUIVOCATING &&
-           (log->pull == NULL || log->pull->kind != PULL_RESET);
+    /* A log that has diverged before its home node went may be the only copy of its peers. */
+    return log != NULL && (log->state != LOG_DIVERGED || log_is_over(log)) &&
+           log->state != LOG_EQUIVOCATING && (log->pull == NULL || log->pull->kind != PULL_RESET);
 }
 
 static struct serving *serving_slot(struct gossip *g, uint64_t puller, uint64_t request)

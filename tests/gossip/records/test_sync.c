@@ -3,6 +3,7 @@
  * sync */
 #include <criterion/criterion.h>
 
+#include "gossip/records/serve.h"
 #include "gossip/records/sync_first.h"
 #include "gossip/records/sync_list.h"
 #include "tests/gossip/stage.h"
@@ -154,6 +155,15 @@ Test(sync, logs_of_the_dead_count_while_they_have_records)
     cr_assert_neq(stage->core->records_digest, empty);
     cast_run(stage, TTL_DEFAULT_S * 1000ull);
     cr_assert_eq(stage->core->records_digest, empty);
+}
+
+Test(sync, diverged_log_is_served_once_its_home_is_dead)
+{
+    stage_fill(stage, 0, 0, 2);
+    stage_log(stage, 0)->state = LOG_DIVERGED;
+    cr_assert_not(serve_allows(stage_log(stage, 0)));
+    cast_set_state(stage, 0, MEMBER_DEAD);
+    cr_assert(serve_allows(stage_log(stage, 0)));
 }
 
 Test(sync, ended_life_counts_while_it_has_records)
