@@ -150,7 +150,7 @@ static bool is_ending(const struct command *command)
 
 static bool is_write(const struct command *command)
 {
-    return command->kind != COMMAND_HEARTBEAT;
+    return command->kind == COMMAND_DEREGISTER || command->kind == COMMAND_REPORT;
 }
 
 /* Sends the reply to the client. Takes ownership of the reply's record. */
@@ -244,13 +244,25 @@ static void forward_settle(struct gossip *g, struct forward *forward)
         timer_set(&g->timers, &forward->timer, TIMER_FORWARD, g->now.mono_ms + SETTLE_INTERVAL_MS);
         return;
     }
-    if (is_still_shown(g, forward) && is_write(&forward->command)) {
-        forward_end_here(g, forward); /* the home node may have crashed before sending it */
-        return;
-    }
     struct gossip_reply reply = forward->settled;
     forward->settled.record = NULL;
-    forward_end(g, forward, reply);
+    forward->is_settling = false;
+    TAILQ_REMOVE(&g->forwards->settling, forward, queued);
+    if (is_still_shown(g, forward) && is_write(&forward->command)) {
+        blob_release(reply.record);
+        forward_end_here(g, forward); /* the home node may have crashed before sending it */
+    } else {
+        forward_end(g, forward, reply);
+    }
+}
+
+bool forward_has_write(const struct gossip *g, struct span peer_id)
+{
+    const struct forward *forward;
+    LIST_FOREACH(forward, &g->forwards->all, next)
+        if (is_write(&forward->command) && span_equal(forward->command.peer_id, peer_id))
+            return true;
+    return false;
 }
 
 /* Deletions mostly arrive in order, so checking only the oldest command keeps the cost per packet

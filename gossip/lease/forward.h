@@ -58,6 +58,8 @@ uint64_t forward_next_number(const struct gossip *, uint64_t *next);
 void forward_enter(struct gossip *, const struct gossip_command *);
 /* Continues the commands that were waiting for the lookup that has ended, if any. */
 void forward_on_lookup(struct gossip *, enum lookup_outcome);
+/* Returns true if a write to this peer is being forwarded. */
+bool forward_has_write(const struct gossip *, struct span peer_id);
 void forward_on_timer(struct gossip *, struct timer *);
 /* Call this after each received packet. Confirms the writes whose operations have arrived. */
 void forward_on_packet(struct gossip *);

@@ -25,6 +25,7 @@ struct repeat {
     uint64_t awaited[LOOKUP_MEMBERS_MAX]; /* tags of the members that have yet to agree */
     size_t awaited_count;
     struct gossip_reply reply; /* owns the record that the write has matched */
+    struct span peer_id;       /* points into that record */
     struct command report;     /* zeros for a registration */
     struct record restamped;   /* for a registration */
     uint8_t strings[];         /* of `report`, or the tail of `restamped` */
@@ -43,15 +44,16 @@ static uint64_t state_digest(const struct gossip *g, const struct peer *peer)
     return fnv64_add(FNV64_START, span_of(stamps, sizeof stamps));
 }
 
-/* Returns true while a newer write may still be waiting among what this node has saved. */
-static bool is_restoring(const struct gossip *g)
+/* Returns true if this node has that state of the peer, and no write that could still change it:
+ * none that it has yet to restore from its disk, to forward, or to make after all. */
+static bool state_is_settled(const struct gossip *g, struct span peer_id, uint64_t digest)
 {
-    return !g->sync->is_first_done || reissue_waits(g) || copies_are_pending(g);
-}
-
-static struct span repeat_peer_id(const struct repeat *repeat)
-{
-    return statement_peer_id_of(blob_span(repeat->reply.record));
+    const struct repeat *other;
+    LIST_FOREACH(other, &g->forwards->repeats, next)
+        if (span_equal(other->peer_id, peer_id) && other->digest != digest)
+            return false;
+    return g->sync->is_first_done && !reissue_waits(g) && !copies_are_pending(g) &&
+           !forward_has_write(g, peer_id) && state_digest(g, registry_peer(g, peer_id)) == digest;
 }
 
 static void repeat_drop(struct gossip *g, struct repeat *repeat)
@@ -129,8 +131,8 @@ static void repeat_advance(struct gossip *g, struct repeat *repeat)
 /* An older member cannot compare. It gets an empty lookup, which shows that it is in contact. */
 static void repeat_ask(struct gossip *g, struct repeat *repeat)
 {
-    struct wire_message request = {
-        .type = WIRE_REPEAT, .repeat = {repeat->request, repeat->digest, repeat_peer_id(repeat)}};
+    struct wire_message request = {.type = WIRE_REPEAT,
+                                   .repeat = {repeat->request, repeat->digest, repeat->peer_id}};
     struct wire_message lookup = {.type = WIRE_CONFIRM,
                                   .confirm = {.request = repeat->request, .home = UINT64_MAX}};
     for (size_t i = 0; i < repeat->awaited_count; i++) {
@@ -165,11 +167,12 @@ static bool member_await(const struct gossip *g, struct repeat *repeat, const st
 static void repeat_start(struct gossip *g, struct repeat *repeat)
 {
     const struct members *members = g->members;
-    const struct peer *peer = registry_peer(g, repeat_peer_id(repeat));
+    repeat->peer_id = statement_peer_id_of(blob_span(repeat->reply.record));
+    const struct peer *peer = registry_peer(g, repeat->peer_id);
     size_t first = members_index(members, entry_log(g, peer_winner(g, peer))->home);
-    bool can_ask = !is_restoring(g) && !rejoin_lacks_members(g);
     repeat->request = prng_next(&g->prng) | UINT64_C(1) << 63; /* unlike those of confirm.c */
     repeat->digest = state_digest(g, peer);
+    bool can_ask = state_is_settled(g, repeat->peer_id, repeat->digest) && !rejoin_lacks_members(g);
     LIST_INSERT_HEAD(&g->forwards->repeats, repeat, next);
     table_add(&g->forwards->repeats_by_request, repeat->request, repeat);
     for (size_t i = 0; i < members->count && can_ask; i++)
@@ -239,8 +242,7 @@ void repeat_on_timer(struct gossip *g, struct timer *timer)
 
 void repeat_on_request(struct gossip *g, struct member *from, const struct wire_message *message)
 {
-    uint64_t digest = state_digest(g, registry_peer(g, message->repeat.peer_id));
-    bool is_same = digest == message->repeat.digest && !is_restoring(g);
+    bool is_same = state_is_settled(g, message->repeat.peer_id, message->repeat.digest);
     struct wire_message response = {
         .type = WIRE_CONFIRMED,
         .confirmed = {.request = message->repeat.request, .is_shown = is_same}};
@@ -257,7 +259,10 @@ void repeat_on_response(struct gossip *g, struct member *from, const struct wire
         if (repeat->awaited[i] != from->life->tag)
             continue;
         repeat->awaited[i] = repeat->awaited[--repeat->awaited_count];
-        if (message->confirmed.is_shown)
+        /* A write that arrives after the reply is a later one, which must not be undone. */
+        bool is_same_here = repeat->reply.request == REQUEST_ANSWERED ||
+                            state_digest(g, registry_peer(g, repeat->peer_id)) == repeat->digest;
+        if (message->confirmed.is_shown && is_same_here)
             repeat_advance(g, repeat);
         else
             repeat_end(g, repeat, true);
