@@ -452,8 +452,6 @@ static_assert(LETTER_PART_BYTES + LETTER_OVERHEAD_MAX_BYTES <= MESSAGE_MAX_BYTES
 /* How long a write waits for a nearby member, and how often it repeats its request. */
 #define CONFIRM_TIMEOUT_MS 200
 #define CONFIRM_REPEAT_MS  20
-/* A node with a failing disk asks others to save up to this many operations at a time. */
-#define CONFIRM_SAVE_MAX 1024
 /* Before reporting an unknown peer, a node asks all members, unless there are more than this. It
  * then waits for LOOKUP_BLIND_MS instead, which is enough for a broadcast around the world. */
 #define LOOKUP_MEMBERS_MAX 32
