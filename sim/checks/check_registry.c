@@ -69,13 +69,25 @@ static bool lists_live_lease(const struct world *world, const struct model_peer 
 
 /* --- Each change of a node's list --- */
 
+/* Returns true if the newest known write is a repetition that made no record before its reply. An
+ * earlier write that is still on its way may then show for a moment, which compare_value limits. */
+static bool is_repetition_newest(const struct model_peer *peer, const struct model_knowledge *knows)
+{
+    WRITE_SET_FOREACH(i, peer->renewals) {
+        if (peer->writes[i].sent_us == knows->written_us)
+            return peer->writes[i].request.wait != WAIT_ALL;
+    }
+    return false;
+}
+
 void check_registry_listed(struct world *world, size_t node, struct model_peer *peer, uint16_t port,
                            struct model_record record)
 {
     struct model_knowledge *knows = &peer->replicas[node].knows;
 
     check_asked(world, peer->replicas[node].is_deregistered ? I40 : I39);
-    if (!model_is_outdated(peer, knows, FIELD_REGISTRATION, port))
+    if (!model_is_outdated(peer, knows, FIELD_REGISTRATION, port) ||
+        is_repetition_newest(peer, knows))
         return;
     if (!exception_is_forgotten(world, node, peer, knows, port, record) ||
         (lists_live_lease(world, peer, node) &&
@@ -328,14 +340,8 @@ static bool is_waiting(const struct world *world, size_t node)
 /* Returns true if `other` is one of the node's seeds, or a member that it has saved. */
 static bool knows_of(const struct world *world, size_t node, size_t other)
 {
-    const struct disk_image *disk = &world->nodes[node].disk;
-    struct alive alive;
-
-    for (size_t i = 0; i < disk->alive_count; i++)
-        if (statement_read_alive(blob_span(disk->alives[i]), &alive) &&
-            node_tag(&alive.id) == world->nodes[other].tag)
-            return true;
-    return other != node && other < world->options.seeds;
+    return model_has_saved_member(world, node, other) ||
+           (other != node && other < world->options.seeds);
 }
 
 static bool lists_newest(const struct model_peer *peer, size_t node)

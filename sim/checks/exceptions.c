@@ -141,6 +141,22 @@ bool exception_is_hidden_sooner(const struct world *world, size_t node, size_t o
            here.applied == there.applied && here.presence == HOME_GONE;
 }
 
+/* Returns true if the node has never met one of the others. A request
+ * that changes nothing in what the node has may then lose to a write that only the other one has.
+ */
+bool exception_lacks_member(const struct world *world, size_t node)
+{
+    for (size_t i = 0; i < world->options.nodes - world->options.foreign; i++) {
+        const struct seen_member *member =
+            observe_member(&world->nodes[node].seen, world->nodes[i].number);
+
+        if (i != node && member->state == MEMBER_FORGOTTEN &&
+            !model_has_saved_member(world, node, i))
+            return true;
+    }
+    return false;
+}
+
 /* To a node that does not list the peer, a registration is that of a new peer. */
 bool exception_may_start_afresh(const struct model_write *write)
 {
@@ -168,6 +184,23 @@ bool exception_may_forget(const struct world *world, const struct model_peer *pe
     if (keep_us < peer->ttl_us)
         keep_us = peer->ttl_us;
     return world->now_us >= knows->written_us + bound_early_us(keep_us);
+}
+
+/* Returns true if another node has been away for longer than that. Its record may then win against
+ * a request that changed nothing here. */
+bool exception_is_member_long_away(const struct world *world, size_t node)
+{
+    uint64_t keep_us = bound_early_us(world->config.delete_keep_min_ms * UINT64_C(1000));
+
+    for (size_t i = 0; i < world->options.nodes - world->options.foreign; i++) {
+        const struct seen_member *member =
+            observe_member(&world->nodes[node].seen, world->nodes[i].number);
+        uint64_t since_us = member->is_known ? member->since_us : world->nodes[node].started_us;
+
+        if (member->state >= MEMBER_UNREACHABLE && world->now_us >= since_us + keep_us)
+            return true;
+    }
+    return false;
 }
 
 /* Returns true if `node` must have learned from the record's home node that it is outdated. */

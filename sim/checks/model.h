@@ -152,6 +152,7 @@ bool model_is_outdated(const struct model_peer *, const struct model_knowledge *
 bool model_lease_runs(const struct world *, const struct model_peer *, const struct model_lease *);
 /* Returns the node with the running lease whose record `node` lists, or SIZE_MAX. */
 size_t model_listed_home(const struct world *, const struct model_peer *, size_t node);
+bool model_has_saved_member(const struct world *, size_t node, size_t other);
 
 /* --- model_request.c --- */
 
@@ -214,10 +215,12 @@ bool exception_is_new_home_gone(const struct world *, size_t node, const struct 
                                 size_t home);
 bool exception_is_held_by_liar(const struct world *, size_t node, size_t number);
 bool exception_is_hidden_sooner(const struct world *, size_t node, size_t other, size_t number);
+bool exception_lacks_member(const struct world *, size_t node);
 bool exception_may_start_afresh(const struct model_write *);
 
 bool exception_may_take_effect(const struct world *, const struct model_write *);
 
+bool exception_is_member_long_away(const struct world *, size_t node);
 bool exception_may_forget(const struct world *, const struct model_peer *,
                           const struct model_knowledge *);
 bool exception_is_forgotten(const struct world *, size_t node, const struct model_peer *,

@@ -47,3 +47,15 @@ size_t model_listed_home(const struct world *world, const struct model_peer *pee
         lease->epoch == replica->record.epoch && lease->version == replica->record.version;
     return is_listed && model_lease_runs(world, peer, lease) ? home : SIZE_MAX;
 }
+
+bool model_has_saved_member(const struct world *world, size_t node, size_t other)
+{
+    const struct disk_image *disk = &world->nodes[node].disk;
+    struct alive alive;
+
+    for (size_t i = 0; i < disk->alive_count; i++)
+        if (statement_read_alive(blob_span(disk->alives[i]), &alive) &&
+            node_tag(&alive.id) == world->nodes[other].tag)
+            return true;
+    return false;
+}

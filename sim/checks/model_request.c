@@ -148,6 +148,13 @@ static void fields_add(const struct world *world, struct model_peer *peer, enum 
     }
 }
 
+/* Lets the write override only what was already outdated at its node. */
+static void overrides_limit(struct model_write *write, const struct model_knowledge *knows)
+{
+    for (enum field field = 0; field < FIELDS; field++)
+        write->overrides[field] = write_set_common(write->overrides[field], knows->outdated[field]);
+}
+
 static size_t write_add(struct world *world, struct model_peer *peer,
                         const struct model_request *request)
 {
@@ -171,6 +178,9 @@ static size_t write_add(struct world *world, struct model_peer *peer,
                     peer->written_us + bound_visible_us(world->options.nodes) < world->now_us};
     clock_read(world, peer, number);
     fields_add(world, peer, request->kind);
+    if (peer->writes[number].is_unchanged && (exception_lacks_member(world, request->node) ||
+                                              exception_is_member_long_away(world, request->node)))
+        overrides_limit(&peer->writes[number], &replica->knows);
     write_set_add(&peer->pending, write_set_of(number));
     if (request->is_abandoned)
         write_set_add(&peer->refused, write_set_of(number));
