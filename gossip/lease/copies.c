@@ -192,6 +192,10 @@ static enum copy_state copy_next_state(struct gossip *g, const struct copy *copy
     struct lease *lease = peer == NULL ? NULL : peer_lease(g, peer);
     copies_merge_reports(g, peer, &saved);
     bool is_lost = copy_is_lost(g, peer, &saved, copy->state != COPY_PENDING);
+    /* A newer record, which may lack the copy's reports, can still follow a deletion. */
+    if (copy->state == COPY_PENDING && !is_lost && !peer_is_visible(g, peer) &&
+        !sync_is_complete(g))
+        return COPY_PENDING;
     if (copy->state == COPY_PENDING)
         return !is_lost ? COPY_DONE : may_sign ? copy_sign(g, copy, saved, lease) : COPY_PENDING;
     /* Once a client has renewed the lease, or it has taken the lead, it is an ordinary one. */

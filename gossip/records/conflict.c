@@ -51,6 +51,23 @@ static bool is_vouched(const struct gossip *g, const struct entry *entry)
     return entry_log(g, entry)->home_state.is == HOME_PRESENT;
 }
 
+/* A deregistration ends all fields at its stamp. The end of a lease only passes them on. */
+static struct reports entry_reports(const struct entry *entry)
+{
+    struct record record;
+    struct deletion deletion;
+    if (entry_is_record(entry)) {
+        statement_record_of(entry->blob, &record);
+        return reports_of_record(&record);
+    }
+    if (!statement_read_deletion(blob_span(entry->blob), &deletion))
+        return (struct reports){0};
+    uint64_t stamp = seq_stamp(deletion.seq);
+    if (deletion.reason == DELETE_DEREGISTERED && deletion.seq >= make_seq(stamp, TURN_FIRST))
+        (void)reports_merge(&deletion.reports, &(struct reports){.stamps = {stamp, stamp, stamp}});
+    return deletion.reports;
+}
+
 /* --- The order --- */
 
 bool entry_wins(const struct gossip *g, const struct entry *a, const struct entry *b)
@@ -78,6 +95,16 @@ static bool ends_lease_on(const struct entry *entry, const struct statement_orde
            entry_order(entry).seq >= end_seq(record);
 }
 
+/* A home node whose disk was full may sign an outdated copy of its own record after a restart. */
+static bool lacks_reports_of(const struct gossip *g, const struct entry *later,
+                             const struct entry *record)
+{
+    if (!entry_is_record(later) || !conflict_stamps_reports(g))
+        return false;
+    struct reports known = entry_reports(later), earlier = entry_reports(record);
+    return reports_merge(&known, &earlier);
+}
+
 bool conflict_is_superseded(const struct gossip *g, const struct entry *record)
 {
     const struct log *log = entry_log(g, record);
@@ -86,7 +113,8 @@ bool conflict_is_superseded(const struct gossip *g, const struct entry *record)
         if (entry_log(g, later)->home != log->home || entry_log(g, later)->epoch <= log->epoch)
             continue;
         struct statement_order order = entry_order(record);
-        if (entry_wins(g, later, record) || ends_lease_on(later, &order))
+        if ((entry_wins(g, later, record) && !lacks_reports_of(g, later, record)) ||
+            ends_lease_on(later, &order))
             return true;
     }
     return false;
@@ -137,23 +165,6 @@ bool conflict_is_rolled_back(uint64_t record_seq, uint64_t deletion_seq)
 bool conflict_stamps_reports(const struct gossip *g)
 {
     return versions_all_read(g, REPORTS_VERSION);
-}
-
-/* A deregistration ends all fields at its stamp. The end of a lease only passes them on. */
-static struct reports entry_reports(const struct entry *entry)
-{
-    struct record record;
-    struct deletion deletion;
-    if (entry_is_record(entry)) {
-        statement_record_of(entry->blob, &record);
-        return reports_of_record(&record);
-    }
-    if (!statement_read_deletion(blob_span(entry->blob), &deletion))
-        return (struct reports){0};
-    uint64_t stamp = seq_stamp(deletion.seq);
-    if (deletion.reason == DELETE_DEREGISTERED && deletion.seq >= make_seq(stamp, TURN_FIRST))
-        (void)reports_merge(&deletion.reports, &(struct reports){.stamps = {stamp, stamp, stamp}});
-    return deletion.reports;
 }
 
 bool conflict_merge_reports(const struct gossip *g, const struct peer *peer,

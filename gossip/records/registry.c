@@ -381,12 +381,14 @@ struct peer *registry_entry_set(struct gossip *g, struct log *log, struct blob *
     uint32_t replaced = old == NULL ? 0 : entry_unlink(g, peer, old);
     entry_link(g, peer_reference, reference);
     peer_reelect(g, peer, before, entry_down_reason(entry), runs_ms);
+    /* A deletion can also begin to win when the record above it is replaced. */
+    const struct entry *winner = peer_winner(g, peer);
+    if (winner != before && winner->is_delete && entry_log(g, winner) != &g->registry->kept &&
+        entry_down_reason(winner) != PEER_DOWN_MOVED)
+        deletion_report(g, winner);
     if (old != NULL)
         entry_free(g, replaced);
-    bool is_winner = peer_winner(g, peer) == entry;
-    if (is_winner && entry->is_delete && log != &g->registry->kept &&
-        entry_down_reason(entry) != PEER_DOWN_MOVED)
-        deletion_report(g, entry);
+    bool is_winner = winner == entry;
     /* A record of ours must be resolved if it loses, and restored if it is from an earlier epoch.
      */
     if (log->home == g->tag && !entry->is_delete && is_winner != (log == g->registry->own))

@@ -243,3 +243,22 @@ Test(conflicts, older_content_does_not_outlive_a_lease_that_expired_on_disk)
     cluster_restart(c, 0, DISK_LATEST);
     cr_assert_leq(cluster_wait_everywhere(c, peer_hidden("p"), 5000), 5000U);
 }
+
+/* The first expiry loses to the other lease when it arrives, but may win once that has ended too.
+ * The nodes' tags decide, so try both orders. */
+Test(conflicts, expiry_that_wins_only_later_is_saved)
+{
+    for (size_t home = 0; home < 2; home++) {
+        struct cluster *c = scene_of(3, 1);
+        const struct disk_table *saved = &cluster_world(c)->nodes[2].disk.files[DISK_DELETIONS];
+
+        cr_assert_eq(cluster_register_ttl(c, home, "p", 30), RESULT_OK);
+        cluster_run_for(c, 1000);
+        cluster_isolate(c, home);
+        cr_assert_eq(cluster_heartbeat(c, 1 - home, "p"), RESULT_OK);
+        cluster_heal(c);
+        cluster_run_for(c, 60000);
+        cluster_crash(c, 2);
+        cr_assert(saved->count > 0 && saved->entries[0].statement != NULL, "home n%zu", home);
+    }
+}

@@ -271,3 +271,19 @@ Test(reports, full_record_takes_maintenance_or_refuses_it)
     }
     cr_assert(accepted > 0 && refused > 0 && refused <= 4, "%zu and %zu", accepted, refused);
 }
+
+Test(reports, maintenance_outlasts_a_home_node_that_restores_an_older_copy)
+{
+    struct cluster *c = three_with_peer();
+
+    cluster_isolate(c, 1);
+    cluster_set_disk(c, 0, (struct disk_faults){.is_full = true});
+    report(c, 0, maintain);
+    cluster_crash(c, 0);
+    cluster_heal(c);
+    cluster_isolate(c, 2);
+    cluster_start(c, 0);
+    cluster_run_for(c, 10000);
+    heal(c);
+    expect_peer(c, 1, HEALTH_UNKNOWN, true);
+}
