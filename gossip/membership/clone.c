@@ -222,7 +222,8 @@ void clone_on_alive(struct gossip *g, const struct alive *alive, struct blob *bl
         return;
     } else if (order == 0 && !is_here) {
         own_raise_epoch(g, alive->epoch + 1 + prng_below(&g->prng, EPOCH_SKIP_MAX));
-    } else if (order > 0 && is_here && (is_joined || g->join->is_alone)) {
+    } else if (order > 0 && is_here && (g->join->phase >= JOIN_MEMBERS || g->join->is_alone)) {
+        /* Members drop the packets of a lower epoch, even requests for the member list. */
         clone_outlive(g, alive->epoch);
     } else if (order > 0 && !is_here && is_joined) {
         clone_stop_for(g, CONFLICT_KEY_HIGHER, &alive->addresses[0], blob_retain(blob));

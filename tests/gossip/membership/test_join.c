@@ -204,6 +204,15 @@ Test(join, a_lower_remembered_epoch_changes_nothing)
     cr_assert_eq(cast->core->join->phase, JOIN_MEMBERS);
 }
 
+Test(join, higher_epoch_is_exceeded_while_the_member_list_is_fetched)
+{
+    struct cast *cast = joining(2, 1);
+    cast_run(cast, 250);
+    answer_join(cast, 0, 0, NULL);
+    cast_give(cast, cast_own_alive(cast, CAST_EPOCH + 9, 1, &cast->core->config.addresses[0]));
+    cr_assert_eq(cast->core->epoch, CAST_EPOCH + 10);
+}
+
 Test(join, a_key_that_still_answers_elsewhere_stops_us)
 {
     struct cast *cast = joining(2, 1);
