@@ -200,8 +200,11 @@ static void forward_end_here(struct gossip *g, struct forward *forward)
         .request = forward->request, .wall_ms = g->now.wall_ms, .wait = forward->wait};
     uint64_t applied_before = g->registry->own->applied;
     enum command_route route = command_route(g, forward->command.peer_id, &peer, &home);
-    if (forward->command.kind == COMMAND_DEREGISTER)
-        forward->command.seq = 0; /* newer operations may have arrived, so take a new one */
+    /* Take a new seq only if newer operations have arrived. The home node may have carried out the
+     * deregistration too, and a registration that follows it there exceeds only the first seq. */
+    if (forward->command.kind == COMMAND_DEREGISTER &&
+        forward->command.seq <= conflict_known_seq(g, peer))
+        forward->command.seq = 0;
     if (route != ROUTE_UNKNOWN) {
         command_run(g, peer, &forward->command, &reply);
     } else if (is_ending(&forward->command) && conflict_is_deregistered(g, peer)) {

@@ -262,3 +262,20 @@ Test(conflicts, expiry_that_wins_only_later_is_saved)
         cr_assert(saved->count > 0 && saved->entries[0].statement != NULL, "home n%zu", home);
     }
 }
+
+Test(conflicts, deregistration_that_two_nodes_carry_out_spares_the_next_registration)
+{
+    struct cluster *c = scene_of(3, 1);
+
+    cr_assert_eq(cluster_register(c, 0, "p"), RESULT_OK);
+    cluster_run_for(c, 1000);
+    cluster_set_clock(c, 0, -60000);
+    cluster_ask_deregister(c, 1, "p");
+    cluster_isolate(c, 0); /* the request is already on its way, but the response is lost */
+    cluster_run_for(c, 1000);
+    cr_assert_not(cluster_sees_peer(c, 0, "p"));
+    cr_assert_eq(cluster_register(c, 0, "p"), RESULT_OK);
+    cluster_heal(c);
+    cluster_run_for(c, 15000);
+    cr_assert(cluster_holds_everywhere(c, peer_visible("p")));
+}
