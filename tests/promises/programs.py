@@ -41,7 +41,7 @@ def default_of(option: str, text: str) -> str:
     found = DEFAULT.search(" ".join(text.split()))
     value = (found.group(1) or found.group(2)).replace(" and ", ", ") if found else "none"
     if value == "auto":  # the description says which value it stands for, if any
-        meant = re.search(r"`auto` is (\d+)\b|like `(\*)`", " ".join(text.split()))
+        meant = re.search(r"`auto` is `?(\d+|nearby)\b|like `(\*)`", " ".join(text.split()))
         return (meant.group(1) or meant.group(2)) if meant else ""
     if value == "none" or value.startswith("AURORA_") or " " in value.replace(", ", ""):
         return ""

@@ -140,7 +140,7 @@ static bool config_has(const struct node_config *config, const char *name)
 static void config_derive(struct node_config *config)
 {
     config->is_grace_fixed = config_has(config, "orphan-grace");
-    config->has_write_wait = sources_setting(config, "write-wait")->source[0] != '\0';
+    config->has_write_wait = config_has(config, "write-wait");
     config->has_cors_origin = config_has(config, "cors-origin");
     config->knows_proxies = config_has(config, "trust-proxy");
     config->limits.spares_loopback = true;

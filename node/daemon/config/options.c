@@ -454,8 +454,9 @@ const struct option options[] = {
      .usual = TTL_DEFAULT_S},
     {NULL, "write-wait", "none|nearby|all|N",
      "Which nodes must show a write before it returns, unless the request has its own `wait`. N "
-     "includes this node. `none` does not wait for the disk either.",
-     "nearby", .expected = WAIT_EXPECTED, .set = set_write_wait},
+     "includes this node. `none` does not wait for the disk either. `auto` is `nearby`, but "
+     "responds with a warning instead of 503 if no node can save the write.",
+     "nearby", .unset = "auto", .expected = WAIT_EXPECTED, .set = set_write_wait},
     {NULL, "service", "SERVICE",
      "A static service that this node lists and checks, such as \"postgres db.example.net:5432\" "
      "or \"web 10.0.0.5:8080 check=http path=/health\". Repeat the option for more services.",

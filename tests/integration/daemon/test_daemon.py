@@ -178,7 +178,7 @@ def test_a_disk_that_refuses_changes_stops_no_start_and_is_used_when_it_takes_th
         path.mkdir()
     node.start(wait=False)
     wait_until(lambda: node.said("store.write_failed"), 10, "the log says so")
-    assert node.said("ports.failed") and node.said("control.failed")
+    wait_until(lambda: node.said("ports.failed") and node.said("control.failed"), 10, "both fail")
     node.wait_converged()
     assert node.register("late").status_code == 200 and "late" in node.peers()
     told = aurora("--node", node.url(""), "status")
