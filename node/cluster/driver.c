@@ -204,8 +204,12 @@ static void receive_batch(struct driver *driver, size_t count, struct gossip_tim
         enum gossip_drop reason =
             gossip_receive(driver->gossip, now, &packet->addr, packet->bytes, packet->len);
 
-        if (reason != DROP_NONE)
+        if (reason != DROP_NONE) {
             narrate_drop(driver->narrator, reason, &packet->addr, now.mono_ms);
+        } else {
+            statement_file_confirm_keys(driver->saver.deletions);
+            statement_file_confirm_keys(driver->saver.orphans);
+        }
     }
 }
 

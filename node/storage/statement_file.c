@@ -22,9 +22,10 @@ struct statement_file {
     struct journal *journal;
     uint64_t cluster;
     struct key_tags keys;
-    uint8_t flags;         /* of the next checkpoint */
-    bool has_earlier_runs; /* with enough copies to compact them away as soon as possible */
-    bool has_checkpoint;   /* this run has written one */
+    struct key_tags next_keys; /* replace them at statement_file_confirm_keys, unless empty */
+    uint8_t flags;             /* of the next checkpoint */
+    bool has_earlier_runs;     /* with enough copies to compact them away as soon as possible */
+    bool has_checkpoint;       /* this run has written one */
     /* Payloads, each preceded by its length. The journal syncs the disk for whatever it is given,
      * so they are collected here until the timer fires. */
     struct buffer waiting;
@@ -174,13 +175,33 @@ void statement_file_end(struct statement_file *file, struct span peer_id)
         payload_add(file, PAYLOAD_END, peer_id);
 }
 
+/* Each step of a key rotation keeps one of the keys. The files of release 1.5.0 name none. */
+static bool is_same_cluster(const struct key_tags *keys, const struct seal_keyring *ring)
+{
+    for (size_t at = 0; at < keys->len; at += SEAL_TAG_BYTES)
+        for (size_t i = 0; i < ring->count; i++)
+            if (memcmp(keys->bytes + at, ring->keys[i].tag, SEAL_TAG_BYTES) == 0)
+                return true;
+    return keys->len == 0;
+}
+
 void statement_file_set_keys(struct statement_file *file, const struct seal_keyring *ring)
 {
     if (file == NULL)
         return;
-    file->keys.len = ring->count * SEAL_TAG_BYTES;
+    file->next_keys.len = ring->count * SEAL_TAG_BYTES;
     for (size_t i = 0; i < ring->count; i++)
-        memcpy(file->keys.bytes + i * SEAL_TAG_BYTES, ring->keys[i].tag, SEAL_TAG_BYTES);
+        memcpy(file->next_keys.bytes + i * SEAL_TAG_BYTES, ring->keys[i].tag, SEAL_TAG_BYTES);
+    if (is_same_cluster(&file->keys, ring))
+        statement_file_confirm_keys(file);
+}
+
+void statement_file_confirm_keys(struct statement_file *file)
+{
+    if (file == NULL || file->next_keys.len == 0)
+        return;
+    file->keys = file->next_keys;
+    file->next_keys.len = 0;
     if (is_in_use(file))
         checkpoint_write(file);
 }
@@ -210,17 +231,6 @@ struct loader {
     void *context;
 };
 
-/* Each step of a key rotation keeps one of the keys. The files of release 1.5.0 name none. */
-static bool is_same_cluster(const struct loader *loader)
-{
-    for (size_t at = 0; at < loader->saved_keys.len; at += SEAL_TAG_BYTES)
-        for (size_t i = 0; i < loader->ring->count; i++)
-            if (memcmp(loader->saved_keys.bytes + at, loader->ring->keys[i].tag, SEAL_TAG_BYTES) ==
-                0)
-                return true;
-    return loader->saved_keys.len == 0;
-}
-
 static bool load_record(void *context, const struct journal_record *record)
 {
     const struct loader *loader = context;
@@ -241,7 +251,7 @@ static void load_part(void *context, struct journal_part part, uint64_t stopped_
     struct loader *loader = context;
 
     loader->stopped_wall_ms = stopped_wall_ms;
-    if (is_same_cluster(loader))
+    if (is_same_cluster(&loader->saved_keys, loader->ring))
         (void)journal_parse(loader->file->type,
                             span_of(loader->content.data + part.at, part.end - part.at),
                             load_record, loader);
@@ -258,7 +268,7 @@ static struct journal_report load(struct loader *loader, int dir)
         type, loader->content, loader->file->cluster, &loader->saved_keys, load_part, loader);
     journal_unmap(loader->content);
     report.error = error;
-    if (!is_same_cluster(loader) && unlinkat(dir, type->name, 0) == 0)
+    if (!is_same_cluster(&loader->saved_keys, loader->ring) && unlinkat(dir, type->name, 0) == 0)
         log_say(LOG_LEVEL_INFO, "store.other_cluster",
                 "discarded this file, because it is from a cluster with other keys",
                 log_text("file", type->name));

@@ -39,7 +39,10 @@ void statement_file_close(struct statement_file *);
 void statement_file_add(struct statement_file *, const struct blob *statement,
                         uint64_t until_wall_ms);
 void statement_file_end(struct statement_file *, struct span peer_id);
+/* If all keys are new, the node may be about to restart in another cluster. The file then keeps the
+ * old ones until they are confirmed, by a packet that another node has sent with the new ones. */
 void statement_file_set_keys(struct statement_file *, const struct seal_keyring *);
+void statement_file_confirm_keys(struct statement_file *);
 /* Records that the file is up to date now. `peer_count` is the number of visible peers. */
 void statement_file_checkpoint(struct statement_file *, bool is_converged, size_t peer_count);
 /* These functions work like those of the store, except that this file is always synced. */

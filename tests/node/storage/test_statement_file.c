@@ -128,6 +128,18 @@ Test(statement_file, survives_a_key_rotation_but_not_a_move)
     cr_assert(has("q") && !has("p"));
 }
 
+Test(statement_file, reloaded_keys_of_another_cluster_count_only_once_confirmed)
+{
+    add("p", clock_wall_ms() + HOUR_MS);
+    statement_file_set_keys(file, ring_of(keys = "x"));
+    statement_file_confirm_keys(file);
+    restart("one");
+    cr_assert(has("p"));
+    statement_file_set_keys(file, ring_of(keys = "y"));
+    restart("one");
+    cr_assert_not(has("p"));
+}
+
 Test(statement_file, keeps_one_entry_per_peer)
 {
     for (int i = 0; i < 2000; i++)
