@@ -452,6 +452,8 @@ static_assert(LETTER_PART_BYTES + LETTER_OVERHEAD_MAX_BYTES <= MESSAGE_MAX_BYTES
 /* How long a write waits for a nearby member, and how often it repeats its request. */
 #define CONFIRM_TIMEOUT_MS 200
 #define CONFIRM_REPEAT_MS  20
+/* A disk that takes longer than this counts as failing, and the write relies on other nodes. */
+#define DISK_TIMEOUT_MS 2000
 /* Before reporting an unknown peer, a node asks all members, unless there are more than this. It
  * then waits for LOOKUP_BLIND_MS instead, which is enough for a broadcast around the world. */
 #define LOOKUP_MEMBERS_MAX 32

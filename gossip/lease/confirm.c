@@ -31,7 +31,7 @@ struct round {
     TAILQ_ENTRY(round) next;
     uint64_t request; /* 0 until the round has started */
     uint64_t home, epoch, first_version, version;
-    uint64_t end_ms;
+    uint64_t end_ms, disks_end_ms;
     uint32_t wait;
     bool has_record, has_deletion;
     bool needs_their_disks; /* ours has failed, so members confirm only what they have saved */
@@ -228,6 +228,7 @@ static void round_advance(struct gossip *g, struct round *round)
     bool needs_our_disk = !round->is_saved_at_home || round->has_deletion;
     if (needs_our_disk && round->disk == NOT_SAVED && !round->needs_their_disks) {
         round->needs_their_disks = true;
+        round->disks_end_ms = g->now.mono_ms + DISK_TIMEOUT_MS;
         round_ask(g, round);
         if (round->awaited_count == 0)
             round_finish(g, round, RESULT_NOT_SAVED);
@@ -255,6 +256,10 @@ static void round_start(struct gossip *g, struct round *round)
 void confirm_on_timer(struct gossip *g, struct timer *timer)
 {
     struct round *round = TIMER_OWNER(timer, struct round, timer);
+    /* Until one member has saved the write, their disks get as much time as ours. */
+    if (round->confirmed_count == 0 && g->now.mono_ms < round->disks_end_ms &&
+        g->now.mono_ms >= round->end_ms)
+        round->end_ms = g->now.mono_ms + CONFIRM_TIMEOUT_MS;
     for (size_t i = 0; i < round->asked_count; i++) {
         struct member *member = members_find(g, round->asked[i].tag);
         if (round->asked[i].state != ASKED_AWAITED)

@@ -12,8 +12,6 @@
 #include "node/system/counters.h"
 #include "node/system/log.h"
 
-/* A disk that takes longer than this counts as failing, and the write relies on other nodes. */
-#define DISK_TIMEOUT_MS 2000
 /* The disk is reported as slow if the previous probe is this old, and still incomplete. */
 #define DISK_SLOW_MS 750
 

@@ -60,8 +60,7 @@ struct disk_change {
     uint64_t written_us, synced_us; /* UINT64_MAX while the disk is full */
 };
 
-#define DISK_SYNC_MS    100  /* a write is synced this much later, unless a barrier needs it */
-#define DISK_TIMEOUT_MS 2000 /* a barrier that takes longer fails */
+#define DISK_SYNC_MS 100 /* a write is synced this much later, unless a barrier needs it */
 
 struct disk_faults {
     uint32_t delay_ms; /* time that each write takes */

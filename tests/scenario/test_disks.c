@@ -64,6 +64,16 @@ Test(disks, peer_of_a_full_disk_survives_for_as_long_as_it_is_renewed)
     }
 }
 
+Test(disks, write_at_a_full_disk_waits_for_slow_disks_elsewhere)
+{
+    struct cluster *c = boot(3);
+
+    for (size_t i = 0; i < 3; i++)
+        cluster_set_disk(c, i, i == HOME ? full : (struct disk_faults){.delay_ms = 400});
+    cr_assert_eq(cluster_register_ttl(c, HOME, "p", TTL_S), RESULT_OK);
+    cr_assert_eq(cluster_register_ttl(c, HOME, "q", TTL_S), RESULT_OK);
+}
+
 static void begin_maintenance(struct cluster *c, size_t node)
 {
     struct command command = {
