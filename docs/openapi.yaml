@@ -1742,6 +1742,7 @@ components:
             An IPv4 address, IPv6 address or hostname, without a port. The default is the request's source address.
             Behind an untrusted proxy, the field is required unless the port is 0.
         address_is_fallback: {type: boolean, description: Lets a node on the same machine choose the address as if it were missing}
+        maintenance_is_fallback: {type: boolean, description: Applies the maintenance in `health_report` only if the peer does not exist}
         ip: {type: string, description: "An alias of `address`, for older clients"}
         port: {oneOf: [{type: integer, minimum: 0, maximum: 65535}, {type: string, pattern: '^\d{1,5}(\.0)?$'}]}
         archetypes: {type: array, nullable: true, maxItems: 16, items: {type: string, minLength: 1, maxLength: 64}}

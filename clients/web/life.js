@@ -171,8 +171,10 @@ export class Life extends Peer {
   /* Records which nodes have confirmed a write, and returns its response. */
   async #confirm(writing) {
     const response = await writing;
-    const { confirmed, unconfirmed = [] } = response;
+    const { warning, confirmed, unconfirmed = [] } = response;
     this.confirmation = typeof confirmed === 'number' ? { confirmed, unconfirmed } : null;
+    if (warning && warning !== this.#warning) console.warn(`aurora: ${this.peerId}: ${warning}`);
+    this.#warning = warning ?? this.#warning;
     return response;
   }
 
@@ -206,8 +208,6 @@ export class Life extends Peer {
     });
     mayGoOn();
     this.#saidRole = role;
-    if (answer.warning && answer.warning !== this.#warning)
-      console.warn(`aurora: ${this.peerId}: ${answer.warning}`);
     this.#warning = answer.warning;
     return answer;
   }
@@ -285,6 +285,7 @@ export class Life extends Peer {
     } catch (error) {
       if (error.code !== 'unknown-peer' || this.state === 'registered') throw error;
     }
+    if (body.maintenance) this.reports.written = body;
   }
 
   async heartbeat() {

@@ -37,7 +37,7 @@ export class Peer extends Finder {
   #identifying = null;
   #lastVersion = 0n;
   /** The program's last reports about the peer, repeated with every registration. @internal */
-  reports = { health: {}, maintenance: {} };
+  reports = { health: {}, maintenance: {}, written: {} };
 
   constructor(options) {
     super(options);
@@ -228,6 +228,8 @@ export class Peer extends Finder {
         const answer = await say(registrationBody({
           ...await this.#signed(words), check: checkFields(this.check),
           healthReport: Object.keys(report).length > 0 ? report : undefined,
+          /* An operator may have ended maintenance that a node has already received. */
+          maintenanceIsFallback: this.reports.maintenance === this.reports.written || undefined,
         }), token);
         if (typeof answer.ttl_expires === 'string') return answer;
         throw new AuroraError('nonsense', 'the registration response has no ttl_expires');

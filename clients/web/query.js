@@ -25,15 +25,15 @@ export function metadataText(metadata) {
 /**
  * Returns the body of a registration. Inserts the metadata's text unchanged, because it is signed.
  * @param {Partial<import('./aurora.js').Description> & {signature?: string, check?: object,
- *   healthReport?: object}} peer
+ *   healthReport?: object, maintenanceIsFallback?: boolean}} peer
  */
 export function registrationBody(peer) {
   const fields = { peer_id: peer.peerId, port: peer.port, archetypes: peer.archetypes };
   if (peer.address) fields.address = peer.address;
   if (peer.ttlSeconds !== undefined) fields.ttl_seconds = peer.ttlSeconds;
   if (peer.signature !== undefined) fields.signature = peer.signature;
-  Object.assign(fields, { weight: peer.weight, check: peer.check,
-                          health_report: peer.healthReport });
+  Object.assign(fields, { weight: peer.weight, check: peer.check, health_report: peer.healthReport,
+                          maintenance_is_fallback: peer.maintenanceIsFallback });
   const version = peer.peerVersion === undefined ? '' : `,"peer_version":${peer.peerVersion}`;
   return `${JSON.stringify(fields).slice(0, -1)}${version},"metadata":${peer.metadata}}`;
 }

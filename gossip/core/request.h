@@ -62,6 +62,9 @@ struct gossip_registration {
     /* True if the caller has found no record of the peer. If the core has one after all, that is
      * kept, and adopted if it is a hidden orphan. */
     bool is_fallback;
+    /* The maintenance in `seen` was set earlier, and applies only if the peer has been lost since.
+     */
+    bool maintenance_is_fallback;
     struct span seen; /* observations about the peer (struct gossip_observed) */
     struct permit permit;
 };

@@ -142,6 +142,8 @@ static void entrant_put_health(const struct gossip *g, const struct peer *peer,
                              .stamps[REPORT_KEPT] = requested.report.is_kept ? stamp : 0,
                              .stamps[REPORT_MAINTENANCE] =
                                  requested.report.is_in_maintenance ? stamp : 0};
+    if (is_same_peer && entrant->registration->maintenance_is_fallback)
+        change.stamps[REPORT_MAINTENANCE] = 0;
     if (!is_same_peer || !entrant->registration->is_automatic)
         (void)reports_merge(&reports, &change);
     (void)conflict_merge_reports(g, NULL, &reports);

@@ -292,7 +292,9 @@ class AuroraP2PClient(Asker, Messenger, Linker):
             raise AuroraArgumentError(f"enabled: must be True or False, not {enabled!r}")
         report = arguments.report_of("maintenance", enabled, reason)
         self._registration.maintenance = report if enabled else {}
+        self._registration.is_maintenance_written = False
         await self._life.report(report)
+        self._registration.is_maintenance_written = self._life.state != "ended"
 
     @blocking
     async def deregister(self) -> None:

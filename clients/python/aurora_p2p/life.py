@@ -169,12 +169,6 @@ class Life:
             words = await self._registration.words(KEPT_TTL_S)  # the record has no room for `jobs`
             answer = await self.with_token(say)
         self._said_role = listens, jobs
-        if answer.get("warning") not in (None, self._warning):
-            # A peer that only exchanges messages keeps the default port, and never opens it.
-            is_unused = words["port"] == DEFAULT_PORT and "check" not in words
-            is_expected = is_unused and "but nothing listens" in str(answer["warning"])
-            level = logging.INFO if is_expected else logging.WARNING
-            log.log(level, "%s: %s", self._registration.peer_id, answer["warning"])
         self._warning = answer.get("warning")
         return answer
 
@@ -193,16 +187,25 @@ class Life:
         answer = connection.ask(kind, members)
         return await within(self._nodes.timeout, answer, lambda: f"{connection.url}: timed out")
 
+    def _written(self, response: Message) -> Message:
+        """Keeps a write's confirmation, and logs its warning if that is new."""
+        self.confirmation = confirmation_in(response)
+        if response.get("warning") not in (None, self._warning):
+            self._warning = response["warning"]
+            # A peer that only exchanges messages keeps the default port, and never opens it.
+            is_unused = self._registration.port == DEFAULT_PORT and self._registration.check is None
+            is_expected = is_unused and "but nothing listens" in str(self._warning)
+            level = logging.INFO if is_expected else logging.WARNING
+            log.log(level, "%s: %s", self._registration.peer_id, self._warning)
+        return response
+
     async def _write(self, method: str, path: str, body: Any, token: str | None) -> Message:
         response = await write(self._nodes, self._registration.wait, method, path, body, token)
-        self.confirmation = confirmation_in(response)
-        return response
+        return self._written(response)
 
     async def _write_over(self, connection: Connection, kind: str, members: Message) -> Message:
         wait = {} if self._registration.wait is None else {"wait": self._registration.wait}
-        response = await self._answer(connection, kind, {**members, **wait})
-        self.confirmation = confirmation_in(response)
-        return response
+        return self._written(await self._answer(connection, kind, {**members, **wait}))
 
     @property
     def _path(self) -> str:

@@ -63,6 +63,7 @@ class Registration:
     # The program's last reports about the peer, which are repeated with every registration.
     health: dict[str, Any] = dataclasses.field(default_factory=dict)
     maintenance: dict[str, Any] = dataclasses.field(default_factory=dict)
+    is_maintenance_written: bool = False  # an operator may have ended it since
 
     _token_of: str | None = None  # the peer_id for which `token` was derived from `secret`
     _found_address: str | None = None
@@ -137,9 +138,10 @@ class Registration:
         return {**signed(self.identity, words, self._version), **fallback, **self._health_fields()}
 
     def _health_fields(self) -> dict[str, Any]:
-        fields = {} if self.check is None else {"check": self.check}
+        fields: dict[str, Any] = {} if self.check is None else {"check": self.check}
         if self.health or self.maintenance:
             fields["health_report"] = {**self.health, **self.maintenance}
+            fields["maintenance_is_fallback"] = self.is_maintenance_written
         return fields
 
     def is_outdated(self, known: Any) -> None:

@@ -20,10 +20,21 @@
 
 static const char *field_name(enum body_field field)
 {
-    static const char *const names[BODY_FIELDS] = {
-        "peer_id",      "address",    "metadata",    "ip",           "address_is_fallback",
-        "port",         "archetypes", "ttl_seconds", "weight",       "public_key",
-        "peer_version", "signature",  "check",       "health_report"};
+    static const char *const names[BODY_FIELDS] = {"peer_id",
+                                                   "address",
+                                                   "metadata",
+                                                   "ip",
+                                                   "address_is_fallback",
+                                                   "port",
+                                                   "archetypes",
+                                                   "ttl_seconds",
+                                                   "weight",
+                                                   "public_key",
+                                                   "peer_version",
+                                                   "signature",
+                                                   "check",
+                                                   "health_report",
+                                                   "maintenance_is_fallback"};
 
     return names[field];
 }
@@ -398,6 +409,14 @@ static bool check_read(struct registration_body *body, const struct addr *from,
     return check_options_read(body, health);
 }
 
+static bool body_flag_read(struct registration_body *body, enum body_field field, bool *flag)
+{
+    *flag = span_equal(body->values[field], span_of_text("true"));
+    return *flag || body->values[field].len == 0 ||
+           span_equal(body->values[field], span_of_text("false")) ||
+           refuse(body, 400, "%s: must be true or false", field_name(field));
+}
+
 /* Reads the peer's health check and its own report, and encodes them for its record. */
 static bool health_fields_read(struct registration_body *body, const struct addr *from)
 {
@@ -416,7 +435,9 @@ static bool health_fields_read(struct registration_body *body, const struct addr
             return refuse(body, 400, "health_report: %s", fault);
         health_change_apply(&change, &health.report);
     }
-    if (!check_read(body, from, &health))
+    if (!check_read(body, from, &health) ||
+        !body_flag_read(body, BODY_MAINTENANCE_IS_FALLBACK,
+                        &body->registration.maintenance_is_fallback))
         return false;
     body->registration.seen = health_write(&health, body->seen);
     return true;
@@ -470,10 +491,9 @@ static bool peer_address_read(struct registration_body *body, const struct addr 
         return refuse(body, 400,
                       "%s: a signed address must not contain spaces or brackets, or be 0.0.0.0",
                       field_name(field));
-    struct span fallback = body->values[BODY_ADDRESS_IS_FALLBACK];
-    bool is_fallback = span_equal(fallback, span_of_text("true"));
-    if (fallback.len > 0 && !is_fallback && !span_equal(fallback, span_of_text("false")))
-        return refuse(body, 400, "address_is_fallback: must be true or false");
+    bool is_fallback;
+    if (!body_flag_read(body, BODY_ADDRESS_IS_FALLBACK, &is_fallback))
+        return false;
     if ((clean.len == 0 || is_fallback) && from != NULL && net_is_loopback(from))
         body->default_loopback = *from;
     peer->address = clean;

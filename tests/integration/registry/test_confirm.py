@@ -20,6 +20,7 @@ import pytest
 import websockets
 
 import releases
+from aurora_p2p import AuroraP2PClient
 from delayed_gossip import SlowNetwork
 from harness import free_port, left_open, wait_until
 from test_journals import disk  # noqa: F401  (a fixture)
@@ -328,6 +329,15 @@ def test_unsaved_registration_returns_its_lease_token(cluster, disk):  # noqa: F
     number, refusal = next(pair for pair in responses if pair[1].status_code == 503)
     headers = {"Authorization": f"Bearer {refusal.json()['lease_token']}"}
     assert node.post(f"/v1/peers/p{number}/heartbeat", {}, headers=headers).status_code == 200
+
+
+def test_library_logs_that_maintenance_was_not_saved(cluster, disk, caplog):  # noqa: F811
+    [node] = start(cluster, 1)
+    with AuroraP2PClient(node.http, "py", 80) as client:
+        fill(disk)
+        assert any("X-Aurora-Warning" in register(node, f"p{n}").headers for n in range(1000))
+        client.set_maintenance()
+        assert "could save" in caplog.text
 
 
 def test_writes_succeed_again_when_the_disk_has_space(cluster, disk):  # noqa: F811

@@ -200,6 +200,31 @@ def test_clients_register_checks_and_report_their_health(cluster, page):
     assert 'did you mean "peerId"' in done.stderr and 'did you mean "archetypes"' in done.stderr
 
 
+def test_libraries_repeat_their_maintenance_only_for_a_peer_that_was_lost(cluster):
+    node = cluster.add("n0").wait_converged()
+    with AuroraP2PClient(node.http, "py", 80) as client:
+        client.set_maintenance()
+        node.post("/v1/peers/py/health", {"maintenance": False}).raise_for_status()
+        client.register(["web"])
+        assert "maintenance" not in record(node, "py")
+        client.set_maintenance()
+        client.deregister()
+        client.register()
+        assert record(node, "py")["maintenance"] is True
+    done = javascript(
+        """const client = await DiscoveryClient.create({ endpoints: process.argv[1], peerId: 'x' });
+           await client.register();
+           await client.setMaintenance();
+           await fetch(`http://${process.argv[1]}/v1/peers/x/health`, { method: 'POST',
+             body: '{"maintenance":false}',
+             headers: { Authorization: `Bearer ${client.leaseToken}` } });
+           await client.register({ archetypes: ['web'] });
+           console.log((await client.peer('x')).health);""",
+        node.http,
+    )  # fmt: skip
+    assert done.stdout.strip() == "unknown"
+
+
 @pytest.mark.uses_addons
 def test_jobs_avoid_unhealthy_workers(cluster):
     nodes = cluster.start(2)
