@@ -6,6 +6,7 @@
 
 #include "gossip/core/core.h"
 #include "gossip/membership/health.h"
+#include "gossip/membership/members.h"
 #include "gossip/membership/versions.h"
 #include "gossip/records/registry.h"
 #include "gossip/wire/health_data.h"
@@ -314,6 +315,12 @@ struct deletion conflict_lease_end(const struct gossip *g, const struct entry *o
     struct deletion deletion =
         deletion_over(g, own_record, reason == DELETE_MOVED ? order.seq : end_seq(&order), reason);
     deletion.reports = reports_to_pass_on(entry_reports(own_record));
+    /* If we have adopted the peer, its former home node may be renewing it beyond a partition. */
+    bool is_adopted = order.seq > make_seq(seq_stamp(order.seq), TURN_FIRST);
+    if (reason == DELETE_EXPIRED && is_adopted &&
+        reports_highest_stamp(&deletion.reports) > seq_stamp(order.seq) &&
+        g->members->counts[MEMBER_UNREACHABLE] + g->members->counts[MEMBER_DEAD] > 0)
+        deletion.ttl_s = PEER_TTL_MAX_S;
     return deletion;
 }
 

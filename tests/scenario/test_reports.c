@@ -7,7 +7,7 @@
 
 TestSuite(reports, .fini = scene_end);
 
-enum { TTL_S = 30, HEAL_MS = 20000 };
+enum { TTL_S = 30, HEAL_MS = 60000 };
 
 static const struct health_change maintain = {.maintenance = MAINTENANCE_ON},
                                   resume = {.maintenance = MAINTENANCE_OFF},
@@ -147,7 +147,7 @@ Test(reports, maintenance_outlasts_the_lease_that_it_was_written_on)
     cluster_client_start(c, "p", 5000, (size_t[]){0}, 1, false);
     cluster_isolate(c, 0);
     report(c, 2, maintain);
-    cluster_run_for(c, 2000ull * TTL_S);
+    cluster_run_for(c, 2ull * DELETE_KEEP_MIN_MS);
     cr_assert_not(cluster_sees_peer(c, 2, "p"));
     heal(c);
     expect_peer(c, 1, HEALTH_UNKNOWN, true);

@@ -377,6 +377,20 @@ static enum gossip_result ask(struct cluster *cluster, size_t node, const char *
     return result;
 }
 
+Test(forward, peer_is_not_unknown_while_a_log_has_holes)
+{
+    struct cluster *cluster = scene_with_peer(3);
+    struct log *log =
+        logs_find(cluster_core(cluster, 0), cluster_tag(cluster, 1), cluster_epoch(cluster, 1));
+    log->holes_until = log->applied + 1;
+    uint64_t request = cluster_ask_deregister(cluster, 0, "b");
+    cluster_run_for(cluster, 100);
+    cr_assert_not(cluster_answer(cluster, request).is_done);
+    cr_assert_eq(cluster_register(cluster, 1, "b"), RESULT_OK);
+    cluster_run_for(cluster, 100);
+    cr_assert_not(cluster_sees_peer(cluster, 1, "b"));
+}
+
 /* Node 0 misses the registration at node 1, so it finds the record only by a lookup. */
 Test(forward, permit_is_checked_after_a_lookup)
 {
