@@ -427,10 +427,17 @@ void gossip_set_seeds(struct gossip *g, const struct addr *addrs, size_t count)
     join_set_seeds(g, addrs, count);
 }
 
-void gossip_set_keyring(struct gossip *g, const struct seal_keyring *keyring)
+bool gossip_set_keyring(struct gossip *g, const struct seal_keyring *keyring)
 {
     assert(keyring->count >= 1);
+    bool is_foreign = g->members->count > 1;
+    for (size_t i = 0; i < keyring->count; i++)
+        for (size_t old = 0; old < g->config.keyring.count; old++)
+            is_foreign &= !key_equal(keyring->keys[i].bytes, g->config.keyring.keys[old].bytes,
+                                     SEAL_KEY_BYTES);
+    g->has_foreign_keys |= is_foreign;
     g->config.keyring = *keyring;
+    return !is_foreign;
 }
 
 void gossip_set_disk(struct gossip *g, struct gossip_time now, enum disk_state state)

@@ -125,7 +125,10 @@ void gossip_join(struct gossip *, struct gossip_time now, const struct addr *, s
 bool gossip_forget(struct gossip *, struct gossip_time now, uint64_t tag, uint64_t epoch);
 /* Replaces the seeds, after their host names were resolved again. */
 void gossip_set_seeds(struct gossip *, const struct addr *, size_t count);
-void gossip_set_keyring(struct gossip *, const struct seal_keyring *);
+/* Returns false if all keys are new, so that they may be another cluster's. Until a member uses
+ * them too, this node then joins no other nodes, because its records and deletions would follow it.
+ */
+bool gossip_set_keyring(struct gossip *, const struct seal_keyring *);
 /* Tells all members whether this node can save its data. Costs nothing if that has not changed. */
 void gossip_set_disk(struct gossip *, struct gossip_time now, enum disk_state);
 /* Call this when the node's network has changed, even if its addresses are the same as before.

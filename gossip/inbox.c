@@ -308,6 +308,9 @@ static enum gossip_drop run_packet(struct gossip *g, const struct addr *from, st
         return clone_on_packet(g, &header, from, &reader) ? DROP_NONE : DROP_OWN;
     if (header.receiver == 0)
         return run_join(g, &header, from, &reader, len);
+    if (g->has_foreign_keys && members_find(g, header.sender) == NULL)
+        return DROP_UNKNOWN_SENDER;
+    g->has_foreign_keys = false;
     if (header.receiver == header.sender)
         return clone_pass_on(g, &header, from, &reader) ? DROP_NONE : DROP_NOT_FOR_US;
     if (header.receiver != g->tag)

@@ -23,6 +23,7 @@ struct gossip {
     /* Address of the relay through which the current packet came. ADDR_NONE if it came directly. */
     struct addr relay;
     bool is_leaving;
+    bool has_foreign_keys; /* all keys were replaced, and no member has used the new ones */
     /* True if this node must not send anything, because it has left the cluster or another process
      * uses its key. */
     bool is_stopped;

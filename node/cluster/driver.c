@@ -503,7 +503,11 @@ void driver_watch_access(struct driver *driver)
 
 void driver_set_keyring(struct driver *driver, const struct seal_keyring *ring)
 {
-    gossip_set_keyring(driver->gossip, ring);
+    if (!gossip_set_keyring(driver->gossip, ring))
+        log_say(LOG_LEVEL_WARNING, "keys.replaced",
+                "all keys are new; give them to the other members, or restart this node to move it "
+                "to another cluster",
+                log_number("keys", ring->count));
     statement_file_set_keys(driver->saver.deletions, ring);
     statement_file_set_keys(driver->saver.orphans, ring);
 }

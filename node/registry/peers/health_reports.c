@@ -212,7 +212,7 @@ static void report_go_on(void *context)
     const struct command *command = &report->command;
     struct record record;
     const struct view_member *home = older_home(api, command, &record);
-    bool is_stamped = view_member_reads(home, STAMPED_VERSION);
+    bool is_stamped = home != NULL && view_member_reads(home, STAMPED_VERSION);
     bool is_made = home != NULL && !health_after(&record, &command->change, &(struct health){0});
     uint64_t timeout_ms = is_stamped ? CONFIRM_TIMEOUT_MS + 3 * (home->rtt_us / 1000) : WAIT_MS;
 

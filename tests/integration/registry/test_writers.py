@@ -3,11 +3,12 @@
 
 import json
 import socket
+import subprocess
 
 import pytest
 
 import releases
-from harness import wait_until
+from harness import BUILD, secret_file, wait_until
 
 
 def send_and_hang_up(node, method, path, body):
@@ -86,3 +87,24 @@ def test_watch_gets_no_event_if_a_repetition_is_written(cluster):
         assert node.register("web", port=2).ok
         assert next(event["peer"] for event in events if "peer" in event)["port"] == 2
     frozen.thaw()
+
+
+@pytest.mark.extended("waits for the key file to be read again")
+def test_node_with_another_clusters_key_joins_it_only_after_a_restart(cluster, tmp_path):
+    def keys(name, digit):
+        return ["--key-file", secret_file(tmp_path / name, digit * 64 + "\n")]
+
+    production = cluster.add("production", options=keys("production.key", "1"))
+    assert production.register("web").ok
+    staging = cluster.add("staging", seeds=[], options=keys("staging.key", "2"))
+    moved = cluster.add("moved", seeds=[staging.gossip], options=keys("moved.key", "2"))
+    assert moved.register("web").ok and staging.register("db").ok
+    assert moved.session.delete(moved.url("/v1/peers/web")).ok
+    keys("moved.key", "1")
+    wait_until(lambda: moved.said("keys.replaced"), 20, "the key is read")
+    subprocess.run([BUILD / "aurora", "--data", moved.data, "join", production.gossip],
+                   check=False, timeout=60)  # fmt: skip
+    wait_until(lambda: production.said("member.alive"), 20, "the node has tried to join")
+    assert moved.stop() == 0
+    moved.start([production.gossip]).wait_converged()
+    assert list(moved.peers()) == list(production.peers()) == ["web"]
