@@ -100,3 +100,10 @@ def restart_and_memory(folder, _seconds):
     yield compared(what, seen, "restart", UNCONFIRMED)
     what = f"memory per peer with {PEERS:,} peers (PSS, bytes)"
     yield compared(what, seen, "bytes", UNCONFIRMED, "ratio <= 1.05")
+
+
+def memory(folder, _seconds):
+    paths = programs(RELEASES[-1])
+    seen = in_turns({name: partial(join_and_restart, folder, paths[name]) for name in paths}, 3)
+    what = f"memory per peer with {PEERS:,} peers (PSS, bytes)"
+    yield compared(what, seen, "bytes", RELEASES[-1], "ratio <= 1.05")
