@@ -174,7 +174,7 @@ export class Life extends Peer {
     const { warning, confirmed, unconfirmed = [] } = response;
     this.confirmation = typeof confirmed === 'number' ? { confirmed, unconfirmed } : null;
     if (warning && warning !== this.#warning) console.warn(`aurora: ${this.peerId}: ${warning}`);
-    this.#warning = warning ?? this.#warning;
+    this.#warning = warning;
     return response;
   }
 
@@ -208,7 +208,6 @@ export class Life extends Peer {
     });
     mayGoOn();
     this.#saidRole = role;
-    this.#warning = answer.warning;
     return answer;
   }
 

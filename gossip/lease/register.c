@@ -142,8 +142,10 @@ static void entrant_put_health(const struct gossip *g, const struct peer *peer,
                              .stamps[REPORT_KEPT] = requested.report.is_kept ? stamp : 0,
                              .stamps[REPORT_MAINTENANCE] =
                                  requested.report.is_in_maintenance ? stamp : 0};
-    if (is_same_peer && entrant->registration->maintenance_is_fallback)
-        change.stamps[REPORT_MAINTENANCE] = 0;
+    /* A fallback gets the lowest stamp, in case the peer's record has yet to reach this node. */
+    if (requested.report.is_in_maintenance && entrant->registration->maintenance_is_fallback)
+        change.stamps[REPORT_MAINTENANCE] =
+            is_same_peer ? 0 : reports.stamps[REPORT_MAINTENANCE] + 1;
     if (!is_same_peer || !entrant->registration->is_automatic)
         (void)reports_merge(&reports, &change);
     (void)conflict_merge_reports(g, NULL, &reports);

@@ -153,6 +153,24 @@ Test(reports, maintenance_outlasts_the_lease_that_it_was_written_on)
     expect_peer(c, 1, HEALTH_UNKNOWN, true);
 }
 
+Test(reports, fallback_loses_to_an_end_of_maintenance_that_its_node_has_missed)
+{
+    struct cluster *c = scene_of(3, 1);
+    struct gossip_registration registration = cluster_registration("p", TTL_S);
+    struct health health = {.by = cluster_tag(c, 2), .report.is_in_maintenance = true};
+    uint8_t data[OBSERVED_MAX_BYTES];
+
+    cluster_isolate(c, 2);
+    write_port(c, 0, 1);
+    report(c, 0, maintain);
+    report(c, 0, resume);
+    registration.seen = health_write(&health, data);
+    registration.maintenance_is_fallback = true;
+    cr_assert_eq(cluster_register_as(c, 2, &registration), RESULT_OK);
+    heal(c);
+    expect_peer(c, registration.peer.port, HEALTH_UNKNOWN, false);
+}
+
 Test(reports, change_that_matches_a_stale_copy_is_written)
 {
     struct cluster *c = three_with_peer();

@@ -169,7 +169,6 @@ class Life:
             words = await self._registration.words(KEPT_TTL_S)  # the record has no room for `jobs`
             answer = await self.with_token(say)
         self._said_role = listens, jobs
-        self._warning = answer.get("warning")
         return answer
 
     async def with_token(self, ask: Callable[[str | None], Awaitable[Message]]) -> Message:
@@ -190,8 +189,8 @@ class Life:
     def _written(self, response: Message) -> Message:
         """Keeps a write's confirmation, and logs its warning if that is new."""
         self.confirmation = confirmation_in(response)
-        if response.get("warning") not in (None, self._warning):
-            self._warning = response["warning"]
+        previous, self._warning = self._warning, response.get("warning")
+        if self._warning not in (None, previous):
             # A peer that only exchanges messages keeps the default port, and never opens it.
             is_unused = self._registration.port == DEFAULT_PORT and self._registration.check is None
             is_expected = is_unused and "but nothing listens" in str(self._warning)
