@@ -132,7 +132,7 @@ static enum lookup_outcome lookup_end(struct gossip *g, enum lookup_outcome outc
 
 /* Until its holes are filled, a copy lacks the peers that have been written again since `version`.
  * If the home node is gone, nobody may be able to fill them. */
-static uint64_t version_needed(const struct log *log, uint64_t version)
+static uint64_t version_awaited(const struct log *log, uint64_t version)
 {
     return log->home_state.is == HOME_PRESENT && log->holes_until > version ? log->holes_until
                                                                             : version;
@@ -141,7 +141,7 @@ static uint64_t version_needed(const struct log *log, uint64_t version)
 static bool is_missing(const struct gossip *g, const struct log *log, uint64_t version)
 {
     return log != NULL && log != g->registry->own && log->state != LOG_EQUIVOCATING &&
-           log->applied < version_needed(log, version);
+           log->applied < version_awaited(log, version);
 }
 
 enum lookup_outcome lookup_on_packet(struct gossip *g)
@@ -156,7 +156,7 @@ enum lookup_outcome lookup_on_packet(struct gossip *g)
         if (!is_missing(g, log, awaited->version)) {
             lookups->logs[i] = lookups->logs[--lookups->log_count];
         } else if (must_ask(g, from)) {
-            gap_announced(g, log, from, version_needed(log, awaited->version));
+            gap_announced(g, log, from, version_awaited(log, awaited->version));
         } else {
             lookup_ask(g, LOOKUP_MEMBERS_MAX); /* another member may have part of what we lack */
             break;

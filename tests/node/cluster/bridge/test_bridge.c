@@ -358,8 +358,8 @@ static void push_letter(struct bridge *bridge, uint64_t number)
 {
     struct letter *letter = letter_new(span_of_text("a"), span_of_text("b"), 3);
 
-    bridge_push_event(
-        bridge, &(struct gossip_event){.kind = GOSSIP_EVENT_LETTER, .letter = {letter, number}});
+    bridge_push_event(bridge, &(struct gossip_event){.kind = GOSSIP_EVENT_LETTER,
+                                                     .letter = {letter, number, false}});
 }
 
 /* The receiver of a message may be connected to any HTTP thread. So the gossip core gets the result
