@@ -399,8 +399,9 @@ struct driver *driver_new(struct loop *loop, struct gossip *gossip, uint64_t epo
 }
 
 void driver_use_files(struct driver *driver, struct statement_file *deletions,
-                      struct statement_file *orphans)
+                      struct statement_file *orphans, struct buffer former_members)
 {
+    driver->saver.former_members = former_members;
     driver->saver.deletions = deletions;
     driver->saver.orphans = orphans;
     barriers_use(&driver->barriers, driver->saver.store, deletions, orphans);
@@ -424,6 +425,7 @@ void driver_free(struct driver *driver)
     loop_wake_stop(&driver->again);
     bridge_detach_gossip(driver->bridge);
     verifier_free(driver->verifier);
+    buffer_free(&driver->saver.former_members);
     statement_file_close(driver->saver.deletions);
     statement_file_close(driver->saver.orphans);
     barriers_free(&driver->barriers);

@@ -6,6 +6,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
+#include "base/buffer.h"
 #include "gossip/gossip.h"
 #include "node/cluster/bridge/bridge.h"
 #include "node/cluster/udp.h"
@@ -29,10 +30,10 @@ struct statement_file;
 struct driver *driver_new(struct loop *, struct gossip *, uint64_t epoch, struct udp *,
                           struct bridge *, struct store *);
 void driver_free(struct driver *);
-/* Takes ownership of the files in which to save deletions and other nodes' records. Call this
- * before driver_start. */
+/* Takes ownership of the files in which to save deletions and other nodes' records, and of the tags
+ * of the saved members. Call this before driver_start. */
 void driver_use_files(struct driver *, struct statement_file *deletions,
-                      struct statement_file *orphans);
+                      struct statement_file *orphans, struct buffer former_members);
 /* Starts watching the sockets, and runs the gossip core's timers for the first time. */
 void driver_start(struct driver *);
 enum driver_end driver_ended(const struct driver *);

@@ -3,6 +3,7 @@
 #include "node/cluster/saver.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #include "node/storage/statement_file.h"
 #include "node/storage/store.h"
@@ -14,6 +15,36 @@ void saver_init(struct saver *saver, struct gossip *gossip, uint64_t epoch, stru
     *saver = (struct saver){
         .gossip = gossip, .store = store, .self = gossip_tag(gossip), .epoch = epoch};
     (void)clock_follow(&saver->wall_ahead_ms, clock_mono_ms(), clock_wall_us() / 1000);
+}
+
+static void deletion_take_back(void *context, struct span statement, uint64_t until_wall_ms,
+                               uint64_t stopped_wall_ms)
+{
+    struct saver *saver = context;
+
+    (void)stopped_wall_ms;
+    if (!gossip_restore_deletion(saver->gossip, statement, until_wall_ms))
+        return;
+    struct blob *blob = blob_new(statement);
+    statement_file_add(saver->deletions, blob, until_wall_ms);
+    blob_release(blob);
+}
+
+/* A node that converges with former members, and meets no other, has not been moved. */
+static void follow_cluster(struct saver *saver, const struct gossip_event *event)
+{
+    struct buffer *former = &saver->former_members;
+    bool is_same = event->kind == GOSSIP_EVENT_STATUS && event->status->converged &&
+                   event->status->members_alive > 1;
+    bool is_other = event->kind == GOSSIP_EVENT_MEMBER && !event->member.is_self &&
+                    event->member.state == MEMBER_ALIVE &&
+                    memmem(former->data, former->len, &event->member.tag, sizeof(uint64_t)) == NULL;
+
+    if (!is_same && !is_other)
+        return;
+    statement_file_settle(saver->deletions, is_same ? deletion_take_back : NULL, saver);
+    buffer_free(former);
+    buffer_init(former, SIZE_MAX);
 }
 
 static void save_member(struct saver *saver, const struct gossip_event *event)
@@ -57,6 +88,8 @@ static uint64_t heartbeat_wall_ms(const struct saver *saver, const struct gossip
 
 void saver_on_event(struct saver *saver, const struct gossip_event *event)
 {
+    if (saver->former_members.len > 0)
+        follow_cluster(saver, event);
     switch (event->kind) {
     case GOSSIP_EVENT_MEMBER: save_member(saver, event); break;
     case GOSSIP_EVENT_PEER_UP:

@@ -4,6 +4,7 @@
 
 #include <stdint.h>
 
+#include "base/buffer.h"
 #include "gossip/gossip.h"
 
 struct saver {
@@ -12,6 +13,8 @@ struct saver {
     struct statement_file *deletions, *orphans;
     uint64_t self, epoch;
     int64_t wall_ahead_ms; /* wall-clock time minus monotonic time */
+    /* Tags of the saved members, until it is known whether this is still their cluster. */
+    struct buffer former_members;
 };
 
 void saver_init(struct saver *, struct gossip *, uint64_t epoch, struct store *);

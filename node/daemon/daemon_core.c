@@ -96,19 +96,25 @@ static bool restore_lease(struct daemon *daemon, struct gossip *gossip, struct g
     return true;
 }
 
-static void restore(struct daemon *daemon, struct gossip *gossip)
+/* Returns the tags of the saved members. */
+static struct buffer restore(struct daemon *daemon, struct gossip *gossip)
 {
+    struct buffer tags;
+    struct alive alive;
     struct mirror *mirror = store_mirror(daemon->store);
     struct gossip_time now = driver_now();
     struct mirror_entry entry;
     uint64_t leases = 0, members = 0;
 
+    buffer_init(&tags, SIZE_MAX);
     mirror_walk_begin(mirror);
     while (mirror_walk_next(mirror, &entry, 1) == 1) {
         if (entry.kind == SNAPSHOT_LEASE)
             leases += restore_lease(daemon, gossip, now, &entry);
         else
             members += gossip_restore_member(gossip, entry.bytes);
+        if (statement_read_alive(entry.bytes, &alive))
+            buffer_add(&tags, &(uint64_t){node_tag(&alive.id)}, sizeof(uint64_t));
         mirror_entries_release(&entry, 1);
     }
     /* The core needs the expired leases too, because other nodes may restore older content. The
@@ -125,6 +131,7 @@ static void restore(struct daemon *daemon, struct gossip *gossip)
     if (leases + members > 0)
         log_say(LOG_LEVEL_INFO, "restored", "restored the leases and members of the previous run",
                 log_number("leases", leases), log_number("members", members));
+    return tags;
 }
 
 /* Starts the DNS thread. The bridge, which carries events from the gossip thread to the other
@@ -181,9 +188,10 @@ static bool start_http_and_restore(struct daemon *daemon, struct gossip *gossip)
     daemon->http_options.remembered = remembered;
     bool is_started = start_http(daemon);
     struct statement_file *deletions = restore_file(daemon, gossip, FILE_OF_DELETIONS);
-    restore(daemon, gossip);
+    struct buffer former_members = restore(daemon, gossip);
     remembered_end(remembered);
-    driver_use_files(daemon->driver, deletions, restore_file(daemon, gossip, FILE_OF_ORPHANS));
+    driver_use_files(daemon->driver, deletions, restore_file(daemon, gossip, FILE_OF_ORPHANS),
+                     former_members);
     remembered_release(remembered); /* each thread holds its own reference */
     daemon->http_options.remembered = NULL;
     if (!store_start(daemon->store))

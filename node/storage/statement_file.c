@@ -29,6 +29,7 @@ struct statement_file {
     /* Payloads, each preceded by its length. The journal syncs the disk for whatever it is given,
      * so they are collected here until the timer fires. */
     struct buffer waiting;
+    struct buffer set_aside; /* journal records of deletions that were saved under other keys */
     struct loop_timer timer;
     atomic_size_t kept_count; /* records that the last compaction kept; set by its thread */
     size_t added_count;       /* records since then */
@@ -255,6 +256,18 @@ static void load_part(void *context, struct journal_part part, uint64_t stopped_
         (void)journal_parse(loader->file->type,
                             span_of(loader->content.data + part.at, part.end - part.at),
                             load_record, loader);
+    else if (loader->file->type == &file_types[FILE_OF_DELETIONS])
+        buffer_add(&loader->file->set_aside, loader->content.data + part.at, part.end - part.at);
+}
+
+void statement_file_settle(struct statement_file *file, statement_restore *restore, void *context)
+{
+    struct loader loader = {.file = file, .restore = restore, .context = context};
+
+    if (restore != NULL && file->set_aside.len > 0)
+        (void)journal_parse(file->type, buffer_span(&file->set_aside), load_record, &loader);
+    buffer_free(&file->set_aside);
+    buffer_init(&file->set_aside, SIZE_MAX);
 }
 
 static struct journal_report load(struct loader *loader, int dir)
@@ -289,6 +302,7 @@ struct statement_file *statement_file_open(int dir, enum statement_file_kind kin
     file->type = &file_types[kind];
     file->flags = kind == FILE_OF_ORPHANS ? CHECKPOINT_NEW_RUN : 0;
     buffer_init(&file->waiting, SIZE_MAX);
+    buffer_init(&file->set_aside, SIZE_MAX);
     loop_timer_init(&file->timer, loop, flush, file);
     struct journal_report report = load(&loader, dir);
     file->journal = journal_open(file->type, dir, &report, file, loop);
@@ -307,6 +321,7 @@ void statement_file_close(struct statement_file *file)
     flush(file);
     journal_close(file->journal, JOURNAL_CLOSE_MS);
     buffer_free(&file->waiting);
+    buffer_free(&file->set_aside);
     mem_free(file);
 }
 

@@ -32,6 +32,9 @@ typedef void statement_restore(void *context, struct span statement, uint64_t un
 struct statement_file *statement_file_open(int dir, enum statement_file_kind, const char *cluster,
                                            const struct seal_keyring *, struct loop *,
                                            statement_restore *restore, void *context);
+/* Deletions that were saved under other keys are set aside in memory, because the whole cluster may
+ * have got new keys. This passes them to `restore`, or discards them if that is NULL. */
+void statement_file_settle(struct statement_file *, statement_restore *restore, void *context);
 /* Writes what is still waiting. NULL is allowed. */
 void statement_file_close(struct statement_file *);
 /* The next four functions save something within STORE_DELAY_MS, and do nothing for NULL. A record

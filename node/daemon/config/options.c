@@ -452,7 +452,7 @@ const struct option options[] = {
      "How long a registration lasts without a heartbeat, unless it specifies its own TTL.",
      .kind = OPTION_WHOLE_SECONDS, FIELD(ttl_s), .least = PEER_TTL_MIN_S, .most = PEER_TTL_MAX_S,
      .usual = TTL_DEFAULT_S},
-    {NULL, "write-wait", "none|nearby|all|N",
+    {NULL, "write-wait", "auto|none|nearby|all|N",
      "Which nodes must show a write before it returns, unless the request has its own `wait`. N "
      "includes this node. `none` does not wait for the disk either. `auto` is `nearby`, but "
      "responds with a warning instead of 503 if no node can save the write.",

@@ -108,3 +108,16 @@ def test_node_with_another_clusters_key_joins_it_only_after_a_restart(cluster, t
     assert moved.stop() == 0
     moved.start([production.gossip]).wait_converged()
     assert list(moved.peers()) == list(production.peers()) == ["web"]
+
+
+@pytest.mark.extended("waits for a member that is down")
+def test_deregistration_survives_new_keys_for_the_whole_cluster(cluster, tmp_path):
+    cluster.options += ["--key-file", secret_file(tmp_path / "keys", "1" * 64 + "\n")]
+    node, home = cluster.start(2)
+    assert home.register("gone").ok and home.register("stays").ok
+    home.kill()
+    assert node.session.delete(node.url("/v1/peers/gone")).ok
+    assert node.stop() == 0
+    secret_file(tmp_path / "keys", "2" * 64 + "\n")
+    home.start([node.start()])
+    wait_until(lambda: list(node.peers()) == list(home.peers()) == ["stays"], 30, "it stays gone")
