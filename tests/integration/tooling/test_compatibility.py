@@ -66,6 +66,19 @@ def test_only_a_lasting_difference_without_an_entry_fails(
     assert ": 1 passed, 1 failed, 1 flaky, 1 permitted, 0 skipped" in totals
 
 
+def test_correction_changes_only_its_own_assertion(runner: Any) -> None:
+    differences = runner["differences"]
+    heading = "tests-1 test_old.py::test_differs corrected: it was false"
+    with pytest.raises(SystemExit, match="its correction"):
+        differences.parse(heading, ["tests-1"], "1")
+    [entry] = differences.parse(f"{heading}\n    - False\n    + True\n", ["tests-1"], "1")
+    edited = differences.apply(entry, TESTS, must_match=True)
+    assert edited == TESTS.replace("False", "True", 1)
+    assert differences.apply(entry, edited, must_match=False) == edited
+    with pytest.raises(SystemExit, match="exactly once"):
+        differences.apply(entry, edited, must_match=True)
+
+
 def test_early_release_runs_only_with_all_and_keeps_its_libraries(
     runner: Any, tmp_path: pathlib.Path
 ) -> None:
