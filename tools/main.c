@@ -4,8 +4,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/duration.h"
+#include "crypto/jws.h"
 #include "standard_streams.h"
 #include "tools/client/admin.h"
 #include "tools/client/command.h"
@@ -22,16 +24,28 @@
 #define LONGEST_TIMEOUT_S  3600
 
 static const struct command *const commands[] = {
-    &command_members,     &command_peers,     &command_services,   &command_register,
-    &command_run,         &command_heartbeat, &command_deregister, &command_health,
-    &command_maintenance, &command_listen,    &command_send,       &command_read,
-    &command_publish,     &command_ask,       &command_serve,      &command_watch,
-    &command_status,      &command_why,       &command_key,        &command_token,
-    &command_mcp,         &command_invite,    &command_accept,     &command_join,
-    &command_leave,       &command_drain,     &command_forget,     &command_reset,
-    &command_uninstall,
+    &command_services, &command_peers,       &command_watch,     &command_why,
+    &command_run,      &command_register,    &command_heartbeat, &command_deregister,
+    &command_health,   &command_maintenance, &command_status,    &command_members,
+    &command_invite,   &command_accept,      &command_forget,    &command_key,
+    &command_token,    &command_join,        &command_drain,     &command_leave,
+    &command_reset,    &command_uninstall,   &command_send,      &command_read,
+    &command_listen,   &command_publish,     &command_ask,       &command_serve,
+    &command_mcp,
 };
 #define COMMAND_COUNT (sizeof commands / sizeof *commands)
+
+/* The headings in --help, each with the first command of its group. */
+static const struct {
+    const struct command *first;
+    const char *heading;
+} command_groups[] = {
+    {&command_services, "discover services"},
+    {&command_run, "register services"},
+    {&command_status, "manage the cluster"},
+    {&command_join, "manage this machine"},
+    {&command_send, "add-ons: messages, jobs and agents"},
+};
 
 static const char global_help[] =
     "global options\n"
@@ -39,10 +53,14 @@ static const char global_help[] =
     "                   several with commas for failover (default: AURORA_NODE, or the node\n"
     "                   on this machine, or http://127.0.0.1:4780)\n"
     "  --json           print the node's response as JSON, for scripts\n"
-    "  --token TOKEN    the peer's lease token, as printed by `aurora register` (default:\n"
-    "                   AURORA_TOKEN)\n"
-    "  --api-key TOKEN  the access token, if the node requires one (default: AURORA_API_KEY,\n"
+    "  --access-token TOKEN\n"
+    "                   grants permissions, if the node requires it (default: AURORA_API_KEY,\n"
     "                   or a token from the local node); see `aurora help token`\n"
+    "  --lease-token TOKEN\n"
+    "                   proves that you own a peer; `aurora register` prints it (default:\n"
+    "                   AURORA_TOKEN)\n"
+    "  --api-key TOKEN  another name for --access-token\n"
+    "  --token TOKEN    a token of either kind\n"
     "  --ca-file FILE   the CA certificates to trust for https://, in PEM format (default:\n"
     "                   AURORA_CA_FILE, or the system's certificates)\n"
     "  --data DIR       the data directory of a local node; if you have access to it, no\n"
@@ -61,22 +79,29 @@ static const char global_help[] =
     "  4  the peer or node was not found\n"
     "  5  the node is not ready or is overloaded; try again later\n"
     "  6  the outcome is unknown: a message or job may or may not have arrived\n"
-    "  7  the nodes disagree; see `aurora help members`\n"
-    "\n"
-    "examples\n"
-    "  aurora register printer-1 --archetype printer --port 9100\n"
-    "  aurora peers --archetype printer";
+    "  7  the nodes disagree; see `aurora help members`";
 
-static void print_help(void)
+/* Pipes get the whole text, because scripts and shell completions search it for options. */
+static void print_help(bool wants_all)
 {
     puts("aurora - command-line client for Aurora service discovery\n"
          "\n"
-         "usage: aurora [--node URL] [--json] COMMAND [...]\n");
-    for (size_t i = 0; i < COMMAND_COUNT; i++)
+         "  aurora run --archetype web --port 8080 -- ./server  # register a service\n"
+         "  aurora peers --archetype web                        # find it, from any node\n"
+         "  sudo aurora invite --bind 10.0.0.1                  # add another machine\n"
+         "\n"
+         "usage: aurora [--node URL] [--json] COMMAND [...]");
+    for (size_t i = 0; i < COMMAND_COUNT; i++) {
+        for (size_t group = 0; group < sizeof command_groups / sizeof *command_groups; group++)
+            if (command_groups[group].first == commands[i])
+                printf("\n%s\n", command_groups[group].heading);
         printf("  %-11s %s\n", commands[i]->name, commands[i]->summary);
-    puts("\n"
-         "Run `aurora help COMMAND` for the options of a command.\n");
-    puts(global_help);
+    }
+    puts("\nRun `aurora help COMMAND` for the options of a command.");
+    if (wants_all || !isatty(STDOUT_FILENO))
+        printf("\n%s\n", global_help);
+    else
+        puts("Run `aurora --help=all` for the global options and exit statuses.");
 }
 
 static void print_command_help(const struct command *command)
@@ -148,6 +173,43 @@ static bool is_flag(const struct request *request, const char *name)
            (request->command != NULL && has_option_name(request->command->flags, name));
 }
 
+static bool is_access_token(const char *text)
+{
+    return text != NULL && jws_is_one(text, strlen(text));
+}
+
+/* Nodes write a lease token's 16 bytes in base64, and this program writes them in hexadecimal. */
+static bool is_lease_token(const char *text)
+{
+    return text != NULL && (strlen(text) == 22 || strlen(text) == 32);
+}
+
+/* --api-key takes any text, because a gateway in front of the node may have keys of its own. */
+static bool take_token(struct request *request, const char *name, const char *token)
+{
+    if (strcmp(name, "lease-token") == 0 && is_access_token(token)) {
+        output_say("--lease-token: this is an access token; pass it with --access-token");
+        return false;
+    }
+    if (strcmp(name, "access-token") == 0 && is_lease_token(token)) {
+        output_say("--access-token: this is a lease token; pass it with --lease-token");
+        return false;
+    }
+    if (has_option_name("access-token api-key", name) || is_access_token(token))
+        return setenv(CLIENT_API_KEY, token, 1) == 0;
+    request->client.token = token;
+    return true;
+}
+
+static void explain_swapped_tokens(const struct request *request)
+{
+    if (is_access_token(request->client.token))
+        output_say(CLIENT_TOKEN " holds an access token, which belongs in " CLIENT_API_KEY);
+    if (is_lease_token(getenv(CLIENT_API_KEY)))
+        output_say("you passed a lease token as the access token; it belongs in --lease-token "
+                   "or " CLIENT_TOKEN);
+}
+
 /* Handles an option that takes a value; `word` includes the dashes. Prints an error and returns
  * false if it is invalid. */
 static bool take_option(struct request *request, const char *word, char *value)
@@ -173,23 +235,21 @@ static bool take_option(struct request *request, const char *word, char *value)
         if (strchr(value, '@') != NULL)
             /* the URL contains a password: hide it from the process list */
             (void)secret_take(value);
-    } else if (strcmp(name, "token") == 0) {
-        request->client.token = secret_take(value);
+    } else if (has_option_name("access-token lease-token api-key token", name)) {
+        return take_token(request, name, secret_take(value));
     } else if (strcmp(name, "data") == 0) {
         for (size_t len = strlen(value); len > 1 && value[len - 1] == '/'; len--)
             value[len - 1] = '\0'; /* so that /var/lib/aurora/ is recognised as the service's */
         request->data = value;
     } else if (strcmp(name, "ca-file") == 0) {
         return setenv(CLIENT_CA_FILE, value, 1) == 0;
-    } else if (strcmp(name, "api-key") == 0) {
-        return setenv(CLIENT_API_KEY, secret_take(value), 1) == 0;
     } else {
         return set_timeout(request, value);
     }
     return true;
 }
 
-enum parsed { PARSED_RUN, PARSED_HELP, PARSED_VERSION, PARSED_WRONG };
+enum parsed { PARSED_RUN, PARSED_HELP, PARSED_HELP_ALL, PARSED_VERSION, PARSED_WRONG };
 
 /* Returns true if the next argument is an invitation, or the token of `token show` or `revoke`. */
 static bool is_secret_next(const struct request *request)
@@ -242,6 +302,8 @@ static enum parsed parse(struct request *request, int argc, char **argv)
         }
         if (request->command == NULL && strcmp(word, "help") == 0) {
             wants_help = true;
+        } else if (request->command == NULL && strcmp(word, "version") == 0) {
+            return PARSED_VERSION;
         } else if (is_word) {
             if (!take_word(request, word, argv[i + 1]))
                 return PARSED_WRONG;
@@ -252,6 +314,8 @@ static enum parsed parse(struct request *request, int argc, char **argv)
         } else if (strcmp(word, "--help") == 0 || strcmp(word, "-h") == 0 ||
                    strcmp(word, "-help") == 0) {
             return PARSED_HELP;
+        } else if (strcmp(word, "--help=all") == 0) {
+            return PARSED_HELP_ALL;
         } else if (strcmp(word, "--version") == 0) {
             return PARSED_VERSION;
         } else if (!take_flag(request, word, argv[i + 1])) {
@@ -314,6 +378,8 @@ static enum exit_status request_run(struct request *request)
                              "--node does not name the local node, and this command cannot act on "
                              "another one. Run it on that node's machine, with --data if needed")
             : command->run(request);
+    if (status == EXIT_REFUSED)
+        explain_swapped_tokens(request);
     curl_global_cleanup();
     nodes_free(&request->client.nodes);
     if (fflush(stdout) != 0 || ferror(stdout)) {
@@ -352,9 +418,9 @@ int main(int argc, char **argv)
         print_command_help(request.command);
         return EXIT_DONE;
     }
-    if (parsed == PARSED_HELP || request.command == NULL) {
-        print_help();
-        return parsed == PARSED_HELP ? EXIT_DONE : EXIT_USAGE;
+    if (parsed != PARSED_RUN || request.command == NULL) {
+        print_help(parsed == PARSED_HELP_ALL);
+        return parsed != PARSED_RUN ? EXIT_DONE : EXIT_USAGE;
     }
     return (int)request_run(&request);
 }

@@ -28,7 +28,6 @@ static const struct alias command_aliases[] = {
     {"aurora ask", "query exec call request"},
     {"aurora deregister", "unregister remove delete rm"},
     {"aurora leave", "stop"},
-    {"aurora --version", "version"},
     {"aurora-node", "agent server node start"},
     {"aurora-node --check", "validate"},
 };
@@ -48,6 +47,9 @@ static const struct alias command_advice[] = {
     {"to reload the configuration, run `sudo systemctl reload aurora`, or send SIGHUP to "
      "aurora-node",
      "reload"},
+    {"to install a node, run Aurora's `install` script, or the command that `aurora invite` prints "
+     "on a member",
+     "install setup init"},
     {"to restart a node, run `sudo systemctl restart aurora`", "restart"},
     {"to follow the node's log, run `sudo journalctl -u aurora -f`; to follow changes in the "
      "cluster, run `aurora watch`",
@@ -69,7 +71,7 @@ static const struct alias argument_aliases[] = {
     {"data", "data-dir"},
     {"json", "format output o"},
     {"ca-file", "cacert ca-cert"},
-    {"api-key", "rpc-auth access-token"},
+    {"access-token", "rpc-auth"},
     {"version", "v"},
     {"archetype", "tag service type"},
     {"id", "name"},

@@ -202,15 +202,15 @@ static void widths_of(const json_t *rows, const struct column *columns, size_t c
     }
 }
 
-/* Shrinks the widest columns until the table fits. Never shrinks the first column, which identifies
- * the row. */
+/* Shrinks the widest columns until the table fits. Never shrinks the first two, since a truncated
+ * name or address is useless. */
 static void fit_widths(size_t *widths, size_t count, size_t most)
 {
     for (;;) {
-        size_t all = 2 * (count - 1), widest = 1;
+        size_t all = 2 * (count - 1), widest = count - 1;
         for (size_t c = 0; c < count; c++) {
             all += widths[c];
-            if (c > 0 && widths[c] > widths[widest])
+            if (c > 1 && widths[c] > widths[widest])
                 widest = c;
         }
         if (all <= most || widths[widest] <= COLUMN_LEAST)

@@ -20,7 +20,7 @@ struct column {
  * '?', so that text from peers cannot control the user's terminal. */
 void output_table(const json_t *rows, const struct column *columns, size_t count);
 /* Prints a table that is at most `width` characters wide, if possible. Truncates long cells, except
- * in the first column. */
+ * in the first two columns. */
 void output_narrow_table(const json_t *rows, const struct column *columns, size_t count,
                          size_t width);
 /* Prints "title   value" for each column of one object. */

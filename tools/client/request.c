@@ -179,6 +179,9 @@ bool request_query(const struct request *request, char *path)
         const char *value = request->options[i].value;
         if (strcmp(name, "exec") == 0)
             continue;
+        if (strcmp(name, "archetype") == 0 && strchr(value, ',') != NULL)
+            output_say("warning: \"%s\" is a single archetype; for several, repeat --archetype",
+                       value);
         if (strcmp(name, "min-reputation") == 0)
             name = "min_reputation";
         bool fits = strcmp(name, "meta") == 0 ? append_meta(request, path, value)

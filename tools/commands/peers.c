@@ -14,13 +14,13 @@
 
 /* --- Readable table --- */
 
-/* Returns the peer's address if it accepts connections, or else the name of its node. */
+/* Returns the peer's address, with its port if it accepts connections. */
 static json_t *where_of(const json_t *peer)
 {
     long port = (long)json_integer_value(json_object_get(peer, "port"));
-    const char *address = json_text_in(peer, "address"), *home = json_text_in(peer, "home");
+    const char *address = json_text_in(peer, "address");
     if (port == 0)
-        return json_sprintf("node %s", home);
+        return json_string(address);
     return json_sprintf(strchr(address, ':') != NULL ? "[%s]:%ld" : "%s:%ld", address, port);
 }
 
@@ -29,13 +29,12 @@ static json_t *about_of(const json_t *peer)
 {
     const json_t *metadata = json_object_get(peer, "metadata");
     const char *about = json_text_in(metadata, "about"), *doing = json_text_in(metadata, "doing");
-    const char *status = json_text_in(peer, "status"), *health = json_text_in(peer, "health");
+    const char *status = json_text_in(peer, "status");
     const char *reason = json_text_in(peer, "health_reason");
     const char *done = json_text_in(json_object_get(peer, "reputation_hint"), "note");
     const char *const texts[][2] = {
         {strcmp(status, "live") != 0 ? status : "", ""},
-        {reason[0] == '\0' && strcmp(health, "unhealthy") == 0 ? health : "", ""},
-        {reason, "unhealthy: "},
+        {reason, ""},
         {doing, "now: "},
         {about, ""},
         {done, ""},
@@ -54,11 +53,10 @@ static json_t *about_of(const json_t *peer)
 
 static void show_peers(const json_t *peers)
 {
-    static const struct column columns[] = {{"PEER", "peer_id"},
-                                            {"CAN DO", "archetypes"},
-                                            {"JOBS", "metadata.jobs"},
-                                            {"WHERE", "where"},
-                                            {"ABOUT", "about"}};
+    static const struct column columns[] = {
+        {"PEER", "peer_id"},  {"ADDRESS", "where"}, {"ARCHETYPES", "archetypes"},
+        {"HEALTH", "health"}, {"HOME", "home"},     {"NOTES", "about"},
+    };
     struct winsize size;
     size_t index;
     json_t *peer;
@@ -127,8 +125,8 @@ const struct command command_peers = {
     .arguments = "[OPTION]...",
     .summary = "List registered peers",
     .help =
-        "The JOBS column shows how many jobs a peer can run at once. On a terminal, long values\n"
-        "are truncated. Output to a pipe or file is complete, and has more columns.\n"
+        "HOME is the node that holds the peer's lease. On a terminal, long values are truncated.\n"
+        "Output to a pipe or file is complete, and has more columns.\n"
         "\n"
         "  --archetype A        only peers with this archetype; repeat it to require several\n"
         "  --meta KEY=VALUE     only peers with this metadata value; may be repeated\n"

@@ -76,9 +76,9 @@ const struct command command_register = {
 
 const struct command command_heartbeat = {
     .name = "heartbeat",
-    .arguments = "ID --token TOKEN",
+    .arguments = "ID --lease-token TOKEN",
     .summary = "Renew a peer's registration",
-    .help = "example: aurora heartbeat printer-1 --token TOKEN",
+    .help = "example: aurora heartbeat printer-1 --lease-token TOKEN",
     .options = "",
     .words_min = 1,
     .words_max = 1,
@@ -87,12 +87,12 @@ const struct command command_heartbeat = {
 
 const struct command command_deregister = {
     .name = "deregister",
-    .arguments = "ID [--token TOKEN]",
+    .arguments = "ID [--lease-token TOKEN]",
     .summary = "Remove a peer from the registry",
-    .help = "If the peer has a lease token, pass it with --token. In a cluster with a key, an\n"
-            "administrator can remove a peer without its token; see `aurora help token`.\n"
+    .help = "If the peer has a lease token, pass it with --lease-token. In a cluster with a key,\n"
+            "an administrator can remove a peer without its token; see `aurora help token`.\n"
             "\n" WAIT_HELP "\n"
-            "example: aurora deregister printer-1 --token TOKEN",
+            "example: aurora deregister printer-1 --lease-token TOKEN",
     .options = "wait ",
     .words_min = 1,
     .words_max = 1,

@@ -30,11 +30,25 @@ static json_t *status_summary(const json_t *status)
 static bool is_distracting(const json_t *status, const char *title)
 {
     const json_t *value = json_object_get(status, title);
-    if (has_option_name("mixed too_old leaving", title))
+    if (has_option_name("mixed too_old leaving slow_disk", title))
         return !json_is_true(value);
     if (has_option_name("trouble unready zone summary outdated", title))
         return !json_is_object(value) && json_string_length(value) == 0;
     return strcmp(title, "view") == 0 || (strcmp(title, "compatible") == 0 && json_is_true(value));
+}
+
+/* Moves the summary to the top, followed by any problems. */
+static void verdict_move_first(struct column *fields, size_t count)
+{
+    for (size_t i = 0, moved_count = 0; i < count; i++) {
+        struct column field = fields[i];
+        if (!has_option_name("summary trouble unready too_old outdated slow_disk", field.title))
+            continue;
+        size_t to = strcmp(field.title, "summary") == 0 ? 0 : moved_count;
+        memmove(fields + to + 1, fields + to, (i - to) * sizeof *fields);
+        fields[to] = field;
+        moved_count++;
+    }
 }
 
 /* Replaces the API's term for a verified copy with one that people know. */
@@ -89,12 +103,15 @@ static enum exit_status status_run(const struct request *request)
         struct column shown[sizeof fields / sizeof *fields];
         size_t count = 0;
         json_object_set_new(answer, "summary", status_summary(answer));
+        bool is_terminal = isatty(STDOUT_FILENO);
         for (size_t i = 0; i < sizeof fields / sizeof *fields; i++)
-            if (!isatty(STDOUT_FILENO) || !is_distracting(answer, fields[i].title))
+            if (!is_terminal || !is_distracting(answer, fields[i].title))
                 shown[count++] = fields[i];
+        if (is_terminal)
+            verdict_move_first(shown, count);
         output_fields(answer, shown, count);
         puts("");
-        if (isatty(STDOUT_FILENO))
+        if (is_terminal)
             homes_reword(json_object_get(answer, "homes"));
         output_table(json_object_get(answer, "homes"), homes, sizeof homes / sizeof *homes);
     }

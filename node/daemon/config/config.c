@@ -93,7 +93,7 @@ static bool refuse_unknown(const struct reader *reader, const char *name)
     if (advice != NULL)
         return refuse(reader->error, "%s%s: unknown option; %s", reader->source, name, advice);
     if (nearest == NULL)
-        return refuse(reader->error, "%s%.64s: unknown option (--help lists all options)",
+        return refuse(reader->error, "%s%.64s: unknown option (--help=all lists them)",
                       reader->source, name);
     return refuse(reader->error, "%s%.64s: unknown option; did you mean %s%s?", reader->source,
                   name, reader->source[0] == '-' ? "--" : "", nearest);
@@ -428,8 +428,10 @@ static enum config_outcome parse_command_line(struct node_config *config, int ar
     const char *value = NULL;
 
     for (int at = 1; at < argc;) {
-        if (strcmp(argv[at], "--help") == 0 || strcmp(argv[at], "-h") == 0) {
-            options_print_help(stdout);
+        bool wants_all = strcmp(argv[at], "--help=all") == 0;
+
+        if (wants_all || strcmp(argv[at], "--help") == 0 || strcmp(argv[at], "-h") == 0) {
+            options_print_help(stdout, wants_all || !isatty(STDOUT_FILENO));
             return CONFIG_SHOWN;
         }
         if (strcmp(argv[at], "--help=markdown") == 0) {

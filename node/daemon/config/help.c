@@ -10,9 +10,6 @@
 static const char before[] =
     "aurora-node - a node of Aurora, the decentralized service discovery server\n"
     "\n"
-    "Every node keeps the whole registry in memory and serves it over HTTP. Nodes\n"
-    "join a cluster through --seed, and keep each other up to date by gossip.\n"
-    "\n"
     "Usage: aurora-node [OPTION]...\n"
     "\n"
     "To try it, start two nodes on this machine. The second one joins the first:\n"
@@ -20,15 +17,27 @@ static const char before[] =
     "  aurora-node --name a --data /tmp/a\n"
     "  aurora-node --name b --data /tmp/b --bind 127.0.0.1:4748 \\\n"
     "              --http 127.0.0.1:4781 --seed 127.0.0.1:4747\n"
-    "  curl -d '{\"peer_id\":\"p1\",\"address\":\"10.0.0.7\",\"port\":9000}' \\\n"
-    "       http://127.0.0.1:4780/register\n"
-    "  curl http://127.0.0.1:4781/discover\n"
     "\n"
     "For a cluster of three hosts, run this on each, with its own name and address:\n"
     "\n"
     "  aurora-node --name eu-1 --data /var/lib/aurora --key-file /etc/aurora/keys \\\n"
     "              --bind 10.0.0.1:4747 --http 10.0.0.1:4780 --access write \\\n"
     "              --seed 10.0.0.1 --seed 10.0.0.2 --seed node3.example.net\n";
+
+/* The options that most people need, each with a description of one line. */
+static const char *const common_options[][2] = {
+    {"name", "The node's unique name; by default, the host name."},
+    {"data", "Where to keep the node's identity and registrations."},
+    {"key-file", "The cluster key, from `aurora key new`."},
+    {"bind", "The address for traffic between nodes (port 4747)."},
+    {"advertise", "Where other nodes reach this one, if behind NAT."},
+    {"seed", "A node to join; may be repeated."},
+    {"http", "The address of the HTTP API (port 4780)."},
+    {"access", "Which requests need an access token."},
+    {"dns", "Run a DNS server at this address (port 4753)."},
+    {"service", "A static service, such as \"db 10.0.0.5:5432\"."},
+    {"config", "Read options from a file of `name = value` lines."},
+};
 
 static const char after[] =
     "\n"
@@ -81,17 +90,27 @@ static void print_option(FILE *out, const struct option *option)
     fputc('\n', out);
 }
 
-void options_print_help(FILE *out)
+void options_print_help(FILE *out, bool wants_all)
 {
-    fputs(before, out);
+    fprintf(out, "%s\nCommon options\n", before);
+    for (size_t i = 0; i < sizeof common_options / sizeof *common_options; i++) {
+        const char *name = common_options[i][0];
+        int column = fprintf(out, "  --%s %s", name, option_find(name)->value);
+
+        fprintf(out, "%*s %s\n", INDENT - column, "", common_options[i][1]);
+    }
+    fputs("  --check                 Check the configuration, print a summary, and exit.\n"
+          "\n"
+          "`aurora-node --help=all` describes all options, as does --help in a pipe.\n",
+          out);
+    if (!wants_all)
+        return;
     for (size_t i = 0; i < options_count; i++) {
         if (options[i].heading != NULL)
             fprintf(out, "\n%s\n", options[i].heading);
         print_option(out, &options[i]);
     }
-    fprintf(out, "\n  %-*sCheck the configuration, print a summary, and exit.\n", INDENT - 1,
-            "--check");
-    fprintf(out, "  %-*sPrint this help or the version, and exit.\n", INDENT - 1,
+    fprintf(out, "\n  %-*sPrint this help or the version, and exit.\n", INDENT - 1,
             "-h, --help, --version");
     fputs(after, out);
 }

@@ -74,7 +74,7 @@ const char *option_default(const struct option *, char out[OPTION_TEXT_BYTES]);
 /* Describes a valid value, for error messages. Returns `out` or a constant string. */
 const char *option_expected(const struct option *, char out[OPTION_TEXT_BYTES]);
 
-/* Prints the text of --help. */
-void options_print_help(FILE *);
+/* Prints the text of --help: the common options, and optionally all others. */
+void options_print_help(FILE *, bool wants_all);
 /* Prints the option reference of docs/CONFIGURATION.md. */
 void options_print_markdown(FILE *);

@@ -184,9 +184,9 @@ def test_people_see_what_a_peer_can_do_and_what_it_is_doing(node):
     server.wait_line("pool-1 serves", of="err")
     lines = shown("--node", url, "peers", until=b"9100").splitlines()
     assert max(map(len, lines)) == 80
-    assert lines[0].split() == ["PEER", "CAN", "DO", "JOBS", "WHERE", "ABOUT"]
-    assert "now: fixing tests; Reviews changes" in lines[1] and lines[1].endswith("…")
-    assert lines[2].split() == ["pool-1", "4", "node", "n0"]
+    assert lines[0].split() == ["PEER", "ADDRESS", "ARCHETYPES", "HEALTH", "HOME", "NOTES"]
+    assert "now: fixing tests; Rev" in lines[1] and lines[1].endswith("…")
+    assert lines[2].split() == ["pool-1", "127.0.0.1", "unknown", "n0"]
     assert about.strip() in aurora(node, "peers")
     assert '"price":1.10' in node.get("/v1/peers/kai").text
     assert server.stop() == 0

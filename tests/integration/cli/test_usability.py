@@ -9,7 +9,7 @@ import shlex
 import pytest
 
 import harness
-from harness import aurora
+from harness import AURORA, NODE, aurora, run
 from test_cli import shown
 
 pytestmark = pytest.mark.extended("has more cases than `make test` has time for")
@@ -191,3 +191,32 @@ def test_examples_about_peers_run_as_printed(node, tmp_path):
     for name in ("peers", "heartbeat", "why", "publish", "deregister"):
         example = next(one for one in EXAMPLES if one.startswith(f"aurora {name} "))
         assert shell(node, tmp_path, example.replace("TOKEN", token))
+
+
+def on_terminal(*command):
+    return run("script", "--quiet", "--command", shlex.join(map(str, command)), "/dev/null", input="")
+
+
+def test_help_and_status_begin_with_what_matters(node):
+    short = on_terminal(AURORA, "--help")
+    assert short.index("aurora run ") < short.index("  services ") < short.index("add-ons")
+    assert "--ca-file" not in short and "--ca-file" in on_terminal(AURORA, "--help=all")
+    short = on_terminal(NODE, "--help")
+    assert len(re.findall("^  --", short, re.M)) == 12 and "--help=all" in short
+    assert on_terminal(NODE, "--help=all") == run(NODE, "--help")
+    assert on_terminal(AURORA, "--node", node.url(""), "status").startswith("summary ")
+    assert aurora("version") == aurora("--version")
+
+
+def test_token_of_the_wrong_kind_is_named(cluster, tmp_path):
+    aurora("key", "new", "--file", tmp_path / "keys")
+    node = cluster.add("a", ("--key-file", str(tmp_path / "keys"), "--access", "write"))
+    access = aurora("token", "new", "--can", "register", "--data", node.data).strip()
+    at = ("--node", node.url(""))
+    lease = lease_token(aurora(*at, "register", "p", "--token", access))
+    renew = (*at, "heartbeat", "p")
+    aurora(*renew, "--access-token", access, "--lease-token", lease)
+    assert "is an access token" in aurora(*renew, "--lease-token", access, status=1)
+    assert "is a lease token" in aurora(*renew, "--access-token", lease, status=1)
+    assert "passed a lease token" in aurora(*renew, "--api-key", lease, status=3)
+    assert "holds an access token" in aurora(*renew, status=3, AURORA_TOKEN=access)

@@ -51,12 +51,15 @@ def run_block(shell, commands):
 
 
 def follow(checkout, *headings, sections=SECTIONS, prefix=()):
-    """Runs the sections' commands in one shell, as a reader would."""
+    """Runs the sections' commands in one shell that prints to a terminal, as a reader would."""
     blocks = [block for heading in headings for block in sections[heading]] + [("sh", "")]
     environment = {"PATH": os.environ["PATH"], "HOME": str(checkout)}
-    command = [*prefix, "bash"]
+    # With standard error redirected, the shell prints no prompts.
+    on_terminal = "stty -onlcr; exec bash 2>/dev/null"
+    command = [*prefix, "script", "--quiet", "--echo=never", "--command", on_terminal, "/dev/null"]
     with Program(*command, cwd=checkout, env=environment, stderr=subprocess.DEVNULL) as shell:
         try:
+            assert run_block(shell, "test -t 1\n") is not None
             for (language, commands), (following, printed) in zip(blocks, blocks[1:]):
                 if language == "sh" and following == "sh":
                     assert run_block(shell, commands) is not None, commands

@@ -68,11 +68,11 @@ Test(options, the_help_names_each_with_its_default)
     size_t len;
     FILE *out = open_memstream(&help, &len);
 
-    options_print_help(out);
+    options_print_help(out, true);
     fclose(out);
     for (size_t i = 0; i < options_count; i++) {
         snprintf(wanted, sizeof wanted, "\n  --%s %s", options[i].name, options[i].value);
-        line = strstr(help, wanted);
+        line = strstr(strstr(help, "\nNode\n"), wanted);
         cr_assert_not_null(line, "%s", wanted);
         option_default(&options[i], usual);
         const char *next = strstr(line + 1, "\n  --"), *found = strstr(line, usual);
