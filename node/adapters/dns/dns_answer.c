@@ -353,10 +353,13 @@ void dns_answer(struct dns_sources *sources, struct dns_writer *writer)
     bool is_there = answer_name(sources, writer) || dns_has_below(sources->view, &sources->name) ||
                     (sources->name.is_encoded &&
                      dns_has_encoded_below(sources->view, writer->question.name, &sources->domain));
-    /* An archetype that is really called "web.nearest" keeps its name. */
+    /* An archetype that is really called "web.nearest" or "primary.db" keeps its name. */
     if (view_archetypes_like(sources->view, sources->name.canonical, NULL, 0) == 0 &&
         dns_name_take_nearest(&sources->name))
         is_there |= answer_nearest(sources, writer) || dns_has_below(sources->view, &sources->name);
+    if (view_archetypes_like(sources->view, sources->name.canonical, NULL, 0) == 0 &&
+        dns_name_take_second(&sources->name))
+        is_there |= answer_name(sources, writer);
     if (is_there && writer->question.type == DNS_TYPE_ANY)
         answer_any(writer);
     if (writer->counts[DNS_ANSWERS] == 0 && !writer->is_cut)

@@ -106,6 +106,13 @@ static bool is_nearest_branch(const struct dns_name *name)
            span_equal(name->canonical, span_of_text("_udp"));
 }
 
+/* Returns true for "_primary", which is above "_db._primary". */
+static bool is_second_branch(const struct view *view, struct span name)
+{
+    return name.len > 1 && name.data[0] == '_' &&
+           view_archetypes_like(view, span_of(name.data + 1, name.len - 1), NULL, 0) > 0;
+}
+
 bool dns_has_encoded_below(const struct view *view, struct span asked,
                            const struct dns_domain *domain)
 {
@@ -143,6 +150,7 @@ bool dns_has_below(const struct view *view, const struct dns_name *name)
     switch (name->kind) {
     case DNS_ARCHETYPE:
         return is_reputation_branch(name->canonical) || is_nearest_branch(name) ||
+               is_second_branch(view, name->canonical) ||
                has_archetype_below(view, name->canonical);
     case DNS_PEER:
         return (name->is_encoded && span_equal(name->canonical, span_of_text("id"))) ||

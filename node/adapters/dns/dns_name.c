@@ -205,6 +205,7 @@ void dns_name_map(struct dns_name *name)
 
     name->canonical = span_of(room[0], canonical_name(name->text, room[0]));
     name->canonical_zone = span_of(room[1], canonical_name(name->zone, room[1]));
+    name->second = span_of("", 0);
 }
 
 bool dns_name_take_nearest(struct dns_name *name)
@@ -218,6 +219,21 @@ bool dns_name_take_nearest(struct dns_name *name)
     name->text.len -= suffix_len;
     name->is_nearest = true;
     dns_name_map(name);
+    return true;
+}
+
+bool dns_name_take_second(struct dns_name *name)
+{
+    const uint8_t *begin = name->canonical.data, *end = begin + name->canonical.len;
+    const uint8_t *dot = memchr(begin, '.', name->canonical.len);
+
+    if (name->kind != DNS_ARCHETYPE || dot == NULL || dot == begin || dot + 1 == end)
+        return false;
+    struct span first = span_of(begin, (size_t)(dot - begin));
+    struct span rest = span_of(dot + 1, (size_t)(end - dot - 1));
+    bool is_srv = first.len > 1 && rest.len > 1 && first.data[0] == '_' && rest.data[0] == '_';
+    name->canonical = is_srv ? span_of(first.data + 1, first.len - 1) : rest;
+    name->second = is_srv ? span_of(rest.data + 1, rest.len - 1) : first;
     return true;
 }
 

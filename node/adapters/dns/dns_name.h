@@ -8,6 +8,8 @@
  *   printer.80.reputation.aurora.  the same, limited to peers with a reputation of 0.8 or more
  *   printer.nearest.aurora.        the same, limited to this node's zone if that has any
  *   _printer._tcp.nearest.aurora.  the same
+ *   color.printer.aurora.          the same, limited to peers that also have the archetype "color"
+ *   _printer._color.aurora.        the same
  *   agent-7.peer.aurora.           one peer
  *   one.node.aurora.               one node
  *   meqge.id.peer.aurora.          the peer "a b"; base32 can express any id
@@ -48,6 +50,7 @@ struct dns_name {
     /* Canonical forms of `text` and `zone`, set by dns_name_map. Empty if the name is too long to
      * exist. */
     struct span canonical, canonical_zone;
+    struct span second; /* canonical form of another archetype that peers must have, or empty */
     uint8_t canonical_room[2][CANONICAL_NAME_MAX_BYTES];
 };
 
@@ -68,6 +71,9 @@ void dns_name_map(struct dns_name *);
 /* Reinterprets the archetype "web.nearest" as the nearest peers of "web", and maps the name again.
  * Returns false, and changes nothing, for any other name. */
 bool dns_name_take_nearest(struct dns_name *);
+/* Reinterprets the archetype "primary.db" or "_db._primary" as the peers of "db" that also have
+ * "primary". Returns false, and changes nothing, for a name with one label. */
+bool dns_name_take_second(struct dns_name *);
 
 /* Writes a peer's DNS name in wire format. */
 void dns_name_of_peer(struct span peer_id, const struct dns_domain *,

@@ -5,6 +5,7 @@
 #include <assert.h>
 #include <string.h>
 
+#include "base/buffer.h"
 #include "base/mem.h"
 #include "crypto/hash.h"
 #include "crypto/key.h"
@@ -124,14 +125,14 @@ static void list_add(struct dns_list *list, const struct view_peer *peer)
 /* Adds the peers of all archetypes with this canonical name, such as "Web" and "WEB". Adds a peer
  * only once, even if it has several of them. A sample would be faster, but could miss the only peer
  * that is healthy, or in the requested zone. */
-static void list_fill(struct dns_peers *peers, struct dns_list *list, const struct dns_name *name)
+static void list_fill(struct dns_peers *peers, struct dns_list *list, struct span archetype)
 {
-    size_t count = view_archetypes_like(peers->view, name->canonical, NULL, 0), total = 0;
+    size_t count = view_archetypes_like(peers->view, archetype, NULL, 0), total = 0;
 
     if (count == 0)
         return;
     const struct view_archetype **spellings = mem_alloc(count * sizeof(struct view_archetype *));
-    view_archetypes_like(peers->view, name->canonical, spellings, count);
+    view_archetypes_like(peers->view, archetype, spellings, count);
     for (size_t i = 0; i < count; i++)
         total += spellings[i]->peers.count;
     if (count > 1)
@@ -147,6 +148,19 @@ static void list_fill(struct dns_peers *peers, struct dns_list *list, const stru
         }
     }
     mem_free(spellings);
+}
+
+/* Keeps only the peers that also have this archetype: adds its peers, and keeps the duplicates. */
+static void list_intersect(struct dns_peers *peers, struct dns_list *list, struct span archetype)
+{
+    size_t kept = 0;
+
+    list_fill(peers, list, archetype);
+    dns_seen_begin(&peers->seen, list->count);
+    for (size_t i = 0; i < list->count; i++)
+        if (!dns_seen_add(&peers->seen, (uintptr_t)list->all[i].peer))
+            list->all[kept++] = list->all[i];
+    list->count = kept;
 }
 
 static unsigned peer_score(const struct view_peer *peer)
@@ -195,6 +209,7 @@ static const struct dns_pick *list_grade(const struct dns_peers *peers, struct d
         struct dns_pick *pick = &list->all[i];
         enum choice_grade grade = choice_grade_of_server(peers->view, pick->peer);
 
+        list->is_unsettled |= view_home_of(peers->view, pick->peer)->presence != HOME_PRESENT;
         pick->grade = (uint8_t)grade;
         pick->class = (uint8_t)class_of(peers, pick->peer, grade, name);
         bool is_better = best == NULL || pick->grade < best->grade ||
@@ -240,49 +255,45 @@ static void list_finish(const struct dns_peers *peers, struct dns_list *list,
 
 /* --- Cached lists --- */
 
-/* Returns true if the cached list belongs to this name and is still valid. Lists also expire after
- * a while, because a change to a node's zone does not count as a change to its peers. */
-static bool list_holds(const struct dns_peers *peers, const struct dns_list *list,
-                       const struct dns_name *name, uint64_t now_ms)
+static struct span list_key(const struct dns_name *name, char room[DNS_LIST_KEY_BYTES])
 {
-    return list->made_ms != 0 && now_ms - list->made_ms < DNS_LIST_MS &&
-           view_is_unchanged(peers->view, list->moment) && list->min_score == name->min_score &&
-           span_equal(span_of(list->text, list->text_len), name->canonical) &&
-           span_equal(span_of(list->zone, list->zone_len), name->canonical_zone);
-}
+    const uint8_t head[] = {(uint8_t)name->min_score, (uint8_t)name->canonical.len,
+                            (uint8_t)name->second.len};
+    struct buffer key;
 
-static struct dns_list *list_place(struct dns_peers *peers, const struct dns_name *name,
-                                   bool needs_port)
-{
-    uint8_t both[2 * CANONICAL_NAME_MAX_BYTES];
-    size_t len = name->canonical.len;
-
-    memcpy(both, name->canonical.data, len);
-    memcpy(both + len, name->canonical_zone.data, name->canonical_zone.len);
-    len += name->canonical_zone.len;
-    /* Lists with needs_port have the odd indexes, so that A and SRV queries for one name do not
-     * replace each other's list. */
-    return &peers->lists[hash_short(both, len, peers->key) % (DNS_LISTS / 2) * 2 + needs_port];
+    buffer_init_in(&key, room, DNS_LIST_KEY_BYTES);
+    buffer_add(&key, head, sizeof head);
+    buffer_add_span(&key, name->canonical);
+    buffer_add_span(&key, name->second);
+    buffer_add_span(&key, name->canonical_zone);
+    return buffer_span(&key);
 }
 
 static struct dns_list *find_archetype(struct dns_peers *peers, const struct dns_name *name,
                                        bool needs_port, uint64_t now_ms)
 {
-    struct dns_list *list = list_place(peers, name, needs_port);
+    char room[DNS_LIST_KEY_BYTES];
+    struct span key = list_key(name, room);
+    /* Lists with needs_port have the odd indexes, so that A and SRV queries for one name do not
+     * replace each other's list. */
+    struct dns_list *list =
+        &peers->lists[hash_short(key.data, key.len, peers->key) % (DNS_LISTS / 2) * 2 + needs_port];
 
-    if (list_holds(peers, list, name, now_ms))
+    /* Lists also expire, because a change to a node's zone is not a change to its peers. */
+    if (now_ms < list->expires_ms && view_is_unchanged(peers->view, list->moment) &&
+        span_equal(span_of(list->key, list->key_len), key))
         return list;
     list->count = 0;
     list->moment = view_stamp_of(peers->view, name->canonical);
-    list->made_ms = now_ms;
     list->needs_port = needs_port;
-    list->min_score = name->min_score;
-    list->text_len = name->canonical.len;
-    memcpy(list->text, name->canonical.data, name->canonical.len);
-    list->zone_len = name->canonical_zone.len;
-    memcpy(list->zone, name->canonical_zone.data, name->canonical_zone.len);
-    list_fill(peers, list, name);
+    list->is_unsettled = false;
+    list->key_len = key.len;
+    memcpy(list->key, key.data, key.len);
+    list_fill(peers, list, name->second.len > 0 ? name->second : name->canonical);
+    if (name->second.len > 0 && list->count > 0)
+        list_intersect(peers, list, name->canonical);
     list_finish(peers, list, name);
+    list->expires_ms = now_ms + (list->is_unsettled ? DNS_UNSETTLED_LIST_MS : DNS_LIST_MS);
     /* Shrink the list, or every cached one could keep the size of the largest archetype. */
     list->capacity = list->count + 1;
     list->all = mem_resize(list->all, list->capacity * sizeof list->all[0]);

@@ -38,6 +38,8 @@ struct dns_pick {
     uint8_t grade; /* enum choice_grade */
 };
 
+#define DNS_LIST_KEY_BYTES (3 + 2 * CANONICAL_NAME_MAX_BYTES)
+
 struct dns_list {
     struct dns_pick *all; /* sorted by class */
     size_t count, capacity;
@@ -53,10 +55,10 @@ struct dns_list {
     size_t lacking_count;
     /* Part of the view that the list was made from, and its version at that time. */
     struct view_stamp moment;
-    uint64_t made_ms;
-    unsigned min_score;
-    size_t text_len, zone_len;
-    uint8_t text[CANONICAL_NAME_MAX_BYTES], zone[CANONICAL_NAME_MAX_BYTES];
+    uint64_t expires_ms;
+    bool is_unsettled; /* a peer's home node is absent, so its grade may change with time */
+    size_t key_len;
+    uint8_t key[DNS_LIST_KEY_BYTES]; /* everything in the question that selects peers */
 };
 
 struct dns_peers {

@@ -27,6 +27,8 @@
 #define DNS_LISTS 128
 /* How long a cached peer list stays valid. */
 #define DNS_LIST_MS 1000
+/* The same, while the grades of the peers may change with time alone. */
+#define DNS_UNSETTLED_LIST_MS 100
 
 /* How long a starting node lets queries wait for its first sync, instead of returning SERVFAIL,
  * which makes nginx drop a server. Resolvers repeat a query after a second at the earliest. */

@@ -573,3 +573,24 @@ Test(dns_answer, tells_others_who_answers_for_the_domain)
     cr_assert(says(told("aurora.", LDNS_RR_TYPE_SOA), "n1.node.aurora. aurora. "));
     TOLD("aurora.", A, "");
 }
+
+Test(dns_answer, filters_by_a_second_archetype)
+{
+    registered("a", "\"db\",\"Primary\",\"db.v2\"", "192.0.2.1", 5432);
+    registered("b", "\"db\",\"replica\",\"nearest\"", "192.0.2.2", 5432);
+    registered("c", "\"cache\",\"primary\"", "192.0.2.3", 6379);
+    TOLD("primary.db.aurora.", A, "192.0.2.1");
+    TOLD("replica.DB.aurora.", A, "192.0.2.2");
+    TOLD("primary.db.v2.aurora.", A, "192.0.2.1");
+    TOLD("primary.db.nearest.aurora.", A, "192.0.2.1");
+    TOLD("primary.db.here.zone.aurora.", A, "192.0.2.1");
+    TOLD("_db._primary.aurora.", SRV, "0 1 5432 a.peer.aurora.");
+    TOLD("_primary.aurora.", A, "");
+    TOLD("primary.db.aurora.", AAAA, "");
+    TOLD("replica.cache.aurora.", A, "NXDOMAIN");
+    TOLD("cache.nearest.aurora.", A, "192.0.2.3");
+    registered("a", "\"db\"", "192.0.2.1", 5432);
+    TOLD("primary.db.aurora.", A, "NXDOMAIN");
+    registered("d", "\"replica.db\"", "192.0.2.4", 5432);
+    TOLD("replica.db.aurora.", A, "192.0.2.4");
+}
