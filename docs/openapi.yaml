@@ -94,6 +94,7 @@ paths:
         - {$ref: "#/components/parameters/Exclude"}
         - {$ref: "#/components/parameters/Health"}
         - {$ref: "#/components/parameters/MinReputation"}
+        - {$ref: "#/components/parameters/Serving"}
         - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 100000, default: 10000}}
         - name: reputation
           in: query
@@ -123,6 +124,8 @@ paths:
                   count: {type: integer}
                   timestamp: {$ref: "#/components/schemas/Time"}
                   reputation_enabled: {type: boolean}
+                  serving: {type: boolean, description: Present only with serving=true}
+                  complete: {type: boolean, description: "With serving=true: false if the list may lack peers"}
         "304": {description: The list has not changed}
         "400": {$ref: "#/components/responses/Malformed"}
         "503": {$ref: "#/components/responses/NotNow"}
@@ -169,6 +172,7 @@ paths:
         - {$ref: "#/components/parameters/Exclude"}
         - {$ref: "#/components/parameters/Health"}
         - {$ref: "#/components/parameters/MinReputation"}
+        - {$ref: "#/components/parameters/Serving"}
         - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 10000, default: 10000}}
         - name: sort
           in: query
@@ -209,6 +213,8 @@ paths:
                   peers: {type: array, items: {$ref: "#/components/schemas/Record"}}
                   count: {type: integer}
                   cursor: {type: string, nullable: true}
+                  serving: {type: boolean, description: Present only with serving=true}
+                  complete: {type: boolean, description: "With serving=true: false if the list may lack peers"}
         "304": {description: The list has not changed}
         "400": {$ref: "#/components/responses/Malformed"}
         "503": {$ref: "#/components/responses/NotNow"}
@@ -359,6 +365,7 @@ paths:
         - {$ref: "#/components/parameters/Exclude"}
         - {$ref: "#/components/parameters/Health"}
         - {$ref: "#/components/parameters/MinReputation"}
+        - {$ref: "#/components/parameters/Serving"}
         - name: Last-Event-ID
           in: header
           description: The ID of the last event received; the stream resumes after it
@@ -1556,6 +1563,11 @@ components:
       in: query
       schema: {type: array, maxItems: 64, items: {$ref: "#/components/schemas/PeerId"}}
       explode: true
+    Serving:
+      name: serving
+      in: query
+      description: Returns only those of the matching peers that should get traffic, as DNS does
+      schema: {type: boolean, default: false}
     MinReputation:
       name: min_reputation
       in: query
@@ -2037,6 +2049,7 @@ components:
         gossip: {type: array, items: {type: string}}
         started_at: {$ref: "#/components/schemas/Time"}
         converged: {type: boolean}
+        complete: {type: boolean, description: False if this node's lists may lack peers}
         synced: {type: boolean}
         cut_off: {type: boolean}
         leaving: {type: boolean}

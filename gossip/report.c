@@ -5,6 +5,7 @@
 #include "base/mem.h"
 #include "gossip/lease/copies.h"
 #include "gossip/lease/reissue.h"
+#include "gossip/membership/rejoin.h"
 #include "gossip/records/entries.h"
 #include "gossip/records/log_state.h"
 #include "gossip/state.h"
@@ -23,6 +24,7 @@ void gossip_status_now(const struct gossip *g, struct gossip_status *status)
         .synced = g->sync->is_first_done,
         .partial = g->sync->is_first_done && !g->sync->is_complete &&
                    (!sync_is_complete(g) || copies_are_pending(g)),
+        .awaits_members = rejoin_awaits_peers(g),
         .cut_off = g->health->is_cut_off,
         .leaving = g->is_leaving,
         .health = g->health->doubts,

@@ -23,7 +23,7 @@ bool gossip_restore_member(struct gossip *g, struct span alive_statement)
     if (node_tag(&alive.id) == g->tag)
         return true;
     g->join->saved[g->join->saved_count++ % SEEDS_MAX] =
-        (struct saved_member){node_tag(&alive.id), alive.addresses[0]};
+        (struct saved_member){node_tag(&alive.id), alive.epoch, alive.addresses[0]};
     join_add(g, alive.addresses, alive.address_count);
     return true;
 }

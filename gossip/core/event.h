@@ -100,6 +100,7 @@ struct gossip_status {
     /* True if the first sync is complete, but no member had the whole registry, and restarted nodes
      * are still restoring their peers. */
     bool partial;
+    bool awaits_members; /* see rejoin_awaits_peers() */
     bool cut_off;
     bool leaving;
     /* The protocol version needed to understand everything in the cluster, and the tag of a member

@@ -28,7 +28,7 @@ struct key_question {
 #define KEY_QUESTIONS_MAX 16 /* enough if several copies of one disk join at the same time */
 
 struct saved_member {
-    uint64_t tag;
+    uint64_t tag, epoch;
     struct addr address; /* the first of its addresses */
 };
 

@@ -83,7 +83,7 @@ size_t rejoin_ask_seeds(struct gossip *g)
 
 /* Returns the saved member, or the live member that has replaced it at its address, such as the
  * same machine with a new disk. Returns NULL if neither is known. */
-static struct member *saved_or_successor(struct gossip *g, const struct saved_member *saved)
+static struct member *saved_or_successor(const struct gossip *g, const struct saved_member *saved)
 {
     struct member *member = members_find(g, saved->tag);
     if (member != NULL && member_is_live(g, member))
@@ -139,18 +139,44 @@ bool rejoin_awaits(struct gossip *g, struct member **next)
     return awaits_saved(g, next) || *next != NULL || unknown > join->is_own_seed;
 }
 
-bool rejoin_lacks_members(struct gossip *g)
+static bool lacks_saved_member(const struct gossip *g)
+{
+    for (size_t i = 0; i < g->join->saved_count && i < SEEDS_MAX; i++)
+        if (saved_or_successor(g, &g->join->saved[i]) == NULL)
+            return true;
+    return false;
+}
+
+static bool lacks_seeds(const struct gossip *g)
 {
     const struct join *join = g->join;
     size_t other_seeds = 0;
-    if (g->now.mono_ms >= join->started_ms + g->config.delete_keep_min_ms)
-        return false;
-    for (size_t i = 0; i < join->saved_count && i < SEEDS_MAX; i++)
-        if (saved_or_successor(g, &join->saved[i]) == NULL)
-            return true;
     for (size_t i = 0; i < join->seed_count && g->members->count == 1; i++)
         other_seeds += !own_has_address(g, &join->seeds[i]);
     return !join->is_joined && other_seeds > join->is_own_seed;
+}
+
+bool rejoin_lacks_members(struct gossip *g)
+{
+    return g->now.mono_ms < g->join->started_ms + g->config.delete_keep_min_ms &&
+           (lacks_saved_member(g) || lacks_seeds(g));
+}
+
+/* Returns true if a member has kept running through our restart, and so knows all others. */
+static bool has_surviving_member(const struct gossip *g)
+{
+    for (size_t i = 0; i < g->join->saved_count && i < SEEDS_MAX; i++) {
+        const struct member *member = members_find(g, g->join->saved[i].tag);
+        if (member != NULL && member->life->epoch == g->join->saved[i].epoch)
+            return true;
+    }
+    return false;
+}
+
+bool rejoin_awaits_peers(const struct gossip *g)
+{
+    return lacks_seeds(g) || (g->now.mono_ms < g->join->started_ms + REJOIN_PEERS_WAIT_MS &&
+                              !has_surviving_member(g) && lacks_saved_member(g));
 }
 
 bool rejoin_is_seed(const struct gossip *g, const struct member *member)

@@ -20,5 +20,10 @@ bool rejoin_awaits(struct gossip *, struct member **next);
 /* Returns true if this node may have started during a partition: it has not met a saved member, or
  * has seeds but is alone. This lasts only for the minimum time that a deletion is remembered. */
 bool rejoin_lacks_members(struct gossip *);
+/* How long to wait for a saved member's peers. It may be gone for good. */
+#define REJOIN_PEERS_WAIT_MS 60000
+/* Returns true if members that this node has not met may have peers: no seed has responded, or the
+ * whole cluster has just restarted, and a saved member is not back yet. */
+bool rejoin_awaits_peers(const struct gossip *);
 /* Returns true if the member announces the address of a seed, or has answered there. */
 bool rejoin_is_seed(const struct gossip *, const struct member *);

@@ -352,6 +352,7 @@ static void put_flags(struct api *api, struct json_writer *json)
     enum unready why = ready_why_not(api);
 
     writer_put_bool(json, "converged", api_is_converged(api));
+    writer_put_bool(json, "complete", api_has_all_peers(api));
     writer_put_bool(json, "synced", status->synced);
     writer_put_bool(json, "cut_off", status->cut_off);
     writer_put_bool(json, "leaving", status->leaving);

@@ -2,6 +2,7 @@
 /* test_restore.c - what a restarted node restores from its saved statements */
 #include <criterion/criterion.h>
 
+#include "gossip/membership/rejoin.h"
 #include "tests/gossip/cast.h"
 
 TestSuite(restore, .fini = cast_end);
@@ -57,4 +58,25 @@ Test(restore, without_leases_there_is_none_to_list)
     const struct blob *record;
     uint64_t wall_ms;
     cr_assert_not(gossip_lease_at(cast->core, 0, &record, &wall_ms));
+}
+
+static void restore_member(struct cast *cast, size_t index, uint64_t epoch)
+{
+    struct blob *alive = cast_alive(cast, index, epoch, 1);
+    cr_assert(gossip_restore_member(cast->core, blob_span(alive)));
+    blob_release(alive);
+}
+
+Test(restore, missing_member_is_awaited_only_soon_after_a_restart_of_the_whole_cluster)
+{
+    struct cast *cast = cast_new(NULL, 3, 2);
+    restore_member(cast, 0, CAST_EPOCH - 1);
+    cr_assert_not(rejoin_awaits_peers(cast->core));
+    restore_member(cast, 2, CAST_EPOCH);
+    cr_assert(rejoin_awaits_peers(cast->core));
+    cast->core->now.mono_ms += REJOIN_PEERS_WAIT_MS;
+    cr_assert_not(rejoin_awaits_peers(cast->core));
+    cast->core->now.mono_ms -= REJOIN_PEERS_WAIT_MS;
+    restore_member(cast, 1, CAST_EPOCH);
+    cr_assert_not(rejoin_awaits_peers(cast->core), "this member has kept running");
 }

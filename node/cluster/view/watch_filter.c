@@ -45,6 +45,17 @@ size_t watch_facts_bytes(const struct watch_facts *facts)
                                sizeof *facts->record + facts->record->len;
 }
 
+bool watch_is_restamped(const struct blob *before, const struct blob *after)
+{
+    struct record a, b;
+
+    statement_record_of(before, &a);
+    statement_record_of(after, &b);
+    return a.home == b.home && a.epoch == b.epoch && a.registered_at_ms == b.registered_at_ms &&
+           a.has_token == b.has_token && peer_description_is_same(&a.peer, &b.peer) &&
+           span_equal(statement_observed(&a), statement_observed(&b));
+}
+
 /* --- Filters --- */
 
 static size_t facts_bytes(const struct span *texts, size_t count)
@@ -100,7 +111,7 @@ struct watch_filter *watch_filter_new(const struct peer_query *query,
                    facts_bytes(query->excludes, query->exclude_count);
 
     if (query->archetype_count + query->exclude_count + query->meta_count == 0 &&
-        query->health == 0 && query->min_score == 0)
+        query->health == 0 && query->min_score == 0 && !query->is_serving)
         return NULL;
     for (size_t i = 0; i < query->meta_count; i++)
         bytes += query->meta[i].key.len + query->meta[i].value.len;

@@ -23,6 +23,8 @@ struct watch_facts {
 struct watch_facts *watch_facts_new(struct blob *record);
 void watch_facts_free(struct watch_facts *); /* does nothing for NULL */
 size_t watch_facts_bytes(const struct watch_facts *);
+/* Returns true if the records differ only in their stamps, as after a repeated write. */
+bool watch_is_restamped(const struct blob *before, const struct blob *after);
 
 /* The conditions of a query, including copies of its strings. */
 struct watch_filter {

@@ -53,6 +53,12 @@ bool api_is_converged(const struct api *api)
     return api->view.status.converged && !api_was_frozen(api);
 }
 
+bool api_has_all_peers(const struct api *api)
+{
+    return api_is_converged(api) && view_is_complete(&api->view) &&
+           !api->view.status.awaits_members;
+}
+
 static void put_peers_headers(struct api *api, struct http_exchange *exchange)
 {
     if (memcmp(api->shown_digest, api->view.digest, sizeof api->shown_digest) != 0) {

@@ -80,3 +80,5 @@ bool api_may_stream(struct api *, struct http_exchange *);
  * thread decides this itself, because it can read queued requests before the core wakes up. */
 bool api_was_frozen(const struct api *);
 bool api_is_converged(const struct api *);
+/* Returns true if this node has no reason to think that its lists lack peers. */
+bool api_has_all_peers(const struct api *);

@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/ascii.h"
 #include "base/base64.h"
 #include "base/input.h"
 #include "base/utf8.h"
@@ -41,16 +42,9 @@ static bool span_is(struct span text, const char *word)
 
 static bool text_is_true(struct span text)
 {
-    static const char word[] = "true";
-
-    if (span_is(text, "1") || span_is(text, "on")) /* HTML forms send "on" for a checked box */
-        return true;
-    if (text.len != sizeof word - 1)
-        return false;
-    for (size_t i = 0; i < text.len; i++)
-        if ((text.data[i] | 0x20) != word[i])
-            return false;
-    return true;
+    /* HTML forms send "on" for a checked box. */
+    return span_is(text, "1") || span_is(text, "on") ||
+           ascii_equal_nocase(text, span_of_text("true"));
 }
 
 /* --- The parameters ---
@@ -172,6 +166,14 @@ static bool min_score_read(struct query *query, struct span text)
                             "min_reputation: must be from 0 to 1, with at most two decimals");
     query->peers.min_score = score;
     return true;
+}
+
+static bool serving_read(struct query *query, struct span text)
+{
+    query->peers.is_serving = text_is_true(text);
+    return query->peers.is_serving || text.len == 0 || span_is(text, "0") ||
+           ascii_equal_nocase(text, span_of_text("false")) ||
+           query_refuse(query, "serving: must be true or false");
 }
 
 static bool sort_read(struct query *query, struct span text)
@@ -305,6 +307,8 @@ static bool parameter_read(struct query *query, const struct http_parameter *par
                query_refuse(query, "allow_isolated: must be true or false");
     if (kind == QUERY_ASK || kind == QUERY_TRAEFIK)
         return unknown_read(query, name, kind);
+    if (kind != QUERY_TARGETS && span_is(name, "serving"))
+        return serving_read(query, value);
     if (kind != QUERY_WATCH)
         return listing_read(query, parameter, kind, cursor);
     if (!span_is(name, "last_event_id"))

@@ -41,7 +41,7 @@ void api_legacy_list(struct api *api, struct listing *listing, struct view_peer 
     fragment_put(json, fragment_of(&api->view, peer), text);
     if (api->query.with_reputation)
         put_reputation(json, peer, api->http.wall_us / 1000);
-    if (api->query.with_health)
+    if (api->query.with_health || api->query.peers.is_serving)
         peer_json_put_health(&api->view, json, peer);
     else if (api->query.peers.health != 0)
         put_health(json, peer);

@@ -8,6 +8,7 @@
 #include "node/registry/api/api_answer.h"
 #include "node/registry/lists/routes.h"
 #include "node/registry/lists/search.h"
+#include "node/registry/lists/serving.h"
 
 /* Returns an archetype that all peers in the answer have in common, or an empty span. If there is
  * one, the answer stays valid until a peer of this archetype changes. */
@@ -87,7 +88,8 @@ static const struct cached_answer *cached_answer(struct api *api, enum query_kin
     /* A response can only be reused within the same second, because its stored headers contain the
      * date (answer_file.h). */
     bool holds = cached != NULL && cached->date_s == api->http.date_s &&
-                 view_is_unchanged(&api->view, cached->moment);
+                 view_is_unchanged(&api->view, cached->moment) &&
+                 (!cached->is_graded || cached->is_complete == api_has_all_peers(api));
 
     if (!holds) {
         api_count(api, cache_misses);
@@ -104,7 +106,9 @@ static struct cached_answer answer_of_now(const struct api *api, enum query_kind
     struct cached_answer made = {.kind = kind, .made_ms = api->http.now_ms};
 
     made.moment = view_stamp_of(&api->view, common_archetype(&api->query.peers));
-    if (kind != QUERY_TRAEFIK) /* its choice of servers also depends on the time */
+    made.is_graded = kind == QUERY_TRAEFIK || api->query.peers.is_serving;
+    made.is_complete = api_has_all_peers(api);
+    if (!made.is_graded)
         etag_write(api, kind, asked, made.etag);
     return made;
 }
@@ -209,10 +213,10 @@ void peers_answer_found(struct api *api, struct http_exchange *exchange, struct 
         return;
     made->date_s = api->http.date_s;
     api->listed_ms = api->http.now_ms;
-    if (view_is_unchanged(&api->view, made->moment))
-        answer_cache_put(api->cache, made, asked);
-    else
+    if (!view_is_unchanged(&api->view, made->moment))
         made->etag[0] = '\0'; /* no ETag: the view changed during the search */
+    else if (!made->is_graded || serving_is_settled(&api->view))
+        answer_cache_put(api->cache, made, asked);
     answer_with(api, exchange, made);
     shared_text_release(made->body);
 }

@@ -9,6 +9,7 @@
 #include "node/cluster/view/ranking.h"
 #include "node/cluster/view/selection.h"
 #include "node/registry/api/api_answer.h"
+#include "node/registry/lists/serving.h"
 
 #define LOOKS_PER_TIME 64 /* number of peers to check before checking the time again */
 
@@ -17,6 +18,7 @@ struct search {
     struct http_exchange *exchange;
     struct cached_answer made;
     struct listing listing;
+    struct serving serving;
     bool has_begun; /* false until the first step */
     bool is_found;  /* all peers have been checked; only sorting and writing may be left */
     /* matching peers, if they must be sorted by time before they can be written */
@@ -74,7 +76,8 @@ static bool search_look(struct api *api, struct search *search)
 
     selection_begin(&selection, &api->view, query, search_place(query, listing));
     while ((peer = selection_next(&selection)) != NULL && !api->scratch.is_full) {
-        bool is_match = selection_takes(&selection, peer);
+        bool is_match = selection_takes(&selection, peer) &&
+                        serving_takes(&search->serving, &api->view, query, peer);
 
         if (is_match && query->sort != SORT_PEER_ID) {
             ranking_add(&search->ranking, query, peer);
@@ -119,7 +122,8 @@ static bool search_list_ranked(struct api *api, struct search *search)
         struct view_peer *peer =
             view_peer_find(&api->view, statement_peer_id_of(blob_span(record)));
 
-        if (peer != NULL && selection_matches(&api->view, &api->query.peers, peer))
+        if (peer != NULL && selection_matches(&api->view, &api->query.peers, peer) &&
+            serving_takes(&search->serving, &api->view, &api->query.peers, peer))
             search_put(api, search, peer);
         if (search_step_is_over(api, &search->listing))
             return false;
@@ -134,8 +138,16 @@ static bool search_advance(struct api *api, struct search *search)
         return traefik_advance(api, &search->listing);
     time_text_iso(api->http.wall_us, api->now_text);
     if (!search->is_found) {
-        if (!search_look(api, search))
+        if (!serving_grade(&search->serving, api, &api->query.peers) || !search_look(api, search))
             return false;
+        if (search->serving.has_peers && !api->query.peers.has_cursor &&
+            search->listing.count + search->ranking.count == 0) {
+            /* The best peers have failed since they were graded, so start again. */
+            search->serving = (struct serving){0};
+            blob_release(search->listing.last);
+            search->listing.last = NULL;
+            return false;
+        }
         search->is_found = true;
     }
     return search_rank(api, search) && search_list_ranked(api, search);
@@ -146,6 +158,7 @@ static void search_clear(struct search *search)
     ranking_free(&search->ranking);
     blob_release(search->listing.last);
     buffer_free(&search->listing.traefik.names);
+    table_free(&search->listing.traefik.hosts);
     buffer_free(&search->text);
 }
 
@@ -162,8 +175,11 @@ static void list_begin(struct api *api, struct json_writer *json, enum query_kin
     writer_array_open(json);
 }
 
-static void list_end(struct api *api, struct listing *listing, enum query_kind kind)
+static void list_end(struct api *api, struct search *search)
 {
+    struct listing *listing = &search->listing;
+    enum query_kind kind = search->made.kind;
+
     writer_array_close(&listing->json);
     if (kind != QUERY_TARGETS) {
         writer_put_number(&listing->json, "count", listing->count);
@@ -171,6 +187,11 @@ static void list_end(struct api *api, struct listing *listing, enum query_kind k
             api_v1_list_end(api, listing);
         else
             api_legacy_list_end(api, listing);
+        if (api->query.peers.is_serving) {
+            writer_put_bool(&listing->json, "serving", true);
+            writer_put_bool(&listing->json, "complete",
+                            search->made.is_complete && !listing->is_cut);
+        }
         writer_object_close(&listing->json);
     }
     writer_end(&listing->json);
@@ -179,7 +200,7 @@ static void list_end(struct api *api, struct listing *listing, enum query_kind k
 static void search_finish(struct api *api, struct search *search, struct span asked)
 {
     if (search->made.kind != QUERY_TRAEFIK)
-        list_end(api, &search->listing, search->made.kind);
+        list_end(api, search);
     search->made.is_cut = search->listing.is_cut;
     peers_answer_found(api, search->exchange, asked, &search->made);
     search_clear(search);

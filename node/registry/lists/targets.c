@@ -19,12 +19,28 @@
 #define LABEL_PREFIX "__meta_aurora_metadata_"
 #define LABEL_BYTES  (sizeof LABEL_PREFIX + PEER_METADATA_MAX_BYTES)
 
+/* Traefik reads JSON with a YAML parser, which rejects the whole list for one of these characters,
+ * or takes it for a line break. None of them can be part of a host name. */
+static bool is_valid_in_yaml(struct span text)
+{
+    static const char *const refused[] = {"\u2028", "\u2029", "\ufeff", "\ufffe", "\uffff"};
+
+    for (size_t i = 0; i < sizeof refused / sizeof refused[0]; i++)
+        if (memmem(text.data, text.len, refused[i], strlen(refused[i])) != NULL)
+            return false;
+    for (size_t i = 1; i < text.len; i++)
+        if (text.data[i - 1] == 0xc2 && text.data[i] < 0xa0) /* U+0080 to U+009F */
+            return false;
+    return true;
+}
+
 bool target_write(char out[TARGET_BYTES], const struct peer_description *peer, const char *percent)
 {
     struct span clean = peer->address;
 
     /* Older releases accept addresses that this one refuses. */
-    if (peer->port == 0 || peer_address_clean(&clean) != NULL || clean.len == 0)
+    if (peer->port == 0 || peer_address_clean(&clean) != NULL || clean.len == 0 ||
+        !(name_is_ascii(clean) || is_valid_in_yaml(clean)))
         return false;
     const char *host = (const char *)clean.data, *end = host + clean.len;
     const char *mark = memchr(host, '%', clean.len), *zone = mark != NULL ? mark + 1 : end;

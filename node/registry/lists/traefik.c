@@ -84,6 +84,32 @@ static void names_collect(const struct api *api, struct buffer *names)
         }
 }
 
+static uint64_t host_hash(const struct view *view, struct span name)
+{
+    uint8_t lower[CANONICAL_NAME_MAX_BYTES];
+
+    return view_hash(view, span_of(lower, canonical_name(name, lower)));
+}
+
+/* Offers a host name to the current service, and returns true if that has it afterwards. Traefik
+ * ignores the case of host names, and would choose at random between "Web" and "web". The name that
+ * comes last in ASCII order gets the host, so one without capitals always does. */
+static bool host_claim(const struct view *view, struct traefik_list *list, size_t len)
+{
+    char *name = list->names.data + list->at, *owner;
+    uint64_t hash = host_hash(view, span_of(name, len));
+
+    TABLE_FOREACH(owner, &list->hosts, hash)
+        if (strncasecmp(owner, name, len + 1) == 0) /* includes the comma */
+            break;
+    if (owner != NULL && memcmp(owner, name, len) >= 0)
+        return owner == name;
+    if (owner != NULL)
+        table_remove(&list->hosts, hash, owner);
+    table_add(&list->hosts, hash, name);
+    return true;
+}
+
 /* --- Services --- */
 
 static struct traefik_mark mark_of(const struct json_writer *json)
@@ -162,6 +188,8 @@ static void service_close(const struct api *api, struct listing *listing, size_t
     writer_object_close(&listing->json);
     if (list->has_peer || api->query.services.len > 0) {
         listing->count++;
+        if (api->query.domain.len > 0)
+            (void)host_claim(&api->view, list, name_len);
     } else {
         mark_return(&listing->json, list->service);
         memset(list->names.data + list->at, ',', name_len);
@@ -195,22 +223,6 @@ static bool servers_put(const struct api *api, struct listing *listing, const ch
 
 /* --- The whole response --- */
 
-/* Traefik ignores the case of host names, and would choose at random between "Web" and "web". The
- * name that comes last in ASCII order gets the host, so one without capitals always does. */
-static bool is_host_taken(struct span names, const char *name)
-{
-    size_t len = strlen(name);
-    struct span other;
-
-    if (strpbrk(name, "ABCDEFGHIJKLMNOPQRSTUVWXYZ") == NULL)
-        return false;
-    for (size_t at = 0; name_read(names, &at, &other); at += other.len)
-        if (other.len == len && strncasecmp((const char *)other.data, name, len) == 0 &&
-            memcmp(other.data, name, len) > 0)
-            return true;
-    return false;
-}
-
 static void router_put(const struct api *api, struct listing *listing, const char *name)
 {
     static struct log_limit limit;
@@ -218,7 +230,7 @@ static void router_put(const struct api *api, struct listing *listing, const cha
     struct json_writer *json = &listing->json;
     uint64_t repeated;
 
-    if (is_host_taken(buffer_span(&listing->traefik.names), name)) {
+    if (!host_claim(&api->view, &listing->traefik, strlen(name))) {
         if (log_limit_pass(&limit, api->http.now_ms, &repeated))
             log_say(LOG_LEVEL_WARNING, "traefik.host_conflict",
                     "an archetype gets no router, because another one differs only in case; "

@@ -25,6 +25,8 @@ struct traefik_list {
     /* The services, each followed by a comma. This is a copy because the view's table of archetypes
      * may be reordered between two steps. */
     struct buffer names;
+    /* For each host name, the entry of `names` that gets its router; indexed by host_hash. */
+    struct table hosts;
     size_t at; /* offset in `names` of the current service */
     bool is_in_service, is_in_routers;
     bool has_peer;           /* the current service has a peer, even if only in maintenance */

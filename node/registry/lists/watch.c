@@ -24,6 +24,7 @@ void watch_init(struct api *api)
 
     key_random(&watch->stream, sizeof watch->stream);
     watch_ring_init(&watch->ring);
+    watch->serving_due_ms = UINT64_MAX;
     TAILQ_INIT(&watch->all);
     buffer_init(&watch->scratch, WATCHER_PAGE_BYTES + WATCH_EVENT_MAX_BYTES);
 }
@@ -84,7 +85,9 @@ uint64_t watch_wait_ms(const struct watchers *watch, uint64_t now_ms)
 {
     uint64_t due_ms = watch->round_ms + watch->count * WATCH_ROUND_US / 1000;
 
-    if (!watch->has_news || watch->count == 0)
+    if (!watch->has_news && watch->serving_due_ms > due_ms)
+        due_ms = watch->serving_due_ms;
+    if (due_ms == UINT64_MAX || watch->count == 0)
         return UINT64_MAX;
     return due_ms > now_ms ? due_ms - now_ms : 0;
 }
@@ -97,6 +100,7 @@ void watch_round(struct api *api)
     if (watch_wait_ms(watch, api->http.now_ms) > 0)
         return;
     watch->has_news = false;
+    watch->serving_due_ms = UINT64_MAX;
     watch->round_ms = api->http.now_ms;
     TAILQ_FOREACH(watcher, &watch->all, place)
         if (watcher->is_idle && !watcher_skip_changes(watcher))
@@ -190,10 +194,10 @@ static struct shared_text *change_end(struct api *api, struct json_writer *json,
     return watch_text(api);
 }
 
-static struct shared_text *peer_text(struct api *api, struct view_peer *peer)
+struct shared_text *watch_peer_text(struct api *api, uint64_t number, struct view_peer *peer)
 {
     struct json_writer json;
-    size_t at = change_begin(api, api->watch->ring.next, &json);
+    size_t at = change_begin(api, number, &json);
 
     writer_put_object(&json, "peer");
     peer_json_put_whole(&api->view, &json, peer, api->http.wall_us);
@@ -228,15 +232,20 @@ static struct shared_text *home_text(struct api *api, const struct gossip_event 
     return change_end(api, &json, at);
 }
 
+struct shared_text *watch_filtered_text(struct api *api, uint64_t number, const struct blob *blob)
+{
+    struct record record;
+
+    statement_record_of(blob, &record);
+    return down_text(api, number, record.peer.peer_id, "filter", false, record.home);
+}
+
 struct shared_text *watch_left_text(struct api *api, uint64_t number)
 {
     struct watch_change *change = watch_ring_at(&api->watch->ring, number);
-    struct record record;
 
-    if (change->out != NULL)
-        return change->out;
-    statement_record_of(change->after->record, &record);
-    change->out = down_text(api, number, change->after->peer_id, "filter", false, record.home);
+    if (change->out == NULL)
+        change->out = watch_filtered_text(api, number, change->after->record);
     return change->out;
 }
 
@@ -282,7 +291,8 @@ static struct view_peer *event_peer(const struct view *view, const struct gossip
 struct watch_before watch_capture(const struct watchers *watch, const struct view *view,
                                   const struct gossip_event *event)
 {
-    struct watch_before before = {.was_synced = view_is_complete(view)};
+    struct watch_before before = {.generation = view->generation,
+                                  .was_synced = view_is_complete(view)};
 
     if (!watch_ring_runs(&watch->ring))
         return before;
@@ -304,18 +314,6 @@ static void change_add(struct watchers *watch, struct watch_change change)
     watch->has_news = true;
 }
 
-/* Returns true if the records differ only in their stamps, as after a repeated write. */
-static bool is_restamped(const struct blob *before, const struct blob *after)
-{
-    struct record a, b;
-
-    statement_record_of(before, &a);
-    statement_record_of(after, &b);
-    return a.home == b.home && a.epoch == b.epoch && a.registered_at_ms == b.registered_at_ms &&
-           a.has_token == b.has_token && peer_description_is_same(&a.peer, &b.peer) &&
-           span_equal(statement_observed(&a), statement_observed(&b));
-}
-
 static void change_note_peer(struct api *api, const struct gossip_event *event,
                              struct watch_facts *before)
 {
@@ -324,13 +322,13 @@ static void change_note_peer(struct api *api, const struct gossip_event *event,
 
     if (peer == NULL && before == NULL)
         return;
-    if (peer != NULL && before != NULL && is_restamped(before->record, peer->record)) {
+    if (peer != NULL && before != NULL && watch_is_restamped(before->record, peer->record)) {
         watch_facts_free(before);
         return;
     }
     if (peer != NULL) {
         change.after = watch_facts_new(peer->record);
-        change.text = peer_text(api, peer);
+        change.text = watch_peer_text(api, api->watch->ring.next, peer);
     } else {
         bool check_failed = down_reason_is_failed_check(event->peer.reason, event->peer.record);
 
@@ -353,6 +351,8 @@ void watch_record(struct api *api, const struct gossip_event *event, struct watc
         return;
     }
     watch->has_news |= !before.was_synced && view_is_complete(&api->view);
+    watch->has_news |=
+        watch->serving_due_ms != UINT64_MAX && before.generation != api->view.generation;
     if (event_is_about_peer(event))
         change_note_peer(api, event, before.peer);
     if (event->kind != GOSSIP_EVENT_HOME)

@@ -33,9 +33,13 @@ struct watchers {
     struct watch_joined joined[WATCH_JOINED_FILTERS]; /* indexed by the hash of the filter */
     TAILQ_HEAD(, watcher) all;
     size_t count;
-    uint64_t left_ms;      /* when the last watcher disconnected */
-    uint64_t round_ms;     /* when idle watchers were last woken */
-    bool has_news;         /* there are changes since idle watchers were last woken */
+    uint64_t left_ms;  /* when the last watcher disconnected */
+    uint64_t round_ms; /* when idle watchers were last woken */
+    bool has_news;     /* there are changes since idle watchers were last woken */
+    /* For watchers with serving=true: the peers that they hold, and when the first of the idle
+     * ones is due, or UINT64_MAX. */
+    size_t serving_count;
+    uint64_t serving_due_ms;
     struct buffer scratch; /* buffer for the event that is being written */
     /* Cached keep-alive event. It contains the id of change number keep_alive_of, so the next
      * change makes it outdated. */
@@ -50,6 +54,7 @@ void watch_free(struct api *);
 /* The state of the view before an event changed it. */
 struct watch_before {
     struct watch_facts *peer; /* facts from the peer's old record, or NULL if the peer is new */
+    uint64_t generation;
     bool home_was_gone;
     bool was_synced; /* the view had the whole registry */
 };
@@ -91,3 +96,6 @@ struct shared_text *watch_keep_alive(struct api *);
 /* Returns a "down" event without its first line, for watchers whose filter the peer matched only
  * before the change. */
 struct shared_text *watch_left_text(struct api *, uint64_t number);
+/* Return an event without its first line, for a single watcher. The caller releases it. */
+struct shared_text *watch_peer_text(struct api *, uint64_t number, struct view_peer *);
+struct shared_text *watch_filtered_text(struct api *, uint64_t number, const struct blob *);

@@ -11,6 +11,7 @@
 #include "node/cluster/view/selection.h"
 #include "node/registry/api/api_answer.h"
 #include "node/registry/lists/routes.h"
+#include "node/registry/lists/serving.h"
 
 static_assert(offsetof(struct watcher, stream) == 0, "watcher_of");
 
@@ -75,7 +76,7 @@ static void watcher_choose_start(struct api *api, struct watcher *watcher,
         watcher->reason = "new";
     } else if (!watch_read_id(api->watch, last_event_id, &last)) {
         watcher->reason = "other-node";
-    } else if (last + 1 < ring->first) {
+    } else if (last + 1 < ring->first || watcher->serving != NULL) {
         watcher->reason = "too-old";
     } else {
         watcher->is_live = true;
@@ -92,6 +93,8 @@ struct watcher *watcher_new(struct api *api, struct watch_filter *filter, struct
     api_count(api, watch_opened);
     watcher->api = api;
     watcher->filter = filter;
+    if (filter != NULL && filter->query.is_serving)
+        watcher->serving = serving_watch_new(api, &filter->query);
     watcher->spoke_ms = api->http.now_ms;
     watcher_choose_start(api, watcher, last_event_id);
     buffer_add_text(&api->watch->scratch, "retry: 2000\n\n");
@@ -107,6 +110,7 @@ void watcher_free(struct http_stream *stream)
     hold_end(&watcher->hold);
     shared_text_release(watcher->text);
     shared_text_release(watcher->last);
+    serving_watch_free(watcher->serving);
     mem_free(watcher->filter);
     mem_free(watcher->cursor);
     mem_free(watcher);
@@ -121,6 +125,15 @@ static void cursor_set(struct watcher *watcher, struct span peer_id)
     assert(peer_id.len <= PEER_ID_MAX_BYTES);
     memcpy(watcher->cursor, peer_id.data, peer_id.len);
     watcher->cursor_bytes = peer_id.len;
+}
+
+static void page_put_peer(struct api *api, struct json_writer *json, struct view_peer *peer,
+                          uint64_t *count)
+{
+    writer_object_open(json);
+    peer_json_put_whole(&api->view, json, peer, api->http.wall_us);
+    writer_object_close(json);
+    ++*count;
 }
 
 /* Writes the peers of a page. Returns true if it is the last page. The length of a page depends on
@@ -143,10 +156,21 @@ static bool put_peers(struct api *api, struct watcher *watcher, struct json_writ
         cursor_set(watcher, view_peer_id(peer));
         if (!selection_takes(&selection, peer))
             continue;
-        writer_object_open(json);
-        peer_json_put_whole(&api->view, json, peer, api->http.wall_us);
-        writer_object_close(json);
-        ++*count;
+        page_put_peer(api, json, peer, count);
+    }
+    return false;
+}
+
+/* Like put_peers, for serving=true. The first comparison finds only new peers. */
+static bool put_serving(struct api *api, struct watcher *watcher, struct json_writer *json,
+                        uint64_t *count)
+{
+    while (json->out->len < WATCHER_PAGE_BYTES) {
+        struct serving_change change = serving_watch_next(watcher->serving);
+
+        if (change.kind != SERVING_UP)
+            return change.kind == SERVING_DONE;
+        page_put_peer(api, json, change.peer, count);
     }
     return false;
 }
@@ -161,7 +185,8 @@ static bool watcher_write_page(struct api *api, struct watcher *watcher)
     size_t at = watch_data_begin(api->watch, &json);
 
     writer_put_array(&json, "peers");
-    bool is_last = put_peers(api, watcher, &json, &count);
+    bool is_last =
+        (watcher->serving != NULL ? put_serving : put_peers)(api, watcher, &json, &count);
     writer_array_close(&json);
     writer_put_bool(&json, "more", !is_last);
     writer_put_number(&json, "count", count);
@@ -187,7 +212,7 @@ static bool watcher_write_page(struct api *api, struct watcher *watcher)
 /* Returns true if other watchers may need the same pages of the snapshot, so that caching helps. */
 static bool page_is_common(const struct api *api, const struct watcher *watcher)
 {
-    return api->watch->count > 1 &&
+    return api->watch->count > 1 && watcher->serving == NULL &&
            (watcher->filter == NULL || watcher->filter->query.exclude_count == 0);
 }
 
@@ -259,7 +284,10 @@ void watcher_stop(struct http_stream *stream, bool is_slow)
 
 bool watcher_is_too_slow(const struct watcher *watcher, const struct watch_ring *ring)
 {
-    return !watcher->stream.is_ending && !watcher->is_early && watcher->next < ring->first;
+    bool is_lost = watcher->serving != NULL ? serving_watch_is_full(watcher->serving)
+                                            : watcher->next < ring->first;
+
+    return !watcher->stream.is_ending && !watcher->is_early && is_lost;
 }
 
 /* --- Choosing what to send --- */
@@ -288,10 +316,30 @@ static enum offer find_change(const struct api *api, struct watcher *watcher)
     return OFFER_NOTHING;
 }
 
+static enum offer find_serving_change(struct api *api, struct watcher *watcher)
+{
+    struct serving_change change = serving_watch_next(watcher->serving);
+    uint64_t number = api->watch->ring.next - 1;
+
+    if (change.kind == SERVING_DONE || change.kind == SERVING_LATER)
+        return serving_watch_rests(watcher->serving) ? OFFER_NOTHING : OFFER_LATER;
+    if (change.kind == SERVING_DOWN)
+        watcher_say(watcher, first_lines[WATCH_OUT],
+                    watch_filtered_text(api, number, change.record));
+    else
+        watcher_say(watcher, first_lines[change.kind == SERVING_UP ? WATCH_UP : WATCH_UPDATE],
+                    watch_peer_text(api, number, change.peer));
+    blob_release(change.record);
+    api_count(api, watch_events);
+    return OFFER_TEXT;
+}
+
 bool watcher_skip_changes(struct watcher *watcher)
 {
     const struct watch_ring *ring = &watcher->api->watch->ring;
 
+    if (watcher->serving != NULL)
+        return serving_watch_rests(watcher->serving);
     return watcher->api->http.now_ms - watcher->spoke_ms < WATCHER_KEEP_ALIVE_MS &&
            !watcher->is_early && !watcher->stream.is_ending && watcher->next >= ring->first &&
            ring->next - watcher->next < WATCHER_LOOKS / 8 &&
@@ -327,7 +375,9 @@ static enum offer watcher_look(struct api *api, struct watcher *watcher)
         return watcher_make_page(api, watcher) ? OFFER_TEXT : OFFER_LATER;
     if (watcher->counted > 0)
         return watcher_say_resumed(api, watcher) ? OFFER_TEXT : OFFER_LATER;
-    if ((found = find_change(api, watcher)) != OFFER_NOTHING)
+    found =
+        watcher->serving != NULL ? find_serving_change(api, watcher) : find_change(api, watcher);
+    if (found != OFFER_NOTHING)
         return found;
     if (api->http.now_ms - watcher->spoke_ms < WATCHER_KEEP_ALIVE_MS)
         return OFFER_NOTHING;
@@ -417,7 +467,8 @@ static int put_offer(struct api *api, const struct watcher *watcher, struct iove
     struct piece piece = {watcher->line, watcher->text};
     int count = watcher->text != NULL ? put_piece(iov, &piece, watcher->sent) : 0;
 
-    if (!watcher->is_live || watcher->counted > 0 || watcher->stream.is_ending)
+    if (!watcher->is_live || watcher->counted > 0 || watcher->stream.is_ending ||
+        watcher->serving != NULL)
         return count;
     uint64_t end = watcher->next + WATCHER_LOOKS;
     if (end > api->watch->ring.next)

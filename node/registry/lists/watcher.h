@@ -22,10 +22,11 @@ struct watcher {
     struct http_stream stream; /* must be first, because watcher_of casts to this struct */
     struct api *api;
     struct hold hold;
-    TAILQ_ENTRY(watcher) place;  /* entry in watch.all */
-    bool is_idle;                /* there was nothing to send at the last attempt */
-    struct watch_filter *filter; /* owned, or NULL if the client wants all peers */
-    bool is_early;               /* the snapshot has to wait until the first sync is complete */
+    TAILQ_ENTRY(watcher) place;    /* entry in watch.all */
+    bool is_idle;                  /* there was nothing to send at the last attempt */
+    struct watch_filter *filter;   /* owned, or NULL if the client wants all peers */
+    struct serving_watch *serving; /* replaces the ring buffer if the filter has serving=true */
+    bool is_early;                 /* the snapshot has to wait until the first sync is complete */
     /* the client now gets changes, because its snapshot is complete or was not needed */
     bool is_live;
     const char *reason; /* why the client gets a snapshot; sent with it */
@@ -58,7 +59,7 @@ static inline struct watcher *watcher_of(struct http_stream *stream)
 struct watcher *watcher_new(struct api *, struct watch_filter *, struct span last_event_id);
 
 /* Returns true if the client reads so slowly that the ring buffer has overwritten its next
- * changes. */
+ * changes, or if there is no room for the peers of its filter serving=true. */
 bool watcher_is_too_slow(const struct watcher *, const struct watch_ring *);
 
 /* Skips the changes that do not match an idle watcher's filter. Returns true if none is left, so

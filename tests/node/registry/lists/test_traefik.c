@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 /* test_traefik.c - which peers are given to Traefik as servers */
 #include <criterion/criterion.h>
+#include <stdio.h>
+#include <time.h>
 
 #include "tests/node/asking.h"
 
@@ -82,4 +84,25 @@ Test(traefik, invalid_parameters_are_rejected)
     cr_assert(answers("GET", "/v1/traefik?domain=a%60b", NULL, 400, "domain: "));
     cr_assert(answers("GET", "/v1/traefik?limit=1", NULL, 400, "limit: "));
     cr_assert(answers("GET", "/v1/traefik/a&domain=b", NULL, 400, "path: "));
+}
+
+/* Adds 4,000 services, and returns the CPU time that the list of their routers takes. */
+static clock_t routers_cost(const char *prefix)
+{
+    char name[32];
+
+    for (int i = 0; i < 4000; i++) {
+        snprintf(name, sizeof name, "%s%05d", prefix, i);
+        stage_peer(stage, STAGE_OWN, name + strlen(prefix), name, "{}");
+    }
+    clock_t began = clock();
+    cr_assert(answers("GET", "/v1/traefik?domain=x", NULL, 200, "03999.x"));
+    return clock() - began;
+}
+
+Test(traefik, capitals_do_not_make_routers_slower)
+{
+    clock_t lower = routers_cost("orders");
+
+    cr_assert_lt(routers_cost("ORDERS"), 5 * lower + CLOCKS_PER_SEC / 50);
 }
