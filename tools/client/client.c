@@ -162,7 +162,6 @@ void client_ask(const struct client *client, const char *url, const char *method
     said->was_sent = sent_bytes > 0;
     said->is_converged = strcmp(header_of(curl, "X-Aurora-Converged"), "true") == 0;
     said->is_truncated = strcmp(header_of(curl, "X-Aurora-Truncated"), "true") == 0;
-    snprintf(said->etag, sizeof said->etag, "%s", header_of(curl, "ETag"));
     curl_slist_free_all(headers);
     curl_easy_cleanup(curl);
     fclose(received);

@@ -48,7 +48,6 @@ enum exit_status client_call(const struct client *, const char *method, const ch
  * caller can fall back to what older nodes understand. */
 enum exit_status client_call_next(struct client *, const char *method, const char *path,
                                   const char *body, char **text, json_t **answer);
-#define CLIENT_ETAG_BYTES 128
 /* A node's response, or the error that occurred. */
 struct client_said {
     CURLcode code;
@@ -58,7 +57,6 @@ struct client_said {
     char fault[CURL_ERROR_SIZE];
     /* From the headers of a list of peers. */
     bool is_converged, is_truncated;
-    char etag[CLIENT_ETAG_BYTES];
 };
 /* Sends one request to one node. */
 void client_ask(const struct client *, const char *url, const char *method, const char *path,

@@ -182,6 +182,8 @@ bool request_query(const struct request *request, char *path)
         if (strcmp(name, "archetype") == 0 && strchr(value, ',') != NULL)
             output_say("warning: \"%s\" is a single archetype; for several, repeat --archetype",
                        value);
+        if (strcmp(name, "serving") == 0)
+            value = "true";
         if (strcmp(name, "min-reputation") == 0)
             name = "min_reputation";
         bool fits = strcmp(name, "meta") == 0 ? append_meta(request, path, value)

@@ -131,6 +131,7 @@ const struct command command_peers = {
         "  --archetype A        only peers with this archetype; repeat it to require several\n"
         "  --meta KEY=VALUE     only peers with this metadata value; may be repeated\n"
         "  --exclude ID         leave out this peer; may be repeated\n"
+        "  --serving            only the peers that should get traffic, as in DNS\n"
         "  --health H           healthy, unhealthy, unknown or any; may be repeated\n"
         "  --min-reputation R   only peers with at least this reputation score, from 0 to 1\n"
         "  --limit N            list at most N peers\n"
@@ -139,5 +140,6 @@ const struct command command_peers = {
         "\n"
         "example: aurora peers --archetype printer --json",
     .options = "archetype meta exclude health min-reputation limit cursor sort ",
+    .flags = "serving ",
     .run = peers_run,
 };

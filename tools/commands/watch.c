@@ -204,6 +204,11 @@ static bool has_new_token(const struct watching *watching)
 /* Returns true if the request itself was rejected, so that other nodes would also reject it. */
 static bool is_refused(const struct watching *watching)
 {
+    /* A node of an older release lacks this filter, but it may be upgraded, or not be the only one.
+     */
+    if (strstr(watching->error, "serving: unknown") != NULL &&
+        (watching->rounds.is_persistent || watching->rounds.nodes->count > 1))
+        return false;
     return watching->outcome == STREAM_REFUSED && watching->status >= 400 &&
            watching->status < 500 && watching->status != 429;
 }
@@ -243,7 +248,7 @@ static enum exit_status watch_run(const struct request *request)
     watching.show = show_new();
     enum exit_status status = watch_on(&watching);
     show_free(watching.show);
-    json_decref(watching.exec.homes);
+    free(watching.exec.accepted);
     sse_free(&watching.sse);
     return status;
 }
@@ -256,6 +261,7 @@ const struct command command_watch = {
         "  --archetype A     only peers with this archetype; repeat it to require several\n"
         "  --meta KEY=VALUE  only peers with this metadata value; may be repeated\n"
         "  --exclude ID      leave out this peer; may be repeated\n"
+        "  --serving         only the peers that should get traffic, as in DNS\n"
         "  --min-reputation R  only peers with at least this reputation score, from 0 to 1\n"
         "  --node URL        may be repeated; if a node fails, the next one is used\n"
         "  --json            print each event as one line of JSON\n"
@@ -282,8 +288,9 @@ const struct command command_watch = {
         "standard error, reconnects to the next node, and shows only what has changed.\n"
         "\n"
         "example: aurora --node 10.0.0.1,10.0.0.2 watch --archetype printer\n"
-        "example: aurora watch --archetype web --exec ./update-upstreams\n"
+        "example: aurora watch --archetype web --serving --exec ./update-upstreams\n"
         "example: aurora watch --json | jq -r 'select(.event == \"down\").peer_id'",
     .options = "archetype meta exclude min-reputation exec ",
+    .flags = "serving ",
     .run = watch_run,
 };

@@ -12,6 +12,7 @@
 #include "tools/client/json_text.h"
 #include "tools/client/stop.h"
 #include "tools/commands/run_monitor.h"
+#include "tools/commands/watch_input.h"
 
 #define QUIET_MS       100  /* a burst of changes ends after this long without one */
 #define BURST_MAX_MS   1000 /* constant changes delay a run by at most this long */
@@ -19,8 +20,6 @@
 #define RETRY_MOST_MS  30000
 #define BAD_LISTS_MAX  10 /* a node is often behind for a moment, so do not leave it at once */
 #define EXIT_POLL_MS   20
-/* How long to wait for a missing node's peers. It may be gone for good. */
-#define HOMES_WAIT_MS 60000
 /* A stream is silent for 15 s at a time, which is too long to reveal a frozen node within the
  * default drain delay. The caller wakes up at least once per second. */
 #define PROBE_PAUSE_MS   500
@@ -30,6 +29,7 @@ void watch_exec_init(struct watch_exec *exec, const struct request *request, con
 {
     *exec =
         (struct watch_exec){.client = &request->client, .command = request_option(request, "exec")};
+    exec->is_serving = request_option(request, "serving") != NULL;
     snprintf(exec->path, sizeof exec->path, "/discover?with_health=true&limit=100000%s%s",
              query[0] != '\0' ? "&" : "", query + (query[0] != '\0'));
 }
@@ -64,38 +64,8 @@ static const char *list_fault(const char *url, const struct client_said *list)
     return NULL;
 }
 
-/* Returns true if the node is not behind any live member, and knows the members that had peers at
- * the last run. If so, or once the wait for them is over, remembers the current ones. */
-static bool has_all_homes(struct watch_exec *exec, const json_t *status)
-{
-    json_auto_t *with_peers = memory_own(json_object()), *unknown = json_copy(exec->homes);
-    const json_t *home;
-    bool is_behind = false;
-    size_t i;
-
-    json_array_foreach(json_object_get(status, "homes"), i, home) {
-        const char *id = json_text_in(home, "id");
-        json_object_del(unknown, id);
-        if (strcmp(json_text_in(home, "standing"), "gone") == 0)
-            continue;
-        is_behind |= strcmp(json_text_in(home, "state"), "behind") == 0;
-        if (json_integer_value(json_object_get(home, "peers")) > 0)
-            json_object_set_new(with_peers, id, json_true());
-    }
-    if (!is_behind && json_object_size(unknown) == 0)
-        exec->lacking_ms = 0;
-    else if (exec->lacking_ms == 0)
-        exec->lacking_ms = client_now_ms();
-    if (exec->lacking_ms != 0 && client_now_ms() - exec->lacking_ms < HOMES_WAIT_MS)
-        return false;
-    json_decref(exec->homes);
-    exec->homes = json_incref(with_peers);
-    return true;
-}
-
-/* Returns why the node may lack peers, or NULL. X-Aurora-Converged is not enough: a node that has
- * started without some of the others does not know what it is missing. */
-static const char *node_fault(struct watch_exec *exec, const json_t *status)
+/* Returns why the node may lack peers, or NULL. Nodes before 1.6.0 do not report `complete`. */
+static const char *node_fault(const json_t *status)
 {
     if (status == NULL)
         return "it did not answer the request for /v1/status";
@@ -103,7 +73,9 @@ static const char *node_fault(struct watch_exec *exec, const json_t *status)
         return "it is starting, stopping, or cut off from the cluster";
     if (strcmp(json_text_in(json_object_get(status, "trouble"), "name"), "alone") == 0)
         return "none of its seeds has responded";
-    return has_all_homes(exec, status) ? NULL : "it is waiting for the peers of another node";
+    if (json_is_false(json_object_get(status, "complete")))
+        return "it is waiting for the peers of another node";
+    return NULL;
 }
 
 /* Starts the command in a process group of its own. Its input is a file, so that it gets the whole
@@ -155,13 +127,17 @@ static bool command_succeeds(const char *command, const char *peers)
     return status == 0;
 }
 
-static void list_pass(struct watch_exec *exec, const char *peers, const char *etag)
+static void list_pass(struct watch_exec *exec, const char *peers)
 {
+    auto_free char *stable = watch_input_of(peers, false);
+
     exec->changed_ms = exec->due_ms = 0;
-    if (etag[0] != '\0' && strcmp(etag, exec->etag) == 0)
+    if (exec->accepted != NULL && strcmp(stable, exec->accepted) == 0)
         return;
-    bool has_succeeded = command_succeeds(exec->command, peers);
-    snprintf(exec->etag, sizeof exec->etag, "%s", has_succeeded ? etag : "");
+    auto_free char *input = watch_input_of(peers, true);
+    bool has_succeeded = command_succeeds(exec->command, input);
+    free(exec->accepted);
+    exec->accepted = has_succeeded ? memory_own(strdup(stable)) : NULL;
     exec->retry_ms = has_succeeded ? 0 : exec->retry_ms == 0 ? RETRY_LEAST_MS : 2 * exec->retry_ms;
     if (exec->retry_ms > RETRY_MOST_MS)
         exec->retry_ms = RETRY_MOST_MS;
@@ -202,12 +178,15 @@ bool watch_exec_step(struct watch_exec *exec, const char *url)
     auto_free char *text = list.text;
     const char *fault = list_fault(url, &list);
     if (fault == NULL)
-        fault = node_fault(exec, status);
+        fault = node_fault(status);
     json_auto_t *parsed = fault == NULL ? json_text_read(text, 0) : NULL;
-    if (json_is_array(json_object_get(parsed, "peers"))) {
+    /* Behind a load balancer, an older node may have responded, and ignored the filter. */
+    if (parsed != NULL && exec->is_serving && !json_is_true(json_object_get(parsed, "complete")))
+        fault = "it is still syncing, or too old for --serving";
+    if (fault == NULL && json_is_array(json_object_get(parsed, "peers"))) {
         auto_free char *peers = memory_own(json_text_member(text, "peers"));
         exec->bad_lists = 0;
-        list_pass(exec, peers, list.etag);
+        list_pass(exec, peers);
         return true;
     }
     exec->due_ms = client_now_ms() + QUIET_MS;

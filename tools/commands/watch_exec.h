@@ -11,13 +11,11 @@ struct watch_exec {
     const struct client *client;
     const char *command;
     char path[REQUEST_PATH_BYTES + 64];
-    char etag[CLIENT_ETAG_BYTES]; /* of the list that the command has last accepted, or "" */
-    long changed_ms;              /* time of the first change that the command has not seen, or 0 */
-    long due_ms;                  /* time of the next run, or 0 */
-    long retry_ms;                /* delay after the last failed run, or 0 if it succeeded */
-    json_t
-        *homes; /* owned; its keys are the IDs of the live nodes that had peers at the last run */
-    long lacking_ms;    /* since when a node's peers have been missing, or 0 */
+    bool is_serving;
+    char *accepted;     /* owned: the list of the last run if that succeeded, or NULL */
+    long changed_ms;    /* time of the first change that the command has not seen, or 0 */
+    long due_ms;        /* time of the next run, or 0 */
+    long retry_ms;      /* delay after the last failed run, or 0 if it succeeded */
     long probe_ms;      /* earliest time of the next probe */
     unsigned bad_lists; /* consecutive lists from the current node that were not complete */
 };

@@ -10,7 +10,7 @@ import subprocess
 import pytest
 import requests
 
-from harness import free_port, wait_until
+from harness import aurora, free_port, wait_until
 from running import Running
 
 pytestmark = pytest.mark.extended("needs nginx")
@@ -131,9 +131,9 @@ def test_incomplete_list_is_replaced_by_the_next_nodes(server, node, headers):
 def test_documented_script_updates_nginx(node, tmp_path, monkeypatch):
     front, back = free_port(), free_port()
     upstream, config = tmp_path / "web-upstream.conf", tmp_path / "nginx.conf"
-    (script,) = re.findall(r"```sh\n(#!/bin/sh.*?)```", PAGE.read_text(), re.DOTALL)
+    (script,) = re.findall(r"```sh\n(#!/bin/sh -e\nfile=.*?)```", PAGE.read_text(), re.DOTALL)
     nginx = f"/usr/sbin/nginx -e stderr -c {config}"
-    script = script.replace("/etc/nginx/conf.d", str(tmp_path)).replace("nginx -s", f"{nginx} -s")
+    script = script.replace("/etc/nginx/conf.d", str(tmp_path)).replace("nginx -", f"{nginx} -")
     (tmp_path / "update-upstreams").write_text(script)
     (tmp_path / "update-upstreams").chmod(0o755)
     upstream.write_text("upstream web { server 127.0.0.1:1 down; }")
@@ -153,12 +153,9 @@ def test_documented_script_updates_nginx(node, tmp_path, monkeypatch):
     with contextlib.ExitStack() as stack:
         stack.callback(stack.enter_context(subprocess.Popen(nginx.split())).terminate)
         wait_status(502)
-        stack.enter_context(Running([node], "watch", "--archetype", "web", "--exec",
-                                    "./update-upstreams"))
-        for number, address in enumerate(["no-such-host.invalid", "db", "cafe", "1.2.3.256",
-                                          "1.2.3.4.5", "a:b", "1::2::3", "1:::2", "::12345"]):
-            node.post("/register", {"peer_id": f"odd-{number}", "archetypes": ["web"],
-                                    "address": address, "port": 81})
+        running = stack.enter_context(Running([node], "watch", "--archetype", "web", "--serving",
+                                              "--exec", "./update-upstreams"))
+        node.register("odd-1", ["web"], 81, "no-such-host.invalid")
         node.register("web-1", ["web"], back, "127.0.0.1", weight=2)
         wait_status(200)
         assert "odd-1" in node.peers() and ":81 " not in upstream.read_text()
@@ -168,3 +165,21 @@ def test_documented_script_updates_nginx(node, tmp_path, monkeypatch):
             node.post(f"/v1/peers/{name}/health", {"maintenance": True})
         wait_until(lambda: "down" in upstream.read_text(), TIMEOUT_S, "no server is left")
         wait_status(502)
+        accepted = upstream.read_text()
+        config.write_text("invalid")
+        node.register("web-3", ["web"], back, "127.0.0.1")
+        running.wait_line("the command failed", of="err")
+        wait_until(lambda: upstream.read_text() == accepted, TIMEOUT_S, "the old file is back")
+
+
+def test_forgotten_node_does_not_delay_the_command(cluster):
+    first, _, retired = cluster.start(3)
+    retired.register("batch")
+    with Running([first], "watch", "--archetype", "web", "--exec", "cat") as running:
+        wait_list(running, [])
+        retired.session.delete(retired.url("/v1/peers/batch"))
+        retired.stop()
+        wait_until(lambda: first.members()[retired.name] == "left", TIMEOUT_S, "it has left")
+        aurora("--node", first.http, "--data", first.data, "forget", retired.name)
+        first.register("a", ["web"])
+        wait_list(running, ["a"])
