@@ -99,6 +99,10 @@ void barriers_probe(struct barriers *barriers)
 
     if (barriers->store == NULL || waited_ms < DISK_SLOW_MS)
         return;
+    if (store_is_failing(barriers->store)) { /* the store reports that, and its end, by itself */
+        barriers->probe.began_ms = now_ms;
+        return;
+    }
     enum save_state state = barrier_state(barriers, &barriers->probe);
     bool was_slow = now_ms < barriers->slow_until_ms;
     if (state == SAVE_PENDING && store_health(barriers->store) == SAVE_FAILED)
