@@ -34,6 +34,7 @@ enum timer_kind {
     TIMER_COVERED,   /* verifies signatures that a bulk pull has postponed (manifest.c) */
     TIMER_COMPARE,   /* compares logs with another member (sync.c) */
     TIMER_HEAD,      /* signs a new summary (HEAD) of our log (head.c) */
+    TIMER_CHECKER,   /* starts the health checks that are due (checker.c) */
     TIMER_LEASE,     /* ends leases that were not renewed (lease.c) */
     TIMER_ORPHANS,   /* hides or drops the records of a home node that is gone (orphans.c) */
     TIMER_FLOOR,     /* forgets old deletes (deletes.c) */

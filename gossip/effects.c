@@ -4,6 +4,7 @@
 #include "gossip/effects.h"
 
 #include "gossip/bodies.h"
+#include "gossip/health/checker.h"
 #include "gossip/lease/batch.h"
 #include "gossip/lease/reissue.h"
 #include "gossip/lease/resolve.h"
@@ -77,6 +78,7 @@ void effects_run(struct gossip *g)
             sync_operation_seen(g);
             break;
         case NOTICE_FLOW: batch_on_room(g); break;
+        case NOTICE_PEER: checker_on_peer(g, notice.statement, notice.number != 0); break;
         case NOTICE_CONFLICT: resolve_on_conflict(g, notice.statement); break;
         }
         blob_release(notice.statement);

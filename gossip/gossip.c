@@ -10,6 +10,7 @@
 #include "gossip/core/signing.h"
 #include "gossip/groups/presence.h"
 #include "gossip/groups/publish.h"
+#include "gossip/health/checker.h"
 #include "gossip/host_note.h"
 #include "gossip/inbox.h"
 #include "gossip/lease/batch.h"
@@ -34,7 +35,8 @@
 #include "gossip/state.h"
 
 /* How long a leaving node keeps running, so that its LEFT statement can spread and be resent. */
-#define LEAVE_MS 500
+#define LEAVE_MS     500
+#define TRIAL_PLACES 256 /* the default of gossip_config.trial_places */
 
 void gossip_config_defaults(struct gossip_config *config)
 {
@@ -54,6 +56,9 @@ void gossip_config_defaults(struct gossip_config *config)
     config->has_seed_names = false;
     config->forget_after_s = 0;
     config->forward_timeout_ms = FORWARD_TIMEOUT_MS;
+    config->check_places = 0;
+    config->trial_places = TRIAL_PLACES;
+    config->takes_over_checks = false;
     config->records_max = RECORDS_MAX;
     config->deletions_max = DELETIONS_MAX;
     config->records_per_home_max = RECORDS_PER_HOME_MAX;
@@ -143,6 +148,7 @@ struct gossip *gossip_new(const struct gossip_config *config, struct gossip_time
     lease_init(g);
     forward_init(g);
     confirm_init(g);
+    checker_init(g);
     event_status_soon(g);
     join_init(g, config);
     effects_run(g);
@@ -153,6 +159,7 @@ void gossip_free(struct gossip *g)
 {
     if (g == NULL)
         return;
+    checker_free(g);
     groups_free(g);
     sending_free_all(g);
     arrival_free_all(g);
@@ -263,7 +270,12 @@ static void fire(struct gossip *g, struct timer *timer)
     case TIMER_COVERED: manifest_on_timer(g); break;
     case TIMER_COMPARE: sync_first_on_timer(g); break;
     case TIMER_HEAD: head_on_timer(g); break;
-    case TIMER_LEASE: lease_on_timer(g, TIMER_OWNER(timer, struct lease, timer)); break;
+    case TIMER_CHECKER: checker_on_timer(g); break;
+    case TIMER_LEASE: {
+        struct lease *lease = TIMER_OWNER(timer, struct lease, timer);
+        lease_on_timer(g, lease, checker_is_overdue(g, lease->peer));
+        break;
+    }
     case TIMER_MOVED: resolve_on_lease_timer(g, TIMER_OWNER(timer, struct lease, moved)); break;
     case TIMER_COPIES: copies_step(g); break;
     case TIMER_DELETIONS: resolve_on_deletions_timer(g); break;
@@ -378,6 +390,8 @@ void gossip_command(struct gossip *g, struct gossip_time now,
         case GOSSIP_COUNT: publish_count(g, command->request, &command->group); break;
         case GOSSIP_TELL_HOST: host_note_send(g, command->request, &command->note); break;
         case GOSSIP_OBSERVE: observe_enter(g, &command->seen); break;
+        case GOSSIP_CHECK_RESULT: checker_on_result(g, &command->check); break;
+        case GOSSIP_RELOCATE: observe_relocation(g, &command->relocation); break;
         case GOSSIP_CONFIRM: confirm_peer(g, command); break;
         }
         effects_run(g);

@@ -19,6 +19,8 @@
 #include "gossip/core/letter.h"
 #include "gossip/core/request.h"
 #include "gossip/core/stats.h"
+#include "gossip/health/grade.h"
+#include "gossip/health/placement.h"
 #include "gossip/lease/permit.h"
 #include "gossip/records/view_digest.h"
 #include "gossip/wire/blob.h"

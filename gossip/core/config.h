@@ -91,6 +91,10 @@ struct gossip_config {
     uint64_t old_member_forget_ms;
     uint32_t join_alone_ms;
     uint32_t forward_timeout_ms;
+    /* How many health checks of its own peers the host program runs at a time, or 0 for none, and
+     * how many first and repeated trials of other nodes' checks. */
+    uint32_t check_places, trial_places;
+    bool takes_over_checks; /* only for a cluster whose members are trusted */
     uint32_t records_max;
     uint32_t deletions_max;
     uint32_t records_per_home_max;

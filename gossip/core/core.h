@@ -54,6 +54,7 @@ struct gossip {
     struct letters *letters;
     struct streams *streams;
     struct groups *groups;
+    struct checker *checker; /* NULL if the host program runs no health checks */
 
     struct gossip_stats stats;
     struct policy policy;

@@ -81,10 +81,13 @@ enum gossip_event_kind {
     /* A visible peer's home node is gone, so its saved copy is needed only for `keep_ms`. If that
      * is 0, the home node is back. */
     GOSSIP_EVENT_ORPHAN,
-    /* This node has a lease whose record is not the winner. The host program must save it, and
-     * may take the peer back if another node has taken over its check. */
+    /* This node has a lease whose record is not the winner. The host program must save it. */
     GOSSIP_EVENT_STANDBY,
     GOSSIP_EVENT_BARRIER, /* the host program must call gossip_barrier_done */
+    /* The host program must close its connection for a peer's health check, if it has one, run the
+     * check, and send GOSSIP_CHECK_RESULT. */
+    GOSSIP_EVENT_CHECK,
+    GOSSIP_EVENT_BACKLOG, /* the number of overdue health checks has changed */
 };
 
 enum gossip_conflict {
@@ -193,6 +196,16 @@ struct gossip_event {
         struct {
             uint64_t tag;
         } narrow;
+        struct {
+            struct blob *record;
+            uint64_t number;     /* identifies this run; if 0, only close the connection */
+            uint32_t connect_ms; /* the check is silent unless it connects within this time */
+            bool is_trial;       /* the check is another node's, so placement_is_shared must hold */
+        } check;
+        struct {
+            uint32_t overdue, running;
+            bool has_grown;
+        } backlog;
         struct gossip_reply reply;
         struct gossip_barrier barrier;
         struct {

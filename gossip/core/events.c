@@ -78,6 +78,7 @@ static struct blob *event_blob(const struct gossip_event *event)
     case GOSSIP_EVENT_DELETION:
     case GOSSIP_EVENT_ORPHAN: return event->kept.statement;
     case GOSSIP_EVENT_CONFLICT: return event->conflict.alive;
+    case GOSSIP_EVENT_CHECK: return event->check.record;
     case GOSSIP_EVENT_REPLY: return event->reply.record;
     default: return NULL;
     }

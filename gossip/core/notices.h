@@ -34,6 +34,9 @@ enum notice_kind {
     /* --- Queued by gossip/records --- */
     /* The conflict rules may require this node to act. `statement` is an operation on the peer. */
     NOTICE_CONFLICT,
+    /* The record `statement` was shown, hidden or orphaned. `number` is 1 if it is a registration
+     * that was not shown before. Queued only if the host program runs health checks. */
+    NOTICE_PEER,
 };
 
 struct notice {

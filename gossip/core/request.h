@@ -75,16 +75,32 @@ struct gossip_write {
     uint64_t wall_ms; /* when that node passed it on, or 0 if unknown */
 };
 
-/* An observation of the host program about a peer, such as the result of a health
- * check. At most OBSERVED_MAX_BYTES long. The core adds it to the peer's record, so that all nodes
+/* An observation of the host program about a peer, such as how well its jobs
+ * went. At most OBSERVED_MAX_BYTES long. The core adds it to the peer's record, so that all nodes
  * receive it, unless the record has been replaced in the meantime. */
 struct gossip_observed {
     struct span peer_id, text;
-    uint64_t version; /* version of the record that the observation is about */
-    /* If not 0, the home node of that record. This node adopts the peer from it. */
-    uint64_t adopts_from;
+    uint64_t version;          /* version of the record that the observation is about */
     bool is_write;             /* true if a client has requested the change (conflict.h) */
     struct gossip_write write; /* only if `is_write` is set */
+};
+
+/* The result of a GOSSIP_EVENT_CHECK. If the check has left its connection open, the host program
+ * sends the result again when that closes. */
+struct gossip_check_result {
+    struct span peer_id;
+    uint64_t number;
+    unsigned result; /* enum health_result; SEEN_NOTHING if the check could not run */
+    bool has_connected;
+};
+
+/* A new choice of gossip/health/placement.h for a peer on this node's machine. */
+struct gossip_relocation {
+    struct span peer_id;
+    uint64_t seq; /* of the record for which it was made */
+    struct span address;
+    struct addr target;
+    bool is_pinned;
 };
 
 /* A letter from one peer to another, with any content of up to LETTER_MAX_BYTES. The host program
@@ -138,10 +154,12 @@ enum gossip_command_kind {
     /* Sends a message to another node's host program. GOSSIP_EVENT_NOTE reports losses. If
      * `request` is not 0, a reply follows once the message has been delivered or abandoned. */
     GOSSIP_TELL_HOST,
-    GOSSIP_OBSERVE, /* adds a health check's result to a peer's record; there is no reply */
+    GOSSIP_OBSERVE, /* adds an observation to a peer's record; there is no reply */
     GOSSIP_CONFIRM, /* replies once the current state of a peer is confirmed */
     /* Replies once this node knows whether a peer exists. Uses only `to_home.peer_id`. */
     GOSSIP_LOOK_UP,
+    GOSSIP_CHECK_RESULT, /* there is no reply */
+    GOSSIP_RELOCATE,     /* there is no reply */
 };
 
 /* What a write waits for. Other values are a number of nodes, including this one. */
@@ -171,6 +189,8 @@ struct gossip_command {
         struct gossip_note note;                        /* for GOSSIP_TELL_HOST */
         struct gossip_observed seen;                    /* for GOSSIP_OBSERVE */
         struct span peer_id;                            /* for GOSSIP_CONFIRM */
+        struct gossip_check_result check;               /* for GOSSIP_CHECK_RESULT */
+        struct gossip_relocation relocation;            /* for GOSSIP_RELOCATE */
     };
     uint32_t wait; /* for registrations, deregistrations, reports and GOSSIP_CONFIRM */
     /* The client had closed its side of the connection when the host read this request. */

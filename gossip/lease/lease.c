@@ -336,10 +336,11 @@ static uint64_t postponement_ms(const struct gossip *g, const struct lease *leas
     return grace_ms < LOST_POSTPONE_MS ? grace_ms : LOST_POSTPONE_MS;
 }
 
-void lease_on_timer(struct gossip *g, struct lease *lease)
+void lease_on_timer(struct gossip *g, struct lease *lease, bool awaits_check)
 {
     uint64_t most_ms = lease->ttl_s * 1000ull + postponement_ms(g, lease);
-    if ((int64_t)(g->now.mono_ms + POSTPONE_MS) <= lease->heartbeat_ms + (int64_t)most_ms)
+    if (awaits_check ||
+        (int64_t)(g->now.mono_ms + POSTPONE_MS) <= lease->heartbeat_ms + (int64_t)most_ms)
         timer_set(&g->timers, &lease->timer, TIMER_LEASE, g->now.mono_ms + POSTPONE_MS);
     else
         lease_end(g, lease, DELETE_EXPIRED);

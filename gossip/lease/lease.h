@@ -111,7 +111,8 @@ void lease_farewell(struct gossip *, struct peer *, const struct command *, stru
  * RESULT_OK, RESULT_WRONG_TOKEN or RESULT_TOKEN_NEEDED. */
 enum gossip_result lease_token_check(const struct record *, const uint8_t *token_hash,
                                      bool is_needed);
-void lease_on_timer(struct gossip *, struct lease *);
+/* Ends the lease, unless its health check is overdue or heartbeats may have been missed. */
+void lease_on_timer(struct gossip *, struct lease *, bool awaits_check);
 /* Call this after the process was paused for `ms`. Extends the leases that clients could not renew
  * in the meantime. */
 void lease_on_stall(struct gossip *, uint64_t ms);

@@ -11,6 +11,7 @@
 #include "gossip/records/conflict.h"
 #include "gossip/records/sync.h"
 #include "gossip/wire/health_data.h"
+#include "gossip/wire/peer_health.h"
 
 /* Unless an older node has passed on a report, the seq stays the same. With a higher one, the
  * record would override changes that the client is making on another node. Returns false if the
@@ -39,32 +40,43 @@ static void observe_at_home(struct gossip *g, struct peer *peer, const struct go
         (void)lease_update(g, peer_lease(g, peer), &record);
 }
 
-/* An adoption is not a write, so it cannot override what a client does on another node. */
-static void observe_by_takeover(struct gossip *g, struct peer *peer,
-                                const struct gossip_observed *seen)
-{
-    uint8_t tail[STATEMENT_MAX_BYTES];
-    struct record record;
-    if (peer == NULL || !peer_is_visible(g, peer) || peer_winner(g, peer)->is_newer)
-        return;
-    statement_record_of(peer_winner(g, peer)->blob, &record);
-    if (record.home != seen->adopts_from || !record_change(g, peer, seen, &record, tail))
-        return;
-    record.home = g->tag;
-    record.seq = conflict_adoption_seq(record.seq);
-    (void)adopt_with(g, peer, &record);
-}
-
 void observe_enter(struct gossip *g, const struct gossip_observed *seen)
 {
     struct peer *peer = registry_peer(g, seen->peer_id);
     assert(seen->text.len <= OBSERVED_MAX_BYTES);
     if (g->is_leaving || g->is_stopped || !g->sync->is_first_done)
         return;
-    if (seen->adopts_from != 0)
-        observe_by_takeover(g, peer, seen);
+    observe_at_home(g, peer, seen);
+}
+
+void observe_relocation(struct gossip *g, const struct gossip_relocation *relocation)
+{
+    uint8_t data[OBSERVED_MAX_BYTES], tail[STATEMENT_MAX_BYTES];
+    struct peer *peer = registry_peer(g, relocation->peer_id);
+    struct record record;
+    struct health health;
+    if (g->is_leaving || g->is_stopped || !g->sync->is_first_done || peer == NULL ||
+        !peer_is_visible(g, peer))
+        return;
+    statement_record_of(peer_winner(g, peer)->blob, &record);
+    (void)health_read(&record, &health);
+    if (record.seq != relocation->seq || health.sight == SEEN_REPLACED)
+        return;
+    if (!addr_equal(&health.at, &relocation->target)) { /* the peer is new at that address */
+        health.at = relocation->target;
+        health.sight = SEEN_NOTHING;
+        health.since_ms = record.registered_at_ms = g->now.wall_ms;
+    }
+    health.by = record.home = g->tag;
+    health.check = CHECK_OWN;
+    record.peer.address = relocation->address;
+    record.peer.placement.is_pinned = relocation->is_pinned;
+    record.seq = conflict_automatic_seq(g, record.seq);
+    statement_observe(&record, health_write(&health, data), tail, sizeof tail);
+    if (entry_log(g, peer_winner(g, peer)) == g->registry->own)
+        (void)lease_update(g, peer_lease(g, peer), &record);
     else
-        observe_at_home(g, peer, seen);
+        (void)adopt_with(g, peer, &record);
 }
 
 /* --- A client's report --- */

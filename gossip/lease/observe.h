@@ -7,8 +7,10 @@
 struct gossip;
 struct peer;
 
-/* Handles GOSSIP_OBSERVE. On the peer's home node, this does not extend the lease. Any other node
- * adopts the peer if it is told to. */
+/* Handles GOSSIP_RELOCATE. Like any registration that a node makes by itself, this cannot override
+ * a client's write. */
+void observe_relocation(struct gossip *, const struct gossip_relocation *);
+/* Handles GOSSIP_OBSERVE on the peer's home node. This does not extend the lease. */
 void observe_enter(struct gossip *, const struct gossip_observed *);
 /* Carries out a COMMAND_REPORT on the peer's winning record, and adopts the peer if that is another
  * node's. Sets the reply's result and record. */

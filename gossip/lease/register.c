@@ -91,7 +91,10 @@ static void issue_fill(const struct gossip *g, const struct peer *peer,
     issue->runs_ms = record->peer.ttl_s * 1000ull;
     issue->heartbeat_ms = (int64_t)g->now.mono_ms;
     issue->client = registration->client;
-    issue->slack_bytes = RECORD_SLACK_BYTES;
+    record->peer.placement.is_connected = registration->conn_set != 0;
+    /* The placement is not the client's, so it does not count towards the size limit. */
+    issue->slack_bytes =
+        RECORD_SLACK_BYTES - (record->peer.placement.origin != 0 ? PLACEMENT_BYTES : 0);
 }
 
 /* A registration that is being processed, with its reply and the new record. */
@@ -202,6 +205,8 @@ static bool entrant_check(struct gossip *g, struct entrant *entrant, size_t othe
     if (known != NULL && peer->is_leased &&
         entry_log(g, peer_winner(g, peer)) == g->registry->own &&
         peer_description_is_same(&known->peer, fresh) && is_same_token(known, registration) &&
+        known->peer.placement.is_chosen == fresh->placement.is_chosen &&
+        known->peer.placement.is_pinned == fresh->placement.is_pinned &&
         span_equal(statement_observed(known), statement_observed(&entrant->issue.record))) {
         lease_heartbeat(g, peer, &(struct command){0}, reply);
         entrant->is_repeat = !registration->is_automatic;

@@ -21,6 +21,7 @@
 #include "gossip/records/operation.h"
 #include "gossip/records/sync.h"
 #include "gossip/records/sync_first.h"
+#include "gossip/wire/peer_health.h"
 
 /* How many leases to sign at a time. Each takes about 30 microseconds. Signing 200,000 in one go
  * would block this node for seconds, and others would suspect it. */
@@ -291,6 +292,23 @@ static void keep_expiry(struct gossip *g, const struct restored_lease *lease, ui
                                          .kept = {blob_retain(winner->blob), (uint64_t)left_ms}});
 }
 
+/* Nobody could check the peer while this node was down, so a lease with a check does not expire in
+ * that time. It loses its result, which is too old to trust. Returns its remaining time, or 0. */
+static uint64_t revive_checked(const struct gossip *g, struct record *record,
+                               uint8_t tail[STATEMENT_MAX_BYTES])
+{
+    uint8_t data[OBSERVED_MAX_BYTES];
+    struct health health;
+    if (g->config.check_places == 0 || !health_read(record, &health) ||
+        health.at.family == ADDR_NONE || health_is_paused(&health) || health.sight == SEEN_REPLACED)
+        return 0;
+    health.sight = SEEN_NOTHING;
+    health.since_ms =
+        g->now.wall_ms > record->registered_at_ms ? g->now.wall_ms : record->registered_at_ms + 1;
+    statement_observe(record, health_write(&health, data), tail, STATEMENT_MAX_BYTES);
+    return record->peer.ttl_s * UINT64_C(1000) / RENEW_DIVISOR;
+}
+
 /* Signs the lease again if it is still valid. The seq stays the same, because with a higher one,
  * the record would override changes that the client is making on another node. */
 static void reissue_own(struct gossip *g, struct restored_lease *lease, struct losing_lease *saved)
@@ -303,6 +321,9 @@ static void reissue_own(struct gossip *g, struct restored_lease *lease, struct l
                        (peer->is_leased || (!copies_has_lost_reports(g, peer, record) &&
                                             conflict_judge(g, peer, saved) == CONFLICT_END));
     uint64_t runs_ms = remaining_ms(g, record, lease);
+    uint8_t tail[STATEMENT_MAX_BYTES];
+    if (runs_ms == 0)
+        runs_ms = revive_checked(g, record, tail);
     if (is_outdated)
         report_superseded(g, lease);
     else if (runs_ms > 0)

@@ -83,10 +83,18 @@ static void lease_resolve(struct gossip *g, struct lease *lease, bool may_end)
         lease_end(g, lease, DELETE_MOVED);
         return;
     }
+    /* No client holds the lease of a takeover, so it must not outlast the winner's. */
+    if (may_end && health_data_is_taken_over(&losing.record) &&
+        entry_log(g, peer_winner(g, lease->peer))->home_state.is == HOME_PRESENT) {
+        lease_end(g, lease, DELETE_EXPIRED);
+        return;
+    }
     if (verdict == CONFLICT_STANDBY)
         take_newer_reports(g, lease);
-    if (verdict == CONFLICT_STANDBY && losing.may_reclaim)
+    if (verdict == CONFLICT_STANDBY && losing.may_reclaim) {
         lease_report_standby(g, lease);
+        registry_notice_peer(g, own, false);
+    }
     if (verdict == CONFLICT_END)
         announce_end(g, lease);
     conn_sets_free(lease); /* their farewells go to the winner's home node */

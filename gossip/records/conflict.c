@@ -10,6 +10,7 @@
 #include "gossip/membership/versions.h"
 #include "gossip/records/registry.h"
 #include "gossip/wire/health_data.h"
+#include "gossip/wire/peer_health.h"
 
 enum { TURN_ENDED = 0, TURN_STANDBY, TURN_FIRST };
 /* A lower seq counts milliseconds. They reach this value in the year 37,000, and stamps did in
@@ -303,7 +304,12 @@ struct deletion conflict_deregistration(const struct gossip *g, const struct pee
 {
     const struct entry *winner = peer_winner(g, peer);
     struct deletion deletion = deletion_over(g, winner, seq, DELETE_DEREGISTERED);
+    struct record record;
     if (entry_log(g, winner) != g->registry->own) /* the home node did not respond */
+        deletion.ttl_s = PEER_TTL_MAX_S;
+    /* A node that is down may have saved the check, and will run it again however late it is. */
+    if (g->members->counts[MEMBER_ALIVE] < g->members->count &&
+        statement_read_record(blob_span(winner->blob), &record) && health_is_node_managed(&record))
         deletion.ttl_s = PEER_TTL_MAX_S;
     return deletion;
 }
@@ -437,7 +443,10 @@ bool conflict_standby_has_ended(const struct gossip *g, const struct entry *own_
 {
     struct statement_order order = entry_order(own_record);
     const struct entry *entry;
-    if (!is_stamped(order.seq) || order.seq != conflict_standby_seq(order.seq))
+    struct record record;
+    statement_record_of(own_record->blob, &record);
+    if (!is_stamped(order.seq) ||
+        (order.seq != conflict_standby_seq(order.seq) && !health_data_is_taken_over(&record)))
         return false;
     PEER_FOREACH(entry, g, entry_peer(g, own_record))
         if (is_deregistration(entry) && entry_order(entry).seq == end_seq(&order))

@@ -23,7 +23,7 @@
  *     list, any node writes it again.
  *  7. Adoption pauses a health check. The node that was running it takes the peer back with the
  *     winner's content and the next turn, unless the peer has been registered again. If the winner
- *     runs the check anyway, that node stands by, and its host program decides.
+ *     runs the check anyway, that node stands by, until a trial succeeds (health/check.h).
  *
  * Nodes older than STAMPS_VERSION count seq in milliseconds. While one of them is a member, new
  * peers do the same, because that node's writes would otherwise always lose. While one is older
@@ -113,5 +113,6 @@ enum conflict_verdict {
 /* After CONFLICT_REWRITE, `record` may point into the winner. */
 enum conflict_verdict conflict_judge(const struct gossip *, const struct peer *,
                                      struct losing_lease *);
-/* Returns true if our record is a standby of rule 4 whose peer has closed its last connection. */
+/* Returns true if our record is a standby of rule 4 or 7 whose peer has closed its last connection.
+ */
 bool conflict_standby_has_ended(const struct gossip *, const struct entry *own_record);

@@ -113,10 +113,8 @@ static void timer_restart(struct gossip *g, struct log *log)
 {
     assert(log->home_state.is == HOME_GONE);
     log->home_state.looked = 0;
-    if (log->live_count > 0 && !log_is_ended(log))
+    if (log->live_count > 0)
         home_state_timer_at(g, log, (int64_t)g->now.mono_ms);
-    else if (log->live_count > 0)
-        home_state_timer_at(g, log, home_state_grace_end(g, log, log->home_state.ttl_min_s));
     else
         home_state_log_settle(g, log);
 }

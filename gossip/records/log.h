@@ -27,7 +27,7 @@ struct verified;
 struct buffered_batch; /* a batch that arrived out of order (reorder.c) */
 
 /* Enough for 67 million logs, which would take more than 20 GB. */
-#define LOG_REFERENCE_BITS 26
+#define LOG_REFERENCE_BITS 25
 #define LOG_REFERENCE_MAX  ((1u << LOG_REFERENCE_BITS) - 1)
 
 /* The latest operation on a peer in one log. It belongs to the log and is also in the peer's list
@@ -59,6 +59,7 @@ struct entry {
     /* True if the latest reset (copy of the whole log) contained this operation. Records that are
      * missing from a reset are dropped. */
     uint32_t is_in_reset : 1;
+    uint32_t awaits_trial : 1; /* this node has yet to try the record's health check (checker.c) */
 };
 
 static inline struct statement_order entry_order(const struct entry *entry)

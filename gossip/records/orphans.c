@@ -15,6 +15,7 @@
 #include <assert.h>
 
 #include "gossip/core/core.h"
+#include "gossip/membership/health.h"
 #include "gossip/membership/members.h"
 #include "gossip/records/deletes.h"
 #include "gossip/records/entries.h"
@@ -24,11 +25,25 @@
 #include "gossip/records/registry.h"
 #include "gossip/records/repair.h"
 #include "gossip/records/sync.h"
+#include "gossip/wire/peer_health.h"
 
 /* The peers of a large home node are processed a few at a time, with pauses of 1 ms. Otherwise, the
  * death of such a home would delay our probes. */
 #define STEP_ENTRIES 256
 #define STEP_MS      1
+#define HOLD_MS      1000 /* how often to look at an orphan whose end is postponed */
+
+/* Returns true if the orphan has a check that this node has yet to try, or that its home node may
+ * well be running, because it is this node that is cut off. */
+static bool orphan_is_held(const struct gossip *g, const struct log *log, const struct entry *entry)
+{
+    struct record record;
+    if (!entry->is_shown || g->config.check_places == 0)
+        return false;
+    statement_record_of(entry->blob, &record);
+    return entry->awaits_trial ||
+           (g->health->is_cut_off && !log_is_over(log) && health_is_node_managed(&record));
+}
 
 /* Hides or drops an orphan (a peer whose home node is gone) if it is time to do so. Returns the
  * time at which to check it again, or INT64_MAX if it was dropped. */
@@ -38,6 +53,8 @@ static int64_t entry_step(struct gossip *g, struct log *log, struct entry *entry
     int64_t gone = home_state_ttl_end(log, ttl_s) + delay_ms;
     int64_t hidden = home_state_grace_end(g, log, ttl_s) + delay_ms;
     int64_t now = (int64_t)g->now.mono_ms;
+    if (now >= hidden && orphan_is_held(g, log, entry))
+        return now + HOLD_MS;
     if (now >= gone) {
         deletes_drop_record(g, entry, PEER_DOWN_ORPHAN_GRACE);
         log->home_state.has_dropped = true;
@@ -76,8 +93,11 @@ static bool pass_step(struct gossip *g, struct log *log)
             continue;
         uint32_t ttl_s = entry_order(entry).ttl_s;
         int64_t due = entry_step(g, log, entry, ttl_s);
-        if (must_save && state->looked > state->saved && due != INT64_MAX && !entry->is_hidden) {
-            orphan_save(g, entry, (uint64_t)due - g->now.mono_ms);
+        if (state->looked > state->saved && due != INT64_MAX && !entry->is_hidden) {
+            if (must_save)
+                orphan_save(g, entry, (uint64_t)due - g->now.mono_ms);
+            if (entry->is_shown)
+                registry_notice_peer(g, entry, false);
             state->saved = state->looked;
         }
         if (due < state->due)

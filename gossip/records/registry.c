@@ -169,6 +169,14 @@ static void notice_conflict(struct gossip *g, const struct entry *entry)
                  (struct notice){.kind = NOTICE_CONFLICT, .statement = blob_retain(entry->blob)});
 }
 
+void registry_notice_peer(struct gossip *g, const struct entry *record, bool is_new)
+{
+    if (g->config.check_places > 0)
+        notice_leave(g, (struct notice){.kind = NOTICE_PEER,
+                                        .number = is_new,
+                                        .statement = blob_retain(record->blob)});
+}
+
 void registry_check_deletion(struct gossip *g, const struct peer *peer)
 {
     struct deletion deletion;
@@ -201,6 +209,12 @@ static void peer_reelect(struct gossip *g, struct peer *peer, const struct entry
             peer_show(g, winner, was_shown, runs_ms);
         else if (was_shown)
             entry_report(g, GOSSIP_EVENT_PEER_DOWN, before, digest, reason, 0);
+        if (is_shown)
+            registry_notice_peer(g, winner,
+                                 !was_shown || entry_order(before).registered_at_ms !=
+                                                   entry_order(winner).registered_at_ms);
+        else if (was_shown)
+            registry_notice_peer(g, before, false);
     }
     assert(peer_is_visible(g, peer) == is_shown);
     if (winner != before && winner != NULL && peer->is_leased)

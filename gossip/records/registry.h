@@ -78,3 +78,5 @@ static inline size_t registry_held(const struct registry *registry)
 /* Schedules the next check for old deletes (deletes.c), if none is scheduled yet. */
 void registry_forget_later(struct gossip *);
 void registry_entry_hide(struct gossip *, struct entry *, bool is_hidden);
+/* Queues a NOTICE_PEER. */
+void registry_notice_peer(struct gossip *, const struct entry *record, bool is_new);

@@ -411,6 +411,36 @@ struct span health_write(const struct health *health, uint8_t room[OBSERVED_MAX_
     return span_of(room, len + target_write(health, writes_options, room + len));
 }
 
+#define DEFAULT_INTERVAL_MS 5000
+#define DEFAULT_TIMEOUT_MS  2000 /* a slower peer is useless to clients */
+#define FAILING_MIN_MS      3000
+
+uint32_t health_check_interval_ms(const struct health *health)
+{
+    return health->interval_s > 0 ? health->interval_s * 1000u : DEFAULT_INTERVAL_MS;
+}
+
+uint32_t health_check_timeout_ms(const struct health *health)
+{
+    return health->timeout_s > 0 ? health->timeout_s * 1000u : DEFAULT_TIMEOUT_MS;
+}
+
+bool health_check_can_move(const struct record *record, const struct health *health)
+{
+    return addr_is_routable(&health->at) && !record->peer.placement.is_pinned &&
+           !health->has_own_ca;
+}
+
+bool health_set_result(struct health *health, unsigned result, uint64_t wall_ms)
+{
+    if (health_state_of(health->sight) == HEALTH_UNHEALTHY && result != SEEN_REPLACED &&
+        wall_ms - health->since_ms < FAILING_MIN_MS)
+        return false;
+    health->sight = result;
+    health->since_ms = wall_ms;
+    return true;
+}
+
 bool health_is_same_check(const struct health *a, const struct health *b)
 {
     return addr_equal(&a->at, &b->at) && span_equal(a->path, b->path) &&

@@ -37,7 +37,7 @@ enum health_result {
  * another node has accepted the check or declares the static service, and may take it back. */
 enum check_state {
     CHECK_OWN = 0,
-    CHECK_TAKEN_OVER, /* it runs the check anyway (takeover.h) */
+    CHECK_TAKEN_OVER, /* it runs the check anyway (gossip/health/check.h) */
     /* Nothing has shown that the peer is alive since the adoption. An operator's report also adopts
      * a peer, which may have died together with its home node. */
     CHECK_PAUSED,
@@ -102,6 +102,13 @@ bool health_of_seen(struct span seen, uint64_t by, struct health *);
  * beside a long path. Shortens the report's reason to the room that is left. */
 struct span health_write(const struct health *, uint8_t room[OBSERVED_MAX_BYTES]);
 
+uint32_t health_check_interval_ms(const struct health *);
+uint32_t health_check_timeout_ms(const struct health *);
+/* Returns true if other nodes than the one that accepted the check may run it. */
+bool health_check_can_move(const struct record *, const struct health *);
+/* Changes the result. Returns false if it is too early for that: to avoid flapping, a failing peer
+ * keeps its result for a few seconds. */
+bool health_set_result(struct health *, unsigned result, uint64_t wall_ms);
 /* Returns true if both send the same request to the same address. */
 bool health_is_same_check(const struct health *, const struct health *);
 /* Returns true if the peer has a check or is a static service, so that a node keeps it listed. */

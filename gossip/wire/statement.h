@@ -127,6 +127,19 @@ struct accusation {
 
 #define PEER_TEXTS 3 /* number of strings in a peer's description, apart from its archetypes */
 
+/* What the node that accepted a registration knows about its address (health/placement.h). */
+struct placement {
+    uint32_t origin : 27;   /* placement_origin of that node, or 0 if there is no placement */
+    uint32_t is_local : 1;  /* the peer is on that node's machine, and registered over loopback */
+    uint32_t is_chosen : 1; /* that node has chosen the address, and may choose again */
+    uint32_t is_pinned : 1; /* no other node may run the check */
+    uint32_t is_connected : 1; /* the client has registered over a connection that it keeps open */
+};
+#define PLACEMENT_BYTES      5
+#define PLACEMENT_ORIGIN_MAX 0x7ffffffu
+/* A macro, so that compilers see that the result fits its field. */
+#define placement_origin(tag) ((uint32_t)((tag) % PLACEMENT_ORIGIN_MAX + 1) & PLACEMENT_ORIGIN_MAX)
+
 /* A peer's description. The spans point into the statement or command that it was read from. */
 struct peer_description {
     union {
@@ -143,6 +156,7 @@ struct peer_description {
     /* The peer's relative share of the traffic, or 0 if it has none, which counts as 1. The peer's
      * signature omits it, because releases before 1.5 could not verify the record otherwise. */
     uint16_t weight;
+    struct placement placement; /* the peer's signature and peer_description_is_same ignore it */
     uint32_t ttl_s;
     /* True if the peer's id is a key ("ed25519:" and 64 hex digits). Such a peer signs its own
      * description, and the fields below are set. */

@@ -158,7 +158,8 @@ static void put_peer_version(struct wire_writer *writer, bool is_signed, uint64_
 
 static void put_record(struct wire_writer *writer, const struct record *record)
 {
-    wire_put_array(writer, 15U + (record->peer.weight > 0) + record->tail_count);
+    struct placement at = record->peer.placement;
+    wire_put_array(writer, 15U + (record->peer.weight > 0) + (at.origin != 0) + record->tail_count);
     wire_put_uint(writer, STATEMENT_RECORD);
     wire_put_uint(writer, record->home);
     wire_put_uint(writer, record->epoch);
@@ -179,6 +180,10 @@ static void put_record(struct wire_writer *writer, const struct record *record)
         wire_put_nil(writer);
     if (record->peer.weight > 0)
         wire_put_uint(writer, record->peer.weight);
+    if (at.origin != 0)
+        wire_put_uint(writer,
+                      1u << 31 | (uint32_t)(at.origin << 4 | at.is_connected << 3 |
+                                            at.is_pinned << 2 | at.is_chosen << 1 | at.is_local));
     wire_put_encoded(writer, record->tail);
 }
 

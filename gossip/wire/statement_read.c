@@ -262,6 +262,20 @@ static void read_weight(struct body *body, struct peer_description *peer)
     body->unknown--;
 }
 
+/* Reads the placement, if the next element is one: a number with 32 bits, of which the highest is
+ * set. */
+static void read_placement(struct body *body, struct placement *placement)
+{
+    struct cursor next = body->cursor;
+    uint64_t bits = body->unknown > 0 ? cursor_uint(&next) : 0;
+    if (bits >> 31 != 1 || (bits >> 4 & PLACEMENT_ORIGIN_MAX) == 0)
+        return;
+    *placement = (struct placement){bits >> 4 & PLACEMENT_ORIGIN_MAX, (bits & 1) != 0,
+                                    (bits & 2) != 0, (bits & 4) != 0, (bits & 8) != 0};
+    body->cursor = next;
+    body->unknown--;
+}
+
 /* Decodes a record, without checking the texts that describe its peer. */
 static bool decode_record(struct span bytes, struct record *record)
 {
@@ -281,6 +295,7 @@ static bool decode_record(struct span bytes, struct record *record)
     record->has_token = body_token_hash(&body, record->token_hash);
     read_peer_signature(&body, &record->peer);
     read_weight(&body, &record->peer);
+    read_placement(&body, &record->peer.placement);
     read_tail(&body, &record->tail, &record->tail_count);
     return body_close(&body);
 }

@@ -235,7 +235,7 @@ static void home_tell(const struct connect *connect, uint64_t node, enum control
 
 /* Returns true if the connection only keeps its peer listed, as that of `aurora run` does, and
  * another node has taken over the peer's check. Taking the peer back would resume the check where
- * it fails. takeover.c brings it back once the service responds here again. */
+ * it fails. The core brings it back once the service responds here again. */
 static bool connect_yields_to_check(const struct connect *connect)
 {
     const struct view_peer *peer =

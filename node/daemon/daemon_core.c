@@ -9,6 +9,8 @@
 #include "node/daemon/app/app.h"
 #include "node/daemon/daemon_parts.h"
 #include "node/daemon/notify.h"
+#include "node/http/http_capacity.h"
+#include "node/http/http_team.h"
 #include "node/storage/statement_file.h"
 #include "node/system/log.h"
 #include "node/system/net.h"
@@ -54,6 +56,10 @@ static void configure_gossip(struct daemon *daemon, struct gossip_config *out)
     out->forward_timeout_ms = config->forward_timeout_ms;
     out->old_member_probe_ms = config->rejoin_interval_ms;
     out->join_alone_ms = config->join_wait_ms;
+    out->check_places = http_team_capacity(daemon->team)->checks;
+    out->trial_places = http_team_capacity(daemon->team)->trials;
+    out->takes_over_checks =
+        config->takes_over_checks && access_has_keys(daemon->http_options.api.access);
 }
 
 static void restore_statement(void *gossip, struct span statement, uint64_t until_wall_ms,

@@ -17,6 +17,7 @@ struct http_capacity {
     uint32_t lingering;
     uint32_t files;     /* maximum number of memfds per thread (answer_file.h) */
     uint32_t checks;    /* maximum number of simultaneous health checks of peers; at least 1 */
+    uint32_t trials;    /* first trials of other nodes' checks, and as many repeated ones */
     uint32_t upstreams; /* maximum number of connections to the HTTP servers behind workers */
     uint32_t channels;  /* maximum number of TCP connections to other nodes, and from them */
 };

@@ -4,6 +4,7 @@
 #include "node/jobs/work.h"
 #include "node/registry/api/api.h"
 #include "node/registry/peers/checks.h"
+#include "node/registry/peers/peer_record.h"
 #include "node/system/clock.h"
 
 /* Updates the peer's record if it disagrees with `is_failing`. Returns false if an update was
@@ -24,7 +25,8 @@ static bool worker_tell(struct api *api, const struct connected_worker *worker, 
     /* The record is about to be rewritten anyway, so add the latest reputation, which explains the
      * change in health, at no extra cost. */
     (void)worker_update_reputation(api, worker, &record, &health.reputation);
-    (void)health_publish(api, &record, &health, is_failing ? SEEN_FAILING : SEEN_NOTHING);
+    if (health_set_result(&health, is_failing ? SEEN_FAILING : SEEN_NOTHING, clock_wall_ms()))
+        (void)peer_record_observe(api, &record, &health, NULL);
     return false;
 }
 

@@ -58,7 +58,8 @@ bool listening_at(uint8_t protocol, const struct addr *addr)
     return is_found;
 }
 
-static bool listening_scan_loopback(uint8_t protocol, uint8_t family, struct addr *out)
+/* Takes the address of a socket with this port, unless that is a wildcard or link-local one. */
+static bool listening_scan(uint8_t protocol, uint8_t family, struct addr *out)
 {
     struct addr addr = {.family = family, .port = out->port};
     int fd = listening_query(protocol, &addr, NLM_F_DUMP);
@@ -73,7 +74,7 @@ static bool listening_scan_loopback(uint8_t protocol, uint8_t family, struct add
              !is_found && NLMSG_OK(at, len) && at->nlmsg_type == SOCK_DIAG_BY_FAMILY;
              at = NLMSG_NEXT(at, len)) {
             memcpy(addr.ip, ((struct inet_diag_msg *)NLMSG_DATA(at))->id.idiag_src, sizeof addr.ip);
-            is_found = net_is_loopback(&addr);
+            is_found = net_is_loopback(&addr) || addr_is_routable(&addr);
         }
     close(fd);
     if (is_found)
@@ -81,8 +82,15 @@ static bool listening_scan_loopback(uint8_t protocol, uint8_t family, struct add
     return is_found;
 }
 
-bool listening_find_loopback(uint8_t protocol, struct addr *addr)
+bool listening_find(uint8_t protocol, struct addr *addr)
 {
-    return listening_at(protocol, addr) || listening_scan_loopback(protocol, ADDR_IPV4, addr) ||
-           listening_scan_loopback(protocol, ADDR_IPV6, addr);
+    for (uint8_t family = ADDR_IPV4; family <= ADDR_IPV6; family += ADDR_IPV6 - ADDR_IPV4) {
+        struct addr loopback = addr_loopback(family, addr->port);
+
+        if (listening_at(protocol, &loopback)) {
+            *addr = loopback;
+            return true;
+        }
+    }
+    return listening_scan(protocol, ADDR_IPV4, addr) || listening_scan(protocol, ADDR_IPV6, addr);
 }

@@ -10,6 +10,5 @@
  * IPPROTO_TCP or IPPROTO_UDP. Sends nothing to that socket, and does not block. Returns false if
  * the kernel lacks sock_diag(7). */
 bool listening_at(uint8_t protocol, const struct addr *);
-/* Like listening_at for a loopback address, but replaces it if the port is open only at another
- * one, such as ::1 or 127.0.1.1. */
-bool listening_find_loopback(uint8_t protocol, struct addr *);
+/* Finds any local address at which the port of `addr` is open. Prefers loopback. */
+bool listening_find(uint8_t protocol, struct addr *addr);

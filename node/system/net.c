@@ -77,20 +77,7 @@ bool net_parse(const char *text, uint16_t default_port, struct addr *addr)
 
 bool net_is_loopback(const struct addr *addr)
 {
-    static const uint8_t ipv6[16] = {[15] = 1};
-
-    return addr->family == ADDR_IPV6 ? memcmp(addr->ip, ipv6, sizeof ipv6) == 0
-                                     : addr->ip[0] == 127;
-}
-
-bool net_is_routable(const struct addr *addr)
-{
-    const uint8_t *ip = addr->ip;
-
-    if (addr->family == ADDR_IPV6) /* global unicast (2000::/3) or unique local (fc00::/7) */
-        return (ip[0] & 0xe0) == 0x20 || (ip[0] & 0xfe) == 0xfc;
-    return addr->family == ADDR_IPV4 && ip[0] != 0 && ip[0] != 127 && ip[0] < 224 &&
-           !(ip[0] == 169 && ip[1] == 254);
+    return addr_is_loopback(addr);
 }
 
 /* If the address is our own, packets to it have the same source address. */

@@ -20,9 +20,6 @@ bool net_parse(const char *text, uint16_t default_port, struct addr *);
 bool net_is_wildcard(const struct addr *);
 /* Returns true for addresses that only this machine can reach. */
 bool net_is_loopback(const struct addr *);
-/* Returns true for a unicast address that means the same on every machine: not a loopback,
- * link-local or unspecified one, nor an IPv4 address in IPv6 form. */
-bool net_is_routable(const struct addr *);
 /* Returns true if the address belongs to this machine. In 127.0.0.0/8, this is only true for
  * 127.0.0.1. */
 bool net_is_own(const struct addr *);

@@ -108,6 +108,8 @@ static size_t command_tail_bytes(const struct gossip_command *command)
     case GOSSIP_PUBLISH: return publication->from.len + publication->text.len;
     case GOSSIP_TELL_HOST: return command->note.text.len;
     case GOSSIP_CONFIRM: return command->peer_id.len;
+    case GOSSIP_CHECK_RESULT: return command->check.peer_id.len;
+    case GOSSIP_RELOCATE: return command->relocation.peer_id.len + command->relocation.address.len;
     case GOSSIP_OBSERVE: return command->seen.peer_id.len + command->seen.text.len;
     case GOSSIP_SET_GROUP:
     case GOSSIP_COUNT: break;
@@ -146,6 +148,11 @@ struct gossip_command *bridge_command_new(struct bridge_end *end,
         break;
     case GOSSIP_TELL_HOST: span_take(&copy->note.text, &tail); break;
     case GOSSIP_CONFIRM: span_take(&copy->peer_id, &tail); break;
+    case GOSSIP_CHECK_RESULT: span_take(&copy->check.peer_id, &tail); break;
+    case GOSSIP_RELOCATE:
+        span_take(&copy->relocation.peer_id, &tail);
+        span_take(&copy->relocation.address, &tail);
+        break;
     case GOSSIP_OBSERVE:
         span_take(&copy->seen.peer_id, &tail);
         span_take(&copy->seen.text, &tail);

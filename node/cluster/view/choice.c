@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* choice.c - the one rule for choosing among peers by their health */
+/* choice.c - applies the grades of gossip/health/grade.h to the peers of a view */
 #include "node/cluster/view/choice.h"
 
 #include <string.h>
@@ -9,12 +9,6 @@
 #include "node/cluster/view/selection.h"
 #include "node/system/clock.h"
 #include "node/system/net.h"
-
-/* The longest time for which a passed check is trusted after its node has stopped. */
-#define RESTART_MAX_MS 10000
-/* How long it is trusted after its node is declared dead, so that the first two nodes have time to
- * take it over. A longer time would send more traffic to services that died with their node. */
-#define TAKEOVER_WAIT_MS 1500
 
 static struct health health_of_peer(const struct view_peer *peer)
 {
@@ -26,41 +20,23 @@ static struct health health_of_peer(const struct view_peer *peer)
     return health;
 }
 
-/* Returns true if an orphan's last check still counts, because another node is about to take it
- * over, or its home node may just be restarting. A restart gets one interval and timeout, which is
- * how long a failure can go unnoticed anyway. */
-static bool is_check_recent(const struct view *view, const struct view_peer *peer)
-{
-    const struct view_home *home = view_home_of(view, peer);
-    int64_t now_ms = (int64_t)clock_mono_ms(), gone_ms = now_ms - home->since_ms;
-    bool may_move = view->expects_takeover && now_ms - home->noticed_ms < TAKEOVER_WAIT_MS;
-    bool may_restart = gone_ms < RESTART_MAX_MS && home->member != NULL &&
-                       (home->member->state == MEMBER_LEFT || home->member->epoch > home->epoch);
-
-    if (!may_move && !may_restart)
-        return false;
-    struct health health = health_of_peer(peer);
-    if (health.at.family == ADDR_NONE || health_is_paused(&health) ||
-        health_state_of(health.sight) != HEALTH_HEALTHY)
-        return false;
-    return (may_move && net_is_routable(&health.at) && !health.has_own_ca) ||
-           (may_restart &&
-            gone_ms < (health.interval_s > 0 ? health.interval_s * 1000 : CHECK_EVERY_MS) +
-                          (health.timeout_s > 0 ? health.timeout_s * 1000 : CHECK_MS));
-}
-
 enum choice_grade choice_grade_of(const struct view *view, const struct view_peer *peer)
 {
-    if (!peer->is_unhealthy && peer->is_pending)
-        return CHOICE_PENDING;
-    if (!peer->is_unhealthy && peer->is_unconfirmed)
-        return CHOICE_ORPHANED;
-    if (!peer->is_unhealthy)
-        return view_peer_is_orphaned(view, peer) && !is_check_recent(view, peer) ? CHOICE_ORPHANED
-                                                                                 : CHOICE_GOOD;
-    struct health health = health_of_peer(peer);
-    return health.report.is_in_maintenance || health.sight == SEEN_REPLACED ? CHOICE_NEVER
-                                                                            : CHOICE_FAILING;
+    bool is_orphaned = view_peer_is_orphaned(view, peer);
+    struct record record;
+
+    if (!peer->is_unhealthy && !peer->is_pending && !peer->is_unconfirmed && !is_orphaned)
+        return CHOICE_GOOD; /* the usual case needs no decoding */
+    const struct view_home *home = view_home_of(view, peer);
+    int64_t now_ms = (int64_t)clock_mono_ms();
+    struct absence absence = {
+        .gone_ms = now_ms - home->since_ms,
+        .noticed_ms = now_ms - home->noticed_ms,
+        .is_restarting = home->member != NULL &&
+                         (home->member->state == MEMBER_LEFT || home->member->epoch > home->epoch),
+        .expects_takeover = view->expects_takeover};
+    statement_record_of(peer->record, &record);
+    return grade_of(&record, is_orphaned ? &absence : NULL);
 }
 
 bool choice_is_other_machine(const struct view_member *member)

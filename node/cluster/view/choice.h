@@ -1,22 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-/* choice.h - the one rule for choosing among peers by their health
- *
- * DNS, /v1/traefik and jobs use only the peers of the best grade that has any, and never one in
- * maintenance. Failing peers are a last resort, because a broken health check must not take down a
- * service that still works. The clients apply the same rule (finding.py, finding.js), except that
- * they demote orphans at once, even if the home node may only be restarting. */
+/* choice.h - applies the grades of gossip/health/grade.h to the peers of a view */
 #pragma once
 
 #include "node/cluster/view/peer_query.h"
 #include "node/cluster/view/view.h"
-
-enum choice_grade {
-    CHOICE_GOOD = 0, /* healthy, or without a check */
-    CHOICE_ORPHANED, /* was good, but its home node is gone, so nothing checks it any more */
-    CHOICE_PENDING,  /* its check has no result yet */
-    CHOICE_FAILING,
-    CHOICE_NEVER, /* in maintenance, or another peer has taken its address */
-};
 
 #define CHOICE_CACHE_QUERIES 64
 

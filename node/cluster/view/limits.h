@@ -25,13 +25,6 @@
 #define WATCH_RING_BYTES_MAX   (32u << 20)
 #define WATCH_FINDINGS         4 /* number of filters whose results are cached for each change */
 
-/* --- Health checks of peers --- */
-
-/* How often a peer's health is checked, and thus how long it takes to notice a dead peer. Peers
- * with a short TTL are checked three times per TTL. */
-#define CHECK_EVERY_MS 5000
-#define CHECK_MS       2000 /* health check timeout; a slower peer is useless to clients */
-
 /* --- Health of services --- */
 
 /* How long a service without peers is listed as an outage. Long enough for an alert to reach

@@ -22,8 +22,6 @@
 #include "node/registry/lists/watch.h"
 #include "node/registry/peers/checks.h"
 #include "node/registry/peers/delayed_removal.h"
-#include "node/registry/peers/peer_record.h"
-#include "node/registry/peers/takeover.h"
 
 static const char stopping[] = "this node is stopping; try another node";
 
@@ -267,14 +265,7 @@ void api_on_event(struct api *api, const struct gossip_event *event)
         on_note(api, event->note.node, event->note.letter);
     if (is_lost)
         ADDONS_CALL(api, on_node_lost, api, event->member.tag, true);
-    if (record != NULL)
-        checks_on_update(api, event, record);
-    if (event->kind == GOSSIP_EVENT_HEARTBEAT && checks_run_here(api))
-        peer_record_on_heartbeat(api, event->heartbeat.record);
-    if (event->kind == GOSSIP_EVENT_HOME)
-        takeover_on_home(api, event);
-    if (event->kind == GOSSIP_EVENT_STANDBY && checks_run_here(api))
-        takeover_on_standby(api, event->heartbeat.record);
+    checks_on_event(api, event, record);
     ADDONS_CALL(api, after_event, api, event);
     if (event->kind == GOSSIP_EVENT_STATUS)
         api_v1_status_note(api);

@@ -91,34 +91,11 @@
 
 /* --- Health checks of peers --- */
 
-#define HEALTH_KEEP_MS 3000 /* minimum time for which a failing peer stays unhealthy */
-/* Delay between a kept connection closing and the next check. An exiting process closes its sockets
- * one by one, so its port may still accept a connection for a moment. */
-#define CHECK_EARLY_MS 10
-#define CHECK_AGAIN_MS 100 /* health check retry delay if no file descriptors are left */
-/* A check that has waited this long to start counts as overdue. */
-#define CHECK_OVERDUE_MS 1000
-/* A service usually listens before it registers. For this long after an outage, a check that passes
- * may therefore have reached a new service at the same address. */
-#define CHECK_REUSE_MS 10000
-/* A node may have crashed this long before the time that the others estimate for it. */
-#define CHECK_CRASH_MS 2000
 /* Maximum length of the response to a health check. Only the status matters, so we close the
  * connection if more arrives. */
 #define CHECK_ANSWER_MAX_BYTES 16384
-#define TAKEOVER_NODES_MAX     16   /* nodes that try an unattended check */
-#define TAKEOVER_TURN_MS       1000 /* time that each of them gets before the next one joins in */
-#define TAKEOVER_GATHER_MS     10 /* delay between a node's failure and the search for its checks */
-#define CHECKS_IN_A_TURN       16 /* health checks to start per iteration, which takes 0.5 ms */
-#define CHECKS_DUE_IN_A_TURN   256 /* due health checks to queue per iteration, which takes 50 us */
 /* How many ended peers to remember for their reputation, which takes about 1 MB. */
 #define ENDED_PEERS_MAX 2048
-
-/* Limits the health checks for each client's peers to 10 every 10 ms (1,000 per second), which take
- * about 5% of a CPU core. If a client has more than 5,000 peers with checks, they are checked less
- * often than requested. */
-#define CHECKS_PACE_MS   10
-#define CHECKS_IN_A_PACE 10
 
 /* --- WebSocket clients --- */
 

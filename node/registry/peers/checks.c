@@ -1,129 +1,138 @@
 // SPDX-License-Identifier: Apache-2.0
-/* checks.c - health checks of the peers registered on this node */
+/* checks.c - opens the connections of the health checks that the gossip core asks for */
 #include "node/registry/peers/checks.h"
 
 #include <errno.h>
+#include <netinet/in.h>
 #include <stdio.h>
 #include <unistd.h>
 
 #include "base/mem.h"
-#include "crypto/hash.h"
 #include "node/http/http_capacity.h"
 #include "node/http/http_team.h"
 #include "node/registry/api/api_command.h"
-#include "node/registry/peers/check.h"
 #include "node/registry/peers/check_answer.h"
 #include "node/registry/peers/check_tls.h"
+#include "node/registry/peers/default_address.h"
 #include "node/registry/peers/peer_record.h"
-#include "node/registry/peers/takeover.h"
 #include "node/system/clock.h"
 #include "node/system/counters.h"
+#include "node/system/listening.h"
 #include "node/system/log.h"
 #include "node/system/net.h"
 
+/* The connection of one run of a check. */
 struct visit {
-    TAILQ_ENTRY(visit) next; /* link in checks.under_way, which is sorted by until_ms */
     struct api *api;
-    struct check *check;
-    struct addr at;
+    struct blob *record;
+    uint64_t number;
+    struct addr at; /* for the default Host header */
     struct loop_fd socket;
-    int fd;
+    struct loop_timer timeout;
+    int fd;             /* -1 once the peer has closed a kept connection */
     struct ssl_st *tls; /* NULL unless the check uses HTTPS */
     bool is_connected, has_asked;
-    bool may_keep; /* keep the connection open if the check passes */
+    bool may_keep, is_kept; /* the connection stays open if the check passes */
     uint64_t until_ms;
     unsigned sight; /* result so far (enum health_result) */
     struct check_answer answer;
     size_t read_bytes;
 };
 
-/* Returns the check interval, which is at most a third of the TTL. So if one check fails, there is
- * time for two more to renew the lease. */
-static uint64_t check_every_ms(const struct check *check)
+static struct record visit_record(const struct visit *visit, struct health *health)
 {
-    struct health health;
-    uint64_t third_ms = check_record(check, &health).peer.ttl_s * 1000ull / 3;
-    uint64_t wanted_ms = health.interval_s > 0 ? health.interval_s * 1000ull : CHECK_EVERY_MS;
+    struct record record;
 
-    return third_ms < wanted_ms ? third_ms : wanted_ms;
+    statement_record_of(visit->record, &record);
+    (void)health_read(&record, health);
+    return record;
 }
 
-/* --- Running a check --- */
-
-static void check_wait(struct api *api, struct check *check, uint64_t ms)
+static struct span visit_peer_id(const struct visit *visit)
 {
-    timer_set(&api->checks->timers, &check->due, (enum timer_kind)1, clock_mono_ms() + ms);
-}
-
-/* Schedules checks_go_on, which starts the next checks, for the next iteration of the event loop.
- * It then runs only once, even if many checks start or end in this iteration. */
-static void checks_go_on_soon(struct api *api)
-{
-    loop_timer_start(&api->checks->timer, 0);
+    return statement_peer_id_of(blob_span(visit->record));
 }
 
 static void visit_close(struct visit *visit)
 {
+    if (visit->fd < 0)
+        return;
     loop_fd_stop(&visit->socket);
     check_tls_free(visit->tls);
     close(visit->fd);
+    visit->fd = -1;
+}
+
+static void visit_free(struct visit *visit)
+{
+    struct api *api = visit->api;
+
+    visit_close(visit);
+    loop_timer_stop(&visit->timeout);
+    api->checks->kept_count -= visit->is_kept;
+    table_remove(&api->checks->by_id, view_hash(&api->view, visit_peer_id(visit)), visit);
+    blob_release(visit->record);
     mem_free(visit);
 }
 
-static void visit_unlist(struct visit *visit)
+/* If the core's queue is full, the core runs the check again. */
+static void visit_report(const struct visit *visit)
 {
-    struct checks *checks = visit->api->checks;
-
-    TAILQ_REMOVE(&checks->under_way, visit, next);
-    check_schedule_done(&checks->turns, &visit->check->turn);
-    visit->check->visit = NULL;
+    (void)api_tell_core(visit->api,
+                        &(struct gossip_command){.kind = GOSSIP_CHECK_RESULT,
+                                                 .check = {visit_peer_id(visit), visit->number,
+                                                           visit->sight, visit->is_connected}});
 }
 
-/* Closes the check's connections, without reporting a result. */
-static void check_close(struct api *api, struct check *check)
+static void visit_end(void *context)
 {
-    struct visit *visit = check->visit;
-
-    if (visit != NULL) {
-        visit_unlist(visit);
-        visit_close(visit);
-    }
-    if (check->kept != NULL) {
-        visit_close(check->kept);
-        check->kept = NULL;
-        api->checks->kept_count--;
-    }
-}
-
-static void visit_end(struct visit *visit)
-{
-    struct check *check = visit->check;
+    struct visit *visit = context;
     struct api *api = visit->api;
-    unsigned sight = visit->sight;
-    bool has_connected = visit->is_connected;
+    struct record record = visit_record(visit, &(struct health){0});
 
-    visit_unlist(visit);
-    check_schedule_set_lane(&api->checks->turns, &check->turn,
-                            clock_mono_ms() >= visit->until_ms ? LANE_HUNG : LANE_RESPONSIVE);
-    if (visit->may_keep && health_state_of(sight) == HEALTH_HEALTHY &&
-        api->checks->kept_count < api->checks->turns.places / 2) {
-        check->kept = visit;
-        api->checks->kept_count++;
-        loop_fd_watch(&visit->socket, LOOP_READ);
-    } else {
-        visit_close(visit);
+    if (!visit->is_connected) /* the service may listen elsewhere now, which voids this result */
+        default_address_update(api, &record);
+    visit_report(visit);
+    if (!visit->may_keep || health_state_of(visit->sight) != HEALTH_HEALTHY ||
+        api->checks->kept_count >= http_team_capacity(api->http.team)->checks / 2) {
+        visit_free(visit);
+        return;
     }
-    check->is_early = false;
-    check_on_result(api, check, sight, has_connected);
-    check_wait(api, check, check_every_ms(check));
-    checks_go_on_soon(api);
+    visit->is_kept = true;
+    api->checks->kept_count++;
+    loop_timer_stop(&visit->timeout);
+    loop_fd_watch(&visit->socket, LOOP_READ);
+}
+
+/* Returns the settings of an HTTPS check, or NULL if it trusts a file that this node lacks. */
+static struct ssl_ctx_st *tls_settings(struct checks *checks, struct span peer_id,
+                                       const struct health *health)
+{
+    struct ssl_ctx_st **shared = &checks->tls[health->skips_verify];
+    struct ssl_ctx_st *own =
+        health->is_static ? static_services_tls(&checks->services, peer_id) : NULL;
+
+    if (own != NULL || health->has_own_ca)
+        return own;
+    if (*shared == NULL)
+        *shared = check_tls_settings_new(!health->skips_verify, "");
+    return *shared;
+}
+
+/* Returns a valid Host header's name or IP address, without brackets or port. */
+static struct span host_name(struct span host)
+{
+    size_t from = host.data[0] == '[' ? 1 : 0;
+    const uint8_t *end = memchr(host.data, from > 0 ? ']' : ':', host.len);
+
+    return end == NULL ? host : span_of(host.data + from, (size_t)(end - host.data) - from);
 }
 
 static void visit_ask(struct visit *visit)
 {
     char text[640], host[PEER_ADDRESS_MAX_BYTES + sizeof ":65535"];
     struct health health;
-    struct span name = check_record(visit->check, &health).peer.address;
+    struct span name = visit_record(visit, &health).peer.address;
 
     net_text(&visit->at, host);
     if (health.host.len > 0)
@@ -170,20 +179,24 @@ static bool visit_connected(struct visit *visit)
     struct health health;
     int error = 0;
     socklen_t len = sizeof error;
+    struct record record = visit_record(visit, &health);
+    uint64_t now_ms = clock_mono_ms();
 
-    (void)check_record(visit->check, &health);
     if (getsockopt(visit->fd, SOL_SOCKET, SO_ERROR, &error, &len) != 0 || error != 0) {
         visit->sight = result_of_connect_error(error);
         return true;
     }
     visit->is_connected = true;
+    loop_timer_start(&visit->timeout, visit->until_ms > now_ms ? visit->until_ms - now_ms : 0);
     if (health.path.len == 0) {
         visit->sight = SEEN_OPEN;
         return true;
     }
     if (health.uses_tls) {
         visit->sight = SEEN_NO_TLS;
-        visit->tls = check_begin_tls(visit->api, visit->check, visit->fd);
+        visit->tls =
+            check_tls_new(tls_settings(visit->api->checks, record.peer.peer_id, &health), visit->fd,
+                          health.host.len > 0 ? host_name(health.host) : record.peer.address);
         if (visit->tls == NULL)
             return true;
     }
@@ -215,24 +228,22 @@ static bool visit_read(struct visit *visit)
 }
 
 /* Discards input on a connection that is kept open. When it closes, the peer may have exited, so
- * runs the next check at once. */
+ * reports again, which makes the core run the next check at once. */
 static void kept_read(struct visit *visit)
 {
     char bytes[4096];
-    struct check *check = visit->check;
-    struct api *api = visit->api;
     ssize_t len = recv(visit->fd, bytes, sizeof bytes, 0);
 
     if (len < 0 && (errno == EAGAIN || errno == EINTR))
         return;
     if (len > 0 && (visit->read_bytes += (size_t)len) < CHECK_ANSWER_MAX_BYTES)
         return;
-    check_close(api, check);
-    if (len > 0 || check->turn.is_waiting)
+    if (len > 0) {
+        visit_free(visit);
         return;
-    check->is_early = true;
-    check_wait(api, check, CHECK_EARLY_MS);
-    checks_go_on_soon(api);
+    }
+    visit_close(visit);
+    visit_report(visit);
 }
 
 static void on_visit_ready(void *context, unsigned ready)
@@ -240,7 +251,7 @@ static void on_visit_ready(void *context, unsigned ready)
     struct visit *visit = context;
 
     (void)ready;
-    if (visit == visit->check->kept)
+    if (visit->is_kept)
         kept_read(visit);
     else if (!visit->is_connected ? visit_connected(visit)
              : !visit->has_asked  ? visit_greet(visit)
@@ -248,281 +259,112 @@ static void on_visit_ready(void *context, unsigned ready)
         visit_end(visit);
 }
 
-/* Adds a running check to the list, which is sorted by timeout. */
-static void visit_enlist(struct checks *checks, struct visit *visit)
+/* A server may allow its health page only for local clients. So the check of a peer that has
+ * registered over loopback comes from there, although it goes to the listed address. */
+static void visit_bind(struct visit *visit, struct placement placement)
 {
-    struct visit *before = TAILQ_LAST(&checks->under_way, visits);
+    struct addr loopback = addr_loopback(visit->at.family, visit->at.port);
+    struct sockaddr_storage system;
 
-    while (before != NULL && before->until_ms > visit->until_ms)
-        before = TAILQ_PREV(before, visits, next);
-    if (before != NULL)
-        TAILQ_INSERT_AFTER(&checks->under_way, before, visit, next);
-    else
-        TAILQ_INSERT_HEAD(&checks->under_way, visit, next);
-    visit->check->visit = visit;
+    if (!placement.is_local || placement.origin != placement_origin(visit->api->view.own_tag) ||
+        net_is_loopback(&visit->at) || !listening_at(IPPROTO_TCP, &loopback) ||
+        !listening_at(IPPROTO_TCP, &visit->at) || !net_is_own(&visit->at))
+        return;
+    visit->at = loopback;
+    loopback.port = 0;
+    socklen_t len = net_to_system(&loopback, &system);
+    (void)setsockopt(visit->fd, IPPROTO_IP, IP_BIND_ADDRESS_NO_PORT, &(int){1}, sizeof(int));
+    (void)bind(visit->fd, (struct sockaddr *)&system, len);
 }
 
-/* Starts connecting to the peer. Returns false if no file descriptor is free. */
-static bool visit_begin(struct api *api, struct check *check)
+/* Starts connecting. Returns false if the check is complete, or cannot run on this machine. */
+static bool visit_begin(struct visit *visit, bool is_trial)
 {
-    struct checks *checks = api->checks;
     struct sockaddr_storage system;
     struct health health;
-
-    (void)check_record(check, &health);
-    check_close(api, check);
+    struct record record = visit_record(visit, &health);
     socklen_t len = net_to_system(&health.at, &system);
-    int fd = socket(system.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-    if (fd < 0)
+
+    if (is_trial && (!default_address_is_shared(visit->api, &record.peer, &health.at) ||
+                     (health.is_static && !static_service_may_move(&record))))
         return false;
-    timer_cancel(&checks->timers, &check->due);
-    check->started_ms = clock_wall_ms();
-    struct visit *visit = mem_alloc(sizeof *visit);
-    *visit = (struct visit){
-        .api = api,
-        .check = check,
-        .at = health.at,
-        .fd = fd,
-        .may_keep = health.keeps_open && !check->is_early,
-        .until_ms = clock_mono_ms() + (health.timeout_s > 0 ? health.timeout_s * 1000u : CHECK_MS),
-        .sight = SEEN_SILENT};
-    visit_enlist(checks, visit);
-    loop_fd_init(&visit->socket, checks->loop, fd, on_visit_ready, visit);
-    if (connect(fd, (struct sockaddr *)&system, len) == 0 || errno == EINPROGRESS) {
+    visit->fd = socket(system.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    if (visit->fd < 0)
+        return false;
+    visit->at = health.at;
+    visit->may_keep &= health.keeps_open;
+    visit->until_ms = clock_mono_ms() + health_check_timeout_ms(&health);
+    visit->sight = SEEN_SILENT;
+    visit_bind(visit, record.peer.placement);
+    loop_fd_init(&visit->socket, visit->api->checks->loop, visit->fd, on_visit_ready, visit);
+    if (connect(visit->fd, (struct sockaddr *)&system, len) == 0 || errno == EINPROGRESS) {
         loop_fd_watch(&visit->socket, LOOP_WRITE);
         return true;
     }
     visit->sight = result_of_connect_error(errno);
-    visit_end(visit);
-    return true;
+    return false;
 }
 
-/* --- Scheduling --- */
-
-static void check_set_overdue(struct api *api, struct check *check, bool is_overdue)
+/* Ends the peer's previous connection, and opens the next one if the event asks for it. */
+static void checks_on_request(struct api *api, const struct gossip_event *event)
 {
-    api->checks->overdue_count += (size_t)is_overdue - (size_t)check->is_overdue;
-    check->is_overdue = is_overdue;
-    api_stat_now(api, checks_overdue, api->checks->overdue_count);
+    struct span peer_id = statement_peer_id_of(blob_span(event->check.record));
+    uint64_t hash = view_hash(&api->view, peer_id);
+    struct visit *visit;
+
+    TABLE_FOREACH(visit, &api->checks->by_id, hash)
+        if (span_equal(visit_peer_id(visit), peer_id))
+            break;
+    /* A server that closes every connection gets only one more check per interval. */
+    bool is_early = visit != NULL && visit->fd < 0;
+    if (visit != NULL)
+        visit_free(visit);
+    if (event->check.number == 0)
+        return;
+    visit = mem_alloc(sizeof *visit);
+    *visit = (struct visit){.api = api,
+                            .record = blob_retain(event->check.record),
+                            .number = event->check.number,
+                            .fd = -1,
+                            .may_keep = !is_early};
+    table_add(&api->checks->by_id, hash, visit);
+    loop_timer_init(&visit->timeout, api->checks->loop, visit_end, visit);
+    if (visit_begin(visit, event->check.is_trial))
+        loop_timer_start(&visit->timeout, event->check.connect_ms);
+    else
+        visit_end(visit);
 }
 
-/* Queues a check that is due. If it is still queued when its timer fires again, it is overdue. */
-static void check_on_due(struct api *api, struct check *check)
+static void checks_on_backlog(struct api *api, const struct gossip_event *event)
 {
     static struct log_limit limit;
     uint64_t repeated;
 
-    if (!check->turn.is_waiting) {
-        check_schedule_wait(&api->checks->turns, &check->turn);
-        check_wait(api, check, CHECK_OVERDUE_MS);
-        return;
-    }
-    if (!check->is_overdue)
-        counter_add(checks_delayed, 1);
-    check_set_overdue(api, check, true);
-    check_excuse(api, check);
-    check_wait(api, check, check_every_ms(check));
-    if (log_limit_pass(&limit, clock_mono_ms(), &repeated))
+    api_stat_now(api, checks_overdue, event->backlog.overdue);
+    counter_add(checks_delayed, event->backlog.has_grown);
+    if (event->backlog.has_grown && log_limit_pass(&limit, clock_mono_ms(), &repeated))
         log_say(LOG_LEVEL_WARNING, "check.backlog",
                 "health checks are delayed, because too many are due or waiting for a timeout",
-                log_number("running", api->checks->turns.taken), log_number("repeated", repeated));
+                log_number("running", event->backlog.running), log_number("repeated", repeated));
 }
 
-/* Starts as many waiting checks as the limits allow. Returns when to call this again. */
-static uint64_t checks_begin_next(struct api *api, uint64_t now_ms)
+void checks_on_event(struct api *api, const struct gossip_event *event, const struct record *record)
 {
-    struct check_schedule *turns = &api->checks->turns;
-    struct check_entry *turn;
-    uint64_t again_ms;
-
-    for (int i = 0; i < CHECKS_IN_A_TURN; i++) {
-        if ((turn = check_schedule_next(turns, now_ms, &again_ms)) == NULL)
-            return again_ms;
-        struct check *check = (struct check *)(void *)((char *)turn - offsetof(struct check, turn));
-        if (!visit_begin(api, check)) { /* no file descriptor is free, so put the check back */
-            check_schedule_done(turns, turn);
-            check_schedule_wait(turns, turn);
-            return now_ms + CHECK_AGAIN_MS;
-        }
-        if (check->is_overdue)
-            check_excuse(api, check);
-        check_set_overdue(api, check, false);
-    }
-    return now_ms;
-}
-
-static uint64_t sooner(uint64_t a, uint64_t b)
-{
-    return a < b ? a : b;
-}
-
-static void check_free(struct api *, struct check *);
-
-/* Queues a check that is due. A trial ends here if the peer's home node has returned. */
-static void check_queue(struct api *api, struct check *check)
-{
-    struct health health;
-    struct record record = check_record(check, &health);
-    uint64_t delay_ms;
-
-    if (check->is_trial && !takeover_turn(api, check, &record, &health, &delay_ms))
-        check_free(api, check);
-    else
-        check_on_due(api, check);
-}
-
-static void checks_go_on(struct api *api)
-{
-    struct checks *checks = api->checks;
-    uint64_t now_ms = clock_mono_ms();
-    struct visit *visit;
-    struct timer *timer;
-
-    while ((visit = TAILQ_FIRST(&checks->under_way)) != NULL && visit->until_ms <= now_ms)
-        visit_end(visit);
-    for (int i = 0;
-         i < CHECKS_DUE_IN_A_TURN && (timer = timers_pop(&checks->timers, now_ms)) != NULL; i++)
-        check_queue(api, TIMER_OWNER(timer, struct check, due));
-    uint64_t next_ms = checks_begin_next(api, now_ms);
-    next_ms = sooner(next_ms, timers_next_ms(&checks->timers));
-    if ((visit = TAILQ_FIRST(&checks->under_way)) != NULL)
-        next_ms = sooner(next_ms, visit->until_ms);
-    if (next_ms != UINT64_MAX)
-        loop_timer_start(&checks->timer, next_ms > now_ms ? next_ms - now_ms : 0);
-}
-
-static void on_checks_time(void *context)
-{
-    checks_go_on(context);
-}
-
-static struct check *check_find(const struct api *api, struct span peer_id)
-{
-    struct check *check;
-
-    TABLE_FOREACH(check, &api->checks->by_id, view_hash(&api->view, peer_id))
-        if (span_equal(statement_peer_id_of(blob_span(check->record)), peer_id))
-            break;
-    return check;
-}
-
-static void check_stop(struct api *api, struct check *check)
-{
-    check_close(api, check);
-    timer_cancel(&api->checks->timers, &check->due);
-    check_set_overdue(api, check, false);
-    check_schedule_remove(&api->checks->turns, &check->turn);
-    address_reuse_remove(&api->checks->reuse, &check->user);
-}
-
-static void check_free(struct api *api, struct check *check)
-{
-    struct span peer_id = statement_peer_id_of(blob_span(check->record));
-
-    check_stop(api, check);
-    table_remove(&api->checks->by_id, view_hash(&api->view, peer_id), check);
-    blob_release(check->record);
-    mem_free(check);
-}
-
-/* Starts a check from the result in its record, which may be from before a restart. */
-static void check_start(struct api *api, struct check *check, const struct health *health,
-                        uint64_t delay_ms)
-{
-    check->failures = check->successes = 0;
-    check->replaced_ms = health->sight == SEEN_REPLACED ? clock_mono_ms() : 0;
-    address_reuse_add(&api->checks->reuse, &check->user, &health->at);
-    if (check_resume(api, check, check_every_ms(check)))
-        delay_ms += 2 * (uint64_t)TAKEOVER_GATHER_MS;
-    check->turn.lane =
-        health_state_of(health->sight) == HEALTH_HEALTHY ? LANE_RESPONSIVE : LANE_NEW;
-    check_schedule_add(&api->checks->turns, &check->turn, &health->at);
-    check_wait(api, check, delay_ms);
-    checks_go_on_soon(api);
-}
-
-/* Adds or updates the peer's health check. A new or changed check runs after `delay_ms`. */
-static struct check *check_take(struct api *api, struct check *check, struct blob *record,
-                                uint64_t registered_ms, const struct health *wanted,
-                                uint64_t delay_ms)
-{
-    struct health known = {0};
-
-    if (check == NULL) {
-        check = mem_alloc(sizeof *check);
-        table_add(&api->checks->by_id,
-                  view_hash(&api->view, statement_peer_id_of(blob_span(record))), check);
-    } else if (check_record(check, &known).registered_at_ms != registered_ms) {
-        check_trust(check);
-        check->is_reclaim = false;
-    }
-    bool is_same = health_is_same_check(&known, wanted) && known.interval_s == wanted->interval_s;
-    check->is_reclaim &= is_same && wanted->check != CHECK_OWN;
-    blob_retain(record);
-    blob_release(check->record);
-    check->record = record;
-    if (is_same)
-        return check;
-    if (check->turn.client != NULL)
-        check_stop(api, check);
-    check_start(api, check, wanted, delay_ms);
-    return check;
-}
-
-void checks_update(struct api *api, struct blob *blob, const struct record *record)
-{
-    struct check *check =
-        api->checks->by_id.count == 0 ? NULL : check_find(api, record->peer.peer_id);
-    struct health health;
-    uint64_t delay_ms = 0;
-    bool has_check = blob != NULL && health_read(record, &health) && health.at.family != ADDR_NONE;
-    const struct view_peer *peer =
-        has_check ? view_peer_find(&api->view, record->peer.peer_id) : NULL;
-    bool is_own =
-        peer != NULL && view_lease_of(&api->view, peer) != NULL && !health_is_paused(&health);
-
-    if (has_check && api->checks->by_id.count > 0)
-        check_claim_address(api, check, record);
-    if (is_own && health.check == CHECK_TAKEN_OVER && !takeover_is_allowed(api, record, &health)) {
-        health.check = CHECK_PAUSED; /* the node has restarted with other settings */
-        is_own = false;
-        (void)peer_record_observe(api, record, &health, NULL);
-    }
-    if (is_own || (has_check && takeover_turn(api, check, record, &health, &delay_ms)))
-        check_take(api, check, blob, record->registered_at_ms, &health, delay_ms)->is_trial =
-            !is_own;
-    else if (check != NULL)
-        check_free(api, check);
-}
-
-bool checks_reclaim(struct api *api, struct span peer_id, const struct health *accepted)
-{
-    const struct view_peer *peer = view_peer_find(&api->view, peer_id);
-    struct record record;
-    struct health health;
-
-    if (peer == NULL)
-        return false;
-    statement_record_of(peer->record, &record);
-    if (!health_read(&record, &health) || health.check != CHECK_TAKEN_OVER ||
-        record.home == api->view.own_tag || !health_is_same_check(&health, accepted))
-        return false;
-    struct check *check = check_take(api, check_find(api, peer_id), peer->record,
-                                     record.registered_at_ms, &health, 0);
-    check->is_trial = check->is_reclaim = true;
-    return true;
-}
-
-void checks_on_update(struct api *api, const struct gossip_event *event,
-                      const struct record *record)
-{
-    if (event->kind == GOSSIP_EVENT_PEER_DOWN)
+    if (record != NULL && event->kind == GOSSIP_EVENT_PEER_DOWN)
         ended_peers_add(&api->checks->ended, event->peer.record);
-    if (api->checks->loop == NULL)
+    if (!checks_run_here(api))
         return;
-    health_reports_on_update(&api->checks->reports, record);
-    static_services_on_update(&api->checks->services, record);
-    checks_update(api, event->kind == GOSSIP_EVENT_PEER_DOWN ? NULL : event->peer.record, record);
+    if (record != NULL) {
+        health_reports_on_update(&api->checks->reports, record);
+        static_services_on_update(&api->checks->services, record);
+    }
+    switch (event->kind) {
+    case GOSSIP_EVENT_CHECK: checks_on_request(api, event); break;
+    case GOSSIP_EVENT_BACKLOG: checks_on_backlog(api, event); break;
+    case GOSSIP_EVENT_HEARTBEAT: peer_record_on_heartbeat(api, event->heartbeat.record); break;
+    case GOSSIP_EVENT_STATUS: default_address_follow(api, &api->checks->followed); break;
+    default: break;
+    }
 }
 
 void checks_on_note(struct api *api, struct span note)
@@ -549,11 +391,6 @@ void checks_init(struct api *api)
 void checks_begin(struct api *api, struct loop *loop)
 {
     api->checks->loop = loop;
-    check_schedule_init(&api->checks->turns, http_team_capacity(api->http.team)->checks);
-    address_reuse_init(&api->checks->reuse);
-    TAILQ_INIT(&api->checks->under_way);
-    loop_timer_init(&api->checks->timer, loop, on_checks_time, api);
-    loop_timer_init(&api->checks->orphans_timer, loop, takeover_search, api);
     health_reports_begin(&api->checks->reports, api, loop);
     ended_peers_save(&api->checks->ended, api->options.store, loop);
 }
@@ -569,17 +406,11 @@ void checks_free(struct api *api)
 
     for (size_t i = 0; i < checks->by_id.capacity; i++)
         while (checks->by_id.slots[i].item != NULL)
-            check_free(api, checks->by_id.slots[i].item);
-    if (checks->loop != NULL) {
-        loop_timer_stop(&checks->timer);
-        loop_timer_stop(&checks->orphans_timer);
-    }
+            visit_free(checks->by_id.slots[i].item);
+    blob_release(checks->followed);
     health_reports_free(&checks->reports);
     static_services_free(&checks->services);
     ended_peers_free(&checks->ended);
-    timers_free(&checks->timers);
-    check_schedule_free(&checks->turns);
-    address_reuse_free(&checks->reuse);
     check_tls_settings_free(checks->tls[false]);
     check_tls_settings_free(checks->tls[true]);
     table_free(&checks->by_id);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* default_address.c - chooses the address of a peer that registers over loopback without one */
+/* default_address.c - applies the rules of gossip/health/placement.h to this machine */
 #include "node/registry/peers/default_address.h"
 
 #include <netinet/in.h>
@@ -7,11 +7,49 @@
 #include <string.h>
 
 #include "node/cluster/view/choice.h"
-#include "node/cluster/view/health.h"
+#include "node/registry/api/api_command.h"
 #include "node/system/listening.h"
+#include "node/system/own_address.h"
+
+/* The work of one default_address_follow, in peers that it skips, and the cost of one that is
+ * registered here. Either takes about a millisecond. */
+#define FOLLOW_BUDGET     32768
+#define FOLLOW_LEASE_COST 1024
+
+static bool machine_source_of(void *context, const struct addr *to, struct addr *source)
+{
+    (void)context;
+    return own_address_towards(to, source);
+}
+
+static bool machine_listens_at(void *context, bool is_udp, const struct addr *addr)
+{
+    (void)context;
+    return listening_at(is_udp ? IPPROTO_UDP : IPPROTO_TCP, addr);
+}
+
+static bool machine_find_listener(void *context, bool is_udp, struct addr *addr)
+{
+    (void)context;
+    return listening_find(is_udp ? IPPROTO_UDP : IPPROTO_TCP, addr);
+}
+
+static struct machine this_machine(const struct api *api)
+{
+    static const struct alive unknown = {.addresses = {{ADDR_IPV4, {127, 0, 0, 1}, 0}},
+                                         .address_count = 1};
+    const struct view_member *self = view_member_find(&api->view, api->view.own_tag);
+    const struct alive *alive = self != NULL && self->statement != NULL ? &self->alive : &unknown;
+
+    return (struct machine){.advertised = alive->addresses,
+                            .advertised_count = alive->address_count,
+                            .source_of = machine_source_of,
+                            .listens_at = machine_listens_at,
+                            .find_listener = machine_find_listener};
+}
 
 /* Members that are down count too, and so do seeds that have yet to respond, so that a peer's
- * address does not depend on which machines were running when it registered. */
+ * address does not depend on which machines are running. */
 static bool has_other_machine(const struct api *api)
 {
     for (size_t i = 0; i < api->view.member_count; i++)
@@ -20,97 +58,165 @@ static bool has_other_machine(const struct api *api)
     return api->view.member_count <= 1 && api->options.has_remote_seed;
 }
 
-/* Finds the first advertised address that belongs to this machine. Unless the port of `out` is 0,
- * something must listen there. Skips a router's address, which may forward only the node's port. */
-static bool advertised_find(const struct alive *self, uint8_t protocol, struct addr *out)
-{
-    for (size_t i = 0; i < self->address_count; i++) {
-        struct addr addr = self->addresses[i];
-
-        addr.port = out->port;
-        if (!net_is_loopback(&addr) && net_is_own(&addr) &&
-            (addr.port == 0 || listening_at(protocol, &addr))) {
-            *out = addr;
-            return true;
-        }
-    }
-    return false;
-}
-
-/* Replaces the loopback address `addr` with the best one for its port. Returns why other machines
- * may not reach that, or NULL. TCP comes first, because most clients use it. */
-static const char *advertised_address(const struct alive *self, struct addr *addr)
-{
-    static const uint8_t protocols[] = {IPPROTO_TCP, IPPROTO_UDP};
-    static const char local_only[] = "only this machine can reach it there";
-
-    for (size_t i = 0; i < sizeof protocols; i++) {
-        if (advertised_find(self, protocols[i], addr))
-            return net_is_own(&self->addresses[0]) ? NULL : "this machine is behind NAT";
-        if (addr->port > 0 && listening_find_loopback(protocols[i], addr))
-            return local_only;
-    }
-    addr->port = 0;
-    return advertised_find(self, 0, addr) ? "nothing listens on its port there yet" : local_only;
-}
-
-static bool address_parse(struct span address, struct addr *out)
+static bool address_parse(const struct peer_description *peer, struct addr *out)
 {
     char text[NET_TEXT_BYTES];
 
-    snprintf(text, sizeof text, "%.*s", (int)address.len, (const char *)address.data);
-    return address.len < sizeof text && net_parse(text, 0, out);
+    snprintf(text, sizeof text, "%.*s", (int)peer->address.len, (const char *)peer->address.data);
+    return peer->address.len < sizeof text && net_parse(text, peer->port, out);
 }
 
-/* Returns false if the peer keeps its address. One of another machine stays even if it is only a
- * fallback, because the request then came through a tunnel. */
-static bool address_replace(const struct api *api, struct registration_body *body)
+bool default_address_is_shared(const struct api *api, const struct peer_description *peer,
+                               const struct addr *target)
 {
-    const struct view_member *self = view_member_find(&api->view, api->view.own_tag);
-    struct peer_description *peer = &body->registration.peer;
-    struct addr chosen = body->default_loopback, given;
-
-    if (chosen.family == ADDR_NONE || self == NULL || !has_other_machine(api) ||
-        !address_parse(peer->address, &given) || !(net_is_loopback(&given) || net_is_own(&given)))
-        return false;
-    chosen.port = peer->port;
-    body->address_doubt = advertised_address(&self->alive, &chosen);
-    if (peer->is_signed && memcmp(chosen.ip, given.ip, sizeof given.ip) != 0)
-        body->address_doubt = "the node cannot replace a signed address with a better one";
-    (void)net_host_text(peer->is_signed ? &given : &chosen, body->from);
-    if (!peer->is_signed)
-        peer->address = span_of_text(body->from);
-    return !peer->is_signed;
-}
-
-/* A check stays on loopback if that port is open. If the service does not listen yet, a chosen
- * address is checked, or the peer could later be healthy at an address that does not work. */
-static void check_move(const struct api *api, struct registration_body *body, bool is_chosen)
-{
-    struct gossip_registration *registration = &body->registration;
-    uint8_t room[OBSERVED_MAX_BYTES];
-    struct health health;
+    struct machine machine = this_machine(api);
     struct addr listed;
 
-    if (!health_of_seen(registration->seen, 0, &health) || health.at.family == ADDR_NONE ||
-        !net_is_loopback(&health.at) || !address_parse(registration->peer.address, &listed) ||
-        memcmp(listed.ip, health.at.ip, sizeof listed.ip) == 0 || !net_is_own(&health.at) ||
-        !(is_chosen || net_is_own(&listed)) || listening_at(IPPROTO_TCP, &health.at))
+    return (!address_parse(peer, &listed) || addr_is_same_host(&listed, target)) &&
+           placement_is_shared(&machine, target);
+}
+
+void default_address_place(const struct api *api, struct gossip_registration *registration)
+{
+    struct placement *placement = &registration->peer.placement;
+    struct health health;
+
+    if (!health_of_seen(registration->seen, api->view.own_tag, &health) ||
+        health.at.family == ADDR_NONE || health.check != CHECK_OWN)
         return;
-    listed.port = health.at.port;
-    if (!(is_chosen && listed.port == registration->peer.port) &&
-        !listening_at(IPPROTO_TCP, &listed))
+    if (placement->origin != placement_origin(api->view.own_tag))
+        *placement = (struct placement){.origin = placement_origin(api->view.own_tag)};
+    placement->is_pinned = !default_address_is_shared(api, &registration->peer, &health.at);
+}
+
+/* Without --trust-proxy, the node checks no address that might be a proxy's (peer_record.h). */
+static void target_choose(const struct api *api, const struct addr *listed, struct addr *target)
+{
+    struct machine machine = this_machine(api);
+    struct addr chosen = *target;
+
+    placement_choose_target(&machine, listed, &chosen);
+    if (api->options.knows_proxies || net_is_own(&chosen))
+        *target = chosen;
+}
+
+static void address_replace(const struct machine *machine, struct registration_body *body,
+                            struct addr *listed)
+{
+    struct peer_description *peer = &body->registration.peer;
+    struct addr chosen = *listed;
+
+    /* A loopback address is only where the request came from, unless the port is open there. */
+    if (net_is_loopback(listed) && !listening_at(IPPROTO_TCP, listed))
+        chosen = (struct addr){.port = peer->port};
+    bool is_open = placement_choose_address(machine, &chosen);
+    if (chosen.family == ADDR_NONE)
+        chosen = *listed;
+    if (peer->is_signed && !addr_equal(&chosen, listed))
+        body->address_doubt = "the node cannot replace a signed address with a better one";
+    else if (net_is_loopback(&chosen))
+        body->address_doubt = "only this machine can reach it there";
+    else if (!is_open)
+        body->address_doubt = "nothing listens on its port there yet";
+    else if (!net_is_own(&machine->advertised[0]))
+        body->address_doubt = "this machine is behind NAT";
+    if (peer->is_signed)
         return;
-    if (!api->options.knows_proxies && !net_is_own(&listed)) {
-        body->address_doubt = "only this machine can reach it, and its check needs --trust-proxy";
-        return;
-    }
-    health.at = listed;
-    struct span seen = health_write(&health, room);
-    registration->seen = span_of(memcpy(body->seen, seen.data, seen.len), seen.len);
+    *listed = chosen;
+    peer->address = span_of_text(net_host_text(listed, body->from));
 }
 
 void default_address_choose(const struct api *api, struct registration_body *body)
 {
-    check_move(api, body, address_replace(api, body));
+    struct gossip_registration *registration = &body->registration;
+    struct peer_description *peer = &registration->peer;
+    struct machine machine = this_machine(api);
+    uint8_t room[OBSERVED_MAX_BYTES];
+    struct health health;
+    struct addr listed;
+
+    (void)health_of_seen(registration->seen, 0, &health);
+    bool has_check = health.at.family != ADDR_NONE, is_local = net_is_loopback(&body->source);
+    if ((!has_check && !body->has_default_address) || !address_parse(peer, &listed))
+        return;
+    /* A fallback of another machine stays, because the request then came through a tunnel. */
+    bool is_chosen =
+        is_local && body->has_default_address && (net_is_loopback(&listed) || net_is_own(&listed));
+    bool has_others = has_other_machine(api);
+    if (is_chosen && has_others)
+        address_replace(&machine, body, &listed);
+    body->is_private = has_others && !net_is_loopback(&listed) &&
+                       (has_check || addr_is_same_host(&listed, &body->source)) &&
+                       !placement_is_shared(&machine, &listed);
+    is_local = is_local && (!has_check || net_is_own(&body->source));
+    if (is_local && peer->port > 0 && (is_chosen || (has_check && net_is_own(&listed))))
+        peer->placement = (struct placement){.origin = placement_origin(api->view.own_tag),
+                                             .is_local = true,
+                                             .is_chosen = is_chosen && !peer->is_signed};
+    /* A container on this machine has registered a port that the machine publishes for it. */
+    bool is_published = body->is_checked_elsewhere && api->options.knows_proxies &&
+                        addr_is_routable(&body->source) && !net_is_own(&body->source) &&
+                        !placement_is_shared(&machine, &body->source) &&
+                        !net_is_loopback(&listed) && net_is_own(&listed);
+    body->is_checked_elsewhere &= !is_published;
+    if (is_published && health.at.port == peer->port)
+        health.at = listed;
+    else if (has_check && peer->placement.is_local &&
+             (has_others || !is_chosen || listening_at(IPPROTO_TCP, &listed)))
+        target_choose(api, &listed, &health.at);
+    else
+        return;
+    struct span seen = health_write(&health, room);
+    registration->seen = span_of(memcpy(body->seen, seen.data, seen.len), seen.len);
+}
+
+void default_address_update(struct api *api, const struct record *record)
+{
+    struct machine machine = this_machine(api);
+    struct peer_description peer = record->peer;
+    char text[NET_TEXT_BYTES];
+    struct addr before, listed;
+    struct health health;
+
+    (void)health_read(record, &health);
+    if (!peer.placement.is_local || peer.placement.origin != placement_origin(api->view.own_tag) ||
+        !address_parse(&peer, &before) || !has_other_machine(api))
+        return;
+    listed = before;
+    if (peer.placement.is_chosen)
+        (void)placement_choose_address(&machine, &listed);
+    struct addr target = health.at;
+    if (target.family != ADDR_NONE)
+        target_choose(api, &listed, &target);
+    if (!addr_equal(&listed, &before))
+        peer.address = span_of_text(net_host_text(&listed, text));
+    bool is_pinned = target.family != ADDR_NONE && !default_address_is_shared(api, &peer, &target);
+    if (!addr_equal(&listed, &before) || !addr_equal(&target, &health.at) ||
+        is_pinned != peer.placement.is_pinned)
+        (void)api_tell_core(
+            api, &(struct gossip_command){
+                     .kind = GOSSIP_RELOCATE,
+                     .relocation = {peer.peer_id, record->seq, peer.address, target, is_pinned}});
+}
+
+void default_address_follow(struct api *api, struct blob **last)
+{
+    const struct view_peer *peer = NULL;
+    struct record record;
+
+    if (!view_is_complete(&api->view) || !has_other_machine(api))
+        return;
+    struct peer_order_place place = peer_order_after(
+        &api->view.peers, *last != NULL ? statement_peer_id_of(blob_span(*last)) : span_of("", 0));
+    for (size_t work = 0; work < FOLLOW_BUDGET; work++) {
+        if ((peer = peer_order_next(&api->view.peers, &place)) == NULL)
+            break;
+        if (peer->lease == 0)
+            continue;
+        statement_record_of(peer->record, &record);
+        default_address_update(api, &record);
+        work += FOLLOW_LEASE_COST;
+    }
+    blob_release(*last);
+    *last = peer != NULL ? blob_retain(peer->record) : NULL;
 }

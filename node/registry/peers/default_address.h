@@ -1,12 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
-/* default_address.h - chooses the address of a peer that registers over loopback without one */
+/* default_address.h - applies the rules of gossip/health/placement.h to this machine */
 #pragma once
 
 #include "node/registry/api/api.h"
 #include "node/registry/peers/registration_body.h"
 
-/* In a cluster of several machines, replaces the default loopback address with this machine's,
- * unless the service listens only on loopback. Sets `address_doubt` if other machines may be unable
- * to connect. Also moves a check from loopback to the peer's address on this machine, whether
- * chosen or given, if the service can only pass it there. */
+/* In a cluster of several machines, chooses the address of a peer that registers over loopback
+ * without one, and points the check of a peer on this machine at its listed address. Sets
+ * `address_doubt` and `is_private` if other machines may be unable to connect. */
 void default_address_choose(const struct api *, struct registration_body *);
+/* Chooses again for a peer of this machine, and tells the gossip core if the result differs. */
+void default_address_update(struct api *, const struct record *);
+/* Does that for the next few peers after `*last`, and replaces it. Call this every second. */
+void default_address_follow(struct api *, struct blob **last);
+/* Returns true if other nodes can run the check: its target means the same on every host, and the
+ * peer is not listed at another IP address. */
+bool default_address_is_shared(const struct api *, const struct peer_description *,
+                               const struct addr *target);
+/* Writes into a registration that this node has accepted its check, and whether that can move. */
+void default_address_place(const struct api *, struct gossip_registration *);

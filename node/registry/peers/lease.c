@@ -80,6 +80,7 @@ void api_change_record(struct api *api, struct http_exchange *exchange, enum pen
             "a proxy; start it with --trust-proxy none, or list your proxies in that option");
         return;
     }
+    default_address_place(api, registration);
     if (registration->client == 0)
         registration->client = http_client_number(&http_exchange_client(exchange)->key);
     api_command(api, exchange, route,

@@ -42,9 +42,8 @@ static bool health_register(const struct api *api, const struct current *current
                             struct health *health)
 {
     const struct health *known = &current->health;
-    /* A loopback or link-local address may be a different service on each host. */
     bool is_same = health_is_same_check(known, health) &&
-                   (current->is_checked_here || net_is_routable(&health->at));
+                   (current->is_checked_here || health_check_can_move(&current->record, known));
 
     if (!(is_same && current->is_checked_here) && health->at.family != ADDR_NONE &&
         !may_check(api, &health->at))
@@ -116,6 +115,11 @@ bool peer_record_change(struct api *api, struct record_change *change)
         health = health_keep(api, &current, change->from);
         registration->has_token = current.record.has_token;
         memcpy(registration->token_hash, current.record.token_hash, LEASE_TOKEN_HASH_BYTES);
+        if (health.at.family != ADDR_NONE) {
+            registration->peer.placement = current.record.peer.placement;
+            registration->peer.placement.is_chosen &=
+                span_equal(registration->peer.address, current.record.peer.address);
+        }
         if (change->kind == RECORD_MOVE) {
             registration->peer = current.record.peer;
             if (health.check == CHECK_PAUSED) /* the peer's own connection moves it */

@@ -365,10 +365,18 @@ bool registration_body_warning(const struct registration_body *body, enum body_w
                  body->from, (int)address.len, (const char *)address.data);
     } else if (warning == WARNING_DEFAULT_ADDRESS && body->address_doubt != NULL &&
                body->registration.peer.port > 0) {
+        snprintf(
+            out, BODY_WARNING_MAX_BYTES,
+            "address: the peer is listed at %.*s, but %s. Make the service listen on an address "
+            "that other machines can reach before it registers, or specify its address.",
+            (int)address.len, (const char *)address.data, body->address_doubt);
+    } else if (warning == WARNING_DEFAULT_ADDRESS && body->is_private &&
+               body->registration.peer.port > 0) {
         snprintf(out, BODY_WARNING_MAX_BYTES,
-                 "address: the peer is listed at %s, but %s. Make the service listen on an address "
-                 "that other machines can reach before it registers, or specify its address.",
-                 body->from, body->address_doubt);
+                 "address: %.*s is not on the nodes' network, so other machines may not reach it, "
+                 "and no other node takes over its check. For a container, publish the port, and "
+                 "set address and port to the host's (--address, --port).",
+                 (int)address.len, (const char *)address.data);
     } else {
         return false;
     }
@@ -494,8 +502,8 @@ static bool peer_address_read(struct registration_body *body, const struct addr 
     bool is_fallback;
     if (!body_flag_read(body, BODY_ADDRESS_IS_FALLBACK, &is_fallback))
         return false;
-    if ((clean.len == 0 || is_fallback) && from != NULL && net_is_loopback(from))
-        body->default_loopback = *from;
+    body->has_default_address = clean.len == 0 || is_fallback;
+    body->source = from != NULL ? *from : (struct addr){0};
     peer->address = clean;
     return clean.len > 0 || address_find(body, from, peer->port, &peer->address);
 }

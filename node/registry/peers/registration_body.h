@@ -45,8 +45,9 @@ struct registration_body {
     uint8_t *room; /* memory for decoded strings, or NULL if none has escapes */
     size_t room_used;
     char from[NET_TEXT_BYTES];
-    /* The peer's address if that is loopback only for lack of a better one, or ADDR_NONE. */
-    struct addr default_loopback;
+    struct addr source;        /* where the request came from, or ADDR_NONE */
+    bool has_default_address;  /* the client has given no address, or only a fallback */
+    bool is_private;           /* the peer's address may be a different service on each host */
     const char *address_doubt; /* why other machines may not reach the default address, or NULL */
     uint8_t seen[OBSERVED_MAX_BYTES]; /* the health check that the peer asks for, encoded for its
                                          record */

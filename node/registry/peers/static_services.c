@@ -8,7 +8,7 @@
 #include "crypto/hash.h"
 #include "node/registry/api/api_command.h"
 #include "node/registry/peers/check_tls.h"
-#include "node/registry/peers/checks.h"
+#include "node/registry/peers/default_address.h"
 #include "node/registry/peers/peer_record.h"
 #include "node/system/clock.h"
 #include "node/system/log.h"
@@ -79,9 +79,9 @@ static bool is_declared_by(const struct record *record, const char *node_name)
     return memcmp(hash, record->token_hash, sizeof hash) == 0;
 }
 
-bool static_service_may_move(const struct api *api, const struct record *record)
+bool static_service_may_move(const struct record *record)
 {
-    return !is_declared_by(record, "") && !is_declared_by(record, api->options.name);
+    return !is_declared_by(record, "");
 }
 
 /* --- Registering --- */
@@ -131,14 +131,18 @@ static void service_keep(struct api *api, struct static_service *entry, uint64_t
     (void)peer_record_change(api, &change);
     statement_peer_unique(&registration.peer);
     bool is_same = peer != NULL && peer_description_is_same(&record.peer, &registration.peer);
-    /* While another node reaches the service, take it back only if this one does too. */
-    if (is_same && known.is_static && !health_is_failed_check(known.sight) &&
-        !view_peer_is_orphaned(&api->view, peer) &&
-        checks_reclaim(api, record.peer.peer_id, &health))
+    /* While another node reaches the service, the core takes it back only if this one does too. It
+     * does not recognise a service that this node declared before it lost its identity. */
+    if (is_same && known.is_static && known.check == CHECK_TAKEN_OVER &&
+        record.home != api->view.own_tag && health_is_same_check(&known, &health) &&
+        !health_is_failed_check(known.sight) && !view_peer_is_orphaned(&api->view, peer) &&
+        (record.peer.placement.origin == placement_origin(api->view.own_tag) ||
+         !is_declared_by(&record, api->options.name)))
         return;
     if (is_same && view_lease_of(&api->view, peer) != NULL && now_ms < entry->renew_ms &&
         span_equal(statement_observed(&record), registration.seen))
         return;
+    default_address_place(api, &registration);
     token_hash_make(registration.peer.peer_id, api->options.name, registration.token_hash);
     memcpy(registration.shown_hash, record.token_hash, LEASE_TOKEN_HASH_BYTES);
     if (api_tell_core(

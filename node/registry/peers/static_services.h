@@ -26,8 +26,8 @@ void static_services_set(struct static_services *, struct api *, struct loop *,
                          const struct service_list *);
 void static_services_free(struct static_services *);
 void static_services_on_update(struct static_services *, const struct record *);
-/* Returns true if another node has declared this static service, and would take it back or remove
- * it on its return. Releases before 1.5 do neither. */
-bool static_service_may_move(const struct api *, const struct record *);
+/* Returns true if the node that has declared this static service would take it back or remove it
+ * on its return. Releases before 1.5 do neither. */
+bool static_service_may_move(const struct record *);
 /* Returns the TLS settings for a service's HTTPS check, or NULL if it has none. */
 struct ssl_ctx_st *static_services_tls(const struct static_services *, struct span peer_id);

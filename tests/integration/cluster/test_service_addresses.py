@@ -12,7 +12,7 @@ import sys
 import pytest
 from aurora_p2p import AuroraP2PClient, Identity
 
-from harness import BUILD, Cluster, ended, run, wait_until
+from harness import BUILD, Cluster, ended, free_port, run, wait_until
 from own_network import own_network  # noqa: F401  (fixture)
 
 pytestmark = pytest.mark.extended("needs root")
@@ -111,11 +111,41 @@ def test_node_behind_nat_lists_its_own_address_with_a_warning(lan):
         assert register(here, port) == (HERE, True)
 
 
-def test_check_stays_on_loopback_where_no_other_node_takes_it_over(nodes):
+def test_check_goes_to_the_listed_address_as_a_local_client(nodes):
     here, _ = nodes
-    with service("0.0.0.0") as port:
-        assert register(here, port, check={}) == (HERE, False)
-        assert here.get(f"/v1/peers/p{port}").json()["check"] == f"tcp://127.0.0.1:{port}"
+    with socket.create_server(("0.0.0.0", 0)) as server:
+        server.settimeout(20)
+        port = server.getsockname()[1]
+        assert register(here, port, check={"path": "/"}) == (HERE, False)
+        link, (source, _) = server.accept()
+        with link:
+            assert (link.getsockname()[0], source) == (HERE, "127.0.0.1")
+            assert f"Host: 127.0.0.1:{port}\r\n".encode() in link.recv(1000)
+
+
+@pytest.mark.parametrize("more", [{}, {"check": {"interval_seconds": 1}}], ids=["plain", "checked"])
+def test_chosen_address_follows_the_service(nodes, more):
+    here, there = nodes
+    run("ip", "address", "add", "192.168.7.1/24", "dev", "lan")
+    port = free_port()
+    register(here, port, **more)
+
+    def listed():
+        peer = there.get(f"/v1/peers/p{port}").json()
+        return peer["address"], peer["health"]
+
+    for host, address in ("127.0.0.1",) * 2, ("192.168.7.1",) * 2, ("0.0.0.0", HERE):
+        with service(host, port=port):
+            wait_until(lambda: listed() == (address, "healthy" if more else "unknown"), 20, host)
+
+
+def test_fallback_address_stays_without_evidence(nodes):
+    here, _ = nodes
+    run("ip", "address", "add", "192.168.7.1/24", "dev", "lan")
+    for listener in service("192.168.7.1"), service("0.0.0.0", listens=False):
+        with listener as port:
+            listed, _ = register(here, port, address="192.168.7.1", address_is_fallback=True)
+            assert listed == "192.168.7.1"
 
 
 def test_check_goes_to_the_listed_address_unless_loopback_is_open(nodes):

@@ -232,6 +232,21 @@ def test_reused_address_does_not_revive_a_dead_peer(cluster, serve):
     assert record(node, "dead")["replaced"] and record(node, "successor")["health"] == "healthy"
 
 
+def test_permanent_id_survives_a_restart_under_another_second_id(cluster, serve):
+    server, check = serve(), {"path": "/", "interval_seconds": 1}
+    node = cluster.add("n0").wait_converged()
+    for name in "metrics", "web":
+        register(node, name, server.port, check, name)
+        wait_for(node, name, health="healthy")
+    server.close()
+    for name in "metrics", "web":
+        wait_for(node, name, health="unhealthy")
+    serve(server.port)
+    register(node, "next", server.port, check)
+    wait_for(node, "web", replaced=True)
+    wait_for(node, "metrics", health="healthy")
+
+
 def test_static_successor_does_not_revive_a_dead_peer(cluster, serve):
     server = serve()
     node = cluster.add("n0").wait_converged()

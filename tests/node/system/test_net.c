@@ -9,7 +9,7 @@ static bool is_routable(const char *text)
     struct addr addr;
 
     cr_assert(net_parse(text, 80, &addr), "%s", text);
-    return net_is_routable(&addr);
+    return addr_is_routable(&addr);
 }
 
 Test(net, only_addresses_that_mean_the_same_everywhere_are_routable)
@@ -24,6 +24,6 @@ Test(net, only_addresses_that_mean_the_same_everywhere_are_routable)
         cr_assert(is_routable(routable[i]), "%s", routable[i]);
     for (size_t i = 0; i < sizeof others / sizeof *others; i++)
         cr_assert_not(is_routable(others[i]), "%s", others[i]);
-    cr_assert_not(net_is_routable(&mapped));
-    cr_assert_not(net_is_routable(&(struct addr){0}));
+    cr_assert_not(addr_is_routable(&mapped));
+    cr_assert_not(addr_is_routable(&(struct addr){0}));
 }

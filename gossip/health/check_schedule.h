@@ -20,6 +20,12 @@
 #include "crypto/hash.h"
 #include "gossip/base/addr.h"
 
+/* Limits the health checks for each client's peers to 10 every 10 ms (1,000 per second), which take
+ * about 5% of a CPU core. If a client has more than 5,000 peers with checks, they are checked less
+ * often than requested. */
+#define CHECKS_PACE_MS   10
+#define CHECKS_IN_A_PACE 10
+
 struct check_client;
 
 enum check_lane {
@@ -37,21 +43,19 @@ struct check_entry {
 };
 
 struct check_schedule {
-    uint8_t hash_key[HASH_SHORT_KEY_BYTES];
+    const uint8_t *hash_key;
     struct table clients;               /* struct check_client by address */
     TAILQ_HEAD(, check_client) waiting; /* clients with waiting checks, next one first */
     size_t taken, places;
 };
 
-void check_schedule_init(struct check_schedule *, size_t places);
+void check_schedule_init(struct check_schedule *, size_t places, const uint8_t *hash_key);
 void check_schedule_free(struct check_schedule *);
 
 /* Assigns a check to the client at this address. The check does not run until check_schedule_wait
  * is called. */
 void check_schedule_add(struct check_schedule *, struct check_entry *, const struct addr *);
 void check_schedule_remove(struct check_schedule *, struct check_entry *);
-/* Moves a check that is neither waiting nor running to a lane. */
-void check_schedule_set_lane(struct check_schedule *, struct check_entry *, enum check_lane);
 /* Queues a check that is due, to run as soon as the limits allow. */
 void check_schedule_wait(struct check_schedule *, struct check_entry *);
 /* Returns the next check to run and counts it as running, or returns NULL if no check may start

@@ -1,10 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 /* test_check_schedule.c - health checks that get no response do not delay those of other clients */
-#include "node/registry/peers/check_schedule.h"
+#include "gossip/health/check_schedule.h"
 
 #include <criterion/criterion.h>
-
-#include "node/registry/api/limits.h"
 
 #define PLACES 8
 #define CHECKS 1000 /* number of checks per client */
@@ -15,8 +13,10 @@ static uint64_t now_ms;
 
 static void turns_begin(void)
 {
+    static const uint8_t key[HASH_SHORT_KEY_BYTES];
+
     now_ms = 1000000;
-    check_schedule_init(&turns, PLACES);
+    check_schedule_init(&turns, PLACES, key);
 }
 
 static void turns_end(void)
@@ -68,8 +68,8 @@ Test(check_schedule, hung_checks_leave_places_to_the_same_clients_others)
     const struct addr addr = {.family = ADDR_IPV4, .ip = {192, 0, 2, 0}};
 
     for (size_t i = 0; i < CHECKS; i++) {
+        checks[0][i].lane = LANE_HUNG;
         check_schedule_add(&turns, &checks[0][i], &addr);
-        check_schedule_set_lane(&turns, &checks[0][i], LANE_HUNG);
         check_schedule_wait(&turns, &checks[0][i]);
     }
     cr_assert_eq(begin_all(0), PLACES / 2);

@@ -1,13 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 /* check_schedule.c - shares a limited number of concurrent health checks fairly between clients */
-#include "node/registry/peers/check_schedule.h"
+#include "gossip/health/check_schedule.h"
 
 #include <assert.h>
 
 #include "base/mem.h"
-#include "crypto/key.h"
-#include "node/registry/api/limits.h"
-#include "node/system/net.h"
 
 struct check_client {
     TAILQ_ENTRY(check_client) next;
@@ -19,10 +16,9 @@ struct check_client {
     unsigned begun;   /* checks started since pace_ms */
 };
 
-void check_schedule_init(struct check_schedule *turns, size_t places)
+void check_schedule_init(struct check_schedule *turns, size_t places, const uint8_t *hash_key)
 {
-    *turns = (struct check_schedule){.places = places};
-    key_random(turns->hash_key, sizeof turns->hash_key);
+    *turns = (struct check_schedule){.places = places, .hash_key = hash_key};
     TAILQ_INIT(&turns->waiting);
 }
 
@@ -35,7 +31,8 @@ void check_schedule_free(struct check_schedule *turns)
 void check_schedule_add(struct check_schedule *turns, struct check_entry *turn,
                         const struct addr *addr)
 {
-    struct addr key = net_client_of(addr);
+    struct addr key = {.family = addr->family};
+    memcpy(key.ip, addr->ip, sizeof key.ip / 2);
     uint64_t hash = hash_short(key.ip, sizeof key.ip, turns->hash_key);
     struct check_client *client;
 
@@ -78,18 +75,6 @@ void check_schedule_remove(struct check_schedule *turns, struct check_entry *tur
         return;
     table_remove(&turns->clients, client->hash, client);
     mem_free(client);
-}
-
-void check_schedule_set_lane(struct check_schedule *turns, struct check_entry *turn,
-                             enum check_lane lane)
-{
-    struct addr key = turn->client->key;
-
-    if (lane == turn->lane)
-        return;
-    check_schedule_remove(turns, turn);
-    turn->lane = lane;
-    check_schedule_add(turns, turn, &key);
 }
 
 void check_schedule_wait(struct check_schedule *turns, struct check_entry *turn)

@@ -1,0 +1,38 @@
+// SPDX-License-Identifier: Apache-2.0
+/* address_reuse.h - remembers which kinds of peers have arrived at a checked address, and when
+ *
+ * A check cannot tell which program responds, and one server may have several IDs. A peer's kind is
+ * its archetypes and the path of its check. A new kind may be a successor of every peer at the
+ * address. A kind that was there before is the same server again, and succeeds only its own kind.
+ */
+#pragma once
+
+#include "base/table.h"
+#include "gossip/wire/peer_health.h"
+
+#define ADDRESS_KINDS_MAX 8
+#define LONG_AGO          INT64_MIN
+
+struct checked_address {
+    struct addr addr;
+    size_t check_count;
+    uint64_t home;     /* the home node in the record of the check that began last */
+    int64_t passed_ms; /* when any check of this address last passed */
+    struct peer_kind {
+        uint64_t hash;
+        int64_t first_ms, last_ms; /* when its first and its latest peer arrived */
+    } kinds[ADDRESS_KINDS_MAX];
+    size_t next_kind;
+};
+
+struct address_reuse {
+    const uint8_t *hash_key;
+    struct table addresses; /* struct checked_address, for each address that this node checks */
+};
+
+struct checked_address *address_reuse_find(const struct address_reuse *, const struct addr *);
+struct checked_address *address_reuse_add(struct address_reuse *, const struct addr *);
+void address_reuse_remove(struct address_reuse *, struct checked_address *);
+void address_reuse_on_arrival(struct checked_address *, const struct record *, int64_t at_ms);
+/* Returns true if a possible successor of this peer has arrived after `since_ms`. */
+bool address_reuse_detect(struct checked_address *, const struct record *, int64_t since_ms);

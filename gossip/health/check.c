@@ -1,0 +1,344 @@
+// SPDX-License-Identifier: Apache-2.0
+/* check.c - the state machine of one peer's health check on one node */
+#include "gossip/health/check.h"
+
+#include "crypto/hash.h"
+#include "crypto/number.h"
+#include "gossip/lease/adopt.h"
+#include "gossip/lease/lease.h"
+#include "gossip/membership/health.h"
+#include "gossip/membership/members.h"
+#include "gossip/records/conflict.h"
+#include "gossip/wire/health_data.h"
+
+#define TAKEOVER_VERSION    8   /* the first protocol version whose nodes take back their checks */
+#define TAKEOVER_NODES_MAX  16  /* nodes that try a check that no node runs */
+#define SECOND_OPINIONS_MAX 3   /* they are few, because the service may just be overloaded */
+#define TURN_MS             250 /* after each turn, twice as many nodes join in */
+/* A service usually listens before it registers. For this long after an interruption, a check that
+ * passes may therefore have reached a successor. */
+#define DOUBT_MS 10000
+/* A node may have crashed this long before the time that the others estimate for it. */
+#define CRASH_NOTICE_MS 2000
+
+enum check_outcome {
+    CHECK_PASSED,
+    CHECK_FAILED,    /* the service responded with an error */
+    CHECK_REFUSED,   /* or the handshake failed; this node's firewall or CAs may be the cause */
+    CHECK_SILENT,    /* a timeout or no route, which may be this node's fault too */
+    CHECK_SUCCESSOR, /* another program has the address */
+    CHECK_OUTCOMES
+};
+
+enum check_action {
+    RETRY = 0,
+    PUBLISH, /* write the result into the record, and renew the lease unless the peer is failing */
+    ADOPT,   /* take the lease, with this result */
+    CONFIRM, /* adopt if the result repeats, so that the home node can notice a mere recovery */
+};
+
+/* clang-format off */
+static const enum check_action transitions[][CHECK_OUTCOMES] = {
+    /*                       passed   failed   refused  silent   successor */
+    [ROLE_CHECKING]       = {PUBLISH, PUBLISH, PUBLISH, PUBLISH, PUBLISH},
+    [ROLE_REPLACED]       = {RETRY,   RETRY,   RETRY,   RETRY,   RETRY},
+    [ROLE_TAKING_OVER]    = {ADOPT,   ADOPT,   RETRY,   RETRY,   ADOPT},
+    [ROLE_SECOND_OPINION] = {CONFIRM, RETRY,   RETRY,   RETRY,   RETRY},
+    [ROLE_TAKING_BACK]    = {ADOPT,   ADOPT,   RETRY,   RETRY,   ADOPT},
+};
+/* clang-format on */
+
+/* --- Who checks a peer --- */
+
+/* The peer's home node comes first, then the members in its zone. Rendezvous hashing orders the
+ * members within these groups, which spreads a node's checks evenly. */
+static uint64_t takeover_priority(const struct member *member, const struct member *home,
+                                  struct span peer_id)
+{
+    uint8_t key[HASH_SHORT_KEY_BYTES] = {0};
+    number_to_bytes(member->life->tag, key);
+    return (uint64_t)(member == home) << 63 |
+           (uint64_t)span_equal(member->life->zone, home->life->zone) << 62 |
+           hash_short(peer_id.data, peer_id.len, key) >> 2;
+}
+
+static size_t takeover_rank(const struct gossip *g, const struct member *home, struct span peer_id)
+{
+    uint64_t own = takeover_priority(g->members->self, home, peer_id);
+    size_t rank = 0;
+    for (size_t i = 0; i < g->members->count && rank < TAKEOVER_NODES_MAX; i++) {
+        const struct member *member = g->members->ring[i];
+        rank += member->state == MEMBER_ALIVE &&
+                member->life->protocol_version >= TAKEOVER_VERSION &&
+                takeover_priority(member, home, peer_id) > own;
+    }
+    return rank;
+}
+
+/* Returns true if this node has a standby lease for which it accepted the same check. */
+static bool has_accepted(const struct gossip *g, const struct checked_peer *it)
+{
+    const struct entry *entry = log_entry_of(g, g->registry->own, it->peer);
+    struct record own;
+    return entry != NULL && statement_read_record(blob_span(entry->blob), &own) &&
+           own.registered_at_ms == it->record.registered_at_ms &&
+           health_data_can_resume(&it->record, &own);
+}
+
+enum check_role check_role_of(const struct gossip *g, const struct checked_peer *it,
+                              uint64_t *delay_ms)
+{
+    const struct log *log = entry_log(g, peer_winner(g, it->peer));
+    const struct health *health = &it->health;
+    bool may_move = g->config.takes_over_checks && health_check_can_move(&it->record, health);
+    bool is_origin = may_move && it->record.peer.placement.origin == placement_origin(g->tag);
+    bool is_unattended = log->home_state.is == HOME_GONE || health_is_paused(health);
+    *delay_ms = 0;
+    if (g->is_leaving || (log->home == g->tag && log != g->registry->own)) /* soon to be restored */
+        return ROLE_NONE;
+    if (log == g->registry->own && !is_unattended && (may_move || health->check == CHECK_OWN))
+        return health->sight == SEEN_REPLACED ? ROLE_REPLACED : ROLE_CHECKING;
+    if (health->sight == SEEN_REPLACED)
+        return ROLE_NONE;
+    if (health->check != CHECK_OWN && (is_origin || has_accepted(g, it)))
+        return ROLE_TAKING_BACK;
+    bool is_silent =
+        health->sight == SEEN_SILENT && log->member->life->protocol_version >= TAKEOVER_VERSION;
+    if (!may_move || !(is_unattended || is_silent))
+        return ROLE_NONE;
+    size_t rank = takeover_rank(g, log->member, it->record.peer.peer_id);
+    rank -= !is_unattended && rank > 0; /* the home node has had its turn */
+    for (size_t nodes = rank; nodes > 0; nodes /= 2)
+        *delay_ms += TURN_MS;
+    if (is_unattended)
+        return rank < TAKEOVER_NODES_MAX ? ROLE_TAKING_OVER : ROLE_NONE;
+    return rank < SECOND_OPINIONS_MAX ? ROLE_SECOND_OPINION : ROLE_NONE;
+}
+
+/* --- When a peer has been replaced ---
+ *
+ * That is if its check was interrupted, and a successor (address_reuse.h) has arrived since the
+ * address was last certain to be the peer's. Any word from its client proves the opposite. */
+
+/* A repeated registration keeps the result, and a restored lease its time of registration. */
+static bool awaits_first_result(const struct checked_peer *it)
+{
+    return it->health.sight == SEEN_NOTHING && it->health.since_ms <= it->record.registered_at_ms;
+}
+
+bool check_is_new(const struct gossip *g, const struct checked_peer *it)
+{
+    return it->record.home == g->tag && it->record.registered_at_ms == g->now.wall_ms;
+}
+
+/* Returns the time of a registration on this node's monotonic clock. */
+static int64_t arrival_ms(const struct gossip *g, uint64_t wall_ms)
+{
+    int64_t age_ms = (int64_t)(g->now.wall_ms - wall_ms);
+    return age_ms < -CRASH_NOTICE_MS ? LONG_AGO /* a clock is wrong */
+                                     : (int64_t)g->now.mono_ms - (age_ms > 0 ? age_ms : 0);
+}
+
+/* Other IDs that were registered at the checked peer's own node have been judged there. */
+void check_on_arrival(const struct gossip *g, struct checked_address *address,
+                      const struct checked_peer *it)
+{
+    const struct record *record = &it->record;
+    bool is_foreign = record->home != address->home && it->health.check == CHECK_OWN;
+    int64_t at_ms = LONG_AGO;
+    if (it->health.sight == SEEN_REPLACED ||
+        (record->home != g->tag && !health_check_can_move(record, &it->health)))
+        return;
+    if (awaits_first_result(it) && (is_foreign || check_is_new(g, it)))
+        at_ms = (int64_t)g->now.mono_ms;
+    else if (is_foreign)
+        at_ms = arrival_ms(g, it->health.since_ms < record->registered_at_ms
+                                  ? it->health.since_ms
+                                  : record->registered_at_ms);
+    address_reuse_on_arrival(address, record, at_ms);
+}
+
+bool check_begin(const struct gossip *g, struct check *check, const struct checked_peer *it)
+{
+    const struct home_state *home = &entry_log(g, peer_winner(g, it->peer))->home_state;
+    const struct lease *lease = peer_lease(g, it->peer);
+    int64_t now_ms = (int64_t)g->now.mono_ms;
+    bool is_new = check_is_new(g, it);
+    bool is_resumed = !is_new && (it->record.home == g->tag || home->is == HOME_GONE);
+    check->address->home = it->record.home;
+    check->renewed_ms = lease != NULL ? lease->heartbeat_ms : LONG_AGO;
+    check->certain_ms = awaits_first_result(it) ? LONG_AGO : now_ms;
+    check->interrupted_ms =
+        is_resumed || (!is_new && it->record.peer.placement.is_connected) ? now_ms : LONG_AGO;
+    if (!is_resumed || awaits_first_result(it))
+        return false;
+    int64_t gap_ms = home->is == HOME_GONE ? home->since_ms - CRASH_NOTICE_MS : check->renewed_ms;
+    int64_t registered_ms = arrival_ms(g, it->record.registered_at_ms);
+    check->certain_ms = gap_ms > registered_ms ? gap_ms : registered_ms;
+    return true;
+}
+
+static enum check_outcome check_outcome_of(unsigned result)
+{
+    return health_state_of(result) == HEALTH_HEALTHY ? CHECK_PASSED
+           : result >= SEEN_STATUS_MIN               ? CHECK_FAILED
+           : result == SEEN_SILENT                   ? CHECK_SILENT
+                                                     : CHECK_REFUSED;
+}
+
+static bool has_successor(const struct gossip *g, struct check *check,
+                          const struct checked_peer *it, const struct gossip_check_result *run)
+{
+    enum check_outcome outcome = check_outcome_of(run->result);
+    int64_t now_ms = (int64_t)g->now.mono_ms;
+    bool is_in_doubt = check->interrupted_ms != LONG_AGO;
+    if (outcome != CHECK_PASSED && (is_in_doubt || !run->has_connected) &&
+        check->role != ROLE_TAKING_BACK && check->certain_ms != LONG_AGO) {
+        /* An ID that has passed since, or has gone silent too, belongs to the same server. */
+        int64_t shared_ms = outcome == CHECK_SILENT ? check->started_ms : check->address->passed_ms;
+        if (!is_in_doubt && shared_ms > check->certain_ms)
+            check->certain_ms = shared_ms;
+        check->interrupted_ms = now_ms;
+        is_in_doubt = true;
+    }
+    if (is_in_doubt && outcome != CHECK_SILENT && !it->health.is_static &&
+        check->certain_ms != LONG_AGO &&
+        address_reuse_detect(check->address, &it->record, check->certain_ms))
+        return true;
+    if (outcome != CHECK_PASSED)
+        return false;
+    check->address->passed_ms = now_ms;
+    /* A client that had a connection comes back if it is alive, so wait for it. */
+    if (check->interrupted_ms < now_ms - DOUBT_MS && !it->record.peer.placement.is_connected)
+        check->interrupted_ms = LONG_AGO;
+    if (check->interrupted_ms == LONG_AGO || check->certain_ms == LONG_AGO)
+        check->certain_ms = now_ms;
+    return false;
+}
+
+/* Returns true if the client has renewed the lease since this node last did. */
+static bool hears_client(const struct gossip *g, struct check *check, const struct checked_peer *it)
+{
+    const struct lease *lease = peer_lease(g, it->peer);
+    if (lease == NULL || health_is_paused(&it->health) || lease->heartbeat_ms <= check->renewed_ms)
+        return false;
+    check->certain_ms = lease->heartbeat_ms;
+    if (check->interrupted_ms < lease->heartbeat_ms && check->failures == 0)
+        check->interrupted_ms = LONG_AGO;
+    return true;
+}
+
+/* --- What a result means --- */
+
+static void check_renew(struct gossip *g, struct check *check, const struct checked_peer *it)
+{
+    struct gossip_reply reply = {0};
+    lease_heartbeat(g, it->peer, &(struct command){0}, &reply);
+    blob_release(reply.record);
+    check->renewed_ms = (int64_t)g->now.mono_ms;
+}
+
+/* Signs the record with the changed health. An adoption takes only the next turn, so it cannot
+ * override what a client does on another node. If this fails, the next result tries again. */
+static void check_write(struct gossip *g, struct checked_peer *it, bool adopts)
+{
+    uint8_t data[OBSERVED_MAX_BYTES], tail[STATEMENT_MAX_BYTES];
+    struct record record = it->record;
+    it->health.by = record.home = g->tag;
+    statement_observe(&record, health_write(&it->health, data), tail, sizeof tail);
+    if (adopts) {
+        record.seq = conflict_adoption_seq(record.seq);
+        (void)adopt_with(g, it->peer, &record);
+    } else {
+        (void)lease_update(g, peer_lease(g, it->peer), &record);
+    }
+}
+
+/* Counts a result. Returns true if enough consecutive ones agree to change the peer's health. */
+static bool check_count(struct check *check, const struct health *health, bool has_passed)
+{
+    uint8_t *count = has_passed ? &check->successes : &check->failures;
+    *(has_passed ? &check->failures : &check->successes) = 0;
+    if (*count < HEALTH_THRESHOLD_MAX)
+        ++*count;
+    return *count >= (has_passed ? health->success_threshold : health->failure_threshold);
+}
+
+static void check_publish(struct gossip *g, struct check *check, struct checked_peer *it,
+                          unsigned result, bool counts)
+{
+    enum health_state state = health_state_of(it->health.sight);
+    bool has_passed = check->successes > 0;
+    bool is_known = has_passed ? state == HEALTH_HEALTHY || it->health.sight == SEEN_FAILING
+                               : it->health.sight == result;
+    bool is_excused = result == SEEN_SILENT && health_is_frozen(g->health, g->now.mono_ms);
+    bool writes = counts && !is_known && health_set_result(&it->health, result, g->now.wall_ms);
+    if (it->health.sight == SEEN_REPLACED && !writes) /* the client's word has yet to take effect */
+        return;
+    check->renewed_ms = peer_lease(g, it->peer)->heartbeat_ms;
+    if (has_passed || is_excused || (!counts && state != HEALTH_UNHEALTHY))
+        check_renew(g, check, it);
+    if (writes)
+        check_write(g, it, false);
+}
+
+static void check_adopt(struct gossip *g, struct check *check, struct checked_peer *it,
+                        unsigned result, bool counts)
+{
+    if (result == SEEN_REPLACED ||
+        (counts && health_state_of(result) != health_state_of(it->health.sight))) {
+        it->health.sight = result;
+        it->health.since_ms = g->now.wall_ms;
+    }
+    it->health.check = check->role == ROLE_TAKING_BACK ? CHECK_OWN : CHECK_TAKEN_OVER;
+    check->renewed_ms = (int64_t)g->now.mono_ms;
+    check->failed_trials = 0;
+    check_write(g, it, true);
+}
+
+uint64_t check_on_result(struct gossip *g, struct check *check, struct checked_peer *it,
+                         const struct gossip_check_result *run)
+{
+    /* If one check fails, there is time for two more to renew the lease. */
+    uint64_t next_ms = it->record.peer.ttl_s * UINT64_C(1000) / RENEW_DIVISOR;
+    if (next_ms > health_check_interval_ms(&it->health))
+        next_ms = health_check_interval_ms(&it->health);
+    if (hears_client(g, check, it) && check->role == ROLE_REPLACED)
+        check->role = ROLE_CHECKING;
+    bool is_replaced = check->role != ROLE_REPLACED && has_successor(g, check, it, run);
+    enum check_outcome outcome = is_replaced ? CHECK_SUCCESSOR : check_outcome_of(run->result);
+    unsigned result = is_replaced ? SEEN_REPLACED : run->result;
+    bool counts = check_count(check, &it->health, outcome == CHECK_PASSED) || is_replaced;
+    switch (transitions[check->role][outcome]) {
+    case PUBLISH: check_publish(g, check, it, result, counts); break;
+    case ADOPT: check_adopt(g, check, it, result, counts); break;
+    case CONFIRM:
+        if (counts && check->successes >= 2)
+            check_adopt(g, check, it, result, counts);
+        else if (check->failed_trials <= 1) /* the service has responded here all along */
+            return TURN_MS;
+        break;
+    case RETRY:
+        if (++check->failed_trials == 1) /* the first trial has only a short time to connect */
+            return TURN_MS;
+        break;
+    }
+    return next_ms;
+}
+
+void check_on_delay(struct gossip *g, struct check *check, const struct checked_peer *it)
+{
+    (void)hears_client(g, check, it);
+    if (check->role == ROLE_CHECKING &&
+        (check->successes > 0 || health_state_of(it->health.sight) != HEALTH_UNHEALTHY))
+        check_renew(g, check, it);
+}
+
+void check_give_up(struct gossip *g, struct checked_peer *it)
+{
+    if (g->is_leaving || it->health.check != CHECK_TAKEN_OVER ||
+        entry_log(g, peer_winner(g, it->peer)) != g->registry->own)
+        return;
+    it->health.check = CHECK_PAUSED;
+    check_write(g, it, false);
+}
