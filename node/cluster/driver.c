@@ -53,6 +53,8 @@ struct driver {
     /* called with the record of each new or changed peer (driver_on_record) */
     void (*hear)(void *context, const struct blob *record);
     void *hear_context;
+    driver_filter *filter;
+    void *filter_context;
     uint64_t disk_failed_ms; /* when the disk was last seen failing, or 0 */
     bool is_joined, is_alone, is_synced, is_held, is_large;
     enum driver_end end;
@@ -201,6 +203,10 @@ static void receive_batch(struct driver *driver, size_t count, struct gossip_tim
 {
     for (size_t i = 0; i < count; i++) {
         const struct udp_packet *packet = &driver->udp->in[i];
+
+        if (driver->filter != NULL && driver->is_synced &&
+            driver->filter(driver->filter_context, driver->gossip, driver->udp, packet))
+            continue;
         enum gossip_drop reason =
             gossip_receive(driver->gossip, now, &packet->addr, packet->bytes, packet->len);
 
@@ -529,6 +535,12 @@ void driver_on_record(struct driver *driver, void (*hear)(void *context, const s
 {
     driver->hear = hear;
     driver->hear_context = context;
+}
+
+void driver_set_filter(struct driver *driver, driver_filter *filter, void *context)
+{
+    driver->filter = filter;
+    driver->filter_context = context;
 }
 
 bool driver_has_peer(const struct driver *driver, struct span peer_id, bool *is_ours)

@@ -12,6 +12,7 @@
 #include "node/http/http_conn.h"
 #include "node/registry/lists/watcher.h"
 #include "node/registry/peers/delayed_removal.h"
+#include "node/registry/peers/removal_ticket.h"
 
 static const struct span nothing = {NULL, 0};
 static const struct json_object no_message = {.count = 0};
@@ -47,6 +48,18 @@ static struct span connect_put_members(struct api *api, struct json_writer *json
     return buffer_span(&api->scratch);
 }
 
+/* Adds the fields for a client that supervises a service, such as `aurora run`. */
+static void put_supervision(struct connect *connect, struct json_writer *json)
+{
+    struct api *api = connect->conn.api;
+    const struct view_peer *peer = view_peer_find(&api->view, connect->heartbeat.peer_id);
+
+    if (peer == NULL)
+        return;
+    writer_put_bool(json, "unhealthy", peer->is_unhealthy);
+    removal_ticket_put(api, json, peer->record, connect->heartbeat.token_hash);
+}
+
 static struct span answer_text(struct connect *connect, const struct connect_request *asked)
 {
     const struct http_exchange *answer = asked->ask.exchange;
@@ -56,6 +69,9 @@ static struct span answer_text(struct connect *connect, const struct connect_req
     api_json_begin(connect->conn.api, &json);
     if (status < 400) {
         writer_put_string(&json, "type", asked->type->answer);
+        if (connect->terms.ends_at_once && connect->terms.ends_with_connection &&
+            connect->heartbeat.peer_id.len > 0 && asked->type->answered != NULL)
+            put_supervision(connect, &json);
     } else {
         writer_put_string(&json, "type", "error");
         writer_put_number(&json, "status", status);
@@ -170,6 +186,7 @@ void connect_take_peer(struct connect *connect, const struct pending *registrati
 
     memcpy(connect->token, registration->token, sizeof connect->token);
     connect->terms = connect->asked_terms;
+    connect->conn.hold.keeps_service = connect->terms.ends_at_once;
     connect->heartbeat = (struct command){
         .kind = COMMAND_HEARTBEAT,
         .peer_id = span_of(connect->peer_id, connect->peer_id_bytes),

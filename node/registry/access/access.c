@@ -388,6 +388,16 @@ bool access_peer(struct access *access, size_t key, const char *name, const char
     return is_there;
 }
 
+bool access_hidden_key(struct access *access, size_t key, uint8_t out[HIDDEN_KEY_BYTES])
+{
+    pthread_mutex_lock(&access->lock);
+    bool exists = key < access->pair_count;
+    if (exists)
+        peer_hidden_key(access, key, out);
+    pthread_mutex_unlock(&access->lock);
+    return exists;
+}
+
 /* --- Revoked tokens --- */
 
 /* If the table of revoked IDs is full, removes an ID that is not in the token list, because an

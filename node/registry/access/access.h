@@ -16,6 +16,7 @@
 #include <stdint.h>
 
 #include "base/base64.h"
+#include "crypto/hidden.h"
 #include "crypto/jws.h"
 #include "crypto/seal.h"
 #include "node/registry/access/claims.h"
@@ -88,6 +89,9 @@ struct access_peer {
  * key. */
 bool access_peer(struct access *, size_t key, const char *name, const char *text,
                  struct access_peer *);
+
+/* Derives a key for hidden.h from the cluster key at this index. Returns false if there is none. */
+bool access_hidden_key(struct access *, size_t key, uint8_t out[HIDDEN_KEY_BYTES]);
 
 /* --- Revoked tokens, by id --- */
 

@@ -17,6 +17,7 @@ struct hold {
     struct api *api;
     void (*end)(struct hold *); /* NULL if there is no token */
     struct claims *claims;      /* owned; NULL unless hold_begin has found a token */
+    bool keeps_service;         /* a service is removed when the token expires */
     union {
         struct caller caller;          /* set by hold_begin; hold_caller adds `claims` */
         char token_id[CLAIMS_ID_SIZE]; /* set by hold_until_revoked; "" if there is no token */
