@@ -56,6 +56,9 @@ static const char global_help[] =
     "  --access-token TOKEN\n"
     "                   grants permissions, if the node requires it (default: AURORA_API_KEY,\n"
     "                   or a token from the local node); see `aurora help token`\n"
+    "  --access-token-file FILE\n"
+    "                   reads the access token from a file, and follows its changes (default:\n"
+    "                   AURORA_API_KEY_FILE)\n"
     "  --lease-token TOKEN\n"
     "                   proves that you own a peer; `aurora register` prints it (default:\n"
     "                   AURORA_TOKEN)\n"
@@ -241,6 +244,8 @@ static bool take_option(struct request *request, const char *word, char *value)
         for (size_t len = strlen(value); len > 1 && value[len - 1] == '/'; len--)
             value[len - 1] = '\0'; /* so that /var/lib/aurora/ is recognised as the service's */
         request->data = value;
+    } else if (strcmp(name, "access-token-file") == 0) {
+        return setenv(ADMIN_TOKEN_FILE, value, 1) == 0 && unsetenv(CLIENT_API_KEY) == 0;
     } else if (strcmp(name, "ca-file") == 0) {
         return setenv(CLIENT_CA_FILE, value, 1) == 0;
     } else {

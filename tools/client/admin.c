@@ -2,9 +2,12 @@
 /* admin.c - the access token that commands send to nodes with --access */
 #include "tools/client/admin.h"
 
+#include <assert.h>
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "tools/client/control.h"
 #include "tools/client/json_text.h"
@@ -28,16 +31,89 @@ void admin_ask_node(const char *data, long timeout_ms)
     node_timeout_ms = timeout_ms;
 }
 
+/* --- The user's token --- */
+
+static struct {
+    char latest[CLIENT_KEY_BYTES]; /* the last token that the file had */
+    char used[CLIENT_KEY_BYTES], previous[CLIENT_KEY_BYTES];
+    bool has_failed; /* the last attempt to read the file has printed a warning */
+} token_file;
+
+static const char *variable_or_null(const char *name)
+{
+    const char *value = getenv(name);
+    return value != NULL && value[0] != '\0' ? value : NULL;
+}
+
+/* Returns why the file has no token, or NULL. */
+static const char *token_file_read(const char *path, char token[CLIENT_KEY_BYTES])
+{
+    static_assert(CLIENT_KEY_BYTES == 4096, "the format below has this size");
+    FILE *file = fopen(path, "re");
+    if (file == NULL)
+        return strerror(errno);
+    bool has_token = fscanf(file, " %4095[!-~]", token) == 1;
+    fclose(file);
+    return has_token ? NULL : "it contains none";
+}
+
+bool admin_token_reload(void)
+{
+    const char *path = variable_or_null(ADMIN_TOKEN_FILE);
+    char token[CLIENT_KEY_BYTES] = "";
+    struct stat about;
+    if (path == NULL || variable_or_null(CLIENT_API_KEY) != NULL)
+        return false;
+    if (token_file.latest[0] != '\0' && stat(path, &about) == 0 && !S_ISREG(about.st_mode))
+        return false; /* reading a pipe again would block */
+    const char *error = token_file_read(path, token);
+    if (error != NULL && !token_file.has_failed)
+        output_say("cannot read an access token from %s: %s", path, error);
+    token_file.has_failed = error != NULL;
+    if (error != NULL || strcmp(token, token_file.latest) == 0)
+        return false;
+    memcpy(token_file.previous, token_file.used, sizeof token);
+    memcpy(token_file.used, token, sizeof token);
+    memcpy(token_file.latest, token, sizeof token);
+    return true;
+}
+
+bool admin_token_revert(void)
+{
+    if (token_file.previous[0] == '\0')
+        return false;
+    output_say("the access token in %s was refused; trying the previous one",
+               getenv(ADMIN_TOKEN_FILE));
+    memcpy(token_file.used, token_file.previous, sizeof token_file.used);
+    token_file.previous[0] = '\0';
+    return true;
+}
+
+/* Returns true if the file offers another token than the one that a node has refused. */
+static bool token_file_advance(void)
+{
+    if (admin_token_reload() || admin_token_revert())
+        return true;
+    bool was_reverted = strcmp(token_file.used, token_file.latest) != 0;
+    memcpy(token_file.used, token_file.latest, sizeof token_file.used);
+    return was_reverted;
+}
+
 bool admin_has_token(void)
 {
-    const char *token = getenv(CLIENT_API_KEY);
-    return token != NULL && token[0] != '\0';
+    return variable_or_null(CLIENT_API_KEY) != NULL || variable_or_null(ADMIN_TOKEN_FILE) != NULL;
 }
 
 const char *admin_token(void)
 {
-    return admin_has_token() ? getenv(CLIENT_API_KEY) : made;
+    if (!admin_has_token())
+        return made;
+    if (token_file.used[0] != '\0' || admin_token_reload())
+        return token_file.used;
+    return variable_or_null(CLIENT_API_KEY) != NULL ? getenv(CLIENT_API_KEY) : "";
 }
+
+/* --- A token from the local node --- */
 
 #define COMMAND(grant, more) "{\"command\":\"token\",\"grant\":{" grant "}" more "}"
 #define AS_CLIENT            "\"can\":[\"read\",\"register\",\"send\"],"
@@ -68,7 +144,9 @@ bool admin_renew_token(enum admin_need need)
 {
     bool is_fresh = made != NULL && client_now_ms() - made_ms < RENEW_LEAST_MS;
     char *said;
-    if (admin_has_token() || node_data == NULL || is_fresh)
+    if (admin_has_token())
+        return token_file_advance();
+    if (node_data == NULL || is_fresh)
         return false;
     free(made);
     free(fault);
@@ -94,7 +172,7 @@ void admin_explain(void)
 {
     if (fault != NULL)
         output_say("%s", fault);
-    output_say("pass an access token with --api-key or " CLIENT_API_KEY
+    output_say("pass an access token with --access-token (or --api-key) or " CLIENT_API_KEY
                "; `aurora help token` explains how to create one");
     /* Without this, `aurora token new` would ask for the very token that it is meant to create. */
     if (!admin_has_token() && made == NULL)

@@ -75,10 +75,17 @@ bool request_query(const struct request *, char *path);
     "                   (default: the node's --write-wait). If some do not confirm it, the\n"     \
     "                   command prints a warning, but still succeeds\n"
 
+/* The limits that nodes set for a health check. */
+#define CHECK_INTERVAL_MAX_S 120
+#define CHECK_TIMEOUT_MAX_S  10
+#define CHECK_THRESHOLD_MAX  100
+
 /* The options that describe a peer, for all commands that register one. */
 #define REGISTRATION_OPTIONS "archetype about address port metadata ttl wait "
-#define CHECK_OPTIONS        "weight check check-failures check-successes check-host "
-#define CHECK_FLAGS          "check-https check-no-verify "
+#define CHECK_OPTIONS                                                                   \
+    "weight check check-failures check-successes check-host check-port check-interval " \
+    "check-timeout "
+#define CHECK_FLAGS "check-https check-no-verify "
 #define REGISTRATION_HELP                                                                      \
     "  --archetype A    the kind of service that the peer provides; may be repeated\n"         \
     "  --about TEXT     a short description of the peer, of up to 200 bytes\n"                 \

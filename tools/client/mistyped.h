@@ -8,8 +8,9 @@
 #include "tools/client/command.h"
 
 /* Options of all commands, in the format of `struct command`. */
-#define GLOBAL_OPTIONS "node token data timeout ca-file api-key access-token lease-token "
-#define GLOBAL_FLAGS   "json help version "
+#define GLOBAL_OPTIONS \
+    "node token data timeout ca-file api-key access-token access-token-file lease-token "
+#define GLOBAL_FLAGS "json help version "
 
 /* Returns true if `names`, which may be NULL, contains `name`. Spaces separate the names. */
 bool has_option_name(const char *names, const char *name);

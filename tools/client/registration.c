@@ -12,7 +12,6 @@
 #include "tools/client/write.h"
 
 #define ABOUT_MAX_BYTES   200
-#define THRESHOLD_MAX     100
 #define JOBS_MEMBER_BYTES (sizeof "\"jobs\":1024,")
 
 bool request_add_number(const struct request *request, json_t *body, const char *option,
@@ -24,6 +23,17 @@ bool request_add_number(const struct request *request, json_t *body, const char 
     if (!request_number(request, option, least, most, &value))
         return false;
     json_object_set_new(body, key, json_integer(value));
+    return true;
+}
+
+static bool add_seconds(const struct request *request, json_t *body, const char *option,
+                        const char *key, long most_s)
+{
+    long value_s = 0;
+    if (!request_seconds(request, option, 1, most_s, &value_s))
+        return false;
+    if (value_s > 0)
+        json_object_set_new(body, key, json_integer(value_s));
     return true;
 }
 
@@ -75,8 +85,12 @@ static bool add_check(const struct request *request, json_t *body)
     const char *host = request_option(request, "check-host");
     bool is_http = path != NULL && strcmp(path, "tcp") != 0;
     bool uses_tls = request_option(request, "check-https") != NULL;
-    if (!option_needs(request, "check-failures", path != NULL, "--check") ||
-        !option_needs(request, "check-successes", path != NULL, "--check") ||
+    bool has_check = path != NULL || request_option(request, "check-command") != NULL;
+    if (!option_needs(request, "check-failures", has_check, "--check") ||
+        !option_needs(request, "check-successes", has_check, "--check") ||
+        !option_needs(request, "check-interval", has_check, "--check") ||
+        !option_needs(request, "check-timeout", has_check, "--check") ||
+        !option_needs(request, "check-port", path != NULL, "--check") ||
         !option_needs(request, "check-host", is_http, "--check PATH") ||
         !option_needs(request, "check-https", is_http, "--check PATH") ||
         !option_needs(request, "check-no-verify", uses_tls, "--check-https"))
@@ -87,7 +101,8 @@ static bool add_check(const struct request *request, json_t *body)
         request_refuse(request, "--check: expected `tcp`, or a path such as /health");
         return false;
     }
-    if (json_integer_value(json_object_get(body, "port")) == 0) {
+    if (json_integer_value(json_object_get(body, "port")) == 0 &&
+        request_option(request, "check-port") == NULL) {
         request_refuse(request, "--check requires --port, which is the port to check");
         return false;
     }
@@ -101,10 +116,14 @@ static bool add_check(const struct request *request, json_t *body)
     if (request_option(request, "check-no-verify") != NULL)
         json_object_set_new(check, "verify", json_false());
     json_object_set_new(body, "check", check);
-    return request_add_number(request, check, "check-failures", "failure_threshold", 1,
-                              THRESHOLD_MAX) &&
+    return request_add_number(request, check, "check-port", "port", 1, 65535) &&
+           add_seconds(request, check, "check-interval", "interval_seconds",
+                       CHECK_INTERVAL_MAX_S) &&
+           add_seconds(request, check, "check-timeout", "timeout_seconds", CHECK_TIMEOUT_MAX_S) &&
+           request_add_number(request, check, "check-failures", "failure_threshold", 1,
+                              CHECK_THRESHOLD_MAX) &&
            request_add_number(request, check, "check-successes", "success_threshold", 1,
-                              THRESHOLD_MAX);
+                              CHECK_THRESHOLD_MAX);
 }
 
 /* --- Metadata --- */
@@ -185,6 +204,10 @@ char *request_registration(const struct request *request, const char *peer_id, l
     json_object_set_new(body, "peer_id", json_string(peer_id));
     json_object_set_new(body, "archetypes", archetypes);
     for (size_t i = 0; i < request->option_count; i++) {
+        if (strcmp(request->options[i].name, "port") == 0 &&
+            strcmp(request->options[i].value, request_option(request, "port")) != 0)
+            output_say("warning: --port %s is ignored, because a peer has only one port",
+                       request->options[i].value);
         if (strcmp(request->options[i].name, "archetype") != 0)
             continue;
         json_array_append_new(archetypes, json_string(request->options[i].value));

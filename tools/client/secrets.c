@@ -6,6 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "tools/client/admin.h"
 #include "tools/client/client.h"
 #include "tools/client/memory.h"
 
@@ -58,7 +59,7 @@ char *secrets_hide_in(char *text)
 /* Tokens are always secret. AURORA_NODE is a secret only if its URL contains a password. */
 bool secret_is_in(const char *variable)
 {
-    static const char *const names[] = {CLIENT_API_KEY "=", CLIENT_TOKEN "="};
+    static const char *const names[] = {CLIENT_API_KEY "=", CLIENT_TOKEN "=", ADMIN_TOKEN_FILE "="};
     for (size_t i = 0; i < sizeof names / sizeof *names; i++)
         if (strncmp(variable, names[i], strlen(names[i])) == 0)
             return true;

@@ -91,10 +91,13 @@ void session_end(struct session *session, enum exit_status status)
         return;
     session->status = status;
     session->is_ending = true;
-    session->is_over = !session->is_ready || session->registration == NULL;
+    /* The node handles messages in order, so a service's goodbye can follow its registration. */
+    session->is_over =
+        (!session->is_ready && session->exit == NULL) || session->registration == NULL;
     if (session->is_over)
         return;
-    json_auto_t *goodbye = json_pack("{s:s, s:s*}", "type", "goodbye", "wait", session->wait);
+    json_auto_t *goodbye = json_pack("{s:s, s:s*, s:s*}", "type", "goodbye", "wait", session->wait,
+                                     "exit", session->exit);
     auto_free char *text = memory_own(json_dumps(goodbye, JSON_COMPACT));
     session_send(session, text);
 }
@@ -134,6 +137,8 @@ void session_register(struct session *session, char *registration)
     bool is_update = session->is_ready && session->registration != NULL;
     free(session->registration);
     session->registration = registration;
+    if (session->websocket == NULL)
+        return; /* the next connection sends it */
     say_register(session);
     session->is_ready = session->is_update = is_update;
 }
@@ -153,7 +158,10 @@ static void on_registered(struct session *session, const char *text, const json_
  * reconnect, because a connection's access rights never change. */
 static bool comes_again(struct session *session, long status, const char *error)
 {
-    session->has_new_token = admin_is_refused(status, error) && admin_renew_token(ADMIN_STREAM);
+    if (status == 403 && !session->is_ready)
+        session->has_new_token = admin_token_reload() || admin_token_revert();
+    else
+        session->has_new_token = admin_is_refused(status, error) && admin_renew_token(ADMIN_STREAM);
     return session->has_new_token;
 }
 
@@ -184,7 +192,7 @@ static void say_taken(void)
                    lease_key_holder());
     else
         output_say("this peer ID is in use by another client; choose a different ID, or pass its "
-                   "lease token with --token");
+                   "lease token with --lease-token (or --token)");
 }
 
 /* Handles a refused registration. Tries another node only if this one is full or not ready, since
@@ -300,6 +308,12 @@ static void converse(struct session *session)
     bool is_there;
     session_begin(session);
     while ((is_there = websocket_transfer(websocket, on_text, session)) && !session->is_over) {
+        /* Other commands keep their token until it ends, because reconnecting could lose a job. */
+        if (session->rounds.is_persistent && session->is_ready && !session->is_ending &&
+            admin_token_reload()) {
+            session->has_new_token = true;
+            return;
+        }
         bool may_read =
             session->functions->input != NULL && session->is_ready && !session->is_ending;
         struct pollfd fds[] = {

@@ -53,9 +53,10 @@ struct session_functions {
 struct session {
     const struct request *request;
     const struct session_functions *functions;
-    char *registration;   /* owned; the body of POST /v1/peers, or NULL to register no peer */
-    const char *wait;     /* --wait for registering and removing the peer (write.h), or NULL */
-    bool takes_messages;  /* the command uses and confirms messages; otherwise they wait */
+    char *registration;       /* owned; the body of POST /v1/peers, or NULL to register no peer */
+    const char *wait;         /* --wait for registering and removing the peer (write.h), or NULL */
+    const char *_Atomic exit; /* how the service has ended, for the goodbye, or NULL */
+    bool takes_messages;      /* the command uses and confirms messages; otherwise they wait */
     bool ends_at_once;    /* if the connection breaks, the node removes the peer without delay */
     bool is_agent;        /* web pages of other sites may send the peer no jobs or messages */
     struct rounds rounds; /* chooses the node; the caller may set `is_hasty` to give up early */

@@ -222,7 +222,10 @@ static int spawn(struct child *child, const char *const *words, const char *cons
     posix_spawn_file_actions_adddup2(&files, out, STDOUT_FILENO);
     posix_spawn_file_actions_adddup2(&files, err, STDERR_FILENO);
     posix_spawnattr_init(&attributes);
-    posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETPGROUP);
+    sigset_t none; /* `aurora run` blocks all signals */
+    sigemptyset(&none);
+    posix_spawnattr_setsigmask(&attributes, &none);
+    posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETPGROUP | POSIX_SPAWN_SETSIGMASK);
     int why =
         posix_spawnp(&child->pid, words[0], &files, &attributes, (char *const *)words, variables);
     posix_spawnattr_destroy(&attributes);
@@ -278,6 +281,12 @@ void child_stop(struct child *child)
     group_tie(child->pid, SIGKILL, child->tie);
 }
 
+void child_kill(struct child *child)
+{
+    kill(-child->pid, SIGKILL);
+    unwatch_and_close(child, &child->out); /* a process outside the group may hold it open */
+}
+
 /* Does not reap the command, so that its process group's ID stays ours until child_end. */
 static bool pump_once(struct child *child, long wait_ms)
 {
@@ -299,10 +308,8 @@ static bool pump_once(struct child *child, long wait_ms)
     }
     if (fds[4].revents != 0)
         unwatch_and_close(child, &child->timer);
-    if (child->is_too_large || (child->kill_ms != 0 && client_now_ms() >= child->kill_ms)) {
-        kill(-child->pid, SIGKILL);
-        unwatch_and_close(child, &child->out); /* a process outside the group may hold it open */
-    }
+    if (child->is_too_large || (child->kill_ms != 0 && client_now_ms() >= child->kill_ms))
+        child_kill(child);
     return child->process < 0 && child->out < 0;
 }
 

@@ -54,6 +54,8 @@ char *child_news(struct child *, bool has_ended);
  * CHILD_STOP_MS get SIGKILL, even after child_end (leftovers.h). */
 #define CHILD_STOP_MS 5000
 void child_stop(struct child *);
+/* Sends SIGKILL to the command's process group, and stops reading its output. */
+void child_kill(struct child *);
 /* Call this after the command has ended. Returns its exit status, or 128 plus the number of the
  * signal that killed it. Sets *output, and copies its standard error to ours. If the command
  * failed, *error says why. The caller frees both. */

@@ -3,6 +3,7 @@
  *
  * A second thread talks to the nodes, so that a slow node never delays a signal. */
 #include <pthread.h>
+#include <string.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -14,9 +15,12 @@
 /* How long to wait for the peer's removal after the command has exited: long enough to give up on a
  * frozen node and try the next. */
 #define EXIT_WAIT_MS 3000
+/* When to report that the command is still running after its stop signal. */
+#define STOP_WARN_MS 3000
 
 static struct run_peer peer;
 static atomic_bool is_removed;
+static sigset_t stop_signals; /* those that take the peer out of service */
 
 static void *peer_thread(void *unused)
 {
@@ -31,46 +35,112 @@ static void peer_abandon(void)
     run_peer_abandon(&peer);
 }
 
-/* Passes on signals until SIGTERM or SIGINT arrives, and returns that. Returns no signal if the
+/* Reads --stop-signal. Prints an error and returns false if it is invalid. */
+static bool stop_signals_read(const struct request *request, struct process *process)
+{
+    static const int allowed[] = {SIGTERM, SIGINT, SIGQUIT, SIGHUP, SIGUSR1, SIGUSR2, SIGWINCH};
+    const char *name = request_option(request, "stop-signal");
+    struct sigaction interrupt;
+
+    sigemptyset(&stop_signals);
+    sigaddset(&stop_signals, SIGTERM);
+    /* A script's background job ignores Ctrl-C, and so does the command, which must stay listed. */
+    if (sigaction(SIGINT, NULL, &interrupt) == 0 && interrupt.sa_handler != SIG_IGN)
+        sigaddset(&stop_signals, SIGINT);
+    if (name == NULL)
+        return true;
+    const char *bare = strncasecmp(name, "SIG", 3) == 0 ? name + 3 : name;
+    for (size_t i = 0; i < sizeof allowed / sizeof *allowed; i++) {
+        if (strcasecmp(bare, sigabbrev_np(allowed[i])) == 0) {
+            process->stop_signal = allowed[i];
+            sigaddset(&stop_signals, allowed[i]);
+            return true;
+        }
+    }
+    request_refuse(
+        request,
+        "--stop-signal: \"%s\" is not valid; expected TERM, INT, QUIT, HUP, USR1, USR2 or WINCH",
+        name);
+    return false;
+}
+
+/* Passes on signals until one of stop_signals arrives, and returns that. Returns no signal if the
  * command has exited, `until_ms` has passed, or *is_done has become true. */
-static siginfo_t supervise(struct process *process, long until_ms, const atomic_bool *is_done,
-                           bool stops_on_interrupt)
+static siginfo_t supervise(struct process *process, long until_ms, const atomic_bool *is_done)
 {
     while (!process->has_exited && (is_done == NULL || !*is_done) &&
            (until_ms < 0 || client_now_ms() < until_ms)) {
         siginfo_t received = process_wait(process, until_ms);
-        if (received.si_signo == SIGTERM || (received.si_signo == SIGINT && stops_on_interrupt))
+        if (process->stop_signal == SIGWINCH && received.si_signo == SIGWINCH &&
+            received.si_code == SI_KERNEL)
+            continue; /* the terminal was resized */
+        if (sigismember(&stop_signals, received.si_signo) == 1)
             return received;
         process_signal(process, &received);
     }
     return (siginfo_t){0};
 }
 
-/* Runs until the command has exited. Returns true if it was asked to stop. */
-static bool service_run(struct process *process, long delay_ms, bool stops_on_interrupt)
+/* Sends the stop signal, and waits for the command to exit. */
+static void command_stop(struct process *process, siginfo_t stop)
 {
-    siginfo_t first = supervise(process, -1, NULL, stops_on_interrupt);
+    long warn_ms = client_now_ms() + STOP_WARN_MS;
+
+    if (process->pid == 0)
+        return;
+    if (process->stop_signal != 0)
+        stop = (siginfo_t){.si_signo = process->stop_signal};
+    process_signal(process, &stop);
+    while (!process->has_exited) {
+        if (warn_ms >= 0 && client_now_ms() >= warn_ms) {
+            output_say("waiting for the command (process %d) to exit after SIG%s; if it needs "
+                       "another signal, set --stop-signal",
+                       process->pid, sigabbrev_np(stop.si_signo));
+            warn_ms = -1;
+        }
+        siginfo_t received = process_wait(process, warn_ms);
+        process_signal(process, &received);
+        if (process->has_exited && (received.si_signo == SIGTERM || received.si_signo == SIGINT))
+            kill(getpid(), received.si_signo); /* too late for the command; ends the cleanup */
+    }
+}
+
+/* Describes a wait status for the nodes, which count anything but "stopped" as a failure. */
+static const char *exit_describe(int status)
+{
+    static char text[32];
+
+    if (status == 0)
+        return "stopped";
+    if (!WIFSIGNALED(status))
+        snprintf(text, sizeof text, "exited with status %d", WEXITSTATUS(status));
+    else if (sigabbrev_np(WTERMSIG(status)) != NULL)
+        snprintf(text, sizeof text, "was killed by SIG%s", sigabbrev_np(WTERMSIG(status)));
+    else
+        snprintf(text, sizeof text, "was killed by signal %d", WTERMSIG(status));
+    return text;
+}
+
+/* Runs until the command has exited. Returns true if it was asked to stop. */
+static bool service_run(struct process *process, long delay_ms)
+{
+    siginfo_t first = supervise(process, -1, NULL);
 
     peer.has_exited = process->has_exited;
+    peer.session.exit = exit_describe(first.si_signo != 0 ? 0 : process->status);
     stop_request();
     long until_ms = client_now_ms() + peer.request.client.timeout_ms;
     siginfo_t second = {0};
     if (peer.was_registered) {
-        second = supervise(process, until_ms, &is_removed, stops_on_interrupt);
+        second = supervise(process, until_ms, &is_removed);
         if (!is_removed && client_now_ms() >= until_ms)
             output_say("the nodes have not confirmed the removal of %s within --timeout; it may "
                        "still get requests",
                        peer.id);
         if (second.si_signo == 0)
-            second = supervise(process, client_now_ms() + delay_ms, NULL, stops_on_interrupt);
+            second = supervise(process, client_now_ms() + delay_ms, NULL);
     }
-    process_signal(process, second.si_signo != 0 ? &second : &first);
-    while (!process->has_exited) {
-        siginfo_t received = process_wait(process, -1);
-        process_signal(process, &received);
-        if (process->has_exited && (received.si_signo == SIGTERM || received.si_signo == SIGINT))
-            kill(getpid(), received.si_signo); /* too late for the command; ends the cleanup */
-    }
+    command_stop(process, second.si_signo != 0 ? second : first);
     peer.has_exited = true;
     return first.si_signo != 0;
 }
@@ -78,16 +148,16 @@ static bool service_run(struct process *process, long delay_ms, bool stops_on_in
 static enum exit_status run_run(const struct request *request)
 {
     struct process process = {.after_kill = peer_abandon};
-    struct sigaction interrupt;
     pthread_t thread;
     long delay_ms;
 
-    if (request->command_line == NULL)
-        return request_refuse(request, "the command is missing");
-    if (!write_read_delay(request, &delay_ms) || !run_peer_init(&peer, request))
+    if (request->command_line == NULL && request_option(request, "check") == NULL &&
+        request_option(request, "check-command") == NULL)
+        return request_refuse(request, "the command is missing; for a server that is already "
+                                       "running, use --check or --check-command");
+    if (!write_read_delay(request, &delay_ms) || !stop_signals_read(request, &process) ||
+        !run_peer_init(&peer, request))
         return EXIT_USAGE;
-    /* A script's background job ignores Ctrl-C, and so does the command, which must stay listed. */
-    sigaction(SIGINT, NULL, &interrupt);
     if (!process_start(&process, request->command_line))
         process_exit(&process);
     if (!stop_catch() || pthread_create(&thread, NULL, peer_thread, NULL) != 0) {
@@ -95,7 +165,7 @@ static enum exit_status run_run(const struct request *request)
         process.status = W_EXITCODE(EXIT_REFUSED, 0);
         process_exit(&process);
     }
-    bool was_stopped = service_run(&process, delay_ms, interrupt.sa_handler != SIG_IGN);
+    bool was_stopped = service_run(&process, delay_ms);
     long until_ms = client_now_ms() + EXIT_WAIT_MS;
     process_clean_up(&process, was_stopped);
     while (peer.was_registered && !is_removed && client_now_ms() < until_ms)
@@ -105,24 +175,29 @@ static enum exit_status run_run(const struct request *request)
 
 const struct command command_run = {
     .name = "run",
-    .arguments = "[OPTION]... -- COMMAND [ARGUMENT]...",
+    .arguments = "[OPTION]... [-- COMMAND [ARGUMENT]...]",
     .summary = "Run a command as a service, and deregister it before it stops",
     .help =
         "  --id ID          the peer's ID (default: the first archetype and random "
-        "digits)\n" DELAY_HELP "\n"
+        "digits)\n" DELAY_HELP "  --stop-signal NAME\n"
+        "                   the signal that stops the command gracefully, such as QUIT for nginx\n"
+        "  --check-command COMMAND\n"
+        "                   a shell command to use instead of --check. It passes with status 0;\n"
+        "                   otherwise, its output is shown as the reason\n"
+        "\n"
         "All options of `aurora register` work too. --ttl defaults to 15s, and --wait to all.\n"
         "\n"
         "Starts the command at once, even if no node is reachable. Registers the peer when its\n"
-        "--check passes, and again after a node has restarted or failed.\n"
+        "check passes, and again after a node has restarted or failed. Without a command,\n"
+        "registers a server that something else manages.\n"
         "\n"
-        "On SIGTERM or Ctrl-C, deregisters the peer, waits for the nodes to confirm that (for up\n"
-        "to --timeout) and then for --drain-delay, and passes the signal on. A second signal "
-        "skips\n"
-        "the wait. Other signals, the environment, the standard streams and the exit status pass\n"
-        "through. Under systemd, set KillMode=mixed.\n"
+        "On SIGTERM, Ctrl-C or the stop signal, deregisters the peer, waits for the nodes to\n"
+        "confirm that (for up to --timeout) and then for --drain-delay, and signals the command.\n"
+        "A second signal skips the wait. Other signals, the environment, the standard streams and\n"
+        "the exit status pass through. Under systemd, set KillMode=mixed.\n"
         "\n"
         "example: aurora run --archetype web --port 8080 --check /health -- ./server",
-    .options = "id drain-delay " CHECK_OPTIONS REGISTRATION_OPTIONS,
+    .options = "id drain-delay stop-signal check-command " CHECK_OPTIONS REGISTRATION_OPTIONS,
     .flags = CHECK_FLAGS,
     .run = run_run,
 };

@@ -19,7 +19,7 @@
 /* No signal announces an adopted process, so the monitor looks for them at this interval. */
 #define ADOPTION_POLL_MS 50
 
-/* The process groups that have got SIGTERM. */
+/* The process groups that have got the stop signal. */
 static struct signalled_group {
     pid_t group;
     uint64_t ticks;
@@ -53,6 +53,15 @@ void group_untie(const int ends[2])
 static void number_write(int fd, int number)
 {
     ssize_t ignored = write(fd, &number, sizeof number);
+    (void)ignored;
+}
+
+static void exit_write(int fd, int status)
+{
+    siginfo_t state;
+    const struct monitor_exit end = {status,
+                                     waitid(P_ALL, 0, &state, WEXITED | WNOHANG | WNOWAIT) == 0};
+    ssize_t ignored = write(fd, &end, sizeof end);
     (void)ignored;
 }
 
@@ -104,13 +113,13 @@ static uint64_t start_ticks(pid_t pid)
     return field != NULL ? strtoull(field, NULL, 10) : 0;
 }
 
-/* Sends SIGTERM only once to each group, because many servers take a second one as "stop now".
- * Returns when the group got the signal. */
+/* Sends the stop signal only once to each group, because many servers take a second one as "stop
+ * now". Returns when the group got the signal. */
 static uint64_t group_signal(pid_t group, int number)
 {
     uint64_t ticks = now_ticks();
 
-    if (number == SIGTERM) {
+    if (number != SIGKILL) {
         for (size_t i = 0; i < signalled_count; i++)
             if (signalled[i].group == group)
                 return signalled[i].ticks;
@@ -124,7 +133,7 @@ static uint64_t group_signal(pid_t group, int number)
 
 /* Signals the process groups of all children. Deeper descendants become children as these exit.
  *
- * A process that starts after its group's SIGTERM may be helping a server to shut down. Once only
+ * A process that starts after its group's signal may be helping a server to shut down. Once only
  * such processes are left, the next call signals their groups again. */
 static void children_signal(int number)
 {
@@ -150,7 +159,7 @@ static void children_signal(int number)
 }
 
 _Noreturn void monitor_run(char *const *words, const sigset_t *mask, pid_t parent, int report,
-                           void (*after_kill)(void))
+                           int stop_signal, void (*after_kill)(void))
 {
     const struct timespec interval = {.tv_nsec = ADOPTION_POLL_MS * 1000000L};
     int number = 0, status; /* the signal for the descendants */
@@ -167,10 +176,10 @@ _Noreturn void monitor_run(char *const *words, const sigset_t *mask, pid_t paren
     while ((pid = waitpid(-1, &status, WNOHANG)) >= 0) {
         siginfo_t received = {0};
         if (pid == command) {
-            number_write(report, status);
+            exit_write(report, status);
             if (getppid() == parent)
                 kill(parent, SIGCHLD);
-            number = number != 0 ? number : SIGTERM;
+            number = number != 0 ? number : stop_signal;
             group_signal(command, number);
         }
         if (pid > 0)

@@ -13,12 +13,17 @@
 /* Makes the monitor kill all descendants, if its parent sends it. The parent's death does too. */
 #define MONITOR_KILL SIGUSR1
 
+struct monitor_exit {
+    int status;        /* from waitpid() */
+    int has_leftovers; /* 1 if the command has left processes behind */
+};
+
 /* Call this in a new child of `parent`, with all signals blocked. Starts the command with the
- * signal mask `mask`, and writes two ints to `report`: the command's process ID or a negative errno
- * value, and later its wait status, followed by SIGCHLD. Then sends SIGTERM to the remaining
+ * signal mask `mask`, and writes to `report` an int with its process ID or a negative errno value,
+ * and later a struct monitor_exit, followed by SIGCHLD. Then sends `stop_signal` to the remaining
  * descendants, and exits when none is left. If it had to kill them, it calls `after_kill` first. */
 _Noreturn void monitor_run(char *const *words, const sigset_t *mask, pid_t parent, int report,
-                           void (*after_kill)(void));
+                           int stop_signal, void (*after_kill)(void));
 /* Makes the kernel send a signal to the process group when this process ends, even by SIGKILL.
  * group_untie cancels that. */
 void group_tie(pid_t group, int number, int ends[2]);

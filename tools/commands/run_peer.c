@@ -15,10 +15,10 @@
 #include "tools/client/stop.h"
 #include "tools/client/websocket.h"
 #include "tools/client/write.h"
+#include "tools/commands/run_ticket.h"
 
 #define CHECK_EVERY_MS   100
-#define CHECK_AGAIN_S    1     /* between the passes that --check-successes requires */
-#define CHECK_TIMEOUT_MS 2000L /* the same as a node's default */
+#define CHECK_AGAIN_S    1 /* between the passes that --check-successes requires */
 #define CHECK_WARN_MS    10000
 #define REMOVAL_MS       3000 /* per node, so that a frozen one leaves time for the others */
 #define REMOVAL_RETRY_MS 200
@@ -65,15 +65,23 @@ static size_t body_discard(char *bytes, size_t size, size_t count, void *context
     return size * count;
 }
 
+static int checked_port(const json_t *registration)
+{
+    const json_t *port = json_object_get(json_object_get(registration, "check"), "port");
+
+    return (int)json_integer_value(port != NULL ? port : json_object_get(registration, "port"));
+}
+
 static char *endpoint_format(const char *host, const json_t *registration)
 {
-    int port = (int)json_integer_value(json_object_get(registration, "port"));
+    int port = checked_port(registration);
     bool needs_brackets = strchr(host, ':') != NULL && host[0] != '[';
 
     return memory_format(needs_brackets ? "[%s]:%d" : "%s:%d", host, port);
 }
 
-static bool check_passes_at(const json_t *registration, const char *host, CURLcode *code)
+static bool check_passes_at(const struct run_peer *peer, const json_t *registration,
+                            const char *host, CURLcode *code)
 {
     const json_t *check = json_object_get(registration, "check");
     const char *path = json_text_of(check, "path"), *name = json_text_of(check, "host");
@@ -94,7 +102,8 @@ static bool check_passes_at(const json_t *registration, const char *host, CURLco
     curl_easy_setopt(curl, CURLOPT_CONNECT_ONLY, (long)(path == NULL));
     curl_easy_setopt(curl, CURLOPT_PROXY, "");
     curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);
-    curl_easy_setopt(curl, CURLOPT_TIMEOUT_MS, CHECK_TIMEOUT_MS);
+    curl_easy_setopt(curl, CURLOPT_TIMEOUT, peer->check.timeout_s);
+    curl_easy_setopt(curl, CURLOPT_PATH_AS_IS, 1L);
     curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, body_discard);
     if (json_is_false(json_object_get(check, "verify"))) {
         curl_easy_setopt(curl, CURLOPT_SSL_VERIFYPEER, 0L);
@@ -151,9 +160,9 @@ static bool check_passes_advertised(struct run_peer *peer, const json_t *registr
         size_t bracket = text[0] == '[';
         auto_free char *ip =
             memory_own(strndup(text + bracket, (size_t)(colon - text) - 2 * bracket));
-        if (!is_own_address(ip) || !check_passes_at(registration, ip, &code))
+        if (!is_own_address(ip) || !check_passes_at(peer, registration, ip, &code))
             continue;
-        if (check_passes_at(registration, host, &code)) /* the server has only just started */
+        if (check_passes_at(peer, registration, host, &code)) /* the server has only just started */
             return true;
         auto_free char *old = peer->registration;
         peer->registration = memory_format("{\"address\":\"%s\",%s", ip, old + 1);
@@ -176,69 +185,131 @@ static bool check_passes(struct run_peer *peer, const json_t *registration)
         return true;
     if (getsockname(websocket_fd(peer->session.websocket), (struct sockaddr *)&own, &own_len) == 0)
         getnameinfo((struct sockaddr *)&own, own_len, host, sizeof host, NULL, 0, NI_NUMERICHOST);
-    if (check_passes_at(registration, host, &code) ||
+    if (check_passes_at(peer, registration, host, &code) ||
         (address != NULL
-             ? check_passes_at(registration, address, &code)
+             ? check_passes_at(peer, registration, address, &code)
              : listener_is_loopback(host) && check_passes_advertised(peer, registration, host)))
         return true;
     if (peer->warn_ms != 0 && client_now_ms() >= peer->warn_ms) {
         output_say("%s is not registered yet, because --check %s fails at %s, port %d: %s",
                    peer->id, request_option(&peer->request, "check"), host,
-                   (int)json_integer_value(json_object_get(registration, "port")),
+                   checked_port(registration),
                    code != CURLE_OK ? curl_easy_strerror(code) : "the status is not 2xx");
         peer->warn_ms = 0;
     }
     return false;
 }
 
-static void register_if_ready(struct session *session)
+/* Registers the peer, or updates its record. A command's result is part of the registration, so
+ * that the peer is never listed without it, not even after it has moved to another node. */
+static void registration_send(struct run_peer *peer)
 {
-    struct run_peer *peer = (struct run_peer *)session;
-    json_auto_t *registration = json_text_read(peer->registration, 0);
-    const json_t *needed =
-        json_object_get(json_object_get(registration, "check"), "success_threshold");
-    struct itimerspec next = {.it_value.tv_nsec = CHECK_EVERY_MS * 1000000L};
+    const struct run_check *check = &peer->check;
+    struct session *session = &peer->session;
 
-    peer->passes = check_passes(peer, registration) ? peer->passes + 1 : 0;
-    if (peer->passes == 0 || peer->passes < json_integer_value(needed)) {
-        if (peer->passes > 0)
-            next.it_value = (struct timespec){.tv_sec = CHECK_AGAIN_S};
-        timerfd_settime(peer->timer, 0, &next, NULL);
-        return;
-    }
     /* Set before looking for a stop, so that either thread notices what the other has done. */
     peer->was_registered = true;
     if (stop_wait(0))
         return;
-    session_register(session, peer->registration);
-    peer->registration = NULL;
+    peer->warn_ms = 0;
+    json_auto_t *report =
+        json_pack("{s:s, s:s*}", "health", check->is_healthy ? "healthy" : "unhealthy", "reason",
+                  check->is_healthy ? NULL : check->reason);
+    auto_free char *text = memory_own(json_dumps(report, JSON_COMPACT));
+    char *registration = check->command != NULL ? memory_format("{\"health_report\":%s,%s", text,
+                                                                peer->registration + 1)
+                                                : memory_own(strdup(peer->registration));
+    session_register(session, registration);
+}
+
+static void register_if_ready(struct session *session)
+{
+    struct run_peer *peer = (struct run_peer *)session;
+    json_auto_t *registration = json_text_read(peer->registration, 0);
+    struct itimerspec next = {.it_value.tv_nsec = CHECK_EVERY_MS * 1000000L};
+
+    peer->passes = check_passes(peer, registration) ? peer->passes + 1 : 0;
+    if (peer->passes >= peer->check.success_threshold) {
+        registration_send(peer);
+        return;
+    }
+    if (peer->passes > 0)
+        next.it_value = (struct timespec){.tv_sec = CHECK_AGAIN_S};
+    timerfd_settime(peer->timer, 0, &next, NULL);
+}
+
+/* The thread that responds to the node's pings also runs --check-command. So if the results stop,
+ * the heartbeats stop too, and the peer expires. */
+static void check_command_poll(struct session *session)
+{
+    struct run_peer *peer = (struct run_peer *)session;
+    const struct run_check *check = &peer->check;
+
+    if (run_check_poll(&peer->check, peer->warn_ms != 0)) {
+        if (!check->is_healthy)
+            output_say("%s is unhealthy: %s", peer->id, check->reason);
+        else if (peer->was_registered)
+            output_say("%s is healthy again", peer->id);
+        registration_send(peer);
+    } else if (peer->warn_ms != 0 && client_now_ms() >= peer->warn_ms && check->reason[0] != '\0') {
+        output_say("%s is not registered yet, because --check-command fails: %s", peer->id,
+                   check->reason);
+        peer->warn_ms = 0;
+    }
+}
+
+/* Keeps the result current without a node, so that the next one does not get an outdated one. */
+static void check_command_poll_offline(struct session *session)
+{
+    if (session->registration != NULL)
+        check_command_poll(session);
 }
 
 /* --- Session --- */
 
+static void ticket_keep(struct run_peer *peer, const json_t *message)
+{
+    json_t *removal = json_object_get(message, "removal");
+
+    if (removal == NULL)
+        return;
+    json_decref(peer->removal);
+    peer->removal = json_incref(removal);
+}
+
+static void on_renewed(struct session *session, const char *text, const json_t *message)
+{
+    struct run_peer *peer = (struct run_peer *)session;
+
+    (void)text;
+    ticket_keep(peer, message);
+    /* An operator's healthy report replaces ours, but must not hide a failing check. */
+    if (peer->check.command != NULL && !peer->check.is_healthy &&
+        json_is_false(json_object_get(message, "unhealthy")))
+        registration_send(peer);
+}
+
 static void on_ready(struct session *session, const char *text, const json_t *registered)
 {
     (void)text;
+    ticket_keep((struct run_peer *)session, registered);
     if (registered == NULL) {
-        register_if_ready(session);
+        session->functions->read(session);
         return;
     }
-    output_say("%s is registered at %s", ((struct run_peer *)session)->id, session->url);
+    if (!session->is_update)
+        output_say("%s is registered at %s", ((struct run_peer *)session)->id, session->url);
     /* The node sends five pings per TTL. If its host dies, move on before the peer expires. */
     session->silence_ms = json_integer_value(json_object_get(registered, "ttl_seconds")) * 1000 / 2;
 }
 
-static void message_ignore(struct session *session, const char *text, const json_t *message)
-{
-    (void)session;
-    (void)text;
-    (void)message;
-}
-
-static int timer_fd(struct session *session)
+static int check_fd(struct session *session)
 {
     const struct run_peer *peer = (struct run_peer *)session;
-    return peer->registration != NULL ? peer->timer : -1;
+
+    if (peer->check.command != NULL)
+        return peer->check.events;
+    return session->registration == NULL ? peer->timer : -1;
 }
 
 static bool hurry_after_crash(struct session *session)
@@ -248,16 +319,20 @@ static bool hurry_after_crash(struct session *session)
     return true;
 }
 
-/* Waits until a node is ready, without printing an error for every attempt. */
-static void node_await(const struct client *client)
+/* Waits until a node is ready, without printing an error for every attempt. Returns false if the
+ * ticket has removed the peer meanwhile. */
+static bool node_await(const struct run_peer *peer, const struct client *client)
 {
     struct client_said said = {0};
 
     for (size_t i = 0; said.http != 200; i = i + 1 < client->nodes.count ? i + 1 : 0) {
+        if (run_ticket_send(peer->removal, peer->session.exit))
+            return false;
         poll(NULL, 0, REMOVAL_RETRY_MS);
         client_ask(client, client->nodes.urls[i], "GET", "/ready?once", NULL, &said);
         free(said.text);
     }
+    return true;
 }
 
 /* Returns true if the node that sent `report` has every change that `status` counts. */
@@ -329,18 +404,22 @@ static void remove_if_listed(struct session *session)
     json_auto_t *response = json_incref(session->ended);
     enum exit_status status;
 
-    if (!peer->was_registered)
+    if (session->registration == NULL)
+        return;
+    if (response == NULL && nodes->count == 1 && run_ticket_send(peer->removal, session->exit))
         return;
     for (size_t i = 0; i < nodes->count; i++) /* the session's node comes last */
         client->nodes.urls[i] = nodes->urls[(session->rounds.node + 1 + i) % nodes->count];
     auto_free char *escaped = client_escape(peer->id);
     auto_free char *path = memory_format("/v1/peers/%s", escaped);
+    auto_free char *body = memory_format("{\"exit\":\"%s\"}", session->exit);
     while (response == NULL &&
-           ((status = write_send(&removal, "DELETE", path, NULL, &response)) == EXIT_NO_NODE ||
+           ((status = write_send(&removal, "DELETE", path, body, &response)) == EXIT_NO_NODE ||
             status == EXIT_NOT_READY))
-        node_await(client);
+        if (!node_await(peer, client))
+            return;
     while (!write_is_everywhere(client, response)) {
-        const char *url = nodes->count > 1 ? write_repeat(client, 0, "DELETE", path, NULL) : NULL;
+        const char *url = nodes->count > 1 ? write_repeat(client, 0, "DELETE", path, body) : NULL;
 
         if (url == NULL) /* the node that has made the removal */
             url = session->ended != NULL ? session->url : client->nodes.urls[0];
@@ -364,17 +443,31 @@ void run_peer_abandon(const struct run_peer *peer)
     /* Start at the end, because the peer's own node is usually the first. */
     for (size_t i = 0; i < client.nodes.count; i++)
         client.nodes.urls[i] = peer->request.client.nodes.urls[client.nodes.count - 1 - i];
-    (void)write_repeat(&client, 0, "DELETE", path, NULL);
+    (void)write_repeat(&client, 0, "DELETE", path, "{\"exit\":\"lost its supervisor\"}");
+}
+
+/* The node checks this too, but only after the command has started. */
+static bool metadata_fits(const struct run_peer *peer)
+{
+    static const char key[] = ",\"metadata\":";
+    const char *last = strstr(peer->registration, key);
+
+    if (last == NULL || strlen(last) - strlen(key) - strlen("}") <= PEER_METADATA_MAX_BYTES)
+        return true;
+    request_refuse(&peer->request,
+                   "--metadata: must be at most %d bytes of JSON, including --about",
+                   PEER_METADATA_MAX_BYTES);
+    return false;
 }
 
 bool run_peer_init(struct run_peer *peer, const struct request *request)
 {
-    static const struct session_functions functions = {.ready = on_ready,
-                                                       .hear = message_ignore,
-                                                       .input = timer_fd,
-                                                       .read = register_if_ready,
-                                                       .stop = hurry_after_crash,
-                                                       .over = remove_if_listed};
+    static struct session_functions functions = {.ready = on_ready,
+                                                 .hear = on_renewed,
+                                                 .input = check_fd,
+                                                 .read = register_if_ready,
+                                                 .stop = hurry_after_crash,
+                                                 .over = remove_if_listed};
     const char *id = request_option(request, "id"), *wait = request_option(request, "wait");
 
     peer->request = *request;
@@ -383,12 +476,19 @@ bool run_peer_init(struct run_peer *peer, const struct request *request)
     if (!request_is_text(request, id != NULL ? "--id" : "--archetype", peer->id))
         return false;
     peer->registration = request_registration(request, peer->id, SESSION_TTL_S, 0);
+    if (peer->registration == NULL || !metadata_fits(peer) ||
+        !run_check_init(&peer->check, request))
+        return false;
+    if (peer->check.command != NULL) {
+        functions.read = check_command_poll;
+        functions.offline = check_command_poll_offline;
+    }
     peer->session = (struct session){.request = &peer->request,
                                      .functions = &functions,
                                      .wait = wait != NULL ? wait : "all",
                                      .ends_at_once = true,
                                      .rounds.is_persistent = true};
-    return peer->registration != NULL;
+    return true;
 }
 
 void run_peer_keep(struct run_peer *peer)

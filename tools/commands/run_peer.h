@@ -5,14 +5,17 @@
 #include <stdatomic.h>
 
 #include "tools/client/session.h"
+#include "tools/commands/run_check.h"
 
 struct run_peer {
     struct session session; /* first, because the callbacks cast it to this struct */
     struct request request;
     char *id;
     char *random_token; /* the lease token if the user has none; the monitor needs it too */
-    char *registration; /* passes to the session once the server is ready */
+    char *registration; /* the session gets a copy once the server is ready */
+    struct run_check check;
     json_t *advertised; /* the node's gossip addresses, or NULL until they are needed */
+    json_t *removal;    /* the latest removal ticket (run_ticket.h), or NULL */
     int timer;          /* timerfd for the next readiness check */
     long warn_ms;       /* when to report that the server is still not ready, or 0 */
     long passes;        /* consecutive readiness checks that have passed */

@@ -16,7 +16,7 @@
 #include "tools/commands/run_monitor.h"
 #include "tools/commands/run_terminal.h"
 
-/* Time between SIGTERM and SIGKILL for processes that the command has left behind. */
+/* Time between the stop signal and SIGKILL for processes that the command has left behind. */
 #define LEFTOVER_GRACE_MS 5000
 
 bool process_start(struct process *process, char *const *words)
@@ -28,11 +28,15 @@ bool process_start(struct process *process, char *const *words)
     sigfillset(&all);
     sigprocmask(SIG_SETMASK, &all, &inherited);
     signal(SIGCHLD, SIG_DFL); /* if it were ignored, the exit status would be lost */
+    if (words == NULL)
+        return true;
     terminal_open();
     if (pipe2(report, O_CLOEXEC) != 0 || (process->monitor = fork()) < 0) {
         process->pid = -errno;
     } else if (process->monitor == 0) {
-        monitor_run(words, &inherited, parent, report[1], process->after_kill);
+        monitor_run(words, &inherited, parent, report[1],
+                    process->stop_signal != 0 ? process->stop_signal : SIGTERM,
+                    process->after_kill);
     } else {
         close(report[1]);
         process->report = report[0];
@@ -55,7 +59,7 @@ siginfo_t process_wait(struct process *process, long until_ms)
     struct timespec left = {0};
     siginfo_t received;
     sigset_t all;
-    int status;
+    struct monitor_exit end = {.status = SIGKILL}; /* the command dies with the monitor */
 
     if (left_ms > 0)
         left = (struct timespec){left_ms / 1000, left_ms % 1000 * 1000000};
@@ -65,13 +69,14 @@ siginfo_t process_wait(struct process *process, long until_ms)
         received.si_signo = 0;
     else if (received.si_signo == SIGINT && received.si_code == SI_KERNEL)
         terminal_echo("^C");
-    for (pid_t pid; (pid = waitpid(-1, NULL, WNOHANG)) > 0;)
+    /* __WNOTHREAD leaves the status of --check-command to the thread that has started it. */
+    for (pid_t pid; (pid = waitpid(-1, NULL, WNOHANG | __WNOTHREAD)) > 0;)
         if (pid == process->monitor)
             process->monitor = 0;
-    ssize_t len = process->has_exited ? -1 : read(process->report, &status, sizeof status);
-    if (len >= 0) {
+    if (process->pid > 0 && !process->has_exited && read(process->report, &end, sizeof end) >= 0) {
         process->has_exited = true;
-        process->status = len > 0 ? status : SIGKILL; /* the command dies with the monitor */
+        process->has_leftovers = end.has_leftovers;
+        process->status = end.status;
     }
     return received;
 }
@@ -93,7 +98,13 @@ void process_signal(const struct process *process, const siginfo_t *received)
 {
     int number = received->si_signo;
 
-    if (number == SIGTSTP || number == SIGTTIN || number == SIGTTOU) {
+    if (process->pid == 0) {
+        struct sigaction action; /* under nohup, SIGHUP must stay ignored */
+
+        if (number != SIGPIPE && sigaction(number, NULL, &action) == 0 &&
+            action.sa_handler == SIG_DFL)
+            signal_raise(number);
+    } else if (number == SIGTSTP || number == SIGTTIN || number == SIGTTOU) {
         kill(-process->pid, SIGSTOP);
         terminal_pause();
         signal_raise(number);
@@ -120,6 +131,9 @@ void process_clean_up(struct process *process, bool was_stopped)
 {
     long until_ms = client_now_ms() + LEFTOVER_GRACE_MS;
 
+    if (!was_stopped && process->status == 0 && process->has_leftovers)
+        output_say("the command has exited, so its background processes are being stopped; if it "
+                   "is a daemon, run it in the foreground, as with nginx -g 'daemon off;'");
     if (leftovers_wait(process, until_ms))
         return;
     if (was_stopped && client_now_ms() >= until_ms) {

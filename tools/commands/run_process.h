@@ -11,15 +11,16 @@
 
 struct process {
     void (*after_kill)(void); /* set by the caller; see monitor_run */
-    pid_t pid;                /* also the ID of its process group */
+    int stop_signal;          /* set by the caller: --stop-signal, or 0 */
+    pid_t pid;                /* also the ID of its process group; 0 without a command */
     pid_t monitor;            /* 0 once all descendants have exited */
     int report;               /* the pipe from the monitor */
-    bool has_exited;
+    bool has_exited, has_leftovers;
     int status; /* from waitpid() */
 };
 
-/* Blocks all signals, and starts the command. Call this before starting any thread. On failure,
- * prints an error and returns false. */
+/* Blocks all signals, and starts the command, if any. Call this before starting any thread. On
+ * failure, prints an error and returns false. */
 bool process_start(struct process *, char *const *words);
 /* Waits for a signal until the client_now_ms() time `until_ms`, or without limit if that is
  * negative. Reaps all children that have exited. `si_signo` is 0 if there is nothing to pass on. */

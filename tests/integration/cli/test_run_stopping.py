@@ -1,0 +1,183 @@
+# SPDX-License-Identifier: Apache-2.0
+"""How a service under `aurora run` ends: stop signals, removal tickets and access tokens."""
+
+import asyncio
+import contextlib
+import json
+import signal
+import socket
+import subprocess
+
+import pytest
+import websockets
+
+from harness import aurora, free_port, secret_file, wait_until
+from running import Running
+from test_run import IDLE, TIMEOUT_S, listed, run_alone, wait_listed
+
+pytestmark = pytest.mark.extended("needs nginx and HAProxy")
+
+DOWNLOAD_BYTES = 32 << 20  # more than the sockets between nginx and the test can buffer
+NGINX = """user root; pid {folder}/{port}.pid; events {{}}
+http {{ access_log off; server {{ listen 127.0.0.1:{port} sndbuf=64k; root {folder};
+                                  location = / {{ return 200 {port}; }} }} }}"""
+HAPROXY = """resolvers aurora
+  nameserver node 127.0.0.1:{dns}
+  timeout resolve 100ms
+listen web
+  mode http
+  retries 0
+  bind 127.0.0.1:{port}
+  server-template web 2 _web._tcp.aurora resolvers aurora resolve-opts allow-dup-ip init-addr none
+"""
+
+
+def is_closed(port):
+    with socket.socket() as probe:
+        return probe.connect_ex(("127.0.0.1", port)) != 0
+
+
+@pytest.mark.parametrize("stop", [signal.SIGTERM, signal.SIGQUIT])
+def test_nginx_is_replaced_behind_haproxy_during_a_download(cluster, tmp_path, stop):
+    dns, front, old, new = (free_port() for _ in range(4))
+    node = cluster.add("n", ["--dns", f"127.0.0.1:{dns}"])
+    with open(tmp_path / "big", "wb") as big:
+        big.truncate(DOWNLOAD_BYTES)
+    (tmp_path / "haproxy").write_text(HAPROXY.format(dns=dns, port=front))
+
+    def get(path="", **options):
+        return node.session.get(f"http://127.0.0.1:{front}/{path}", timeout=TIMEOUT_S, **options)
+
+    def start(port):
+        config = tmp_path / f"{port}.conf"
+        config.write_text(NGINX.format(folder=tmp_path, port=port))
+        running = stack.enter_context(Running(
+            [node], "run", "--archetype=web", f"--port={port}", "--check=/", "--stop-signal=QUIT",
+            "--drain-delay=3s", "nginx", "-e", "stderr", "-c", str(config), "-g", "daemon off;"))
+        wait_until(lambda: get().text == str(port), TIMEOUT_S, "HAProxy uses the server")
+        return running
+
+    with contextlib.ExitStack() as stack:
+        haproxy = stack.enter_context(subprocess.Popen(["haproxy", "-f", tmp_path / "haproxy"]))
+        stack.callback(haproxy.kill)
+        first, statuses = start(old), set()
+        download = get("big", stream=True)
+        start(new)
+        first.process.send_signal(stop)
+        wait_until(lambda: statuses.add(get().status_code) or is_closed(old), TIMEOUT_S, "the stop")
+        assert statuses | {get().status_code for _ in range(4)} == {200}
+        first.wait_line("to exit after SIGQUIT", of="err")
+        assert len(download.content) == DOWNLOAD_BYTES
+        assert first.process.wait(TIMEOUT_S) == 0
+
+
+def test_server_behind_a_start_script_gets_the_stop_signal(node):
+    server = "trap 'echo graceful; exit' USR1; echo ready; sleep 600 & wait"
+    with Running([node], "run", "--stop-signal=sigusr1", "--drain-delay=0s",
+                 "sh", "-c", 'sh -c "$0"; exit', server) as running:
+        running.wait_line("ready")
+        running.process.terminate()
+        running.wait_line("graceful")
+
+
+def test_daemon_that_forks_is_reported():
+    assert "foreground" in run_alone("sh", "-c", "sleep 600 &").stderr
+    assert "foreground" not in run_alone("true").stderr
+
+
+@pytest.fixture
+def keyed(cluster, tmp_path):
+    cluster.options += ["--key-file", secret_file(tmp_path / "keys", aurora("key", "new"))]
+    return cluster
+
+
+@pytest.mark.parametrize("fault", ["kill", "freeze"])
+def test_peer_is_removed_while_its_only_node_is_down(keyed, fault):
+    own, other, _ = keyed.start(3)
+    with Running([own], "run", "--archetype=web", "--ttl=9m", "--drain-delay=0s", *IDLE) as running:
+        running.wait_line("is registered", of="err")
+        wait_listed(other)
+        getattr(own, fault)()
+        assert running.ends(signal.SIGTERM, TIMEOUT_S) == -signal.SIGTERM
+        assert not listed(other) and "not confirmed" not in str(running.err)
+
+
+def test_ticket_ends_only_the_registration_that_it_was_issued_for(keyed):
+    own, other = keyed.start(2)
+    host, port = other.gossip.split(":")
+
+    async def test(udp):
+        async def register(connection, peer_id, number):
+            await connection.send(json.dumps({
+                "type": "register", "peer_id": peer_id, "port": number, "wait": "all",
+                "ends_with_connection": True, "ends_at_once": True}))
+            removal = json.loads(await connection.recv())["removal"]
+            assert removal["nodes"] == [other.gossip]
+            wait_until(lambda: other.peers().get(peer_id, {}).get("port") == number, 10, "listed")
+            return removal["ticket"].encode()
+
+        def redeem(ticket):
+            def has_receipt():
+                udp.send(ticket + b" stopped")
+                with contextlib.suppress(TimeoutError):
+                    return udp.recv(999) == ticket[:16]
+
+            wait_until(has_receipt, TIMEOUT_S, "the receipt")
+
+        url = f"ws://{own.http}/v1/connect"
+        async with websockets.connect(url) as first, websockets.connect(url) as second:
+            outdated, marker = await register(first, "p", 1), await register(second, "q", 1)
+            ticket = await register(first, "p", 2)
+            damaged = [ticket[:at] + (b"B" if ticket[at] == ord("A") else b"A") + ticket[at + 1:]
+                       for at in range(len(ticket))]
+            truncated = [ticket[:at] for at in range(len(ticket))]
+            for wrong in [outdated, ticket * 9, *damaged, *truncated]:
+                udp.send(wrong + b" stopped")
+            for ending in b"", b" ", b" \n", b" \xff", b" " + b"x" * 101:
+                udp.send(ticket + ending)
+            redeem(marker)
+            assert list(other.peers()) == ["p"]
+            redeem(ticket)
+            assert not other.peers()
+
+    with socket.socket(type=socket.SOCK_DGRAM) as udp:
+        udp.connect((host, int(port)))
+        udp.settimeout(0.1)
+        asyncio.run(test(udp))
+
+
+def test_expiring_token_is_announced_and_replaced_without_a_gap(keyed, tmp_path):
+    node, file = keyed.add("n", ["--access", "write"]).wait_converged(), tmp_path / "token"
+
+    def grant(permission, lifetime):
+        token = aurora("--node", node.http, "--data", node.data, "token", "new", "--name=deploy",
+                       "--can", permission, "--for", lifetime)
+        file.write_text(token + "\n")
+        return token
+
+    def wait_count(text, count):
+        def has_count():
+            assert listed(node)
+            return str(running.err).count(text) >= count
+
+        wait_until(has_count, TIMEOUT_S, text)
+
+    with Running([node], "--access-token-file", str(file), "run", "--archetype=web", "--ttl=10",
+                 *IDLE) as running:
+        running.wait_line("cannot read", of="err")
+        first = grant("register:web", "30d")
+        running.wait_line("is registered", of="err")
+        file.write_text("mistyped")
+        wait_count("is registered", 2)
+        grant("register:other", "30d")
+        wait_count("is registered", 3)
+        grant("register:web", "16s")
+        wait_count("is registered", 4)
+        aurora("--node", node.http, "--data", node.data, "token", "revoke", first)
+        wait_until(lambda: node.status()["token_expires_at"], TIMEOUT_S, "the warning")
+        assert node.metric("aurora_token_end_seconds") > 0
+        grant("register:web", "30d")
+        wait_count("is registered", 5)
+        wait_until(lambda: not node.status()["token_expires_at"], TIMEOUT_S, "the warning ends")
+        (line,) = node.said("token.expiring")
+        assert "deploy" in line and listed(node)

@@ -1,0 +1,168 @@
+// SPDX-License-Identifier: Apache-2.0
+/* run_check.c - runs the --check-command of `aurora run` at intervals, without blocking */
+#include "tools/commands/run_check.h"
+
+#include <errno.h>
+#include <string.h>
+#include <sys/epoll.h>
+#include <sys/timerfd.h>
+#include <unistd.h>
+
+#include "base/text.h"
+#include "tools/client/memory.h"
+#include "tools/commands/run_monitor.h"
+
+/* The same defaults as for a node's checks. */
+#define CHECK_DEFAULT_INTERVAL_S 5
+#define CHECK_DEFAULT_TIMEOUT_S  2
+/* Output beyond this is discarded, so that a command cannot fill the memory before its timeout. */
+#define OUTPUT_KEPT_BYTES 4096
+
+static void run_check_schedule(struct run_check *check, long delay_s)
+{
+    const struct itimerspec next = {.it_value = {.tv_sec = delay_s, .tv_nsec = 1}};
+
+    check->due_ms = client_now_ms() + delay_s * 1000;
+    timerfd_settime(check->timer, 0, &next, NULL);
+}
+
+bool run_check_init(struct run_check *check, const struct request *request)
+{
+    *check = (struct run_check){.command = request_option(request, "check-command"),
+                                .interval_s = CHECK_DEFAULT_INTERVAL_S,
+                                .timeout_s = CHECK_DEFAULT_TIMEOUT_S,
+                                .failure_threshold = 1,
+                                .success_threshold = 1};
+    if (!request_seconds(request, "check-interval", 1, CHECK_INTERVAL_MAX_S, &check->interval_s) ||
+        !request_seconds(request, "check-timeout", 1, CHECK_TIMEOUT_MAX_S, &check->timeout_s) ||
+        !request_number(request, "check-failures", 1, CHECK_THRESHOLD_MAX,
+                        &check->failure_threshold) ||
+        !request_number(request, "check-successes", 1, CHECK_THRESHOLD_MAX,
+                        &check->success_threshold))
+        return false;
+    if (check->command == NULL)
+        return true;
+    if (check->command[strspn(check->command, " \t\n")] == '\0') {
+        request_refuse(request, "--check-command: the command is empty");
+        return false;
+    }
+    /* A node's check would renew the lease, and keep the peer healthy after the results stop. */
+    if (request_option(request, "check") != NULL) {
+        request_refuse(request, "use either --check or --check-command; a command can join "
+                                "several tests with &&");
+        return false;
+    }
+    check->events = epoll_create1(EPOLL_CLOEXEC);
+    check->timer = timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC);
+    if (epoll_ctl(check->events, EPOLL_CTL_ADD, check->timer,
+                  &(struct epoll_event){.events = EPOLLIN}) != 0)
+        abort();
+    run_check_schedule(check, 0);
+    return true;
+}
+
+/* Converts the start of the output to one line of valid UTF-8, because nodes accept only that. */
+static void run_check_set_reason(struct run_check *check, struct span output)
+{
+    size_t len = 0;
+    bool needs_space = false;
+
+    for (size_t at = 0, from = 0; at < output.len; from = at) {
+        if (text_next(output, &at) == TEXT_NO_CHARACTER)
+            at = from + 1;
+        struct span character = span_of(output.data + from, at - from);
+        if (character.data[0] == ' ' || !text_is_clean(character, 1, character.len)) {
+            needs_space = len > 0;
+            continue;
+        }
+        if (len + needs_space + character.len > HEALTH_REASON_MAX_BYTES)
+            break;
+        if (needs_space)
+            check->reason[len++] = ' ';
+        memcpy(check->reason + len, character.data, character.len);
+        len += character.len;
+        needs_space = false;
+    }
+    check->reason[len] = '\0';
+}
+
+/* Returns true if this result changes the health. */
+static bool run_check_count(struct run_check *check, bool has_passed)
+{
+    check->opposite_count = has_passed == check->is_healthy ? 0 : check->opposite_count + 1;
+    if (check->opposite_count < (has_passed ? check->success_threshold : check->failure_threshold))
+        return false;
+    check->opposite_count = 0;
+    check->is_healthy = has_passed;
+    return true;
+}
+
+static bool run_check_start(struct run_check *check)
+{
+    auto_free char *script = memory_format("exec 2>&1\n%s", check->command);
+    const char *words[] = {"/bin/sh", "-c", script, NULL}, *variables[] = {NULL};
+
+    check->has_timed_out = false;
+    check->is_running = child_start(&check->child, words, variables, NULL, 0, check->events, check);
+    if (check->is_running)
+        group_tie(check->child.pid, SIGKILL, check->tie);
+    else
+        snprintf(check->reason, sizeof check->reason, "cannot run /bin/sh: %s", strerror(errno));
+    return check->is_running;
+}
+
+/* Returns true if the command has ended. Its background processes end with it. */
+static bool run_check_read(struct run_check *check)
+{
+    struct child *child = &check->child;
+
+    (void)child_pump(child, 0);
+    if (child->output.len > OUTPUT_KEPT_BYTES)
+        child->output.len = OUTPUT_KEPT_BYTES;
+    if (child->process >= 0)
+        return false;
+    child_kill(child);
+    return true;
+}
+
+/* Returns true if the command has succeeded. */
+static bool run_check_finish(struct run_check *check)
+{
+    auto_free char *output = NULL, *error = NULL;
+    size_t len;
+    int status = child_end(&check->child, &output, &len, &error);
+
+    group_untie(check->tie);
+    check->is_running = false;
+    if (status != 0 && !check->has_timed_out) {
+        run_check_set_reason(check, span_of(output, len));
+        if (check->reason[0] == '\0')
+            snprintf(check->reason, sizeof check->reason, "the check exited with status %d",
+                     status);
+    }
+    return status == 0;
+}
+
+bool run_check_poll(struct run_check *check, bool is_starting)
+{
+    bool has_passed = false;
+
+    if (check->is_running && run_check_read(check)) {
+        has_passed = run_check_finish(check);
+        if (check->has_timed_out)
+            return false;
+    } else if (client_now_ms() < check->due_ms) {
+        return false;
+    } else if (check->is_running) {
+        /* The failure counts at once, because not even SIGKILL ends a process on a hung disk. */
+        child_kill(&check->child);
+        check->has_timed_out = true;
+        snprintf(check->reason, sizeof check->reason, "the check timed out after %ld s",
+                 check->timeout_s);
+    } else if (run_check_start(check)) {
+        run_check_schedule(check, check->timeout_s);
+        return false;
+    }
+    run_check_schedule(check, is_starting ? 1 : check->interval_s);
+    return run_check_count(check, has_passed);
+}
