@@ -2064,6 +2064,7 @@ components:
           description: >-
             The number of requests rejected with 429 and connections rejected with 503. It resets after five minutes
             without a rejection.
+        token_expires_at: {type: string, nullable: true, description: The earliest expiry of the access tokens in use that expire soon}
         refused_since: {type: string, nullable: true, description: The time of the first of these rejections}
         mixed: {type: boolean, description: Whether the members run different releases}
         compatible: {type: boolean, description: Whether every member can read everything that the others send}

@@ -12,6 +12,7 @@
 #include "node/observability/ready.h"
 #include "node/observability/routes.h"
 #include "node/observability/why.h"
+#include "node/registry/access/token_expiry.h"
 #include "node/registry/api/addon.h"
 #include "node/registry/api/api_answer.h"
 #include "node/storage/store.h"
@@ -243,6 +244,10 @@ static void put_problems(struct api *api, struct json_writer *json)
     put_since(api, json, "catching_up_since", problems->catching_up_ms);
     put_since(api, json, "refused_since", problems->refused_first_ms);
     writer_put_number(json, "refused", problems->refused_count);
+    char time[TIME_TEXT_ISO_BYTES];
+    uint64_t ends_s = token_expiry_next_s(api_now_s(api));
+    writer_put_string(json, "token_expires_at",
+                      ends_s != 0 ? time_text_iso(ends_s * 1000000, time) : NULL);
 }
 
 /* --- /v1/status --- */

@@ -11,6 +11,7 @@
 #include "node/http/http_query.h"
 #include "node/http/tls.h"
 #include "node/observability/routes.h"
+#include "node/registry/access/token_expiry.h"
 #include "node/registry/api/addon.h"
 #include "node/registry/api/api_answer.h"
 #include "node/registry/lists/watch.h"
@@ -316,6 +317,10 @@ static void put_http(struct buffer *out, struct api *api)
     put_addons(out, api, &sum);
     gauge_put(out, "http_message_bytes", "Bytes of large messages that are being received",
               atomic_load(http_team_message_bytes(api->http.team)));
+    gauge_put(out, "token_end_seconds",
+              "Earliest expiry of the access tokens in use that expire soon, in seconds since the "
+              "Unix epoch, or 0",
+              token_expiry_next_s(api_now_s(api)));
     if (http_team_certificate(api->http.team) != NULL)
         put_certificate_times(out, http_team_certificate(api->http.team));
 #undef PUT_COUNTED

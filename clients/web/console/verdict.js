@@ -311,6 +311,24 @@ function refusesClients({ status, usage }) {
   };
 }
 
+/** @returns {Finding|null} */
+function tokenExpires(cluster) {
+  const [first] = [cluster.status, ...cluster.others.values(), ...cluster.relayed ?? []]
+    .filter((status) => status.token_expires_at)
+    .sort((a, b) => timeOf(a.token_expires_at) - timeOf(b.token_expires_at));
+  if (!first) return null;
+  const left = Math.max(0, Math.round((timeOf(first.token_expires_at) - Date.now()) / 1000));
+  return {
+    kind: 'warn', title: phrase`An access token in use at ${nodeName(first.name)} expires soon.`,
+    text: phrase`In ${countdown(duration(left))}, its clients lose access, and their services stop
+      getting traffic.`,
+    advice: { title: 'Replace the token',
+              text: phrase`The event token.expiring in that node’s log names it. To list all tokens,
+                run:`,
+              command: auroraCommand(launchOf(cluster), 'token list') },
+  };
+}
+
 /* --- All is well ----------------------------------------------------------------------------- */
 
 const BAD_EVENTS = new Set(['member.dead', 'member.unreachable', 'member.suspect', 'log.diverged',
@@ -364,7 +382,7 @@ export function findings(cluster) {
   if (cluster.status && !cluster.failure)
     found.push(troubled(cluster), sameName(cluster), viewsDiffer(cluster), diskFull(cluster),
                ...goneNodes(cluster), incompatible(cluster), ...failingServices(cluster),
-               refusesClients(cluster), catchesUp(cluster));
+               tokenExpires(cluster), refusesClients(cluster), catchesUp(cluster));
   const wrong = found.filter((finding) => finding !== null)
     .sort((a, b) => Number(b.kind === 'bad') - Number(a.kind === 'bad'));
   return wrong.length > 0 ? wrong : [well(cluster)];

@@ -11,6 +11,7 @@
 #include "gossip/lease/permit.h"
 #include "node/cluster/view/model_archetypes.h"
 #include "node/http/http_query.h"
+#include "node/registry/access/token_expiry.h"
 #include "node/registry/api/api_answer.h"
 #include "node/registry/api/origin.h"
 #include "node/registry/api/token.h"
@@ -191,6 +192,7 @@ bool caller_identify(struct api *api, struct http_request *request, struct http_
     caller->is_stranger = is_strangers_request(api, request, caller->claims != NULL);
     if (caller->claims == NULL)
         return true;
+    token_expiry_note(caller->claims, TOKEN_OF_REQUEST, api_now_s(api));
     caller->token = limiter_token(api->options.pace, span_of_text(caller->claims->id));
     caller->holder = claims_number(caller->claims);
     return pace_allows(api, exchange, RATE_REQUESTS,

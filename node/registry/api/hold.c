@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "base/mem.h"
+#include "node/registry/access/token_expiry.h"
 #include "node/registry/api/api.h"
 
 static void hold_link(struct api *api, struct hold *hold, void (*end)(struct hold *))
@@ -129,6 +130,10 @@ void holds_look(struct api *api)
     api->holds_moment = moment;
     for (hold = LIST_FIRST(&api->holds); hold != NULL; hold = next) {
         next = LIST_NEXT(hold, next);
+        if (hold->claims != NULL)
+            token_expiry_note(hold->claims,
+                              hold->keeps_service ? TOKEN_OF_SERVICE : TOKEN_OF_CONNECTION,
+                              api_now_s(api));
         if (!hold_is_over(hold, has_changed))
             continue;
         LIST_REMOVE(hold, next);

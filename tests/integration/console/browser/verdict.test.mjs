@@ -66,6 +66,12 @@ test('the_gravest_comes_first', () => {
   kinds.forEach((kind, at) => assert.match(said[at], kind));
 });
 
+test('expiring_token_at_any_node_is_a_warning', () => {
+  const status = { name: 'blue', token_expires_at: TIME };
+  for (const where of [{ status }, { others: new Map([['b', status]]) }, { relayed: [status] }])
+    assert.deepEqual(titles(clusterWith(where)), ['An access token in use at blue expires soon.']);
+});
+
 test('all_is_well_since_the_last_trouble_ended', () => {
   const at = (minute, event, node) => ({ time: `2026-12-21T04:${minute}:00.000000`, event, node });
   const events = [at('00', 'member.dead', 'blue'), at('10', 'member.alive', 'new'),

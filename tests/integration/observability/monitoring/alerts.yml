@@ -118,6 +118,18 @@ tests:
             exp_annotations:
               summary: The clock of node b is off by 30s
               runbook_url: docs/MONITORING.md#clock-skew
+  - interval: 1h
+    input_series:
+      - {series: 'aurora_token_end_seconds{instance="a"}', values: '0x3'}
+      - {series: 'aurora_token_end_seconds{instance="b"}', values: '90000x3'}
+    alert_rule_test:
+      - eval_time: 1h
+        alertname: AuroraTokenEnds
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: b}
+            exp_annotations:
+              summary: An access token in use at node b expires in 1d 0h 0m 0s
+              runbook_url: docs/DEPLOYING.md#replacing-an-access-token
   - interval: 1h # a and b are made for 90 days, c for one; d says only when it ends
     input_series:
       - {series: 'aurora_http_certificate_begin_seconds{instance="a"}', values: '-6048000x9'}

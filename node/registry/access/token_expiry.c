@@ -1,0 +1,90 @@
+// SPDX-License-Identifier: Apache-2.0
+/* token_expiry.c - warns about access tokens that are in use and expire soon */
+#include "node/registry/access/token_expiry.h"
+
+#include <pthread.h>
+#include <string.h>
+
+#include "node/registry/access/listed.h"
+#include "node/system/log.h"
+#include "node/system/time_text.h"
+
+#define DAY_S          UINT64_C(86400)
+#define WARNING_MOST_S (14 * DAY_S)
+/* How long a use counts. For a request, it covers the time between a client's heartbeats. */
+#define REQUEST_USE_S    600
+#define CONNECTION_USE_S 3
+/* Further tokens get their warning once the first ones have been replaced. */
+#define WARNINGS_MAX 64
+
+static pthread_mutex_t warnings_lock = PTHREAD_MUTEX_INITIALIZER;
+static struct token_warning {
+    char id[CLAIMS_ID_SIZE];
+    uint64_t ends_s, used_until_s, logged_s;
+} warnings[WARNINGS_MAX];
+
+static bool token_needs_warning(const struct claims *claims, enum token_use use, uint64_t now_s)
+{
+    uint64_t lifetime_s = claims->ends_s - claims->made_s, left_s = claims->ends_s - now_s;
+
+    if (claims->ends_s <= now_s || left_s > lifetime_s / 4 || left_s > WARNING_MOST_S)
+        return false;
+    /* Commands replace the local node's token by themselves. Only its lifetime and its name, "USER
+     * on HOST", identify it (grant_for_commands). */
+    if (lifetime_s == 2 * DAY_S && strstr(claims->name, " on ") != NULL)
+        return false;
+    /* Short-lived tokens, such as those of a website's visitors, are meant to expire in use. */
+    return use == TOKEN_OF_SERVICE || lifetime_s > LISTED_SHORT_S;
+}
+
+/* Returns the token's slot, or NULL if all are in use. */
+static struct token_warning *token_warning_of(const struct claims *claims, uint64_t now_s)
+{
+    struct token_warning *oldest = warnings;
+
+    for (struct token_warning *at = warnings; at < warnings + WARNINGS_MAX; at++) {
+        if (strcmp(at->id, claims->id) == 0)
+            return at;
+        if (at->used_until_s < oldest->used_until_s)
+            oldest = at;
+    }
+    if (oldest->used_until_s > now_s)
+        return NULL;
+    *oldest = (struct token_warning){.ends_s = claims->ends_s};
+    memcpy(oldest->id, claims->id, sizeof oldest->id);
+    return oldest;
+}
+
+void token_expiry_note(const struct claims *claims, enum token_use use, uint64_t now_s)
+{
+    uint64_t until_s = now_s + (use == TOKEN_OF_REQUEST ? REQUEST_USE_S : CONNECTION_USE_S);
+    char time[TIME_TEXT_ISO_BYTES];
+
+    if (!token_needs_warning(claims, use, now_s))
+        return;
+    pthread_mutex_lock(&warnings_lock);
+    struct token_warning *warning = token_warning_of(claims, now_s);
+    if (warning != NULL && warning->used_until_s < until_s)
+        warning->used_until_s = until_s;
+    bool must_log = warning != NULL && now_s >= warning->logged_s + DAY_S;
+    if (must_log)
+        warning->logged_s = now_s;
+    pthread_mutex_unlock(&warnings_lock);
+    if (must_log)
+        log_say(LOG_LEVEL_WARNING, "token.expiring",
+                "an access token that is in use expires soon; give its clients a new one",
+                log_text("name", claims->name), log_text("id", claims->id),
+                log_text("expires", time_text_iso(claims->ends_s * 1000000, time)));
+}
+
+uint64_t token_expiry_next_s(uint64_t now_s)
+{
+    uint64_t next_s = 0;
+
+    pthread_mutex_lock(&warnings_lock);
+    for (const struct token_warning *at = warnings; at < warnings + WARNINGS_MAX; at++)
+        if (at->used_until_s > now_s && at->ends_s > now_s && (next_s == 0 || at->ends_s < next_s))
+            next_s = at->ends_s;
+    pthread_mutex_unlock(&warnings_lock);
+    return next_s;
+}
