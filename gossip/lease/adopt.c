@@ -5,13 +5,24 @@
 #include "gossip/lease/holder.h"
 #include "gossip/lease/lease.h"
 #include "gossip/records/conflict.h"
+#include "gossip/wire/health_data.h"
+
+void adopt_vouch(const struct gossip *g, const struct peer *peer, struct record *record)
+{
+    const struct entry *entry = log_entry_of(g, g->registry->own, peer);
+    struct record own;
+    bool has_own = entry != NULL && statement_read_record(blob_span(entry->blob), &own);
+    health_data_vouch(record, g->tag, has_own ? &own : NULL);
+}
 
 enum gossip_result adopt_with(struct gossip *g, struct peer *peer, const struct record *record)
 {
     enum gossip_result result = holder_check_quota(g, peer, 0, 0);
     if (result != RESULT_OK)
         return result;
-    if (!lease_issue(g, record, record->peer.ttl_s * 1000ull, (int64_t)g->now.mono_ms))
+    struct record vouched = *record;
+    adopt_vouch(g, peer, &vouched);
+    if (!lease_issue(g, &vouched, record->peer.ttl_s * 1000ull, (int64_t)g->now.mono_ms))
         return RESULT_TOO_LARGE;
     g->stats.adoptions++;
     lease_operation_made(g);

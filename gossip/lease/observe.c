@@ -60,7 +60,9 @@ void observe_relocation(struct gossip *g, const struct gossip_relocation *reloca
         return;
     statement_record_of(peer_winner(g, peer)->blob, &record);
     (void)health_read(&record, &health);
-    if (record.seq != relocation->seq || health.sight == SEEN_REPLACED)
+    adopt_vouch(g, peer, &record);
+    if (!record.peer.placement.is_local || record.seq != relocation->seq ||
+        health.sight == SEEN_REPLACED)
         return;
     if (!addr_equal(&health.at, &relocation->target)) { /* the peer is new at that address */
         health.at = relocation->target;

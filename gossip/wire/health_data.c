@@ -36,6 +36,17 @@ bool health_data_is_taken_over(const struct record *record)
     return health_in(record).check == CHECK_TAKEN_OVER;
 }
 
+void health_data_vouch(struct record *record, uint64_t tag, const struct record *own)
+{
+    struct placement *placement = &record->peer.placement;
+    struct health health = health_in(record), known = health_in(own);
+    bool is_known = own != NULL && own->peer.placement.is_local &&
+                    own->peer.placement.origin == placement->origin &&
+                    known.at.port == health.at.port && span_equal(known.path, health.path);
+    if (placement->origin == placement_origin(tag) && health.at.family != ADDR_NONE && !is_known)
+        placement->is_local = false;
+}
+
 static void adopt_as(struct record *record, uint64_t tag, enum check_state check,
                      uint8_t room[STATEMENT_MAX_BYTES])
 {
@@ -54,6 +65,7 @@ void health_data_adopt(struct record *record, uint64_t tag, const struct record 
     struct health health = health_in(record), known = health_in(own);
     /* Only what this node has seen counts: the peer may have died with the other one. */
     bool is_alive = known.check == CHECK_TAKEN_OVER || known.check == CHECK_PAUSED_ALIVE;
+    health_data_vouch(record, tag, own);
     if (is_run_by(&health, &known) || !health_is_node_managed(record))
         adopt_as(record, tag, CHECK_OWN, room);
     else
@@ -63,6 +75,7 @@ void health_data_adopt(struct record *record, uint64_t tag, const struct record 
 void health_data_adopt_orphan(struct record *record, uint64_t tag,
                               uint8_t room[STATEMENT_MAX_BYTES])
 {
+    health_data_vouch(record, tag, NULL);
     adopt_as(record, tag, CHECK_PAUSED, room);
 }
 

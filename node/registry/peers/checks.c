@@ -295,7 +295,8 @@ static bool visit_begin(struct visit *visit, bool is_trial)
     visit->may_keep &= health.keeps_open;
     visit->until_ms = clock_mono_ms() + health_check_timeout_ms(&health);
     visit->sight = SEEN_SILENT;
-    visit_bind(visit, record.peer.placement);
+    if (!is_trial)
+        visit_bind(visit, record.peer.placement);
     loop_fd_init(&visit->socket, visit->api->checks->loop, visit->fd, on_visit_ready, visit);
     if (connect(visit->fd, (struct sockaddr *)&system, len) == 0 || errno == EINPROGRESS) {
         loop_fd_watch(&visit->socket, LOOP_WRITE);

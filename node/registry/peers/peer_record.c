@@ -126,6 +126,10 @@ bool peer_record_change(struct api *api, struct record_change *change)
                 health.check = CHECK_PAUSED_ALIVE;
         }
     }
+    if (change->kind >= RECORD_DESCRIBE && current.exists &&
+        current.record.home != api->view.own_tag &&
+        (change->from == NULL || !net_is_loopback(change->from)))
+        registration->peer.placement.is_local = false; /* see health_data_vouch */
     if (health.since_ms == 0)
         health.since_ms = clock_wall_ms();
     health.by = api->view.own_tag;

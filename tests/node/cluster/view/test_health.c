@@ -308,3 +308,21 @@ Test(health, truncated_data_does_not_start_a_check_after_adoption)
         cr_assert(health_is_paused(&health) || health.at.family == ADDR_NONE);
     }
 }
+
+Test(health, adopted_check_is_local_only_if_the_node_has_accepted_it_so)
+{
+    for (int difference = 0; difference <= 4; difference++) {
+        uint8_t tails[3][STATEMENT_MAX_BYTES];
+        struct health health = {.by = 1, .at = {ADDR_IPV4, {192, 0, 2, 1}, 80}}, own = health;
+
+        own.by = 2;
+        own.at.port = difference == 1 ? 81 : 80;
+        own.path = span_of("/", difference == 2);
+        struct record record = record_with(&health, tails[0]), known = record_with(&own, tails[1]);
+        record.peer.placement = (struct placement){.origin = placement_origin(2), .is_local = true};
+        known.peer.placement = record.peer.placement;
+        known.peer.placement.is_local = difference != 3;
+        health_data_adopt(&record, 2, difference == 4 ? NULL : &known, tails[2]);
+        cr_assert((bool)record.peer.placement.is_local == (difference == 0), "%d", difference);
+    }
+}
