@@ -29,7 +29,7 @@ static bool take_advertised(const struct machine *machine, bool must_listen, boo
 }
 
 /* Keeps the address if its port is open, and otherwise takes one at which it is. */
-static bool take_listener(const struct machine *machine, bool is_udp, struct addr *addr)
+static bool take_open_port(const struct machine *machine, bool is_udp, struct addr *addr)
 {
     struct addr found = *addr;
     if (machine_has(machine, addr) && machine->listens_at(machine->context, is_udp, addr))
@@ -45,7 +45,7 @@ bool placement_choose_address(const struct machine *machine, struct addr *listed
 {
     for (int is_udp = 0; listed->port > 0 && is_udp <= 1; is_udp++)
         if (take_advertised(machine, true, is_udp, listed) ||
-            take_listener(machine, is_udp, listed))
+            take_open_port(machine, is_udp, listed))
             return true;
     if (listed->port == 0 || !machine_has(machine, listed))
         (void)take_advertised(machine, false, false, listed);
@@ -58,7 +58,7 @@ void placement_choose_target(const struct machine *machine, const struct addr *l
     struct addr wanted = *listed;
     wanted.port = target->port;
     if (target->port == listed->port || machine->listens_at(machine->context, false, &wanted) ||
-        (!take_listener(machine, false, target) && !machine_has(machine, target)))
+        (!take_open_port(machine, false, target) && !machine_has(machine, target)))
         *target = wanted;
 }
 

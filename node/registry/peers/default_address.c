@@ -162,7 +162,7 @@ void default_address_choose(const struct api *api, struct registration_body *bod
     if (is_published && health.at.port == peer->port)
         health.at = listed;
     else if (has_check && peer->placement.is_local &&
-             (has_others || !is_chosen || listening_at(IPPROTO_TCP, &listed)))
+             (has_others || listening_at(IPPROTO_TCP, &listed)))
         target_choose(api, &listed, &health.at);
     else
         return;
