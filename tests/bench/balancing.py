@@ -4,11 +4,14 @@ Consul (tests/integration/dns/traffic.py).
 
 Both run at the same time, in separate network namespaces, with the same check interval and the
 same load balancer settings. Aurora's checks use keep-open, which Consul does not offer. The faults
-are spread evenly over the check interval, and the rows are their means.
+are spread evenly over the check interval, and the rows are their means. host_faults.py adds the
+failures of nodes and hosts.
 """
 
 import concurrent.futures
 import contextlib
+import itertools
+import os
 import statistics
 import subprocess
 import threading
@@ -16,7 +19,9 @@ import time
 
 import conda
 import consul
+import host_faults
 from harness import wait_until
+from host_faults import DOCUMENTED, SCRIPT
 from measure import Missing, progress
 from own_network import own_loopback
 from table import row
@@ -28,6 +33,7 @@ INTERVAL_S = 2
 PHASES = [(0.3, 0.7), (0.1, 0.9), (0.4, 0.6), (0.2, 0.8), (0.25, 0.75), (0.15, 0.85)]
 FAULTS_S = 40  # no further pair of one kind of fault begins after this time
 FAULTS = {"an instance fails its check": False, "an instance is killed": True}
+HOST_FAILURES = "a host dies: failed requests"
 
 
 class Consul:
@@ -103,7 +109,6 @@ def measure(folder, registry_type, lockstep):
     folder.mkdir()
     figures = {}
     with contextlib.ExitStack() as stack:
-        stack.callback(lockstep.barrier.abort)  # after a failure, the other side must not wait
         stack.enter_context(own_loopback())
         traffic = Traffic(folder, stack, registry_type, INTERVAL_S)
         for what, is_crash in FAULTS.items():
@@ -117,25 +122,56 @@ def measure(folder, registry_type, lockstep):
     return figures
 
 
-def demand_of(what):
-    return "value <= 0" if "failed requests" in what else "ratio <= 1"
+def measure_outages(folder, registry_type, lockstep):
+    """Like measure. Each node and each host fails once, in a new cluster."""
+    rounds = {}
+    for is_host, index in itertools.product((False, True), range(len(host_faults.HOSTS))):
+        result = host_faults.outage(folder / f"outage-{is_host}-{index}", registry_type, index,
+                                    is_host, lockstep.meet)
+        progress(f"{registry_type.__name__}: load average {os.getloadavg()[0]:.1f}")
+        for name, figures in result.items():
+            for what, figure in figures.items():
+                rounds.setdefault(what, {}).setdefault(name, []).append(figure)
+    return {what: {name: statistics.mean(figures) for name, figures in by_name.items()}
+            for what, by_name in rounds.items()}
 
 
-def balancing(folder, _seconds):
-    if programs() is None or conda.program("consul", consul.VERSION) is None:
-        raise Missing("consul", command="install micromamba, which downloads it from conda-forge")
+def side_by_side(function, folder, kinds):
+    """Runs a measurement for both registries at once. Returns both results."""
     lockstep = Lockstep()
     with concurrent.futures.ThreadPoolExecutor(2) as pool:
-        runs = [pool.submit(measure, folder / kind.__name__, kind, lockstep)
-                for kind in (Aurora, Consul)]  # fmt: skip
+        runs = [pool.submit(function, folder / kind.__name__, kind, lockstep) for kind in kinds]
+        concurrent.futures.wait(runs, return_when=concurrent.futures.FIRST_EXCEPTION)
+        lockstep.barrier.abort()  # after a failure, the other side must not wait
     for error in (run.exception() for run in runs):
         if isinstance(error, PermissionError):
             raise Missing("network namespaces", command="run this as root")
         if error is not None and not isinstance(error, threading.BrokenBarrierError):
             raise error
-    ours, theirs = (run.result() for run in runs)
+    return [run.result() for run in runs]
+
+
+def demand_of(what):
+    return "value <= 0" if "failed requests" in what and what != HOST_FAILURES else "ratio <= 1"
+
+
+def rows_of(ours, theirs):
     return [
         row(f"{name}, {what}", ours[what][name], theirs[what][name], consul.NAME, demand_of(what))
         for what in ours
         for name in PORTS
     ]
+
+
+def outage_rows(folder):
+    ours, theirs = side_by_side(measure_outages, folder, (host_faults.Aurora, host_faults.Consul))
+    failed, what = ours[HOST_FAILURES], f"{SCRIPT}, {HOST_FAILURES}"
+    return [*rows_of(ours, theirs),
+            row(what, failed[SCRIPT], failed[DOCUMENTED], DOCUMENTED, "ratio <= 1"),
+            row(what, failed[SCRIPT], failed["HAProxy"], "HAProxy, DNS every 0.1 s")]
+
+
+def balancing(folder, _seconds):
+    if programs() is None or conda.program("consul", consul.VERSION) is None:
+        raise Missing("consul", command="install micromamba, which downloads it from conda-forge")
+    return rows_of(*side_by_side(measure, folder, (Aurora, Consul))) + outage_rows(folder)

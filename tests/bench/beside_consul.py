@@ -33,7 +33,8 @@ TIMEOUT_S = 60
 PAUSE_S = 0.05  # lets a blocking query reach its server before the change that it waits for
 ALL_CORES = f"0-{os.cpu_count() - 1}"
 METADATA = {"note": "x" * 89}
-CONSUL_FAILED = 4  # Serf's status of a member that does not respond
+# Serf's statuses "left" and "failed". Autopilot turns a failed server into one that has left.
+CONSUL_GONE = (3, 4)
 
 
 class Connection:
@@ -146,7 +147,7 @@ class Consul:
     @staticmethod
     def has_failed(observer, victim):
         members = {one["Name"]: one["Status"] for one in observer.get("/v1/agent/members")}
-        return members[victim.name] == CONSUL_FAILED
+        return members[victim.name] in CONSUL_GONE
 
 
 @contextlib.contextmanager
@@ -242,7 +243,8 @@ def detection_s(system):
     victim.kill()
     began = time.monotonic()
     for one in others:
-        wait_until(lambda: system.has_failed(one, victim) or time.sleep(0.02), TIMEOUT_S, "dead")
+        wait_until(lambda: system.has_failed(one, victim) or time.sleep(0.02), TIMEOUT_S,
+                   f"{type(system).__name__} reports that {victim.name} is gone")
     return time.monotonic() - began
 
 

@@ -28,7 +28,7 @@ START_TIMEOUT_S = 60
 class Agent:
     """One Consul server. It has Consul's default timings, and contacts nothing but its cluster."""
 
-    def __init__(self, program, folder, name, count, seed, settings):
+    def __init__(self, program, folder, name, count, seed, settings, prefix=()):
         self.name = name
         ports = {port: free_port() for port in ("http", "serf_lan", "server")}
         self.http = f"127.0.0.1:{ports['http']}"
@@ -58,7 +58,7 @@ class Agent:
         self.log_path = f"{home}/log"
         with open(self.log_path, "ab") as log:
             self.process = subprocess.Popen(
-                [program, "agent", "-config-file", f"{home}/consul.json"],
+                [*prefix, program, "agent", "-config-file", f"{home}/consul.json"],
                 env={"HOME": home, "CHECKPOINT_DISABLE": "1"},
                 stdin=subprocess.DEVNULL,
                 stdout=log,
