@@ -69,7 +69,7 @@ static size_t on_bytes(char *bytes, size_t size, size_t count, void *context)
         struct sse *sse = &watching->sse;
         watching->is_heard = true;
         if (watching->exec.command != NULL)
-            watch_exec_on_event(&watching->exec);
+            watch_exec_on_event(&watching->exec, sse->name);
         else if (watching->request->wants_json)
             show_json(sse);
         else if (!show_event(watching->show, sse, watching->url))

@@ -16,6 +16,7 @@
 
 #define QUIET_MS       100  /* a burst of changes ends after this long without one */
 #define BURST_MAX_MS   1000 /* constant changes delay a run by at most this long */
+#define RECHECK_MS     500  /* after a change, the list is fetched once more */
 #define RETRY_LEAST_MS 1000
 #define RETRY_MOST_MS  30000
 #define BAD_LISTS_MAX  10 /* a node is often behind for a moment, so do not leave it at once */
@@ -34,7 +35,7 @@ void watch_exec_init(struct watch_exec *exec, const struct request *request, con
              query[0] != '\0' ? "&" : "", query + (query[0] != '\0'));
 }
 
-void watch_exec_on_event(struct watch_exec *exec)
+void watch_exec_on_event(struct watch_exec *exec, const char *name)
 {
     long now_ms = client_now_ms();
 
@@ -42,6 +43,9 @@ void watch_exec_on_event(struct watch_exec *exec)
         exec->changed_ms = now_ms;
     long latest_ms = exec->changed_ms + BURST_MAX_MS;
     exec->due_ms = now_ms + QUIET_MS < latest_ms ? now_ms + QUIET_MS : latest_ms;
+    /* Requests to a removed server fail until the command has run, so do not wait for more. */
+    if (exec->is_serving && strcmp(name, "down") == 0 && now_ms >= exec->ran_ms + BURST_MAX_MS)
+        exec->due_ms = now_ms;
 }
 
 int watch_exec_wait_ms(const struct watch_exec *exec, int most_ms)
@@ -131,11 +135,14 @@ static void list_pass(struct watch_exec *exec, const char *peers)
 {
     auto_free char *stable = watch_input_of(peers, false);
 
-    exec->changed_ms = exec->due_ms = 0;
+    /* The list may come from a thread or a node that has not had the last event yet. */
+    exec->due_ms = exec->changed_ms != 0 ? client_now_ms() + RECHECK_MS : 0;
+    exec->changed_ms = 0;
     if (exec->accepted != NULL && strcmp(stable, exec->accepted) == 0)
         return;
     auto_free char *input = watch_input_of(peers, true);
     bool has_succeeded = command_succeeds(exec->command, input);
+    exec->ran_ms = client_now_ms();
     free(exec->accepted);
     exec->accepted = has_succeeded ? memory_own(strdup(stable)) : NULL;
     exec->retry_ms = has_succeeded ? 0 : exec->retry_ms == 0 ? RETRY_LEAST_MS : 2 * exec->retry_ms;

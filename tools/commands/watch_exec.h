@@ -14,6 +14,7 @@ struct watch_exec {
     bool is_serving;
     char *accepted;     /* owned: the list of the last run if that succeeded, or NULL */
     long changed_ms;    /* time of the first change that the command has not seen, or 0 */
+    long ran_ms;        /* time at which the last run ended */
     long due_ms;        /* time of the next run, or 0 */
     long retry_ms;      /* delay after the last failed run, or 0 if it succeeded */
     long probe_ms;      /* earliest time of the next probe */
@@ -22,7 +23,7 @@ struct watch_exec {
 
 /* `query` has the filters, and is empty or begins with '?'. */
 void watch_exec_init(struct watch_exec *, const struct request *, const char *query);
-void watch_exec_on_event(struct watch_exec *);
+void watch_exec_on_event(struct watch_exec *, const char *name);
 /* Returns how long the caller may sleep, which is at most `most_ms`. */
 int watch_exec_wait_ms(const struct watch_exec *, int most_ms);
 /* Checks the node at `url` if that is due, and there is another one to switch to. Returns false,
