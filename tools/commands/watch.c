@@ -15,6 +15,7 @@
 
 /* Nodes send something every 15 s, so a stream that is silent for this long is broken. */
 #define SILENCE_S       35
+#define TOKEN_POLL_MS   1000
 #define ERROR_MAX_BYTES 4096
 
 enum outcome {
@@ -23,7 +24,8 @@ enum outcome {
     STREAM_SILENT,
     STREAM_NONSENSE,
     STREAM_REFUSED,
-    STREAM_INCOMPLETE
+    STREAM_INCOMPLETE,
+    STREAM_NEW_TOKEN
 };
 
 struct watching {
@@ -38,6 +40,7 @@ struct watching {
     enum outcome outcome;
     long status;   /* HTTP status of the current response, or 0 if none has arrived */
     bool is_heard; /* at least one event has arrived */
+    long token_ms; /* when the token file was last read */
     char error[ERROR_MAX_BYTES];
     size_t error_len;
 };
@@ -122,6 +125,14 @@ static void watching_conclude(struct watching *watching, CURLcode code)
                  client_fault(watching->url, code, ""));
 }
 
+static bool has_token_changed(struct watching *watching)
+{
+    if (!watching->is_heard || client_now_ms() - watching->token_ms < TOKEN_POLL_MS)
+        return false;
+    watching->token_ms = client_now_ms();
+    return admin_token_reload();
+}
+
 /* Opens an event stream, and reads until it ends. Returns true if the user stopped the program. */
 static bool listen_to(struct watching *watching)
 {
@@ -145,6 +156,10 @@ static bool listen_to(struct watching *watching)
             (!watch_exec_probe(&watching->exec, watching->url) ||
              (watching->is_heard && !watch_exec_step(&watching->exec, watching->url)))) {
             watching->outcome = STREAM_INCOMPLETE;
+            break;
+        }
+        if (has_token_changed(watching)) {
+            watching->outcome = STREAM_NEW_TOKEN;
             break;
         }
         int wait_ms = watching->is_heard ? watch_exec_wait_ms(&watching->exec, 1000) : 1000;
@@ -198,13 +213,18 @@ static bool has_new_token(const struct watching *watching)
     const char *error = json_text_of(body, "error");
     bool is_wanted =
         watching->outcome == STREAM_REFUSED && admin_is_refused(watching->status, error);
-    return is_wanted && admin_renew_token(ADMIN_STREAM);
+    return is_wanted ? admin_renew_token(ADMIN_STREAM)
+                     : watching->status == 403 && admin_token_revert();
 }
 
 /* Returns true if the request itself was rejected, so that other nodes would also reject it. */
 static bool is_refused(const struct watching *watching)
 {
-    /* A node of an older release lacks this filter, but it may be upgraded, or not be the only one.
+    /* The file may get a valid token at any time. */
+    if ((watching->status == 401 || watching->status == 403) && getenv(ADMIN_TOKEN_FILE) != NULL &&
+        (watching->rounds.is_persistent || watching->rounds.was_ever_heard))
+        return false;
+    /* A node of an older release lacks this filter, but may be upgraded, or be one of several.
      */
     if (strstr(watching->error, "serving: unknown") != NULL &&
         (watching->rounds.is_persistent || watching->rounds.nodes->count > 1))
@@ -220,8 +240,10 @@ static enum exit_status watch_on(struct watching *watching)
         watching->url = rounds_url(rounds);
         if (listen_to(watching) || (has_new_token(watching) && listen_to(watching)))
             return EXIT_DONE;
-        watching_say_why(watching);
         rounds_end(rounds, watching->is_heard);
+        if (watching->outcome == STREAM_NEW_TOKEN)
+            continue;
+        watching_say_why(watching);
         if (is_refused(watching))
             return watching->status == 404 ? EXIT_NOT_FOUND : EXIT_REFUSED;
         if (watching->outcome != STREAM_REFUSED && rounds_are_vain(rounds)) {

@@ -10,7 +10,7 @@ import subprocess
 import pytest
 import requests
 
-from harness import aurora, free_port, wait_until
+from harness import aurora, free_port, secret_file, wait_until
 from running import Running
 
 pytestmark = pytest.mark.extended("needs nginx")
@@ -172,14 +172,26 @@ def test_documented_script_updates_nginx(node, tmp_path, monkeypatch):
         wait_until(lambda: upstream.read_text() == accepted, TIMEOUT_S, "the old file is back")
 
 
-def test_forgotten_node_does_not_delay_the_command(cluster):
-    first, _, retired = cluster.start(3)
-    retired.register("batch")
-    with Running([first], "watch", "--archetype", "web", "--exec", "cat") as running:
+def test_token_file_is_followed_and_outlasts_a_refusal(cluster, tmp_path):
+    keys, file = tmp_path / "keys", tmp_path / "token"
+    secret_file(keys, aurora("key", "new"))
+    node = cluster.add("n0", ["--key-file", str(keys), "--access", "all"])
+
+    def admin(*words):
+        return aurora("--node", node.http, "--data", node.data, *words)
+
+    def grant():
+        file.write_text(admin("token", "new", "--can", "read"))
+
+    grant()
+    with Running([node], "--access-token-file", str(file), "watch", "--exec", "cat") as running:
         wait_list(running, [])
-        retired.session.delete(retired.url("/v1/peers/batch"))
-        retired.stop()
-        wait_until(lambda: first.members()[retired.name] == "left", TIMEOUT_S, "it has left")
-        aurora("--node", first.http, "--data", first.data, "forget", retired.name)
-        first.register("a", ["web"])
+        admin("token", "revoke", file.read_text())
+        running.wait_line("HTTP 401", of="err")
+        grant()
+        admin("register", "a")
         wait_list(running, ["a"])
+        file.write_text("mistyped")
+        running.wait_line("trying the previous one", of="err")
+        admin("register", "b")
+        wait_list(running, ["a", "b"])
