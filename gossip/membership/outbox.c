@@ -432,7 +432,12 @@ static void packet_write(struct gossip *g, const struct parcel *parcel, struct d
     bool may_add = member != NULL && addr_equal(&parcel->to, &member->link->addr) &&
                    link_may_send_more(member->link);
     out->may_piggyback = may_add && parcel->has_probe;
-    if (may_add && !member->knows_our_life) {
+    /* A member drops the packets of an epoch that it does not know. If its usual address has
+     * stopped working, it must learn our epoch at its other one, or that could never be verified.
+     */
+    if (member != NULL && !member->knows_our_life &&
+        (may_add || (member->link->is_verified && addr_among(&parcel->to, member->life->addresses,
+                                                             member->life->address_count)))) {
         uint8_t bytes[WIRE_NEWS_BYTES];
         struct span own = blob_span(g->members->self->life->statement);
         struct wire_message news = wire_news_of(own, bytes);

@@ -6,6 +6,9 @@
 #include <criterion/criterion.h>
 #include <stdio.h>
 
+#include "gossip/membership/members.h"
+#include "sim/checks/checks.h"
+
 TestSuite(addresses, .fini = scene_end);
 
 enum { SEEDS_TRIED = 10, SETTLE_MS = 30000 };
@@ -44,6 +47,49 @@ Test(addresses, when_all_have_moved_one_join_brings_them_together)
 Test(addresses, when_all_have_moved_the_seeds_name_brings_them_together)
 {
     all_move(cluster_set_seed);
+}
+
+static struct addr source_of(struct cluster *c, size_t node)
+{
+    const struct world *world = cluster_world(c);
+
+    return world->addresses.all[world->nodes[node].source].addr;
+}
+
+static void announce(struct cluster *c, size_t node, const struct addr *addrs, size_t count)
+{
+    check_address_told(cluster_world(c), &addrs[0]);
+    gossip_set_addresses(cluster_core(c, node), cluster_time(c, node), addrs, count, "");
+    cluster_drain(c, node);
+}
+
+/* The laptop reaches its server at a private address until it leaves. Both then declare each other
+ * dead, and only the server's public address works. A server that has restarted does not recognize
+ * the laptop's JOIN, and may make it begin a new epoch at any point of its return. */
+Test(addresses, a_laptop_finds_its_server_from_another_network)
+{
+    enum { SERVER, LAPTOP };
+
+    for (uint64_t seed = 1; seed <= (scene_is_thorough() ? 300 : 60); seed++) {
+        struct cluster *c = scene_of(2, seed);
+
+        cluster_crash(c, SERVER);
+        cluster_restart(c, SERVER, DISK_LATEST);
+        cr_assert(scene_settles(c, SETTLE_MS));
+        cluster_rebind_late(c, SERVER, 3000);
+        announce(c, SERVER, (struct addr[]){source_of(c, SERVER), cluster_addr(c, SERVER)}, 2);
+        cluster_run_for(c, 3000);
+        struct gossip *laptop = cluster_core(c, LAPTOP);
+        members_find(laptop, cluster_tag(c, SERVER))->link->addr = cluster_addr(c, SERVER);
+        cluster_isolate(c, LAPTOP);
+        cluster_run_for(c, 15000 + 37 * seed);
+        cluster_heal(c);
+        cluster_rebind(c, LAPTOP);
+        struct addr in_cafe = source_of(c, LAPTOP);
+        cluster_add_nat(c, LAPTOP);
+        announce(c, LAPTOP, &in_cafe, 1);
+        cr_assert(scene_settles(c, 10000), "seed %lu", (unsigned long)seed);
+    }
 }
 
 /* Starts the last node, behind a NAT if `is_hidden`. Returns how long it takes until all nodes see
