@@ -1053,6 +1053,12 @@ paths:
                       type: object
                       required: [fingerprint, since]
                       properties: {fingerprint: {type: string}, since: {type: string}}
+                  history:
+                    type: array
+                    description: The last 16 keys, including removed ones, and when this node first saw each
+                    items:
+                      type: object
+                      properties: {fingerprint: {type: string}, since: {type: string}}
         "401": {$ref: "#/components/responses/TokenNeeded"}
   /v1/tokens:
     get:

@@ -120,15 +120,16 @@ static json_t *keys_ask(const struct client *client)
     return nodes;
 }
 
-/* Returns {"id", "name", "state", "http", "keys" or "problem"} for a node. */
+/* Returns {"id", "name", "state", "http", "keys" or "problem", "history"} for a node. */
 static json_t *keys_row(const json_t *node)
 {
     json_t *keys = json_object_get(json_object_get(node, "keys"), "keys");
     bool is_known = json_is_array(keys);
-    return json_pack("{s:O, s:O, s:O, s:O, s:o}", "id", json_object_get(node, "id"), "name",
+    return json_pack("{s:O, s:O, s:O, s:O, s:o, s:O*}", "id", json_object_get(node, "id"), "name",
                      json_object_get(node, "name"), "state", json_object_get(node, "state"), "http",
                      json_object_get(node, "http"), is_known ? "keys" : "problem",
-                     is_known ? json_incref(keys) : problem_of(node));
+                     is_known ? json_incref(keys) : problem_of(node), "history",
+                     json_object_get(json_object_get(node, "keys"), "history"));
 }
 
 /* Returns a node's keys in key file order, such as "4e1a2b3c, 9f0e1d2c (new)", or why they are
@@ -162,6 +163,9 @@ static void keys_show(const struct request *request, json_t *nodes)
     size_t index;
     json_t *node;
     if (request->wants_json) {
+        /* Scripts search the output for the old key's fingerprint, to see whether it is gone. */
+        json_array_foreach(nodes, index, node)
+            json_object_del(node, "history");
         json_auto_t *all =
             json_pack("{s:O, s:s?, s:s}", "nodes", nodes, "newest", newest, "next", next);
         auto_free char *text = json_dumps(all, JSON_COMPACT);

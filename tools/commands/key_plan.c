@@ -84,45 +84,56 @@ static char *names_of(const json_t *nodes, bool (*holds)(const json_t *node, con
 
 /* --- The newest key --- */
 
-/* Returns when the first node got this key, or "" if no node has it. */
-static const char *first_seen(const json_t *nodes, const char *key)
+/* Returns when the node first saw this key, or NULL. Older releases report no history. */
+static const char *first_seen(const json_t *node, const char *key)
 {
-    const char *first = "";
-    size_t index;
-    json_t *node;
-    json_array_foreach(nodes, index, node) {
-        int line = line_of(node, key);
-        const json_t *keys = json_object_get(node, "keys");
-        const char *since =
-            line < 0 ? "" : json_text_in(json_array_get(keys, (size_t)line), "since");
-        if (*since != '\0' && (*first == '\0' || strcmp(since, first) < 0))
-            first = since;
-    }
-    return first;
+    const json_t *history = json_object_get(node, "history"), *entry;
+    size_t i;
+    if (history == NULL)
+        history = json_object_get(node, "keys");
+    json_array_foreach(history, i, entry)
+        if (strcmp(json_text_in(entry, "fingerprint"), key) == 0)
+            return json_text_of(entry, "since");
+    return NULL;
 }
 
-/* Returns the number of different keys, and sets *newest to the one that was added last. */
+/* A key is newer than another if some node got it later, and no node got it earlier. The times of
+ * different nodes prove nothing, because a new or restored node dates all keys to its own start. */
+static bool is_newer_key(const json_t *nodes, const char *key, const char *other)
+{
+    bool has_witness = false;
+    const json_t *node;
+    size_t i;
+    json_array_foreach(nodes, i, node) {
+        const char *since = first_seen(node, key), *other_since = first_seen(node, other);
+        int order = since != NULL && other_since != NULL ? strcmp(since, other_since) : 0;
+        if (order < 0)
+            return false;
+        has_witness |= order > 0;
+    }
+    return has_witness;
+}
+
+/* Returns the number of different keys. Sets *newest to the one that is newer than all others, or
+ * to NULL. */
 static size_t keys_count(const json_t *nodes, const char **newest)
 {
-    const char *found[64], *latest = "";
-    size_t index, place, count = 0;
-    json_t *node, *key;
+    json_auto_t *all = json_object();
+    const char *name, *other;
+    size_t index, line;
+    json_t *node, *key, *unused;
+    json_array_foreach(nodes, index, node)
+        json_array_foreach(json_object_get(node, "keys"), line, key)
+            json_object_set(all, json_text_in(key, "fingerprint"), key);
     *newest = NULL;
-    json_array_foreach(nodes, index, node) {
-        json_array_foreach(json_object_get(node, "keys"), place, key) {
-            const char *name = json_text_in(key, "fingerprint"), *since = first_seen(nodes, name);
-            size_t known = 0;
-            while (known < count && strcmp(found[known], name) != 0)
-                known++;
-            if (known < count || count == sizeof found / sizeof *found)
-                continue;
-            found[count++] = name;
-            int order = strcmp(since, latest);
-            *newest = order > 0 ? name : order == 0 ? NULL : *newest;
-            latest = order > 0 ? since : latest;
-        }
+    json_object_foreach(all, name, key) {
+        size_t older_count = 0;
+        json_object_foreach(all, other, unused)
+            older_count += is_newer_key(nodes, name, other);
+        if (older_count + 1 == json_object_size(all))
+            *newest = json_text_in(key, "fingerprint");
     }
-    return count;
+    return json_object_size(all);
 }
 
 const char *key_plan_newest(const json_t *nodes)
@@ -198,10 +209,11 @@ char *key_plan_next(const json_t *nodes)
         fprintf(out, "Every node has the same key. To rotate it, generate a key with `aurora key "
                      "new`, and add it as the second line of the key file on every node.");
     else if (new == NULL)
-        fprintf(out, "It is unclear which key is the new one, because the nodes loaded them at the "
-                     "same time. "
-                     "Next: make sure that every node has it, then move it to the first line "
-                     "everywhere, and then remove the others.");
+        fprintf(
+            out,
+            "It is unclear which key is the new one, because the nodes loaded them at the same "
+            "time or in different orders. Next: make sure that every node has the key that you "
+            "want to keep, then move it to the first line everywhere, and then remove the others.");
     else
         say_step(out, nodes, new);
     fclose(out);

@@ -9,7 +9,7 @@
 
 /* Describes the next step in a few sentences, which the caller frees. `nodes` is [{"name":...,
  * "keys":[{"fingerprint":..., "since":...}, ...]}, ...], with the keys in key file order. Nodes
- * whose keys are unknown have no "keys". */
+ * whose keys are unknown have no "keys". "history" has the same form, and includes removed keys. */
 char *key_plan_next(const json_t *nodes);
 /* Returns the fingerprint of the newest key, or NULL if there is only one key or the newest cannot
  * be determined. */

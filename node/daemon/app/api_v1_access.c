@@ -70,24 +70,32 @@ void api_v1_tokens(struct api *api, const struct api_call *call)
     api_answer_scratch(api, call->exchange, (struct api_answer){.status = 200});
 }
 
+static void fingerprints_write(struct json_writer *json, const char *field,
+                               const struct known_key *keys, size_t count)
+{
+    char time[TIME_TEXT_ISO_BYTES];
+
+    writer_put_array(json, field);
+    for (size_t i = 0; i < count; i++) {
+        writer_object_open(json);
+        writer_put_string(json, "fingerprint", keys[i].name);
+        writer_put_string(json, "since", time_text_iso(keys[i].since_s * 1000000, time));
+        writer_object_close(json);
+    }
+    writer_array_close(json);
+}
+
 /* Lists the fingerprints of this node's keys, never the keys themselves. */
 void api_v1_keys_write(struct api *api)
 {
     const struct known_keys known = access_known_keys(api->options.access);
-    char time[TIME_TEXT_ISO_BYTES];
     struct json_writer json;
 
     api_json_begin(api, &json);
     writer_put_string(&json, "node", api->options.name);
     writer_put_bool(&json, "has_keys", known.count > 0);
-    writer_put_array(&json, "keys"); /* in order of preference: the first key encrypts packets */
-    for (size_t i = 0; i < known.count; i++) {
-        writer_object_open(&json);
-        writer_put_string(&json, "fingerprint", known.keys[i].name);
-        writer_put_string(&json, "since", time_text_iso(known.keys[i].since_s * 1000000, time));
-        writer_object_close(&json);
-    }
-    writer_array_close(&json);
+    fingerprints_write(&json, "keys", known.keys, known.count); /* the first encrypts packets */
+    fingerprints_write(&json, "history", known.history, known.history_count);
     api_json_end(&json);
 }
 

@@ -13,11 +13,28 @@ size_t known_keys_find(const struct known_keys *known, const char *name)
     return at;
 }
 
+void known_keys_remember(struct known_keys *known, const struct known_key *key)
+{
+    size_t oldest_removed = 0;
+
+    for (size_t i = known->history_count; i-- > 0;) {
+        if (strcmp(known->history[i].name, key->name) == 0)
+            return;
+        if (known_keys_find(known, known->history[i].name) == known->count)
+            oldest_removed = i;
+    }
+    if (known->history_count == KEY_HISTORY_MAX)
+        memmove(known->history + oldest_removed, known->history + oldest_removed + 1,
+                (--known->history_count - oldest_removed) * sizeof *key);
+    known->history[known->history_count++] = *key;
+}
+
 struct known_keys known_keys_next(const struct known_keys *was, const struct seal_keyring *keys,
                                   uint64_t now_s)
 {
-    struct known_keys next = {.count = keys->count};
+    struct known_keys next = *was;
 
+    next.count = keys->count;
     /* Make sure that new keys count as newer than existing ones, even if the clock was set back. */
     for (size_t i = 0; i < was->count; i++)
         if (was->keys[i].since_s >= now_s)
@@ -27,6 +44,8 @@ struct known_keys known_keys_next(const struct known_keys *was, const struct sea
         size_t place = known_keys_find(was, next.keys[i].name);
         next.keys[i].since_s = place < was->count ? was->keys[place].since_s : now_s;
     }
+    for (size_t i = 0; i < next.count; i++)
+        known_keys_remember(&next, &next.keys[i]);
     return next;
 }
 

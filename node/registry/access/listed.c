@@ -229,6 +229,7 @@ void token_list_follow(struct token_list *list, const struct known_keys *was,
 
 /* --- File format ---
  *
+ *  history NAME SINCE
  *  key NAME SINCE
  *  token ID NAME,NAME TEXT */
 
@@ -237,6 +238,11 @@ void token_list_write(const struct token_list *list, const struct known_keys *kn
 {
     char line[96];
 
+    for (size_t i = 0; i < known->history_count; i++) {
+        snprintf(line, sizeof line, "history %s %" PRIu64 "\n", known->history[i].name,
+                 known->history[i].since_s);
+        buffer_add_text(out, line);
+    }
     for (size_t i = 0; i < known->count; i++) {
         snprintf(line, sizeof line, "key %s %" PRIu64 "\n", known->keys[i].name,
                  known->keys[i].since_s);
@@ -276,13 +282,16 @@ static bool word_take(struct span *rest, char *out, size_t size)
     return true;
 }
 
-static void known_key_read(struct known_keys *known, struct span line)
+static void known_key_read(struct known_keys *known, struct span line, bool is_current)
 {
-    struct known_key *key = &known->keys[known->count];
+    struct known_key key;
 
-    if (known->count < SEAL_KEYS_MAX && word_take(&line, key->name, sizeof key->name) &&
-        digits_read(line, UINT32_MAX, &key->since_s))
-        known->count++;
+    if (!word_take(&line, key.name, sizeof key.name) ||
+        !digits_read(line, UINT32_MAX, &key.since_s))
+        return;
+    known_keys_remember(known, &key);
+    if (is_current && known->count < SEAL_KEYS_MAX)
+        known->keys[known->count++] = key;
 }
 
 static void listed_token_read(struct token_list *list, const struct known_keys *known,
@@ -318,8 +327,8 @@ void token_list_read(struct token_list *list, struct known_keys *known, struct s
     while (input_lines_next(&lines, &line)) {
         if (!word_take(&line, kind, sizeof kind))
             continue;
-        if (strcmp(kind, "key") == 0)
-            known_key_read(known, line);
+        if (strcmp(kind, "key") == 0 || strcmp(kind, "history") == 0)
+            known_key_read(known, line, strcmp(kind, "key") == 0);
         if (strcmp(kind, "token") == 0)
             listed_token_read(list, known, line);
     }

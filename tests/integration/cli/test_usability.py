@@ -220,3 +220,14 @@ def test_token_of_the_wrong_kind_is_named(cluster, tmp_path):
     assert "is a lease token" in aurora(*renew, "--access-token", lease, status=1)
     assert "passed a lease token" in aurora(*renew, "--api-key", lease, status=3)
     assert "holds an access token" in aurora(*renew, status=3, AURORA_TOKEN=access)
+
+
+def test_retired_key_is_not_new_when_an_old_key_file_is_restored(cluster, tmp_path):
+    old, new = aurora("key", "new"), aurora("key", "new")
+    node = cluster.add("a", ("--key-file", str(harness.secret_file(tmp_path / "keys", old))))
+    for text in (new, f"{old}\n{new}"):
+        node.stop()
+        (tmp_path / "keys").write_text(text)
+        node.start()
+    status = json.loads(aurora("key", "status", "--json", "--data", node.data))
+    assert status["newest"] == status["nodes"][0]["keys"][1]["fingerprint"]

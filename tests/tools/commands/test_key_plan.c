@@ -4,6 +4,7 @@
 #include "tools/commands/key_plan.h"
 
 #include <criterion/criterion.h>
+#include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -57,7 +58,6 @@ Test(key_plan, a_node_that_missed_a_step_is_led_back)
 {
     next_is("n1:Ba n2:a n3:aB", "the new key, B, is in use, and these nodes lack it: n2. Copy the "
                                 "key file from n1 to them.");
-    next_is("n1:B n2:a", "key file from n1 to them.");
     next_is("n1:aB n2:", "install a key file on n2.");
 }
 
@@ -71,6 +71,96 @@ Test(key_plan, nobody_goes_on_while_a_node_is_unknown)
 Test(key_plan, what_cannot_be_told_is_not_guessed)
 {
     next_is("n1:ab n2:ba", "It is unclear which key is the new one");
+    next_is("n1:B n2:a", "It is unclear"); /* n1 may have been restored with a retired key */
     next_is("n1: n2:", "the cluster is open");
     next_is("", "the cluster is open");
+}
+
+/* --- A model of rotations --- */
+
+enum { MODEL_NODES = 3, MODEL_RUNS = 500 };
+
+/* The key file at each stage of a rotation from the leaked key a to b. */
+static const char *const stages[] = {"a", "ab", "ba", "b"};
+
+struct model_node {
+    uint32_t stage;
+    uint32_t since_s[2]; /* when the node first saw a and b, or 0 */
+};
+
+/* Loads the key file, as at a start or after an edit. */
+static void model_load(struct model_node *node, uint32_t now_s)
+{
+    for (const char *key = stages[node->stage]; *key != '\0'; key++)
+        if (node->since_s[*key - 'a'] == 0)
+            node->since_s[*key - 'a'] = now_s;
+}
+
+static json_t *model_keys(const struct model_node *node, const char *names)
+{
+    json_t *keys = json_array();
+
+    for (; *names != '\0'; names++)
+        if (node->since_s[*names - 'a'] != 0)
+            json_array_append_new(keys,
+                                  json_pack("{s:s#, s:o}", "fingerprint", names, 1, "since",
+                                            json_sprintf("%09u", node->since_s[*names - 'a'])));
+    return keys;
+}
+
+static void model_check(const struct model_node *nodes, uint64_t seed)
+{
+    json_auto_t *all = json_array();
+    uint32_t least = 3;
+    bool saw_rotation = false, saw_reverse = false;
+
+    for (const struct model_node *node = nodes; node < nodes + MODEL_NODES; node++) {
+        json_array_append_new(all, json_pack("{s:s, s:o, s:o}", "name", "n", "keys",
+                                             model_keys(node, stages[node->stage]), "history",
+                                             model_keys(node, "ab")));
+        least = node->stage < least ? node->stage : least;
+        saw_rotation |= node->since_s[0] != 0 && node->since_s[0] < node->since_s[1];
+        saw_reverse |= node->since_s[1] != 0 && node->since_s[1] < node->since_s[0];
+    }
+    /* With every witness gone, this is the same as a deliberate rotation from b to a. */
+    if (saw_reverse && !saw_rotation)
+        return;
+    char *next = key_plan_next(all);
+    bool is_harmful = strstr(next, "new key, a") != NULL ||
+                      (strstr(next, "Next: move") != NULL && least < 1) ||
+                      (strstr(next, "Next: remove") != NULL && least < 2);
+    bool is_evasive = saw_rotation && !saw_reverse && strstr(next, "unclear") != NULL;
+    if (is_harmful || is_evasive)
+        cr_assert_fail("seed %lu: %s", (unsigned long)seed, next);
+    free(next);
+}
+
+Test(key_plan, advice_is_safe_while_nodes_join_restart_and_are_restored)
+{
+    for (uint64_t seed = 1; seed <= MODEL_RUNS; seed++) {
+        struct model_node nodes[MODEL_NODES] = {{0, {1}}, {0, {1}}, {0, {1}}}, backups[MODEL_NODES];
+        unsigned random = (unsigned)seed;
+
+        memcpy(backups, nodes, sizeof nodes);
+        for (uint32_t now_s = 2; now_s < 30; now_s++) {
+            uint32_t i = (uint32_t)rand_r(&random) % MODEL_NODES;
+            struct model_node *node = &nodes[i];
+
+            switch (rand_r(&random) % 12) {
+            case 0: backups[i] = *node; break;
+            case 1: *node = backups[i]; break;
+            case 2: node->stage = backups[i].stage; break; /* only the key file is restored */
+            case 3:
+                *node = (struct model_node){.stage = backups[i].stage};
+                break; /* without data */
+            case 4:    /* replaced by an invited machine */
+                *node = (struct model_node){.stage = nodes[(i + 1) % MODEL_NODES].stage};
+                break;
+            case 5: break; /* a restart */
+            default: node->stage += node->stage < 3;
+            }
+            model_load(node, now_s + 1000 * i); /* the clocks disagree */
+            model_check(nodes, seed);
+        }
+    }
 }
