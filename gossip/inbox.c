@@ -304,6 +304,7 @@ static enum gossip_drop run_packet(struct gossip *g, const struct addr *from, st
     struct wire_header header;
     if (!wire_read_header(&reader, plain, &header))
         return DROP_MALFORMED;
+    g->stats.own_packets_in += header.sender == g->tag;
     if (header.sender == g->tag)
         return clone_on_packet(g, &header, from, &reader) ? DROP_NONE : DROP_OWN;
     if (header.receiver == 0)

@@ -4,12 +4,15 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/auxv.h>
 #include <sys/resource.h>
+#include <unistd.h>
 
 #include "crypto/key.h"
 #include "node/daemon/config/advertise_choice.h"
 #include "node/daemon/config/data_choice.h"
 #include "node/daemon/config/dry_run.h"
+#include "node/daemon/config/interfaces.h"
 #include "node/daemon/config/service_unit.h"
 #include "node/daemon/config/settings_report.h"
 #include "node/daemon/daemon.h"
@@ -33,9 +36,17 @@ static void configure_descriptors(void)
 
 static int fail_with(const char *error, enum daemon_exit status)
 {
-    fprintf(stderr, "aurora-node: %s\n", error);
+    fprintf(stderr, "%saurora-node: %s\n", log_priority(LOG_LEVEL_ERROR), error);
     notify_status(error);
     return (int)status;
+}
+
+/* Uses the program's original path, because /proc/self/exe would rename the process. */
+static int process_restart(char **argv)
+{
+    alarm(0); /* the deadline of the shutdown would outlive execv() */
+    execv((const char *)getauxval(AT_EXECFN), argv);
+    return fail_with("cannot restart, because the program is no longer executable", DAEMON_FAILED);
 }
 
 int main(int argc, char **argv)
@@ -44,6 +55,7 @@ int main(int argc, char **argv)
     char error[ERROR_MAX_BYTES];
 
     standard_streams_reserve();
+    log_detect_journal();
     int is_report = argc > 1 && strcmp(argv[1], "--settings") == 0;
     int is_test_run = argc > 1 && strcmp(argv[1], "--test-run") == 0;
     argc -= is_report + is_test_run;
@@ -62,7 +74,8 @@ int main(int argc, char **argv)
     }
     /* Not DAEMON_WRONG: the network may not be up yet, so the service manager should try again. */
     if ((outcome == CONFIG_RUN || outcome == CONFIG_CHECK) &&
-        !advertise_choice_make(&config, error))
+        !(interfaces_check(&config, error) && advertise_choice_make(&config, error)) &&
+        !service_unit_excuses(&config, error))
         return fail_with(error, DAEMON_FAILED);
     switch (outcome) {
     case CONFIG_SHOWN: return EXIT_SUCCESS;
@@ -82,5 +95,6 @@ int main(int argc, char **argv)
         fprintf(stderr, "aurora-node: the system has no usable randomness\n");
         return DAEMON_FAILED;
     }
-    return (int)daemon_run(&config, argc, argv);
+    enum daemon_exit status = daemon_run(&config, argc, argv);
+    return status == DAEMON_RESTART ? process_restart(argv) : (int)status;
 }

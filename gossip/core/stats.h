@@ -31,6 +31,7 @@ const char *gossip_drop_name(enum gossip_drop);
 /* Counters since this node started. */
 struct gossip_stats {
     uint64_t packets_in, bytes_in, packets_out, bytes_out;
+    uint64_t own_packets_in; /* sent by this node or a clone of it */
     uint64_t drops[DROP_REASONS];
     uint64_t signatures_verified, signatures_made;
     uint64_t probes_sent, probes_answered, probes_failed, indirect_probes_sent, nacks_in;

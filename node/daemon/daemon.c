@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "base/mem.h"
+#include "base/service_names.h"
 #include "crypto/number.h"
 #include "node/daemon/app/app.h"
 #include "node/daemon/config/advertised.h"
@@ -48,9 +49,11 @@ static bool open_store(struct daemon *daemon)
         return true;
     }
     data_choice_log(daemon->config);
+    bool is_new_identity = access(SERVICE_DATA "/identity", F_OK) != 0;
     daemon->store = store_open(daemon->config->data, clock_wall_ms(), error);
     if (daemon->store == NULL)
         return notify_failed("data.unusable", "cannot use the data directory", error);
+    daemon_record_machine(daemon, is_new_identity);
     daemon->identity = *store_identity(daemon->store);
     daemon->epoch = store_epoch(daemon->store);
     return true;
@@ -307,6 +310,7 @@ static bool daemon_start(struct daemon *daemon)
                     &daemon->ready_sign, &daemon->joining.seeds, daemon->config->cluster);
     drain_start(&daemon->drain, daemon->loop, daemon->driver, &daemon->readiness, daemon->team,
                 daemon->http, daemon->http_count);
+    daemon_follow_interfaces(daemon);
     say_ready(daemon);
     readiness_say(&daemon->readiness);
     return true;
@@ -332,6 +336,7 @@ static void daemon_stop(struct daemon *daemon)
     limiter_free(daemon->http_options.api.pace);
     invitations_free(daemon->http_options.api.invitations);
     loop_timer_stop(&daemon->control_timer);
+    loop_timer_stop(&daemon->interfaces_timer);
     control_free(daemon->control);
     nearby_stop(daemon->nearby);
     roaming_stop(&daemon->roaming);
@@ -376,9 +381,14 @@ enum daemon_exit daemon_run(const struct node_config *config, int argc, char **a
         if (config->is_test_run && !daemon->has_passed_test)
             outcome = DAEMON_FAILED;
     }
+    /* The loop no longer handles SIGTERM, and the node must not start again after one. */
+    if (daemon->restarts)
+        loop_signal_stop(&daemon->signals[0]);
     daemon_stop(daemon);
+    bool restarts = daemon->restarts || (outcome == DAEMON_CONFLICT && !daemon->is_leaving &&
+                                         daemon_yield_identity(config));
     mem_free(daemon);
     log_say(LOG_LEVEL_INFO, "stopped", "the node has stopped", log_number("status", outcome));
     log_writer_stop();
-    return outcome;
+    return restarts ? DAEMON_RESTART : outcome;
 }

@@ -9,6 +9,7 @@ enum daemon_exit {
     DAEMON_FAILED = 1,   /* could not start; the log says why */
     DAEMON_WRONG = 2,    /* invalid options */
     DAEMON_CONFLICT = 3, /* another node is running with our identity */
+    DAEMON_RESTART = 4,  /* not an exit status: the caller must execute the program again */
 };
 
 /* Runs the node until it is asked to stop. On SIGHUP, parses `argc` and `argv` again. */

@@ -21,6 +21,7 @@
 
 void daemon_leave(struct daemon *daemon, const char *why, uint64_t notice_ms, uint64_t jobs_ms)
 {
+    daemon->restarts = false;
     if (daemon->driver == NULL || daemon->drain.phase > DRAIN_NOTICE) {
         log_say(LOG_LEVEL_INFO, "stopping", "stopping immediately", log_text("why", why));
         daemon->is_leaving = true;
@@ -148,6 +149,7 @@ static void on_control(void *context, const struct control_request *request, str
         break;
     case CONTROL_LEAVE: control_leave(daemon, answer); break;
     case CONTROL_DRAIN:
+        daemon->restarts = false;
         if (daemon->drain.phase == DRAIN_NONE)
             daemon_leave(daemon, "aurora drain", notice_ms(daemon, request),
                          request->jobs_s * 1000);

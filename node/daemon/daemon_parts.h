@@ -59,6 +59,8 @@ struct daemon {
     bool has_ports;                  /* ports.json has been written */
     struct loop_timer control_timer; /* retries daemon_open_control, or checks on a test run */
     struct loop_signal signals[3];
+    struct loop_timer interfaces_timer;
+    bool restarts; /* the node starts again once it has left */
     bool is_leaving;
     bool has_passed_test; /* the test run has joined the cluster */
 };
@@ -70,6 +72,14 @@ bool daemon_start_core(struct daemon *);
 /* In daemon_reload.c: rereads all options that may change while the node runs. On failure, returns
  * false, sets `error` and changes nothing. */
 bool daemon_reload(struct daemon *, char error[ERROR_MAX_BYTES]);
+
+/* In daemon_restart.c: restarts the node when an interface in its options gets a new address. */
+void daemon_follow_interfaces(struct daemon *);
+/* Saves the ID of the machine on which the service's identity was created. */
+void daemon_record_machine(const struct daemon *, bool is_new_identity);
+/* After a conflict, deletes the identity and returns true if this is that machine. The original
+ * must stay in service even if its clone has started first. */
+bool daemon_yield_identity(const struct node_config *);
 
 /* In daemon_invite.c: creates an invitation for one new node. The answer contains its secret and
  * the URLs where the new node can use it. */

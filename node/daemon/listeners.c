@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "node/daemon/config/data_choice.h"
+#include "node/daemon/config/service_unit.h"
 #include "node/daemon/roaming.h"
 #include "node/system/net.h"
 
@@ -137,7 +138,7 @@ static bool listener_check(struct node_config *config, const struct listener *li
     } else if (why != 0) {
         (void)snprintf(error, ERROR_MAX_BYTES, "%s %s: %s", listener->option, text,
                        listeners_explain(why));
-        return false;
+        return service_unit_excuses(config, error);
     }
     return true;
 }

@@ -88,9 +88,19 @@ void notify_reloading(const char *status)
     notice_send(what, status);
 }
 
+static bool is_restarting;
+
+void notify_expect_restart(void)
+{
+    is_restarting = true;
+}
+
 void notify_stopping(const char *status)
 {
-    notice_send("STOPPING=1\n", status);
+    if (is_restarting)
+        notify_reloading(status);
+    else
+        notice_send("STOPPING=1\n", status);
 }
 
 void notify_extend(uint64_t ms)

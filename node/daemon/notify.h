@@ -15,6 +15,9 @@ void notify_reloading(const char *status);
 /* Reports that the node is stopping. If that takes longer than TimeoutStopSec, the service manager
  * kills it. */
 void notify_stopping(const char *status);
+/* Makes notify_stopping report a reload instead, because systemd kills a service that does not end
+ * after it has reported a stop. */
+void notify_expect_restart(void);
 /* Asks the service manager to wait for at least another `ms`, because starting or stopping is
  * slow. */
 void notify_extend(uint64_t ms);

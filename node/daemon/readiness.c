@@ -18,12 +18,12 @@
 /* --- The decision --- */
 
 /* Returns the number of packets encrypted with one of our keys. Only members of the cluster can
- * have sent them. */
+ * have sent them. Those of a clone of this node do not count. */
 static uint64_t packets_opened(const struct gossip_stats *stats)
 {
     static const enum gossip_drop closed[] = {DROP_TOO_LONG, DROP_TOO_SHORT, DROP_VERSION,
                                               DROP_UNKNOWN_KEY, DROP_FORGED};
-    uint64_t count = stats->packets_in;
+    uint64_t count = stats->packets_in - stats->own_packets_in;
 
     for (size_t i = 0; i < sizeof closed / sizeof closed[0]; i++)
         count -= stats->drops[closed[i]];

@@ -11,6 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
+#include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -39,6 +40,7 @@ static struct {
     _Atomic(enum log_format) format;
     atomic_int fd;
     atomic_bool has_writer, is_stopping;
+    bool is_journal;
     struct queue *lines;
     sem_t waiting;
     pthread_t writer;
@@ -80,6 +82,26 @@ void log_to(int fd)
     atomic_store(&sink.fd, fd);
 }
 
+/* The variable alone proves nothing, because a child with redirected output also inherits it. */
+void log_detect_journal(void)
+{
+    const char *journal = getenv("JOURNAL_STREAM");
+    struct stat about;
+    char own[48];
+
+    if (journal == NULL || fstat(STDERR_FILENO, &about) != 0)
+        return;
+    snprintf(own, sizeof own, "%ju:%ju", (uintmax_t)about.st_dev, (uintmax_t)about.st_ino);
+    sink.is_journal = strcmp(journal, own) == 0;
+}
+
+const char *log_priority(enum log_level level)
+{
+    static const char *const prefixes[] = {"<7>", "<6>", "<4>", "<3>"};
+
+    return sink.is_journal ? prefixes[level] : "";
+}
+
 /* --- Formatting --- */
 
 /* Returns true if this text can be written without quotes. */
@@ -109,8 +131,8 @@ static void line_begin(struct json_writer *json, enum log_level level, const cha
         writer_put_string(json, "message", message);
         return;
     }
-    buffer_add_text(json->out, time);
-    buffer_add_text(json->out, level_columns[level]);
+    buffer_add_text(json->out, sink.is_journal ? "" : time);
+    buffer_add_text(json->out, level_columns[level] + (sink.is_journal ? 1 : 0));
     buffer_add_text(json->out, event);
     buffer_add_text(json->out, ": ");
     buffer_add_text(json->out, message);
@@ -181,6 +203,7 @@ static struct span line_build(char room[LOG_LINE_MAX_BYTES], enum log_level leve
     struct buffer line;
 
     buffer_init_in(&line, room, LOG_LINE_MAX_BYTES - LOG_TAIL_BYTES);
+    buffer_add_text(&line, log_priority(level));
     writer_begin(&json, &line);
     line_begin(&json, level, event, message, is_json);
     for (; fields != NULL && fields->key != NULL && !is_cut; fields++) {

@@ -47,6 +47,11 @@ void log_configure(enum log_level, enum log_format);
 bool log_is_on(enum log_level);
 /* Sets the file descriptor to write to. The default is standard error. */
 void log_to(int fd);
+/* If standard error is systemd's journal, makes each line begin with its priority. Text lines then
+ * have no time, which the journal adds. Call this before any thread starts. */
+void log_detect_journal(void);
+/* Returns the prefix that sets a line's priority in the journal, or "" if there is no journal. */
+const char *log_priority(enum log_level);
 /* Starts the thread that writes the lines. If this fails, returns false, and each thread continues
  * to write its own lines. */
 bool log_writer_start(void);

@@ -102,8 +102,10 @@ static void choose_automatically(struct node_config *config, uint8_t family, boo
         net_of_family(config->advertise, config->advertise_count, family) != NULL)
         return;
     size_t count = advertise_choice_automatic(config, family, &addr);
-    if (count == 0 && !is_required)
+    if (count == 0 && !is_required) {
+        config->absent_family = family;
         return;
+    }
     if (count == 0)
         addr = family == ADDR_IPV6 ? ipv6 : ipv4;
     if (count != 1)

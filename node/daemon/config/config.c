@@ -17,6 +17,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "base/utf8.h"
+#include "node/daemon/config/interfaces.h"
 #include "node/daemon/config/options.h"
 #include "node/daemon/config/sources.h"
 #include "node/http/http_capacity.h"
@@ -61,34 +62,9 @@ void config_warn(struct node_config *config, const char *format, ...)
 
 /* --- Setting one option --- */
 
-/* Returns advice for words from Consul's command line that have no similar option, or NULL. */
-static const char *advice_on(const char *name)
-{
-    static const char no_roles[] = "all nodes have the same role and elect no leader, so leave it "
-                                   "out; use --seed to join a cluster";
-    static const char *const advice[][2] = {
-        {"agent", "aurora-node has no subcommands, so leave it out"},
-        {"dev", "for development, run aurora-node without options: it then listens only on "
-                "localhost and stores nothing"},
-        {"server", no_roles},
-        {"bootstrap", no_roles},
-        {"bootstrap-expect", no_roles},
-        {"bootstrap_expect", no_roles},
-        {"v", "did you mean --version, or --log-level debug?"},
-        {"verbose", "did you mean --log-level debug?"},
-        {"version", "did you mean --version?"},
-        {"validate", "did you mean --check?"},
-    };
-
-    for (size_t i = 0; i < sizeof advice / sizeof *advice; i++)
-        if (strcmp(name, advice[i][0]) == 0)
-            return advice[i][1];
-    return NULL;
-}
-
 static bool refuse_unknown(const struct reader *reader, const char *name)
 {
-    const char *nearest = option_suggest(name), *advice = advice_on(name);
+    const char *nearest = option_suggest(name), *advice = option_advice(name);
 
     if (advice != NULL)
         return refuse(reader->error, "%s%s: unknown option; %s", reader->source, name, advice);
@@ -264,6 +240,10 @@ static bool value_read(struct reader *reader, const struct option *option, struc
         *value = span_of(text.data + 1, (size_t)(end - text.data) - 1);
         text = input_trim(span_of(end + 1, text.len - value->len - 2));
     }
+    if (end != NULL && text.len > 0 && text.data[0] == ',' && option->is_list)
+        return refuse(reader->error,
+                      "%s%s: write a list as \"a, b\" or without quotes, or repeat the line",
+                      reader->source, option->name);
     return (end != NULL && (text.len == 0 || text.data[0] == '#' || text.data[0] == ';')) ||
            refuse(reader->error, "%s%s: a quoted value must end with the same quote",
                   reader->source, option->name);
@@ -389,8 +369,8 @@ static bool refuse_word(const char *word, char error[ERROR_MAX_BYTES])
     const char *start = word + strspn(word, "-");
 
     snprintf(name, sizeof name, "%.*s", (int)strcspn(start, "="), start);
-    if (advice_on(name) != NULL)
-        return refuse(error, "\"%.64s\" is not an option; %s", word, advice_on(name));
+    if (option_advice(name) != NULL)
+        return refuse(error, "\"%.64s\" is not an option; %s", word, option_advice(name));
     const char *nearest = word[0] == '-' ? option_suggest(name) : NULL;
     if (nearest != NULL)
         return refuse(error, "\"%.*s\" is not an option; did you mean --%s?",
@@ -532,16 +512,21 @@ bool config_check(const struct node_config *config, char error[ERROR_MAX_BYTES])
     if (config->access != ACCESS_OPEN && config->key_file[0] == '\0')
         return refuse(error, "--access needs --key-file, because access tokens are signed with the "
                              "cluster key; create a key with `aurora key new`");
-    for (size_t i = 0; i < config->dns_count; i++)
-        if (config->access == ACCESS_ALL && !net_is_loopback(&config->dns[i]))
+    for (size_t i = 0; i < config->dns_count && config->access == ACCESS_ALL; i++) {
+        const struct addr *addr = &config->dns[i];
+        const char *name = addr->family == ADDR_INTERFACE ? (const char *)addr->ip : NULL;
+
+        if (name != NULL ? strcmp(name, "lo") != 0 : !net_is_loopback(addr))
             return refuse(error,
                           "--dns %s would bypass --access all, because DNS has no access tokens; "
                           "use --dns 127.0.0.1 for programs on this host, or --access write",
-                          net_text(&config->dns[i], text));
+                          name != NULL ? name : net_text(addr, text));
+    }
     for (size_t i = 0; i < config->advertise_count; i++) {
         const struct addr *addr = &config->advertise[i];
 
         if (net_of_family(config->bind, config->bind_count, addr->family) != NULL ||
+            net_of_family(config->bind, config->bind_count, ADDR_INTERFACE) != NULL ||
             config_is_any_ipv6(config->bind, config->bind_count))
             continue;
         return refuse(error, "--advertise %s needs a --bind of the same family: add --bind %s",
@@ -571,6 +556,7 @@ enum config_outcome config_parse(struct node_config *config, int argc, char **ar
     fit_connections(config);
     if (!config_check(config, error))
         return CONFIG_WRONG;
+    interfaces_resolve(config);
     return config->is_check ? CONFIG_CHECK : CONFIG_RUN;
 }
 

@@ -45,6 +45,15 @@ struct config_history {
     bool has_more; /* earlier settings did not fit */
 };
 
+/* An interface that an option names, and its address at startup (interfaces.h). */
+struct config_interface {
+    const char *option;
+    char name[16];
+    uint8_t family;   /* the family that its address must have, or ADDR_NONE for either */
+    bool is_required; /* the node cannot start without it */
+    struct addr addr; /* ADDR_NONE if it had none */
+};
+
 /* The parsed options. Can be copied with `=`; all strings are NUL-terminated. */
 struct node_config {
     char name[NODE_NAME_MAX_BYTES + 1];
@@ -67,6 +76,9 @@ struct node_config {
     size_t stun_count;
     struct addr dns[NODE_ADDRESSES_MAX]; /* empty if the DNS server is off */
     size_t dns_count;
+    struct config_interface interfaces[HTTP_LISTENERS_MAX + 3 * NODE_ADDRESSES_MAX];
+    size_t interface_count;
+    uint8_t absent_family; /* --bind [::] lacks this family, which had no address at startup */
     struct dns_domain dns_domain;
     uint32_t dns_ttl_s, dns_rate_kib;
     bool has_dns_fallback;
@@ -83,6 +95,7 @@ struct node_config {
     char file[CONFIG_PATH_MAX_BYTES];     /* path from --config */
     enum access_mode access;              /* which requests need an access token */
     bool is_check;                        /* --check was given */
+    bool is_for_other_machine;            /* --check found that the node cannot start here */
     bool is_test_run;                     /* started by `aurora accept`; see daemon_test_run */
     struct rate_limits limits;            /* rate limits for each client */
     struct network trusted[NETWORKS_MAX]; /* proxies whose forwarding headers are trusted */

@@ -30,7 +30,7 @@
 
 static bool dry_run_fail(const char *error)
 {
-    fprintf(stderr, "aurora-node: %s\n", error);
+    fprintf(stderr, "%saurora-node: %s\n", log_priority(LOG_LEVEL_ERROR), error);
     return false;
 }
 
@@ -47,8 +47,30 @@ static void say_addresses(const char *what, const struct addr *addrs, size_t cou
 
 /* --- Checking files --- */
 
-static bool check_keys(const struct node_config *config)
+/* Returns true if the configuration file names a path that is missing or closed to this user, and
+ * that is excused. A path on the command line is meant for this machine. */
+static bool is_path_excused(struct node_config *config, const char *option, const char *path)
 {
+    char problem[ERROR_MAX_BYTES];
+    const char *source = sources_setting(config, option)->source;
+
+    if (path[0] == '\0' || strcmp(source, "command line") == 0 || access(path, R_OK) == 0)
+        return false;
+    snprintf(problem, sizeof problem, "--%s: cannot read %.300s: %s", option, path,
+             strerror(errno));
+    return service_unit_excuses(config, problem);
+}
+
+static bool check_keys(struct node_config *config)
+{
+    if (strcmp(config->key_file, "/etc/aurora/keys") == 0 &&
+        strcmp(config->data, SERVICE_DATA) == 0 && access(config->key_file, F_OK) != 0 &&
+        access(SERVICE_DATA "/identity", F_OK) != 0 && errno == ENOENT) {
+        printf("  %-12s the service creates a key at its first start\n", "encryption");
+        return true;
+    }
+    if (is_path_excused(config, "key-file", config->key_file))
+        return true;
     char error[ERROR_MAX_BYTES];
     struct seal_keyring ring;
     bool is_right = keyring_load(&ring, config->cluster, config->key_file, error);
@@ -66,13 +88,14 @@ static bool check_keys(const struct node_config *config)
     return true;
 }
 
-static bool check_turn_secret(const struct node_config *config)
+static bool check_turn_secret(struct node_config *config)
 {
     char error[ERROR_MAX_BYTES], secret[TURN_SECRET_MAX_BYTES + 1];
     bool is_right = turn_secret_read(config->turn_secret_file, secret, error);
 
     key_wipe(secret, sizeof secret);
-    return is_right || dry_run_fail(error);
+    return is_right || is_path_excused(config, "turn-secret-file", config->turn_secret_file) ||
+           dry_run_fail(error);
 }
 
 static bool check_certificate(struct node_config *config)
@@ -80,7 +103,8 @@ static bool check_certificate(struct node_config *config)
     struct tls_certificate *certificate;
     char error[ERROR_MAX_BYTES], time[TIME_TEXT_ISO_BYTES];
 
-    if (config->tls_cert[0] == '\0')
+    if (config->tls_cert[0] == '\0' || is_path_excused(config, "tls-cert", config->tls_cert) ||
+        is_path_excused(config, "tls-key", config->tls_key))
         return true;
     certificate = tls_certificate_new();
     bool is_right = tls_certificate_load(certificate, config->tls_cert, config->tls_key, error);
@@ -185,7 +209,7 @@ static bool check_data_files(struct node_config *config, DIR *listing)
 
 /* The node creates a missing directory and its parents, so the nearest existing one must allow
  * that. For the service, systemd creates it. */
-static bool check_missing_data(const struct node_config *config)
+static bool check_missing_data(struct node_config *config)
 {
     char parent[CONFIG_PATH_MAX_BYTES + 2], *slash;
     struct stat about;
@@ -200,7 +224,7 @@ static bool check_missing_data(const struct node_config *config)
     }
     return strcmp(config->data, SERVICE_DATA) == 0 ||
            !is_denied(AT_FDCWD, parent[0] != '\0' ? parent : "/", W_OK | X_OK) ||
-           fail_denied("data", config->data, "");
+           is_path_excused(config, "data", config->data) || fail_denied("data", config->data, "");
 }
 
 static bool check_data(struct node_config *config)
@@ -219,6 +243,8 @@ static bool check_data(struct node_config *config)
     DIR *listing = opendir(config->data);
     if (listing == NULL && errno == ENOENT)
         return check_missing_data(config);
+    if (listing == NULL && errno == EACCES && is_path_excused(config, "data", config->data))
+        return true;
     if (listing == NULL)
         return fail_data(config->data, "",
                          errno == ENOTDIR ? "it is not a directory" : strerror(errno));
@@ -291,9 +317,11 @@ static void print_verdict(const struct node_config *config)
     }
     for (size_t i = 0; i < config->warning_count; i++)
         fprintf(stderr, "aurora-node: warning: %s\n", config->warnings[i]);
-    puts(config->warning_count > 0 ? "The node can start, but there are warnings."
-         : has_overrides           ? "The configuration is valid, but some settings are overridden."
-                                   : "The configuration is valid.");
+    puts(config->is_for_other_machine
+             ? "The configuration is valid, but the node cannot start on this machine now."
+         : config->warning_count > 0 ? "The node can start, but there are warnings."
+         : has_overrides ? "The configuration is valid, but some settings are overridden."
+                         : "The configuration is valid.");
 }
 
 bool dry_run(struct node_config *config, bool (*check_addresses)(struct node_config *, char *error))

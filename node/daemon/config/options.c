@@ -11,9 +11,9 @@
 
 #include "base/digits.h"
 #include "base/text.h"
+#include "node/daemon/config/interfaces.h"
 #include "node/registry/api/confirmation.h"
 #include "node/system/net.h"
-#include "node/system/own_address.h"
 
 /* --- Addresses --- */
 
@@ -39,8 +39,7 @@ static bool take_listener(const char *value, uint16_t port, const struct addr *b
         *out = *before;
     else if (len == 0 || strcasecmp(host, "localhost") == 0)
         *out = loopback;
-    else if (own_address_list(host, ADDR_IPV4, out, 1) == 0 &&
-             own_address_list(host, ADDR_IPV6, out, 1) == 0)
+    else if (!interfaces_parse(host, out))
         return false;
     out->port = (uint16_t)number;
     return true;
@@ -56,9 +55,10 @@ static bool take_addr(struct addr *list, size_t *count, uint16_t port, const cha
         return false;
     if (is_first)
         *count = 0;
-    if (net_of_family(list, *count, addr.family) != NULL)
+    if (*count == NODE_ADDRESSES_MAX ||
+        (addr.family != ADDR_INTERFACE && net_of_family(list, *count, addr.family) != NULL))
         return false;
-    list[(*count)++] = addr; /* always fits: there is one slot per address family */
+    list[(*count)++] = addr;
     return true;
 }
 

@@ -59,6 +59,8 @@ extern const size_t options_count;
 const struct option *option_find(const char *name);
 /* Returns the option that an unknown name probably means, or NULL. */
 const char *option_suggest(const char *name);
+/* Returns advice for words from Consul's command line that have no similar option, or NULL. */
+const char *option_advice(const char *name);
 /* Writes the name of an option's environment variable, such as AURORA_KEY_FILE. Returns `out`. */
 const char *option_variable(const char *name, char out[OPTION_TEXT_BYTES]);
 /* Copies a text of `least` to `most` bytes without control characters, or returns false. */

@@ -270,3 +270,27 @@ const char *config_changed(const struct node_config *was, const struct node_conf
                                     options[i].name);
     return out;
 }
+
+const char *option_advice(const char *name)
+{
+    static const char no_roles[] = "all nodes have the same role and elect no leader, so leave it "
+                                   "out; use --seed to join a cluster";
+    static const char *const advice[][2] = {
+        {"agent", "aurora-node has no subcommands, so leave it out"},
+        {"dev", "for development, run aurora-node without options: it then listens only on "
+                "localhost and stores nothing"},
+        {"server", no_roles},
+        {"bootstrap", no_roles},
+        {"bootstrap-expect", no_roles},
+        {"bootstrap_expect", no_roles},
+        {"v", "did you mean --version, or --log-level debug?"},
+        {"verbose", "did you mean --log-level debug?"},
+        {"version", "did you mean --version?"},
+        {"validate", "did you mean --check?"},
+    };
+
+    for (size_t i = 0; i < sizeof advice / sizeof *advice; i++)
+        if (strcmp(name, advice[i][0]) == 0)
+            return advice[i][1];
+    return NULL;
+}

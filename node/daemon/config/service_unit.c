@@ -179,6 +179,28 @@ bool service_unit_owns(const struct node_config *config)
            given.st_ino == service.st_ino;
 }
 
+bool service_unit_excuses(struct node_config *config, const char *problem)
+{
+    char given[PATH_MAX], installed[PATH_MAX];
+
+    if (!config->is_check || config->file[0] == '\0')
+        return false;
+    if (realpath(config->file, given) != NULL && realpath(UNIT_CONFIG, installed) != NULL &&
+        strstr(given, installed) == given) {
+        const char *suffix = given + strlen(installed);
+
+        /* The setup commands check a draft before they install it. */
+        if (suffix[0] == '\0' || strcmp(suffix, ".new") == 0)
+            return false;
+    }
+    /* --dns has the same problem for UDP and TCP. */
+    if (config->warning_count == 0 ||
+        strcmp(config->warnings[config->warning_count - 1], problem) != 0)
+        config_warn(config, "%s", problem);
+    config->is_for_other_machine = true;
+    return true;
+}
+
 enum config_outcome service_unit_apply(struct node_config *config, enum config_outcome outcome,
                                        int argc, char **argv, char error[ERROR_MAX_BYTES])
 {

@@ -6,6 +6,10 @@
 
 /* Returns true if systemd is running, and the configuration file is that of its service. */
 bool service_unit_owns(const struct node_config *);
+/* Decides on a `problem` of this machine, such as a missing address. Returns true, and adds it as a
+ * warning, if --check runs on a file that is not installed, and may be for another
+ * machine. */
+bool service_unit_excuses(struct node_config *, const char *problem);
 /* If the service uses this configuration file, reads the configuration again with the unit's
  * environment and options, followed by `argv`. Otherwise returns `outcome`. */
 enum config_outcome service_unit_apply(struct node_config *, enum config_outcome outcome, int argc,

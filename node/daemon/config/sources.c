@@ -180,4 +180,11 @@ void sources_warn_of_ignored_parts(struct node_config *config, const struct opti
         warn_of_none_in_list(config, option->name, value);
     if (strcmp(option->name, "service") == 0)
         warn_of_repeated_setting(config, value);
+    if (strcmp(option->name, "service") == 0 &&
+        (strstr(value, "=\"") != NULL || strstr(value, "='") != NULL))
+        config_warn(config, "service %.100s: the quotes become part of the value; leave them out",
+                    value);
+    if (strstr(value, "${") != NULL)
+        config_warn(config, "%s = %.100s: variables are not expanded, so the text is used as it is",
+                    option->name, value);
 }

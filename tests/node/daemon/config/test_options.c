@@ -75,7 +75,7 @@ Test(options, the_help_names_each_with_its_default)
         line = strstr(strstr(help, "\nNode\n"), wanted);
         cr_assert_not_null(line, "%s", wanted);
         option_default(&options[i], usual);
-        const char *next = strstr(line + 1, "\n  --"), *found = strstr(line, usual);
+        const char *next = strstr(line + 1, "\n  -"), *found = strstr(line, usual);
         cr_assert(strcmp(usual, "none") == 0 || (found != NULL && found < next), "%s: %s",
                   options[i].name, usual);
     }

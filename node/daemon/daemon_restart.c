@@ -1,0 +1,102 @@
+// SPDX-License-Identifier: Apache-2.0
+/* daemon_restart.c - decides when the node restarts by itself, because its machine has changed
+ *
+ * Many threads share the sockets and the identity, and derive other state from them. A graceful
+ * restart replaces all of that, and keeps the process ID, so that it needs no service manager. */
+#include <fcntl.h>
+#include <unistd.h>
+
+#include "base/service_names.h"
+#include "node/daemon/config/interfaces.h"
+#include "node/daemon/daemon_parts.h"
+#include "node/daemon/notify.h"
+#include "node/system/file.h"
+#include "node/system/net.h"
+#include "node/system/own_address.h"
+
+#define INTERFACES_CHECK_MS 1000
+#define MACHINE_ID_BYTES    32
+
+/* --- Interfaces --- */
+
+/* Returns the interface on which the node should now listen, or NULL. */
+static const char *interface_changed(const struct daemon *daemon)
+{
+    const struct node_config *config = daemon->config;
+    struct gossip_status status;
+    struct addr addr;
+
+    driver_status(daemon->driver, &status);
+    /* A restart would lose the only copy of the registry. */
+    if (daemon->store == NULL && status.members == 1 && status.peers_visible > 0)
+        return NULL;
+    for (size_t i = 0; i < config->interface_count; i++)
+        if (interfaces_has_changed(&config->interfaces[i]))
+            return config->interfaces[i].name;
+    if (config->absent_family != ADDR_NONE && status.members_alive == 1 &&
+        own_address_list(NULL, config->absent_family, &addr, 1) == 1 && net_is_own(&addr))
+        return "[::]";
+    return NULL;
+}
+
+static void interfaces_on_timer(void *context)
+{
+    struct daemon *daemon = context;
+    char error[ERROR_MAX_BYTES];
+    const char *name = daemon->is_leaving ? NULL : interface_changed(daemon);
+
+    /* The node would not come back if its files had become invalid. */
+    if (name == NULL || !daemon_reload(daemon, error)) {
+        loop_timer_start(&daemon->interfaces_timer,
+                         name == NULL ? INTERFACES_CHECK_MS : LOG_SELDOM_MS);
+        return;
+    }
+    log_say(LOG_LEVEL_WARNING, "interface.changed",
+            "an interface has a new address, so the node restarts to listen on it",
+            log_text("interface", name));
+    notify_expect_restart();
+    daemon_leave(daemon, "restart", 0, HAND_OVER_MS);
+    daemon->restarts = true;
+}
+
+void daemon_follow_interfaces(struct daemon *daemon)
+{
+    const struct node_config *config = daemon->config;
+
+    loop_timer_init(&daemon->interfaces_timer, daemon->loop, interfaces_on_timer, daemon);
+    if ((config->interface_count > 0 || config->absent_family != ADDR_NONE) && !config->is_test_run)
+        loop_timer_start(&daemon->interfaces_timer, INTERFACES_CHECK_MS);
+}
+
+/* --- Clones --- */
+
+/* Only the service has a fixed directory, so that a copy of it must be on another machine. */
+static bool machine_id_read(const struct node_config *config, const char *path,
+                            char id[MACHINE_ID_BYTES])
+{
+    return strcmp(config->data, SERVICE_DATA) == 0 &&
+           file_read(AT_FDCWD, path, id, MACHINE_ID_BYTES) == MACHINE_ID_BYTES;
+}
+
+void daemon_record_machine(const struct daemon *daemon, bool is_new_identity)
+{
+    char id[MACHINE_ID_BYTES];
+
+    if ((is_new_identity || !machine_id_read(daemon->config, SERVICE_DATA "/machine-id", id)) &&
+        machine_id_read(daemon->config, "/etc/machine-id", id))
+        (void)file_replace(store_directory(daemon->store), "machine-id", id, sizeof id, 0600);
+}
+
+bool daemon_yield_identity(const struct node_config *config)
+{
+    char id[MACHINE_ID_BYTES], original[MACHINE_ID_BYTES];
+
+    if (!machine_id_read(config, "/etc/machine-id", id) ||
+        !machine_id_read(config, SERVICE_DATA "/machine-id", original) ||
+        memcmp(id, original, sizeof id) != 0 || unlink(SERVICE_DATA "/identity") != 0)
+        return false;
+    log_say(LOG_LEVEL_WARNING, "identity.renewed",
+            "a clone of this machine has taken the node's identity, so the node restarts with a "
+            "new one; run `aurora reset` on the clone");
+    return true;
+}
