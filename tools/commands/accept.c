@@ -201,8 +201,10 @@ static enum exit_status join_service(const struct request *request, const json_t
         puts("This machine has joined the cluster. `aurora members` lists its nodes.");
         return EXIT_DONE;
     }
-    output_say("the service keeps trying, and `aurora status` shows its progress. To give up, run "
-               "`sudo aurora reset`");
+    json_auto_t *running = control_look(SERVICE_DATA, "status");
+    output_say("%s. To give up, run `sudo aurora reset`",
+               running != NULL ? "the service keeps trying, and `aurora status` shows its progress"
+                               : "`sudo journalctl -u aurora` shows why");
     return EXIT_NOT_READY;
 }
 

@@ -154,6 +154,9 @@ static enum exit_status run_invite(const struct request *request)
     bool opens = bind != NULL || advertise != NULL;
     bool is_service = request->data != NULL && strcmp(request->data, SERVICE_DATA) == 0;
     enum exit_status status;
+    char ip[INET6_ADDRSTRLEN];
+    if (bind != NULL && own_ip_of_interface(bind, ip))
+        bind = ip;
     if (option_repeated(request) != NULL)
         return request_refuse(request, "--%s is given twice; run the command once for each address",
                               option_repeated(request));
@@ -193,7 +196,8 @@ const struct command command_invite = {
         "A new installation accepts only local connections. The following options open it to the\n"
         "network, restart the service, and require tokens for changes unless `access` is set:\n"
         "\n"
-        "  --bind ADDRESS   listen for HTTP on this IP address, or on all addresses with 0.0.0.0\n"
+        "  --bind ADDRESS   listen for HTTP on this IP address or interface, or on all with "
+        "0.0.0.0\n"
         "  --advertise HOST the public IP address or hostname from which TCP port 4780 and UDP\n"
         "                   port 4747 are forwarded to this machine. If HTTP is still closed,\n"
         "                   it opens at the address of the default route\n"

@@ -167,7 +167,8 @@ static bool backups_purge(const struct reset *reset)
 static enum exit_status reset_again(const struct request *request, const struct reset *reset)
 {
     if (!reset->purges || reset->data == NULL || backups_all(reset, false) == 0) {
-        puts("This machine does not belong to a cluster, so nothing was changed.");
+        puts("This machine does not belong to a cluster, so nothing was changed.\n"
+             "To prepare it for cloning, run `sudo aurora reset --template`.");
         return EXIT_DONE;
     }
     if (!is_confirmed(request, reset) || !backups_purge(reset))
@@ -226,8 +227,42 @@ static void backup_name(struct reset *reset)
     }
 }
 
+/* Leaves the service enabled but stopped, as after an installation into a system image. */
+static enum exit_status reset_template(const struct request *request)
+{
+    static const char *const delete_all[] = {"sh", "-ec",
+                                             "rm -f " SERVICE_KEYS " " SERVICE_KEYS "[.~]*\n"
+                                             "[ ! -d " SERVICE_DATA " ] || find " SERVICE_DATA
+                                             " -mindepth 1 -delete",
+                                             NULL};
+    const struct service_change change = {.command = "reset",
+                                          .removed = " cluster seed name bind advertise ",
+                                          .added = "",
+                                          .is_offline = true};
+    if (request->data != NULL && strcmp(request->data, SERVICE_DATA) != 0)
+        return request_refuse(request, "--template applies only to the service");
+    json_auto_t *report = service_read();
+    if (report == NULL)
+        return EXIT_REFUSED;
+    puts("This machine will become a template for others. The command will:\n"
+         "  stop:     the node, until the next boot\n"
+         "  disable:  cluster, seed, name, bind and advertise in " SERVICE_CONFIG "\n"
+         "  delete:   the cluster's key, its backups, and everything in " SERVICE_DATA);
+    if (!is_confirmed(request, &(struct reset){.purges = true}) ||
+        service_apply(report, &change) == SERVICE_UNCHANGED)
+        return EXIT_REFUSED;
+    program_hold_signals(true);
+    (void)service_control("stop");
+    if (!data_is_free(SERVICE_DATA, 0) || !program_run(delete_all, NULL))
+        return EXIT_REFUSED;
+    puts("Shut the machine down and copy it. Each copy gets its own key and identity at boot.");
+    return EXIT_DONE;
+}
+
 static enum exit_status run_reset(const struct request *request)
 {
+    if (request_option(request, "template") != NULL)
+        return reset_template(request);
     struct reset reset = {request->data, request_option(request, "purge") != NULL, ""};
     bool is_service = reset.data != NULL && strcmp(reset.data, SERVICE_DATA) == 0;
     /* Any other directory may contain files that are not the node's. */
@@ -256,7 +291,7 @@ static enum exit_status run_reset(const struct request *request)
 
 const struct command command_reset = {
     .name = "reset",
-    .arguments = "[--purge] [--yes]",
+    .arguments = "[--purge | --template] [--yes]",
     .summary = "Permanently remove this machine from its cluster",
     .help =
         "The node becomes a standalone node with a new key and identity, and can accept another\n"
@@ -264,10 +299,11 @@ const struct command command_reset = {
         "them. The old key and data are kept as a backup.\n"
         "\n"
         "  --purge          delete the old key and data, and all earlier backups\n"
+        "  --template       like --purge, but stop the node, so that the machine can be cloned\n"
         "  --yes            skip the confirmation; required for --purge without a terminal\n"
         "\n"
         "example: sudo aurora reset",
     .options = "",
-    .flags = "purge yes ",
+    .flags = "purge template yes ",
     .run = run_reset,
 };

@@ -164,6 +164,8 @@ static enum exit_status configure_service(const struct new_node *node, const cha
         .added = settings,
         .keys = keys,
         .old_keys_path = SERVICE_KEYS ".old"};
+    /* The inviting node has the same identity if both machines are clones of one template. */
+    (void)unlink(SERVICE_DATA "/identity");
     switch (service_apply(node->service, &change)) {
     case SERVICE_RUNS: return EXIT_DONE;
     case SERVICE_WRITTEN: break;

@@ -22,6 +22,21 @@ bool own_ip_parse(const char *text, char out[INET6_ADDRSTRLEN])
            inet_ntop(family, &bytes, out, INET6_ADDRSTRLEN) != NULL;
 }
 
+bool own_ip_of_interface(const char *name, char out[INET6_ADDRSTRLEN])
+{
+    struct ifaddrs *all;
+    bool is_found = false;
+    if (getifaddrs(&all) != 0)
+        return false;
+    for (const struct ifaddrs *at = all; at != NULL && !is_found; at = at->ifa_next)
+        is_found = strcmp(at->ifa_name, name) == 0 && at->ifa_addr != NULL &&
+                   at->ifa_addr->sa_family == AF_INET &&
+                   getnameinfo(at->ifa_addr, sizeof(struct sockaddr_in), out, INET6_ADDRSTRLEN,
+                               NULL, 0, NI_NUMERICHOST) == 0;
+    freeifaddrs(all);
+    return is_found;
+}
+
 bool own_ip_is_v6(const char *ip)
 {
     return strchr(ip, ':') != NULL;

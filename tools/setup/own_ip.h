@@ -9,6 +9,9 @@
  * nodes print it, without brackets. Returns false if the text is anything else. */
 bool own_ip_parse(const char *text, char out[INET6_ADDRSTRLEN]);
 
+/* Finds the IPv4 address of an interface. Returns false if it has none. */
+bool own_ip_of_interface(const char *name, char out[INET6_ADDRSTRLEN]);
+
 /* The next functions take addresses in that form. */
 bool own_ip_is_v6(const char *ip);
 bool own_ip_is_loopback(const char *ip);

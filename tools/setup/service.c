@@ -208,7 +208,8 @@ static bool drafts_prepare(const struct files *files, const json_t *report)
         output_say("cannot write to " SERVICE_FOLDER ": %s", strerror(errno));
         return false;
     }
-    if (node_run("--check", files->draft, keys != NULL ? KEYS_DRAFT : SERVICE_KEYS, &output))
+    if (files->change->is_offline ||
+        node_run("--check", files->draft, keys != NULL ? KEYS_DRAFT : SERVICE_KEYS, &output))
         return true;
     output_say("the node rejected the new configuration, so nothing was changed");
     return false;
@@ -245,6 +246,8 @@ static enum service_result files_apply(const struct files *files, const json_t *
         return SERVICE_UNCHANGED;
     if (!drafts_install(files)) {
         output_say("cannot replace the files in " SERVICE_FOLDER ": %s", strerror(errno));
+    } else if (files->change->is_offline) {
+        return SERVICE_WRITTEN;
     } else if (!has_systemd()) {
         output_say(SERVICE_CONFIG
                    " has changed; systemd is not running, so restart the node yourself");

@@ -28,6 +28,7 @@ struct service_change {
     const char *added;         /* new lines; each replaces its option's line, if any */
     const char *keys;          /* the new key file, or NULL to keep it */
     const char *old_keys_path; /* with `keys`: where the present key file is kept */
+    bool is_offline;           /* only write the change, and do not restart the node */
     bool stays_stopped; /* after undoing the change, leave it to the caller to start the node */
 };
 

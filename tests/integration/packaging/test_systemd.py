@@ -2,6 +2,7 @@
 """The service under a real systemd: boots, upgrades and changes of the key file. test_debian.py
 covers the packages. `make test-systemd` runs the long version of both."""
 
+import json
 import os
 import re
 import shutil
@@ -115,12 +116,96 @@ def test_an_upgrade_keeps_an_edited_unit_and_a_disabled_service(host):
     assert (host.service("UnitFileState"), host.service("ActiveState")) == ("disabled", "inactive")
 
 
+def test_an_upgrade_that_does_not_fit_changes_nothing_and_a_purge_empties_mount_points(host):
+    host.sh("for d in /usr/local /etc/aurora /var/lib/aurora; do mkdir -p $d; "
+            f"mount -t tmpfs -o mode=755 none $d; done; {STATIC}/install")  # fmt: skip
+    host.do("test", "-s", host.service("Documentation").removeprefix("file://"))
+    listing = "find /usr/local /etc/systemd -type f -printf '%p %i %s\\n' | sort"
+    before = host.sh(listing)
+    used_kib = int(host.sh("df -k --output=used /usr/local | tail -n 1"))
+    for free_kib in (0, 12000):
+        host.sh(f"mount -o remount,size={used_kib + free_kib}k /usr/local")
+        host.do(STATIC / "install", status=1)
+        assert host.sh(listing) == before
+    host.sh("mount -o remount,size=1g /usr/local; echo 'kill 0' >/run/bin/sync; chmod +x /run/bin/*")
+    host.do("setsid", "--wait", STATIC / "install", status=1)  # interrupted at the last moment
+    assert host.sh(listing) == before
+    host.sh("aurora uninstall --purge --yes")
+    assert host.sh("find /usr/local /etc/aurora /var/lib/aurora ! -type d") == ""
+
+
+def test_the_service_follows_an_interface_and_logs_with_priorities(host):
+    host.install_like_the_packages(has_sandbox=True)
+    (host.folder / "etc/aurora/node.conf").write_text("http = 127.0.0.1, wg0\n")
+    pid = host.service("MainPID")
+    host.sh("ip link add wg0 up type bridge; ip address add 10.9.0.1/24 dev wg0")
+    host.sh("aurora --node 10.9.0.1:4780 --timeout 30 status --wait")
+    wait_until(lambda: host.service("SubState") == "running", 10, "systemd knows that it runs")
+    assert host.service("MainPID") == pid
+    warnings = host.sh("journalctl --sync; journalctl --output=cat -u aurora -p warning")
+    assert "\nwarning interface.changed" in warnings and " ready: " not in warnings
+    host.sh("cd /etc/aurora; echo bind = wg1 >node.conf; aurora-node --check --config node.conf",
+            status=1)  # fmt: skip
+
+
+# --- System images ---
+
+
+def clone(original, copy):
+    copy.install_like_the_packages()
+    for name in ("etc/aurora", "var/lib/aurora"):
+        shutil.rmtree(copy.folder / name, ignore_errors=True)
+        run("cp", "-a", original.folder / name, copy.folder / name)
+
+
+def wait_alive(host, count):
+    wait_until(lambda: host.sh("aurora members || true").count(" alive ") == count, 30, "joined")
+
+
+def test_an_installation_into_an_image_creates_no_secret(host):
+    host.has_systemd = False
+    host.do(STATIC / "install")
+    assert host.sh("ls /etc/aurora /var/lib | grep -x 'keys\\|aurora' || true") == ""
+
+
+def test_machines_of_a_template_join_with_the_script_of_the_manual(tmp_path):
+    manual = (ROOT / "docs/INSTALL.md").read_text(encoding="utf-8")
+    script = re.search(r"```sh\n(.*?)```", manual.partition("## System images")[2], re.S)[1]
+    with connected_hosts(tmp_path, 2) as (first, second):
+        first.install_like_the_packages()
+        first.sh("aurora reset --template --yes")
+        assert first.sh("find /etc/aurora /var/lib/aurora ! -type d") == "/etc/aurora/node.conf\n"
+        clone(first, second)
+        first.sh("systemctl start aurora")
+        assert first.sh("cat /etc/aurora/keys") != second.sh("cat /etc/aurora/keys")
+        key = first.sh("aurora key new").strip()
+        for host in (first, second):
+            host.sh(f"fetch_secret() {{ echo {key}; }}\n{script}")
+        wait_alive(first, 2)
+        second.sh("rm /etc/aurora/keys; systemctl restart aurora", status=1)
+
+
+def test_a_clone_accepts_an_invitation_and_never_displaces_its_original(tmp_path):
+    with connected_hosts(tmp_path, 3) as (first, second, third):
+        first.install_like_the_packages()
+        first.sh("aurora status --wait")
+        clone(first, second)
+        invitation = json.loads(first.sh("aurora invite --bind lan --json"))
+        second.sh(f"aurora accept 10.0.0.1:4780/{invitation['secret']}; systemctl stop aurora")
+        clone(second, third)
+        wait_alive(third, 2)
+        third.sh("aurora status --wait")
+        second.sh("systemctl start aurora")
+        wait_alive(first, 3)
+
+
 # --- The key file ---
 
 NEW_KEY = "aurora key new >keys"
 EDITS = {
     "many saves": f"for i in $(seq 12); do {NEW_KEY}; done",
     "the target of a link": "mv keys /etc/target; ln -s /etc/target keys; sleep 2; " + NEW_KEY,
+    "another link": "for i in 1 2; do aurora key new >../$i; ln -sf ../$i keys; sleep 1; done",
     "two edits in a row": "sed -i 1d keys; aurora key new | tee -a keys",
     "an older file": "aurora key new >old; touch -d 2001-01-01 old; mv old keys",
     "after a deletion": f"rm keys; sleep 3; {NEW_KEY}",
@@ -141,7 +226,7 @@ def test_the_node_follows_its_key_file(host, edit):
 
 def test_a_reload_takes_only_a_valid_key_file(host):
     host.install_like_the_packages(has_sandbox=True)
-    host.sh("aurora status --wait; systemctl stop aurora-keys")
+    host.sh("aurora status --wait; systemctl stop aurora-keys.path")
     check_key_is_followed(host, "aurora key new >/etc/aurora/keys; systemctl reload aurora")
     assert host.sh("stat -c '%U %a' /run/aurora/keys") == "aurora 400\n"
     before = host.sh("cat /run/aurora/keys")

@@ -68,7 +68,7 @@ def membership(host):
 def assert_runs(host, directory):
     """Asserts that the service is enabled, and runs the program that is now in this directory."""
     found = host.sh("readlink /proc/$(systemctl show --value -p MainPID aurora)/exe; "
-                    "systemctl is-enabled aurora; systemctl is-active aurora aurora-keys")
+                    "systemctl is-enabled aurora; systemctl is-active aurora aurora-keys.path")
     assert found.split() == [f"{directory}/aurora-node", "enabled", "active", "active"]
 
 
