@@ -290,6 +290,44 @@ def test_the_documented_single_container_starts_protected(machine, podman):
     podman("rm", "--force", "--time", "0", "aurora")
 
 
+def test_services_on_a_bridge_are_reached_from_another_host(machine, podman):
+    cli, other = BUILD / "aurora", ["ip", "netns", "exec", "other"]
+    machine.do("sh", "-ec", f"""
+        ip netns add other; ip link add lan up type veth peer name lan netns other
+        ip address add 10.0.0.1/24 dev lan; ip -n other address add 10.0.0.2/24 dev lan
+        ip -n other link set lan up; ip -n other link set lo up; {cli} key new --file /run/keys""")
+    for number, prefix in (1, []), (2, other):
+        machine.serve(*prefix, BUILD / "aurora-node", f"--name=h{number}", f"--data=/run/h{number}",
+                      f"--bind=10.0.0.{number}", f"--http=10.0.0.{number}", "--seed=10.0.0.1",
+                      "--key-file=/run/keys", "--access=write", "--trust-proxy=none")
+    if machine.attempt("podman", "image", "exists", "localhost/aurora-web").returncode != 0:
+        build_example_service(machine, podman)
+
+    def healthy():
+        peers = json.loads(machine.do("curl", "-s", "10.0.0.2:4780/discover?health=healthy"))
+        return {f"{peer['address']}:{peer['port']}" for peer in peers["peers"]}
+
+    try:
+        machine.do(cli, "--node=10.0.0.2", "status", "--wait")
+        token = machine.do(cli, "--data=/run/h1", "token", "new", "--can=register:web")
+        machine.variables["AURORA_API_KEY"] = token.strip()
+        run_documented(machine, "Services on a bridge network")
+        wait_until(lambda: healthy() == {"10.0.0.1:18080", "10.0.0.1:18081"}, 30, "both pass")
+        names = {machine.do(*other, "curl", "-fs", f"{at}/etc/hostname") for at in healthy()}
+        assert len(names) == 2
+        assert "warning" not in machine.attempt("podman", "logs", "web-18080").stderr
+        podman("run", "-d", "--name=private", "-e", "AURORA_API_KEY", "localhost/aurora-web",
+               "aurora", "--node=10.0.0.1", "run", "--archetype=web", "--port=80", "httpd", "-f")
+        wait_until(lambda: "--address" in machine.attempt("podman", "logs", "private").stderr, 30,
+                   "the warning names the fix")
+    finally:
+        machine.variables.pop("AURORA_API_KEY", None)
+        podman("rm", "--all", "--force", "--time", "0")
+        for number in 1, 2:
+            machine.attempt(cli, f"--data=/run/h{number}", "leave")
+        machine.do("ip", "link", "delete", "lan")
+
+
 # --- Kubernetes ---
 
 
