@@ -77,12 +77,25 @@ static struct span say_withdrawn(struct connect *connect)
     return buffer_span(&api->scratch);
 }
 
+/* Messages that keep ending their consumer come last. A delay alone would not do, because a
+ * supervisor may wait even longer before the next start. */
+static struct message *mail_choose(const struct api *api, struct span peer_id)
+{
+    struct message *best = mailbox_next(api, peer_id, NULL), *other = best;
+
+    while (best != NULL && best->interruptions >= MESSAGE_INTERRUPTIONS_MAX &&
+           (other = mailbox_next(api, peer_id, other)) != NULL)
+        if (other->interruptions < best->interruptions)
+            best = other;
+    return best;
+}
+
 /* Returns the next message in the peer's mailbox that the client has not been sent yet. */
 static struct span say_mail(struct connect *connect)
 {
     struct api *api = connect->conn.api;
     struct message *message =
-        has_mailbox(connect) ? mailbox_next(api, connect->heartbeat.peer_id, NULL) : NULL;
+        has_mailbox(connect) ? mail_choose(api, connect->heartbeat.peer_id) : NULL;
 
     if (message == NULL)
         return nothing;

@@ -23,6 +23,10 @@ static const struct route routes[] = {
 static const struct addon_metric metrics[] = {
     {METRIC_MESSAGES_ONLY_HERE, "messages_only_here", "gauge",
      "Queued messages not yet known to be replicated to another node", ""},
+    {METRIC_MESSAGE_RETRIES, "message_retries_total", "counter",
+     "Deliveries that were rejected, or that repeatedly ended their consumer", ""},
+    {METRIC_MESSAGES_EXPIRED, "messages_expired_total", "counter",
+     "Queued messages that expired on this node without an acknowledgement", ""},
     {0},
 };
 

@@ -96,10 +96,7 @@ void transfer_on_reply(struct api *, struct receiver *, const struct gossip_repl
 
 /* --- rejection.c --- */
 
-/* For struct message_retry: the node that has the message counts the rejection, and chooses the
- * delay. */
-#define ATTEMPTS_UNKNOWN UINT8_MAX
-#define DELAY_DEFAULT    UINT32_MAX
+#define DELAY_DEFAULT UINT32_MAX /* for struct message_retry: the node chooses the delay */
 
 /* Applies the rejections that the node `source` knows, or a client of this node if that is 0. */
 void rejection_merge(struct api *, struct message *, struct message_retry, uint64_t source);
@@ -107,6 +104,9 @@ void rejection_merge(struct api *, struct message *, struct message_retry, uint6
  * node has counted yet. `attempts` is 0 if there is none. */
 struct message_retry rejection_pending(struct api *, struct span peer_id, struct span id);
 void rejection_forget(struct api *, struct span peer_id, struct span id);
+/* Call this when a connection loses the mailbox. Delays a message that keeps ending its consumer.
+ */
+void rejection_on_disconnect(struct api *, const struct receiver *);
 /* Ends the delays that have passed. */
 void rejections_on_time(const struct api *, struct receiver *);
 

@@ -14,11 +14,16 @@
 #define MESSAGES_PER_CLIENT_MAX_BYTES (20u << 20)
 #define MESSAGES_PER_PEER_MAX         2000
 #define MESSAGES_PER_PEER_MAX_BYTES   (24u << 20)
-/* A message fails when it has been rejected this often. The default delay doubles each time, so the
- * attempts span eight and a half minutes, which outlasts the restart of a database. */
-#define MESSAGE_ATTEMPTS_MAX   10
+/* A message that has failed this often is logged, and no longer retried without a delay. Nodes of
+ * protocol version 8 discard it instead. */
+#define MESSAGE_FAILING_ATTEMPTS 10
+/* The default delay doubles up to the cap, which bounds the wait after an outage has ended. */
 #define MESSAGE_DELAY_FIRST_MS 1000
+#define MESSAGE_DELAY_CAP_MS   300000
 #define MESSAGE_DELAY_MAX_S    3600 /* a delayed message still takes up its sender's quota */
+/* A message loses its place in the order when this many connections have ended while it was being
+ * handled. That is below the five quick restarts after which systemd gives up. */
+#define MESSAGE_INTERRUPTIONS_MAX 3
 /* Limit on all stored messages, which are also kept in memory. A single client may use half. */
 #define MESSAGES_MAX_BYTES    (64u << 20)
 #define MESSAGE_MORE_BYTES    256   /* memory used by each message in addition to its text */

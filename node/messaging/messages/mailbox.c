@@ -420,6 +420,8 @@ void mailbox_open(struct api *api, struct gossip_registration *listing, struct s
  * it registers next. */
 static void mailbox_empty(struct api *api, struct receiver *receiver)
 {
+    if (receiver->mailbox->connection != NULL && !api->http.is_stopping)
+        rejection_on_disconnect(api, receiver);
     if (receiver->mailbox->is_listed)
         receiver_apply(&messages_of(api)->store, receiver, ON_SHARED);
     receiver_apply(&messages_of(api)->store, receiver, ON_PUT_BACK);
@@ -569,6 +571,7 @@ bool mailbox_is_wanted(const struct api *api, struct span peer_id)
 
 void mailbox_hand_out(struct api *api, struct message *message, bool confirms)
 {
+    message->taken_number = ++messages_of(api)->store.numbers;
     if (confirms)
         message_apply(&messages_of(api)->store, message, ON_TAKEN);
     else

@@ -289,8 +289,8 @@ static void read_attempts(const struct message_record *record, struct message *m
 {
     uint64_t attempts;
 
-    if (head_number(record, "attempts", &attempts) && attempts < MESSAGE_ATTEMPTS_MAX)
-        message->attempts = (uint8_t)attempts;
+    if (head_number(record, "attempts", &attempts) && attempts < INT32_MAX)
+        message->attempts = (uint32_t)attempts;
 }
 
 /* Returns NULL if a member is missing. */

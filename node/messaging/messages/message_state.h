@@ -25,7 +25,7 @@ enum message_state {
     MESSAGE_HANDED_OUT, /* sent over a connection that does not acknowledge messages */
     MESSAGE_READ,       /* acknowledged */
     MESSAGE_DELETED,    /* by an administrator, or because its sender's access token was revoked */
-    MESSAGE_FAILED,     /* rejected MESSAGE_ATTEMPTS_MAX times */
+    MESSAGE_FAILED,     /* discarded by a node of 1.5.0 at its tenth rejection */
     MESSAGE_STATES
 };
 

@@ -9,6 +9,7 @@
 #include "node/cluster/view/view.h"
 #include "node/messaging/messages/message_file.h"
 #include "node/registry/api/limits.h"
+#include "node/system/log.h"
 
 /* --- Receivers --- */
 
@@ -306,7 +307,7 @@ void message_restore(struct message *message, enum message_state state)
     message->state = state;
 }
 
-void message_set_attempts(struct message_store *store, struct message *message, uint8_t attempts)
+void message_set_attempts(struct message_store *store, struct message *message, uint32_t attempts)
 {
     message->attempts = attempts;
     message_file_update(store, message);
@@ -457,6 +458,20 @@ static uint64_t oldest_kept_ms(struct message_store *store, uint64_t wall_ms, ui
     return is_steady && wall_ms > MESSAGES_KEPT_MS ? wall_ms - MESSAGES_KEPT_MS : 1;
 }
 
+static void message_expire(struct message_store *store, struct message *message, uint64_t wall_ms,
+                           uint64_t mono_ms)
+{
+    static struct log_limit limit;
+    uint64_t repeated;
+
+    if (log_limit_pass(&limit, mono_ms, &repeated))
+        log_say(LOG_LEVEL_WARNING, "message.expired", "a message has expired unacknowledged",
+                log_text("id", message->id), log_text("to", message->to->name),
+                log_number("repeated", repeated));
+    store->expired_count++;
+    message_end(store, message, message_state_after(message->state, ON_EXPIRED), wall_ms);
+}
+
 void message_store_sweep(struct message_store *store, uint64_t wall_ms, uint64_t mono_ms)
 {
     struct receiver *receiver, *next;
@@ -470,7 +485,7 @@ void message_store_sweep(struct message_store *store, uint64_t wall_ms, uint64_t
         next = TAILQ_NEXT(receiver, next);
         while ((message = TAILQ_FIRST(&receiver->messages)) != NULL &&
                LIST_EMPTY(&message->senders) && message->written_ms < oldest_ms)
-            message_end(store, message, message_state_after(message->state, ON_EXPIRED), wall_ms);
+            message_expire(store, message, wall_ms, mono_ms);
         if (is_idle(receiver) && receiver->gone_ms < oldest_ms)
             receiver_free(store, receiver);
     }

@@ -62,7 +62,9 @@ struct message {
     /* number of the message's line in the journal, or 0 if it has none */
     uint64_t line;
     uint64_t save_number;                /* increases along message_store.unsaved */
-    uint8_t attempts;                    /* deliveries that the recipient has rejected */
+    uint64_t taken_number;               /* increases with each message that is handed out */
+    uint32_t interruptions;              /* connections that have ended while handling it */
+    uint32_t attempts;                   /* deliveries that the recipient has rejected */
     uint64_t redeliver_ms;               /* when MESSAGE_DELAYED ends */
     enum message_excess excess;          /* if set, it is held back from the home (hold_back.c) */
     char token_id[CLAIMS_ID_SIZE];       /* of the sender's access token, an ADDRESS_ID, or "" */
@@ -92,9 +94,9 @@ struct key_lookup {
 
 /* A peer that has undelivered messages, or that was registered in the last few days. */
 struct receiver {
-    TAILQ_ENTRY(receiver) next; /* entry in message_store.receivers */
-    uint64_t number;            /* identifies this receiver in replies from the gossip core */
-    char name[PEER_ID_MAX_BYTES];
+    TAILQ_ENTRY(receiver) next;       /* entry in message_store.receivers */
+    uint64_t number;                  /* identifies this receiver in replies from the gossip core */
+    char name[PEER_ID_MAX_BYTES + 1]; /* ends with NUL, for the log */
     size_t name_len;
     uint64_t gone_ms; /* wall-clock time at which the peer was last registered, or 0 if unknown */
     bool is_changed;  /* gone_ms has changed since it was last written to the journal */
@@ -136,7 +138,7 @@ struct message_store {
     size_t count, at_home_count; /* queued messages, and those with COPY_AT_HOME */
     /* Memory used by the messages of each client. Several clients may share a counter. */
     size_t shares[MESSAGE_SHARES];
-    uint64_t numbers;
+    uint64_t numbers, expired_count;
     uint64_t cluster_id; /* for the ids of messages with a key (message_key.h), or 0 */
     /* Wall-clock time minus monotonic time, and when the wall clock last jumped. */
     uint64_t ahead_ms, jumped_ms;
@@ -191,7 +193,7 @@ void message_save(struct message_store *, struct message *);
 void message_apply(struct message_store *, struct message *, enum message_event);
 /* Sets the state of a queued message that was read from the file. */
 void message_restore(struct message *, enum message_state);
-void message_set_attempts(struct message_store *, struct message *, uint8_t attempts);
+void message_set_attempts(struct message_store *, struct message *, uint32_t attempts);
 /* Marks a message as finished: frees its data, and keeps only its id and final state. */
 void message_end(struct message_store *, struct message *, enum message_state, uint64_t wall_ms);
 /* Removes the message completely, including its id and state. */

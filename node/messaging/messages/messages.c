@@ -134,6 +134,7 @@ uint64_t messages_flush(struct api *api)
     if (!messages->has_begun)
         return UINT64_MAX;
     reports_send(api);
+    addon_stat_set(api, METRIC_MESSAGES_EXPIRED, messages->store.expired_count);
     addon_stat_set(api, METRIC_MESSAGES_ONLY_HERE,
                    messages->store.count - messages->store.at_home_count);
     if (messages->due_ms == UINT64_MAX)

@@ -36,12 +36,15 @@ struct messages {
     uint64_t members;  /* checksum of the live members when it last ran */
     bool has_begun;    /* messages_begin was called, which only happens on the first HTTP thread */
     uint64_t saved_ms; /* when the names of departed peers were last saved */
+    uint64_t retry_count;
     /* Calls mailbox_attach if the peer has a connection to this node that accepts messages. */
     void (*attach_listener)(struct api *, struct span peer_id);
 };
 
 ADDON_STATE(messages);
 #define METRIC_MESSAGES_ONLY_HERE 1 /* see struct addon_metric */
+#define METRIC_MESSAGE_RETRIES    11
+#define METRIC_MESSAGES_EXPIRED   12
 
 void messages_init(struct api *, void (*attach_listener)(struct api *, struct span peer_id));
 /* Loads waiting messages from the disk. Call this only on the first HTTP thread, before the first

@@ -1,14 +1,41 @@
 // SPDX-License-Identifier: Apache-2.0
-/* rejection.c - delays a message that its recipient has rejected, and gives up after too many tries
+/* rejection.c - delays a message that its recipient has rejected, or that keeps crashing it
  *
  * The count travels with every copy and report, and the highest one wins, so it keeps growing while
  * the recipient moves between nodes. */
 #include "base/input.h"
 #include "node/http/http_query.h"
 #include "node/messaging/messages/delivery.h"
+#include "node/system/log.h"
 
-static_assert(MESSAGE_ATTEMPTS_MAX < ATTEMPTS_UNKNOWN && MESSAGE_ATTEMPTS_MAX < 22,
-              "the count and the default delay fit into struct message_retry");
+static uint32_t rejection_delay_ms(struct message_retry retry)
+{
+    if (retry.delay_ms <= MESSAGE_DELAY_MAX_S * 1000)
+        return retry.delay_ms;
+    return retry.attempts < MESSAGE_FAILING_ATTEMPTS
+               ? (uint32_t)MESSAGE_DELAY_FIRST_MS << (retry.attempts - 1)
+               : MESSAGE_DELAY_CAP_MS;
+}
+
+/* Counts a new failure, which no other node knows of yet. */
+static void rejection_count(struct api *api, const struct message *message,
+                            struct message_retry *retry)
+{
+    static struct log_limit limit;
+    uint64_t repeated;
+
+    retry->attempts = message->attempts + 1;
+    addon_stat_set(api, METRIC_MESSAGE_RETRIES, ++messages_of(api)->retry_count);
+    if (retry->attempts < MESSAGE_FAILING_ATTEMPTS)
+        return;
+    if (retry->delay_ms == 0)
+        retry->delay_ms = MESSAGE_DELAY_FIRST_MS;
+    if (log_limit_pass(&limit, api->http.now_ms, &repeated))
+        log_say(LOG_LEVEL_WARNING, "message.failing",
+                "a message keeps failing, and is retried until it is acknowledged or expires",
+                log_text("id", message->id), log_text("to", message->to->name),
+                log_number("attempts", retry->attempts), log_number("repeated", repeated));
+}
 
 void rejection_merge(struct api *api, struct message *message, struct message_retry retry,
                      uint64_t source)
@@ -20,15 +47,10 @@ void rejection_merge(struct api *api, struct message *message, struct message_re
         (retry.attempts == ATTEMPTS_UNKNOWN && message->state == MESSAGE_DELAYED))
         return;
     if (retry.attempts == ATTEMPTS_UNKNOWN)
-        retry.attempts = message->attempts + 1;
+        rejection_count(api, message, &retry);
     if (retry.attempts <= message->attempts)
         return;
-    if (retry.attempts >= MESSAGE_ATTEMPTS_MAX) {
-        message_conclude(api, message, MESSAGE_OUTCOME_FAILED, 0);
-        return;
-    }
-    if (retry.delay_ms > MESSAGE_DELAY_MAX_S * 1000)
-        retry.delay_ms = (uint32_t)MESSAGE_DELAY_FIRST_MS << message->attempts;
+    retry.delay_ms = rejection_delay_ms(retry);
     message->redeliver_ms = api->http.now_ms + retry.delay_ms;
     receiver->has_delayed = true;
     message_advance(api, message, ON_REJECTED);
@@ -38,6 +60,24 @@ void rejection_merge(struct api *api, struct message *message, struct message_re
     }
     message_set_attempts(&messages_of(api)->store, message, retry.attempts);
     report_add_everywhere(api, message, receiver->home, source);
+}
+
+/* A consumer gets its whole backlog at once, so only the first one that it got is a suspect. */
+void rejection_on_disconnect(struct api *api, const struct receiver *receiver)
+{
+    struct message *message, *first = NULL;
+
+    TAILQ_FOREACH(message, &receiver->messages, next)
+        if (message->state == MESSAGE_TAKEN &&
+            (first == NULL || message->taken_number < first->taken_number))
+            first = message;
+    if (first == NULL || ++first->interruptions < MESSAGE_INTERRUPTIONS_MAX)
+        return;
+    if (first->interruptions == MESSAGE_INTERRUPTIONS_MAX)
+        log_say(LOG_LEVEL_WARNING, "message.interrupted",
+                "a consumer keeps disconnecting at this message, so later ones now overtake it",
+                log_text("id", first->id), log_text("to", receiver->name));
+    rejection_merge(api, first, (struct message_retry){ATTEMPTS_UNKNOWN, DELAY_DEFAULT}, 0);
 }
 
 /* The home node may have failed, so the report to it is not enough. */

@@ -55,12 +55,15 @@ struct message_retry report_retry_of(const struct api *api, const struct message
                                      uint64_t node)
 {
     uint64_t now_ms = api->http.now_ms, due_ms = message->redeliver_ms;
+    const struct view_member *member = view_member_find(&api->view, node);
+    uint32_t attempts = message->attempts;
 
-    if (message->attempts == 0 ||
-        !view_member_reads(view_member_find(&api->view, node), MESSAGE_RETRY_VERSION))
+    if (attempts == 0 || !view_member_reads(member, MESSAGE_RETRY_VERSION))
         return (struct message_retry){0};
-    return (struct message_retry){message->attempts,
-                                  due_ms > now_ms ? (uint32_t)(due_ms - now_ms) : 0};
+    if (attempts >= MESSAGE_FAILING_ATTEMPTS &&
+        !view_member_reads(member, MESSAGE_RETRY_UNLIMITED_VERSION))
+        attempts = MESSAGE_FAILING_ATTEMPTS - 1;
+    return (struct message_retry){attempts, due_ms > now_ms ? (uint32_t)(due_ms - now_ms) : 0};
 }
 
 bool report_put(const struct api *api, struct buffer *out, uint64_t node,

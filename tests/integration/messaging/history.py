@@ -7,10 +7,11 @@
 
 Nodes crash, restart, freeze, are cut off, and have full disks. Recipients move between nodes,
 sleep, are killed, crash in a handler, cannot write their output, and abandon requests. Programs
-use each form of the libraries, and exit, leave their loop or reject a message. Senders repeat each
+use each form of the libraries, and exit, leave their loop or reject a message. Their handlers have
+outages, and one message kills its consumer at every delivery. Senders repeat each
 queued message with its idempotency key until a node has accepted it, and send direct messages once.
 
-No queued message may be lost. No message may be reordered, unless it was rejected, or handled twice
+No queued message may be lost. No message may be reordered, unless it has failed, or handled twice
 by our clients, and no status may be false or forgotten. The seed fixes the faults but not their
 timing, so a rare finding may need several runs.
 The logs of a failed seed are kept. Each seed runs in its own network, mount and PID namespaces,
@@ -37,7 +38,8 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
 
 from harness import Cluster, run
 from history_check import UNAVOIDABLE, History, check
-from history_peers import ENDINGS, RECIPIENTS, SENDERS, Recipient, Sender, abandon, call, rpc
+from history_peers import ENDINGS, PEERS, RECIPIENTS, SENDERS, Recipient, Sender
+from history_peers import abandon, call, rpc
 
 FAULTS = ("kill", "restart", "freeze", "cut", "full", "full+kill")
 # How long the faults of one round last. The longest lets the other nodes declare a node dead.
@@ -45,6 +47,7 @@ FAULT_S = (0.2, 0.2, 2, 2, 5, 9)
 # A seed with fewer messages proves little. On an overloaded machine, it takes extra rounds.
 MESSAGES_MIN = 150
 EXTRA_ROUNDS = 3
+POISON_STARTS_MAX = 20  # four suffice, unless nodes fail meanwhile
 SETTLE_S = 90  # a node retries a message after a minute at most
 # The PID namespace ends all programs of a seed with its first process.
 UNSHARE = ["unshare", *([] if os.geteuid() == 0 else ["--map-root-user"]),
@@ -161,8 +164,21 @@ class Trial:
             if self.history.direct[text] != 200 or number % 5 == 0:
                 kind = dice.choice(RECIPIENTS)
 
+    def outlast_poison(self, kind, dice):
+        """Restarts a consumer that dies at one message, until it has handled the next one."""
+        sender = Sender("poison", dice.choice(self.nodes), self.errors)
+        fatal, later = self.send(sender, kind, 1), self.send(sender, kind, 2)
+        for _ in range(POISON_STARTS_MAX):
+            self.recipients[kind].visit(self.nodes, f"poison:{fatal}", 5)
+            if self.recipients[kind].has_handled(later):
+                return
+        raise AssertionError(f"{fatal} blocks {later}")
+
     def keep_reading(self, kind):
         dice, endings = self.dice("recipient", kind), ["close"]
+        if kind == list(PEERS)[self.seed % 2]:
+            self.outlast_poison(kind, dice)
+            endings = ["outage"]
         while not self.is_over.is_set():
             endings = endings or dice.sample(ENDINGS[kind], len(ENDINGS[kind]))
             nodes, seconds = dice.sample(self.nodes, 3), dice.uniform(2, 5)
@@ -246,6 +262,9 @@ class Trial:
             thread.result()
         assert all(node.is_running() for node in self.nodes), "a node has crashed"
         self.history.visits = [one for to in self.recipients.values() for one in to.visits()]
+        logged = str([node.said("message.interrupted") for node in self.nodes])
+        self.history.interrupted = {text for text, (_, message) in self.history.accepted.items()
+                                    if message in logged}  # fmt: skip
         return self.history
 
 
@@ -258,7 +277,8 @@ def run_inside(options):
     found = check(history)
     direct_count = list(history.direct.values()).count(200)
     print(f"seed {options.seed}: {len(history.accepted)} messages, {direct_count} direct ones, "
-          f"{len(history.states)} status checks, {time.monotonic() - trial.began:.0f} s")
+          f"{len(history.states)} status checks, {len(history.interrupted)} interrupted, "
+          f"{time.monotonic() - trial.began:.0f} s")
     for kind, texts in sorted(found.items()):
         print(f"  {kind}: {len(set(texts))}, such as {' '.join(texts[:4])}")
     if len(history.accepted) < MESSAGES_MIN:

@@ -27,6 +27,7 @@ class History:
     sent: set = field(default_factory=set)  # texts
     accepted: dict = field(default_factory=dict)  # text: (node, id)
     direct: dict = field(default_factory=dict)  # text of a direct message: status, or None
+    interrupted: set = field(default_factory=set)  # texts that a node has moved back, by its log
     visits: list = field(default_factory=list)  # oldest first
     # (text, state or "unknown", whether the message was handled by then)
     states: list = field(default_factory=list)
@@ -36,7 +37,7 @@ class History:
 def check_visits(history, found):
     """Returns the handled texts."""
     handled, latest, may_repeat = set(), {}, set()
-    rejected = {text for visit in history.visits for text in visit.rejected}
+    rejected = {text for visit in history.visits for text in visit.rejected} | history.interrupted
     for visit in history.visits:
         for text in visit.handled:
             _, sender, recipient, number, _ = text.split("_")

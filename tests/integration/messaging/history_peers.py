@@ -33,14 +33,15 @@ SENDERS = ("http", "mcp", "cli", "python", "web")
 RECIPIENTS = ("http", "mcp", "read", "listen", "serve", "python", "web")
 # How a visit ends. `crash` is in a handler, `kill` at any moment; `full` is an output that cannot
 # be written, and `abandon` a request whose response nobody reads. A handler calls exit(0) for
-# `exit`, leaves its loop for `break`, and fails once for `reject`.
+# `exit`, leaves its loop for `break`, fails once for `reject`, and keeps failing for `outage`.
 ENDINGS = {
     "http": ("close", "abandon"),
     "mcp": ("close",),
     "read": ("close", "abandon", "full"),
     "listen": ("close", "kill", "sleep", "full"),
     "serve": ("close", "kill", "sleep", "crash"),
-    **dict.fromkeys(PEERS, ("close", "kill", "sleep", "crash", "exit", "break", "reject")),
+    **dict.fromkeys(PEERS, ("close", "kill", "sleep", "crash", "exit", "break", "reject",
+                            "outage")),
 }
 # The command of `aurora serve`. $1 is the visit's log, and $1.trap makes it crash.
 SERVE = 'if [ -e "$1.trap" ]; then sleep 0.3; kill -9 $PPID; else echo "$(cat)" >> "$1"; fi'
@@ -202,6 +203,8 @@ class Recipient:
             older, explicit = STYLES[self.kind], EXPLICIT_STYLES[self.kind]
             styles = {"exit": older, "break": ("loop", "receive"), "reject": explicit}
             style = self.dice.choice(styles.get(ending, older + explicit))
+            if ending.startswith(("outage", "poison")):
+                style, trap = "consume", ending
             print("style", self.kind, style, trap, file=self.errors)
             return [*PEERS[self.kind], style, trap, self.name, *urls]
         words = [AURORA, *(word for url in urls for word in ("--node", url))]

@@ -15,6 +15,7 @@ let count = 0;
 /* Returns true if the loop should end. */
 async function handle(data) {
   const number = ++count;
+  if (trap === `poison:${data}`) process.kill(process.pid, 'SIGKILL');
   await pause(trap === `crash:${number}` ? CRASH_MS : 1);
   if (trap === `crash:${number}`) process.exit(9);
   if (trap === `reject:${number}`) say(`rejected ${data}`.toUpperCase());
@@ -56,6 +57,10 @@ if (style === 'callback')
     client.isHeartbeating ? handle(data) : Promise.reject(new Error('closed'))))));
 await client.startHeartbeat();
 const obeyed = obey();
-const consume = () => client.consume(({ data }) => handle(data));
+const consume = () => client.consume((message) => {
+  if (trap !== 'outage' || !message.id || message.attempts > 10) return handle(message.data);
+  say(`rejected ${message.data}`.toUpperCase());
+  return message.reject({ delaySeconds: 0 });
+});
 await ({ loop: read, receive, consume }[style]?.() ?? obeyed);
 process.exit(0);

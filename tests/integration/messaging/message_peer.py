@@ -3,7 +3,8 @@
 
 Prints each message that it has handled. STYLE is callback, loop or consume, each also with the
 prefix async-, or receive, send or direct. TRAP is "none", or what happens at the Nth message:
-crash:N, raise:N and reject:N before printing it, break:N and exit:N afterwards. With `send`, each
+crash:N, raise:N and reject:N before printing it, break:N and exit:N afterwards. `outage` rejects
+every message 11 times, and `poison:TEXT` kills the peer at TEXT. With `send`, each
 input line "TO TEXT" is queued with TEXT as its key, and the receipt is printed. `direct` sends
 direct messages, and prints the status. The peer closes at the end of its input. message_peer.mjs
 does the same.
@@ -31,6 +32,8 @@ options = {"port": 0, "address": "127.0.0.1", "auto_register": False}
 def handle(_sender, data):
     """Returns True if the loop should end."""
     number = next(numbers)
+    if trap == f"poison:{data}":
+        os.kill(os.getpid(), 9)
     if trap == f"crash:{number}":
         time.sleep(CRASH_S)
         os._exit(9)
@@ -42,6 +45,14 @@ def handle(_sender, data):
     if trap == f"exit:{number}":
         sys.exit(0)
     return trap == f"break:{number}"
+
+
+def consume(message):
+    if trap == "outage" and message.id and message.attempts <= 10:
+        print(f"rejected {message.data}".upper(), flush=True)
+        message.reject(0)
+    else:
+        handle(message.sender, message.data)
 
 
 def after_input(then):
@@ -80,7 +91,7 @@ def main():
             send(client)
         elif style == "consume":
             after_input(client.close)
-            client.consume(lambda message: handle(message.sender, message.data))
+            client.consume(consume)
         elif style == "receive":
             after_input(client.close)
             receive(client)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A rejected message is delivered again after a delay, and fails after ten rejections."""
+"""A rejected message is delivered again after a delay, however often it has failed."""
 
 import signal
 import time
@@ -51,18 +51,18 @@ async def test_connection_gets_a_rejected_message_again_after_later_ones(node):
 
 
 @pytest.mark.parametrize("is_registered", [True, False])
-def test_attempts_are_counted_across_nodes_until_the_message_fails(cluster, is_registered):
+def test_attempts_are_counted_across_nodes_without_a_limit(cluster, is_registered):
     nodes = cluster.start(3)
     if is_registered:
         register(nodes[0], nodes)
     assert read(nodes[0]) == []
     message = send(nodes[1], 1)
-    for attempts in range(10):
+    for attempts in range(11):
         node = nodes[attempts % 3]
         wait_until(lambda: peek(node) == [(message, attempts or None)], 20, f"attempt {attempts}")
         assert reject(node, message, delay=0).status_code == 204
-    wait_state(nodes[1], message, "failed")
-    assert [peek(node, 0) for node in nodes] == [[], [], []]
+    wait_until(lambda: cluster.metric("aurora_message_retries_total") == 11, 10, "all are counted")
+    assert any(node.said("message.failing") for node in nodes)
 
 
 def test_rejection_through_a_node_without_a_copy_delays_the_message_once(cluster):
@@ -131,8 +131,8 @@ def test_rejection_that_the_home_node_has_counted_is_not_counted_again(cluster):
     assert peek(other) == peek(home) == [(message, 1)]
 
 
-def test_release_1_4_does_not_report_or_deliver_a_failed_message_as_received(cluster):
-    old = program(next(one for one in RELEASES if one.version == "1.4.0"))
+def test_release_1_5_keeps_its_copy_of_a_message_that_has_failed_ten_times(cluster):
+    old = program(next(one for one in RELEASES if one.version == "1.5.0"))
     home, origin = cluster.start(2)
     origin.replace(old).wait_converged()
     cluster.wait_all_alive()
@@ -142,7 +142,22 @@ def test_release_1_4_does_not_report_or_deliver_a_failed_message_as_received(clu
     assert peek(home) == [(message, None)]
     for _ in range(10):
         reject(home, message, delay=0)
-    wait_state(origin, message, "deleted")
-    for release, state in ((home.program, "failed"), (old, "deleted")):
-        home.replace(release).wait_converged()
-        wait_state(home, message, state)
+    assert peek(home, 10) == [(message, 10)]
+    home.replace(old).wait_converged()
+    wait_until(lambda: peek(home), 20, "it survives a rollback")
+    wait_state(origin, message, "delivered")
+
+
+async def test_message_that_keeps_killing_its_consumer_is_delivered_last(node):
+    register(node, [node])
+    assert read(node) == []
+    fatal, later = send(node, 1), send(node, 2)
+    for start, expected in enumerate([fatal, fatal, fatal, later]):
+        if start == 3:  # a supervisor may wait for longer than the delay
+            wait_until(lambda: (fatal, 1) in peek(node), 10, "the delay has ended")
+        web = await connect(node)
+        await web.say("register", peer_id="web", port=0, confirms=True, protect=False)
+        await web.hears("registered")
+        assert (await web.hears("message"))["message"] == expected
+        await web.socket.close()
+    assert len(node.said("message.interrupted")) == 1

@@ -116,7 +116,7 @@ Test(message_store, what_is_too_old_goes)
     receiver_gone(&store, span_of_text("ada"), NOW_MS);
     message_store_sweep(&store, NOW_MS + MESSAGES_KEPT_MS + 1, 1);
     message_store_sweep(&store, NOW_MS + MESSAGES_KEPT_MS + 1, MESSAGES_LATE_MS + 1);
-    cr_assert(find(id)->state == MESSAGE_EXPIRED);
+    cr_assert(find(id)->state == MESSAGE_EXPIRED && store.expired_count == 1);
     cr_assert_null(receiver_find(&store, span_of_text("ada")));
     message_store_sweep(&store, NOW_MS + 2 * MESSAGES_KEPT_MS + 2, MESSAGES_KEPT_MS + 2);
     cr_assert_null(find(id));
