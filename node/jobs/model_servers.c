@@ -147,7 +147,7 @@ bool model_servers_may_differ(const struct api *api)
 {
     const struct model_servers *servers = model_servers_of(api);
 
-    return servers->count > 1 ||
+    return api->options.has_strict_models || servers->count > 1 ||
            (servers->count == 1 && servers->list[0].settles_ms > api->http.now_ms);
 }
 

@@ -43,7 +43,8 @@ void model_servers_on_event(struct api *, const struct gossip_event *);
 /* Returns the servers, without those that have been gone for MODEL_MEMORY_MS. */
 const struct model_servers *model_servers_of(const struct api *);
 
-/* Returns true if the cluster has several model servers, or one that has recently lost a model. */
+/* Returns true if names must be checked: with --strict-models, several model servers, or one that
+ * has recently lost a model. */
 bool model_servers_may_differ(const struct api *);
 
 /* Call this before a worker's list is replaced or dropped. */

@@ -34,7 +34,8 @@ struct worker_server {
     struct letter *models; /* owned JSON array of names, or NULL if it has reported none */
     bool is_ollama;        /* the server matches names in Ollama's way */
     bool is_loading, is_slow;
-    uint64_t shadowed; /* one bit for each of its model archetypes that a worker has, too */
+    uint64_t loading_ms; /* when is_loading was set */
+    uint64_t shadowed;   /* one bit for each of its model archetypes that a worker has, too */
 };
 
 /* In worker_poll.c: replaces the worker's `server` with what a message `work` says. */

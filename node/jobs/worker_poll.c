@@ -57,6 +57,11 @@ static uint64_t number_take(struct span *text, size_t bytes)
 
 /* --- This node's workers --- */
 
+/* How long unknown names are reserved for a server that takes requests but has sent no list, and
+ * for one that is loading. After that it counts as broken, and must not hold up its pool. */
+#define FIRST_LIST_MS    5000
+#define MODEL_LOADING_MS 60000
+
 static bool member_is_true(const struct json_object *message, const char *name)
 {
     return span_equal(json_object_member(message, name), span_of_text("true"));
@@ -76,6 +81,7 @@ void worker_server_take(struct api *api, struct connected_worker *worker,
         .models = models.len > 0 && models.data[0] == '[' ? letter_of_text(models) : NULL,
         .is_ollama = member_is_true(message, "ollama"),
         .is_loading = member_is_true(message, "loading"),
+        .loading_ms = server->is_loading ? server->loading_ms : api->http.now_ms,
         .is_slow = member_is_true(message, "slow")};
 }
 
@@ -185,7 +191,9 @@ struct worker_status worker_status_of(const struct api *api, struct span peer_id
         status.flags |= WORKER_HAD_MODEL;
     if (worker == NULL)
         return status;
-    if (server->is_loading)
+    if (server->is_loading &&
+        api->http.now_ms <
+            server->loading_ms + (worker->slots > 0 ? FIRST_LIST_MS : MODEL_LOADING_MS))
         status.flags |= WORKER_LOADING;
     if (worker->number != 0 && worker->slots > 0)
         status_add_jobs(api, worker, asker, &status);

@@ -224,7 +224,7 @@ static enum check check_end(struct server_watch *watch, CURLcode code)
     watch->close_ms = was_closed(&result) ? client_now_ms() - watch->check_ms : 0;
     check_stop(watch);
     if (watch->check == CHECK_MODELS) {
-        watch->is_loading = result.status != 0 || was_closed(&result) ||
+        watch->is_loading = result.status == 503 || was_closed(&result) ||
                             (code == CURLE_OPERATION_TIMEDOUT && result.was_sent);
         return models_end(watch, &result);
     }
@@ -261,8 +261,7 @@ bool server_watch_step(struct server_watch *watch)
 bool server_watch_expects_list(const struct server_watch *watch)
 {
     if (watch->is_down)
-        return watch->kind == SERVER_UNKNOWN ||
-               (watch->kind == SERVER_OF_MODELS && watch->is_loading);
+        return watch->kind != SERVER_OTHER && watch->is_loading;
     return watch->is_polled && (watch->kind == SERVER_UNKNOWN || watch->errors > 0);
 }
 

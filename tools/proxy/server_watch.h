@@ -17,7 +17,7 @@ enum server_kind { SERVER_UNKNOWN = 0, SERVER_OF_MODELS, SERVER_OTHER };
 struct server_watch {
     /* The results. Models and card are those last seen, also while the server is down. */
     bool is_down;    /* unreachable, or still loading a model */
-    bool is_loading; /* while it is down: its port accepts connections */
+    bool is_loading; /* while it is down: it accepts connections, and sends 503 or nothing */
     bool is_slow;    /* the last check timed out: the server is busy, or frozen */
     long close_ms;   /* how long the port took to close the last check unanswered, or 0 */
     enum server_kind kind;

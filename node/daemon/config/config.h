@@ -115,6 +115,7 @@ struct node_config {
     bool takes_over_checks;
     /* serve the console at /, the simulator at /sim and the files they need */
     bool has_pages;
+    bool has_strict_models;
     uint32_t http_threads;
     uint32_t http_connections_max;
     uint32_t http_connections_per_address_max;

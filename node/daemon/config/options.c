@@ -212,6 +212,11 @@ SETTER(check_takeover)
     return take_switch(&config->takes_over_checks, value);
 }
 
+SETTER(strict_models)
+{
+    return take_switch(&config->has_strict_models, value);
+}
+
 SETTER(access)
 {
     static const char *const modes[] = {
@@ -533,6 +538,9 @@ const struct option options[] = {
      "Serve WebRTC signalling for PeerJS, y-webrtc and WebTorrent at /peerjs, /y-webrtc and "
      "/tracker.",
      ADDON},
+    {NULL, "strict-models", "on|off",
+     "Refuse requests for a model that no server lists, instead of passing them to any server.",
+     "off", .expected = "on or off", .set = set_strict_models},
 
     {"Logging and configuration", "log-level", "LEVEL",
      "The minimum log level: debug, info, warning (or warn) or error.", "info",

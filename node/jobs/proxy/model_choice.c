@@ -197,7 +197,8 @@ void model_choose(struct model_choice *choice, const struct model_candidate *all
         wish->names_model && match == RANK_NO_MATCH && (has_models || (has_late_list && count > 1));
     choice->is_any = match == RANK_NO_MATCH && !is_stored && !(wish->runs_model && has_models);
     choice->is_guess = wish->names_model && wish->runs_model && has_models && match >= RANK_SIMILAR;
-    choice->is_unsure = has_silent && (lacks_model || (wish->names_stored && !is_stored));
+    choice->is_unsure = has_silent && ((lacks_model && !(wish->is_final && wish->runs_model)) ||
+                                       (wish->names_stored && !is_stored));
     /* llama.cpp answers with its own model, whatever the name. So it must not get a request for a
      * model that another server may turn out to have. */
     if (choice->is_unsure || (lacks_model && has_loading && wish->runs_model))

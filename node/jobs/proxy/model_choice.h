@@ -37,6 +37,7 @@ struct model_wish {
     enum model_action action;
     bool names_model, names_stored;
     bool runs_model;
+    bool is_final;     /* silent nodes will not answer, so their records must do */
     bool has_waited;   /* the conversation's worker has been full for too long: ignore rule 4 */
     bool gives_chance; /* ignore reputations, or a worker with a bad one could never improve it */
     uint64_t turn;     /* chooses among workers that are equally busy */

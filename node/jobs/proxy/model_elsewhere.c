@@ -35,10 +35,14 @@ static void route_offer_unknown(struct api *api, struct model_route *route)
     for (size_t i = 0; i < route->choice.count; i++)
         may_wait |= (route->candidates[route->choice.order[i]].status.flags &
                      (WORKER_HAS_LIST | WORKER_OLLAMA)) == WORKER_HAS_LIST;
-    may_wait &= route->poll.count > 1 && api->http.now_ms < route->begun_ms + NEW_LIST_MS;
+    may_wait = (may_wait && route->poll.count > 1) || api->options.has_strict_models;
+    may_wait &= api->http.now_ms < route->begun_ms + NEW_LIST_MS;
     uint64_t certain_ms = may_wait ? unknown_model_certain_ms(api, route->request.named) : 0;
     if (certain_ms <= api->http.now_ms) {
-        route_offer(api, route);
+        if (api->options.has_strict_models)
+            route_refuse(api, route, 404, "no server lists the requested model; see /v1/models");
+        else
+            route_offer(api, route);
         return;
     }
     model_search_reset(&route->search, route->poll.question.model);

@@ -202,6 +202,7 @@ static void route_on_result(struct api *api, struct worker_poll *poll, bool is_f
         .names_model = route->request.model_len > 0,
         .names_stored = route->request.stored != 0,
         .runs_model = route->runs_model,
+        .is_final = is_final,
         .has_waited = api->http.now_ms >= route->begun_ms + TURN_WAIT_MS,
         .gives_chance = work_routes(api)->choices % CHANCE_EVERY == CHANCE_EVERY - 1,
         .turn = work_routes(api)->ties};

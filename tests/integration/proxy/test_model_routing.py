@@ -20,7 +20,7 @@ import pytest
 import requests
 
 import releases
-from harness import Cluster, Node, aurora, secret_file, wait_until
+from harness import Cluster, Node, aurora, free_port, secret_file, wait_until
 from model_server import Handler, Models, running
 from own_network import own_network  # noqa: F401 (a fixture)
 from running import Running
@@ -989,3 +989,30 @@ def test_nodes_of_release_1_3_route_and_are_routed_to(cluster: Cluster) -> None:
         assert listed(nodes[0]) == ["fox:latest", "owl:latest"]
         plain = {"Accept-Encoding": "identity"}  # 1.3.0 cannot merge compressed lists
         assert len(nodes[1].get("/at/gpu/v1/models", headers=plain).json()["data"]) == 2
+
+
+def test_broken_and_absent_servers_do_not_block_their_pool(machines: Machines) -> None:
+    machines.add(0, "first", Server("fox")).release.set()
+    words = ("serve", "--id", "absent", "--archetype", "gpu", "--http", f":{free_port()}")
+    machines.stack.enter_context(Running(machines.nodes[1:], *words))
+    wait_until(lambda: "absent" in machines.nodes[0].peers(), 10, "it is listed")
+    assert machines.peers({"model": "placeholder"}) == {"first"}
+    broken = Server("owl")
+    broken.fixed["/v1/models"] = (500, {})
+    machines.add(1, "broken", broken)
+    wait_until(lambda: machines.peers({"model": "owl"}) == {"broken"}, 15, "it is used")
+    machines.nodes[1].freeze()
+    assert machines.hold(0, {"model": "placeholder"}).result().ok
+
+
+def test_strict_models_refuses_every_unlisted_name(cluster: Cluster) -> None:
+    cluster.options += ["--strict-models", "on"]
+    with contextlib.ExitStack() as stack:
+        machines = Machines(cluster.start(2), stack)
+        for at, model in enumerate(("fox", "owl")):
+            server = machines.add(at, f"gpu{at}", Server(model))
+            for prefix in ("/at/gpu", "/to/gpu0"):
+                assert refusals(machines, prefix, "foxx") == {404}
+            assert machines.peers({"model": model}) == {f"gpu{at}"}
+        server.models = ("cat",)
+        assert machines.peers({"model": "cat"}) == {"gpu1"}
