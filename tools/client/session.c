@@ -165,11 +165,12 @@ static bool comes_again(struct session *session, long status, const char *error)
     return session->has_new_token;
 }
 
-bool session_renew_token(struct session *session, const json_t *answer)
+/* Handles a refused access token for all requests. An error with `from` is a worker's. */
+static bool renews_token(struct session *session, const json_t *said)
 {
-    long status = (long)json_integer_value(json_object_get(answer, "status"));
-    session->is_over |= comes_again(session, status, json_text_of(answer, "error"));
-    return session->has_new_token;
+    long status = (long)json_integer_value(json_object_get(said, "status"));
+    return !session->is_ending && json_object_get(said, "from") == NULL &&
+           comes_again(session, status, json_text_of(said, "error"));
 }
 
 void session_on_work_refused(struct session *session, const json_t *error)
@@ -202,8 +203,6 @@ static void on_refused(struct session *session, const json_t *answer)
     long status = (long)json_integer_value(json_object_get(answer, "status"));
     const char *error = json_text_of(answer, "error");
     session->is_over = true;
-    if (session_renew_token(session, answer))
-        return;
     bool is_about_record =
         session->functions->refused != NULL && status / 100 == 4 && status != 429;
     char *other = is_about_record ? session->functions->refused(session) : NULL;
@@ -258,7 +257,8 @@ static void on_text(void *context, const char *text)
         ;
     else if (strcmp(type, "registered") == 0)
         on_registered(session, text, said);
-    else if (strcmp(type, "ended") == 0 || (of != NULL && strcmp(of, "goodbye") == 0))
+    else if (strcmp(type, "ended") == 0 || (of != NULL && strcmp(of, "goodbye") == 0) ||
+             renews_token(session, said))
         session->is_over = true;
     else if (of != NULL && strcmp(of, "register") == 0)
         on_refused(session, said);

@@ -27,7 +27,8 @@ struct session_functions {
 
     /* The callbacks below may be NULL. */
 
-    /* Called when the connection has ended. All pending requests are lost. */
+    /* Called when the connection has ended. All pending requests are lost. With has_new_token, the
+     * node has refused them, and `ready` must repeat them. */
     void (*lost)(struct session *);
     /* Called when a node has refused the registration. Returns another one to try, or NULL. */
     char *(*refused)(struct session *);
@@ -106,9 +107,6 @@ void session_confirm(struct session *, const char *id);
 void session_reject(struct session *, const char *id);
 /* Ends the session and removes the peer. */
 void session_end(struct session *, enum exit_status);
-/* Call this if the node refuses a request. Returns true if it wants an access token, and we have a
- * new one. The session then reconnects, and `ready` must repeat the request. */
-bool session_renew_token(struct session *, const json_t *answer);
 /* Call this if the node refuses `work`. Ends the session, unless the lease has only expired. */
 void session_on_work_refused(struct session *, const json_t *error);
 /* Switches to the next node, because the current one cannot handle the request. If there is none,

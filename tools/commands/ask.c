@@ -163,8 +163,6 @@ static void take_error(struct asking *asking, const char *text, const json_t *sa
         return;
     }
     asking->is_asked = false;
-    if (session_renew_token(&asking->session, said))
-        return;
     enum exit_status status =
         client_status((long)json_integer_value(json_object_get(said, "status")));
     auto_free char *why = output_cell(json_object_get(said, "error"));
@@ -229,6 +227,7 @@ static void asking_on_lost(struct session *session)
 {
     struct asking *asking = asking_of(session);
     bool may_repeat = request_option(session->request, "repeat") != NULL && !asking->has_part;
+    asking->is_asked &= !session->has_new_token;
     asking->was_lost |= asking->is_asked;
     if (!session->is_ending && asking->is_asked && !may_repeat)
         say_lost(asking);

@@ -12,6 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/epoll.h>
+#include <sys/mman.h>
 #include <sys/pidfd.h>
 #include <sys/prctl.h>
 #include <sys/select.h>
@@ -72,6 +73,22 @@ static void unwatch_and_close(const struct child *child, int *fd)
     epoll_ctl(child->events, EPOLL_CTL_DEL, *fd, NULL);
     close(*fd);
     *fd = -1;
+}
+
+static bool uses_input_files;
+
+void child_use_input_files(void)
+{
+    uses_input_files = true;
+}
+
+/* Opens a pipe, or else only in[0], as a file that already has the input. */
+static bool input_open(int in[2], const char *input, size_t len)
+{
+    if (!uses_input_files)
+        return pipe2(in, O_CLOEXEC) == 0;
+    in[0] = memfd_create("input", MFD_CLOEXEC);
+    return in[0] >= 0 && pwrite(in[0], input, len, 0) == (ssize_t)len;
 }
 
 static void input_end(struct child *child)
@@ -238,7 +255,7 @@ bool child_start(struct child *child, const char *const *words, const char *cons
 {
     int in[2] = {-1, -1}, out[2] = {-1, -1}, err[2] = {-1, -1};
     bool has_pipes =
-        pipe2(in, O_CLOEXEC) == 0 && pipe2(out, O_CLOEXEC) == 0 && pipe2(err, O_CLOEXEC) == 0;
+        input_open(in, input, len) && pipe2(out, O_CLOEXEC) == 0 && pipe2(err, O_CLOEXEC) == 0;
     *child = (struct child){.events = events,
                             .owner = owner,
                             .timer = -1,
@@ -264,7 +281,7 @@ bool child_start(struct child *child, const char *const *words, const char *cons
         return false;
     }
     const int fds[] = {child->in, child->out, child->err, child->process};
-    for (size_t i = 0; i < sizeof fds / sizeof *fds; i++) {
+    for (size_t i = uses_input_files ? 1 : 0; i < sizeof fds / sizeof *fds; i++) {
         fcntl(fds[i], F_SETFL, O_NONBLOCK);
         watch(child, fds[i], fds[i] == child->in ? EPOLLOUT : EPOLLIN, owner);
     }

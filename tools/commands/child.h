@@ -37,6 +37,8 @@ bool child_is_found(const char *program);
 /* Call this once, before the program opens any file, so that commands inherit neither its files nor
  * its secrets. */
 void child_prepare(void);
+/* Gives all later commands a file as their input, in which they can seek. */
+void child_use_input_files(void);
 /* Starts a command. `words` is its command line, and `variables` ("NAME=value", or "NAME=" to unset
  * it) override this program's environment; both end with NULL. Ctrl-C in the terminal does not
  * reach the command. Takes ownership of `input`. `events` reports `owner` whenever child_pump has

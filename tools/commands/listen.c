@@ -65,6 +65,32 @@ static void listen_on_hear(struct session *session, const char *text, const json
         session_end(session, EXIT_REFUSED);
 }
 
+/* --- The command line --- */
+
+/* Returns true if the registration would change a service's port or archetypes. */
+static bool would_replace(const json_t *peer, const char *registration)
+{
+    json_auto_t *own = json_text_read(registration, 0);
+    json_auto_t *reader =
+        json_pack("[s]", "agent"); /* reading a mailbox lists the peer like this */
+    const json_t *port = json_object_get(peer, "port");
+    const json_t *archetypes = json_object_get(peer, "archetypes");
+    return (json_integer_value(port) != 0 && !json_equal(port, json_object_get(own, "port"))) ||
+           (json_array_size(archetypes) > 0 && !json_equal(archetypes, reader) &&
+            !json_equal(archetypes, json_object_get(own, "archetypes")));
+}
+
+static bool names_service(const struct request *request, const char *registration)
+{
+    const struct client *client = &request->client;
+    auto_free char *id = client_escape(request->words[0]);
+    json_auto_t *peer = NULL;
+    auto_free char *path = memory_format("/v1/peers/%s", id);
+    for (size_t i = 0; i < client->nodes.count && peer == NULL; i++)
+        peer = client_look(client, client->nodes.urls[i], path);
+    return would_replace(peer, registration);
+}
+
 static enum exit_status listen_run(const struct request *request)
 {
     static const struct session_functions functions = {.ready = listen_on_ready,
@@ -81,6 +107,13 @@ static enum exit_status listen_run(const struct request *request)
         request, request->word_count > 0 ? request->words[0] : name, SESSION_TTL_S, 0);
     if (session.registration == NULL)
         return EXIT_USAGE;
+    if (request->word_count > 0 && names_service(request, session.registration)) {
+        output_say("%s is a registered service, which this command would replace; use `aurora "
+                   "read` for its messages, or choose a different ID",
+                   request->words[0]);
+        free(session.registration);
+        return EXIT_REFUSED;
+    }
     session_take_token(&session, request->word_count > 0 ? request->words[0] : NULL);
     session_recall(&session, request->word_count > 0 ? request->words[0] : NULL);
     return session_run(&session);
@@ -98,13 +131,15 @@ const struct command command_listen = {
         "status 3, and the remaining messages stay queued.\n"
         "\n"
         "If this program is killed, you can restart it with the same ID immediately. Otherwise\n"
-        "the peer expires within 15 s, or after --ttl.\n"
+        "the peer expires within 15 s, or after --ttl. The ID of a service with another port or\n"
+        "other archetypes is refused.\n"
         "\n"
         "  --group NAME     also print messages published to this group; may be "
         "repeated\n" REGISTRATION_HELP
         "  --node URL       may be repeated; if a node fails, the next one takes over. The peer\n"
         "                   stays registered, and its messages are held for 5 s in the meantime\n"
-        "  --token TOKEN    the lease token, if the peer is already registered\n"
+        "  --lease-token TOKEN, --token TOKEN\n"
+        "                   the lease token, if the peer is already registered\n"
         "  --json           print each message as one line of JSON with `from` and `data`. A line\n"
         "                   of type `registered` is printed on each connection to a node\n"
         "\n"

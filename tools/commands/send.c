@@ -45,6 +45,7 @@ struct sending {
     size_t count, sent, away; /* message counts: total, delivered, stored for later */
     struct {
         size_t number, bytes;
+        char *text; /* owned; the request, in case it must be repeated with a new access token */
     } waiting[WAITING_MAX];
     size_t waiting_count, waiting_bytes;
     enum exit_status status; /* error from the first message that failed */
@@ -74,7 +75,9 @@ static void say_failed(struct sending *sending, size_t number, const char *why)
 static void forget(struct sending *sending, size_t i)
 {
     sending->waiting_bytes -= sending->waiting[i].bytes;
-    sending->waiting[i] = sending->waiting[--sending->waiting_count];
+    free(sending->waiting[i].text);
+    memmove(sending->waiting + i, sending->waiting + i + 1,
+            (--sending->waiting_count - i) * sizeof *sending->waiting);
     sending->session.awaits = sending->waiting_count > 0;
 }
 
@@ -148,7 +151,7 @@ static void sending_on_lost(struct session *session)
     static const char why[] =
         "the connection was lost before delivery was confirmed; the message may have arrived";
     struct sending *sending = sending_of(session);
-    while (sending->waiting_count > 0) {
+    while (sending->waiting_count > 0 && !session->has_new_token) {
         size_t number = sending->waiting[0].number;
         forget(sending, 0);
         fail(sending, EXIT_LOST);
@@ -194,11 +197,11 @@ static void send_value(struct sending *sending, const char *value)
     if (len < 0)
         abort();
     sending->waiting[sending->waiting_count].number = sending->count;
+    sending->waiting[sending->waiting_count].text = text;
     sending->waiting[sending->waiting_count++].bytes = (size_t)len;
     sending->waiting_bytes += (size_t)len;
     sending->session.awaits = true;
     session_send(&sending->session, text);
-    free(text);
 }
 
 static void send_line(struct sending *sending, const char *text, size_t len)
@@ -348,6 +351,8 @@ static void sending_on_ready(struct session *session, const char *text, const js
     struct sending *sending = sending_of(session);
     (void)text;
     (void)registered;
+    for (size_t i = 0; i < sending->waiting_count; i++)
+        session_send(session, sending->waiting[i].text);
     if (session->registration != NULL || choose_sender(sending))
         go_on(sending);
 }
@@ -438,6 +443,7 @@ static enum exit_status send_run(const struct request *request)
     static const struct session_functions functions = {.ready = sending_on_ready,
                                                        .hear = sending_on_hear,
                                                        .lost = sending_on_lost,
+                                                       .over = sending_on_lost,
                                                        .input = input,
                                                        .read = read_input};
     struct sending *sending = memory_own(calloc(1, sizeof *sending));

@@ -551,6 +551,8 @@ static enum exit_status serve_run(const struct request *request)
         .session = {.request = request, .functions = &functions, .takes_messages = true},
         .words = request->words,
         .slots = 1};
+    if (!work_read_stdin_option(request))
+        return EXIT_USAGE;
     if (request_option(request, "http") != NULL)
         return serve_http(request);
     if (serve_http_option(request) != NULL)
@@ -590,7 +592,7 @@ const struct command command_serve = {
     .summary = "Run a command for each job and message, or share an HTTP server",
     .help = serve_help,
     .flags = "inference-only ",
-    .options = "http jobs id " HTTP_TARGET_OPTIONS REGISTRATION_OPTIONS,
+    .options = "http jobs id stdin " HTTP_TARGET_OPTIONS REGISTRATION_OPTIONS,
     .words_max = ARGUMENTS_MAX,
     .run = serve_run,
 };

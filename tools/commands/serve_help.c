@@ -57,6 +57,7 @@ const char serve_help[] =
     "                   with --http https://: trust these certificates (PEM), not the system's\n"
     "  --jobs N         run up to N commands at once (default: 1), or forward up to N requests\n"
     "                   (default: 16, or 4 if the server has models)\n"
+    "  --stdin KIND     the command's input: pipe (default), or file, in which it can seek\n"
     "  --id ID          the peer's name (default: a random one)\n" REGISTRATION_HELP
     "  --node URL       may be repeated; if a node fails, the next one is used\n"
     "\n"

@@ -68,6 +68,19 @@ static char *variable(const char *name, const char *value)
     return text;
 }
 
+bool work_read_stdin_option(const struct request *request)
+{
+    const char *kind = request_option(request, "stdin");
+    if (kind == NULL || strcmp(kind, "pipe") == 0)
+        return true;
+    if (strcmp(kind, "file") != 0 || request_option(request, "http") != NULL) {
+        (void)request_refuse(request, "--stdin %s: expected pipe or file, and a command", kind);
+        return false;
+    }
+    child_use_input_files();
+    return true;
+}
+
 bool work_run(struct work *work, const char *const *words, const char *name, int events)
 {
     auto_free char *id = variable("AURORA_ID", name);

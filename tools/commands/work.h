@@ -7,6 +7,7 @@
 #include <stddef.h>
 #include <sys/queue.h>
 
+#include "tools/client/command.h"
 #include "tools/client/result.h"
 #include "tools/commands/child.h"
 
@@ -32,6 +33,8 @@ struct work {
     bool owes_part;       /* send the answer's next part once the job has moved to the new node */
 };
 
+/* Applies --stdin. Prints an error and returns false if it is invalid. */
+bool work_read_stdin_option(const struct request *);
 /* Creates a job or message from the node's message. `said` is the parsed `text`. */
 struct work *work_new(const char *text, const json_t *said, bool is_message);
 void work_free(struct work *);

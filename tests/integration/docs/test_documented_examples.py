@@ -20,7 +20,7 @@ import harness
 import npm
 import pages
 from dialogue import LINE_TIMEOUT_S, Program
-from own_network import own_loopback
+from own_network import own_loopback, own_network  # noqa: F401 (a fixture)
 from python_stage import CLIENT
 from test_web_module import websocket_option
 
@@ -218,6 +218,18 @@ def test_example_prints_the_documented_output(demo: None, programs: Programs, se
         program = programs.all[-1]
         assert program.ends() == 0, program.lines
         assert is_shown(shown, program.lines), program.lines
+
+
+def test_commands_of_the_examples_get_a_token_where_writes_need_one(
+    own_network: None, cluster: harness.Cluster, programs: Programs  # noqa: F811
+) -> None:
+    keys = harness.secret_file(programs.folder / "keys", harness.aurora("key", "new"))
+    node = cluster.add("n0", ["--access", "write", "--key-file", keys]).wait_converged()
+    scripts = [text for blocks in EXAMPLES.values() for language, text in blocks
+               if language == "sh" and "aurora " in text and "curl " not in text]  # fmt: skip
+    assert len(scripts) >= 3
+    for text in scripts:
+        assert programs.start("sh", "-ec", text, AURORA_DATA=str(node.data)).ends() == 0, text
 
 
 @pytest.mark.parametrize("section", ENDLESS)
