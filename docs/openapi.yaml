@@ -648,7 +648,7 @@ paths:
       operationId: rejectMessages
       tags: [v1]
       summary: Reject messages so that they are delivered again after a delay
-      description: The tenth rejection discards a message, whose state becomes `failed`. Finished and delayed messages are ignored.
+      description: A message is retried until it is acknowledged or expires. Finished and delayed messages are ignored.
       x-right: register
       security: *tokens
       requestBody:
@@ -1760,6 +1760,7 @@ components:
             An IPv4 address, IPv6 address or hostname, without a port. The default is the request's source address.
             Behind an untrusted proxy, the field is required unless the port is 0.
         address_is_fallback: {type: boolean, description: Lets a node on the same machine choose the address as if it were missing}
+        health_is_fallback: {type: boolean, description: Applies the health in `health_report` only if the peer does not exist}
         maintenance_is_fallback: {type: boolean, description: Applies the maintenance in `health_report` only if the peer does not exist}
         ip: {type: string, description: "An alias of `address`, for older clients"}
         port: {oneOf: [{type: integer, minimum: 0, maximum: 65535}, {type: string, pattern: '^\d{1,5}(\.0)?$'}]}

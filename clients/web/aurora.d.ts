@@ -90,7 +90,7 @@ export interface Peer {
    * peers that have run jobs.
    */
   reputation_hint?: Reputation;
-  /** Present in records, in the result of choose(), and if the filter has `health`. */
+  /** Absent only from the result of discovery_find_peers(), and on nodes that lack it. */
   health?: Health;
   /** Why the peer is unhealthy. */
   health_reason?: string;
@@ -252,8 +252,8 @@ export class Identity {
 /* --- The client ---------------------------------------------------------------------------- */
 
 export interface ClientOptions {
-  /** URLs or HOST:PORT of up to 16 nodes, in order of preference. */
-  endpoints: string | string[];
+  /** URLs or HOST:PORT of up to 16 nodes, in order of preference. Default: 127.0.0.1:4780. */
+  endpoints?: string | string[];
   /** The peer's id. Default: random, or the public key of the `identity`. */
   peerId?: string;
   archetypes?: string[];
@@ -358,7 +358,7 @@ export interface ReceivedMessage {
   acknowledge(): Promise<void>;
   /**
    * Has the message delivered again after `delaySeconds`, 0 to 3,600. The default is 1, and doubles
-   * each time. The tenth rejection discards the message.
+   * each time, up to 300. To give up on a message, acknowledge it.
    */
   reject(options?: { delaySeconds?: number }): Promise<void>;
 }
@@ -466,9 +466,9 @@ declare class Emitter<Events> {
 }
 
 export class DiscoveryClient extends Emitter<ClientEvents> {
-  constructor(options: ClientOptions | string | string[]);
+  constructor(options?: ClientOptions | string | string[]);
   /** Creates a client and opens its identity, without contacting a node. */
-  static create(options: ClientOptions | string | string[]): Promise<DiscoveryClient>;
+  static create(options?: ClientOptions | string | string[]): Promise<DiscoveryClient>;
   ready(): Promise<void>;
 
   /** The nodes' URLs. They can be replaced at any time. */
@@ -526,9 +526,9 @@ export class DiscoveryClient extends Emitter<ClientEvents> {
 
   /** Returns all matching peers. Throws `invalid` for an unknown filter field. */
   discover(wanted?: Wanted<DiscoverFilter>): Promise<Peer[]>;
-  /** Returns a random matching peer, or null. Chooses an unhealthy peer only if there is no other,
-   * and never one in maintenance. */
-  choose(wanted?: Wanted<DiscoverFilter>): Promise<Peer | null>;
+  /** Returns one of the matching peers that should get traffic, at random by weight, or null. With
+   * `cached`, uses the last list of a watch, which runs from the first call until close(). */
+  choose(wanted?: Wanted<DiscoverFilter>, options?: { cached?: boolean }): Promise<Peer | null>;
   /** Waits until choose() would find a peer. Throws `timeout` after `timeout` milliseconds. */
   waitFor(wanted?: Wanted,
           options?: { timeout?: number; signal?: Browser<'AbortSignal'> }): Promise<Peer>;

@@ -130,7 +130,7 @@ export class DiscoveryClient extends Working {
         await message.reject().catch(log);
         continue;
       }
-      refuseGenerator(result); /* without a rejection, since ten would discard a good message */
+      refuseGenerator(result); /* without a rejection, since the handler has not run */
       await message.acknowledge().catch(log);
     }
   }

@@ -124,6 +124,11 @@ export class Emitter {
       size > 0 && (names.length === 0 || names.includes(name)));
   }
 
+  /** @param {any} listener @internal */
+  has(listener) {
+    return [...this.#listeners.values()].some((listeners) => listeners.has(listener));
+  }
+
   /** Returns an async iterator over future events with this name. @param {string} name */
   eventsOf(name) {
     const queue = new Queue();

@@ -6,27 +6,41 @@ import { hexOf } from './identity.js';
 import { Nodes } from './nodes.js';
 import { checkNames, filterOf, queryOf } from './query.js';
 import { TIMEOUT_MS } from './request.js';
-import { clearTimer, msOf, setTimer } from './timers.js';
+import { clearTimer, msOf, setTimer, within } from './timers.js';
 import { PeerWatch } from './watch.js';
 
+const LOCAL_NODE = 'http://127.0.0.1:4780';
 const DEADLINE_MS = 15000;
 const LIMIT_MAX = 100000; /* the default of 10,000 could leave out all healthy peers */
 
 const gradeOf = (peer) => (peer.health === 'unhealthy' ? 3 : peer.check_pending ? 2
   : peer.status === 'orphaned' ? 1 : 0);
 
-/* Returns a random peer by the nodes' rule (node/cluster/view/choice.h), or null. */
-function oneOf(peers) {
+/* Stands in for the filter `serving`, which nodes before 1.6.0 lack. */
+function bestOf(peers) {
   const usable = peers.filter((peer) => !peer.maintenance && !peer.replaced);
   const grade = usable.reduce((least, peer) => Math.min(least, gradeOf(peer)), Infinity);
-  const best = usable.filter((peer) => gradeOf(peer) === grade);
-  let rest = Math.random() * best.reduce((sum, peer) => sum + (peer.weight ?? 1), 0);
-  return best.find((peer) => (rest -= peer.weight ?? 1) < 0) ?? null;
+  return usable.filter((peer) => gradeOf(peer) === grade);
 }
+
+/* Returns a function that returns a random peer by weight, or null. */
+function chooserOf(listed, areServing) {
+  const peers = areServing ? listed : bestOf(listed);
+  let total = 0;
+  const sums = peers.map((peer) => (total += peer.weight ?? 1));
+  return () => {
+    const point = Math.random() * total;
+    return peers[sums.findIndex((sum) => point < sum)] ?? null;
+  };
+}
+
+const oneOf = (watch) =>
+  (watch.chooser ??= chooserOf([...watch.peers.values()], watch.isServing))();
 
 /** The part of a client that finds other peers. Works without registering a peer. */
 export class Finder extends Emitter {
   #nodes; /* private, so that logging the client does not reveal the access token */
+  #cached = new Map(); /* for choose(): a watch and the promise of its first list, by query */
   /** Aborted when the client is closed. @internal */
   closing = new AbortController();
 
@@ -36,7 +50,8 @@ export class Finder extends Emitter {
     const random = Uint8Array.from({ length: 8 }, () => Math.floor(Math.random() * 256));
     this.peerId = options.peerId ?? `peer-${hexOf(random)}`;
     this.deadlineMs = msOf('deadlineMs', options.deadlineMs, DEADLINE_MS);
-    this.#nodes = new Nodes(options.endpoints ?? options.endpoint ?? [], {
+    const fallback = 'endpoints' in options || 'endpoint' in options ? [] : LOCAL_NODE;
+    this.#nodes = new Nodes(options.endpoints ?? options.endpoint ?? fallback, {
       timeoutMs: msOf('timeoutMs', options.timeoutMs, TIMEOUT_MS), deadlineMs: this.deadlineMs,
       maxBytes: options.answerMaxBytes, apiKey: options.apiKey, signal: this.closing.signal,
     });
@@ -80,21 +95,38 @@ export class Finder extends Emitter {
 
   async discover(wanted = null) {
     const filter = filterOf(wanted);
-    return this.#discover({ ...filter, withHealth: filter.health !== undefined });
+    /* discovery_find_peers() returns only the fields of the original service. */
+    const withHealth = this.constructor !== Finder || filter.health !== undefined;
+    return (await this.#discover({ ...filter, withHealth })).peers;
   }
 
   async #discover(filter) {
-    const { peers } = await this.nodes.ask({
+    const { peers, serving } = await this.nodes.ask({
       path: `/discover${queryOf(filter)}`, signal: this.closing.signal,
       onTruncated: (body) => console.warn(
         `aurora: discover: only the first ${body.peers?.length} peers are listed; add a filter`),
     });
-    if (Array.isArray(peers)) return peers;
+    if (Array.isArray(peers)) return { peers, serving };
     throw faultOf(this.endpoint, 'nonsense', 'the response has no list of peers');
   }
 
-  async choose(wanted = null) {
-    return oneOf(await this.#discover({ limit: LIMIT_MAX, ...filterOf(wanted), withHealth: true }));
+  async choose(wanted = null, { cached = false } = {}) {
+    const filter = { ...filterOf(wanted), serving: true }, key = queryOf(filter);
+    if (!cached || this.closing.signal.aborted) {
+      const found = await this.#discover({ limit: LIMIT_MAX, ...filter, withHealth: true });
+      return chooserOf(found.peers, found.serving)();
+    }
+    let pool = this.#cached.get(key);
+    if (!pool || pool.watch.state === 'closed') {
+      const watch = new PeerWatch(this.nodes, filter, {}, [this.closing.signal]);
+      const first = new Promise((resolve) => {
+        for (const name of ['snapshot', 'closed']) watch.once(name, resolve);
+      });
+      this.#cached.set(key, pool = { watch, first });
+    }
+    const event = pool.event ??= await within(this.deadlineMs, pool.first);
+    if (event?.peers) return oneOf(pool.watch);
+    throw event?.error ?? new AuroraError('timeout', 'choose: no node has responded');
   }
 
   watch(wanted = null, options = {}) {
@@ -108,12 +140,13 @@ export class Finder extends Emitter {
     const { timeout = Infinity, signal } = options;
     const ms = timeout === Infinity ? timeout : msOf('timeout', timeout);
     const filter = { exclude: this.peerId, ...filterOf(wanted) };
-    const watch = this.watch(filter, { signal });
+    const watch = new PeerWatch(this.nodes, { ...filter, serving: true }, {},
+                                [this.closing.signal, signal]);
     const timer = setTimer(() => watch.end(new AuroraError(
       'timeout', `no matching peer appeared within ${ms} ms: ${JSON.stringify(filter)}`)), ms);
     try {
       for await (const _ of watch) {
-        const peer = oneOf([...watch.peers.values()]);
+        const peer = oneOf(watch);
         if (peer) return peer;
       }
     } finally {

@@ -11,15 +11,11 @@ const FILE_MAX_BYTES = 48 << 10;
 const MEMORY_MAX = 4000;
 /* Messages expire after 7 days, so older files are useless. */
 const KEPT_MS = 8 * 86400 * 1000;
-/* A message that has ended the process this often is skipped for one run. That is below the five
- * quick restarts after which systemd gives up. */
-const FAILURES_MAX = 3;
 /* All peers of a site share one item, so that abandoned names cannot fill the storage. */
 const ITEM = 'aurora-handled';
 
 /** Stores ids, each after a line break: a write cut short by a full disk then spoils no other id.
- * @typedef {{read: () => string, append: (line: string) => void,
- *            addFailure?: (id: string) => void, skipFailing?: (id: string) => boolean}} Store */
+ * @typedef {{read: () => string, append: (line: string) => void}} Store */
 
 /** Deletes the files of peers that are no longer in use, so that the folder stays small.
  * @param {any} fs @param {string} folder */
@@ -38,22 +34,9 @@ async function fileStore(peerId) {
   const folder = path.join(path.isAbsolute(state) ? state : `${os.homedir()}/.local/state`,
                            'aurora', 'handled');
   /* A peer's id may contain slashes, and be too long for a file name. */
-  const fileOf = (/** @type {string} */ name) => path.join(
-    folder, crypto.createHmac('sha256', 'handled').update(name).digest('hex').slice(0, 32));
-  const file = fileOf(peerId);
-  /* This file has one byte for each failure of the message. */
-  const failuresOf = (/** @type {string} */ id) => `${fileOf(`${peerId}\n${id}`)}.failed`;
+  const file = path.join(
+    folder, crypto.createHmac('sha256', 'handled').update(peerId).digest('hex').slice(0, 32));
   return {
-    addFailure(id) {
-      fs.mkdirSync(folder, { recursive: true, mode: 0o700 });
-      prune(fs, folder);
-      fs.appendFileSync(failuresOf(id), '\n', { mode: 0o600 });
-    },
-    skipFailing(id) {
-      const count = fs.statSync(failuresOf(id), { throwIfNoEntry: false })?.size ?? 0;
-      if (count >= FAILURES_MAX) fs.rmSync(failuresOf(id));
-      return count >= FAILURES_MAX;
-    },
     read: () => [file, `${file}.old`].filter((one) => fs.existsSync(one))
       .map((one) => fs.readFileSync(one, 'latin1')).join('\n'),
     append(line) {
@@ -117,28 +100,6 @@ export class Handled {
     } catch (error) {
       this.#warn(error);
     }
-  }
-
-  /** Call this when the process ends because it has failed to handle a message.
-   * @param {string} id */
-  addFailure(id) {
-    try {
-      this.#store?.addFailure?.(id);
-    } catch (error) {
-      this.#warn(error);
-    }
-  }
-
-  /** Returns true if this run must leave the message queued, to reach the later ones.
-   * @param {string} id */
-  skipFailing(id) {
-    try {
-      if (!this.#store?.skipFailing?.(id)) return false;
-    } catch {
-      return false;
-    }
-    console.warn(`aurora: message ${id} keeps failing, and stays queued until the next start`);
-    return true;
   }
 
   /** @param {any} error */

@@ -6,6 +6,10 @@
 import { Queue, refuseGenerator } from './events.js';
 import { atExit, currentHandler, exitHooks, markHandler, prepareExit } from './exit.js';
 import { isNode } from './host.js';
+import { DELAY_CAP_S } from './receiving.js';
+import { setTimer } from './timers.js';
+
+const RETRY_S = 5; /* until a listener that has thrown gets its message again; doubles each time */
 
 /**
  * @typedef {import('./aurora.js').ClientEvents['message']} Message
@@ -96,7 +100,6 @@ export class Inbox {
       if (entry.isOut) continue;
       Object.assign(entry, { isOut: true, turnCount: 1, outcomes: new Set() });
       const isDuplicate = this.#handled.has(entry.id);
-      if (!isDuplicate && this.#handled.skipFailing(entry.id)) continue;
       if (!isDuplicate)
         for (const listener of this.#client.takeListeners(['message', '*']))
           this.#call(listener, entry);
@@ -105,10 +108,15 @@ export class Inbox {
   }
 
   /** @param {Function} listener @param {Entry} entry */
-  #call(listener, entry) {
+  #call(listener, entry, retryS = RETRY_S) {
+    const retry = () => {
+      const isWanted = !this.#isClosed && this.#entries.has(entry.id) && this.#client.has(listener);
+      if (isWanted) this.#call(listener, entry, Math.min(2 * retryS, DELAY_CAP_S));
+      this.#settle(entry, isWanted ? 'skipped' : 'failed');
+    };
     const fail = (/** @type {unknown} */ error) => {
       this.#begun.delete(entry);
-      this.#settle(entry, 'failed');
+      /** @type {any} */ (setTimer(retry, 1000 * retryS)).timeout.unref?.();
       /* An uncaught exception would end Node.js, and again at every start. */
       (globalThis.reportError ?? console.error)(error);
     };
@@ -203,14 +211,13 @@ export class Inbox {
       /* With nothing left to run, the program is done with what it took with next(). */
       if (!isFinal) for (const suspend of [...this.#manual]) suspend();
       this.#moveOn();
-      if (last) this.acknowledge(last.id);
+      if (last && this.#entries.has(last.id)) {
+        console.warn(`aurora: exit status 0 acknowledged message ${last.id}, whether or not it ` +
+          'was handled; use consume() or receive() to decide explicitly');
+        this.acknowledge(last.id);
+      }
     }
-    if (!isFinal) return;
-    /* Otherwise, suspect only the oldest message, so that those of concurrent listeners are not
-     * skipped along with it. */
-    const suspect = last ?? [...this.#begun].find((entry) => entry.turnCount > 0);
-    if (suspect && this.#entries.has(suspect.id)) this.#handled.addFailure(suspect.id);
-    if (this.#unsent.size > 0) this.#send.last([...this.#unsent]);
+    if (isFinal && this.#unsent.size > 0) this.#send.last([...this.#unsent]);
   };
 
   /** Returns an iterator over all future messages, queued or not.

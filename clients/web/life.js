@@ -12,7 +12,7 @@
  * connection works, and removes the peer soon after it has closed for any reason. */
 import { AuroraError, invalid, isNodeFault } from './error.js';
 import { retryMs } from './nodes.js';
-import { HEARTBEAT_MS, Peer } from './peer.js';
+import { HEARTBEAT_MS, KEPT_TTL_S, Peer } from './peer.js';
 import { reasonOf, waitOf } from './query.js';
 import { clearTimer, msOf, pause, setTimer, within } from './timers.js';
 
@@ -26,6 +26,8 @@ const RETRY_AFTER_MAX_MS = 10 * 60 * 1000;
 const PATIENCE_MS = 500;
 /* How long close() waits until the peer has been removed. */
 const LEAVING_MS = 2000;
+/* Limit on the delay between attempts, during the last KEPT_TTL_S of a lease. */
+const URGENT_MS = 1000;
 const OLD_NODE = /^(0|1\.[01])\./;
 /* The error with which nodes older than 1.5.0 reject the parameter, without making the change. */
 const WAIT_UNKNOWN = 'wait: unknown query parameter';
@@ -42,6 +44,7 @@ export class Life extends Peer {
   /* True while heartbeats keep the peer registered, over a WebSocket or plain HTTP. */
   #isPlaced = false;
   #beatAt = Infinity;
+  #expiresAt = Infinity; /* when the lease ends, unless a WebSocket or health check renews it */
   /** @type {AbortController | null} stops the heartbeats; null while they are off */
   #keeping = null;
   #asking = new AbortController(); /* aborts requests to register or remove the peer */
@@ -76,7 +79,7 @@ export class Life extends Peer {
   /* --- The peer's state ---------------------------------------------------------------------- */
 
   #become(state, reason, error = null) {
-    if (state !== this.state && (this.state !== 'ending' || state === 'ended')) {
+    if (state !== this.#state && (this.state !== 'ending' || state === 'ended')) {
       this.#state = state;
       /* Do not call listeners for `*`: programs written for earlier releases do not expect this
        * event. */
@@ -108,11 +111,15 @@ export class Life extends Peer {
   }
 
   get state() {
-    return this.#state;
+    return this.#state === 'registered' && !this.isRegistered ? 'lost' : this.#state;
   }
 
   get isRegistered() {
-    return this.#isMade;
+    return this.#isMade && Boolean(this.socket || this.check || Date.now() < this.#expiresAt);
+  }
+
+  #noteLease() {
+    this.#expiresAt = Date.now() + 1000 * this.ttlSeconds;
   }
 
   get isHeartbeating() {
@@ -233,6 +240,7 @@ export class Life extends Peer {
   #leased(event, answer) {
     const { endpoint, peerId } = this;
     this.#isMade = true;
+    this.#noteLease();
     this.#trouble = null;
     this.#become('registered', `by ${endpoint}`);
     this.emit(event, { peerId, endpoint, ttlExpires: answer.ttl_expires, answer });
@@ -281,10 +289,10 @@ export class Life extends Peer {
     const path = `/v1/peers/${encodeURIComponent(this.peerId)}/health`;
     try {
       await this.#write({ method: 'POST', path, body, headers: bearer(await this.token()) });
+      this.reports.written.add(body);
     } catch (error) {
       if (error.code !== 'unknown-peer' || this.state === 'registered') throw error;
     }
-    if (body.maintenance) this.reports.written = body;
   }
 
   async heartbeat() {
@@ -353,6 +361,7 @@ export class Life extends Peer {
         if (retries) this.nodes.retried();
         else if (!socket) this.nodes.refused();
         if (!retries) await (socket ? lost : this.#beat(signal));
+        if (socket && !signal.aborted) this.#noteLease();
         failures = 0;
       } catch (error) {
         if (signal.aborted) return;
@@ -409,11 +418,13 @@ export class Life extends Peer {
    * error to the console unless it repeats the last one. */
   #failed(error, failures) {
     const isNode = isNodeFault(error);
-    const waitMs = Math.max(isNode ? this.nodes.retryMs(failures) : retryMs(failures),
-                            Math.min(error.retryAfterMs ?? 0, RETRY_AFTER_MAX_MS));
+    const leftMs = this.#expiresAt - Date.now();
+    const mostMs = leftMs > 0 ? Math.max(URGENT_MS, leftMs - 1000 * KEPT_TTL_S) : Infinity;
+    const usualMs = isNode ? Math.min(this.nodes.retryMs(failures), mostMs) : retryMs(failures);
+    const waitMs = Math.max(usualMs, Math.min(error.retryAfterMs ?? 0, RETRY_AFTER_MAX_MS));
     /* Report a node's failure only if all other nodes have also failed. */
     if (isNode && failures < this.nodes.urls.length) return waitMs;
-    if (this.state === 'registered') this.#become('lost', error.message, error);
+    if (this.#state === 'registered') this.#become('lost', error.message, error);
     this.emit('error', { error, action: this.isRegistered ? 'heartbeat' : 'register',
                          retryMs: waitMs });
     if (!this.hears('error', '*') && this.#trouble?.status !== error.status)
@@ -427,7 +438,8 @@ export class Life extends Peer {
   stopHeartbeat() {
     if (!this.isHeartbeating) return;
     const { jobsAtOnce, ttlSeconds: ttl } = this;
-    const socket = this.#unkept();
+    const wasListed = this.isRegistered, socket = this.#unkept();
+    if (wasListed) this.#noteLease();
     if (this.state === 'starting') this.#become('ended', 'requested by the program');
     const said = this.isRegistered && (this.ttlSeconds !== ttl || jobsAtOnce > 0)
       ? this.describe((body, token) => this.#say(null, body, token)) : Promise.resolve();

@@ -12,7 +12,7 @@ export const HEARTBEAT_MS = 30000;
 /* TTL of a peer that is registered over a WebSocket. The node normally removes the peer when the
  * connection closes. If the node itself fails, a short TTL ensures that the peer still disappears
  * soon. */
-const KEPT_TTL_S = 15;
+export const KEPT_TTL_S = 15;
 /* TTL of peers that are not registered over a WebSocket, in heartbeat intervals. TTL_MIN_S is
  * higher in pages, because browsers throttle the timers of hidden tabs. */
 const BEATS_PER_LEASE = 4;
@@ -37,7 +37,7 @@ export class Peer extends Finder {
   #identifying = null;
   #lastVersion = 0n;
   /** The program's last reports about the peer, repeated with every registration. @internal */
-  reports = { health: {}, maintenance: {}, written: {} };
+  reports = { health: {}, maintenance: {}, written: new WeakSet() };
 
   constructor(options) {
     super(options);
@@ -224,13 +224,16 @@ export class Peer extends Finder {
     const token = await this.token();
     for (;;) {
       try {
-        const report = { ...this.reports.health, ...this.reports.maintenance };
+        const { health, maintenance, written } = this.reports;
+        const report = { ...health, ...maintenance };
         const answer = await say(registrationBody({
           ...await this.#signed(words), check: checkFields(this.check),
           healthReport: Object.keys(report).length > 0 ? report : undefined,
-          /* An operator may have ended maintenance that a node has already received. */
-          maintenanceIsFallback: this.reports.maintenance === this.reports.written || undefined,
+          /* An operator may have changed a report that a node has already received. */
+          fallbacks: { health_is_fallback: written.has(health) || undefined,
+                       maintenance_is_fallback: written.has(maintenance) || undefined },
         }), token);
+        for (const one of [health, maintenance]) if (Object.keys(one).length > 0) written.add(one);
         if (typeof answer.ttl_expires === 'string') return answer;
         throw new AuroraError('nonsense', 'the registration response has no ttl_expires');
       } catch (error) {

@@ -25,7 +25,7 @@ export function metadataText(metadata) {
 /**
  * Returns the body of a registration. Inserts the metadata's text unchanged, because it is signed.
  * @param {Partial<import('./aurora.js').Description> & {signature?: string, check?: object,
- *   healthReport?: object, maintenanceIsFallback?: boolean}} peer
+ *   healthReport?: object, fallbacks?: object}} peer
  */
 export function registrationBody(peer) {
   const fields = { peer_id: peer.peerId, port: peer.port, archetypes: peer.archetypes };
@@ -33,7 +33,7 @@ export function registrationBody(peer) {
   if (peer.ttlSeconds !== undefined) fields.ttl_seconds = peer.ttlSeconds;
   if (peer.signature !== undefined) fields.signature = peer.signature;
   Object.assign(fields, { weight: peer.weight, check: peer.check, health_report: peer.healthReport,
-                          maintenance_is_fallback: peer.maintenanceIsFallback });
+                          ...peer.fallbacks });
   const version = peer.peerVersion === undefined ? '' : `,"peer_version":${peer.peerVersion}`;
   return `${JSON.stringify(fields).slice(0, -1)}${version},"metadata":${peer.metadata}}`;
 }
@@ -126,8 +126,8 @@ const encoded = (text) => (/^[\w.-]*$/.test(text) ? text
   : new URLSearchParams([['', text]]).toString().slice(1));
 
 /**
- * @param {import('./aurora.js').DiscoverFilter & {key?: string, withHealth?: boolean} | null}
- *   [filter]
+ * @param {import('./aurora.js').DiscoverFilter & {key?: string, withHealth?: boolean,
+ *   serving?: boolean} | null} [filter]
  * @returns {string} '' or '?...'
  */
 export function queryOf(filter) {
@@ -151,5 +151,6 @@ export function queryOf(filter) {
   if (filter?.minReputation !== undefined)
     add('min_reputation', Math.round(filter.minReputation * 100) / 100);
   if (filter?.reputation) add('reputation', true);
+  if (filter?.serving) add('serving', true);
   return query;
 }

@@ -11,7 +11,7 @@ import { clearTimer, onAbort, setTimer } from './timers.js';
  */
 
 const DELAY_MAX_S = 3600;
-const ATTEMPTS_MAX = 10; /* as on the node */
+export const DELAY_CAP_S = 300; /* of the default delay, as on the node */
 
 /** Nodes have /ack since 1.4.0, and /reject since 1.5.0. @param {any} error */
 const lacksRoute = (error) => [404, 405].includes(error?.status);
@@ -194,12 +194,11 @@ export class Receiver {
     const id = String(fields.message), attempts = (fields.attempts ?? 0) + 1;
     if (this.#sockets.has(id)) return; /* a new connection has delivered it again */
     this.#sockets.set(id, socket);
-    if (attempts >= ATTEMPTS_MAX) return;
     const timer = setTimer(() => {
       this.#timers.delete(timer);
       this.#waiting.push({ ...fields, attempts });
       this.#wake();
-    }, 1000 * (delaySeconds ?? 2 ** (attempts - 1)));
+    }, 1000 * (delaySeconds ?? Math.min(2 ** (attempts - 1), DELAY_CAP_S)));
     this.#timers.add(timer);
   }
 

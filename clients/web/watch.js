@@ -53,6 +53,10 @@ export class PeerWatch extends Emitter {
   state = 'connecting';
   /** The node that the watch is connected to. @type {string | null} */
   endpoint = null;
+  /** Whether the node selects the peers that should get traffic. @internal */
+  isServing;
+  /** Chooses one of `peers` (finding.js). Null after each change. @type {any} @internal */
+  chooser = null;
   #nodes;
   #query;
   #peersMax;
@@ -74,6 +78,7 @@ export class PeerWatch extends Emitter {
     super();
     this.#nodes = nodes;
     this.#query = queryOf(filter);
+    this.isServing = Boolean(filter.serving);
     this.#peersMax = options.peersMax ?? PEERS_MAX;
     this.#silenceMs = options.silenceMs ?? SILENCE_MS;
     this.#run(this.#closing.signal);
@@ -91,6 +96,11 @@ export class PeerWatch extends Emitter {
         await this.#stream(signal);
       } catch (error) {
         if (signal.aborted) return;
+        if (this.isServing && error.message.includes('serving: ')) { /* an older node */
+          this.#query = this.#query.replace(/[?&]serving=true$/, '');
+          this.isServing = false;
+          continue;
+        }
         if (!isNodeFault(error)) {
           this.end(error);
           return;
@@ -256,6 +266,7 @@ export class PeerWatch extends Emitter {
   }
 
   #tell(type, event) {
+    this.chooser = null;
     this.emit(type, event, event.peer?.peer_id ?? null);
     if (!this.#queue) return;
     this.#queue.push({ ...event, type });

@@ -65,7 +65,8 @@ struct gossip_registration {
     /* The maintenance in `seen` was set earlier, and applies only if the peer has been lost since.
      */
     bool maintenance_is_fallback;
-    struct span seen; /* observations about the peer (struct gossip_observed) */
+    bool health_is_fallback; /* the same for the reported state */
+    struct span seen;        /* observations about the peer (struct gossip_observed) */
     struct permit permit;
 };
 

@@ -149,6 +149,8 @@ static void entrant_put_health(const struct gossip *g, const struct peer *peer,
     if (requested.report.is_in_maintenance && entrant->registration->maintenance_is_fallback)
         change.stamps[REPORT_MAINTENANCE] =
             is_same_peer ? 0 : reports.stamps[REPORT_MAINTENANCE] + 1;
+    if (entrant->registration->health_is_fallback)
+        change.stamps[REPORT_STATE] = is_same_peer ? 0 : reports.stamps[REPORT_STATE] + 1;
     if (!is_same_peer || !entrant->registration->is_automatic)
         (void)reports_merge(&reports, &change);
     (void)conflict_merge_reports(g, NULL, &reports);

@@ -41,8 +41,7 @@ async function clients(): Promise<void> {
   await new DiscoveryClient(options).register({ metadata: {} });
   // @ts-expect-error: there is no such event
   client.on('nothing', () => {});
-  // @ts-expect-error: endpoints are missing
-  new DiscoveryClient({});
+  await new DiscoveryClient().choose('db', { cached: true });
   // @ts-expect-error: `endpoint` is read-only
   client.endpoint = 'x';
 }

@@ -3,8 +3,7 @@
 
     from aurora_p2p import AuroraP2PClient
 
-    with AuroraP2PClient("http://127.0.0.1:4780", archetypes=["printer"], port=9100) as client:
-        client.start_heartbeat()
+    with AuroraP2PClient(archetypes=["printer"], port=9100) as client:
         for peer in client.discover("scanner"):
             print(peer.peer_id, peer.address, peer.port)
 """

@@ -99,7 +99,6 @@ class AsyncAuroraP2PClient(Hearer):
     set_health = awaited(AuroraP2PClient.set_health)
     set_maintenance = awaited(AuroraP2PClient.set_maintenance)
     discover = awaited(AuroraP2PClient.discover)
-    choose = awaited(AuroraP2PClient.choose)
     wait_for = awaited(AuroraP2PClient.wait_for)
     wait_registered = awaited(AuroraP2PClient.wait_registered)
     wait_ended = awaited(AuroraP2PClient.wait_ended)
@@ -113,6 +112,11 @@ class AsyncAuroraP2PClient(Hearer):
     leave = awaited(AuroraP2PClient.leave)
     publish = awaited(AuroraP2PClient.publish)
     ask = awaited(AuroraP2PClient.ask)
+
+    @like(AuroraP2PClient.choose)
+    async def choose(self, *given: Any, **more: Any) -> PeerInfo | None:
+        found = self.sync._choose(*given, **more)
+        return await self._run(found) if callable(found) else found
 
     @like(AuroraP2PClient.parts)
     async def parts(self, *given: Any, **more: Any) -> AsyncGenerator[Any, None]:
@@ -161,7 +165,7 @@ class AsyncAuroraP2PClient(Hearer):
 
         Needs aiortc (python3-aiortc on Debian). Raises AuroraLinkError with the reason.
         """
-        if not self.sync.is_registered:
+        if not self.sync._life.is_made:
             raise AuroraError("connect: call register() first; the other peer needs your ID")
         return await self._calling().connect(peer_id, timeout, label)
 
@@ -270,12 +274,13 @@ class AsyncAuroraP2PClient(Hearer):
             raise fault
 
     async def __aenter__(self) -> AsyncAuroraP2PClient:
-        if self._auto_register:
-            try:
-                await self.register()
-            except BaseException:
-                await self.stop()
-                raise
+        try:
+            if self._auto_register:
+                await self._run(self.sync._auto_register)
+            await self._run(self.sync._keep_in_block)
+        except BaseException:
+            await self.stop()
+            raise
         return self
 
     async def __aexit__(self, *_exception: object) -> None:

@@ -50,8 +50,10 @@ TIMEOUT_S = 5.0
 EXIT_S = 2.0  # how long the end of the program waits for the callback of a queued message
 ACKNOWLEDGE_S = 0.5  # how long close() lets a callback finish before the connection ends
 DEFAULT_PORT = arguments.DEFAULT_PORT
+LOCAL_NODE = ("http://127.0.0.1:4780",)
 
 _clients: weakref.WeakSet[AuroraP2PClient] = weakref.WeakSet()
+_kept: set[AuroraP2PClient] = set()  # keeps clients alive after start_heartbeat()
 # The threads of garbage-collected clients, which may still have acknowledgements to send.
 _ending: weakref.WeakSet[threading.Thread] = weakref.WeakSet()
 
@@ -62,14 +64,13 @@ class AuroraP2PClient(Asker, Messenger, Linker):
     All methods may be called from any thread. All failures raise AuroraError. Times are in seconds.
     See docs/PYTHON.md for a guide.
 
-    With heartbeats, the peer lives as long as the program, or until this object is
-    garbage-collected. In a forked child process, the client starts afresh: it can send requests,
-    and register() its own peer.
+    The peer stays registered inside `with`, and from start_heartbeat() until the program ends. In a
+    forked child process, the client starts afresh: it can send requests, and register() its peer.
     """
 
     def __init__(
         self,
-        discovery_url: Texts = None,
+        discovery_url: Texts = LOCAL_NODE,
         peer_id: str | None = None,
         port: int = DEFAULT_PORT,
         archetypes: Sequence[str] | None = None,
@@ -91,7 +92,9 @@ class AuroraP2PClient(Asker, Messenger, Linker):
         weight: int | None = None,
     ) -> None:
         """
-        discovery_url: the URL of a node, or several (a list, or a comma-separated string).
+        discovery_url: the URL of a node, or several (a list, or a comma-separated string). Default:
+            the local node, which may start later. `auto_register` then starts heartbeats, but only
+            if other arguments name or describe a peer.
         peer_id: the peer's ID. Default: a random UUID, or the public key if `identity` is set.
         port: the port on which the peer accepts connections. Use 0 for none, or to let
             start_listener() choose a free port.
@@ -122,7 +125,9 @@ class AuroraP2PClient(Asker, Messenger, Linker):
             The call also succeeds if some nodes do not confirm; see `confirmation`.
         weight: the peer's relative share of the traffic, 1 to 1,000. Default: 1.
         """
-        urls = urls_of(discovery_url, endpoints)
+        self._is_local = discovery_url is LOCAL_NODE and endpoints is None
+        has_url = self._is_local or discovery_url is not LOCAL_NODE
+        urls = urls_of(discovery_url if has_url else None, endpoints)
         self.discovery_url = urls[0]
         check_range("port", port, PORTS)
         if ttl is not None:
@@ -161,10 +166,16 @@ class AuroraP2PClient(Asker, Messenger, Linker):
         _clients.add(self)
         if auto_register:
             try:
-                self.register()
+                self._loop.run(self._auto_register)
             except BaseException:
                 self.stop()
                 raise
+
+    async def _auto_register(self) -> None:
+        if not self._is_local:
+            await self._register()
+        elif self._is_named or self._registration.is_described:
+            await self._start_heartbeat()
 
     def _begin(self) -> None:
         """Creates everything that has threads or connections, without references that would keep
@@ -190,6 +201,7 @@ class AuroraP2PClient(Asker, Messenger, Linker):
         )
         self._life.listens = bool(self._callbacks.listed["on_message"])
         self._watches = weakref.WeakSet()
+        self._cached = {}
         self._tellers = weakref.WeakSet()
         self._interactions = collections.deque(maxlen=1000)
         self._abandoned = weakref.finalize(
@@ -227,11 +239,9 @@ class AuroraP2PClient(Asker, Messenger, Linker):
         route. While the machine is offline, this is the last known address. A node on this machine
         may list the peer at a better one.""",
     )
-    is_registered: bool = part_of(
-        "_life", "is_made", "Whether this client has registered the peer and not yet removed it."
-    )
+    is_registered: bool = part_of("_life", "is_listed", "Whether this client's peer has a lease.")
     state: State = part_of(
-        "_life", "state",
+        "_life", "shown_state",
         "`starting`, `registered`, `lost`, `ending` or `ended`: see docs/PYTHON.md.",
     )
     confirmation: Confirmation | None = part_of(
@@ -251,8 +261,7 @@ class AuroraP2PClient(Asker, Messenger, Linker):
 
     # --- Registration and heartbeats ---
 
-    @blocking
-    async def register(
+    async def _register(
         self, archetypes: Sequence[str] | None = None, metadata: Mapping[str, Any] | None = None
     ) -> dict[str, Any]:
         """Registers this peer, or updates its registration. The arguments are remembered for later
@@ -275,14 +284,15 @@ class AuroraP2PClient(Asker, Messenger, Linker):
             await self._life.keep()
         return answer
 
+    register = blocking(_register)
+
     @blocking
     async def set_health(self, health: str, reason: str | None = None) -> None:
         """Reports this peer as "healthy" or "unhealthy". An unhealthy peer gets no traffic while a
         healthy one exists. Raises AuroraError."""
         if health not in ("healthy", "unhealthy"):
             raise AuroraArgumentError(f'health: must be "healthy" or "unhealthy", not {health!r}')
-        self._registration.health = arguments.report_of("health", health, reason)
-        await self._life.report(self._registration.health)
+        await self._life.report("health", arguments.report_of("health", health, reason))
 
     @blocking
     async def set_maintenance(self, enabled: bool = True, reason: str | None = None) -> None:
@@ -290,11 +300,7 @@ class AuroraP2PClient(Asker, Messenger, Linker):
         jobs. Raises AuroraError."""
         if not isinstance(enabled, bool):
             raise AuroraArgumentError(f"enabled: must be True or False, not {enabled!r}")
-        report = arguments.report_of("maintenance", enabled, reason)
-        self._registration.maintenance = report if enabled else {}
-        self._registration.is_maintenance_written = False
-        await self._life.report(report)
-        self._registration.is_maintenance_written = self._life.state != "ended"
+        await self._life.report("maintenance", arguments.report_of("maintenance", enabled, reason))
 
     @blocking
     async def deregister(self) -> None:
@@ -310,8 +316,7 @@ class AuroraP2PClient(Asker, Messenger, Linker):
         await self._life.renew()
         return True
 
-    @blocking
-    async def start_heartbeat(self, interval: float | None = None) -> None:
+    async def _start_heartbeat(self, interval: float | None = None) -> None:
         """Registers the peer if necessary, and keeps it registered. Retries failures after random
         delays that grow up to 30 s, or up to the interval. If the program exits for any reason, the
         peer is removed a few seconds later.
@@ -325,12 +330,16 @@ class AuroraP2PClient(Asker, Messenger, Linker):
             self.heartbeat_interval = arguments.seconds("interval", interval)
         self._receiver.is_closed = False
         await self._life.keep()
+        _kept.add(self)
+
+    start_heartbeat = blocking(_start_heartbeat)
 
     @blocking
     async def stop_heartbeat(self) -> None:
         """Stops sending heartbeats and receiving messages. The peer stays listed until its ttl
         expires."""
         await self._life.worker.finish()
+        _kept.discard(self)
         await self._life.let_go()
 
     @blocking
@@ -361,8 +370,8 @@ class AuroraP2PClient(Asker, Messenger, Linker):
     def _listen(self) -> None:
         """Starts the heartbeats, without which no messages arrive: now, or as soon as the peer is
         registered."""
-        self._is_listening_later = not self.is_registered
-        if self.is_registered:
+        self._is_listening_later = not self._life.is_made
+        if self._life.is_made:
             self._loop.submit(self._life.keep)
 
     def states(self) -> Events[tuple[State, str]]:
@@ -399,6 +408,7 @@ class AuroraP2PClient(Asker, Messenger, Linker):
 
     def _end(self, leaves: bool) -> None:
         self._loop.is_closed = True  # keep callbacks from restarting the loop
+        _kept.discard(self)
         self._receiver.close()
         try:
             for watch in list(self._watches):
@@ -412,7 +422,7 @@ class AuroraP2PClient(Asker, Messenger, Linker):
             listener, self._listener = self._listener, None
             self._callbacks.of_groups.clear()
             self._loop.soon(self._life.worker.forget)
-            is_needed = leaves and self.is_registered
+            is_needed = leaves and self._life.is_made
             ending = self._loop.end(functools.partial(self._life.finish, leaves), is_needed)
             if ending is not None:
                 ending.join()
@@ -425,9 +435,15 @@ class AuroraP2PClient(Asker, Messenger, Linker):
             loop.close()
         self._inbox.clear()
 
+    async def _keep_in_block(self) -> None:
+        self._is_listening_later = not self._life.is_made
+        if self._life.is_made:
+            await self._life.keep()
+
     def __enter__(self: Me) -> Me:
         if self._life.has_left:
             self.register()
+        self._loop.run(self._keep_in_block)
         return self
 
     def __exit__(self, *_exception: object) -> None:
@@ -447,7 +463,7 @@ def _abandon(
             line.close()  # drops callbacks that were queued in the meantime
 
     # After sys.exit(), a function's variables are released before _at_exit can see them.
-    inbox.finish(is_exit=True)
+    inbox.finish()
     for watch in list(watches):
         watch.close()
     for line in lines:
@@ -461,7 +477,7 @@ def _abandon(
 def _at_exit() -> None:
     for one in list(_clients):
         one._inbox.await_callbacks(EXIT_S)
-        one._inbox.finish(is_exit=True)
+        one._inbox.finish()
         if one._inbox.has_acknowledged:
             with contextlib.suppress(AuroraError):
                 one._loop.run(one._flush, is_new=False)

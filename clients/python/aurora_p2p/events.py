@@ -276,22 +276,20 @@ def is_due(callback: Callback, arguments: tuple[Any, ...]) -> bool:
 def ending(arguments: tuple[Any, ...]) -> Iterator[None]:
     """If the arguments are a queued message, reports whether the block has handled it."""
     outcome: Outcome = "failed"
-    is_exit = False
-    if isinstance(arguments, Turn):
-        arguments.inbox.in_callbacks[id(arguments)] = arguments
-    else:
+    if not isinstance(arguments, Turn):
         token = current_id.set(None)  # acknowledge() must not apply to the message of some loop
     try:
         yield
         outcome = "handled"
     except SystemExit as error:
-        outcome = "handled" if has_exited(error) else "failed"
-        is_exit = True
+        if isinstance(arguments, Turn) and has_exited(error):
+            outcome = "handled"
+            arguments.inbox.warn_of_exit(arguments)
         raise
     finally:
         if isinstance(arguments, Turn):
             current_id.set(None)
-            arguments.inbox.end_callback(arguments, outcome, is_exit)
+            arguments.end(outcome)
         else:
             current_id.reset(token)
 

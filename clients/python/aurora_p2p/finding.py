@@ -5,20 +5,21 @@ from __future__ import annotations
 
 import asyncio
 import functools
+import itertools
 import random
 import threading
 import weakref
-from typing import Any, Callable, Mapping
+from typing import Any, Awaitable, Callable, Mapping, cast
 
 from . import arguments
 from .arguments import Texts
 from .errors import AuroraError, AuroraProtocolError, AuroraStopped, log
 from .events import Hearer, weakly
 from .life import Life
-from .loop import Loop, aside, blocking, like, within
-from .nodes import Headers, Nodes
+from .loop import Changing, Loop, aside, blocking, like, within
+from .nodes import Headers, Nodes, Params
 from .peer import PeerInfo
-from .watch import SILENCE_S, PeerEvent, Watch
+from .watch import SERVING, SILENCE_S, PeerEvent, Watch
 
 WITH_HEALTH = ("with_health", "true")
 LIMIT_MAX = ("limit", "100000")  # the default of 10,000 could leave out all healthy peers
@@ -32,6 +33,7 @@ class Finder(Hearer):
     _nodes: Nodes
     _life: Life
     _watches: weakref.WeakSet[Watch]
+    _cached: dict[tuple[tuple[str, str], ...], Pool]  # by filter
     _tellers: weakref.WeakSet[threading.Thread]
 
     async def _tell(self, event: str, told: list[Any]) -> None:
@@ -63,41 +65,55 @@ class Finder(Hearer):
             warning is logged.
         reputation: sets each peer's `reputation_hint`, which summarizes its recent jobs.
         min_reputation: 0 to 1; only peers with at least this `score` in that hint.
-        health: "healthy", "unhealthy", "unknown", a list of these, or "any". Returns only such
-            peers, with their `health` set. By default, failing peers are included.
+        health: "healthy", "unhealthy", "unknown", a list of these, or "any". Default: any.
         Calls `on_peer_discovered` for each peer. Raises AuroraError.
         """
         exclude = None if include_self else self.peer_id
         params = arguments.filters(archetype, metadata, exclude, min_reputation, health)
-        if health:
-            params.append(WITH_HEALTH)
         if reputation:
             params.append(("reputation", "true"))
         if limit is not None:
             params.append(("limit", str(limit)))
-        return await self._discover(params)
+        return (await self._discover(params))[0]
 
-    async def _discover(self, params: list[tuple[str, str]]) -> list[PeerInfo]:
-        answer = await self._nodes.ask("GET", "/discover", params=params, read=_with_peers)
-        found: list[PeerInfo] = answer["peers"]
-        await self._tell("on_peer_discovered", [(peer,) for peer in found])
-        return found
+    async def _discover(self, params: Params) -> tuple[list[PeerInfo], bool]:
+        """Returns the peers, and whether the node has applied the filter SERVING."""
+        query = [*params, WITH_HEALTH]
+        answer = await self._nodes.ask("GET", "/discover", params=query, read=_with_peers)
+        await self._tell("on_peer_discovered", [(peer,) for peer in answer["peers"]])
+        return answer["peers"], "serving" in answer
 
-    @blocking
-    async def choose(
+    def _choose(
         self,
         archetype: Texts = None,
         *,
         metadata: Mapping[str, Any] | None = None,
         min_reputation: float | None = None,
         health: Texts = None,
-    ) -> PeerInfo | None:
-        """Returns a random matching peer, in proportion to the peers' weights, or None. Chooses a
-        peer that is unhealthy or awaits its first check only if there is no other, and never one in
-        maintenance. Filters as in discover(). Raises AuroraError."""
-        params = arguments.filters(archetype, metadata, self.peer_id, min_reputation, health)
-        found = _best_of(await self._discover([*params, WITH_HEALTH, LIMIT_MAX]))
-        return _one_of(found) if found else None
+        cached: bool = False,
+    ) -> PeerInfo | None | Callable[[], Awaitable[PeerInfo | None]]:
+        """Returns the result, or else a function that gets it in the client's event loop."""
+        key = (*arguments.filters(archetype, metadata, self.peer_id, min_reputation, health),)
+        if cached and (pool := self._cached.get(key)) and pool.choose and not pool.watch.is_over:
+            return pool.choose()
+
+        async def fetch() -> PeerInfo | None:
+            if not cached:
+                return _chooser(*await self._discover([*key, SERVING, LIMIT_MAX]))()
+            if key not in self._cached or self._cached[key].watch.is_over:
+                self._cached[key] = Pool(self._watch_of([*key, SERVING]))
+            first = self._cached[key].first(or_none=True)
+            return await within(self._nodes.timeout, first, lambda: "choose: no node has responded")
+
+        return fetch
+
+    @like(_choose)
+    def choose(self, *given: Any, **more: Any) -> PeerInfo | None:
+        """Returns one of the matching peers that should get traffic, at random by weight, or None.
+        With `cached`, the first call starts a watch for this filter, and later calls use its last
+        list, even while no node is reachable. Filters as in discover(). Raises AuroraError."""
+        found = self._choose(*given, **more)
+        return self._loop.run(found) if callable(found) else found
 
     @blocking
     async def wait_for(
@@ -113,10 +129,9 @@ class Finder(Hearer):
         `timeout` seconds; without a timeout, waits as long as necessary."""
         patience_s = arguments.seconds("timeout", timeout) if timeout is not None else None
         why = f"no matching peer appeared within {patience_s} s: {archetype or 'any peer'}"
-        with self._new_watch(
-            archetype, metadata=metadata, min_reputation=min_reputation, health=health
-        ) as watch:
-            return _one_of(await within(patience_s, _first_of(watch), lambda: why))
+        params = arguments.filters(archetype, metadata, self.peer_id, min_reputation, health)
+        with self._watch_of([*params, SERVING]) as watch:
+            return cast(PeerInfo, await within(patience_s, Pool(watch).first(), lambda: why))
 
     @blocking
     async def health_check(self) -> dict[str, Any]:
@@ -138,9 +153,10 @@ class Finder(Hearer):
     ) -> Watch:
         exclude = None if include_self else self.peer_id
         params = arguments.filters(archetype, metadata, exclude, min_reputation, health)
-        silence_s = arguments.seconds("silence_timeout", silence_timeout)
-        shared = self._life.keeper.current
-        watch = Watch(self, self._loop, self._nodes, shared, params, silence_s)
+        return self._watch_of(params, arguments.seconds("silence_timeout", silence_timeout))
+
+    def _watch_of(self, params: Params, silence_s: float = SILENCE_S) -> Watch:
+        watch = Watch(self, self._loop, self._nodes, self._life.keeper.current, params, silence_s)
         self._watches.add(watch)
         return watch
 
@@ -177,7 +193,7 @@ class Finder(Hearer):
 
 
 def _best_of(peers: list[PeerInfo]) -> list[PeerInfo]:
-    """Returns the peers to choose from, by the nodes' rule (node/cluster/view/choice.h)."""
+    """Stands in for the filter SERVING, which nodes before 1.6.0 lack."""
 
     def grade(peer: PeerInfo) -> int:
         if peer.health == "unhealthy":
@@ -189,17 +205,37 @@ def _best_of(peers: list[PeerInfo]) -> list[PeerInfo]:
     return [peer for peer in usable if grade(peer) == best]
 
 
-def _one_of(peers: list[PeerInfo]) -> PeerInfo:
-    return random.choices(peers, [peer.weight for peer in peers])[0]
+def _chooser(peers: list[PeerInfo], are_serving: bool) -> Callable[[], PeerInfo | None]:
+    peers = peers if are_serving else _best_of(peers)
+    sums = list(itertools.accumulate(peer.weight for peer in peers))
+    return lambda: random.choices(peers, cum_weights=sums)[0] if peers else None
 
 
-async def _first_of(watch: Watch) -> list[PeerInfo]:
-    """Waits until there are matching peers, and returns them."""
-    while not watch.is_over:
-        await watch.fill()
-        if watch.take() and watch.is_synced and (found := _best_of(watch.peers())):
-            return found
-    raise AuroraStopped("stopped")
+class Pool(Changing):
+    """Follows a watch in the client's event loop. Any thread may call `choose`, once it is set."""
+
+    def __init__(self, watch: Watch) -> None:
+        super().__init__()
+        self.watch, watch.client = watch, None  # lets the client be garbage-collected
+        self.choose: Callable[[], PeerInfo | None] | None = None
+        self._error: AuroraError = AuroraStopped("stopped")
+        self._task = asyncio.ensure_future(self._follow())
+
+    async def _follow(self) -> None:
+        while not self.watch.is_over:
+            try:
+                await self.watch.fill()
+            except AuroraError as error:
+                self._error = error
+            if list(iter(self.watch.take, None)) and self.watch.is_synced:
+                self.choose = _chooser(self.watch.peers(), SERVING in self.watch._params)
+            self.changed()
+
+    async def first(self, or_none: bool = False) -> PeerInfo | None:
+        await self.until(lambda: self.watch.is_over or self.choose and (or_none or self.choose()))
+        if self.watch.is_over or self.choose is None:
+            raise self._error
+        return self.choose()
 
 
 def _tell_all(watch: Watch, tell: Callable[[PeerEvent], Any]) -> None:
@@ -217,4 +253,4 @@ def _with_peers(answer: dict[str, Any], headers: Headers) -> dict[str, Any]:
         raise AuroraProtocolError(f"discover: the response has no list of peers: {answer!r:.80}")
     if headers.get("X-Aurora-Truncated") == "true":
         log.warning("discover: only the first %d peers are listed; add a filter", len(peers))
-    return {"peers": [PeerInfo.from_dict(peer) for peer in peers]}
+    return {**answer, "peers": [PeerInfo.from_dict(peer) for peer in peers]}

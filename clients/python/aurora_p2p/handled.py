@@ -23,9 +23,6 @@ MEMORY_MAX = 4000
 # Turns white space into line breaks, and also the zeros that a power cut can leave in a file.
 SEPARATORS = bytes.maketrans(b"\0\t\r ", b"\n\n\n\n")
 KEPT_S = 8 * 86400  # messages expire after 7 days, so older files are useless
-# A message that has ended the program this often is skipped for one run. That is below the five
-# quick restarts after which systemd gives up.
-FAILURES_MAX = 3
 
 
 def path_of(peer_id: str) -> pathlib.Path:
@@ -82,28 +79,6 @@ class Handled:
             return message_id in self._ids
         path = path_of(name)
         return _file_has(path, message_id) or _file_has(path.with_suffix(".old"), message_id)
-
-    def _failures_of(self, message_id: str) -> pathlib.Path:
-        """Returns a file with one byte for each failure of the message."""
-        return path_of(f"{self._name()}\n{message_id}").with_suffix(".failed")
-
-    def add_failure(self, message_id: str) -> None:
-        """Call this when the program ends because it has failed to handle a message."""
-        if self._name() is not None:
-            with contextlib.suppress(OSError):
-                _append(self._failures_of(message_id), "")
-
-    def skip_failing(self, message_id: str) -> bool:
-        """Returns True if this run must leave the message queued, to reach the later ones."""
-        path = self._failures_of(message_id)
-        try:
-            if path.stat().st_size < FAILURES_MAX:
-                return False
-            path.unlink()
-        except OSError:
-            return False
-        log.warning("message %s keeps failing, and stays queued until the next start", message_id)
-        return True
 
     def add(self, message_id: str) -> None:
         """Call this after handling a message, and before acknowledging it."""

@@ -42,7 +42,6 @@ class Entry:
     message: dict[str, Any]
     confirm: Callable[[], Any]
     is_out: bool = False  # callbacks or loops have received it
-    has_failed: bool = False  # the failure of a loop has been counted
     turn_count: int = 0  # how many of them have not finished
     outcomes: set[Outcome] = field(default_factory=set)
 
@@ -133,7 +132,6 @@ class Inbox:
         self._entries: dict[str, Entry] = {}  # oldest first
         # For each message that a loop's body has: the thread or task, and the loop's iterator.
         self._in_hand: dict[int, tuple[Turn, object, weakref.ref[Any]]] = {}
-        self.in_callbacks: dict[int, Turn] = {}  # the turns of the callbacks that are running
         self.delivering = threading.RLock()  # held by the thread that passes on a message
 
     def __bool__(self) -> bool:
@@ -149,8 +147,7 @@ class Inbox:
                 self._entries[message_id].confirm = confirm
                 return
             if message_id not in self.handled:
-                is_skipped = self.handled.skip_failing(message_id)
-                self._entries[message_id] = Entry(message_id, message, confirm, is_out=is_skipped)
+                self._entries[message_id] = Entry(message_id, message, confirm)
                 return
         self._soon(confirm)
 
@@ -230,38 +227,27 @@ class Inbox:
             turn.is_fetched = turn.is_left and frame.f_lasti == turn.taken_at[1]
             turn.has_raised = not turn.is_left and _is_unwinding(turn, frame)
 
-    def finish(self, is_exit: bool = False) -> None:
+    def finish(self) -> None:
         """Call this when the program closes the client or ends. Acknowledges the messages at which
         it has deliberately left a loop. Closing alone proves nothing: it also follows errors."""
         error = sys.exc_info()[1] or getattr(sys, "last_value", None)
         is_clean = error is None or (isinstance(error, SystemExit) and not error.code)
         for key, (turn, _, _) in list(self._in_hand.items()):
-            if _is_handled(turn, error, is_clean):
-                if self._in_hand.pop(key, None) is not None:
-                    turn.end("handled")
-            elif is_exit or turn.has_raised or not is_clean:
-                self._count_failure(turn.entry)
+            if _is_handled(turn, error, is_clean) and self._in_hand.pop(key, None) is not None:
+                if not turn.is_left:
+                    self.warn_of_exit(turn)
+                turn.end("handled")
 
-    def end_callback(self, turn: Turn, outcome: Outcome, is_exit: bool) -> None:
-        """Call this when a callback has ended. If it has failed and also ends the program, it could
-        block the later messages at every start."""
-        if outcome == "failed" and (is_exit or self.is_closed):
-            self._count_failure(turn.entry)
-        self.in_callbacks.pop(id(turn), None)
-        turn.end(outcome)
+    def warn_of_exit(self, turn: Turn) -> None:
+        if turn.entry.id in self._entries:
+            log.warning("exit status 0 acknowledged message %s, whether or not it was handled; "
+                        "use consume() or receive() to decide explicitly", turn.entry.id)
 
     def await_callbacks(self, timeout_s: float) -> None:
         """Call this at exit, which would kill a callback's thread just before it returns, if the
-        callback has made the main thread end. One that needs longer counts as a failure."""
+        callback has made the main thread end."""
         if self.delivering.acquire(timeout=timeout_s):
             self.delivering.release()
-        for turn in list(self.in_callbacks.values()):
-            self._count_failure(turn.entry)
-
-    def _count_failure(self, entry: Entry) -> None:
-        if not entry.has_failed and entry.id in self._entries:
-            entry.has_failed = True
-            self.handled.add_failure(entry.id)
 
     def move_on(self, asker: object, loop: object = None) -> None:
         """Call this when a thread or task requests the next message from `loop`. It has then
@@ -278,7 +264,6 @@ class Inbox:
                 if source() is None and self._in_hand.pop(key, None) is not None:
                     if turn.entry.id in self._entries:
                         log.warning("message %s stays queued: see acknowledge()", turn.entry.id)
-                    self._count_failure(turn.entry)
                     turn.end("failed")
             for entry in list(self._entries.values()):
                 if entry.turn_count == 0:

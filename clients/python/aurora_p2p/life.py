@@ -18,9 +18,12 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import logging
+import math
 import re
+import time
 import urllib.parse
 from dataclasses import dataclass, field
+from datetime import datetime
 from typing import Any, Awaitable, Callable, Literal
 
 from .arguments import DEFAULT_PORT
@@ -30,7 +33,7 @@ from .errors import AuroraError, AuroraRefused, AuroraStopped, AuroraUnavailable
 from .keeper import Keeper
 from .loop import now_s, wait_for, within
 from .nodes import Message, Nodes
-from .registration import Registration
+from .registration import DEFAULT_TTL_S, Registration
 from .working import Worker
 
 State = Literal["starting", "registered", "lost", "ending", "ended"]
@@ -70,12 +73,29 @@ class Life:
     _address: str = ""  # address in the last registration
     _over: Connection | None = None  # connection over which the peer is registered, or None
     _trouble: Any = None  # last problem that was logged, to avoid repeating it
+    _expires: float = math.inf  # when the lease ends, by time.time(), unless a node renews it
 
     def __post_init__(self) -> None:
         self.keeper = Keeper(self._nodes, self)
         self.why_not = self.keeper.why_not
 
     # --- The peer's state ---
+
+    @property
+    def is_listed(self) -> bool:
+        return self.is_made and time.time() < self._expires
+
+    @property
+    def shown_state(self) -> State:
+        return "lost" if self.state == "registered" and time.time() >= self._expires else self.state
+
+    def _note_lease(self, expires: Any) -> None:
+        left_s = 0.0  # only the response shows the node's default TTL
+        with contextlib.suppress(ValueError):
+            left_s = datetime.fromisoformat(f"{expires}+00:00").timestamp() - time.time()
+        ttl_s = self._registration.ttl or (left_s if left_s > 0 else DEFAULT_TTL_S)
+        is_renewed = (self.is_kept and self._over) or self._registration.check is not None
+        self._expires = math.inf if is_renewed else time.time() + ttl_s
 
     def _become(self, state: State, reason: str) -> None:
         if state == self.state or (self.state == "ending" and state != "ended"):
@@ -87,8 +107,13 @@ class Life:
         self._told(state, reason)
         self.keeper.changed()
 
+    def _end_renewals(self) -> None:
+        if self._expires == math.inf and self._over and self._registration.check is None:
+            self._expires = time.time() + (self._registration.ttl or KEPT_TTL_S)
+
     def _made(self, connection: Connection | None, expires: Any) -> None:
         self.is_made, self.has_left, self._over = True, False, connection
+        self._note_lease(expires)
         if connection is None and self.is_kept:
             self.keeper.look()  # registered over plain HTTP: try to switch to a WebSocket
         elif self._is_stale(connection):
@@ -152,6 +177,7 @@ class Life:
         listens, jobs = self._role(is_kept and connection is not None)
         words = await self._registration.words(KEPT_TTL_S if is_kept else None, jobs)
         self._address = words["address"]
+        reports = dict(self._registration.reports)
 
         def say(token: str | None) -> Awaitable[Message]:
             if connection is None:
@@ -169,6 +195,8 @@ class Life:
             words = await self._registration.words(KEPT_TTL_S)  # the record has no room for `jobs`
             answer = await self.with_token(say)
         self._said_role = listens, jobs
+        if reports == self._registration.reports:
+            self._registration.written.update(reports)
         return answer
 
     async def with_token(self, ask: Callable[[str | None], Awaitable[Message]]) -> Message:
@@ -258,15 +286,18 @@ class Life:
             "ttl_expires": answer.get("ttl_expires"),
         }
 
-    async def report(self, report: Message) -> None:
+    async def report(self, kind: str, report: Message) -> None:
         """Sends a health report. A peer that is not registered now gets it with its next
         registration. Raises AuroraError."""
+        self._registration.reports[kind] = report if report[kind] else {}
+        self._registration.written.discard(kind)
         if self.state == "ended":
             return
         try:
             await self.with_token(
                 lambda token: self._write("POST", f"{self._path}/health", report, token)
             )
+            self._registration.written.add(kind)
         except AuroraRefused as error:
             if error.status != 404 or self.state == "registered":
                 raise
@@ -277,6 +308,8 @@ class Life:
         try:
             if await self._ask_home("heartbeat", {}) is None:
                 await self._renew_over_http()
+            else:
+                self._note_lease(None)
         except AuroraRefused as error:
             if error.status != 404 or not (self._has_peer() or self.is_made or self.has_left):
                 raise
@@ -297,7 +330,8 @@ class Life:
         as long as the outage lasts. It still accepts registrations, so the client registers its
         own peer again. It does not replace a peer that another program may have described."""
         try:
-            await self._nodes.ask("POST", "/heartbeat", {"peer_id": self._registration.peer_id})
+            body = {"peer_id": self._registration.peer_id}
+            self._note_lease((await self._nodes.ask("POST", "/heartbeat", body)).get("ttl_expires"))
         except AuroraError as error:
             errors = [error, *(one for _, one in getattr(error, "attempts", []))]
             has_503 = any(getattr(one, "status", None) == 503 for one in errors)
@@ -380,6 +414,7 @@ class Life:
         """Stops the heartbeats. The peer stays registered until its ttl expires."""
         connection, is_kept = self.keeper.connection, self.is_kept
         self.is_kept = False
+        self._end_renewals()
         await self.keeper.stop()
         if is_kept and connection is not None and connection is self._over and self.is_made:
             with contextlib.suppress(AuroraError):
@@ -483,6 +518,7 @@ class Life:
     def failed(self, error: AuroraError) -> None:
         """Reports an error, after which the keeper tries again."""
         trouble, self.why = getattr(error, "status", "unreachable"), str(error)
+        self._end_renewals()
         if self._has_peer() and self.state == "registered":
             self._become("lost", f"{error}; retrying")
         elif trouble != self._trouble:

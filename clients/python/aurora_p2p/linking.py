@@ -23,7 +23,6 @@ class Linker(Finder):
 
     port: int
     archetypes: list[str]
-    is_registered: bool
     _listener: Listener | None
 
     @blocking
@@ -53,7 +52,7 @@ class Linker(Finder):
         self._listener = listener = Listener(self.port, handler or weakly(self._echo), ended)
         asyncio.ensure_future(listener.accept())
         is_new, self.port = self.port != listener.port, listener.port
-        if is_new and self.is_registered:
+        if is_new and self._life.is_made:
             await self._life.register()
 
     def _echo(self, sock: socket.socket, hello: dict[str, Any]) -> None:

@@ -38,7 +38,6 @@ def _signal_of(data: Any) -> dict[str, Any] | None:
 class Messenger(Finder):
     """The part of a client that sends and receives messages."""
 
-    is_registered: bool
     _registration: Registration
     _mailbox: Mailbox
     _inbox: Inbox
@@ -66,7 +65,7 @@ class Messenger(Finder):
         `timeout` seconds. Without a receipt, the message may still have arrived, so repeat it only
         with the same `key`.
         """
-        if not self.is_registered:
+        if not self._life.is_made:
             raise AuroraError("send: call register() first; the recipient needs your ID")
         if not wait and key is None:
             await self._ask(timeout, "send", {"to": peer_id, "data": data})

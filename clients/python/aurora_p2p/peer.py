@@ -42,14 +42,14 @@ class PeerInfo:
     # How the peer did its last jobs, if discover() was asked for it. `note` is a sentence for
     # people. Not a dataclass field, because programs expect exactly six fields from to_dict().
     reputation_hint = cast("dict[str, Any] | None", None)
-    # "healthy", "unhealthy" or "unknown". None if discover() was called without `health`.
+    # "healthy", "unhealthy" or "unknown". None if the node is too old to tell.
     health = cast("str | None", None)
     health_reason = cast("str | None", None)  # why the peer is unhealthy
     maintenance = cast(bool, False)
     check_pending = cast(bool, False)  # the peer's health check has no result yet
     replaced = cast(bool, False)  # the peer went down, and another one has taken its address
     status = cast("str | None", None)  # "live", or "orphaned" if the peer's node is gone
-    weight = cast(int, 1)  # its share of the traffic; not set by discover() without `health`
+    weight = cast(int, 1)  # its share of the traffic
 
     def __post_init__(self) -> None:
         self.metadata = {} if self.metadata is None else self.metadata

@@ -21,7 +21,7 @@ from .handlers import GeneratorRefused
 from .loop import aside, wait_for
 
 DELAY_MAX_S = 3600
-ATTEMPTS_MAX = 10  # as on the node
+DELAY_CAP_S = 300  # of the default delay, as on the node
 
 # post(action, body) sends a request about the peer's mailbox, and blocks until a node has it.
 # For a rejection, a third argument has the message's `confirm`, or None.
@@ -75,7 +75,7 @@ class _Fields:
     def _leave_block(self, kind: object) -> None:
         if kind is None:
             self._acknowledge()
-        if kind in (None, GeneratorRefused):  # ten rejections would discard a good message
+        if kind in (None, GeneratorRefused):  # the handler has not run
             return
         try:
             self._reject(None)
@@ -95,7 +95,7 @@ class ReceivedMessage(_Fields):
 
     def reject(self, delay: float | None = None) -> None:
         """Has the message delivered again after `delay` seconds. The default is 1, and doubles each
-        time. The tenth rejection discards the message. Raises AuroraError."""
+        time, up to 300. To give up on a message, acknowledge it. Raises AuroraError."""
         self._reject(delay)
 
     def __enter__(self) -> ReceivedMessage:
@@ -251,9 +251,8 @@ class Receiver:
                 self._waiting.append({**fields, "attempts": attempts})
                 self._wake()
 
-        seconds = 2 ** (attempts - 1) if delay_s is None else delay_s
-        if attempts < ATTEMPTS_MAX:
-            self._soon(lambda: asyncio.get_running_loop().call_later(seconds, retry))
+        seconds = min(2 ** (attempts - 1), DELAY_CAP_S) if delay_s is None else delay_s
+        self._soon(lambda: asyncio.get_running_loop().call_later(seconds, retry))
 
     def close(self) -> None:
         """Ends all waits. The node keeps the unsettled messages."""

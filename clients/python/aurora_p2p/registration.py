@@ -61,9 +61,8 @@ class Registration:
     random_id: str | None = None  # the ID that the client generated, which no other peer has
     wait: Wait = None  # the nodes that must confirm each write; None for the node's default
     # The program's last reports about the peer, which are repeated with every registration.
-    health: dict[str, Any] = dataclasses.field(default_factory=dict)
-    maintenance: dict[str, Any] = dataclasses.field(default_factory=dict)
-    is_maintenance_written: bool = False  # an operator may have ended it since
+    reports: dict[str, dict[str, Any]] = dataclasses.field(default_factory=dict)
+    written: set[str] = dataclasses.field(default_factory=set)  # an operator may have changed these
 
     _token_of: str | None = None  # the peer_id for which `token` was derived from `secret`
     _found_address: str | None = None
@@ -139,9 +138,9 @@ class Registration:
 
     def _health_fields(self) -> dict[str, Any]:
         fields: dict[str, Any] = {} if self.check is None else {"check": self.check}
-        if self.health or self.maintenance:
-            fields["health_report"] = {**self.health, **self.maintenance}
-            fields["maintenance_is_fallback"] = self.is_maintenance_written
+        if report := {**self.reports.get("health", {}), **self.reports.get("maintenance", {})}:
+            fields["health_report"] = report
+            fields.update({f"{kind}_is_fallback": True for kind in self.written})
         return fields
 
     def is_outdated(self, known: Any) -> None:

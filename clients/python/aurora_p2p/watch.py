@@ -25,6 +25,7 @@ from .peer import PeerInfo
 SILENCE_S = 40.0  # nodes send something every 15 s, so one message may be lost or late
 DELAY_BASE_S = 0.25
 DELAY_CAP_S = 30.0
+SERVING = ("serving", "true")  # selects the peers that should get traffic
 
 # Fields to ignore when comparing records, because they differ between nodes.
 PASSING = frozenset({"last_seen", "expires_in", "statement"})
@@ -74,12 +75,12 @@ class Picture:
 
     def __init__(self) -> None:
         self._records: dict[str, dict[str, Any]] = {}
+        self._peers: dict[str, PeerInfo] = {}
         self.pages: dict[str, dict[str, Any]] = {}
 
     def peers(self) -> list[PeerInfo]:
         """Returns all peers, sorted by id."""
-        records = dict(self._records)
-        return [PeerInfo.from_dict(records[peer_id]) for peer_id in sorted(records)]
+        return [peer for _, peer in sorted(self._peers.copy().items())]
 
     def page(self, records: list[Any], is_last: bool) -> list[Event]:
         """Adds a page of a snapshot. After the last one, returns the differences as events."""
@@ -104,7 +105,7 @@ class Picture:
         """Stores a record. Returns an "up" or "update" event, or none if nothing has changed."""
         peer_id = _id_of(record)
         known = self._records.get(peer_id)
-        peer = PeerInfo.from_dict(record)
+        peer = self._peers[peer_id] = PeerInfo.from_dict(record)
         self._records[peer_id] = record
         if known is not None and _lasting(known) == _lasting(record):
             return []
@@ -125,7 +126,7 @@ class Picture:
         record = self._records.pop(peer_id, None)
         if record is None:
             return []
-        return [Went("down", PeerInfo.from_dict(record), reason, record)]
+        return [Went("down", self._peers.pop(peer_id), reason, record)]
 
 
 def _id_of(record: Any) -> str:
@@ -262,6 +263,9 @@ class Watch:
                 try:
                     await (self.open() if is_connecting else self._read())
                 except AuroraError as error:
+                    if SERVING in self._params and "serving: " in str(error):  # an older node
+                        self._params = [one for one in self._params if one != SERVING]
+                        continue
                     if isinstance(error, AuroraRefused) and not error.may_succeed_elsewhere:
                         self.abandon()
                         raise

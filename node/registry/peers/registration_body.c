@@ -34,6 +34,7 @@ static const char *field_name(enum body_field field)
                                                    "signature",
                                                    "check",
                                                    "health_report",
+                                                   "health_is_fallback",
                                                    "maintenance_is_fallback"};
 
     return names[field];
@@ -444,6 +445,7 @@ static bool health_fields_read(struct registration_body *body, const struct addr
         health_change_apply(&change, &health.report);
     }
     if (!check_read(body, from, &health) ||
+        !body_flag_read(body, BODY_HEALTH_IS_FALLBACK, &body->registration.health_is_fallback) ||
         !body_flag_read(body, BODY_MAINTENANCE_IS_FALLBACK,
                         &body->registration.maintenance_is_fallback))
         return false;

@@ -30,6 +30,24 @@ GONE_S = 15
 PRINTER = "printer-1"
 # The sample peers that `make run` registers, and their archetypes.
 SAMPLES = {PRINTER: "printer", "agent-1": "agent", "tab-7f3a": "browser"}
+FACTORY = """
+import json, aurora_p2p
+def create_app():
+    aurora_p2p.AuroraP2PClient(archetypes=["gunicorn"], port=8004)
+    finder = aurora_p2p.AuroraP2PClient()
+    finder.choose("printer", cached=True)
+    def app(_, start_response):
+        start_response("200 OK", [])
+        return [json.dumps([finder.choose("printer", cached=True).to_dict()]).encode()]
+    return app
+"""
+EXPRESS = """import(process.argv[2]).then(async ({ DiscoveryClient }) => {
+  await new DiscoveryClient({ archetypes: ['express'], port: 8005 }).startHeartbeat();
+  gc();
+  const finder = new DiscoveryClient();
+  require('express')().get('/', async (_, response) =>
+    response.json([await finder.choose('printer', { cached: true })])).listen(8005);
+});"""
 
 
 class Place:
@@ -117,6 +135,20 @@ def fastapi(place: Place, text: str) -> Callable[[], None]:
     return lambda: place.finds_the_printer("fastapi", "http://127.0.0.1:8000/printers")
 
 
+def gunicorn(place: Place) -> None:
+    """The worker is forked from a process that has already registered and chosen."""
+    folder = place.write("gunicorn/main.py", FACTORY)
+    place.start("gunicorn", "--preload", "-b", "127.0.0.1:8004", "main:create_app()", cwd=folder)
+    place.finds_the_printer("gunicorn", "http://127.0.0.1:8004")
+
+
+def express(place: Place) -> None:
+    folder = place.write("express/main.cjs", EXPRESS)
+    place.start("node", "--expose-gc", "main.cjs", harness.BUILD / "web/aurora.js", cwd=folder,
+                NODE_PATH="/usr/share/nodejs")  # fmt: skip
+    place.finds_the_printer("express", "http://127.0.0.1:8005")
+
+
 def django(place: Place, text: str) -> Callable[[], None]:
     harness.run(sys.executable, "-m", "django", "startproject", "mysite", cwd=place.folder)
     place.write("mysite/mysite/wsgi.py", text)
@@ -196,6 +228,8 @@ def test_programs_work_as_they_are_printed_and_their_peers_end_with_them(place: 
     assert FRAMEWORKS.keys() == START.keys()
     checks = [START[name](place, text) for name, ((_, text),) in FRAMEWORKS.items()]
     with page_shown(place) as window:
+        gunicorn(place)
+        express(place)
         for check in checks:
             check()
         for peer_id in SAMPLES:

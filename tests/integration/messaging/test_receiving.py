@@ -186,7 +186,7 @@ def test_generator_as_a_handler_consumes_nothing(node, kind, code, refusals):
     assert read(node) == [0, 1, 2]
 
 
-def test_message_that_always_fails_is_given_up(node, made):
+def test_message_that_always_fails_stays_until_it_is_acknowledged(node, made):
     ids = queue(node, 1)
     kai = made([node], "kai")
     kai.register()
@@ -197,7 +197,8 @@ def test_message_that_always_fails_is_given_up(node, made):
             message.reject(0)
             1 / 0
         message.acknowledge()  # the first decision is final
-    assert states(node, ids) == ["failed"]
+    kai.receive(30).acknowledge()
+    assert states(node, ids) == ["read"]
     assert kai.receive(0) is None
 
 
@@ -278,3 +279,24 @@ def test_copy_from_before_an_http_rejection_is_not_received(copies, expected):
         console.log((await receiver.get(0))?.attempts ?? null);"""
     web = ended(PEERS["web"][0], "--input-type=module", "-e", script, env=peer_environment())
     assert json.loads(web.stdout) == expected
+
+
+def test_listener_that_throws_gets_its_message_again(node):
+    ids = queue(node, 1)
+    done = run(node, "web", """let count = 0;
+c.on('message', () => console.log('other'));
+c.on('message', async () => { if (++count < 2) throw new Error('as planned'); c.close(); });""")
+    assert (done.returncode, done.stdout) == (0, "other\n"), done.stderr
+    wait_read(node, ids)
+
+
+@pytest.mark.parametrize("kind, code, count", [
+    ("python", "c.register()\nfor _ in c.messages(): sys.exit(0)", 1),
+    ("python", "c.register()\nfor _ in c.messages(): c.acknowledge(); sys.exit(0)", 0),
+    ("web", "for await (const m of c.messages()) process.exit(0);", 1),
+    ("web", "for await (const m of c.messages()) break; process.exit(0);", 0),
+], ids=range(4))  # fmt: skip
+def test_exit_inside_a_loop_names_the_message_that_it_acknowledges(node, kind, code, count):
+    [message] = queue(node, 1)
+    lines = run(node, kind, code).stderr.splitlines()
+    assert sum(message in line and "consume()" in line for line in lines) == count, lines
