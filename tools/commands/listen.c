@@ -138,8 +138,8 @@ const struct command command_listen = {
         "repeated\n" REGISTRATION_HELP
         "  --node URL       may be repeated; if a node fails, the next one takes over. The peer\n"
         "                   stays registered, and its messages are held for 5 s in the meantime\n"
-        "  --lease-token TOKEN, --token TOKEN\n"
-        "                   the lease token, if the peer is already registered\n"
+        "  --token TOKEN    the lease token, if the peer is already registered (also "
+        "--lease-token)\n"
         "  --json           print each message as one line of JSON with `from` and `data`. A line\n"
         "                   of type `registered` is printed on each connection to a node\n"
         "\n"
