@@ -39,7 +39,7 @@ def parse(text: str, suites: list[str], latest_version: str) -> list[Difference]
 def apply(entry: Difference, source: str, must_match: bool) -> str:
     """Edits the function that the entry names, with its decorators, or the whole file for `*`."""
     name = entry.test.partition("::")[2]
-    function = rf"^(@.*\n([ \])].*\n)*)*def {re.escape(name)}\(.*\n(?s:.*?)(?=\n\n\n|\n\ndef test_|\Z)"
+    function = rf"^(@.*\n([ \])].*\n)*)*def {re.escape(name)}\((?s:.*?)(?=\n\n\n|\n\ndef test_|\Z)"
     found = re.search(r"(?s).*" if name == "*" else function, source, re.M)
     start, end = found.span() if found else (0, 0)
     code = source[start:end]

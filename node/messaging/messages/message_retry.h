@@ -9,8 +9,9 @@
 
 #define MESSAGE_RETRY_VERSION           8 /* first protocol version that reads the prefix */
 #define MESSAGE_RETRY_UNLIMITED_VERSION 9 /* first one that accepts any number of attempts */
-#define ATTEMPTS_UNKNOWN                UINT32_MAX /* the node that has the message counts the rejection */
-#define ATTEMPTS_WIDE                   254 /* in place of the count, which then follows in four bytes */
+
+#define ATTEMPTS_UNKNOWN UINT32_MAX /* the node that has the message counts the rejection */
+#define ATTEMPTS_WIDE    254        /* in place of the count, which then follows in four bytes */
 
 struct message_retry {
     uint32_t attempts; /* rejected deliveries; 0 if there is no prefix */
