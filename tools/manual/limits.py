@@ -1,6 +1,6 @@
 #!/usr/bin/python3 -B
 # SPDX-License-Identifier: Apache-2.0
-"""Prints limits.txt for docs/LIMITS.md, replacing each {CONSTANT} with its value in the C headers.
+"""Prints limits.txt for docs/LIMITS.md, replacing each {CONSTANT} with its value in the C sources.
 
 The unit comes from the constant's suffix: _BYTES, _MS or _S. Any other constant is a count.
 """
@@ -16,8 +16,10 @@ DURATIONS_S = [(86400, "day"), (3600, "hour"), (60, "minute"), (1, "second")]
 
 
 def definitions() -> dict[str, str]:
-    headers = sorted(path for folder in FOLDERS for path in (ROOT / folder).rglob("*.h"))
-    return dict(pair for path in headers
+    # The headers come last, so that they take precedence over a private constant of the same name.
+    sources = [path for pattern in ("*.c", "*.h") for folder in FOLDERS
+               for path in sorted((ROOT / folder).rglob(pattern))]
+    return dict(pair for path in sources
                 for pair in re.findall(r"(?m)^#define (\w+) +(.+)", code_of(path)))
 
 
