@@ -61,7 +61,8 @@ class Consumers:
 
     def expect(self, ports):
         with contextlib.suppress(AssertionError):  # the assertion below shows who differs
-            wait_until(lambda: self.watched() == ports, TIMEOUT_S, "the watch follows")
+            wait_until(lambda: ports_of(self.node.peers(**QUERY).values()) == ports, TIMEOUT_S,
+                       "the node has the change")
             wait_until(lambda: all(one == ports for one in self.lists().values()), 5, "agreement")
         lists = self.lists()
         assert lists == dict.fromkeys(lists, ports)
