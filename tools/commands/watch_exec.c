@@ -39,13 +39,18 @@ void watch_exec_on_event(struct watch_exec *exec, const char *name)
 {
     long now_ms = client_now_ms();
 
-    if (exec->changed_ms == 0)
+    if (exec->changed_ms == 0) {
         exec->changed_ms = now_ms;
+        exec->due_ms = now_ms + BURST_MAX_MS;
+    }
+    /* Requests to a removed server fail until the command has run, so a removal does not wait for
+     * further changes. An update waits longest: a dead host's peers become orphaned just before
+     * they are removed, and a run for that would delay the one that matters. */
     long latest_ms = exec->changed_ms + BURST_MAX_MS;
-    exec->due_ms = now_ms + QUIET_MS < latest_ms ? now_ms + QUIET_MS : latest_ms;
-    /* Requests to a removed server fail until the command has run, so do not wait for more. */
     if (exec->is_serving && strcmp(name, "down") == 0 && now_ms >= exec->ran_ms + BURST_MAX_MS)
         exec->due_ms = now_ms;
+    else if (!exec->is_serving || strcmp(name, "update") != 0)
+        exec->due_ms = now_ms + QUIET_MS < latest_ms ? now_ms + QUIET_MS : latest_ms;
 }
 
 int watch_exec_wait_ms(const struct watch_exec *exec, int most_ms)
