@@ -41,6 +41,7 @@ enum timer_kind {
     TIMER_FORWARD,   /* repeats a forwarded command that was not answered (forward.c) */
     TIMER_MOVED,     /* reconsiders a lease whose record has lost to another (resolve.c) */
     TIMER_COPIES,    /* restores saved records that the cluster has lost (copies.c) */
+    TIMER_MACHINE,   /* applies a machine's maintenance to its peers (resolve.c) */
     TIMER_DELETIONS, /* writes deletions again that other nodes may lack (resolve.c) */
     TIMER_CONFIRM,   /* continues waiting for members to confirm writes (confirm.c) */
     TIMER_REPEAT,    /* asks members about a repeated write again, or makes it (repeat.c) */

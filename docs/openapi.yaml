@@ -278,6 +278,9 @@ paths:
       tags: [v1]
       summary: Deregister a peer
       x-right: register
+      description: >-
+        An optional JSON body such as `{"exit":"stopped"}` keeps the peer's maintenance and weight for its next start.
+        Any other text, of up to 100 bytes, describes a failure, which can be an outage.
       parameters: [{$ref: "#/components/parameters/Wait"}]
       security: *tokens
       responses:
@@ -308,7 +311,7 @@ paths:
     post:
       operationId: reportHealth
       tags: [v1]
-      summary: Report a peer as healthy or unhealthy, or start or end its maintenance
+      summary: Report a peer as healthy or unhealthy, or change its maintenance or weight
       x-right: register
       security: *tokens
       parameters: [{$ref: "#/components/parameters/Wait"}]
@@ -1857,6 +1860,7 @@ components:
         health: {type: string, enum: [healthy, unhealthy]}
         keep: {type: boolean, description: Keeps an unhealthy report when the peer registers again}
         maintenance: {type: boolean, description: Starts or ends maintenance. A registration can only start it.}
+        weight: {oneOf: [{type: integer, minimum: 1, maximum: 1000}, {type: string, enum: [default]}], description: Overrides the registration's weight}
         reason: {type: string, maxLength: 100}
     Reputation:
       type: object
@@ -1927,6 +1931,8 @@ components:
             "The number of seconds until the lease expires, or null if this node is not the home node"}
         ttl_seconds: {type: integer}
         weight: {type: integer, description: Present if the peer has a weight}
+        weight_reason: {type: string, description: Present if an operator has set the weight}
+        maintenance_machine: {type: string, description: The node's name if only the peer's machine is in maintenance}
         registered_at: {$ref: "#/components/schemas/Time"}
         has_token: {type: boolean, description: Whether changes require the lease token}
         epoch: {type: integer, description: "The home node's epoch, which increases each time it restarts"}
@@ -1967,6 +1973,8 @@ components:
         cause: {type: string, nullable: true, description:
             "The reason why this node cannot reach the member, if it is known"}
         disabled: {type: array, items: {type: string}, description: The add-ons that are turned off on the member}
+        maintenance: {type: boolean, description: Present while the node's machine is in maintenance}
+        maintenance_reason: {type: string}
         storage:
           type: string
           nullable: true
@@ -2023,9 +2031,10 @@ components:
         maintenance: {type: integer}
         outage:
           type: object
-          description: Present for an hour after the service has lost its last peer to a failing check or a dead node
+          description: Present for an hour after the service has lost its last peer without a planned stop
           required: [since, peer_id]
           properties:
+            cause: {type: string}
             since: {$ref: "#/components/schemas/Time"}
             peer_id: {$ref: "#/components/schemas/PeerId"}
     Status:
@@ -2099,6 +2108,7 @@ components:
         event: {type: string, example: peer.down}
         reason: {type: string, enum: [left, expired, home-dead, moved, swept]}
         check_failed: {$ref: "#/components/schemas/CheckFailed"}
+        failed: {type: boolean, description: Present if the peer left because its program failed or its token ended}
         text: {type: string}
         peer_id: {$ref: "#/components/schemas/PeerId"}
         home: {type: string}

@@ -66,6 +66,7 @@ void effects_run(struct gossip *g)
         case NOTICE_MEMBER_OVER: on_member_over(g, notice.tag, false); break;
         case NOTICE_MEMBER_EXPIRED: on_member_expired(g, notice.tag); break;
         case NOTICE_EPOCH_RAISED: reissue_epoch_raised(g); break;
+        case NOTICE_MACHINE: resolve_on_machine(g); break;
         case NOTICE_CUT_OFF: orphans_on_cut_off(g); break;
         case NOTICE_JOINED: spread_news(g, g->members->self->life->statement); break;
         case NOTICE_MEMBERS_KNOWN: sync_first_begin(g, members_find(g, notice.tag)); break;

@@ -66,6 +66,7 @@ void gossip_config_defaults(struct gossip_config *config)
     config->relay = RELAY_ON;
     config->is_open = false;
     config->disabled = 0;
+    config->maintenance = (struct machine_maintenance){0};
 }
 
 static const char *keep_text(char *own, size_t size, const char *text)
@@ -278,6 +279,7 @@ static void fire(struct gossip *g, struct timer *timer)
     }
     case TIMER_MOVED: resolve_on_lease_timer(g, TIMER_OWNER(timer, struct lease, moved)); break;
     case TIMER_COPIES: copies_step(g); break;
+    case TIMER_MACHINE: resolve_on_machine_timer(g); break;
     case TIMER_DELETIONS: resolve_on_deletions_timer(g); break;
     case TIMER_ORPHANS:
         orphans_on_timer(g, TIMER_OWNER(timer, struct log, home_state.timer));
@@ -458,6 +460,14 @@ void gossip_set_disk(struct gossip *g, struct gossip_time now, enum disk_state s
 {
     time_pass(g, now);
     own_say_disk(g, state);
+    effects_run(g);
+}
+
+void gossip_set_maintenance(struct gossip *g, struct gossip_time now,
+                            const struct machine_maintenance *maintenance)
+{
+    time_pass(g, now);
+    own_say_maintenance(g, maintenance);
     effects_run(g);
 }
 

@@ -22,6 +22,7 @@
 #include "gossip/health/grade.h"
 #include "gossip/health/placement.h"
 #include "gossip/lease/permit.h"
+#include "gossip/records/loss.h"
 #include "gossip/records/view_digest.h"
 #include "gossip/wire/blob.h"
 #include "gossip/wire/health_data.h"
@@ -133,6 +134,10 @@ void gossip_set_seeds(struct gossip *, const struct addr *, size_t count);
 bool gossip_set_keyring(struct gossip *, const struct seal_keyring *);
 /* Tells all members whether this node can save its data. Costs nothing if that has not changed. */
 void gossip_set_disk(struct gossip *, struct gossip_time now, enum disk_state);
+/* Begins or ends the maintenance of this node's machine. The host must save it, and pass it in the
+ * configuration of the next run. Costs nothing if it has not changed. */
+void gossip_set_maintenance(struct gossip *, struct gossip_time now,
+                            const struct machine_maintenance *);
 /* Call this when the node's network has changed, even if its addresses are the same as before.
  * Announces the addresses, and looks for the other members at once. */
 void gossip_set_addresses(struct gossip *, struct gossip_time now, const struct addr *,

@@ -174,6 +174,8 @@ static const char checks_text[] =
     "  I41  A lease never ends before its TTL\n"
     "  I42  Nodes that claim to be converged list the same peers, even while a node is down;\n"
     "       a starting node does not claim it with part of the registry during its join wait\n"
+    "  I43  Maintenance and an operator's weight outlast restarts of services and nodes\n"
+    "  I44  Every node takes an unplanned loss of a service for an outage, and no other\n"
     "\n"
     "* Liveness invariant: a state must be reached in time (exit status 128 if violated).\n"
     "  All others are safety invariants (exit status 129).\n";

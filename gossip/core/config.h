@@ -11,6 +11,7 @@
 #include "crypto/seal.h"
 #include "gossip/base/addr.h"
 #include "gossip/base/limits.h"
+#include "gossip/wire/reports.h"
 
 struct blob_store;
 struct detector_variant;
@@ -31,6 +32,16 @@ enum relay_mode {
     RELAY_ON = 0,
     RELAY_LAST, /* relay only as a last resort, for example because this node is a laptop */
     RELAY_OFF,
+};
+
+#define MACHINE_ADDRESSES_MAX 32 /* each container network adds one */
+
+/* An operator's decision to take all peers on this node's machine out of service. */
+struct machine_maintenance {
+    bool is_on;
+    char reason[HEALTH_REASON_MAX_BYTES + 1];
+    /* The addresses of the machine's interfaces. Unused ones are ADDR_NONE. */
+    struct addr addresses[MACHINE_ADDRESSES_MAX];
 };
 
 /* Call gossip_config_defaults first to set all fields that have a default. */
@@ -67,6 +78,7 @@ struct gossip_config {
     bool is_open;
     /* One bit for each optional feature that the host has turned off. Only announced. */
     uint16_t disabled;
+    struct machine_maintenance maintenance;
     /* Cache of verified statements. The simulator shares it between all nodes in a thread, so that
      * each signature is verified only once. May be NULL. */
     struct blob_store *store;

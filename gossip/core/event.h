@@ -156,6 +156,7 @@ struct gossip_event {
             struct blob *record; /* the current record, or for PEER_DOWN the last one */
             uint64_t home, epoch, version;
             enum peer_down_reason reason; /* only for PEER_DOWN */
+            struct blob *failure; /* the text of a failed program's exit (loss.h), or NULL */
             /* Remaining time of the lease if this node is the home node, otherwise 0. */
             uint64_t expires_in_ms;
             uint64_t view_digest[2]; /* checksum of all visible peers after this event */

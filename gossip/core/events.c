@@ -87,6 +87,8 @@ static struct blob *event_blob(const struct gossip_event *event)
 void gossip_event_release(struct gossip_event *event)
 {
     blob_release(event_blob(event));
+    if (event->kind == GOSSIP_EVENT_PEER_DOWN)
+        blob_release(event->peer.failure);
     if (event->kind == GOSSIP_EVENT_STATUS)
         mem_free(event->status);
     if (event->kind == GOSSIP_EVENT_LETTER)

@@ -19,6 +19,7 @@ enum notice_kind {
     /* The member `tag` should be forgotten early, but its peers still expire as usual. */
     NOTICE_MEMBER_EXPIRED,
     NOTICE_EPOCH_RAISED, /* our own epoch was raised */
+    NOTICE_MACHINE,      /* a machine's maintenance may have begun or ended */
     NOTICE_CUT_OFF,      /* we have been cut off, or can be reached again */
     NOTICE_JOINED,       /* all members must learn that we have joined. */
     /* We have joined a cluster. `tag` is the member that accepted us, or 0 if we start alone. */

@@ -304,7 +304,7 @@ static void forward_on_result(struct gossip *g, struct forward *forward,
         forward->settled.expires_in_ms == 0 && peer != NULL && peer->is_leased &&
         peer_lease(g, peer)->conn_sets == NULL &&
         forward->settled_seq >= conflict_highest_seq(g, peer))
-        lease_end(g, peer_lease(g, peer), DELETE_DEREGISTERED);
+        lease_close(g, peer_lease(g, peer), forward->command.change.reason);
     forward_forget_number(g, forward);
     forward->is_settling = true;
     TAILQ_INSERT_TAIL(&g->forwards->settling, forward, queued);

@@ -10,6 +10,7 @@
 #include "gossip/lease/batch.h"
 #include "gossip/lease/conn_set.h"
 #include "gossip/lease/holder.h"
+#include "gossip/lease/machine.h"
 #include "gossip/membership/health.h"
 #include "gossip/membership/members.h"
 #include "gossip/records/conflict.h"
@@ -49,6 +50,7 @@ void lease_free(struct gossip *g)
         blob_release(g->leases->waiting[i].reply.record);
     timer_cancel(&g->timers, &g->leases->batch_timer);
     timer_cancel(&g->timers, &g->leases->due_timer);
+    timer_cancel(&g->timers, &g->leases->machine_timer);
     for (size_t i = 0; i < g->leases->due_count; i++)
         blob_release(g->leases->due[i]);
     mem_free(g->leases->due);
@@ -141,13 +143,14 @@ struct peer *lease_issue(struct gossip *g, const struct record *record, uint64_t
                          int64_t heartbeat_ms)
 {
     struct issue issue = {.record = *record, .runs_ms = runs_ms, .heartbeat_ms = heartbeat_ms};
-    uint8_t adopted[STATEMENT_MAX_BYTES], merged[STATEMENT_MAX_BYTES];
+    uint8_t adopted[STATEMENT_MAX_BYTES], merged[STATEMENT_MAX_BYTES], marked[STATEMENT_MAX_BYTES];
     struct reports reports = reports_of_record(record);
     if (record->home != g->tag)
         health_data_adopt(&issue.record, g->tag, NULL, adopted);
     struct record unmerged = issue.record;
     (void)conflict_merge_reports(g, registry_peer(g, record->peer.peer_id), &reports);
     (void)health_data_put_reports(&issue.record, &reports, g->now.wall_ms, 0, merged);
+    (void)machine_apply(g, &issue.record, g->now.wall_ms, marked);
     lease_sign(g, &(struct issue *){&issue}, 1);
     if (issue.statement == NULL) { /* losing a report is better than losing the peer */
         issue.record = unmerged;
@@ -275,6 +278,14 @@ void lease_end(struct gossip *g, struct lease *lease, enum delete_reason reason)
     lease_delete(g, lease->peer, &deletion);
 }
 
+void lease_close(struct gossip *g, struct lease *lease, struct span exit)
+{
+    struct deletion deletion =
+        conflict_lease_end(g, log_entry_of(g, g->registry->own, lease->peer), DELETE_DEREGISTERED);
+    deletion.exit = exit;
+    lease_delete(g, lease->peer, &deletion);
+}
+
 void lease_deregister(struct gossip *g, struct peer *peer, const struct command *command,
                       struct gossip_reply *reply)
 {
@@ -288,7 +299,7 @@ void lease_deregister(struct gossip *g, struct peer *peer, const struct command 
         return;
     uint64_t seq =
         command->seq != 0 ? command->seq : conflict_write_seq(g, conflict_known_seq(g, peer));
-    struct deletion deletion = conflict_deregistration(g, peer, seq);
+    struct deletion deletion = conflict_deregistration(g, peer, seq, command->change.reason);
     lease_delete(g, peer, &deletion);
 }
 
@@ -303,7 +314,7 @@ void lease_farewell(struct gossip *g, struct peer *peer, const struct command *c
     if (reply->result != RESULT_OK)
         return;
     if (conn_set_leave(g, lease, command->origin, command->conn_set))
-        lease_end(g, lease, DELETE_DEREGISTERED);
+        lease_close(g, lease, command->change.reason);
     else
         reply->expires_in_ms = peer_expires_in_ms(g, peer);
 }

@@ -94,7 +94,9 @@ struct leases {
     /* An operation on each peer whose deletion may have to be written again (resolve.c). Owned. */
     struct blob **due;
     size_t due_count, due_capacity;
-    struct timer due_timer; /* TIMER_DELETIONS */
+    struct timer due_timer;     /* TIMER_DELETIONS */
+    struct timer machine_timer; /* TIMER_MACHINE */
+    size_t machine_next;        /* number of leases that its pass has yet to visit */
 };
 
 void lease_init(struct gossip *);
@@ -143,5 +145,7 @@ void lease_operation_made(struct gossip *);
 void lease_report_standby(struct gossip *, const struct lease *);
 /* Ends our lease, but no other node's. */
 void lease_end(struct gossip *, struct lease *, enum delete_reason);
+/* Ends the lease of a peer whose last connection has closed, with this exit (loss.h). */
+void lease_close(struct gossip *, struct lease *, struct span exit);
 /* Signs the deletion and appends it to our log. Ends the peer's lease if it has one here. */
 void lease_delete(struct gossip *, struct peer *, struct deletion *);

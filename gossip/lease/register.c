@@ -12,6 +12,7 @@
 #include "gossip/lease/copies.h"
 #include "gossip/lease/holder.h"
 #include "gossip/lease/lease.h"
+#include "gossip/lease/machine.h"
 #include "gossip/lease/permit.h"
 #include "gossip/lease/repeat.h"
 #include "gossip/records/conflict.h"
@@ -103,29 +104,34 @@ struct entrant {
     struct gossip_reply reply;
     struct issue issue;
     /* Memory for the health data and its stamps, to which issue.record points. */
-    uint8_t tail[STATEMENT_MAX_BYTES];
+    uint8_t tail[STATEMENT_MAX_BYTES], machine_tail[STATEMENT_MAX_BYTES];
     bool is_new;    /* true if a new record must be signed */
     bool is_repeat; /* true if a client has repeated the current record (repeat.h) */
 };
 
-/* Returns the reports that a registration keeps. A peer that has ended starts afresh, and so does a
- * static service that replaces a client's peer. */
+/* Returns the reports that a registration keeps. A peer that has ended keeps only the operator's
+ * decisions (rule 5), and a static service that replaces a client's peer keeps nothing. */
 static struct reports reports_inherited(const struct gossip *g, const struct peer *peer,
                                         bool is_same_peer)
 {
     struct reports reports = conflict_reports(g, peer);
-    if (is_same_peer)
+    if (is_same_peer || peer == NULL)
         return reports;
-    for (size_t i = 0; i < REPORT_FIELDS; i++)
+    bool keeps_decisions = peer_winner(g, peer)->is_delete &&
+                           (!conflict_is_deregistered(g, peer) || conflict_exit(g, peer).len > 0);
+    for (size_t i = 0; i < (keeps_decisions ? REPORT_MAINTENANCE : REPORT_FIELDS); i++)
         reports.stamps[i] += reports.stamps[i] != 0;
-    reports.values = (struct health_report){0};
+    if (!keeps_decisions)
+        reports.values = (struct health_report){0};
+    reports.values.state = HEALTH_UNKNOWN;
+    reports.values.is_kept = false;
     return reports;
 }
 
 /* Writes the new record's health data. A client's registration replaces the reported state, and may
  * begin maintenance or a kept report, but never ends them. They outlast a restart of the service,
  * which is often the reason for them. */
-static void entrant_put_health(const struct gossip *g, const struct peer *peer,
+static void entrant_put_health(struct gossip *g, const struct peer *peer,
                                const struct record *known, struct entrant *entrant)
 {
     uint8_t data[OBSERVED_MAX_BYTES + OBSERVED_HEADER_BYTES];
@@ -155,8 +161,9 @@ static void entrant_put_health(const struct gossip *g, const struct peer *peer,
         (void)reports_merge(&reports, &change);
     (void)conflict_merge_reports(g, NULL, &reports);
     uint64_t since_ms = requested.since_ms != 0 ? requested.since_ms : previous.since_ms;
-    (void)health_data_put_reports(record, &reports, since_ms != 0 ? since_ms : g->now.wall_ms,
-                                  RECORD_SLACK_BYTES, entrant->tail);
+    since_ms = since_ms != 0 ? since_ms : g->now.wall_ms;
+    (void)health_data_put_reports(record, &reports, since_ms, RECORD_SLACK_BYTES, entrant->tail);
+    (void)machine_apply(g, record, since_ms, entrant->machine_tail);
 }
 
 /* Keeps the record `known` instead of the fallback. A hidden orphan is adopted, as by a heartbeat.

@@ -6,6 +6,7 @@
 #include "gossip/core/core.h"
 #include "gossip/lease/conn_set.h"
 #include "gossip/lease/lease.h"
+#include "gossip/lease/machine.h"
 #include "gossip/lease/reissue.h"
 #include "gossip/membership/members.h"
 #include "gossip/records/conflict.h"
@@ -15,8 +16,9 @@
 /* All nodes may find the same deletion due. Each waits for a random time of up to this per member,
  * so that about one of them writes it. */
 #define DELETION_DELAY_MS 25
-/* Each deletion costs a signature, so write only a few between two packets. */
-#define DELETIONS_A_TICK 32
+/* Each operation costs a signature, so write only a few between two packets. */
+#define DELETIONS_A_TICK      32
+#define MACHINE_LEASES_A_TICK 32
 
 /* --- Leases --- */
 
@@ -66,7 +68,7 @@ static void lease_resolve(struct gossip *g, struct lease *lease, bool may_end)
     if (own == NULL) /* the epoch was raised, and the lease has yet to be signed again */
         return;
     if (timer_is_set(&lease->moved) && conflict_standby_has_ended(g, own)) {
-        lease_end(g, lease, DELETE_DEREGISTERED);
+        lease_close(g, lease, conflict_exit(g, lease->peer));
         return;
     }
     if (is_winning(g, lease)) {
@@ -105,6 +107,32 @@ static void lease_resolve(struct gossip *g, struct lease *lease, bool may_end)
 void resolve_on_lease_timer(struct gossip *g, struct lease *lease)
 {
     lease_resolve(g, lease, true);
+}
+
+/* --- Machines in maintenance --- */
+
+void resolve_on_machine(struct gossip *g)
+{
+    g->leases->machine_next = g->leases->count;
+    timer_set(&g->timers, &g->leases->machine_timer, TIMER_MACHINE, g->now.mono_ms);
+}
+
+/* The pass runs backwards, because the last lease takes the place of one that ends. */
+void resolve_on_machine_timer(struct gossip *g)
+{
+    struct leases *leases = g->leases;
+    uint8_t tail[STATEMENT_MAX_BYTES];
+    struct record record;
+    for (int i = 0; i < MACHINE_LEASES_A_TICK && leases->machine_next > 0; i++) {
+        if (--leases->machine_next >= leases->count || g->is_leaving)
+            continue;
+        struct lease *lease = leases->all[leases->machine_next];
+        statement_record_of(lease_record(g, lease), &record);
+        if (machine_apply(g, &record, g->now.wall_ms, tail))
+            (void)lease_update(g, lease, &record);
+    }
+    if (leases->machine_next > 0)
+        timer_set(&g->timers, &leases->machine_timer, TIMER_MACHINE, g->now.mono_ms + 1);
 }
 
 /* --- Deletions --- */

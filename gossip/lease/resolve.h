@@ -12,3 +12,6 @@ void resolve_on_conflict(struct gossip *, struct blob *operation);
 void resolve_on_lease_timer(struct gossip *, struct lease *);
 /* Handles TIMER_DELETIONS. */
 void resolve_on_deletions_timer(struct gossip *);
+/* Call this when a machine's maintenance may have changed. Updates the leases a few at a time. */
+void resolve_on_machine(struct gossip *);
+void resolve_on_machine_timer(struct gossip *);

@@ -79,6 +79,8 @@ struct life *life_read(struct blob *statement)
         .oldest = alive.oldest > 0 ? alive.oldest : 1,
         .whole_at = alive.whole_at,
         .relay = alive.relay,
+        .is_in_maintenance = alive.is_in_maintenance,
+        .maintenance_reason = alive.maintenance_reason,
         .name = alive.name,
         .zone = alive.zone,
         .marks = marks_of(&alive),

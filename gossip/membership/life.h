@@ -43,6 +43,8 @@ struct life {
     uint64_t relay;    /* an enum relay_mode, or a higher number from a later version */
     struct span name;
     struct span zone;
+    bool is_in_maintenance;
+    struct span maintenance_reason;
     struct marks marks;
     /* This incarnation's share of the member table's digest: one value each for ALIVE, DEAD and
      * LEFT. */

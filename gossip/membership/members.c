@@ -202,6 +202,7 @@ static void member_count(struct members *members, const struct member *member, i
     size_t *count = member->is_dismissed ? &members->dismissed : &members->counts[member->state];
     assert(by > 0 || *count > 0);
     *count += (size_t)by;
+    members->maintenance_count += member->life->is_in_maintenance ? (size_t)by : 0;
     members->digest += (uint64_t)by * member_digest(member);
 }
 
@@ -335,6 +336,8 @@ struct member *members_insert_dismissed(struct gossip *g, struct life *life)
 struct member *members_insert(struct gossip *g, struct life *life)
 {
     struct member *member = member_add(g, life, false);
+    if (life->is_in_maintenance || g->members->lacks_machine)
+        notice_leave(g, (struct notice){.kind = NOTICE_MACHINE});
     member_seek_namesakes(g->members, member);
     member_report(g, member);
     return member;
@@ -349,10 +352,12 @@ bool member_renew(struct gossip *g, struct member *member, struct life *life)
     assert(is_new_life || life->incarnation > old->incarnation);
     member_acquit(g, member);
     member->is_replaced = false;
-    g->members->digest -= member_digest(member);
+    member_count(g->members, member, -1);
     member->life = life;
     g->members->marks[members_index(g->members, life->tag)] = life->marks;
-    g->members->digest += member_digest(member);
+    member_count(g->members, member, 1);
+    if (old->is_in_maintenance || life->is_in_maintenance)
+        notice_leave(g, (struct notice){.kind = NOTICE_MACHINE});
     members_on_life(g, life);
     if (is_renamed)
         member_seek_namesakes(g->members, member);

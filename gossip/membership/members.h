@@ -107,6 +107,8 @@ struct members {
     /* Version at which our log contained all leases from before our last restart. */
     uint64_t own_whole_at;
     enum disk_state own_disk; /* the state that our last ALIVE announced */
+    size_t maintenance_count; /* members whose machines are in maintenance */
+    bool lacks_machine;       /* one of our records has named an unknown member as such a machine */
     /* When we last refuted an ALIVE that another process signed with our key in our own epoch. */
     uint64_t refuted_ms;
     struct forgotten forgotten;

@@ -4,12 +4,24 @@
 
 #include <assert.h>
 
+#include "base/utf8.h"
 #include "gossip/core/core.h"
 #include "gossip/core/signing.h"
 #include "gossip/membership/damping.h"
 #include "gossip/membership/join.h"
 #include "gossip/membership/members.h"
 #include "gossip/membership/outbox.h"
+
+/* A JOIN_REPLY must hold two ALIVEs, so the reason gets only the room that other texts leave. */
+static struct span announced_reason(const struct gossip_config *config)
+{
+    struct span reason = span_of_text(config->maintenance.reason);
+    size_t used = strlen(config->name) + strlen(config->zone) + strlen(config->http_url);
+    while (used + reason.len > NODE_NAME_MAX_BYTES + NODE_ZONE_MAX_BYTES + NODE_URL_MAX_BYTES ||
+           !utf8_is_valid(reason))
+        reason.len--;
+    return reason;
+}
 
 static struct life *own_sign(struct gossip *g, uint64_t incarnation, uint64_t oldest)
 {
@@ -30,6 +42,8 @@ static struct life *own_sign(struct gossip *g, uint64_t incarnation, uint64_t ol
         .is_open = g->config.is_open,
         .disabled = g->config.disabled,
         .forget_after_s = g->config.forget_after_s,
+        .is_in_maintenance = g->config.maintenance.is_on,
+        .maintenance_reason = announced_reason(&g->config),
     };
     for (size_t i = 0; i < alive.address_count; i++)
         alive.addresses[i] = g->config.addresses[i];
@@ -89,6 +103,19 @@ void own_say_disk(struct gossip *g, enum disk_state state)
         return;
     g->members->own_disk = state;
     own_renew(g, life->incarnation + 1, life->oldest);
+}
+
+void own_say_maintenance(struct gossip *g, const struct machine_maintenance *maintenance)
+{
+    const struct life *life = g->members->self->life;
+    struct machine_maintenance *known = &g->config.maintenance;
+    bool is_same = known->is_on == maintenance->is_on &&
+                   span_equal(span_of_text(known->reason), span_of_text(maintenance->reason));
+    for (size_t i = 0; i < MACHINE_ADDRESSES_MAX; i++)
+        is_same = is_same && addr_equal(&known->addresses[i], &maintenance->addresses[i]);
+    *known = *maintenance;
+    if (!is_same && !g->is_leaving && !g->is_stopped)
+        own_renew(g, life->incarnation + 1, life->oldest);
 }
 
 void own_say_addresses(struct gossip *g, const struct addr *addrs, size_t count)

@@ -53,7 +53,8 @@ static bool is_vouched(const struct gossip *g, const struct entry *entry)
     return entry_log(g, entry)->home_state.is == HOME_PRESENT;
 }
 
-/* A deregistration ends all fields at its stamp. The end of a lease only passes them on. */
+/* A deregistration ends all fields at its stamp, but one with an exit spares the decisions. The end
+ * of a lease only passes them on. */
 static struct reports entry_reports(const struct entry *entry)
 {
     struct record record;
@@ -64,9 +65,10 @@ static struct reports entry_reports(const struct entry *entry)
     }
     if (!statement_read_deletion(blob_span(entry->blob), &deletion))
         return (struct reports){0};
-    uint64_t stamp = seq_stamp(deletion.seq);
+    uint64_t stamp = seq_stamp(deletion.seq), decided = deletion.exit.len > 0 ? 0 : stamp;
     if (deletion.reason == DELETE_DEREGISTERED && deletion.seq >= make_seq(stamp, TURN_FIRST))
-        (void)reports_merge(&deletion.reports, &(struct reports){.stamps = {stamp, stamp, stamp}});
+        (void)reports_merge(&deletion.reports,
+                            &(struct reports){.stamps = {stamp, stamp, decided, decided}});
     return deletion.reports;
 }
 
@@ -201,6 +203,41 @@ bool conflict_has_newer_reports(const struct gossip *g, const struct peer *peer,
     return conflict_merge_reports(g, peer, &reports);
 }
 
+struct span conflict_exit(const struct gossip *g, const struct peer *peer)
+{
+    struct deletion latest = {0}, other;
+    const struct entry *entry;
+    PEER_FOREACH(entry, g, peer)
+        if (statement_read_deletion(blob_span(entry->blob), &other) &&
+            other.reason == DELETE_DEREGISTERED &&
+            (other.seq > latest.seq || (other.seq == latest.seq && other.exit.len > 0)))
+            latest = other;
+    return latest.exit;
+}
+
+const struct entry *conflict_sum_deletions(const struct gossip *g, const struct peer *peer,
+                                           struct deletion *out)
+{
+    const struct entry *highest = NULL, *entry;
+    struct deletion other;
+    PEER_FOREACH(entry, g, peer)
+        if (statement_read_deletion(blob_span(entry->blob), &other) &&
+            other.reason != DELETE_MOVED && (highest == NULL || entry_wins(g, entry, highest))) {
+            highest = entry;
+            *out = other;
+        }
+    if (highest == NULL || !conflict_stamps_reports(g))
+        return highest;
+    struct reports newest = entry_reports(highest);
+    PEER_FOREACH(entry, g, peer) {
+        struct reports reports =
+            entry != highest && entry->is_delete ? entry_reports(entry) : (struct reports){0};
+        if (reports_merge(&newest, &reports))
+            out->reports = newest;
+    }
+    return highest;
+}
+
 /* --- New operations --- */
 
 uint64_t conflict_highest_seq(const struct gossip *g, const struct peer *peer)
@@ -300,11 +337,14 @@ static struct deletion deletion_over(const struct gossip *g, const struct entry 
 }
 
 struct deletion conflict_deregistration(const struct gossip *g, const struct peer *peer,
-                                        uint64_t seq)
+                                        uint64_t seq, struct span exit)
 {
     const struct entry *winner = peer_winner(g, peer);
     struct deletion deletion = deletion_over(g, winner, seq, DELETE_DEREGISTERED);
     struct record record;
+    deletion.exit = exit;
+    if (exit.len > 0)
+        deletion.reports = reports_to_pass_on(conflict_reports(g, peer));
     if (entry_log(g, winner) != g->registry->own) /* the home node did not respond */
         deletion.ttl_s = PEER_TTL_MAX_S;
     /* A node that is down may have saved the check, and will run it again however late it is. */
@@ -333,6 +373,7 @@ struct deletion conflict_lease_end(const struct gossip *g, const struct entry *o
 bool conflict_expiry_of(const struct gossip *g, const struct blob *record, struct deletion *out)
 {
     struct statement_order order = statement_order_of(blob_span(record));
+    struct record dropped;
     *out = (struct deletion){.home = g->tag,
                              .epoch = g->epoch,
                              .peer_id = order.peer_id,
@@ -340,6 +381,8 @@ bool conflict_expiry_of(const struct gossip *g, const struct blob *record, struc
                              .reason = DELETE_EXPIRED,
                              .is_signed = order.is_signed,
                              .peer_version = order.peer_version};
+    if (statement_read_record(blob_span(record), &dropped))
+        out->reports = reports_to_pass_on(reports_of_record(&dropped));
     return is_stamped(order.seq) && out->seq < order.seq;
 }
 
@@ -372,6 +415,23 @@ static bool is_replicated(const struct gossip *g, const struct entry *deletion,
     return log != &g->registry->kept && (!log_is_over(log) || !is_vouched(g, record));
 }
 
+/* Returns true if only a deletion outside the logs has an operator's newest decision. The node
+ * where the peer has registered again may have been down when it was made. */
+static bool has_unsent_decision(const struct gossip *g, const struct peer *peer)
+{
+    const struct entry *kept = log_entry_of(g, &g->registry->kept, peer), *entry;
+    if (kept == NULL || peer->is_leased || !peer_is_visible(g, peer) ||
+        !conflict_stamps_reports(g) || (is_deregistration(kept) && conflict_exit(g, peer).len == 0))
+        return false;
+    struct reports unsent = entry_reports(kept), sent = {0};
+    PEER_FOREACH(entry, g, peer) {
+        struct reports other = entry == kept ? sent : entry_reports(entry);
+        (void)reports_merge(&sent, &other);
+    }
+    return unsent.stamps[REPORT_MAINTENANCE] > sent.stamps[REPORT_MAINTENANCE] ||
+           unsent.stamps[REPORT_WEIGHT] > sent.stamps[REPORT_WEIGHT];
+}
+
 bool conflict_deletion_is_due(const struct gossip *g, const struct peer *peer, struct deletion *out)
 {
     const struct entry *record = NULL, *cause = NULL, *entry;
@@ -391,11 +451,14 @@ bool conflict_deletion_is_due(const struct gossip *g, const struct peer *peer, s
             cause = entry;
     }
     if (cause == NULL)
-        return false;
+        return has_unsent_decision(g, peer) && conflict_sum_deletions(g, peer, out) != NULL;
     uint64_t seq = entry_order(cause).seq, above = conflict_adoption_seq(entry_order(record).seq);
     *out = deletion_over(g, cause, seq > above ? seq : above,
                          is_deregistration(cause) ? DELETE_DEREGISTERED : DELETE_EXPIRED);
     out->peer_version = conflict_highest_peer_version(g, peer);
+    out->reports = reports_to_pass_on(conflict_reports(g, peer));
+    if (is_deregistration(cause))
+        out->exit = conflict_exit(g, peer);
     return true;
 }
 

@@ -19,8 +19,10 @@
  *     when the peer's last connection closes.
  *  5. A report or a change of maintenance keeps the seq, and has a stamp of its own (reports.h).
  *     Each lease takes the newest ones from all operations on its peer, even those that have lost.
+ *     Maintenance and the weight also pass to the next registration, unless a client has
+ *     deregistered the peer without an exit (loss.h).
  *  6. A deletion outlives its log (deletes.h). If it overrides a record that other nodes may still
- *     list, any node writes it again.
+ *     list, or has a decision that the record lacks, any node writes it again.
  *  7. Adoption pauses a health check. The node that was running it takes the peer back with the
  *     winner's content and the next turn, unless the peer has been registered again. If the winner
  *     runs the check anyway, that node stands by, until a trial succeeds (health/check.h).
@@ -67,6 +69,13 @@ bool conflict_merge_reports(const struct gossip *, const struct peer *, struct r
 struct reports conflict_reports(const struct gossip *, const struct peer *);
 bool conflict_has_newer_reports(const struct gossip *, const struct peer *, const struct record *);
 
+/* Returns the exit of the latest deregistration, or an empty span. */
+struct span conflict_exit(const struct gossip *, const struct peer *);
+/* Sums up all deletions of the peer in the highest, with the newest reports of any. Returns that
+ * one's entry, or NULL if the peer has only moved. */
+const struct entry *conflict_sum_deletions(const struct gossip *, const struct peer *,
+                                           struct deletion *out);
+
 /* --- New operations --- */
 
 /* Returns the highest seq of the peer in any log, or 0 if `peer` is NULL. */
@@ -87,7 +96,8 @@ uint64_t conflict_adoption_seq(uint64_t seq);
 uint64_t conflict_standby_seq(uint64_t seq);
 
 /* These functions describe a deletion, except for its position in our log. */
-struct deletion conflict_deregistration(const struct gossip *, const struct peer *, uint64_t seq);
+struct deletion conflict_deregistration(const struct gossip *, const struct peer *, uint64_t seq,
+                                        struct span exit);
 struct deletion conflict_lease_end(const struct gossip *, const struct entry *own_record,
                                    enum delete_reason);
 /* Describes the expiry that a dropped record leaves, for deletes_keep. Returns false if none would

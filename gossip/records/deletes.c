@@ -27,9 +27,15 @@ void deletes_keep(struct gossip *g, struct deletion deletion, uint64_t keep_ms)
     struct log *kept = &g->registry->kept;
     const struct peer *peer = registry_peer(g, deletion.peer_id);
     const struct entry *known = peer == NULL ? NULL : log_entry_of(g, kept, peer);
-    if (known != NULL && entry_order(known).seq > deletion.seq &&
-        entry_order(known).peer_version >= deletion.peer_version)
-        return;
+    struct deletion other;
+    if (known != NULL && statement_read_deletion(blob_span(known->blob), &other)) {
+        if (other.seq <= deletion.seq || other.peer_version < deletion.peer_version)
+            (void)reports_merge(&deletion.reports, &other.reports);
+        else if (reports_merge(&other.reports, &deletion.reports))
+            deletion = other;
+        else
+            return;
+    }
     uint64_t keep_s = keep_ms / 1000 + PEER_TTL_MIN_S;
     deletion.ttl_s = keep_s < PEER_TTL_MAX_S ? (uint32_t)keep_s : PEER_TTL_MAX_S;
     deletion.version = ++kept->applied;
@@ -60,6 +66,8 @@ void deletes_drop_record(struct gossip *g, struct entry *record, enum peer_down_
                    conflict_expiry_of(g, record->blob, &expiry);
     if (is_kept)
         deletes_keep(g, expiry, registry_keep_ms(g, entry_order(record).ttl_s));
+    if (is_kept && reports_have_decision(&expiry.reports))
+        registry_save_deletions(g, peer);
     registry_entry_drop(g, record, reason);
     if (is_kept)
         registry_check_deletion(g, peer);
@@ -81,6 +89,19 @@ static bool hides_stale_record(const struct gossip *g, const struct entry *delet
     PEER_FOREACH(entry, g, entry_peer(g, delete))
         if (!entry->is_delete && !is_up_to_date(g, entry_log(g, entry)) &&
             entry_wins(g, delete, entry))
+            return true;
+    return false;
+}
+
+/* Returns true if an older delete that lasts longer has a decision, which may have been ended
+ * since. */
+static bool hides_old_decision(const struct gossip *g, const struct entry *delete)
+{
+    const struct entry *entry;
+    struct deletion older;
+    PEER_FOREACH(entry, g, entry_peer(g, delete))
+        if (statement_read_deletion(blob_span(entry->blob), &older) && left_ms(g, entry) > 0 &&
+            reports_have_decision(&older.reports) && entry_wins(g, delete, entry))
             return true;
     return false;
 }
@@ -122,7 +143,8 @@ static bool may_forget(const struct gossip *g, const struct log *log, const stru
         return false;
     if (is_in_digest(g, log, entry))
         return false;
-    return left_ms(g, entry) == 0 ? !hides_stale_record(g, entry) : is_redundant(g, entry);
+    return left_ms(g, entry) == 0 ? !hides_stale_record(g, entry) && !hides_old_decision(g, entry)
+                                  : is_redundant(g, entry);
 }
 
 /* Forgets old deletes in up to *budget slots of the log, starting where the previous call stopped.

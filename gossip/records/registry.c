@@ -12,6 +12,7 @@
 #include "gossip/records/conflict.h"
 #include "gossip/records/entries.h"
 #include "gossip/records/log_state.h"
+#include "gossip/records/loss.h"
 #include "gossip/records/root.h"
 #include "gossip/records/view_digest.h"
 
@@ -134,6 +135,10 @@ static void entry_report(struct gossip *g, enum gossip_event_kind kind, const st
                                           .version = entry_version(entry),
                                           .digest = {digest[0], digest[1]},
                                           .reason = reason}};
+    if (reason == PEER_DOWN_DEREGISTERED) {
+        struct span exit = conflict_exit(g, registry_peer(g, entry_peer_id(entry)));
+        event.peer.failure = loss_is_failure(exit) ? blob_new(exit) : NULL;
+    }
     if (kind != GOSSIP_EVENT_PEER_DOWN && log == g->registry->own)
         event.peer.expires_in_ms =
             runs_ms > 0 ? runs_ms : peer_expires_in_ms(g, entry_peer(g, entry));
@@ -352,11 +357,30 @@ uint64_t registry_keep_ms(const struct gossip *g, uint32_t ttl_s)
     return ttl_ms > g->config.delete_keep_min_ms ? ttl_ms : g->config.delete_keep_min_ms;
 }
 
-static void deletion_report(struct gossip *g, const struct entry *entry)
+void registry_save_deletions(struct gossip *g, const struct peer *peer)
 {
+    struct deletion sum;
+    const struct entry *entry = conflict_sum_deletions(g, peer, &sum);
+    if (entry == NULL)
+        return;
     uint64_t keep_ms = entry->until_ms > g->now.mono_ms ? entry->until_ms - g->now.mono_ms : 0;
-    event_push(g, (struct gossip_event){.kind = GOSSIP_EVENT_DELETION,
-                                        .kept = {blob_retain(entry->blob), keep_ms}});
+    if (entry_log(g, entry) == &g->registry->kept) /* or a restart would sign it as ours */
+        sum.home = g->registry->kept.home;
+    struct blob *statement =
+        reports_highest_stamp(&sum.reports) == 0 && sum.home != g->registry->kept.home
+            ? blob_retain(entry->blob)
+            : statement_of_deletion(&sum, NULL, NULL);
+    event_push(g,
+               (struct gossip_event){.kind = GOSSIP_EVENT_DELETION, .kept = {statement, keep_ms}});
+}
+
+/* Returns the reports that the entry passes on, or zeros if it is not a deletion. */
+static struct reports passed_reports(const struct entry *entry)
+{
+    struct deletion deletion = {0};
+    if (entry->is_delete)
+        (void)statement_read_deletion(blob_span(entry->blob), &deletion);
+    return deletion.reports;
 }
 
 void registry_drop_outdated(struct gossip *g, struct span peer_id, uint64_t seq)
@@ -373,6 +397,9 @@ static void drop_kept_copy(struct gossip *g, const struct peer *peer, struct ent
     struct entry *kept = log_entry_of(g, &g->registry->kept, peer);
     if (kept == NULL || kept == delete || entry_order(kept).seq != entry_order(delete).seq ||
         entry_order(kept).peer_version != entry_order(delete).peer_version)
+        return;
+    struct reports reports = passed_reports(delete), saved = passed_reports(kept);
+    if (reports_merge(&reports, &saved))
         return;
     if (kept->until_ms > delete->until_ms)
         delete->until_ms = kept->until_ms;
@@ -397,9 +424,11 @@ struct peer *registry_entry_set(struct gossip *g, struct log *log, struct blob *
     peer_reelect(g, peer, before, entry_down_reason(entry), runs_ms);
     /* A deletion can also begin to win when the record above it is replaced. */
     const struct entry *winner = peer_winner(g, peer);
-    if (winner != before && winner->is_delete && entry_log(g, winner) != &g->registry->kept &&
-        entry_down_reason(winner) != PEER_DOWN_MOVED)
-        deletion_report(g, winner);
+    struct reports passed = passed_reports(entry);
+    if ((winner != before && winner->is_delete && entry_log(g, winner) != &g->registry->kept &&
+         entry_down_reason(winner) != PEER_DOWN_MOVED) ||
+        (reports_highest_stamp(&passed) != 0 && log != &g->registry->kept))
+        registry_save_deletions(g, peer);
     if (old != NULL)
         entry_free(g, replaced);
     bool is_winner = winner == entry;

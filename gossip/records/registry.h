@@ -80,3 +80,6 @@ void registry_forget_later(struct gossip *);
 void registry_entry_hide(struct gossip *, struct entry *, bool is_hidden);
 /* Queues a NOTICE_PEER. */
 void registry_notice_peer(struct gossip *, const struct entry *record, bool is_new);
+/* Has the host program save the peer's deletions. It keeps one for each peer, which therefore gets
+ * the reports of those that have lost. */
+void registry_save_deletions(struct gossip *, const struct peer *);

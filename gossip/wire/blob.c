@@ -25,7 +25,7 @@ struct life *_Atomic *blob_life(struct blob *blob)
 
 struct blob *blob_new(struct span bytes)
 {
-    assert(bytes.len > SIGN_BYTES && bytes.len <= UINT16_MAX);
+    assert(bytes.len <= UINT16_MAX);
     bool has_life = statement_kind_of(bytes) == STATEMENT_ALIVE;
     struct blob *blob = has_life ? mem_alloc(life_at(bytes.len) + sizeof(struct life * _Atomic))
                                  : mem_resize(NULL, offsetof(struct blob, bytes) + bytes.len);

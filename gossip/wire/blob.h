@@ -15,7 +15,8 @@
 struct life;
 
 /* The bytes are a signature and the body that it covers (statement.h). The reference count is
- * atomic because the daemon's HTTP threads also hold references. */
+ * atomic because the daemon's HTTP threads also hold references. A short text that is shared in the
+ * same way, such as why a peer has failed, is a blob too. */
 struct blob {
     atomic_uint references;
     uint16_t len;

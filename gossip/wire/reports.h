@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* reports.h - a peer's reported health and maintenance, and the stamps that order their changes
+/* reports.h - a peer's reported health, maintenance and weight, and the stamps that order them
  *
  * A service and its operator write independently, so each field has a stamp of its own, and the
  * newest change of each field wins. A record has the values in its health data, where all releases
@@ -32,7 +32,13 @@ struct health_report {
     bool is_kept;            /* the state is HEALTH_UNHEALTHY, and outlasts new registrations */
     bool is_in_maintenance;
     struct span reason;
+    /* An operator's weight, or 0. A record has these two outside its health data. */
+    uint16_t weight;
+    struct span weight_reason;
 };
+
+/* In a change, gives the peer the weight of its registration again. */
+#define WEIGHT_REGISTERED (PEER_WEIGHT_MAX + 1)
 
 enum maintenance_change { MAINTENANCE_UNCHANGED = 0, MAINTENANCE_ON, MAINTENANCE_OFF };
 
@@ -42,9 +48,11 @@ struct health_change {
     enum maintenance_change maintenance;
     bool is_kept; /* HEALTH_UNHEALTHY lasts until a report of HEALTH_HEALTHY */
     struct span reason;
+    uint16_t weight; /* 0 leaves it unchanged */
 };
 
-enum report_field { REPORT_STATE, REPORT_KEPT, REPORT_MAINTENANCE, REPORT_FIELDS };
+/* Maintenance and the weight are an operator's decisions, which outlast the peer's lease. */
+enum report_field { REPORT_STATE, REPORT_KEPT, REPORT_MAINTENANCE, REPORT_WEIGHT, REPORT_FIELDS };
 
 struct reports {
     struct health_report values;
@@ -58,19 +66,21 @@ void health_change_apply(const struct health_change *, struct health_report *);
 
 /* Returns what a change with this stamp writes. */
 struct reports reports_of_change(const struct health_change *, uint64_t stamp);
+/* Leaves out the maintenance of the peer's machine, which is not a write (machine.h). */
 struct reports reports_of_record(const struct record *);
 /* Takes each field that is newer in `from`. Returns true if there was one. */
 bool reports_merge(struct reports *, const struct reports *from);
 uint64_t reports_highest_stamp(const struct reports *);
+bool reports_have_decision(const struct reports *);
 
-/* Returns true if the record's health data would stay the same with these values. */
+/* Returns true if the record would stay the same with these values. */
 bool reports_match(const struct record *, const struct health_report *);
 /* Writes the values and stamps into the record, which then points into `room`. `since_ms` dates its
  * health if the values change. Returns false if the record needs no element for the stamps. */
 bool reports_put(struct record *, const struct reports *, uint64_t since_ms,
                  uint8_t room[STATEMENT_MAX_BYTES]);
 
-/* In a deletion: [state stamp, kept stamp, maintenance stamp, state, maintenance, reason]. */
+/* In a deletion: [stamp..., state, maintenance, reason, weight, weight_reason]. */
 void reports_write(struct wire_writer *, const struct reports *);
 /* Returns zeros if the next element is anything else. */
 struct reports reports_read(struct cursor);

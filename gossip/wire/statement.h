@@ -102,6 +102,8 @@ struct alive {
     bool is_open;            /* see gossip_config.is_open; always false before protocol version 6 */
     uint16_t disabled;       /* see gossip_config.disabled; 0 before release 1.5.0 */
     uint32_t forget_after_s; /* see gossip_config.forget_after_s; 0 before protocol version 7 */
+    bool is_in_maintenance;  /* the node's whole machine is (machine.h) */
+    struct span maintenance_reason;
 };
 
 /* A statement that a node is leaving the cluster. Encoded as [2, tag, epoch, incarnation]. */
@@ -157,6 +159,9 @@ struct peer_description {
      * signature omits it, because releases before 1.5 could not verify the record otherwise. */
     uint16_t weight;
     struct placement placement; /* the peer's signature and peer_description_is_same ignore it */
+    uint16_t registered_weight; /* only if `is_weight_set` */
+    bool is_weight_set;         /* `weight` is an operator's, and not that of the registration */
+    bool is_supervised;         /* its client, such as `aurora run`, announces each planned stop */
     uint32_t ttl_s;
     /* True if the peer's id is a key ("ed25519:" and 64 hex digits). Such a peer signs its own
      * description, and the fields below are set. */
@@ -165,13 +170,21 @@ struct peer_description {
     uint8_t peer_signature[SIGN_BYTES];
 };
 
+/* Returns the weight that the peer has registered with. */
+static inline uint16_t peer_description_weight(const struct peer_description *peer)
+{
+    return peer->is_weight_set ? peer->registered_weight : peer->weight;
+}
+
+enum record_flag { RECORD_WEIGHT_SET = 1, RECORD_SUPERVISED = 2 };
+
 /* Encoded as:
  * [4, home, epoch, version, peer_id, [archetype...], address, port, metadata, ttl_s, seq,
  *  registered_at_ms, token_hash | nil, peer_version | nil, peer_signature | nil,
- *  weight, stamps, seen]
+ *  weight, [weight_reason, flags, registered_weight, machine], stamps, seen]
  *
- * `weight` and `stamps` (reports.h) are left out if they are 0, and `seen` if it is empty
- * (statement_observed). */
+ * `weight`, the array and `stamps` (reports.h) are left out if they are 0, and `seen` if it is
+ * empty (statement_observed). */
 struct record {
     uint64_t home;
     uint64_t epoch;
@@ -181,6 +194,8 @@ struct record {
     uint64_t registered_at_ms; /* according to the home node's wall clock */
     bool has_token;
     uint8_t token_hash[LEASE_TOKEN_HASH_BYTES];
+    struct span weight_reason;
+    uint64_t machine; /* if only its machine is in maintenance, the tag of that machine's node */
     struct span tail; /* encoded elements that a newer protocol version has added */
     uint32_t tail_count;
 };
@@ -194,7 +209,7 @@ enum delete_reason {
 };
 
 /* Encoded as [5, home, epoch, version, peer_id, seq, ttl_s, reason, peer_version | nil,
- * reports]. */
+ * reports, exit]. */
 struct deletion {
     uint64_t home;
     uint64_t epoch;
@@ -205,8 +220,10 @@ struct deletion {
     uint64_t reason;
     bool is_signed; /* true if the deleted record was signed by its peer */
     uint64_t peer_version;
-    /* What the lease that has ended passes on to any others. Left out if it has no stamps. */
+    /* What the lease that has ended passes on to any others. Left out if it and `exit` are empty.
+     */
     struct reports reports;
+    struct span exit; /* how the peer's program has ended (loss.h), or empty */
 };
 
 /* Encoded as:
@@ -264,7 +281,7 @@ enum command_kind { COMMAND_HEARTBEAT = 1, COMMAND_DEREGISTER = 2, COMMAND_REPOR
 
 /* Encoded as:
  * [7, origin, target, request, kind, peer_id, token_hash | nil, target_epoch, keeper, is_farewell,
- *  seq, [action, is_admin, overrides_token, scope, state, maintenance, reason]]
+ *  seq, [action, is_admin, overrides_token, scope, state, maintenance, reason, weight]]
  *
  * A client's command for its peer. If another node is the peer's home, the receiving node signs the
  * command and forwards it there. */
@@ -281,7 +298,8 @@ struct command {
      * lease. Older home nodes treat it as a heartbeat. */
     bool is_farewell;
     struct permit permit;
-    struct health_change change; /* for COMMAND_REPORT */
+    /* For COMMAND_REPORT. A deregistration or a farewell has only a reason: its exit (loss.h). */
+    struct health_change change;
     /* --- Set by the node that forwards the command --- */
     uint64_t origin;
     uint64_t target;

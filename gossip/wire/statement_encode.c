@@ -91,10 +91,10 @@ struct blob *statement_of_alive(const struct alive *alive, const struct key_pair
     const uint64_t last[] = {alive->whole_at, alive->relay,          alive->disk,
                              alive->is_open,  alive->forget_after_s, alive->disabled};
     uint32_t last_count = sizeof last / sizeof last[0];
-    while (last_count > 0 && last[last_count - 1] == 0)
+    while (last_count > 0 && last[last_count - 1] == 0 && !alive->is_in_maintenance)
         last_count--;
     assert(alive->oldest > 0 || last_count == 0);
-    uint32_t count = alive->oldest == 0 ? 9 : 11 + last_count;
+    uint32_t count = alive->oldest == 0 ? 9 : 11 + last_count + alive->is_in_maintenance;
     struct wire_writer *writer = draft_begin(&draft, STATEMENT_ALIVE, count);
     put_key(writer, &alive->id);
     wire_put_uint(writer, alive->epoch);
@@ -110,6 +110,8 @@ struct blob *statement_of_alive(const struct alive *alive, const struct key_pair
     }
     for (uint32_t i = 0; i < last_count; i++)
         wire_put_uint(writer, last[i]);
+    if (alive->is_in_maintenance)
+        wire_put_text(writer, alive->maintenance_reason);
     return draft_sign(&draft, pair, scope);
 }
 
@@ -159,7 +161,11 @@ static void put_peer_version(struct wire_writer *writer, bool is_signed, uint64_
 static void put_record(struct wire_writer *writer, const struct record *record)
 {
     struct placement at = record->peer.placement;
-    wire_put_array(writer, 15U + (record->peer.weight > 0) + (at.origin != 0) + record->tail_count);
+    unsigned flags = (record->peer.is_weight_set ? RECORD_WEIGHT_SET : 0U) |
+                     (record->peer.is_supervised ? RECORD_SUPERVISED : 0U);
+    bool has_management = flags != 0 || record->machine != 0;
+    wire_put_array(writer, 15U + (record->peer.weight > 0) + (at.origin != 0) + has_management +
+                               record->tail_count);
     wire_put_uint(writer, STATEMENT_RECORD);
     wire_put_uint(writer, record->home);
     wire_put_uint(writer, record->epoch);
@@ -184,6 +190,13 @@ static void put_record(struct wire_writer *writer, const struct record *record)
         wire_put_uint(writer,
                       1u << 31 | (uint32_t)(at.origin << 4 | at.is_connected << 3 |
                                             at.is_pinned << 2 | at.is_chosen << 1 | at.is_local));
+    if (has_management) {
+        wire_put_array(writer, 4);
+        wire_put_text(writer, record->weight_reason);
+        wire_put_uint(writer, flags);
+        wire_put_uint(writer, record->peer.registered_weight);
+        wire_put_uint(writer, record->machine);
+    }
     wire_put_encoded(writer, record->tail);
 }
 
@@ -284,8 +297,11 @@ struct blob *statement_of_deletion(const struct deletion *deletion, const struct
                                    const struct sign_scope *scope)
 {
     struct draft draft;
-    bool has_reports = reports_highest_stamp(&deletion->reports) != 0;
-    struct wire_writer *writer = draft_begin(&draft, STATEMENT_DELETION, 9U + has_reports);
+    bool has_exit = deletion->exit.len > 0;
+    bool has_reports = has_exit || reports_highest_stamp(&deletion->reports) != 0 ||
+                       reports_have_decision(&deletion->reports);
+    struct wire_writer *writer =
+        draft_begin(&draft, STATEMENT_DELETION, 9U + has_reports + has_exit);
     wire_put_uint(writer, deletion->home);
     wire_put_uint(writer, deletion->epoch);
     wire_put_uint(writer, deletion->version);
@@ -296,6 +312,8 @@ struct blob *statement_of_deletion(const struct deletion *deletion, const struct
     put_peer_version(writer, deletion->is_signed, deletion->peer_version);
     if (has_reports)
         reports_write(writer, &deletion->reports);
+    if (has_exit)
+        wire_put_text(writer, deletion->exit);
     return draft_sign(&draft, pair, scope);
 }
 
@@ -315,7 +333,7 @@ struct blob *statement_of_head(const struct head *head, const struct key_pair *p
 
 static void put_command_details(struct wire_writer *writer, const struct command *command)
 {
-    wire_put_array(writer, 7);
+    wire_put_array(writer, 7U + (command->change.weight != 0));
     wire_put_uint(writer, command->permit.action);
     wire_put_uint(writer, command->permit.is_admin);
     wire_put_uint(writer, command->permit.overrides_token);
@@ -323,6 +341,8 @@ static void put_command_details(struct wire_writer *writer, const struct command
     wire_put_uint(writer, command->change.is_kept ? HEALTH_KEPT : command->change.state);
     wire_put_uint(writer, command->change.maintenance);
     wire_put_text(writer, command->change.reason);
+    if (command->change.weight != 0)
+        wire_put_uint(writer, command->change.weight);
 }
 
 struct blob *statement_of_command(const struct command *command, const struct key_pair *pair,
@@ -336,6 +356,7 @@ struct blob *statement_of_command(const struct command *command, const struct ke
         count--;
     bool has_details = command->change.state != HEALTH_UNKNOWN ||
                        command->change.maintenance != MAINTENANCE_UNCHANGED ||
+                       command->change.weight != 0 || command->change.reason.len > 0 ||
                        command->permit.scope.len > 0 || command->permit.action != WRITE_AS_OWNER;
     struct wire_writer *writer = draft_begin(&draft, STATEMENT_COMMAND, 7 + count + has_details);
     wire_put_uint(writer, command->origin);

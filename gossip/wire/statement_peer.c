@@ -117,7 +117,8 @@ static size_t text_count(const struct peer_description *peer)
 bool peer_description_is_same(const struct peer_description *a, const struct peer_description *b)
 {
     if (a->archetype_count != b->archetype_count || a->port != b->port || a->ttl_s != b->ttl_s ||
-        a->weight != b->weight || a->is_signed != b->is_signed ||
+        peer_description_weight(a) != peer_description_weight(b) ||
+        a->is_supervised != b->is_supervised || a->is_signed != b->is_signed ||
         (a->is_signed && a->peer_version != b->peer_version))
         return false;
     for (size_t i = 0; i < text_count(a); i++)

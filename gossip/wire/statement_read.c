@@ -150,6 +150,16 @@ static void read_addresses(struct body *body, struct alive *alive)
     alive->address_count = body->cursor.is_bad ? 0 : count;
 }
 
+/* Returns false, and leaves `out` unchanged, unless the next element is a valid reason. */
+static bool read_reason(struct cursor *cursor, struct span *out)
+{
+    struct span text = cursor_text(cursor);
+    if (cursor->is_bad || !health_reason_is_fine(text))
+        return false;
+    *out = text;
+    return true;
+}
+
 /* Reads `protocol_version` and the elements after it, which members with protocol version 1 do not
  * send. */
 static void read_versions(struct body *body, struct alive *alive)
@@ -176,6 +186,7 @@ static void read_versions(struct body *body, struct alive *alive)
     alive->forget_after_s = next.is_bad || forget_s > UINT32_MAX ? 0 : (uint32_t)forget_s;
     uint64_t disabled = body->unknown > 4 ? cursor_uint(&next) : 0;
     alive->disabled = next.is_bad ? 0 : (uint16_t)disabled;
+    alive->is_in_maintenance = body->unknown > 5 && read_reason(&next, &alive->maintenance_reason);
 }
 
 bool statement_read_alive(struct span bytes, struct alive *alive)
@@ -276,6 +287,26 @@ static void read_placement(struct body *body, struct placement *placement)
     body->unknown--;
 }
 
+/* Reads the array after the placement. As for the weight, anything else stays in the tail. */
+static void read_management(struct body *body, struct record *record)
+{
+    struct cursor next = body->cursor;
+    struct span reason;
+    if (body->unknown == 0 || cursor_array(&next) != 4 || !read_reason(&next, &reason))
+        return;
+    uint64_t flags = cursor_uint(&next), weight = cursor_uint(&next), machine = cursor_uint(&next);
+    if (next.is_bad || flags > (RECORD_WEIGHT_SET | RECORD_SUPERVISED) ||
+        weight > PEER_WEIGHT_MAX || (flags == 0 && machine == 0))
+        return;
+    record->weight_reason = reason;
+    record->peer.is_weight_set = (flags & RECORD_WEIGHT_SET) != 0;
+    record->peer.is_supervised = (flags & RECORD_SUPERVISED) != 0;
+    record->peer.registered_weight = (uint16_t)weight;
+    record->machine = machine;
+    body->cursor = next;
+    body->unknown--;
+}
+
 /* Decodes a record, without checking the texts that describe its peer. */
 static bool decode_record(struct span bytes, struct record *record)
 {
@@ -296,6 +327,7 @@ static bool decode_record(struct span bytes, struct record *record)
     read_peer_signature(&body, &record->peer);
     read_weight(&body, &record->peer);
     read_placement(&body, &record->peer.placement);
+    read_management(&body, record);
     read_tail(&body, &record->tail, &record->tail_count);
     return body_close(&body);
 }
@@ -326,6 +358,11 @@ bool statement_read_deletion(struct span bytes, struct deletion *deletion)
     deletion->is_signed = body_peer_version(&body, &deletion->peer_version);
     if (body.unknown > 0)
         deletion->reports = reports_read(body.cursor);
+    if (body.unknown > 1) {
+        struct cursor next = body.cursor;
+        cursor_skip(&next);
+        (void)read_reason(&next, &deletion->exit);
+    }
     return body_close(&body);
 }
 
@@ -361,20 +398,22 @@ static uint64_t body_number_if_any(struct body *body)
 /* Reads the permit and the change, if they follow. Returns false if they are malformed. */
 static bool read_command_details(struct cursor cursor, struct command *command)
 {
-    if (cursor_array(&cursor) < 7)
+    uint32_t count = cursor_array(&cursor);
+    if (count < 7)
         return true;
     uint64_t action = cursor_uint(&cursor);
     bool is_admin = cursor_uint(&cursor) != 0, overrides_token = cursor_uint(&cursor) != 0;
     struct span scope = cursor_bin(&cursor);
     uint64_t state = cursor_uint(&cursor), maintenance = cursor_uint(&cursor);
     struct span reason = cursor_text(&cursor);
+    uint64_t weight = count > 7 ? cursor_uint(&cursor) : 0;
     command->permit = (struct permit){scope, (enum write_action)action, is_admin, overrides_token};
-    command->change =
-        (struct health_change){state == HEALTH_KEPT ? HEALTH_UNHEALTHY : (enum health_state)state,
-                               (enum maintenance_change)maintenance, state == HEALTH_KEPT, reason};
+    command->change = (struct health_change){
+        state == HEALTH_KEPT ? HEALTH_UNHEALTHY : (enum health_state)state,
+        (enum maintenance_change)maintenance, state == HEALTH_KEPT, reason, (uint16_t)weight};
     return !cursor.is_bad && action <= WRITE_REPORT && state <= HEALTH_KEPT &&
-           maintenance <= MAINTENANCE_OFF && health_reason_is_fine(reason) &&
-           (scope.len == 0 || scope.data[scope.len - 1] == '\0');
+           weight <= WEIGHT_REGISTERED && maintenance <= MAINTENANCE_OFF &&
+           health_reason_is_fine(reason) && (scope.len == 0 || scope.data[scope.len - 1] == '\0');
 }
 
 bool statement_read_command(struct span bytes, struct command *command)

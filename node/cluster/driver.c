@@ -492,6 +492,12 @@ void driver_set_addresses(struct driver *driver, const struct addr *addrs, size_
     driver_drain(driver, now);
 }
 
+void driver_set_maintenance(struct driver *driver, const struct machine_maintenance *maintenance)
+{
+    gossip_set_maintenance(driver->gossip, driver_now(), maintenance);
+    driver_drain(driver, driver_now());
+}
+
 bool driver_rebind(struct driver *driver, size_t socket, const struct addr *addr)
 {
     struct driver_socket *watched = &driver->sockets[socket];

@@ -50,6 +50,7 @@ void driver_join(struct driver *, const struct addr *, size_t count);
 void driver_set_seeds(struct driver *, const struct addr *, size_t count);
 /* Tells the gossip core that the machine's network has changed, and what to announce now. */
 void driver_set_addresses(struct driver *, const struct addr *, size_t count, const char *http_url);
+void driver_set_maintenance(struct driver *, const struct machine_maintenance *);
 /* Moves a gossip socket to another address. Returns false if it cannot be bound. */
 bool driver_rebind(struct driver *, size_t socket, const struct addr *);
 /* Calls narrator_watch_access (narrate.h). */

@@ -344,7 +344,7 @@ static void narrate_peer(struct narrator *narrator, const struct gossip_event *e
                 log_text("peer", id), log_text("home", home),
                 log_text("reason", down_reason_of(event->peer.reason)->old_name),
                 log_text("cause", down_reason_of(event->peer.reason)->name),
-                log_text("detail", down_reason_text(event->peer.reason, event->peer.record, text)));
+                log_text("detail", down_reason_text(peer_loss_of(event), text)));
     else
         log_say(LOG_LEVEL_DEBUG, event->kind == GOSSIP_EVENT_PEER_UP ? "peer.up" : "peer.update",
                 "a peer was registered or updated", log_text("peer", id), log_text("home", home),

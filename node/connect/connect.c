@@ -333,6 +333,12 @@ static void schedule_removal(struct connect *connect)
     bool may_return = is_expelled || (is_cut && !connect->terms.ends_at_once);
 
     removal.is_farewell = true;
+    if (is_expelled)
+        removal.change.reason =
+            span_of_text("was removed: its access token has expired or was revoked");
+    else if (is_cut && !ends_with_page(connect))
+        removal.change.reason =
+            span_of_text("lost its connection: its program was killed or has crashed");
     /* The permit ends with the connection. A farewell ends only a lease that it has renewed. */
     removal.permit = (struct permit){0};
     if (removal.peer_id.len > 0 && !api->http.is_stopping && !connect->must_go &&

@@ -12,6 +12,7 @@
 #include "node/registry/api/api_command.h"
 #include "node/registry/api/confirmation.h"
 #include "node/registry/lists/watcher.h"
+#include "node/registry/peers/health_reports.h"
 #include "node/registry/peers/lease.h"
 #include "node/registry/peers/registration_body.h"
 
@@ -51,6 +52,8 @@ static void take_registration(struct connect *connect, struct http_exchange *exc
     else
         api_token_give(exchange, shown, &body->registration);
     connect->asked_terms.ttl_s = body->registration.peer.ttl_s;
+    body->registration.peer.is_supervised =
+        connect->asked_terms.ends_with_connection && connect->asked_terms.ends_at_once;
     body->registration.conn_set = connect->conn.api->http.thread + 1;
     if (own.len == 0)
         connect_list(connect, body->registration.peer.peer_id);
@@ -206,9 +209,11 @@ static void ask_goodbye(struct connect *connect, struct http_exchange *exchange,
                         const struct json_object *message)
 {
     struct gossip_command command = {.kind = GOSSIP_TELL_HOME, .to_home = connect->heartbeat};
+    uint8_t exit[HEALTH_REASON_MAX_BYTES];
     struct span others_keep;
 
     if (!connect_value(connect, exchange, message, "others_keep", &others_keep) ||
+        !health_exit_read(connect->conn.api, exchange, message->text, &command.to_home, exit) ||
         !wait_read(connect, exchange, message) || !has_peer(connect, exchange))
         return;
     pending_of(exchange)->has_shown_token = true;

@@ -17,7 +17,7 @@
 #include "base/mem.h"
 #include "base/service_names.h"
 #include "crypto/number.h"
-#include "gossip/wire/statement.h"
+#include "gossip/wire/peer_health.h"
 #include "node/daemon/config/limits.h"
 #include "node/daemon/user_group.h"
 #include "node/registry/access/grant.h"
@@ -51,9 +51,11 @@ static const struct {
     const char *name;
     enum control_command command;
 } commands[] = {
-    {"join", CONTROL_JOIN},     {"leave", CONTROL_LEAVE},   {"reload", CONTROL_RELOAD},
-    {"status", CONTROL_STATUS}, {"token", CONTROL_TOKEN},   {"drain", CONTROL_DRAIN},
-    {"forget", CONTROL_FORGET}, {"invite", CONTROL_INVITE}, {"ports", CONTROL_PORTS},
+    {"join", CONTROL_JOIN},     {"leave", CONTROL_LEAVE},
+    {"reload", CONTROL_RELOAD}, {"status", CONTROL_STATUS},
+    {"token", CONTROL_TOKEN},   {"drain", CONTROL_DRAIN},
+    {"forget", CONTROL_FORGET}, {"invite", CONTROL_INVITE},
+    {"ports", CONTROL_PORTS},   {"maintenance", CONTROL_MAINTENANCE},
 };
 
 /* Writes an error that says which values are allowed. Returns false, so that callers can return the
@@ -79,8 +81,9 @@ static bool command_read(struct control_request *request, struct span value)
             return true;
         }
     }
-    return value_refuse(request, "command", value,
-                        "join, leave, drain, reload, status, token, ports, forget or invite");
+    return value_refuse(
+        request, "command", value,
+        "join, leave, drain, reload, status, token, ports, maintenance, forget or invite");
 }
 
 static bool endpoint_read(struct span value, struct config_endpoint *endpoint)
@@ -144,6 +147,25 @@ static bool member_read(struct control_request *request, struct span node, struc
            value_refuse(request, "epoch", epoch, "the member's epoch number");
 }
 
+static bool maintenance_read(struct control_request *request, struct span line)
+{
+    struct span on = json_scan_member(line, "on"), value = json_scan_member(line, "reason"), reason;
+    uint8_t room[CONTROL_LINE_MAX_BYTES];
+
+    request->maintenance.is_on = span_equal(on, span_of_text("true"));
+    if (!request->maintenance.is_on)
+        return span_equal(on, span_of_text("false")) ||
+               value_refuse(request, "on", on, "true or false");
+    if (value.len == 0)
+        return true;
+    if (value.len > sizeof room || !json_scan_text(value, room, &reason) ||
+        !health_reason_is_fine(reason))
+        return value_refuse(request, "reason", value,
+                            "at most 100 bytes, without control characters");
+    memcpy(request->maintenance.reason, reason.data, reason.len);
+    return true;
+}
+
 static bool control_request_read(struct control_request *request, struct span line)
 {
     struct span command = {NULL, 0}, addresses = {NULL, 0}, grant = {NULL, 0}, notice = {NULL, 0};
@@ -177,6 +199,8 @@ static bool control_request_read(struct control_request *request, struct span li
         return grant_read(grant, clock_wall_ms() / 1000, &request->claims, request->error);
     if (request->command == CONTROL_DRAIN)
         return drain_read(request, notice, jobs);
+    if (request->command == CONTROL_MAINTENANCE)
+        return maintenance_read(request, line);
     if (request->command == CONTROL_FORGET)
         return member_read(request, node, epoch);
     return request->command != CONTROL_JOIN || addresses_read(request, addresses);

@@ -19,6 +19,7 @@
  *                                                           and N as in GET /v1/members
  *     {"command":"invite"}                                  {"ok":true,"secret":"...",
  *                                                           "urls":[...],...}
+ *     {"command":"maintenance","on":true,"reason":"..."}    {"ok":true}   for the whole machine
  *     anything else                                         {"ok":false,"error":"..."}
  *
  * These commands are not available through HTTP, because any web page can send requests to an open
@@ -29,7 +30,7 @@
 #include <stddef.h>
 
 #include "base/buffer.h"
-#include "gossip/base/limits.h"
+#include "gossip/core/config.h"
 #include "node/daemon/config/config.h"
 #include "node/system/limits.h"
 #include "node/system/loop.h"
@@ -51,6 +52,7 @@ enum control_command {
     CONTROL_FORGET,
     CONTROL_INVITE,
     CONTROL_PORTS,
+    CONTROL_MAINTENANCE,
 };
 
 struct control_request {
@@ -65,6 +67,7 @@ struct control_request {
     /* time for load balancers to notice the shutdown before clients are sent away */
     uint64_t notice_s;
     uint64_t jobs_s; /* time to wait for running jobs that cannot move to another node */
+    struct machine_maintenance maintenance; /* without its addresses */
     char error[ERROR_MAX_BYTES];
 };
 

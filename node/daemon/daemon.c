@@ -337,6 +337,7 @@ static void daemon_stop(struct daemon *daemon)
     invitations_free(daemon->http_options.api.invitations);
     loop_timer_stop(&daemon->control_timer);
     loop_timer_stop(&daemon->interfaces_timer);
+    loop_timer_stop(&daemon->maintenance_timer);
     control_free(daemon->control);
     nearby_stop(daemon->nearby);
     roaming_stop(&daemon->roaming);

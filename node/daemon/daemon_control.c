@@ -79,6 +79,29 @@ static void control_leave(struct daemon *daemon, struct buffer *answer)
     daemon_leave(daemon, "aurora leave", 0, HAND_OVER_MS);
 }
 
+/* Reports the shortest TTL of this node's peers, if that ends before the grace period. */
+static void control_drain(struct daemon *daemon, const struct control_request *request,
+                          struct buffer *answer)
+{
+    uint32_t grace_s = daemon->config->orphan_grace_ms / 1000, least_s = grace_s;
+    const struct blob *record;
+    struct json_writer json;
+
+    for (size_t i = 0; gossip_lease_at(daemon->gossip, i, &record, &(uint64_t){0}); i++)
+        if (statement_order_of(blob_span(record)).ttl_s < least_s)
+            least_s = statement_order_of(blob_span(record)).ttl_s;
+    writer_begin(&json, answer);
+    writer_object_open(&json);
+    writer_put_bool(&json, "ok", true);
+    if (least_s < grace_s)
+        writer_put_number(&json, "shortest_ttl_s", least_s);
+    writer_object_close(&json);
+    writer_end(&json);
+    daemon->restarts = false;
+    if (daemon->drain.phase == DRAIN_NONE)
+        daemon_leave(daemon, "aurora drain", notice_ms(daemon, request), request->jobs_s * 1000);
+}
+
 /* Makes only this node forget the member. With a key file, an administrator can sign an order that
  * reaches all nodes (node/daemon/orders.h). In an open cluster anybody could sign one, so each node
  * has to be told through its own socket. */
@@ -148,12 +171,8 @@ static void on_control(void *context, const struct control_request *request, str
             control_refuse(answer, "too many host names are being resolved; try again");
         break;
     case CONTROL_LEAVE: control_leave(daemon, answer); break;
-    case CONTROL_DRAIN:
-        daemon->restarts = false;
-        if (daemon->drain.phase == DRAIN_NONE)
-            daemon_leave(daemon, "aurora drain", notice_ms(daemon, request),
-                         request->jobs_s * 1000);
-        break;
+    case CONTROL_DRAIN: control_drain(daemon, request, answer); break;
+    case CONTROL_MAINTENANCE: daemon_maintenance_set(daemon, request, answer); break;
     case CONTROL_STATUS: control_status(daemon, answer); break;
     case CONTROL_TOKEN: control_token(daemon, request, answer); break;
     case CONTROL_PORTS: control_ports(daemon, answer); break;

@@ -211,7 +211,9 @@ bool daemon_start_core(struct daemon *daemon)
     struct gossip *gossip;
 
     configure_gossip(daemon, &config);
-    gossip = gossip_new(&config, driver_now());
+    daemon_maintenance_load(daemon);
+    config.maintenance = daemon->maintenance;
+    daemon->gossip = gossip = gossip_new(&config, driver_now());
     key_wipe(&config, sizeof config);
     daemon->driver =
         driver_new(daemon->loop, gossip, daemon->epoch, daemon->udp, daemon->bridge, daemon->store);

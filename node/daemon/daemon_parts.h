@@ -54,6 +54,9 @@ struct daemon {
     struct readiness readiness;
     struct drain drain;
     struct driver *driver;
+    const struct gossip *gossip; /* belongs to `driver` */
+    struct machine_maintenance maintenance;
+    struct loop_timer maintenance_timer;
     struct control *control;
     struct command_tokens command_tokens;
     bool has_ports;                  /* ports.json has been written */
@@ -84,6 +87,10 @@ bool daemon_yield_identity(const struct node_config *);
 /* In daemon_invite.c: creates an invitation for one new node. The answer contains its secret and
  * the URLs where the new node can use it. */
 void daemon_invite(struct daemon *, const struct control_request *, struct buffer *answer);
+
+/* In daemon_maintenance.c: reads the maintenance of this machine from the data directory. */
+void daemon_maintenance_load(struct daemon *);
+void daemon_maintenance_set(struct daemon *, const struct control_request *, struct buffer *answer);
 
 /* In daemon_control.c: opens the socket for commands such as `aurora join`, and writes the node's
  * addresses to ports.json. Retries until both succeed. */

@@ -117,6 +117,10 @@ static void member_put(struct api *api, struct json_writer *json, const struct v
     writer_put_bool(json, "self", member->is_self);
     writer_put_string(json, "cause", member_cause(api, member));
     writer_put_string(json, "storage", member->alive.disk == DISK_FAILING ? "failing" : NULL);
+    if (member->alive.is_in_maintenance) {
+        writer_put_bool(json, "maintenance", true);
+        writer_put_text(json, "maintenance_reason", member->alive.maintenance_reason);
+    }
     addons_put_disabled(api, json, member->alive.disabled);
     writer_object_close(json);
 }
@@ -258,10 +262,13 @@ static void put_grace(struct api *api, struct json_writer *json, const struct vi
 {
     if (home->member == NULL || home->member->state < MEMBER_DEAD)
         return;
-    uint64_t grace_ms = api->options.orphan_grace_ms;
-    int64_t end_ms =
-        home->member->since_ms + (int64_t)(home->grace_ms > grace_ms ? home->grace_ms : grace_ms);
-    int64_t left_ms = end_ms - (int64_t)api->http.now_ms;
+    uint64_t grace_ms = api->options.orphan_grace_ms, ttl_ms = home->ttl_max_s * UINT64_C(1000);
+    /* The home's own grace period may be that of an internal record, such as a token's. */
+    if (home->grace_ms > grace_ms && ttl_ms / 2 > grace_ms)
+        grace_ms = ttl_ms / 2;
+    else if (ttl_ms > 0 && ttl_ms < grace_ms)
+        grace_ms = ttl_ms;
+    int64_t left_ms = home->member->since_ms + (int64_t)grace_ms - (int64_t)api->http.now_ms;
 
     writer_put_number(json, "grace_seconds", left_ms > 0 ? (uint64_t)(left_ms + 999) / 1000 : 0);
 }
@@ -288,7 +295,7 @@ static void home_put(struct api *api, struct json_writer *json, const struct vie
     writer_put_number(json, "epoch", home->epoch);
     writer_put_number(json, "version", home->applied);
     writer_put_number(json, "count", home->live_count);
-    writer_put_number(json, "peers", home->peer_count);
+    writer_put_number(json, "peers", home->peer_count - home->unlisted_count);
     writer_put_string(json, "state", log_state_name(state));
     writer_put_number(json, "behind_by", is_behind ? home->head_version - home->applied : 0);
     writer_put_bool(json, "equivocating", home->log_state == LOG_EQUIVOCATING);

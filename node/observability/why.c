@@ -11,8 +11,8 @@
 #include "node/cluster/view/health.h"
 #include "node/cluster/view/member_event.h"
 #include "node/cluster/view/peer_json.h"
-#include "node/cluster/view/reputation_json.h"
 #include "node/observability/deaths.h"
+#include "node/observability/why_peer.h"
 #include "node/registry/api/api.h"
 #include "node/registry/api/departures.h"
 #include "node/storage/store.h"
@@ -29,18 +29,18 @@ struct why_event {
     /* Time of the event on the monotonic clock. Negative if it happened before that clock began. */
     int64_t mono_ms;
     enum gossip_event_kind kind;
-    struct words words;           /* the event's name and description */
-    enum peer_down_reason reason; /* only for GOSSIP_EVENT_PEER_DOWN */
-    uint64_t node;                /* the node that the event is about, or the peer's home node */
-    uint64_t accuser;             /* the node that suspects `node`; only for GOSSIP_EVENT_ACCUSED */
-    uint64_t former_home;         /* of a peer that has moved, otherwise 0 */
+    struct words words;   /* the event's name and description */
+    uint64_t node;        /* the node that the event is about, or the peer's home node */
+    uint64_t accuser;     /* the node that suspects `node`; only for GOSSIP_EVENT_ACCUSED */
+    uint64_t former_home; /* of a peer that has moved, otherwise 0 */
     uint64_t epoch;
-    uint64_t number;    /* incarnation or version, depending on `kind` */
-    struct blob *last;  /* the last record of a peer that went down, otherwise NULL */
-    bool is_same_state; /* only the member's incarnation has changed */
-    bool is_tentative;  /* see why_is_tentative */
-    bool is_withdrawn;  /* the event was tentative, and has turned out to be false */
-    bool is_repeated;   /* a death that was already known before the last restart */
+    uint64_t number;       /* incarnation or version, depending on `kind` */
+    struct peer_loss loss; /* only for GOSSIP_EVENT_PEER_DOWN */
+    struct blob *text;     /* replaces words.text, or NULL */
+    bool is_same_state;    /* only the member's incarnation has changed */
+    bool is_tentative;     /* see why_is_tentative */
+    bool is_withdrawn;     /* the event was tentative, and has turned out to be false */
+    bool is_repeated;      /* a death that was already known before the last restart */
     uint32_t accusers;
     uint32_t id_bytes;
     char id[PEER_ID_MAX_BYTES]; /* the peer's id, or the name of a forgotten node */
@@ -50,6 +50,12 @@ static bool is_peer(const struct why_event *event)
 {
     return event->kind == GOSSIP_EVENT_PEER_UP || event->kind == GOSSIP_EVENT_PEER_UPDATE ||
            event->kind == GOSSIP_EVENT_PEER_DOWN;
+}
+
+static void why_event_clear(struct why_event *event)
+{
+    peer_loss_release(event->loss);
+    blob_release(event->text);
 }
 
 void why_init(struct api *api)
@@ -71,7 +77,7 @@ void why_free(struct api *api)
 {
     departures_free(api->why->departures);
     for (size_t i = 0; i < WHY_EVENTS_MAX; i++)
-        blob_release(api->why->ring[i].last);
+        why_event_clear(&api->why->ring[i]);
     mem_free(api->why->ring);
     mem_free(api->why);
 }
@@ -86,7 +92,7 @@ static struct why_event *why_keep(struct why *why, const struct gossip_event *ev
     kept.kind = event->kind;
     kept.words = words;
     struct why_event *place = &why->ring[why->count++ % WHY_EVENTS_MAX];
-    blob_release(place->last);
+    why_event_clear(place);
     *place = kept;
     return place;
 }
@@ -108,30 +114,10 @@ static void why_peer(struct why *why, const struct gossip_event *event, struct w
 
     if (event->peer.record == NULL)
         return;
-    if (event->kind == GOSSIP_EVENT_PEER_DOWN) {
-        kept.reason = event->peer.reason;
-        kept.last = blob_retain(event->peer.record);
-    }
+    if (event->kind == GOSSIP_EVENT_PEER_DOWN)
+        kept.loss = peer_loss_retain(peer_loss_of(event));
     why_keep_id(&kept, statement_peer_id_of(blob_span(event->peer.record)));
     why_keep(why, event, words, kept);
-}
-
-/* Returns why a peer has a new home node. */
-static const char *move_text(const struct view_peer *before, const struct blob *after)
-{
-    struct record old, new;
-    struct health old_health, new_health;
-
-    statement_record_of(before->record, &old);
-    statement_record_of(after, &new);
-    (void)health_read(&old, &old_health);
-    (void)health_read(&new, &new_health);
-    if (new_health.check == CHECK_TAKEN_OVER)
-        return "its health check was taken over";
-    if (old.registered_at_ms != new.registered_at_ms && !new_health.is_static)
-        return "it registered at another node";
-    return old_health.check != CHECK_OWN && new_health.check == CHECK_OWN ? "it was taken back"
-                                                                          : "it was adopted";
 }
 
 static void why_update(struct why *why, const struct view *view, const struct gossip_event *event)
@@ -143,10 +129,12 @@ static void why_update(struct why *why, const struct view *view, const struct go
     bool has_moved = home != event->peer.home;
 
     why_peer(why, event,
-             (struct words){"peer.update", has_moved ? move_text(before, record)
+             (struct words){"peer.update", has_moved ? why_peer_move_text(before, record)
                                                      : "its registration was updated"});
     if (has_moved)
         why->ring[(why->count - 1) % WHY_EVENTS_MAX].former_home = home;
+    else if (before != NULL)
+        why->ring[(why->count - 1) % WHY_EVENTS_MAX].text = why_peer_change_text(before, record);
 }
 
 /* Records that a member's disk has started failing or has recovered. Returns false if the disk's
@@ -169,6 +157,25 @@ static bool why_disk(struct why *why, const struct view_member *known,
     kept.is_same_state = false;
     why_keep(why, event, is_failing ? failed : recovered, kept);
     return true;
+}
+
+static void why_maintenance(struct why *why, const struct view_member *known,
+                            const struct gossip_event *event, struct why_event kept)
+{
+    char text[WHY_TEXT_MAX_BYTES] = "its machine is no longer in maintenance";
+    struct alive alive;
+
+    if (event->member.alive == NULL ||
+        !statement_read_alive(blob_span(event->member.alive), &alive) ||
+        alive.is_in_maintenance == (known != NULL && known->alive.is_in_maintenance))
+        return;
+    struct span reason = alive.maintenance_reason;
+    if (alive.is_in_maintenance)
+        snprintf(text, sizeof text, "its machine is in maintenance%s%.*s",
+                 reason.len > 0 ? ": " : "", (int)reason.len, (const char *)reason.data);
+    kept.is_same_state = false;
+    kept.text = blob_new(span_of_text(text));
+    why_keep(why, event, (struct words){"member.maintenance", NULL}, kept);
 }
 
 /* Marks as false any recent event that reported this member as newly alive (why_is_tentative) later
@@ -205,6 +212,7 @@ static void why_member(struct api *api, const struct gossip_event *event)
     if ((kept.is_same_state && known->incarnation == event->member.incarnation) ||
         (kept.is_repeated && event->member.state < MEMBER_DEAD))
         return;
+    why_maintenance(api->why, known, event, kept);
     if (why_disk(api->why, known, event, kept) && kept.is_same_state)
         return;
     if (known != NULL && event->member.state == MEMBER_FORGOTTEN)
@@ -349,17 +357,6 @@ static void put_accused(const struct why_event *event, struct span by, struct js
     writer_put_string(json, "text", text);
 }
 
-static void put_down(enum peer_down_reason reason, const struct blob *last,
-                     struct json_writer *json)
-{
-    char text[HEALTH_TEXT_BYTES];
-
-    writer_put_string(json, "reason", down_reason_of(reason)->name);
-    writer_put_string(json, "text", down_reason_text(reason, last, text));
-    if (down_reason_is_failed_check(reason, last))
-        writer_put_bool(json, "check_failed", true);
-}
-
 static void put_move(const struct why_event *event, const struct view *view,
                      struct json_writer *json)
 {
@@ -384,8 +381,10 @@ static void event_put(const struct why_event *event, const struct view *view,
     uint64_t wall_ms = view_wall_ms(view, event->mono_ms);
     writer_put_string(json, "time", time_text_iso(wall_ms * 1000, time));
     writer_put_string(json, "event", event->words.name);
-    if (event->last != NULL)
-        put_down(event->reason, event->last, json);
+    if (event->loss.record != NULL)
+        why_peer_put_loss(event->loss, json);
+    else if (event->text != NULL)
+        writer_put_text(json, "text", blob_span(event->text));
     else if (is_accused)
         put_accused(event, by, json);
     else if (event->former_home != 0)
@@ -454,54 +453,6 @@ static uint64_t forgotten_of(const struct why *why, struct span name)
     return 0;
 }
 
-/* Writes the peer's reputation as an event. Returns the number of events written, which is 0 if the
- * peer has no reputation yet. */
-static size_t reputation_put(const struct view *view, const struct record *record,
-                             const struct reputation *reputation, struct json_writer *json)
-{
-    char time[TIME_TEXT_ISO_BYTES], text[REPUTATION_TEXT_BYTES], room[NUMBER_HEX_SIZE];
-
-    if (reputation->jobs == 0)
-        return 0;
-    writer_object_open(json);
-    writer_put_string(json, "time", time_text_iso((uint64_t)reputation->last_ms * 1000, time));
-    writer_put_string(json, "event", "peer.reputation");
-    writer_put_string(json, "text", reputation_text(reputation, text));
-    writer_put_text(json, "peer_id", record->peer.peer_id);
-    writer_put_text(json, "home", view_node_name(view, record->home, room));
-    writer_put_number(json, "epoch", record->epoch);
-    writer_put_number(json, "version", record->version);
-    writer_object_close(json);
-    return 1;
-}
-
-/* Writes the peer's reputation and current health as the last events. Both are in the peer's
- * record, which every node has. Returns the number of events written. */
-static size_t health_put(const struct view *view, struct span peer_id, struct json_writer *json)
-{
-    const struct view_peer *peer = view_peer_find(view, peer_id);
-    char time[TIME_TEXT_ISO_BYTES], text[HEALTH_TEXT_BYTES], room[NUMBER_HEX_SIZE];
-    struct record record;
-    struct health health;
-
-    if (peer == NULL || !statement_read_record(blob_span(peer->record), &record))
-        return 0;
-    bool has_health = health_read(&record, &health);
-    size_t count = reputation_put(view, &record, &health.reputation, json);
-    if (!has_health)
-        return count;
-    writer_object_open(json);
-    writer_put_string(json, "time", time_text_iso(health.since_ms * 1000, time));
-    writer_put_string(json, "event", "peer.health");
-    writer_put_string(json, "text", health_text(&health, text));
-    writer_put_text(json, "peer_id", peer_id);
-    writer_put_text(json, "home", view_node_name(view, health.by, room));
-    writer_put_number(json, "epoch", record.epoch);
-    writer_put_number(json, "version", record.version);
-    writer_object_close(json);
-    return count + 1;
-}
-
 /* Returns the peer's latest GOSSIP_EVENT_PEER_DOWN in the ring, or NULL. */
 static const struct why_event *down_of(const struct why *why, struct span peer_id)
 {
@@ -510,7 +461,7 @@ static const struct why_event *down_of(const struct why *why, struct span peer_i
     for (uint64_t at = why->count; at-- > first;) {
         const struct why_event *event = &why->ring[at % WHY_EVENTS_MAX];
 
-        if (event->last != NULL && event_has_id(event, peer_id))
+        if (event->loss.record != NULL && event_has_id(event, peer_id))
             return event;
     }
     return NULL;
@@ -527,10 +478,10 @@ void why_put_last(const struct why *why, const struct view *view, struct span pe
         return;
     writer_put_object(json, "last");
     if (departure != NULL)
-        peer_json_put_last(json, departure->record,
+        peer_json_put_last(json, departure->loss.record,
                            span_of(departure->home, departure->home_bytes));
     else
-        peer_json_put_last(json, down->last, view_node_name(view, down->node, room));
+        peer_json_put_last(json, down->loss.record, view_node_name(view, down->node, room));
     writer_object_close(json);
 }
 
@@ -545,11 +496,11 @@ static size_t departure_put(const struct why *why, const struct view *view, stru
 
     if (departure == NULL || view_peer_find(view, peer_id) != NULL || down_of(why, peer_id) != NULL)
         return 0;
-    statement_record_of(departure->record, &record);
+    statement_record_of(departure->loss.record, &record);
     writer_object_open(json);
     writer_put_string(json, "time", time_text_iso(departure->wall_ms * 1000, time));
     writer_put_string(json, "event", "peer.down");
-    put_down(departure->reason, departure->record, json);
+    why_peer_put_loss(departure->loss, json);
     writer_put_text(json, "peer_id", peer_id);
     writer_put_text(json, "home", span_of(departure->home, departure->home_bytes));
     writer_put_number(json, "epoch", record.epoch);
@@ -588,7 +539,7 @@ size_t why_put(const struct why *why, const struct view *view, struct span peer_
         event_put(event, view, json);
         found++;
     }
-    found += health_put(view, peer_id, json);
+    found += why_peer_put_state(view, peer_id, json);
     writer_array_close(json);
     return found;
 }

@@ -45,7 +45,7 @@ static void value_failed(struct world *world, size_t node, const struct model_pe
                          enum field field, size_t witness)
 {
     static const char *const names[FIELDS] = {"registration", "health", "kept report",
-                                              "maintenance"};
+                                              "maintenance", "weight"};
     const struct model_knowledge *knows =
         witness == SIZE_MAX ? &peer->saved : &peer->replicas[witness].knows;
     enum invariant which = field == FIELD_REGISTRATION ? invariant_of(peer, knows) : I39;

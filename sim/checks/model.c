@@ -168,7 +168,8 @@ static void on_listed(struct world *world, size_t node, struct model_peer *peer,
     (void)health_read(&record, &health);
     struct model_record listed = {record.home, record.epoch, record.version};
     uint16_t values[FIELDS] = {record.peer.port, (uint16_t)health.report.state,
-                               health.report.is_kept, health.report.is_in_maintenance};
+                               health.report.is_kept, health.report.is_in_maintenance,
+                               record.peer.weight};
     if (world->trace.file != NULL)
         trace_say(&world->trace, world->now_us, node,
                   "model lists %.*s port=%u health=%u kept=%u maintenance=%u",

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* model.h - a reference model of the registry, for invariants I39 to I42
  *
- * A peer has four fields, and the last write to each of them wins. The model uses only the
+ * A peer has five fields, and the last write to each of them wins. The model uses only the
  * requests, the replies, what nodes list, and the injected faults, and knows nothing of how the
  * core resolves conflicts.
  *
@@ -19,8 +19,16 @@
 #include "sim/checks/write_set.h"
 #include "sim/world/world.h"
 
-/* The value of a registration is its port. Each field is 0 while the peer is not registered. */
-enum field { FIELD_REGISTRATION, FIELD_HEALTH, FIELD_KEPT, FIELD_MAINTENANCE, FIELDS };
+/* The value of a registration is its port. Weights are 1 or 2. Each field is 0 while the peer is
+ * not registered. */
+enum field {
+    FIELD_REGISTRATION,
+    FIELD_HEALTH,
+    FIELD_KEPT,
+    FIELD_MAINTENANCE,
+    FIELD_WEIGHT,
+    FIELDS
+};
 
 enum request_kind {
     REQUEST_UPDATE = 1, /* a registration with a new port */

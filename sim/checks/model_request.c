@@ -104,7 +104,7 @@ static void registration_add(const struct world *world, struct model_peer *peer,
     field_set(peer, FIELD_REGISTRATION, write->request.port, earlier);
     field_set(peer, FIELD_HEALTH, HEALTH_UNKNOWN, earlier);
     for (enum field field = FIELD_KEPT; field < FIELDS; field++)
-        if (has_expired_everywhere(world, peer))
+        if (field == FIELD_KEPT && has_expired_everywhere(world, peer))
             field_set(peer, field, false, earlier);
         else if (exception_may_start_afresh(write))
             field_may_set(peer, field, false);
@@ -123,6 +123,8 @@ static void report_add(struct model_peer *peer, struct write_set earlier)
         field_set(peer, FIELD_KEPT, change->is_kept, earlier);
     if (change->maintenance != MAINTENANCE_UNCHANGED)
         field_set(peer, FIELD_MAINTENANCE, change->maintenance == MAINTENANCE_ON, earlier);
+    if (change->weight != 0)
+        field_set(peer, FIELD_WEIGHT, change->weight % WEIGHT_REGISTERED, earlier);
 }
 
 static void fields_add(const struct world *world, struct model_peer *peer, enum request_kind kind)
@@ -139,7 +141,8 @@ static void fields_add(const struct world *world, struct model_peer *peer, enum 
         report_add(peer, earlier);
     } else if (kind == REQUEST_DEREGISTER) {
         write_set_add(&peer->deregistrations, write_set_of(peer->write_count));
-        for (enum field field = 0; field < FIELDS; field++)
+        bool has_exit = peer->writes[peer->write_count].request.change.reason.len > 0;
+        for (enum field field = 0; field < (has_exit ? FIELD_MAINTENANCE : FIELDS); field++)
             field_set(peer, field, 0, earlier);
     } else {
         write_set_add(&peer->closes, write_set_of(peer->write_count));

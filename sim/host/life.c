@@ -109,6 +109,7 @@ void node_start(struct world *world, size_t index, enum disk disk)
     configure(world, node, &config);
     snprintf(name, sizeof(name), "n%zu", node->name);
     config.name = name;
+    config.maintenance.is_on = node->is_in_maintenance;
     node->core = gossip_new(&config, time);
     if (!world->options.has_no_memo)
         gossip_share_sealed(node->core, &world->sealed);

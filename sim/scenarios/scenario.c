@@ -12,6 +12,7 @@
     IT(idle) \
     IT(storm) \
     IT(writes) \
+    IT(operators) \
     IT(converge) \
     IT(detect) \
     IT(limits) \

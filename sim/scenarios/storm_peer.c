@@ -58,6 +58,7 @@ static struct command home_command_of(const struct storm_peer *peer,
 {
     struct command command = {.kind = COMMAND_HEARTBEAT,
                               .peer_id = span_of_text(peer->id),
+                              .change = request->change,
                               .has_token = peer->kind == CLIENT_TOKEN};
 
     memcpy(command.token_hash, peer->token_hash, sizeof(peer->token_hash));
@@ -65,7 +66,6 @@ static struct command home_command_of(const struct storm_peer *peer,
         command.kind = COMMAND_DEREGISTER;
     } else if (request->kind == REQUEST_REPORT) {
         command.kind = COMMAND_REPORT;
-        command.change = request->change;
     } else {
         command.conn_set = peer->kind == CLIENT_SOCKET;
         command.is_farewell = request->kind != REQUEST_HEARTBEAT;
@@ -189,11 +189,11 @@ static enum request_kind choose_kind(const struct storm *storm, struct storm_cli
 static struct health_change choose_change(struct random *random)
 {
     static const struct health_change changes[] = {
-        {.state = HEALTH_HEALTHY},
+        {.state = HEALTH_HEALTHY, .weight = 1},
         {.state = HEALTH_UNHEALTHY},
-        {.state = HEALTH_UNHEALTHY, .is_kept = true},
+        {.state = HEALTH_UNHEALTHY, .is_kept = true, .weight = 2},
         {.maintenance = MAINTENANCE_ON},
-        {.maintenance = MAINTENANCE_OFF},
+        {.maintenance = MAINTENANCE_OFF, .weight = WEIGHT_REGISTERED},
         {.state = HEALTH_HEALTHY, .maintenance = MAINTENANCE_ON},
     };
 
@@ -216,6 +216,8 @@ static void choose_request(const struct storm *storm, struct storm_client *clien
     if (kind == REQUEST_REPORT)
         request->change = choose_change(&client->random);
     request->wait = waits[random_below(&client->random, sizeof(waits) / sizeof(*waits))];
+    if (kind == REQUEST_DEREGISTER && !is_operator(client) && request->port % 2 == 0)
+        request->change.reason = span_of_text(LOSS_STOPPED);
     request->is_scoped = is_operator(client) && random_chance(&client->random, 0.3) &&
                          (!model_is_registration(kind) || model_is_in_scope(request->port));
 }

@@ -48,6 +48,8 @@ enum invariant {
     I40,
     I41,
     I42,
+    I43,
+    I44,
     INVARIANTS
 };
 

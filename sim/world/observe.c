@@ -85,6 +85,9 @@ static struct broken on_peer_down(struct observer *observer, const struct gossip
     peer->since_us = now_us;
     peer->downs++;
     peer->down_reason = (uint8_t)event->peer.reason;
+    struct record last;
+    peer->is_lost = statement_read_record(blob_span(event->peer.record), &last) &&
+                    loss_is_unplanned(&last, event->peer.reason, event->peer.failure);
     return (struct broken){0};
 }
 

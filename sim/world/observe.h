@@ -36,6 +36,7 @@ struct seen_peer {
     uint16_t ups, downs;
     bool is_visible;
     uint8_t down_reason; /* why the peer last disappeared (enum peer_down_reason) */
+    bool is_lost;        /* that removal was unplanned (loss.h) */
 };
 
 struct observer {

@@ -47,7 +47,8 @@ struct node {
     size_t name;
     struct key_pair identity;
     uint64_t tag;
-    size_t number; /* index of its tag in world.tags */
+    size_t number;          /* index of its tag in world.tags */
+    bool is_in_maintenance; /* its machine is, which lasts across restarts */
     uint64_t epoch;
     uint64_t lives;
     uint64_t started_us;

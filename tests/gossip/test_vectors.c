@@ -167,6 +167,12 @@ static struct record record_from(const json_t *fields)
                             .seq = NUMBER("seq"),
                             .registered_at_ms = NUMBER("registered_at_ms")};
 
+    if (json_object_get(fields, "text") != NULL) {
+        record.weight_reason = TEXT("text");
+        record.peer.is_weight_set = record.peer.is_supervised = true;
+        record.peer.registered_weight = 2;
+        record.machine = record.home;
+    }
     record.has_token = token_from(fields, record.token_hash);
     if (record.peer.is_signed)
         bytes_of(fields, "peer_signature", record.peer.peer_signature, SIGN_BYTES);
@@ -186,9 +192,13 @@ static struct deletion deletion_from(const json_t *fields)
 
     if (deletion.is_signed)
         deletion.peer_version = NUMBER("peer_version");
-    if (json_object_get(fields, "text") != NULL)
+    if (json_object_get(fields, "text") != NULL) {
         deletion.reports = (struct reports){
-            {HEALTH_UNHEALTHY, true, true, TEXT("text")}, {1, 2, NUMBER("maintenance_stamp")}, 0};
+            {HEALTH_UNHEALTHY, true, true, TEXT("text"), 5, span_of_text("canary")},
+            {1, 2, NUMBER("maintenance_stamp"), 4},
+            0};
+        deletion.exit = span_of_text("stopped");
+    }
     return deletion;
 }
 
@@ -225,7 +235,7 @@ static struct command command_from(const json_t *fields)
         command.permit = (struct permit){TEXT("scope"), WRITE_REPORT, true, false};
         command.permit.scope.len++;
         command.change =
-            (struct health_change){HEALTH_UNHEALTHY, MAINTENANCE_OFF, true, TEXT("text")};
+            (struct health_change){HEALTH_UNHEALTHY, MAINTENANCE_OFF, true, TEXT("text"), 0};
     }
     return command;
 }

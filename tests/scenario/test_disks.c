@@ -263,3 +263,18 @@ Test(disks, fast_clock_drops_no_lease_that_the_cluster_lists)
     cr_assert(gossip_peer_find(cluster_core(c, 0), span_of_text("p"), &peer) && peer.visible);
     cr_assert_eq(peer.epoch, cluster_epoch(c, HOME));
 }
+
+Test(disks, maintenance_in_a_losing_deletion_survives_a_restart_of_all_nodes)
+{
+    struct cluster *c = boot_with_peer(3);
+
+    cluster_client_start(c, "p", 5000, (size_t[]){HOME}, 1, false);
+    cluster_isolate(c, HOME);
+    begin_maintenance(c, 0);
+    cluster_run_for(c, TTL_MS + 2 * START_MS);
+    cluster_crash_all(c);
+    cluster_heal(c);
+    restart_only(c, NODES(0, 1, 2));
+    cluster_run_for(c, START_MS);
+    cr_assert(is_in_maintenance(c));
+}

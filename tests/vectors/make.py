@@ -52,11 +52,13 @@ def elements(kind, f):
         return [number, f["home"], f["epoch"], f["version"], f["peer_id"], f["archetypes"],
                 f["address"], f["port"], f["metadata"], f["ttl_s"], f["seq"],
                 f["registered_at_ms"], f["token_hash"], f["peer_version"], f["peer_signature"],
-                *([f["weight"]] if "weight" in f else [])]
+                *([f["weight"]] if "weight" in f else []),
+                *([[f["text"], 3, 2, f["home"]]] if "text" in f else [])]
     if kind == "deletion":
         return [number, f["home"], f["epoch"], f["version"], f["peer_id"], f["seq"], f["ttl_s"],
                 f["reason"], f["peer_version"], *(
-                    [[1, 2, f["maintenance_stamp"], 3, 1, f["text"]]] if "text" in f else [])]
+                    [[1, 2, f["maintenance_stamp"], 4, 3, 1, f["text"], 5, "canary"], "stopped"]
+                    if "text" in f else [])]
     if kind == "head":
         return [number, f["home"], f["epoch"], f["version"], f["live_count"], f["root"],
                 f["wall_ms"]]
@@ -150,6 +152,7 @@ def good_statements():
                                                        archetypes=[str(i) for i in range(16)])
     yield "record_largest", "record", record_of(BODY_MAX)
     yield "record_weight", "record", with_(RECORD, weight=1000)
+    yield "record_decisions", "record", with_(RECORD, weight=5, text="canary")
     yield "record_certified_weight", "record", with_(certified(RECORD, DESCRIPTION), weight=1)
     yield "deletion", "deletion", DELETION
     yield "deletion_certified", "deletion", with_(DELETION, peer_id=PEER_ID, reason=2,

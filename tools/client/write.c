@@ -200,6 +200,26 @@ static bool write_is_pending(struct client *client, const json_t *response)
     return false;
 }
 
+/* Returns true if a node that may be serving clients has not confirmed the write. */
+static bool write_is_unconfirmed(const struct client *client, const json_t *response)
+{
+    const json_t *names = json_object_get(response, "unconfirmed"), *member;
+    const char *url = client->nodes.urls[client->nodes.last];
+    size_t i;
+
+    if (json_array_size(names) == 0)
+        return json_object_get(response, "confirmed") == NULL;
+    json_auto_t *members = client_look(client, url, "/v1/members");
+    json_array_foreach(json_object_get(members, "members"), i, member) {
+        const char *state = json_text_in(member, "state");
+        for (size_t k = 0; k < json_array_size(names); k++)
+            if (json_equal(json_object_get(member, "name"), json_array_get(names, k)) &&
+                strcmp(state, "dead") != 0 && strcmp(state, "left") != 0)
+                return true;
+    }
+    return members == NULL || write_is_stranded(client, url);
+}
+
 enum exit_status write_send(const struct request *request, const char *method, const char *path,
                             const char *body, json_t **response)
 {
@@ -235,9 +255,7 @@ enum exit_status write_send(const struct request *request, const char *method, c
         *response = next;
     }
     write_warn(request_option(request, "wait"), *response);
-    if (request_option(request, WAIT_ALONE) != NULL &&
-        (json_object_get(*response, "confirmed") == NULL ||
-         json_array_size(json_object_get(*response, "unconfirmed")) > 0))
+    if (request_option(request, WAIT_ALONE) != NULL && write_is_unconfirmed(&client, *response))
         status = EXIT_DIFFERENT;
     if (request->wants_json) {
         output_json(text);
@@ -258,5 +276,9 @@ enum exit_status write_change_peer(const struct request *request, const char *me
     enum exit_status status = write_send(request, method, path, body, &response);
     if (response != NULL)
         output_tell("%s %s", request->words[0], done);
+    const char *machine = json_text_of(response, "maintenance_machine");
+    if (machine != NULL)
+        output_say("it gets no traffic until you run `aurora maintenance --machine off` on %s",
+                   machine);
     return status;
 }

@@ -107,9 +107,12 @@ static enum exit_status drain_conclude(const struct request *request, char *said
         output_say("the node has left the cluster, but its process has not exited");
         return EXIT_REFUSED;
     }
-    char done[LINE_BYTES];
-    snprintf(done, sizeof done,
-             "the node has stopped; its peers stay listed for %ld s, or until it is back", stay_s);
+    json_auto_t *response = json_text_read(said, 0);
+    long ttl_s = number_in(response, "shortest_ttl_s");
+    auto_free char *done = memory_format(
+        "the node has stopped; its peers stay listed for %ld s, or longer if their TTL allows "
+        "it or a node takes them over",
+        ttl_s > 0 ? ttl_s : stay_s);
     request_conclude(request, said, done);
     return EXIT_DONE;
 }
@@ -151,7 +154,8 @@ const struct command command_drain = {
         "Stops the node without interrupting clients. First, GET /ready starts returning 503, so\n"
         "that load balancers stop sending requests. Then connected clients move to other nodes,\n"
         "messages in transit are delivered, and the node stops. The command returns when the\n"
-        "process has exited.\n"
+        "process has exited. The services on this machine keep their traffic; to end that, first\n"
+        "run `aurora maintenance --machine on`.\n"
         "\n"
         "  --notice TIME    how long to wait for load balancers (default: 15 s, or 0 if none has\n"
         "                   requested GET /ready in the last five minutes)\n"

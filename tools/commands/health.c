@@ -1,12 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
-/* health.c - aurora health and maintenance: take a peer out of service, and put it back */
+/* health.c - aurora health, maintenance and weight: control how much traffic peers get */
 #include <poll.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/digits.h"
 #include "tools/client/command.h"
+#include "tools/client/json_text.h"
 #include "tools/client/memory.h"
+#include "tools/client/survey.h"
 #include "tools/client/write.h"
+
+#define SURVEY_AGAIN_MS 200
 
 /* Sends a report with the reason, if there is one. Takes over `fields`. */
 static enum exit_status health_report_send(const struct request *request, json_t *fields,
@@ -35,13 +40,101 @@ static enum exit_status health_run(const struct request *request)
                               is_healthy ? "is reported as healthy" : "is reported as unhealthy");
 }
 
+static enum exit_status weight_run(const struct request *request)
+{
+    const char *word = request->words[1];
+    uint64_t weight;
+
+    if (strcmp(word, "default") == 0)
+        return health_report_send(request, json_pack("{ss}", "weight", word),
+                                  "has the weight of its registration");
+    if (!digits_read(span_of_text(word), PEER_WEIGHT_MAX, &weight) || weight == 0)
+        return request_refuse(request,
+                              "expected a weight from 1 to %d, or default, not \"%.40s\"; for no "
+                              "traffic, use `aurora maintenance`",
+                              PEER_WEIGHT_MAX, word);
+    auto_free char *done = memory_format("has the weight %d", (int)weight);
+    return health_report_send(request, json_pack("{si}", "weight", (int)weight), done);
+}
+
+/* Returns the first member in a response to GET /v1/members that has this value, or NULL. */
+static const json_t *member_with(const json_t *response, const char *key, const json_t *value)
+{
+    const json_t *member;
+    size_t i;
+
+    json_array_foreach(json_object_get(response, "members"), i, member) {
+        if (json_equal(json_object_get(member, key), value))
+            return member;
+    }
+    return NULL;
+}
+
+/* Returns true if all running nodes have the local node's latest announcement. */
+static bool machine_is_confirmed(const struct client *client, bool is_on)
+{
+    const char *url = client->nodes.urls[0];
+    json_auto_t *members = client_look(client, url, "/v1/members"), *nodes = json_array();
+    const json_t *self = member_with(members, "self", json_true());
+
+    if (self == NULL || json_is_true(json_object_get(self, "maintenance")) != is_on)
+        return false;
+    survey_add(nodes, url, members);
+    for (size_t i = json_array_size(nodes); i-- > 0;)
+        if (!write_may_confirm(members, json_object_get(json_array_get(nodes, i), "name")))
+            json_array_remove(nodes, i);
+    survey_ask(client, nodes, 0);
+    for (size_t i = 0; i < json_array_size(nodes); i++) {
+        const json_t *known = member_with(json_object_get(json_array_get(nodes, i), "members"),
+                                          "id", json_object_get(self, "id"));
+        if (!json_equal(json_object_get(known, "incarnation"),
+                        json_object_get(self, "incarnation")))
+            return false;
+    }
+    return !write_is_stranded(client, url);
+}
+
+static enum exit_status machine_set(const struct request *request, bool is_on)
+{
+    const char *reason = request_option(request, "reason");
+    long until_ms = client_now_ms() + request->client.timeout_ms;
+    char *response;
+
+    if (request_option(request, "wait") != NULL && request_option(request, WAIT_ALONE) == NULL)
+        return request_refuse(request, "with --machine, --wait takes no value");
+    if (reason != NULL && !request_is_text(request, "--reason", reason))
+        return EXIT_USAGE;
+    json_auto_t *command =
+        json_pack("{sssbss*}", "command", "maintenance", "on", is_on, "reason", reason);
+    auto_free char *text = memory_own(json_dumps(command, JSON_COMPACT));
+    enum exit_status status = request_tell(request, text, &response);
+    if (status != EXIT_DONE)
+        return status;
+    request_conclude(request, response,
+                     is_on ? "this machine is in maintenance"
+                           : "this machine is no longer in maintenance");
+    while (request_option(request, WAIT_ALONE) != NULL &&
+           !machine_is_confirmed(&request->client, is_on)) {
+        if (client_now_ms() >= until_ms) {
+            output_say("--wait: not all nodes confirmed the change; see `aurora members --all`");
+            return EXIT_DIFFERENT;
+        }
+        poll(NULL, 0, SURVEY_AGAIN_MS);
+    }
+    return EXIT_DONE;
+}
+
 static enum exit_status maintenance_run(const struct request *request)
 {
-    const char *state = request->words[1];
+    const char *state = request->words[request->word_count - 1];
+    bool is_machine = request_option(request, "machine") != NULL;
     bool is_on = strcmp(state, "on") == 0;
     bool drains = is_on && request_option(request, WAIT_ALONE) != NULL;
     long delay_ms;
 
+    if (request->word_count + is_machine != 2)
+        return request_refuse(request,
+                              "expected either a peer's ID or --machine, and then on or off");
     if (!is_on && strcmp(state, "off") != 0)
         return request_refuse(request, "expected on or off, not \"%.40s\"", state);
     if (!drains && request_option(request, "drain-delay") != NULL)
@@ -49,8 +142,10 @@ static enum exit_status maintenance_run(const struct request *request)
     if (!write_read_delay(request, &delay_ms))
         return EXIT_USAGE;
     enum exit_status status =
-        health_report_send(request, json_pack("{sb}", "maintenance", is_on),
-                           is_on ? "is in maintenance" : "is no longer in maintenance");
+        is_machine
+            ? machine_set(request, is_on)
+            : health_report_send(request, json_pack("{sb}", "maintenance", is_on),
+                                 is_on ? "is in maintenance" : "is no longer in maintenance");
     if (drains && (status == EXIT_DONE || status == EXIT_DIFFERENT))
         poll(NULL, 0, (int)delay_ms);
     return status;
@@ -79,20 +174,36 @@ const struct command command_health = {
 
 const struct command command_maintenance = {
     .name = "maintenance",
-    .arguments = "ID on|off",
-    .summary = "Take a peer out of service, or put it back",
+    .arguments = "ID|--machine on|off",
+    .summary = "Take a peer or this machine out of service, or put it back",
     .help =
         "A peer in maintenance stays listed, but gets no traffic or jobs, except requests\n"
-        "addressed to its ID. To take a node out of service, use `aurora drain`.\n"
+        "addressed to its ID. That lasts if it restarts with the same ID within 10 minutes.\n"
         "\n"
-        "  --wait           without a value: wait until the peer can be stopped, which is when "
-        "all\n"
-        "                   nodes have confirmed and --drain-delay has passed. The exit status is\n"
-        "                   7 if a node did not confirm\n" DELAY_HELP REPORT_HELP
-        "example: aurora maintenance web-1 on --reason 'kernel update'\n"
+        "  --machine        all peers on the local node's machine, including those that start\n"
+        "                   later, and after a reboot\n"
+        "  --wait           without a value: wait until the peer can be stopped, which is when\n"
+        "                   all running nodes have confirmed and --drain-delay has passed. The\n"
+        "                   exit status is 7 if one did not confirm\n" DELAY_HELP REPORT_HELP
+        "example: aurora maintenance --machine on --reason 'kernel update'\n"
         "example: aurora maintenance web-1 on --wait && systemctl stop web",
     .options = "reason wait drain-delay ",
-    .words_min = 2,
+    .flags = "machine ",
+    .words_min = 1,
     .words_max = 2,
     .run = maintenance_run,
+};
+
+const struct command command_weight = {
+    .name = "weight",
+    .arguments = "ID N|default",
+    .summary = "Change a running peer's share of the traffic",
+    .help =
+        "The weight, from 1 to 1000, overrides that of the peer's registration until you set it\n"
+        "to default. It lasts if the peer restarts with the same ID within 10 minutes.\n"
+        "\n" REPORT_HELP "example: aurora weight web-canary 5 --reason 'rollout, step 2'",
+    .options = "reason wait ",
+    .words_min = 2,
+    .words_max = 2,
+    .run = weight_run,
 };

@@ -45,6 +45,10 @@ static void say_causes(const json_t *members)
         const char *cause = json_text_of(member, "cause");
         if (cause != NULL)
             output_say("%s: %s", json_text_in(member, "name"), cause);
+        const char *reason = json_text_of(member, "maintenance_reason");
+        if (reason != NULL)
+            output_say("%s: the machine is in maintenance%s%s", json_text_in(member, "name"),
+                       reason[0] != '\0' ? ": " : "", reason);
         if (strcmp(json_text_in(member, "storage"), "failing") == 0)
             output_say("%s: the node cannot write to its disk", json_text_in(member, "name"));
     }

@@ -97,6 +97,7 @@ static void print_peers(const json_t *peers)
         {"ABOUT", "about"},
         {"REPUTATION", "reputation_hint.note"},
         {"REASON", "health_reason"},
+        {"WEIGHT", "weight_reason"},
     };
     size_t index;
     json_t *peer;

@@ -14,6 +14,7 @@ static enum exit_status services_run(const struct request *request)
         {"MAINTENANCE", "maintenance"},
         {"OUTAGE SINCE", "outage.since"},
         {"LAST PEER", "outage.peer_id"},
+        {"CAUSE", "outage.cause"},
     };
     json_auto_t *response = NULL;
     enum exit_status status = request_ask(request, "GET", "/v1/services", NULL, &response);
@@ -42,8 +43,8 @@ const struct command command_services = {
         "  maintenance   all peers are in maintenance\n"
         "  up            none of the above\n"
         "\n"
-        "A service whose last peer was lost to a failing check or a dead node stays down for\n"
-        "an hour, or until it has a peer again. `aurora why` with its LAST PEER shows the cause.\n"
+        "A service that loses its last peer without a planned stop stays down for an hour, or\n"
+        "until it has a peer again.\n"
         "\n"
         "example: aurora services --json",
     .options = "",

@@ -10,7 +10,8 @@ import { count, moment, timeOf } from '../pages/words.js';
 /** @typedef {import('./verdict.js').Finding} Finding */
 /** @typedef {import('./phrase.js').Phrase} Phrase */
 /** @typedef {{name: string, status: string, healthy: number, unknown: number, failing: number,
- *   maintenance: number, outage?: {since: string, peer_id: string}}} Service of GET /v1/services */
+ *   maintenance: number, outage?: {since: string, peer_id: string, cause?: string}}} Service of
+ *   GET /v1/services */
 /** @typedef {{peers: any[], services: Service[]}} Unhealthy `peers` are the unhealthy ones,
  * including those in maintenance. There may be more than the page has loaded. */
 /** @typedef {{service: Service, peers: any[], related: Service[]}} Problem `peers` cause it, and
@@ -73,9 +74,10 @@ function unhealthyText({ peer_id: id, health_reason: reason }) {
 function causeOfProblem({ service: { outage, failing, maintenance }, peers: [first] }) {
   if (outage)
     return phrase`The last peer, ${peerName(outage.peer_id)}, was removed at ${
-      moment(timeOf(outage.since))} after its health check failed or its node went down.`;
+      moment(timeOf(outage.since))}.${outage.cause ? phrase` Cause: ${nameOf(outage.cause)}.` : ''}`;
   if (!failing) return phrase`All peers are in maintenance, and receive no traffic.`;
-  if (!first) return phrase`${count(failing, 'peer is', 'peers are')} unhealthy.`;
+  if (!first)
+    return phrase`${count(failing, 'peer is', 'peers are')} unhealthy or on a dead node.`;
   const more = failing < 2 ? ''
     : ` ${count(failing - 1, 'other peer is', 'other peers are')} also unhealthy.`;
   const paused = !maintenance ? ''
@@ -86,6 +88,9 @@ function causeOfProblem({ service: { outage, failing, maintenance }, peers: [fir
 /** @param {Problem} problem @param {string} node @returns {Finding['advice']} */
 function adviceForProblem({ service: { status, outage }, peers: [first] }, node) {
   if (!first) return { title: 'Check the services', command: `${node} services` };
+  if (status === 'maintenance' && first.maintenance_machine)
+    return { title: 'End the maintenance', command: 'sudo aurora maintenance --machine off',
+             text: phrase`When ${nameOf(first.maintenance_machine)} is ready again, run there:` };
   if (status === 'maintenance')
     return { title: 'End the maintenance', text: phrase`When the peer is ready again, run:`,
              command: `${node} maintenance ${quoted(first.peer_id)} off` };

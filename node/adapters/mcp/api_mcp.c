@@ -324,7 +324,7 @@ static struct span registered_program(const struct api *api, struct span name)
 
     if (peer == NULL && departure == NULL)
         return span_of("", 0);
-    statement_record_of(peer != NULL ? peer->record : departure->record, &record);
+    statement_record_of(peer != NULL ? peer->record : departure->loss.record, &record);
     struct span quoted = json_scan_member(record.peer.metadata, "program");
     struct span program = quoted.len > 2 ? span_of(quoted.data + 1, quoted.len - 2) : quoted;
     return mcp_clients_is_coding_agent(program) ? program : span_of("", 0);

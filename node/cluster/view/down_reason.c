@@ -16,6 +16,25 @@ static const struct down_reason reasons[] = {
     [PEER_DOWN_SWEPT] = {"swept", "swept: its home node no longer has its record", "swept"},
 };
 
+struct peer_loss peer_loss_of(const struct gossip_event *event)
+{
+    return (struct peer_loss){event->peer.record, event->peer.failure, event->peer.reason};
+}
+
+struct peer_loss peer_loss_retain(struct peer_loss loss)
+{
+    blob_retain(loss.record);
+    if (loss.failure != NULL)
+        blob_retain(loss.failure);
+    return loss;
+}
+
+void peer_loss_release(struct peer_loss loss)
+{
+    blob_release(loss.record);
+    blob_release(loss.failure);
+}
+
 const struct down_reason *down_reason_of(enum peer_down_reason reason)
 {
     assert((size_t)reason < sizeof reasons / sizeof reasons[0] && reasons[reason].name != NULL);
@@ -37,14 +56,18 @@ bool down_reason_is_failed_check(enum peer_down_reason reason, const struct blob
     return reason == PEER_DOWN_EXPIRED && health_is_failed_check(last_health(last).sight);
 }
 
-const char *down_reason_text(enum peer_down_reason reason, const struct blob *last,
-                             char room[HEALTH_TEXT_BYTES])
+const char *down_reason_text(struct peer_loss loss, char room[HEALTH_TEXT_BYTES])
 {
     char result[HEALTH_TEXT_BYTES];
 
-    if (!down_reason_is_failed_check(reason, last))
-        return down_reason_of(reason)->text;
-    struct health health = last_health(last);
+    if (loss.failure != NULL) {
+        snprintf(room, HEALTH_TEXT_BYTES, "%.*s", (int)loss.failure->len,
+                 (const char *)loss.failure->bytes);
+        return room;
+    }
+    if (!down_reason_is_failed_check(loss.reason, loss.record))
+        return down_reason_of(loss.reason)->text;
+    struct health health = last_health(loss.record);
     health.report = (struct health_report){0}; /* a report would be described instead */
     snprintf(room, HEALTH_TEXT_BYTES, "expired: %.300s", health_reason_text(&health, result));
     return room;

@@ -73,3 +73,18 @@ char *health_text(const struct health *health, char out[HEALTH_TEXT_BYTES])
              health_reason_text(health, reason));
     return out;
 }
+
+char *health_weight_text(const struct record *record, char out[HEALTH_TEXT_BYTES])
+{
+    struct span reason = record->weight_reason;
+    unsigned registered = peer_description_weight(&record->peer);
+
+    registered = registered > 0 ? registered : 1;
+    if (record->peer.is_weight_set)
+        snprintf(out, HEALTH_TEXT_BYTES, "its weight was changed from %u to %u%s%.*s", registered,
+                 (unsigned)record->peer.weight, reason.len > 0 ? ": " : "", (int)reason.len,
+                 (const char *)reason.data);
+    else
+        snprintf(out, HEALTH_TEXT_BYTES, "its weight is %u, as registered", registered);
+    return out;
+}

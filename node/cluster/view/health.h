@@ -12,3 +12,4 @@ char *health_reason_text(const struct health *, char out[HEALTH_TEXT_BYTES]);
 /* Writes a description such as "is unhealthy: its check of http://192.0.2.7:8080/health returned
  * 503". Returns `out`. */
 char *health_text(const struct health *, char out[HEALTH_TEXT_BYTES]);
+char *health_weight_text(const struct record *, char out[HEALTH_TEXT_BYTES]);

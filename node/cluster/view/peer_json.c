@@ -40,6 +40,17 @@ static void put_weight(struct json_writer *json, const struct peer_description *
         writer_put_number(json, "weight", peer->weight);
 }
 
+static void put_decisions(const struct view *view, struct json_writer *json,
+                          const struct record *record)
+{
+    char text[HEALTH_TEXT_BYTES];
+
+    if (record->peer.is_weight_set)
+        writer_put_string(json, "weight_reason", health_weight_text(record, text));
+    if (record->machine != 0)
+        writer_put_text(json, "maintenance_machine", view_node_name(view, record->machine, text));
+}
+
 /* Writes the lease's remaining time, and the numbers that the peer has reported in its heartbeats.
  * Only the node where the peer is registered knows them. */
 static void put_lease(struct json_writer *json, const struct view *view,
@@ -105,6 +116,7 @@ static void put_rest(const struct view *view, struct json_writer *json,
     (void)health_read(&record, &health);
 
     put_weight(json, &record.peer);
+    put_decisions(view, json, &record);
     writer_put_text(json, "home", view_node_name(view, view_home_of(view, peer)->tag, room));
     put_health_fields(json, view_peer_is_unattended(view, peer), &health);
     if (health.reputation.jobs > 0)

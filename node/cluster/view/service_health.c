@@ -10,6 +10,9 @@
 #include "node/cluster/view/view.h"
 #include "node/system/unlisted.h"
 
+/* By this long after a node's death, others have taken over the checks that pass. */
+#define ORPHAN_FAILING_MS 4000
+
 void service_health_init(struct service_health *services)
 {
     for (size_t i = 0; i < SERVICE_UP; i++)
@@ -23,59 +26,54 @@ static void outage_free(struct view *view, struct outage *outage)
 {
     TAILQ_REMOVE(&view->services.outages, outage, by_age);
     table_remove(&view->services.outages_by_name, view_hash(view, outage->name), outage);
-    blob_release(outage->record);
+    peer_loss_release(outage->loss);
     mem_free(outage);
 }
 
-static void outage_end(struct view *view, struct span name, uint64_t hash)
+static struct outage *outage_find(const struct view *view, struct span name, uint64_t hash)
 {
     struct outage *outage;
 
     TABLE_FOREACH(outage, &view->services.outages_by_name, hash)
         if (span_equal(outage->name, name))
             break;
+    return outage;
+}
+
+static void outage_end(struct view *view, struct span name, uint64_t hash)
+{
+    struct outage *outage = outage_find(view, name, hash);
+
     if (outage != NULL)
         outage_free(view, outage);
 }
 
-static void outage_begin(struct view *view, struct blob *record, struct span name, int64_t since_ms)
+static void outage_begin(struct view *view, struct peer_loss loss, struct span name,
+                         int64_t since_ms)
 {
     struct outage *outage = mem_alloc(sizeof *outage);
 
     if (view->services.outages_by_name.count == OUTAGES_MAX)
         outage_free(view, TAILQ_FIRST(&view->services.outages));
-    *outage = (struct outage){.record = blob_retain(record), .name = name, .since_ms = since_ms};
+    *outage = (struct outage){.loss = peer_loss_retain(loss), .name = name, .since_ms = since_ms};
     TAILQ_INSERT_TAIL(&view->services.outages, outage, by_age);
     table_add(&view->services.outages_by_name, view_hash(view, name), outage);
 }
 
-/* A deregistration and maintenance are planned, so they cause no outage. Peers without a check
- * come and go with their programs. */
-static bool is_lost_unplanned(const struct record *record, enum peer_down_reason reason)
-{
-    struct health health;
-
-    if (!health_read(record, &health) || health.report.is_in_maintenance)
-        return false;
-    if (reason == PEER_DOWN_ORPHAN_GRACE)
-        return health_is_node_managed(record);
-    return reason == PEER_DOWN_EXPIRED &&
-           (health_is_failed_check(health.sight) || health.check == CHECK_PAUSED);
-}
-
-void service_health_on_removal(struct view *view, struct blob *last, enum peer_down_reason reason,
-                               int64_t removed_ms)
+void service_health_on_removal(struct view *view, struct peer_loss loss, int64_t removed_ms)
 {
     struct record record;
 
-    statement_record_of(last, &record);
-    bool is_lost = is_lost_unplanned(&record, reason);
+    statement_record_of(loss.record, &record);
+    bool is_lost = loss_is_unplanned(&record, loss.reason, loss.failure);
     for (size_t i = 0; i < record.peer.archetype_count; i++) {
         struct span name = record.peer.archetypes[i];
+        const struct view_archetype *rest = view_archetype_find(view, name);
 
         outage_end(view, name, view_hash(view, name));
-        if (is_lost && !is_unlisted(&name, 1) && view_archetype_find(view, name) == NULL)
-            outage_begin(view, last, name, removed_ms);
+        if (is_lost && !is_unlisted(&name, 1) &&
+            (rest == NULL || rest->counts[PEERS_MAINTENANCE] == rest->peers.count))
+            outage_begin(view, loss, name, removed_ms);
     }
 }
 
@@ -98,7 +96,7 @@ void service_health_free(struct view *view)
 
 /* --- Counts --- */
 
-enum peer_class service_health_class_of(const struct record *record, bool is_home_gone)
+enum peer_class service_health_class_of(const struct record *record, enum peer_class orphan_class)
 {
     static const enum peer_class classes[HEALTH_STATES] = {[HEALTH_UNKNOWN] = PEERS_UNKNOWN,
                                                            [HEALTH_HEALTHY] = PEERS_HEALTHY,
@@ -110,8 +108,25 @@ enum peer_class service_health_class_of(const struct record *record, bool is_hom
     if (health.report.is_in_maintenance)
         return PEERS_MAINTENANCE;
     enum peer_class class = classes[health_overall(&health)];
-    return class == PEERS_HEALTHY && (is_home_gone || health.check == CHECK_PAUSED) ? PEERS_UNKNOWN
-                                                                                    : class;
+    if (orphan_class == PEERS_FAILING && health.at.family != ADDR_NONE)
+        return PEERS_FAILING;
+    bool is_unattended = orphan_class != PEERS_HEALTHY || health.check == CHECK_PAUSED;
+    return class == PEERS_HEALTHY && is_unattended ? PEERS_UNKNOWN : class;
+}
+
+/* Neither a node's orderly stop nor our own isolation says anything about its services. */
+enum peer_class service_health_orphan_class(const struct view *view, const struct view_home *home,
+                                            int64_t now_ms)
+{
+    const struct view_member *member = home->member;
+
+    if (home->presence != HOME_GONE)
+        return PEERS_HEALTHY;
+    bool is_dead =
+        member != NULL && (member->state == MEMBER_DEAD || member->state == MEMBER_UNREACHABLE);
+    return is_dead && !view->status.cut_off && now_ms >= home->noticed_ms + ORPHAN_FAILING_MS
+               ? PEERS_FAILING
+               : PEERS_UNKNOWN;
 }
 
 /* An archetype without peers is "up", so that it is not linked when it is created or freed. */
@@ -132,7 +147,7 @@ void service_health_count(struct view *view, struct view_archetype *archetype,
 
     if (is_unlisted(&archetype->name, 1))
         return;
-    if (change > 0)
+    if (change > 0 && class != PEERS_MAINTENANCE)
         outage_end(view, archetype->name, archetype->hash);
     enum service_status before = archetype_status(archetype);
     archetype->counts[class] += (uint32_t)change;
@@ -151,7 +166,12 @@ void service_health_count(struct view *view, struct view_archetype *archetype,
 
 size_t service_health_total(const struct view *view)
 {
-    return view->archetypes.count + view->services.outages_by_name.count;
+    size_t total = view->archetypes.count;
+    const struct outage *outage;
+
+    TAILQ_FOREACH(outage, &view->services.outages, by_age)
+        total += view_archetype_find(view, outage->name) == NULL;
+    return total;
 }
 
 size_t service_health_down_count(const struct view *view)
@@ -173,7 +193,8 @@ static size_t rows_append(const struct view *view, enum service_status status,
 {
     for (const struct view_archetype *each = TAILQ_FIRST(&view->services.by_status[status]);
          each != NULL && count < max; each = TAILQ_NEXT(each, same_status))
-        out[count++] = (struct service_row){each->name, status, each->counts, NULL};
+        if (outage_find(view, each->name, each->hash) == NULL)
+            out[count++] = (struct service_row){each->name, status, each->counts, NULL};
     return count;
 }
 
@@ -186,8 +207,12 @@ size_t service_health_list(const struct view *view, struct service_row *out, siz
     size_t count = rows_append(view, SERVICE_DOWN, out, 0, max);
     /* Newest first, so that old outages cannot hide a new one. */
     for (const struct outage *outage = TAILQ_LAST(&view->services.outages, outage_queue);
-         outage != NULL && count < max; outage = TAILQ_PREV(outage, outage_queue, by_age))
-        out[count++] = (struct service_row){outage->name, SERVICE_DOWN, no_peers, outage};
+         outage != NULL && count < max; outage = TAILQ_PREV(outage, outage_queue, by_age)) {
+        const struct view_archetype *rest = view_archetype_find(view, outage->name);
+
+        out[count++] = (struct service_row){outage->name, SERVICE_DOWN,
+                                            rest != NULL ? rest->counts : no_peers, outage};
+    }
     count = rows_append(view, SERVICE_DEGRADED, out, count, max);
     count = rows_append(view, SERVICE_MAINTENANCE, out, count, max);
     size_t largest_count = archetype_order_largest(&view->archetypes, largest, max);

@@ -4,10 +4,9 @@
  * A service is an archetype. The view updates the counts with each change of a peer, and links the
  * services that have a problem, so listing them visits neither all peers nor all archetypes.
  *
- * An archetype disappears with its last peer. If that peer was lost while its health check was
- * failing or unattended, the service is remembered as an outage, until it has a peer again or for
- * OUTAGE_KEEP_MS. Each node derives this from the records that it has seen, so nothing is
- * replicated. */
+ * An archetype disappears with its last peer. If the loss of the last one that was not in
+ * maintenance was unplanned (loss.h), the service is remembered as an outage, until it has such a
+ * peer again or for OUTAGE_KEEP_MS. Each node derives this from the removals that it has seen. */
 #pragma once
 
 #include <stddef.h>
@@ -15,10 +14,11 @@
 #include <sys/queue.h>
 
 #include "base/table.h"
-#include "gossip/gossip.h"
+#include "node/cluster/view/down_reason.h"
 
 struct view;
 struct view_archetype;
+struct view_home;
 
 /* Each peer is in exactly one of these classes. */
 enum peer_class { PEERS_HEALTHY, PEERS_UNKNOWN, PEERS_FAILING, PEERS_MAINTENANCE, PEER_CLASSES };
@@ -34,9 +34,9 @@ enum service_status {
 
 struct outage {
     TAILQ_ENTRY(outage) by_age;
-    struct blob *record; /* the last record of the service's last peer */
-    struct span name;    /* points into `record` */
-    int64_t since_ms;    /* when that peer was removed (monotonic clock) */
+    struct peer_loss loss; /* of the service's last peer */
+    struct span name;      /* points into that peer's record */
+    int64_t since_ms;      /* when that peer was removed (monotonic clock) */
 };
 
 struct service_health {
@@ -51,20 +51,22 @@ struct service_row {
     struct span name;
     enum service_status status;
     const uint32_t *counts;      /* indexed by enum peer_class */
-    const struct outage *outage; /* NULL if the service has peers */
+    const struct outage *outage; /* NULL if the service has peers that are not in maintenance */
 };
 
 void service_health_init(struct service_health *);
 void service_health_free(struct view *);
 
-/* An orphan that was healthy counts as unknown. */
-enum peer_class service_health_class_of(const struct record *, bool is_home_gone);
+/* An orphan that was healthy counts as `orphan_class` if it has a check, and otherwise as unknown.
+ * PEERS_HEALTHY means that the peer is not an orphan. */
+enum peer_class service_health_class_of(const struct record *, enum peer_class orphan_class);
+enum peer_class service_health_orphan_class(const struct view *, const struct view_home *,
+                                            int64_t now_ms);
 /* Counts a peer that joins (`change` is 1) or leaves (-1) the archetype. */
 void service_health_count(struct view *, struct view_archetype *, enum peer_class, int change);
 /* Decides for each archetype of a removed peer, if it has no other peers, whether that is an
  * outage. Calls must be in the order of `removed_ms`, and may be repeated. */
-void service_health_on_removal(struct view *, struct blob *record, enum peer_down_reason,
-                               int64_t removed_ms);
+void service_health_on_removal(struct view *, struct peer_loss, int64_t removed_ms);
 /* Forgets the outages that are older than OUTAGE_KEEP_MS. */
 void service_health_on_time(struct view *, int64_t now_ms);
 

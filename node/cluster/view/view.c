@@ -232,7 +232,7 @@ static void archetypes_change(struct view *view, const struct record *record, ui
 {
     const struct peer_description *peer = &record->peer;
     const struct view_home *home = view_home_of(view, cells_at(&view->cells, reference));
-    struct counted_as as = {service_health_class_of(record, home->presence == HOME_GONE),
+    struct counted_as as = {service_health_class_of(record, home->orphan_class),
                             peer_server_of(record), false};
     size_t own_count = model_archetypes_own_count(record);
 
@@ -243,20 +243,23 @@ static void archetypes_change(struct view *view, const struct record *record, ui
     }
 }
 
-void view_recount_home(struct view *view, const struct view_home *home)
+void view_recount_home(struct view *view, struct view_home *home, int64_t now_ms)
 {
-    bool is_gone = home->presence == HOME_GONE;
+    enum peer_class counted = home->orphan_class;
     struct peer_order_place place = {0};
     struct record record;
 
+    home->orphan_class = service_health_orphan_class(view, home, now_ms);
+    if (home->orphan_class == counted || home->peer_count == 0)
+        return;
     for (size_t i = 0; i < view->peers.count; i++) {
         const struct view_peer *peer = peer_order_any(&view->peers, &place);
 
         if (peer->home != home->reference)
             continue;
         statement_record_of(peer->record, &record);
-        enum peer_class before = service_health_class_of(&record, !is_gone);
-        enum peer_class after = service_health_class_of(&record, is_gone);
+        enum peer_class before = service_health_class_of(&record, counted);
+        enum peer_class after = service_health_class_of(&record, home->orphan_class);
         for (size_t k = 0; before != after && k < record.peer.archetype_count; k++) {
             struct view_archetype *archetype = view_archetype_find(view, record.peer.archetypes[k]);
 
@@ -288,6 +291,7 @@ static void peer_remove(struct view *view, uint64_t hash, uint32_t reference)
     view_names_remove_peer(view, record.peer.peer_id);
     fragment_drop(view, peer);
     home->peer_count--;
+    home->unlisted_count -= peer->is_unlisted;
     view->unlisted_count -= peer->is_unlisted;
     view->unhealthy_count -= peer->is_unhealthy && !peer->is_unlisted;
     view_home_tidy(view, home);
@@ -338,6 +342,9 @@ static void peer_add(struct view *view, uint64_t hash, const struct gossip_event
     peer->is_pending = health_is_pending(&health);
     peer->is_unconfirmed = health.check == CHECK_PAUSED;
     home->peer_count++;
+    home->unlisted_count += peer->is_unlisted;
+    if (!peer->is_unlisted && record->peer.ttl_s > home->ttl_max_s)
+        home->ttl_max_s = record->peer.ttl_s;
     view->unlisted_count += peer->is_unlisted;
     view->unhealthy_count += peer->is_unhealthy && !peer->is_unlisted;
     if (event->peer.home == view->own_tag && event->peer.expires_in_ms > 0) {
@@ -412,8 +419,7 @@ void view_apply_peer(struct view *view, const struct gossip_event *event,
     if (event->kind != GOSSIP_EVENT_PEER_DOWN)
         peer_add(view, hash, event, record, false, event->peer.digest);
     else
-        service_health_on_removal(view, event->peer.record, event->peer.reason,
-                                  (int64_t)event->mono_ms);
+        service_health_on_removal(view, peer_loss_of(event), (int64_t)event->mono_ms);
     digest_follow(view, event->peer.view_digest);
 }
 
@@ -537,6 +543,8 @@ void view_apply(struct view *view, const struct gossip_event *event)
     case GOSSIP_EVENT_STATUS:
         view->status = *event->status;
         digest_follow(view, event->status->view_digest);
+        for (size_t i = 0; i < view->home_count; i++)
+            view_recount_home(view, view->homes[i], (int64_t)event->mono_ms);
         service_health_on_time(view, (int64_t)event->mono_ms);
         break;
     default: break; /* other events do not affect the view */

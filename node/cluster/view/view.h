@@ -43,7 +43,10 @@ struct view_home {
     bool has_log, log_is_gone;
     enum log_state log_state;
     uint64_t applied, head_version, live_count;
-    size_t peer_count; /* number of visible peers that are registered on the home node */
+    size_t peer_count;            /* number of visible peers that are registered on the home node */
+    size_t unlisted_count;        /* the internal ones among them (unlisted.h) */
+    uint32_t ttl_max_s;           /* the longest TTL that any of the others has had */
+    enum peer_class orphan_class; /* see service_health_class_of */
 };
 
 struct view_archetype {
@@ -190,8 +193,8 @@ uint64_t view_peer_registered_ms(const struct view_peer *);
 struct view_stamp view_stamp_of(const struct view *, struct span archetype);
 /* Returns true if an answer made from this version of the view is still valid. */
 bool view_is_unchanged(const struct view *, struct view_stamp);
-/* Updates the services' counts after a home node has gone or returned. */
-void view_recount_home(struct view *, const struct view_home *);
+/* Updates the services' counts if a home node has gone, stays dead or has returned. */
+void view_recount_home(struct view *, struct view_home *, int64_t now_ms);
 /* Invalidates all cached answers. */
 void view_invalidate(struct view *);
 

@@ -103,8 +103,7 @@ void view_on_home(struct view *view, const struct gossip_event *event)
     home->presence = event->home.presence;
     home->since_ms = event->home.since_ms;
     home->grace_ms = event->home.grace_ms;
-    if (home->peer_count > 0 && was_gone != (home->presence == HOME_GONE))
-        view_recount_home(view, home);
+    view_recount_home(view, home, (int64_t)event->mono_ms);
     if (home->peer_count > 0)
         view_invalidate(view);
 }

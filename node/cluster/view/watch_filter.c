@@ -53,6 +53,7 @@ bool watch_is_restamped(const struct blob *before, const struct blob *after)
     statement_record_of(after, &b);
     return a.home == b.home && a.epoch == b.epoch && a.registered_at_ms == b.registered_at_ms &&
            a.has_token == b.has_token && peer_description_is_same(&a.peer, &b.peer) &&
+           a.peer.weight == b.peer.weight && span_equal(a.weight_reason, b.weight_reason) &&
            span_equal(statement_observed(&a), statement_observed(&b));
 }
 

@@ -17,8 +17,10 @@
 #include "node/system/unlisted.h"
 
 #define HOUR_MS 3600000
-/* Maximum size of a line: three numbers, and the home node's name and the record in base64. */
-#define LINE_MAX_BYTES (64 + BASE64_SIZE(NODE_NAME_MAX_BYTES) + BASE64_SIZE(STATEMENT_MAX_BYTES))
+/* Maximum size of a line: three numbers, and the other fields in base64. */
+#define LINE_MAX_BYTES                                                          \
+    (64 + BASE64_SIZE(NODE_NAME_MAX_BYTES) + BASE64_SIZE(STATEMENT_MAX_BYTES) + \
+     BASE64_SIZE(HEALTH_REASON_MAX_BYTES))
 
 struct departure_list {
     TAILQ_HEAD(departure_queue, departure) all; /* oldest first */
@@ -58,7 +60,7 @@ static uint64_t text_hash(const struct departures *departures, struct span text)
 
 static struct span id_of(const struct departure *departure)
 {
-    return statement_peer_id_of(blob_span(departure->record));
+    return statement_peer_id_of(blob_span(departure->loss.record));
 }
 
 static struct departure *departure_of(const struct departures *departures, struct span peer_id)
@@ -82,9 +84,10 @@ static bool departure_has_archetype(const struct departure *departure, struct sp
     struct record record;
 
     /* Saves decoding thousands of records. */
-    if (memmem(departure->record->bytes, departure->record->len, name.data, name.len) == NULL)
+    if (memmem(departure->loss.record->bytes, departure->loss.record->len, name.data, name.len) ==
+        NULL)
         return false;
-    statement_record_of(departure->record, &record);
+    statement_record_of(departure->loss.record, &record);
     /* `aurora serve --http` of 1.3.0 did not mark the names of models, which follow the others. */
     bool is_unmarked = json_scan_member(record.peer.metadata, "http").len > 0 &&
                        json_scan_member(record.peer.metadata, "model_server").len == 0;
@@ -124,7 +127,7 @@ void departures_restore_outages(const struct departures *departures, struct view
 
         /* The wall clock may have been set back since the departure was saved. */
         if (removed_ms + OUTAGE_KEEP_MS > now_ms)
-            service_health_on_removal(view, departure->record, departure->reason,
+            service_health_on_removal(view, departure->loss,
                                       removed_ms < now_ms ? removed_ms : now_ms);
         next[is_rare_older] = TAILQ_NEXT(departure, in_list);
     }
@@ -140,7 +143,7 @@ static void departure_forget(struct departures *departures, struct departure *de
     list->count--;
     if (departure->is_latest)
         table_remove(&departures->by_id, text_hash(departures, id_of(departure)), departure);
-    blob_release(departure->record);
+    peer_loss_release(departure->loss);
     mem_free(departure);
 }
 
@@ -151,7 +154,7 @@ static struct departure *departure_new(struct departures *departures, const stru
     const struct peer_description *peer = &record->peer;
     struct departure *departure = mem_alloc(sizeof *departure + home.len);
 
-    departure->reason = reason;
+    departure->loss.reason = reason;
     departure->kind =
         (peer->archetype_count > 0 ? text_hash(departures, peer->archetypes[0]) : 0) + reason;
     departure->home_bytes = home.len;
@@ -163,7 +166,7 @@ static bool has_archetypes_of(const struct departure *departure, const struct de
 {
     struct record record;
 
-    statement_record_of(other->record, &record);
+    statement_record_of(other->loss.record, &record);
     for (size_t i = model_archetypes_own_count(&record); i-- > 0;)
         if (departure_has_archetype(other, record.peer.archetypes[i]) &&
             !departure_has_archetype(departure, record.peer.archetypes[i]))
@@ -232,25 +235,30 @@ void departures_add(struct departures *departures, const struct view *view,
     struct departure *departure = departure_new(departures, &record, event->peer.reason,
                                                 view_node_name(view, event->peer.home, room));
 
-    departure->record = blob_retain(event->peer.record);
+    departure->loss = peer_loss_retain(peer_loss_of(event));
     departure->wall_ms = view_wall_ms(view, (int64_t)event->mono_ms);
     departure_supersede(departures, departure);
     departure->is_rare = is_rare(departures, departure);
     departure_insert(departures, departure);
 }
 
-/* --- Payloads in the journal: "IS_RARE WALL_MS REASON HOME RECORD", the last two in base64 --- */
+/* --- Payloads: "IS_RARE WALL_MS REASON HOME RECORD [FAILURE]", from HOME on in base64 --- */
 
 static struct span line_of(const struct departure *departure, char line[LINE_MAX_BYTES])
 {
     size_t len = (size_t)snprintf(line, LINE_MAX_BYTES, "%d %" PRIu64 " %d ", departure->is_rare,
-                                  departure->wall_ms, (int)departure->reason);
+                                  departure->wall_ms, (int)departure->loss.reason);
 
     len += base64_encode(BASE64_STANDARD, departure->home, departure->home_bytes, line + len,
                          LINE_MAX_BYTES - len);
     line[len++] = ' ';
-    len += base64_encode(BASE64_STANDARD, departure->record->bytes, departure->record->len,
-                         line + len, LINE_MAX_BYTES - len);
+    len += base64_encode(BASE64_STANDARD, departure->loss.record->bytes,
+                         departure->loss.record->len, line + len, LINE_MAX_BYTES - len);
+    if (departure->loss.failure != NULL) {
+        line[len++] = ' ';
+        len += base64_encode(BASE64_STANDARD, departure->loss.failure->bytes,
+                             departure->loss.failure->len, line + len, LINE_MAX_BYTES - len);
+    }
     return span_of(line, len);
 }
 
@@ -283,7 +291,10 @@ static bool departure_read(void *context, const struct journal_record *saved)
     struct departure *departure =
         departure_new(departures, &record, (enum peer_down_reason)reason, home);
 
-    departure->record = blob_new(bytes);
+    departure->loss.record = blob_new(bytes);
+    if (line.len > 0 && take_base64(&line, record_room, sizeof record_room, &bytes) &&
+        loss_is_failure(bytes) && health_reason_is_fine(bytes))
+        departure->loss.failure = blob_new(bytes);
     departure->wall_ms = wall_ms;
     departure->is_rare = rare == 1;
     departure->is_restored = true;

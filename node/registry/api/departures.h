@@ -20,10 +20,9 @@ struct loop;
 
 struct departure {
     TAILQ_ENTRY(departure) in_list;
-    struct blob *record; /* the peer's last record */
+    struct peer_loss loss;
     uint64_t wall_ms;
     uint64_t kind; /* hash of the reason and the peer's first archetype */
-    enum peer_down_reason reason;
     bool is_rare;
     bool is_latest;   /* false if the peer has left again since */
     bool is_restored; /* read from the disk, so it happened before this node last started */

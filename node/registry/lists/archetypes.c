@@ -30,7 +30,7 @@ void api_v1_archetypes(struct api *api, const struct api_call *call)
 static void service_put(const struct view *view, const struct service_row *row,
                         struct json_writer *json)
 {
-    char time[TIME_TEXT_ISO_BYTES];
+    char time[TIME_TEXT_ISO_BYTES], cause[HEALTH_TEXT_BYTES];
 
     writer_object_open(json);
     writer_put_text(json, "name", row->name);
@@ -41,7 +41,8 @@ static void service_put(const struct view *view, const struct service_row *row,
         writer_put_object(json, "outage");
         writer_put_string(json, "since",
                           time_text_iso(view_wall_ms(view, row->outage->since_ms) * 1000, time));
-        writer_put_text(json, "peer_id", statement_peer_id_of(blob_span(row->outage->record)));
+        writer_put_text(json, "peer_id", statement_peer_id_of(blob_span(row->outage->loss.record)));
+        writer_put_string(json, "cause", down_reason_text(row->outage->loss, cause));
         writer_object_close(json);
     }
     writer_object_close(json);

@@ -172,9 +172,11 @@ static void removal_prepare_log(struct api *api, const struct api_call *call,
 void api_v1_delete(struct api *api, const struct api_call *call)
 {
     struct command command = {.kind = COMMAND_DEREGISTER};
+    uint8_t exit[HEALTH_REASON_MAX_BYTES];
 
     if (presync_request_wait(api, call, api_v1_delete) || !confirmation_read_query(api, call) ||
-        !peer_command_read(api, call, WRITE_REMOVE, &command))
+        !peer_command_read(api, call, WRITE_REMOVE, &command) ||
+        !health_exit_read(api, call->exchange, call->request->body, &command, exit))
         return;
     command.permit.overrides_token = command.permit.is_admin && !command.has_token;
     if (command.permit.overrides_token)

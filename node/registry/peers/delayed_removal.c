@@ -11,7 +11,7 @@ struct delayed_removal {
     TAILQ_ENTRY(delayed_removal) next;
     uint64_t due_ms;
     client_is_back *is_back;
-    struct command command; /* command.peer_id points to `peer_id` below */
+    struct command command; /* command.peer_id points to `peer_id` below; any exit is static */
     char peer_id[PEER_ID_MAX_BYTES];
 };
 

@@ -2,6 +2,7 @@
 /* health_reports.c - peers and operators report a peer as healthy, unhealthy or in maintenance */
 #include "node/registry/peers/health_reports.h"
 
+#include "base/digits.h"
 #include "base/input.h"
 #include "base/json_scan.h"
 #include "base/mem.h"
@@ -53,6 +54,17 @@ static bool is_json_string(struct span value, const char *text)
     return value.data[0] == '"' && json_scan_equals(value, span_of_text(text));
 }
 
+static const char *weight_change_read(struct health_change *change, struct span value)
+{
+    uint64_t weight = WEIGHT_REGISTERED;
+
+    if (!is_json_string(value, "default") &&
+        (!digits_read(value, PEER_WEIGHT_MAX, &weight) || weight == 0))
+        return "weight: must be a whole number from 1 to 1000, or \"default\"";
+    change->weight = (uint16_t)weight;
+    return NULL;
+}
+
 static const char *change_member_read(struct health_change *change,
                                       const struct json_member *member, uint8_t *reason)
 {
@@ -62,6 +74,8 @@ static const char *change_member_read(struct health_change *change,
         return NULL;
     if (is_json_string(member->key, "reason"))
         return reason_read(change, value, reason);
+    if (is_json_string(member->key, "weight"))
+        return weight_change_read(change, value);
     if (is_json_string(member->key, "health")) {
         change->state = is_json_string(value, "healthy") ? HEALTH_HEALTHY : HEALTH_UNHEALTHY;
         return is_json_string(value, health_name(change->state))
@@ -74,7 +88,7 @@ static const char *change_member_read(struct health_change *change,
         return change->is_kept || value.data[0] == 'f' ? NULL : "keep: must be true or false";
     }
     if (!is_json_string(member->key, "maintenance"))
-        return "unknown field; a report has only health, keep, maintenance and reason";
+        return "unknown field; a report has only health, keep, maintenance, weight and reason";
     change->maintenance = value.data[0] == 't' ? MAINTENANCE_ON : MAINTENANCE_OFF;
     return value.data[0] == 't' || value.data[0] == 'f' ? NULL
                                                         : "maintenance: must be true or false";
@@ -97,8 +111,24 @@ const char *health_change_read(struct health_change *change, struct span text,
             return fault;
     if (change->is_kept && change->state != HEALTH_UNHEALTHY)
         return "keep: is valid only with \"health\":\"unhealthy\"";
-    bool is_empty = change->state == HEALTH_UNKNOWN && change->maintenance == MAINTENANCE_UNCHANGED;
+    bool is_empty = change->state == HEALTH_UNKNOWN &&
+                    change->maintenance == MAINTENANCE_UNCHANGED && change->weight == 0;
     return !json_scan_members_ended(&members) || is_empty ? wanted : NULL;
+}
+
+bool health_exit_read(struct api *api, struct http_exchange *exchange, struct span body,
+                      struct command *command, uint8_t room[HEALTH_REASON_MAX_BYTES])
+{
+    /* Earlier releases ignore the body of a DELETE, whatever it is. */
+    if (body.len == 0 || !json_scan_is_valid(body, NULL))
+        return true;
+    struct span value = json_scan_member(input_trim(body), "exit");
+    if (value.len == 0 || span_equal(value, span_of_text("null")) ||
+        reason_read(&command->change, value, room) == NULL)
+        return true;
+    api_error(api, exchange, 400,
+              "exit: must be a string of at most 100 bytes, without control characters");
+    return false;
 }
 
 /* Decodes the record's health, with the change applied. Returns false if that changes nothing. */
@@ -106,6 +136,7 @@ static bool health_after(const struct record *record, const struct health_change
                          struct health *health)
 {
     (void)health_read(record, health);
+    health->report = reports_of_record(record).values;
     health_change_apply(change, &health->report);
     health->since_ms = clock_wall_ms();
     return !reports_match(record, &health->report);
@@ -150,7 +181,7 @@ void health_reports_on_note(struct health_reports *reports, struct span note)
     struct span id = span_of(reason.data + reason.len, note.len - head_bytes - reason.len);
     bool is_kept = note.data[1] == HEALTH_KEPT;
     struct health_change change = {is_kept ? HEALTH_UNHEALTHY : note.data[1], note.data[2], is_kept,
-                                   reason};
+                                   reason, 0};
 
     if (!health_reason_is_fine(reason) || !view_is_home_of(&reports->api->view, id))
         return;
@@ -238,6 +269,12 @@ static void report_go_on(void *context)
 void health_reports_add(struct health_reports *reports, struct http_exchange *exchange,
                         const struct command *command)
 {
+    if (command->change.weight != 0 &&
+        older_home(reports->api, command, &(struct record){0}) != NULL) {
+        api_error(reports->api, exchange, 503,
+                  "weight: the peer's home node runs an older release; upgrade it");
+        return;
+    }
     if (reports->count == OPEN_MAX) {
         api_error(reports->api, exchange, 503,
                   "too many health reports are in progress; try again");

@@ -19,6 +19,11 @@ struct http_exchange;
 const char *health_change_read(struct health_change *, struct span text,
                                uint8_t room[HEALTH_REASON_MAX_BYTES]);
 
+/* Reads `exit` (loss.h) from a deregistration's JSON into its command, which then points into
+ * `room`. Returns false if it has responded with an error. */
+bool health_exit_read(struct api *, struct http_exchange *, struct span body, struct command *,
+                      uint8_t room[HEALTH_REASON_MAX_BYTES]);
+
 struct health_reports {
     struct api *api; /* NULL before health_reports_begin */
     TAILQ_HEAD(, open_report) open;

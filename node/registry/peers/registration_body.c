@@ -440,6 +440,8 @@ static bool health_fields_read(struct registration_body *body, const struct addr
 
         if (fault == NULL && change.maintenance == MAINTENANCE_OFF)
             fault = "maintenance: to end maintenance, use POST /v1/peers/{id}/health";
+        if (fault == NULL && change.weight != 0)
+            fault = "weight: belongs in the registration itself";
         if (fault != NULL)
             return refuse(body, 400, "health_report: %s", fault);
         health_change_apply(&change, &health.report);

@@ -356,7 +356,7 @@ void static_services_on_update(struct static_services *services, const struct re
 
     if (entry == NULL)
         return;
-    entry->removed_len = data.len <= sizeof entry->removed ? data.len : 0;
+    entry->removed_len = data.len <= sizeof entry->removed && record->machine == 0 ? data.len : 0;
     entry->removed_home = record->home;
     if (entry->removed_len > 0)
         memcpy(entry->removed, data.data, data.len);

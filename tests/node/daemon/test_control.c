@@ -105,7 +105,7 @@ Test(control, errors_name_what_is_wrong_and_what_is_expected)
 {
     parse("{\"command\":\"stop\"}");
     cr_assert_str_eq(request.error, "command: \"stop\" is not valid; expected join, leave, drain, "
-                                    "reload, status, token, ports, forget or invite");
+                                    "reload, status, token, ports, maintenance, forget or invite");
     parse("{\"command\":\"join\",\"addresses\":[\"10.0.0.1\",\"a b\"]}");
     cr_assert(strstr(request.error, "addresses: \"a b\" is not valid") != NULL, "%s",
               request.error);

@@ -97,7 +97,7 @@ Test(departures, an_archetype_is_remembered_after_its_peer_has_left_again_with_a
         const struct api *api = &stage->api;
 
         cr_assert(departures_have_archetype(api->departures, &api->view, span_of_text("ocr")));
-        cr_assert_eq(departures_find(api->departures, span_of_text("lamp"))->reason,
+        cr_assert_eq(departures_find(api->departures, span_of_text("lamp"))->loss.reason,
                      PEER_DOWN_EXPIRED);
         restarts_cleanly(5000, HTTP_FIRST_THREAD);
     }

@@ -154,8 +154,8 @@ Test(health, reason_is_shortened_to_fit_beside_any_path)
     struct health written = sample(200), read;
 
     memset(path, '/', sizeof path);
-    written.report =
-        (struct health_report){HEALTH_UNHEALTHY, true, false, span_of_text("\u00e9\u20ac\u00e9")};
+    written.report = (struct health_report){
+        .state = HEALTH_UNHEALTHY, .is_kept = true, .reason = span_of_text("\u00e9\u20ac\u00e9")};
     for (size_t len = 0; len <= sizeof path; len++) {
         written.path = span_of(path, len);
         written.timeout_s = len <= HEALTH_TIMED_PATH_MAX_BYTES;

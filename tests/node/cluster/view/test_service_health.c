@@ -85,7 +85,7 @@ static bool is_outage(const char *name)
 /* A peer has archetype number i if bit i of `archetypes` is set. With none, it is absent. */
 struct model {
     unsigned archetypes[MODEL_PEERS], kinds[MODEL_PEERS];
-    bool is_lost[MODEL_SERVICES]; /* the latest change to the service was a failing peer's expiry */
+    bool is_lost[MODEL_SERVICES]; /* its last peer outside maintenance expired while failing */
 };
 
 static void model_change(struct model *model, struct prng *prng)
@@ -108,9 +108,12 @@ static void model_change(struct model *model, struct prng *prng)
         model->kinds[peer] = (unsigned)prng_below(prng, 4);
         peer_set(id, lists[model->archetypes[peer]], kinds[model->kinds[peer]]);
     }
+    unsigned in_service = 0, removed = model->archetypes[peer] == 0 ? before : 0;
+    for (size_t i = 0; i < MODEL_PEERS; i++)
+        in_service |= model->kinds[i] != 3 ? model->archetypes[i] : 0;
     for (size_t i = 0; i < MODEL_SERVICES; i++)
-        if ((before | model->archetypes[peer]) >> i & 1)
-            model->is_lost[i] = is_lost;
+        if ((removed | in_service) >> i & 1)
+            model->is_lost[i] = is_lost && (in_service >> i & 1) == 0;
 }
 
 /* Compares one service with the model. Returns true if it is down. */
@@ -127,13 +130,13 @@ static bool model_check(const struct model *model, size_t index, const json_t *s
         cr_assert_null(service);
         return false;
     }
-    bool is_down = all == 0 || (good == 0 && counts[2] > 0);
+    bool is_down = model->is_lost[index] || (good == 0 && counts[2] > 0);
     const char *status = counts[2] > 0 ? "degraded" : good > 0 ? "up" : "maintenance";
     snprintf(expected, sizeof expected,
              "{\"status\":\"%s\",\"healthy\":%u,\"unknown\":%u,\"failing\":%u,\"maintenance\":%u}",
              is_down ? "down" : status, counts[0], counts[1], counts[2], counts[3]);
     cr_assert(json_has(service, expected), "expected %s", expected);
-    cr_assert_eq(json_object_get(service, "outage") != NULL, all == 0);
+    cr_assert_eq(json_object_get(service, "outage") != NULL, model->is_lost[index]);
     return is_down;
 }
 

@@ -1,0 +1,108 @@
+// SPDX-License-Identifier: Apache-2.0
+/* machine.c - applies the maintenance of a whole machine to the peers that run on it */
+#include "gossip/lease/machine.h"
+
+#include "base/buffer.h"
+#include "gossip/base/ip_text.h"
+#include "gossip/core/core.h"
+#include "gossip/membership/members.h"
+#include "gossip/wire/peer_health.h"
+
+/* Where a peer runs: the host that it is listed at, and the address that is checked. */
+struct location {
+    struct span name;
+    struct addr listed, checked;
+};
+
+static bool ip_is_among(struct addr addr, const struct addr *all, size_t count)
+{
+    for (size_t i = 0; i < count && addr.family != ADDR_NONE && !addr_is_loopback(&addr); i++)
+        if (addr_is_same_host(&addr, &all[i]))
+            return true;
+    return false;
+}
+
+static bool is_on_machine_of(const struct location *at, const struct life *node)
+{
+    size_t len = node->name.len;
+    bool is_named = at->listed.family == ADDR_NONE && at->name.len >= len &&
+                    span_equal(span_of(at->name.data, len), node->name) &&
+                    (at->name.len == len || at->name.data[len] == '.');
+    return is_named || ip_is_among(at->listed, node->addresses, node->address_count) ||
+           ip_is_among(at->checked, node->addresses, node->address_count);
+}
+
+/* Other machines may have these addresses too, so they count only for peers that registered here.
+ */
+static bool is_on_own_interface(const struct gossip *g, const struct location *at)
+{
+    const struct addr *own = g->config.maintenance.addresses;
+    return span_equal(at->name, span_of_text("localhost")) || addr_is_loopback(&at->listed) ||
+           addr_is_loopback(&at->checked) || ip_is_among(at->listed, own, MACHINE_ADDRESSES_MAX) ||
+           ip_is_among(at->checked, own, MACHINE_ADDRESSES_MAX);
+}
+
+static const struct life *life_in_maintenance(const struct member *member)
+{
+    return member->life->is_in_maintenance && !member->is_dismissed ? member->life : NULL;
+}
+
+/* Returns the node of the peer's machine if that is in maintenance, or NULL. This node comes first,
+ * because it may have replaced a dead one at the same address. */
+static const struct life *machine_find(const struct gossip *g, const struct record *record,
+                                       const struct health *health)
+{
+    const struct members *members = g->members;
+    struct location at = {record->peer.address, ip_text_parse(record->peer.address), health->at};
+    if (is_on_machine_of(&at, members->self->life) ||
+        (health->check == CHECK_OWN && is_on_own_interface(g, &at)))
+        return life_in_maintenance(members->self);
+    for (size_t i = 0; i < members->count; i++)
+        if (life_in_maintenance(members->ring[i]) != NULL &&
+            is_on_machine_of(&at, members->ring[i]->life))
+            return members->ring[i]->life;
+    return NULL;
+}
+
+/* Encoding the health data removes a character that this cuts in two. */
+static struct span machine_reason(const struct life *node, struct buffer *text)
+{
+    buffer_add_text(text, "machine ");
+    buffer_add_span(text, node->name);
+    buffer_add_text(text, node->maintenance_reason.len > 0 ? ": " : "");
+    buffer_add_span(text, node->maintenance_reason);
+    return span_of(text->data,
+                   text->len < HEALTH_REASON_MAX_BYTES ? text->len : HEALTH_REASON_MAX_BYTES);
+}
+
+bool machine_apply(struct gossip *g, struct record *record, uint64_t since_ms,
+                   uint8_t room[STATEMENT_MAX_BYTES])
+{
+    char reason[2 * (NODE_NAME_MAX_BYTES + HEALTH_REASON_MAX_BYTES)];
+    uint8_t data[OBSERVED_MAX_BYTES];
+    struct buffer text;
+    struct health health;
+    if (record->machine == 0 && g->members->maintenance_count == 0)
+        return false;
+    (void)health_read(record, &health);
+    /* An adopted peer stays in maintenance until its machine's node is known to have ended that. */
+    const struct member *known = record->machine != 0 ? members_find(g, record->machine) : NULL;
+    g->members->lacks_machine |= record->machine != 0 && known == NULL;
+    if (known == NULL && health.report.is_in_maintenance)
+        return false;
+    const struct life *node = known != NULL && known->life->is_in_maintenance
+                                  ? known->life
+                                  : machine_find(g, record, &health);
+    if (node == NULL && record->machine == 0)
+        return false;
+    buffer_init_in(&text, reason, sizeof reason);
+    record->machine = node != NULL ? node->tag : 0;
+    health.by = record->home;
+    health.report.is_in_maintenance = node != NULL;
+    health.report.reason = node != NULL ? machine_reason(node, &text) : (struct span){0};
+    if (span_equal(health_write(&health, data), statement_observed(record)))
+        return false;
+    health.since_ms = since_ms;
+    statement_observe(record, health_write(&health, data), room, STATEMENT_MAX_BYTES);
+    return true;
+}

@@ -1,0 +1,79 @@
+// SPDX-License-Identifier: Apache-2.0
+/* daemon_maintenance.c - saves the maintenance of this machine, and passes it to the gossip core
+ *
+ * The machine is in maintenance while the file DATA/maintenance exists. Its first line is the
+ * reason. Damage can therefore lose the reason, but never put the machine back into service. */
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "node/daemon/daemon_parts.h"
+#include "node/registry/access/grant.h"
+#include "node/system/file.h"
+#include "node/system/log.h"
+#include "node/system/own_address.h"
+
+#define MAINTENANCE_NAME "maintenance"
+#define INTERFACES_MS    1000 /* after a reboot, some interfaces come up later than the node */
+
+static void maintenance_follow(void *context)
+{
+    struct daemon *daemon = context;
+    struct addr *addrs = daemon->maintenance.addresses;
+
+    memset(addrs, 0, sizeof daemon->maintenance.addresses);
+    if (daemon->maintenance.is_on) {
+        size_t count = own_address_list(NULL, ADDR_IPV4, addrs, MACHINE_ADDRESSES_MAX);
+
+        (void)own_address_list(NULL, ADDR_IPV6, addrs + count, MACHINE_ADDRESSES_MAX - count);
+        loop_timer_start(&daemon->maintenance_timer, INTERFACES_MS);
+    }
+    if (daemon->driver != NULL)
+        driver_set_maintenance(daemon->driver, &daemon->maintenance);
+}
+
+void daemon_maintenance_load(struct daemon *daemon)
+{
+    char *reason = daemon->maintenance.reason;
+
+    loop_timer_init(&daemon->maintenance_timer, daemon->loop, maintenance_follow, daemon);
+    if (daemon->store == NULL || (file_read(store_directory(daemon->store), MAINTENANCE_NAME,
+                                            reason, HEALTH_REASON_MAX_BYTES) < 0 &&
+                                  errno == ENOENT))
+        return;
+    daemon->maintenance.is_on = true;
+    reason[strcspn(reason, "\r\n")] = '\0';
+    if (!health_reason_is_fine(span_of_text(reason)))
+        reason[0] = '\0';
+    log_say(
+        LOG_LEVEL_INFO, "maintenance.restored",
+        "this machine is still in maintenance; end that with `aurora maintenance --machine off`",
+        log_text("reason", reason));
+    maintenance_follow(daemon);
+}
+
+void daemon_maintenance_set(struct daemon *daemon, const struct control_request *request,
+                            struct buffer *answer)
+{
+    const struct machine_maintenance *wanted = &request->maintenance;
+    char error[ERROR_MAX_BYTES], by[CLAIMS_WHO_SIZE];
+    int dir = store_directory(daemon->store);
+    bool is_saved =
+        wanted->is_on
+            ? file_replace(dir, MAINTENANCE_NAME, wanted->reason, strlen(wanted->reason), 0600)
+            : (unlinkat(dir, MAINTENANCE_NAME, 0) == 0 || errno == ENOENT) && fsync(dir) == 0;
+
+    if (!is_saved) {
+        snprintf(error, sizeof error, "cannot save the change in the data directory: %s",
+                 strerror(errno));
+        control_refuse(answer, error);
+        return;
+    }
+    log_say(LOG_LEVEL_INFO, "maintenance.changed",
+            "an administrator has changed the maintenance of this machine",
+            log_text("state", wanted->is_on ? "on" : "off"), log_text("reason", wanted->reason),
+            log_text("by", grant_user(&request->claims, by)));
+    daemon->maintenance = *wanted;
+    maintenance_follow(daemon);
+}

@@ -1,0 +1,122 @@
+# SPDX-License-Identifier: Apache-2.0
+"""An operator's decisions last, and unplanned losses are outages. The simulator's scenario
+`operators` tests the rules; these tests cover the commands, routes and files."""
+
+import json
+import os
+import signal
+
+import pytest
+
+from harness import aurora, wait_until
+from running import Running
+
+
+def record(node, peer_id="web-1"):
+    return node.get(f"/v1/peers/{peer_id}").json()
+
+
+def wait_record(node, peer_id="web-1", **fields):
+    def matches():
+        found = record(node, peer_id)
+        return "health" in found and all(found.get(key) == fields[key] for key in fields)
+
+    wait_until(matches, 15, f"{peer_id} has {fields}")
+
+
+def delete(node, **body):
+    return node.session.delete(node.url("/v1/peers/web-1"), json=body or None, timeout=5)
+
+
+def services(node):
+    return {one["name"]: one for one in node.get("/v1/services").json()["services"]}
+
+
+def test_decisions_outlast_an_exit_but_not_a_deregistration(cluster):
+    home, other = cluster.start(2)
+    command = ["--node", other.http]
+    home.register("web-1", weight=2)
+    aurora(*command, "weight", "web-1", "5", "--reason", "canary")
+    aurora(*command, "maintenance", "web-1", "on", "--reason", "new disk")
+    assert delete(other, exit="x" * 101).status_code == 400
+    assert delete(other, exit="stopped").ok
+    other.register("web-1", weight=3)
+    wait_record(home, weight=5, health_reason="in maintenance: new disk")
+    assert "canary" in aurora(*command, "peers")
+    aurora(*command, "weight", "web-1", "default")
+    wait_record(home, weight=3, weight_reason=None, maintenance=True)
+    aurora(*command, "weight", "web-1", "7")
+    assert delete(other).ok
+    home.register("web-1")
+    wait_record(other, weight=None, maintenance=None)
+    history = aurora(*command, "why", "web-1")
+    assert "canary" in history and "new disk" in history
+    for weight in 0, 1001, 1.5, "5":
+        assert home.post("/v1/peers/web-1/health", {"weight": weight}).status_code == 400
+
+
+def test_machine_stays_in_maintenance_across_a_restart(cluster):
+    home, other = cluster.start(2)
+    command = ["--data", home.data, "maintenance"]
+    for node, peer_id in (home, "web-1"), (home, "own"), (other, "neighbour"):
+        node.register(peer_id, address="127.0.0.1")
+    home.register("remote")
+    aurora(*command, "--machine", "on", "--reason", "kernel", "--wait", "--drain-delay=0")
+    aurora(*command, "own", "on")
+    aurora(*command, "web-1", "off")
+    home.kill()
+    home.start()
+    cluster.wait_all_alive()
+    home.register("later", address="127.0.0.1")
+    other.register("named", address=f"{home.name}.example")
+    for peer_id in "web-1", "later", "named":
+        wait_record(other, peer_id, health_reason=f"in maintenance: machine {home.name}: kernel")
+    for peer_id in "remote", "neighbour":
+        wait_record(other, peer_id, maintenance=None)
+    assert "kernel" in other.get("/v1/members").text
+    aurora(*command, "--machine", "off")
+    for peer_id in "web-1", "later", "named":
+        wait_record(other, peer_id, maintenance=None)
+    assert record(other, "own")["maintenance"]
+    aurora(*command, "--machine", "web-1", "on", status=1)
+    aurora(*command, "on", status=1)
+
+
+@pytest.mark.parametrize("content", [b"", b"\xff\x01", b"x" * 500, b"reason\nlater field"], ids=len)
+def test_damaged_file_keeps_the_machine_in_maintenance(cluster, content):
+    node = cluster.add("n0")
+    node.kill()
+    (node.data / "maintenance").write_bytes(content)
+    node.start()
+    wait_until(lambda: node.get("/v1/members").json()["members"][0]["maintenance"], 5, "it is on")
+
+
+def test_only_unplanned_ends_of_run_are_outages(cluster):
+    home, other = cluster.start(2)
+    for name in "stopped", "crashed", "killed":
+        with Running([home], "run", "--archetype", name, "--id", name, "--drain-delay=0",
+                     "sh", "-c", "echo pid $$; exec sleep 600") as running:  # fmt: skip
+            wait_record(other, name)
+            pid = int(running.wait_line("pid").split()[-1])
+            os.kill(pid if name == "crashed" else running.process.pid,
+                    signal.SIGTERM if name == "stopped" else signal.SIGKILL)  # fmt: skip
+            wait_until(lambda: not other.peers(), 15, "the peer is gone")
+    other.stop()
+    other.start()
+    for node in home, other:
+        wait_until(lambda one=node: set(services(one)) == {"crashed", "killed"}, 15, "outages")
+        assert "KILL" in services(node)["crashed"]["outage"]["cause"]
+        assert node.metric("aurora_service_down") == 2
+        events = json.loads(aurora("--node", node.http, "why", "crashed", "--json"))["events"]
+        assert [event["reason"] for event in events if event.get("failed")] == ["left"]
+
+
+@pytest.mark.extended("waits for real timers")
+def test_dead_node_fails_its_checked_services_but_not_maintenance(cluster):
+    home, other, _ = cluster.start(3)
+    home.register("db", ["db"], int(home.http.rpartition(":")[2]), "127.0.0.1", check={})
+    other.register("web-1")
+    wait_record(other, "db", health="healthy")
+    home.kill()
+    wait_until(lambda: services(other)["db"]["status"] == "down", 30, "the service is down")
+    aurora("--node", other.http, "maintenance", "web-1", "on", "--wait", "--drain-delay=0")
