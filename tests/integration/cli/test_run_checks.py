@@ -98,11 +98,26 @@ def test_failing_command_outlasts_a_healthy_report_and_a_restart_of_the_node(nod
         wait_health(node, "unhealthy")
 
 
+@pytest.mark.parametrize("ending", [signal.SIGTERM, signal.SIGKILL])
+def test_restart_keeps_maintenance_and_weight(node, tmp_path, ending):
+    words = Check(tmp_path, "true").words
+    with Running([node], *words) as running:
+        wait_health(node, "healthy")
+        for command, value in ("maintenance", "on"), ("weight", "6"):
+            aurora("--node", node.http, command, "p", value, "--token=secret-of-the-lease")
+        running.ends(ending, TIMEOUT_S)
+    wait_health(node, None)
+    with Running([node], *words):
+        peer = wait_health(node, "unhealthy")
+        assert (peer["maintenance"], peer["weight"]) == (True, 6)
+
+
 def test_peer_does_not_stay_healthy_without_results(node, tmp_path):
     with Running([node], *Check(tmp_path, "true").words, "--ttl=10") as running:
         wait_health(node, "healthy")
         running.process.send_signal(signal.SIGSTOP)
         wait_health(node, None)
+        assert node.status()["services_down"] == 1
         running.process.send_signal(signal.SIGCONT)
         wait_health(node, "healthy")
 

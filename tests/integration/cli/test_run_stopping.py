@@ -4,6 +4,7 @@
 import asyncio
 import contextlib
 import json
+import os
 import signal
 import socket
 import subprocess
@@ -13,7 +14,7 @@ import websockets
 
 from harness import aurora, free_port, secret_file, wait_until
 from running import Running
-from test_run import IDLE, TIMEOUT_S, listed, run_alone, wait_listed
+from test_run import IDLE, TIMEOUT_S, listed, pid_in, run_alone, wait_listed
 
 pytestmark = pytest.mark.extended("needs nginx and HAProxy")
 
@@ -100,6 +101,7 @@ def test_peer_is_removed_while_its_only_node_is_down(keyed, fault):
         getattr(own, fault)()
         assert running.ends(signal.SIGTERM, TIMEOUT_S) == -signal.SIGTERM
         assert not listed(other) and "not confirmed" not in str(running.err)
+        assert other.status()["services_down"] == 0
 
 
 def test_ticket_ends_only_the_registration_that_it_was_issued_for(keyed):
@@ -181,3 +183,16 @@ def test_expiring_token_is_announced_and_replaced_without_a_gap(keyed, tmp_path)
         wait_until(lambda: not node.status()["token_expires_at"], TIMEOUT_S, "the warning ends")
         (line,) = node.said("token.expiring")
         assert "deploy" in line and listed(node)
+
+
+@pytest.mark.parametrize("has_node", [True, False])
+def test_crash_is_an_outage_with_its_exit_status(keyed, has_node):
+    own, other, _ = keyed.start(3)
+    with Running([own], "run", "--id=p", "--archetype=web", *IDLE) as running:
+        running.wait_line("is registered", of="err")
+        wait_listed(other)
+        if not has_node:
+            own.kill()
+        os.kill(pid_in(running), signal.SIGUSR2)
+        wait_until(lambda: other.status()["services_down"] == 1, TIMEOUT_S, "the outage")
+        assert "SIGUSR2" in aurora("--node", other.http, "why", "p")
