@@ -86,8 +86,8 @@ bool machine_apply(struct gossip *g, struct record *record, uint64_t since_ms,
         return false;
     (void)health_read(record, &health);
     /* An adopted peer stays in maintenance until its machine's node is known to have ended that. */
-    const struct member *known = record->machine != 0 ? members_find(g, record->machine) : NULL;
-    g->members->lacks_machine |= record->machine != 0 && known == NULL;
+    const struct member *known =
+        record->machine != 0 ? members_find_machine(g, record->machine) : NULL;
     if (known == NULL && health.report.is_in_maintenance)
         return false;
     const struct life *node = known != NULL && known->life->is_in_maintenance

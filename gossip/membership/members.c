@@ -333,6 +333,13 @@ struct member *members_insert_dismissed(struct gossip *g, struct life *life)
     return member_add(g, life, true);
 }
 
+struct member *members_find_machine(struct gossip *g, uint64_t tag)
+{
+    struct member *member = members_find(g, tag);
+    g->members->lacks_machine |= member == NULL;
+    return member;
+}
+
 struct member *members_insert(struct gossip *g, struct life *life)
 {
     struct member *member = member_add(g, life, false);

@@ -188,3 +188,5 @@ void member_answered(struct gossip *, struct member *);
 void members_on_life(const struct gossip *, const struct life *);
 /* Sends the host program an event with the member's current state. */
 void member_report(struct gossip *, struct member *);
+/* Like members_find. If there is none, each new member then causes a NOTICE_MACHINE. */
+struct member *members_find_machine(struct gossip *, uint64_t tag);

@@ -7,7 +7,7 @@
 #include <stddef.h>
 #include <stdio.h>
 
-#define TABLE_COLUMNS_MAX 13
+#define TABLE_COLUMNS_MAX 12
 
 /* A table column, which shows the member `key` of each row. `key` may be a path such as
  * "peer.address". */

@@ -200,7 +200,16 @@ static bool write_is_pending(struct client *client, const json_t *response)
     return false;
 }
 
-/* Returns true if a node that may be serving clients has not confirmed the write. */
+static bool has_name_among(const json_t *node, const json_t *names)
+{
+    for (size_t i = 0; i < json_array_size(names); i++)
+        if (json_equal(json_object_get(node, "name"), json_array_get(names, i)))
+            return true;
+    return false;
+}
+
+/* Returns true if a node that may be serving clients has not confirmed the write: one that is not
+ * dead, or one that responds to us although the others have declared it dead. */
 static bool write_is_unconfirmed(const struct client *client, const json_t *response)
 {
     const json_t *names = json_object_get(response, "unconfirmed"), *member;
@@ -212,10 +221,16 @@ static bool write_is_unconfirmed(const struct client *client, const json_t *resp
     json_auto_t *members = client_look(client, url, "/v1/members");
     json_array_foreach(json_object_get(members, "members"), i, member) {
         const char *state = json_text_in(member, "state");
-        for (size_t k = 0; k < json_array_size(names); k++)
-            if (json_equal(json_object_get(member, "name"), json_array_get(names, k)) &&
-                strcmp(state, "dead") != 0 && strcmp(state, "left") != 0)
-                return true;
+        if (has_name_among(member, names) && strcmp(state, "dead") != 0 &&
+            strcmp(state, "left") != 0)
+            return true;
+    }
+    for (i = 0; i < client->nodes.count; i++) {
+        if (write_ask_ready(client, client->nodes.urls[i]) == 0)
+            continue;
+        json_auto_t *status = client_look(client, client->nodes.urls[i], "/v1/status");
+        if (has_name_among(status, names))
+            return true;
     }
     return members == NULL || write_is_stranded(client, url);
 }

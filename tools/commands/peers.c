@@ -97,12 +97,14 @@ static void print_peers(const json_t *peers)
         {"ABOUT", "about"},
         {"REPUTATION", "reputation_hint.note"},
         {"REASON", "health_reason"},
-        {"WEIGHT", "weight_reason"},
     };
     size_t index;
     json_t *peer;
-    json_array_foreach(peers, index, peer)
+    json_array_foreach(peers, index, peer) {
         json_object_set_new(peer, "about", own_words_of(peer));
+        if (json_object_get(peer, "health_reason") == NULL)
+            json_object_set(peer, "health_reason", json_object_get(peer, "weight_reason"));
+    }
     output_table(peers, columns, sizeof columns / sizeof *columns);
 }
 

@@ -74,7 +74,8 @@ function unhealthyText({ peer_id: id, health_reason: reason }) {
 function causeOfProblem({ service: { outage, failing, maintenance }, peers: [first] }) {
   if (outage)
     return phrase`The last peer, ${peerName(outage.peer_id)}, was removed at ${
-      moment(timeOf(outage.since))}.${outage.cause ? phrase` Cause: ${nameOf(outage.cause)}.` : ''}`;
+      moment(timeOf(outage.since))}.${
+      outage.cause ? phrase` Cause: ${nameOf(outage.cause)}.` : ''}`;
   if (!failing) return phrase`All peers are in maintenance, and receive no traffic.`;
   if (!first)
     return phrase`${count(failing, 'peer is', 'peers are')} unhealthy or on a dead node.`;

@@ -69,10 +69,12 @@ void service_health_on_removal(struct view *view, struct peer_loss loss, int64_t
     for (size_t i = 0; i < record.peer.archetype_count; i++) {
         struct span name = record.peer.archetypes[i];
         const struct view_archetype *rest = view_archetype_find(view, name);
+        /* A removal from before a restart may be older than the peers that are in maintenance. */
+        bool is_last = rest == NULL || (view->status.synced &&
+                                        rest->counts[PEERS_MAINTENANCE] == rest->peers.count);
 
         outage_end(view, name, view_hash(view, name));
-        if (is_lost && !is_unlisted(&name, 1) &&
-            (rest == NULL || rest->counts[PEERS_MAINTENANCE] == rest->peers.count))
+        if (is_lost && is_last && !is_unlisted(&name, 1))
             outage_begin(view, loss, name, removed_ms);
     }
 }

@@ -25,7 +25,7 @@ COMMANDS = [
     "key status", "token list", "token new --can read", "token revoke 6b4f817caa07a64056f1655c",
     "mcp", "invite", f"accept {INVITATION}", "join 10.0.0.2", "leave", "drain", "forget n",
     "health p unhealthy --token t", "maintenance p on --token t", "reset", "uninstall",
-    "services", "run -- sh -c 'sleep 4; exit 1'",
+    "services", "weight p 5 --token t", "run -- sh -c 'sleep 4; exit 1'",
 ]  # fmt: skip
 MCP_INPUT = """{"jsonrpc": "2.0", "id": 1, "method": "initialize", "params": {}}
 {"jsonrpc": "2.0", "id": 2, "method": "tools/call", "params": {"name": "find_peers"}}"""

@@ -37,12 +37,13 @@ def test_decisions_outlast_an_exit_but_not_a_deregistration(cluster):
     command = ["--node", other.http]
     home.register("web-1", weight=2)
     aurora(*command, "weight", "web-1", "5", "--reason", "canary")
+    assert "canary" in aurora(*command, "peers")
     aurora(*command, "maintenance", "web-1", "on", "--reason", "new disk")
     assert delete(other, exit="x" * 101).status_code == 400
     assert delete(other, exit="stopped").ok
     other.register("web-1", weight=3)
     wait_record(home, weight=5, health_reason="in maintenance: new disk")
-    assert "canary" in aurora(*command, "peers")
+    assert "canary" in record(home)["weight_reason"]
     aurora(*command, "weight", "web-1", "default")
     wait_record(home, weight=3, weight_reason=None, maintenance=True)
     aurora(*command, "weight", "web-1", "7")
