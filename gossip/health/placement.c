@@ -6,9 +6,11 @@
 static bool machine_has(const struct machine *machine, const struct addr *addr)
 {
     struct addr source;
-    return addr->family != ADDR_NONE &&
-           (addr_is_loopback(addr) || (machine->source_of(machine->context, addr, &source) &&
-                                       addr_is_same_host(&source, addr)));
+    if (addr->family == ADDR_NONE || addr_is_loopback(addr))
+        return addr->family != ADDR_NONE;
+    if (machine->has != NULL)
+        return machine->has(addr);
+    return machine->source_of(machine->context, addr, &source) && addr_is_same_host(&source, addr);
 }
 
 /* Takes the first advertised address that belongs to this machine. That skips a router's address,

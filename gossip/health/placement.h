@@ -21,6 +21,8 @@ struct machine {
     bool (*listens_at)(void *context, bool is_udp, const struct addr *);
     /* Finds any local address at which the port of `addr` is open. Prefers loopback. */
     bool (*find_listener)(void *context, bool is_udp, struct addr *addr);
+    /* Returns true if the machine has this address. If NULL, it has those that are a source. */
+    bool (*has)(const struct addr *);
 };
 
 /* Chooses the address of a service on this machine. `listed` has its port, and the address that

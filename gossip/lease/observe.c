@@ -61,6 +61,9 @@ void observe_relocation(struct gossip *g, const struct gossip_relocation *reloca
     statement_record_of(peer_winner(g, peer)->blob, &record);
     (void)health_read(&record, &health);
     adopt_vouch(g, peer, &record);
+    if (health_data_lacks_placement(&record, g->tag))
+        record.peer.placement =
+            (struct placement){.origin = placement_origin(g->tag), .is_local = true};
     if (!record.peer.placement.is_local || record.seq != relocation->seq ||
         health.sight == SEEN_REPLACED)
         return;

@@ -36,6 +36,13 @@ bool health_data_is_taken_over(const struct record *record)
     return health_in(record).check == CHECK_TAKEN_OVER;
 }
 
+bool health_data_lacks_placement(const struct record *record, uint64_t tag)
+{
+    struct health health = health_in(record);
+    return record->home == tag && record->peer.placement.origin == 0 && health.check == CHECK_OWN &&
+           !health.is_static && addr_is_loopback(&health.at);
+}
+
 void health_data_vouch(struct record *record, uint64_t tag, const struct record *own)
 {
     struct placement *placement = &record->peer.placement;

@@ -17,6 +17,9 @@ bool health_data_can_resume(const struct record *record, const struct record *ow
 bool health_data_is_static(const struct record *);
 /* Returns true if the record's home node runs its paused check anyway. */
 bool health_data_is_taken_over(const struct record *);
+/* Returns true if the node `tag` has accepted a client's check of loopback without saying that the
+ * peer is local, as releases before 1.6 did. */
+bool health_data_lacks_placement(const struct record *, uint64_t tag);
 /* Removes another node's claim that a checked peer is on the machine of the node `tag`, unless that
  * node's record `own`, which may be NULL, says the same. Such a check can move to loopback. */
 void health_data_vouch(struct record *, uint64_t tag, const struct record *own);

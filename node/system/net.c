@@ -85,6 +85,8 @@ bool net_is_own(const struct addr *addr)
 {
     struct addr source;
 
+    if (addr->family == ADDR_IPV4 && addr_is_routable(addr))
+        return own_address_has_ipv4(addr);
     return own_address_towards(addr, &source) && source.family == addr->family &&
            memcmp(source.ip, addr->ip, sizeof addr->ip) == 0;
 }

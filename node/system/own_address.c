@@ -37,6 +37,23 @@ bool own_address_towards(const struct addr *to, struct addr *out)
     return is_chosen && !net_is_wildcard(out) && !is_ipv6_link_local(out);
 }
 
+/* Binding alone proves nothing if ip_nonlocal_bind is set, but connecting needs a real source. */
+bool own_address_has_ipv4(const struct addr *addr)
+{
+    struct sockaddr_storage from, to;
+    struct addr ends[2] = {*addr, *addr};
+
+    ends[0].port = 0;
+    ends[1].port = 1;
+    int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+    if (fd < 0)
+        return false;
+    bool is_own = bind(fd, (struct sockaddr *)&from, net_to_system(&ends[0], &from)) == 0 &&
+                  connect(fd, (struct sockaddr *)&to, net_to_system(&ends[1], &to)) == 0;
+    close(fd);
+    return is_own;
+}
+
 /* Asks for the route to an address that is reserved for documentation (RFC 5737, RFC 3849), so that
  * no more specific route matches. Unlike reading the routing table, this also follows policy
  * routing. */

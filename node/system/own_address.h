@@ -13,6 +13,9 @@
 
 /* Finds the source address of packets to `to`. Returns false if there is no route. */
 bool own_address_towards(const struct addr *to, struct addr *out);
+/* Returns true if this machine has the routable IPv4 address. That includes further addresses in
+ * one subnet, which the kernel never chooses as a source. */
+bool own_address_has_ipv4(const struct addr *);
 /* Finds the source address of the family's default route. Returns false if there is none. */
 bool own_address_default(uint8_t family, struct addr *out);
 /* Writes up to `max` addresses of the family, and returns how many it wrote. Skips IPv6 link-local

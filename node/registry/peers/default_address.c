@@ -45,7 +45,8 @@ static struct machine this_machine(const struct api *api)
                             .advertised_count = alive->address_count,
                             .source_of = machine_source_of,
                             .listens_at = machine_listens_at,
-                            .find_listener = machine_find_listener};
+                            .find_listener = machine_find_listener,
+                            .has = net_is_own};
 }
 
 /* Members that are down count too, and so do seeds that have yet to respond, so that a peer's
@@ -146,7 +147,7 @@ void default_address_choose(const struct api *api, struct registration_body *bod
     if (is_chosen && has_others)
         address_replace(&machine, body, &listed);
     body->is_private = has_others && !net_is_loopback(&listed) &&
-                       (has_check || addr_is_same_host(&listed, &body->source)) &&
+                       (has_check || is_chosen || addr_is_same_host(&listed, &body->source)) &&
                        !placement_is_shared(&machine, &listed);
     is_local = is_local && (!has_check || net_is_own(&body->source));
     if (is_local && peer->port > 0 && (is_chosen || (has_check && net_is_own(&listed))))
@@ -179,8 +180,12 @@ void default_address_update(struct api *api, const struct record *record)
     struct health health;
 
     (void)health_read(record, &health);
-    if (!peer.placement.is_local || peer.placement.origin != placement_origin(api->view.own_tag) ||
-        !address_parse(&peer, &before) || !has_other_machine(api))
+    bool is_local =
+        peer.placement.is_local && peer.placement.origin == placement_origin(api->view.own_tag);
+    if (!(is_local || health_data_lacks_placement(record, api->view.own_tag)) ||
+        !address_parse(&peer, &before) || !has_other_machine(api) ||
+        !(is_local ||
+          (!net_is_loopback(&before) && net_is_own(&before) && listening_at(IPPROTO_TCP, &before))))
         return;
     listed = before;
     if (peer.placement.is_chosen)

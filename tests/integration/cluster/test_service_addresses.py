@@ -14,6 +14,7 @@ from aurora_p2p import AuroraP2PClient, Identity
 
 from harness import BUILD, Cluster, ended, free_port, run, wait_until
 from own_network import own_network  # noqa: F401  (fixture)
+from releases import RELEASES, program
 
 pytestmark = pytest.mark.extended("needs root")
 
@@ -126,7 +127,7 @@ def test_check_goes_to_the_listed_address_as_a_local_client(nodes):
 @pytest.mark.parametrize("more", [{}, {"check": {"interval_seconds": 1}}], ids=["plain", "checked"])
 def test_chosen_address_follows_the_service(nodes, more):
     here, there = nodes
-    run("ip", "address", "add", "192.168.7.1/24", "dev", "lan")
+    run("ip", "address", "add", "10.0.0.52/24", "dev", "lan")
     port = free_port()
     register(here, port, **more)
 
@@ -134,9 +135,21 @@ def test_chosen_address_follows_the_service(nodes, more):
         peer = there.get(f"/v1/peers/p{port}").json()
         return peer["address"], peer["health"]
 
-    for host, address in ("127.0.0.1",) * 2, ("192.168.7.1",) * 2, ("0.0.0.0", HERE):
+    for host, address in ("127.0.0.1",) * 2, ("10.0.0.52",) * 2, ("0.0.0.0", HERE):
         with service(host, port=port):
             wait_until(lambda: listed() == (address, "healthy" if more else "unknown"), 20, host)
+
+
+def test_check_that_release_1_5_has_accepted_moves_to_the_listed_address(nodes):
+    here, there = nodes
+    current = here.program
+    here.replace(program(RELEASES[5]))
+    wait_until(lambda: len(here.members()) == 2, 20, "the other member")
+    with service("0.0.0.0") as port:
+        assert register(here, port, check={}) == (HERE, False)
+        here.replace(current)
+        wait_until(lambda: there.get(f"/v1/peers/p{port}").json().get("check")
+                   == f"tcp://{HERE}:{port}", 20, "the new target")  # fmt: skip
 
 
 def test_fallback_address_stays_without_evidence(nodes):
