@@ -95,3 +95,18 @@ def test_srv_records_and_traefik_have_the_weight(cluster):
             {"url": "http://192.0.2.1:1"},
             {"url": "http://192.0.2.2:2", "weight": weight},
         ]
+
+
+def test_older_node_shows_decisions_but_cannot_hold_a_weight(cluster):
+    home, older = cluster.start(2)
+    older.replace(program(next(one for one in RELEASES if one.version == "1.5.0")))
+    cluster.wait_all_alive()
+    older.register("theirs")
+    home.register("p", address="127.0.0.1")
+    aurora("--data", home.data, "weight", "p", "5")
+    aurora("--data", home.data, "maintenance", "--machine", "on")
+    assert home.session.delete(home.url("/v1/peers/p"), json={"exit": "stopped"}).ok
+    home.register("p", address="127.0.0.1", port=2)
+    wait_until(lambda: record(older, "p").get("port") == 2, 10, "the peer is back")
+    assert (record(older, "p")["weight"], record(older, "p")["maintenance"]) == (5, True)
+    assert home.post("/v1/peers/theirs/health", {"weight": 2}).status_code == 503
