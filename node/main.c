@@ -12,7 +12,6 @@
 #include "node/daemon/config/advertise_choice.h"
 #include "node/daemon/config/data_choice.h"
 #include "node/daemon/config/dry_run.h"
-#include "node/daemon/config/interfaces.h"
 #include "node/daemon/config/service_unit.h"
 #include "node/daemon/config/settings_report.h"
 #include "node/daemon/daemon.h"
@@ -74,7 +73,7 @@ int main(int argc, char **argv)
     }
     /* Not DAEMON_WRONG: the network may not be up yet, so the service manager should try again. */
     if ((outcome == CONFIG_RUN || outcome == CONFIG_CHECK) &&
-        !(interfaces_check(&config, error) && advertise_choice_make(&config, error)) &&
+        !(listeners_check_interfaces(&config, error) && advertise_choice_make(&config, error)) &&
         !service_unit_excuses(&config, error))
         return fail_with(error, DAEMON_FAILED);
     switch (outcome) {

@@ -379,6 +379,8 @@ enum daemon_exit daemon_run(const struct node_config *config, int argc, char **a
         loop_run(daemon->loop);
         outcome =
             driver_ended(daemon->driver) == DRIVER_CONFLICT ? DAEMON_CONFLICT : DAEMON_STOPPED;
+        if (outcome == DAEMON_CONFLICT && !daemon->is_leaving)
+            daemon->restarts = daemon_yield_identity(daemon);
         if (config->is_test_run && !daemon->has_passed_test)
             outcome = DAEMON_FAILED;
     }
@@ -386,8 +388,7 @@ enum daemon_exit daemon_run(const struct node_config *config, int argc, char **a
     if (daemon->restarts)
         loop_signal_stop(&daemon->signals[0]);
     daemon_stop(daemon);
-    bool restarts = daemon->restarts || (outcome == DAEMON_CONFLICT && !daemon->is_leaving &&
-                                         daemon_yield_identity(config));
+    bool restarts = daemon->restarts;
     mem_free(daemon);
     log_say(LOG_LEVEL_INFO, "stopped", "the node has stopped", log_number("status", outcome));
     log_writer_stop();

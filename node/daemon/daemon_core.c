@@ -134,6 +134,7 @@ static struct buffer restore(struct daemon *daemon, struct gossip *gossip)
         if (gossip_restore_lease(gossip, expired, heartbeat_wall_ms))
             store_heartbeat(daemon->store, expired, heartbeat_wall_ms);
     }
+    daemon->has_saved_members = members > 0;
     if (leases + members > 0)
         log_say(LOG_LEVEL_INFO, "restored", "restored the leases and members of the previous run",
                 log_number("leases", leases), log_number("members", members));

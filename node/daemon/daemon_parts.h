@@ -64,6 +64,7 @@ struct daemon {
     struct loop_signal signals[3];
     struct loop_timer interfaces_timer;
     bool restarts; /* the node starts again once it has left */
+    bool has_saved_members;
     bool is_leaving;
     bool has_passed_test; /* the test run has joined the cluster */
 };
@@ -82,7 +83,7 @@ void daemon_follow_interfaces(struct daemon *);
 void daemon_record_machine(const struct daemon *, bool is_new_identity);
 /* After a conflict, deletes the identity and returns true if this is that machine. The original
  * must stay in service even if its clone has started first. */
-bool daemon_yield_identity(const struct node_config *);
+bool daemon_yield_identity(const struct daemon *);
 
 /* In daemon_invite.c: creates an invitation for one new node. The answer contains its secret and
  * the URLs where the new node can use it. */

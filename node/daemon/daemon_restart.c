@@ -87,10 +87,14 @@ void daemon_record_machine(const struct daemon *daemon, bool is_new_identity)
         (void)file_replace(store_directory(daemon->store), "machine-id", id, sizeof id, 0600);
 }
 
-bool daemon_yield_identity(const struct node_config *config)
+bool daemon_yield_identity(const struct daemon *daemon)
 {
+    const struct node_config *config = daemon->config;
     char id[MACHINE_ID_BYTES], original[MACHINE_ID_BYTES];
 
+    /* A standalone node that has found its clone nearby must not join the clone's cluster. */
+    if (!daemon->has_saved_members && config->seed_count == 0 && !driver_is_joined(daemon->driver))
+        return false;
     if (!machine_id_read(config, "/etc/machine-id", id) ||
         !machine_id_read(config, SERVICE_DATA "/machine-id", original) ||
         memcmp(id, original, sizeof id) != 0 || unlink(SERVICE_DATA "/identity") != 0)

@@ -3,6 +3,7 @@
 #include "node/daemon/listeners.h"
 
 #include <errno.h>
+#include <net/if.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -49,6 +50,24 @@ bool listeners_http_successor(const struct node_config *config, struct addr *add
 bool listeners_http_may_be_absent(const struct node_config *config)
 {
     return net_is_loopback(&config->http[0]) || roaming_is_frozen(config, &config->http[0]);
+}
+
+bool listeners_check_interfaces(struct node_config *config, char error[ERROR_MAX_BYTES])
+{
+    for (size_t i = 0; i < config->interface_count; i++) {
+        const struct config_interface *interface = &config->interfaces[i];
+
+        if (interface->addr.family != ADDR_NONE)
+            continue;
+        (void)snprintf(error, ERROR_MAX_BYTES, "%s: the interface \"%s\" %s at the moment",
+                       interface->option, interface->name,
+                       if_nametoindex(interface->name) == 0 ? "does not exist"
+                                                            : "has no usable address");
+        if (interface->is_required)
+            return false;
+        config_warn(config, "%s; the node will listen on it when it is up", error);
+    }
+    return true;
 }
 
 /* --- Checking without starting --- */

@@ -18,3 +18,5 @@ bool listeners_http_may_be_absent(const struct node_config *);
 bool listeners_check(struct node_config *, char *error);
 /* Warns if the API takes the TCP port of --bind. The node starts anyway, and uses only UDP. */
 void listeners_warn_of_shared_port(struct node_config *);
+/* Warns of interfaces without an address. Returns false if the node needs one of them to start. */
+bool listeners_check_interfaces(struct node_config *, char error[ERROR_MAX_BYTES]);

@@ -86,24 +86,6 @@ void interfaces_resolve(struct node_config *config)
     interfaces_resolve_list(config, "--dns", config->dns, &config->dns_count);
 }
 
-bool interfaces_check(struct node_config *config, char error[ERROR_MAX_BYTES])
-{
-    for (size_t i = 0; i < config->interface_count; i++) {
-        const struct config_interface *interface = &config->interfaces[i];
-
-        if (interface->addr.family != ADDR_NONE)
-            continue;
-        (void)snprintf(error, ERROR_MAX_BYTES, "%s: the interface \"%s\" %s at the moment",
-                       interface->option, interface->name,
-                       if_nametoindex(interface->name) == 0 ? "does not exist"
-                                                            : "has no usable address");
-        if (interface->is_required)
-            return false;
-        config_warn(config, "%s; the node will listen on it when it is up", error);
-    }
-    return true;
-}
-
 /* A socket works again when its address returns, so an address that is only gone changes nothing.
  * IPv4 replaces IPv6, which an interface often gets first, but not the other way round. */
 bool interfaces_has_changed(const struct config_interface *interface)

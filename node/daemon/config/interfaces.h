@@ -16,7 +16,5 @@ bool interfaces_parse(const char *name, struct addr *out);
 /* Replaces all names by addresses, and records them in config->interfaces. Leaves out an interface
  * that has no address. */
 void interfaces_resolve(struct node_config *);
-/* Warns of the interfaces that were left out. Returns false if the node needs one to start. */
-bool interfaces_check(struct node_config *, char error[ERROR_MAX_BYTES]);
 /* Returns true if the interface now has an address that should replace the recorded one. */
 bool interfaces_has_changed(const struct config_interface *);

@@ -194,7 +194,8 @@ def test_examples_about_peers_run_as_printed(node, tmp_path):
 
 
 def on_terminal(*command):
-    return run("script", "--quiet", "--command", shlex.join(map(str, command)), "/dev/null", input="")
+    line = shlex.join(map(str, command))
+    return run("script", "--quiet", "--command", line, "/dev/null", input="")
 
 
 def test_help_and_status_begin_with_what_matters(node):

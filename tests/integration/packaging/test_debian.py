@@ -155,6 +155,8 @@ def test_upgraded_removed_and_purged(packages, system, tmp_path):
     system.run("dpkg", "--purge", "aurora-node", "aurora")
     system.install(*(older(file, tmp_path) for file in packages.values()))
     keys, config = system.path("/etc/aurora/keys"), system.path("/etc/aurora/node.conf")
+    assert not keys.exists(), "the service creates the key at its first start"
+    system.run("aurora", "key", "new", "--file", "/etc/aurora/keys")
     before = keys.read_text()
     config.write_text(config.read_text() + "name = mine\n")
     data = system.path("/var/lib/aurora")
@@ -187,7 +189,7 @@ def test_without_packages_a_script_makes_the_same_service(packages, system):
     system.run("dpkg", "--purge", "aurora-node", "aurora")
     shutil.copytree(BUILD / "static", system.path("/opt/static"))
     system.run("/opt/static/install")
-    assert system.path("/etc/aurora/keys").stat().st_mode & 0o777 == 0o600
+    assert not system.path("/etc/aurora/keys").exists()
     assert system.path(f"/etc/systemd/system/multi-user.target.wants/{UNIT}").is_symlink()
     run("systemd-analyze", f"--root={system.folder}", "--man=no", "verify", UNIT)
     # systemd-analyze checks only the first command of each kind.
@@ -264,3 +266,11 @@ def test_systemd_upgrades_from_the_last_release_and_purges(packages, host, tmp_p
     check_boots(host, "/usr/bin")
     host.sh("dpkg --purge aurora-node aurora")
     assert host.sh("find /etc /var/lib -name '*aurora*'; systemctl list-units -q 'aurora*'") == ""
+
+
+@only_long
+def test_systemd_purges_a_data_directory_that_is_a_mount_point(packages, host):
+    host.sh("mkdir /var/lib/aurora; mount -t tmpfs none /var/lib/aurora")
+    install_packages(host, packages.values())
+    host.sh("dpkg --purge aurora-node aurora")
+    assert host.sh("ls -A /var/lib/aurora") == "" and not (host.folder / "etc/aurora").exists()

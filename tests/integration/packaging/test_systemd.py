@@ -127,7 +127,8 @@ def test_an_upgrade_that_does_not_fit_changes_nothing_and_a_purge_empties_mount_
         host.sh(f"mount -o remount,size={used_kib + free_kib}k /usr/local")
         host.do(STATIC / "install", status=1)
         assert host.sh(listing) == before
-    host.sh("mount -o remount,size=1g /usr/local; echo 'kill 0' >/run/bin/sync; chmod +x /run/bin/*")
+    host.sh("mount -o remount,size=1g /usr/local")
+    host.sh("echo 'kill 0' >/run/bin/sync; chmod +x /run/bin/*")
     host.do("setsid", "--wait", STATIC / "install", status=1)  # interrupted at the last moment
     assert host.sh(listing) == before
     host.sh("aurora uninstall --purge --yes")
@@ -185,6 +186,18 @@ def test_machines_of_a_template_join_with_the_script_of_the_manual(tmp_path):
         second.sh("rm /etc/aurora/keys; systemctl restart aurora", status=1)
 
 
+@only_long
+def test_a_clone_that_starts_a_cluster_is_warned_and_not_merged(tmp_path):
+    with connected_hosts(tmp_path, 2) as (first, second):
+        first.install_like_the_packages()
+        first.sh("aurora status --wait")
+        clone(first, second)
+        assert "is a clone" in second.sh("aurora invite --bind lan 2>&1")
+        first.sh("aurora invite --bind lan || true")
+        wait_until(lambda: "conflict.key" in first.log() + second.log(), 20, "they have met")
+        assert "identity.renewed" not in first.log()
+
+
 def test_a_clone_accepts_an_invitation_and_never_displaces_its_original(tmp_path):
     with connected_hosts(tmp_path, 3) as (first, second, third):
         first.install_like_the_packages()
@@ -205,7 +218,7 @@ NEW_KEY = "aurora key new >keys"
 EDITS = {
     "many saves": f"for i in $(seq 12); do {NEW_KEY}; done",
     "the target of a link": "mv keys /etc/target; ln -s /etc/target keys; sleep 2; " + NEW_KEY,
-    "another link": "for i in 1 2; do aurora key new >../$i; ln -sf ../$i keys; sleep 1; done",
+    "another link": "cp keys /1; ln -sf /1 keys; sleep 2; aurora key new >/2; ln -sf /2 keys",
     "two edits in a row": "sed -i 1d keys; aurora key new | tee -a keys",
     "an older file": "aurora key new >old; touch -d 2001-01-01 old; mv old keys",
     "after a deletion": f"rm keys; sleep 3; {NEW_KEY}",
