@@ -120,15 +120,6 @@ static void say_if_open(const struct request *request)
                    "(--access write) on every node, and restart them");
 }
 
-static void say_if_cloned(void)
-{
-    auto_free char *own = service_config_text("/etc/machine-id");
-    auto_free char *original = service_config_text(SERVICE_DATA "/machine-id");
-    if (own != NULL && original != NULL && strncmp(own, original, strlen(original)) != 0)
-        output_say("WARNING: this machine is a clone, and may share its cluster key with other "
-                   "clones. To start a separate cluster, first run `sudo aurora reset --purge`");
-}
-
 static void say_closed(const json_t *answer, const char *closed)
 {
     const char *address = json_text_of(answer, "address");
@@ -171,8 +162,9 @@ static enum exit_status run_invite(const struct request *request)
                               option_repeated(request));
     if (opens && is_service && !expose_apply(bind, advertise))
         return EXIT_REFUSED;
-    if (opens && is_service)
-        say_if_cloned();
+    if (opens && is_service && service_is_cloned())
+        output_say("WARNING: this machine is a clone, and may share its cluster key with other "
+                   "clones. To start a separate cluster, first run `sudo aurora reset --purge`");
     json_auto_t *answer = invitation_get(request, &status);
     if (answer == NULL)
         return status;

@@ -164,8 +164,11 @@ static enum exit_status configure_service(const struct new_node *node, const cha
         .added = settings,
         .keys = keys,
         .old_keys_path = SERVICE_KEYS ".old"};
-    /* The inviting node has the same identity if both machines are clones of one template. */
-    (void)unlink(SERVICE_DATA "/identity");
+    /* A member may be another clone. Other machines keep their identity, because their peers and
+     * queued messages belong to it. */
+    if (service_is_cloned() && unlink(SERVICE_DATA "/identity") == 0)
+        output_say(
+            "this machine is a clone, so its node gets a new identity and an empty registry");
     switch (service_apply(node->service, &change)) {
     case SERVICE_RUNS: return EXIT_DONE;
     case SERVICE_WRITTEN: break;

@@ -174,6 +174,13 @@ char *service_config_text(const char *path)
     return text;
 }
 
+bool service_is_cloned(void)
+{
+    auto_free char *own = service_config_text("/etc/machine-id");
+    auto_free char *original = service_config_text(SERVICE_DATA "/machine-id");
+    return own != NULL && original != NULL && strncmp(own, original, strlen(original)) != 0;
+}
+
 bool service_has_room(void)
 {
     auto_free char *filler = memory_format("%*s", 16384, "");

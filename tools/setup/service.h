@@ -17,6 +17,8 @@
 json_t *service_read(void);
 /* Returns the text of a configuration file, which the caller frees, or NULL without an error. */
 char *service_config_text(const char *path);
+/* Returns true if the node's identity was created on another machine. */
+bool service_is_cloned(void);
 /* Checks that the disk has room for a new configuration and key file. */
 bool service_has_room(void);
 /* Returns the last line of the configuration that sets this option, or NULL. */

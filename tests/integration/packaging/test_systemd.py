@@ -187,6 +187,22 @@ def test_machines_of_a_template_join_with_the_script_of_the_manual(tmp_path):
 
 
 @only_long
+@pytest.mark.parametrize("is_template", [False, True])
+def test_an_invited_machine_keeps_its_peers_unless_its_identity_is_taken(tmp_path, is_template):
+    with connected_hosts(tmp_path, 2) as (first, second):
+        second.install_like_the_packages()
+        second.sh("aurora status --wait; aurora register web-1")
+        if is_template:
+            clone(second, first)
+        else:
+            first.install_like_the_packages()
+        invitation = json.loads(first.sh("aurora invite --bind lan --json"))
+        second.sh(f"aurora accept 10.0.0.1:4780/{invitation['secret']}")
+        wait_alive(first, 2)
+        wait_until(lambda: "web-1" in first.sh("aurora peers"), 10, "the peer is listed")
+
+
+@only_long
 def test_a_clone_that_starts_a_cluster_is_warned_and_not_merged(tmp_path):
     with connected_hosts(tmp_path, 2) as (first, second):
         first.install_like_the_packages()
