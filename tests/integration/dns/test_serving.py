@@ -67,10 +67,17 @@ class Consumers:
         lists = self.lists()
         assert lists == dict.fromkeys(lists, ports)
         for client in self.clients:
-            chosen = []
-            while len(chosen) < 6 or (set(chosen) < ports and len(chosen) < 200):
-                chosen.append((client.choose("web") or {}).get("port"))
-            assert set(chosen) == (ports or {None})
+            assert choices(client, ports) == (ports or {None})
+            wait_until(lambda: choices(client, ports, cached=True) == (ports or {None}), 5,
+                       "the library's cached list follows")
+
+
+def choices(client, ports, **options):
+    """Calls choose() until it has returned all of these ports, or another one."""
+    chosen = []
+    while len(chosen) < 6 or (set(chosen) < ports and len(chosen) < 200):
+        chosen.append((client.choose("web", **options) or {}).get("port"))
+    return set(chosen)
 
 
 def put(node, port, state):

@@ -60,7 +60,8 @@ const filterOf = (archetypes, options) => Object.fromEntries(
 const WORDS = {
   discover: ({ words: [archetypes], options }) =>
     [Object.keys(options).length ? filterOf(archetypes, options) : archetypes],
-  choose: ({ words: [archetypes], options }) => [filterOf(archetypes, options)],
+  choose: ({ words: [archetypes], options: { cached, ...filter } }) =>
+    [filterOf(archetypes, filter), { cached }],
   wait_for: ({ words: [archetypes], options: { timeout, ...filter } }) =>
     [filterOf(archetypes, filter), timeout ? { timeout: timeout * 1000 } : {}],
   register: ({ options }) => [options],
