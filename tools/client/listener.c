@@ -58,10 +58,16 @@ static int match_rank(const struct in6_addr *bound, const struct in6_addr *wante
     return IN6_IS_ADDR_UNSPECIFIED(bound) ? 1 : 0;
 }
 
-/* Stops at the first socket that does not listen: the kernel lists listening sockets first, and a
- * busy machine has thousands of others. */
-static void table_search(const char *path, const struct in6_addr *wanted, unsigned port, int *best,
-                         uid_t *user)
+struct listener {
+    int rank; /* from match_rank; 0 if none was found */
+    uid_t user;
+    struct in6_addr address;
+};
+
+/* If `wanted` is NULL, any address matches. Stops at the first socket that does not listen: the
+ * kernel lists listening sockets first, and a busy machine has thousands of others. */
+static void table_search(const char *path, const struct in6_addr *wanted, unsigned port,
+                         struct listener *best)
 {
     char line[256], digits[33], port_text[5], state[3], owner[11];
     FILE *table = fopen(path, "re");
@@ -72,11 +78,9 @@ static void table_search(const char *path, const struct in6_addr *wanted, unsign
         if (strtoul(state, NULL, 16) != TCP_LISTEN)
             break;
         struct in6_addr bound = table_address(digits);
-        int rank = strtoul(port_text, NULL, 16) == port ? match_rank(&bound, wanted) : 0;
-        if (rank > *best) {
-            *best = rank;
-            *user = (uid_t)strtoul(owner, NULL, 10);
-        }
+        int rank = wanted != NULL ? match_rank(&bound, wanted) : 1;
+        if (strtoul(port_text, NULL, 16) == port && rank > best->rank)
+            *best = (struct listener){rank, (uid_t)strtoul(owner, NULL, 10), bound};
     }
     if (table != NULL)
         fclose(table);
@@ -85,11 +89,25 @@ static void table_search(const char *path, const struct in6_addr *wanted, unsign
 bool listener_user(const char *address, unsigned port, uid_t *user)
 {
     struct in6_addr wanted;
-    int best = 0;
+    struct listener best = {0};
     if (!address_read(address, &wanted))
         return false;
-    table_search("/proc/net/tcp", &wanted, port, &best, user);
-    if (best < 3)
-        table_search("/proc/net/tcp6", &wanted, port, &best, user);
-    return best > 0;
+    table_search("/proc/net/tcp", &wanted, port, &best);
+    if (best.rank < 3)
+        table_search("/proc/net/tcp6", &wanted, port, &best);
+    if (best.rank > 0)
+        *user = best.user;
+    return best.rank > 0;
+}
+
+bool listener_find(unsigned port, char address[INET6_ADDRSTRLEN])
+{
+    struct listener found = {0};
+    table_search("/proc/net/tcp", NULL, port, &found);
+    table_search("/proc/net/tcp6", NULL, port, &found);
+    if (IN6_IS_ADDR_V4MAPPED(&found.address))
+        inet_ntop(AF_INET, found.address.s6_addr + 12, address, INET6_ADDRSTRLEN);
+    else
+        inet_ntop(AF_INET6, &found.address, address, INET6_ADDRSTRLEN);
+    return found.rank > 0;
 }

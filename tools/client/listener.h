@@ -5,6 +5,7 @@
  * did. */
 #pragma once
 
+#include <netinet/in.h>
 #include <stdbool.h>
 #include <sys/types.h>
 
@@ -12,5 +13,7 @@
  * false if there is none, or if /proc is not mounted. The address must belong to this machine,
  * because a socket that listens on all addresses matches any. */
 bool listener_user(const char *address, unsigned port, uid_t *user);
+/* Finds an address, possibly a wildcard, at which this TCP port is open. */
+bool listener_find(unsigned port, char address[INET6_ADDRSTRLEN]);
 /* Returns true for a numeric loopback or wildcard address. */
 bool listener_is_loopback(const char *address);

@@ -90,6 +90,7 @@ static bool add_check(const struct request *request, json_t *body)
         !option_needs(request, "check-successes", has_check, "--check") ||
         !option_needs(request, "check-interval", has_check, "--check") ||
         !option_needs(request, "check-timeout", has_check, "--check") ||
+        !option_needs(request, "local-port", path != NULL, "--check") ||
         !option_needs(request, "check-port", path != NULL, "--check") ||
         !option_needs(request, "check-host", is_http, "--check PATH") ||
         !option_needs(request, "check-https", is_http, "--check PATH") ||

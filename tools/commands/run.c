@@ -181,6 +181,7 @@ const struct command command_run = {
         "  --id ID          the peer's ID (default: the first archetype and random "
         "digits)\n" DELAY_HELP "  --stop-signal NAME\n"
         "                   the signal that stops the command gracefully, such as QUIT for nginx\n"
+        "  --local-port N   the server's own port, if --port is a container's published one\n"
         "  --check-command COMMAND\n"
         "                   a shell command to use instead of --check. It passes with status 0;\n"
         "                   otherwise, its output is shown as the reason\n"
@@ -197,7 +198,8 @@ const struct command command_run = {
         "the exit status pass through. Under systemd, set KillMode=mixed.\n"
         "\n"
         "example: aurora run --archetype web --port 8080 --check /health -- ./server",
-    .options = "id drain-delay stop-signal check-command " CHECK_OPTIONS REGISTRATION_OPTIONS,
+    .options =
+        "id drain-delay stop-signal local-port check-command " CHECK_OPTIONS REGISTRATION_OPTIONS,
     .flags = CHECK_FLAGS,
     .run = run_run,
 };

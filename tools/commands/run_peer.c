@@ -65,19 +65,11 @@ static size_t body_discard(char *bytes, size_t size, size_t count, void *context
     return size * count;
 }
 
-static int checked_port(const json_t *registration)
+static char *endpoint_format(const char *host, long port)
 {
-    const json_t *port = json_object_get(json_object_get(registration, "check"), "port");
-
-    return (int)json_integer_value(port != NULL ? port : json_object_get(registration, "port"));
-}
-
-static char *endpoint_format(const char *host, const json_t *registration)
-{
-    int port = checked_port(registration);
     bool needs_brackets = strchr(host, ':') != NULL && host[0] != '[';
 
-    return memory_format(needs_brackets ? "[%s]:%d" : "%s:%d", host, port);
+    return memory_format(needs_brackets ? "[%s]:%ld" : "%s:%ld", host, port);
 }
 
 static bool check_passes_at(const struct run_peer *peer, const json_t *registration,
@@ -87,11 +79,11 @@ static bool check_passes_at(const struct run_peer *peer, const json_t *registrat
     const char *path = json_text_of(check, "path"), *name = json_text_of(check, "host");
     const char *address = json_text_of(registration, "address");
     /* The URL sets only the Host header and the TLS server name, which a server may insist on. */
-    auto_free char *listed = endpoint_format(address != NULL ? address : host, registration);
+    auto_free char *listed = endpoint_format(address != NULL ? address : host, peer->port);
     auto_free char *url =
         memory_format("http%s://%s%s", json_is_true(json_object_get(check, "https")) ? "s" : "",
                       name != NULL ? name : listed, path != NULL ? path : "");
-    auto_free char *target = endpoint_format(host, registration);
+    auto_free char *target = endpoint_format(host, peer->port);
     auto_free char *route = memory_format("::%s", target);
     struct curl_slist *routes = memory_own(curl_slist_append(NULL, route));
     CURL *curl = memory_own(curl_easy_init());
@@ -134,12 +126,27 @@ static bool is_own_address(const char *ip)
     return is_own;
 }
 
-/* A server may listen only at the address that the node on its machine advertises. Adds that
- * address to the registration if the check passes there. */
-static bool check_passes_advertised(struct run_peer *peer, const json_t *registration,
-                                    const char *host)
+/* Adds `ip` to the registration if the check passes there, but not at `host`. */
+static bool check_passes_instead(struct run_peer *peer, const json_t *registration,
+                                 const char *host, const char *ip)
 {
     CURLcode code;
+
+    if (!check_passes_at(peer, registration, ip, &code))
+        return false;
+    if (check_passes_at(peer, registration, host, &code)) /* the server has only just started */
+        return true;
+    auto_free char *old = peer->registration;
+    peer->registration = memory_format("{\"address\":\"%s\",%s", ip, old + 1);
+    return true;
+}
+
+/* A server may listen at only one address of its machine. Tries those that the node advertises, and
+ * then the one at which the port has been opened. */
+static bool check_passes_elsewhere(struct run_peer *peer, const json_t *registration,
+                                   const char *host)
+{
+    char opened[INET6_ADDRSTRLEN];
 
     if (peer->advertised == NULL) {
         struct client_said said = {0};
@@ -160,15 +167,12 @@ static bool check_passes_advertised(struct run_peer *peer, const json_t *registr
         size_t bracket = text[0] == '[';
         auto_free char *ip =
             memory_own(strndup(text + bracket, (size_t)(colon - text) - 2 * bracket));
-        if (!is_own_address(ip) || !check_passes_at(peer, registration, ip, &code))
-            continue;
-        if (check_passes_at(peer, registration, host, &code)) /* the server has only just started */
+        if (is_own_address(ip) && check_passes_instead(peer, registration, host, ip))
             return true;
-        auto_free char *old = peer->registration;
-        peer->registration = memory_format("{\"address\":\"%s\",%s", ip, old + 1);
-        return true;
     }
-    return false;
+    return !peer->was_port_open && listener_find((unsigned)peer->port, opened) &&
+           strcmp(opened, "0.0.0.0") != 0 && strcmp(opened, "::") != 0 &&
+           strcmp(opened, host) != 0 && check_passes_instead(peer, registration, host, opened);
 }
 
 /* Checks the address from which we connect to the node, as the node will. Behind a port mapping,
@@ -188,12 +192,11 @@ static bool check_passes(struct run_peer *peer, const json_t *registration)
     if (check_passes_at(peer, registration, host, &code) ||
         (address != NULL
              ? check_passes_at(peer, registration, address, &code)
-             : listener_is_loopback(host) && check_passes_advertised(peer, registration, host)))
+             : listener_is_loopback(host) && check_passes_elsewhere(peer, registration, host)))
         return true;
     if (peer->warn_ms != 0 && client_now_ms() >= peer->warn_ms) {
-        output_say("%s is not registered yet, because --check %s fails at %s, port %d: %s",
-                   peer->id, request_option(&peer->request, "check"), host,
-                   checked_port(registration),
+        output_say("%s is not registered yet, because --check %s fails at %s, port %ld: %s",
+                   peer->id, request_option(&peer->request, "check"), host, peer->port,
                    code != CURLE_OK ? curl_easy_strerror(code) : "the status is not 2xx");
         peer->warn_ms = 0;
     }
@@ -479,6 +482,14 @@ bool run_peer_init(struct run_peer *peer, const struct request *request)
     if (peer->registration == NULL || !metadata_fits(peer) ||
         !run_check_init(&peer->check, request))
         return false;
+    json_auto_t *registration = json_text_read(peer->registration, 0);
+    peer->port = (long)json_integer_value(json_object_get(registration, "port"));
+    if (!request_number(request, "check-port", 1, 65535, &peer->port) ||
+        !request_number(request, "local-port", 1, 65535, &peer->port))
+        return false;
+    peer->was_port_open = request->command_line != NULL &&
+                          request_option(request, "check") != NULL &&
+                          listener_find((unsigned)peer->port, (char[INET6_ADDRSTRLEN]){0});
     if (peer->check.command != NULL) {
         functions.read = check_command_poll;
         functions.offline = check_command_poll_offline;

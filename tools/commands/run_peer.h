@@ -16,9 +16,11 @@ struct run_peer {
     struct run_check check;
     json_t *advertised; /* the node's gossip addresses, or NULL until they are needed */
     json_t *removal;    /* the latest removal ticket (run_ticket.h), or NULL */
+    long port;          /* of the readiness check */
     int timer;          /* timerfd for the next readiness check */
     long warn_ms;       /* when to report that the server is still not ready, or 0 */
     long passes;        /* consecutive readiness checks that have passed */
+    bool was_port_open; /* another program had the port, at some address, before the command */
     atomic_bool was_registered;
     atomic_bool has_exited; /* the command has exited, so only the removal is left to do */
 };

@@ -160,6 +160,7 @@ void default_address_choose(const struct api *api, struct registration_body *bod
                         !placement_is_shared(&machine, &body->source) &&
                         !net_is_loopback(&listed) && net_is_own(&listed);
     body->is_checked_elsewhere &= !is_published;
+    body->is_checked_on_bridge = is_published && has_others && health.at.port != peer->port;
     if (is_published && health.at.port == peer->port)
         health.at = listed;
     else if (has_check && peer->placement.is_local &&

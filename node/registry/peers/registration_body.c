@@ -359,6 +359,12 @@ bool registration_body_warning(const struct registration_body *body, enum body_w
         snprintf(out, BODY_WARNING_MAX_BYTES,
                  "weight: is ignored, because it is not a whole number from 1 to %d",
                  PEER_WEIGHT_MAX);
+    } else if (warning == WARNING_CHECK_ADDRESS && body->is_checked_on_bridge) {
+        snprintf(out, BODY_WARNING_MAX_BYTES,
+                 "check: the node checks the container at %s, so no other node can take over. To "
+                 "check the published port, leave out check.port, or use --local-port instead of "
+                 "--check-port.",
+                 body->from);
     } else if (warning == WARNING_CHECK_ADDRESS && body->is_checked_elsewhere) {
         snprintf(out, BODY_WARNING_MAX_BYTES,
                  "check: the node checks %s, where this request came from, and not the peer's "

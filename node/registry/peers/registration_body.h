@@ -56,6 +56,7 @@ struct registration_body {
     char ignored[128];
     struct span stray;         /* an ignored member that seems meant as a health check, or empty */
     bool is_checked_elsewhere; /* the check goes to `from`, which is not the peer's address */
+    bool is_checked_on_bridge; /* the port is published, but the check goes to the container */
     bool has_invalid_weight;
     unsigned status; /* HTTP status of the error: 400, or 413 if something is too large */
     char error[BODY_ERROR_MAX_BYTES];

@@ -16,7 +16,7 @@ import dns.query
 import pytest
 
 import conda
-from harness import aurora, free_port, run, wait_until
+from harness import AURORA, aurora, ended, free_port, run, wait_until
 from running import Running
 from test_run import TIMEOUT_S, listed, run_alone, wait_listed, wait_state
 
@@ -160,6 +160,14 @@ def test_first_check_agrees_with_the_nodes(node, server, response, delay_s, pass
         wait_until(lambda: listed(node) or len(requests) > 4, TIMEOUT_S, "the first checks")
         assert bool(listed(node)) == passes
     assert len(set(requests) - {(b"",)}) == 1, "the same request line and Host header"
+
+
+def test_server_is_found_at_the_address_that_it_has_opened(node):
+    port = free_port()
+    words = ["run", f"--port={port}", "--check=tcp"]
+    with Running([node], *words, "--id=p", "busybox", "httpd", "-f", "-p", f"[::1]:{port}"):
+        assert wait_health(node, "healthy")["address"] == "::1"
+        assert "is registered" not in ended(AURORA, "--node", node.http, *words, "sleep", 1).stderr
 
 
 def recipe(heading, name):

@@ -316,10 +316,16 @@ def test_services_on_a_bridge_are_reached_from_another_host(machine, podman):
         names = {machine.do(*other, "curl", "-fs", f"{at}/etc/hostname") for at in healthy()}
         assert len(names) == 2
         assert "warning" not in machine.attempt("podman", "logs", "web-18080").stderr
-        podman("run", "-d", "--name=private", "-e", "AURORA_API_KEY", "localhost/aurora-web",
-               "aurora", "--node=10.0.0.1", "run", "--archetype=web", "--port=80", "httpd", "-f")
-        wait_until(lambda: "--address" in machine.attempt("podman", "logs", "private").stderr, 30,
-                   "the warning names the fix")
+        for name, options in [("address", "--port=80"),
+                              ("check-port", "--address=10.0.0.1:81 --check=tcp --check-port=80")]:
+            podman("run", "-d", f"--name={name}", "-e", "AURORA_API_KEY", "localhost/aurora-web",
+                   "aurora", "--node=10.0.0.1", "run", "--archetype=web", *options.split(),
+                   "httpd", "-f")
+            wait_until(lambda: f"--{name}" in machine.attempt("podman", "logs", name).stderr, 30,
+                       "the warning names the fix")
+        machine.do(cli, "--data=/run/h1", "leave")
+        wait_until(lambda: machine.do("curl", "-s", "10.0.0.2:4780/v1/peers").count('"home":"h2"')
+                   == 2, 30, "the other node checks both published ports")
     finally:
         machine.variables.pop("AURORA_API_KEY", None)
         podman("rm", "--all", "--force", "--time", "0")
