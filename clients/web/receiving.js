@@ -194,11 +194,12 @@ export class Receiver {
     const id = String(fields.message), attempts = (fields.attempts ?? 0) + 1;
     if (this.#sockets.has(id)) return; /* a new connection has delivered it again */
     this.#sockets.set(id, socket);
+    const seconds = delaySeconds ?? Math.min(2 ** (attempts - 1), DELAY_CAP_S);
     const timer = setTimer(() => {
       this.#timers.delete(timer);
       this.#waiting.push({ ...fields, attempts });
       this.#wake();
-    }, 1000 * (delaySeconds ?? Math.min(2 ** (attempts - 1), DELAY_CAP_S)));
+    }, 1000 * Math.max(seconds, attempts >= 10 ? 1 : 0)); /* as on the node */
     this.#timers.add(timer);
   }
 

@@ -252,6 +252,7 @@ class Receiver:
                 self._wake()
 
         seconds = min(2 ** (attempts - 1), DELAY_CAP_S) if delay_s is None else delay_s
+        seconds = max(seconds, 1 if attempts >= 10 else 0)  # as on the node
         self._soon(lambda: asyncio.get_running_loop().call_later(seconds, retry))
 
     def close(self) -> None:

@@ -77,7 +77,10 @@ void rejection_on_disconnect(struct api *api, const struct receiver *receiver)
         log_say(LOG_LEVEL_WARNING, "message.interrupted",
                 "a consumer keeps disconnecting at this message, so later ones now overtake it",
                 log_text("id", first->id), log_text("to", receiver->name));
-    rejection_merge(api, first, (struct message_retry){ATTEMPTS_UNKNOWN, DELAY_DEFAULT}, 0);
+    /* Earlier rejections, as during an outage, do not lengthen this delay. */
+    uint32_t count = first->interruptions - MESSAGE_INTERRUPTIONS_MAX + 1;
+    uint32_t delay_ms = rejection_delay_ms((struct message_retry){count, DELAY_DEFAULT});
+    rejection_merge(api, first, (struct message_retry){ATTEMPTS_UNKNOWN, delay_ms}, 0);
 }
 
 /* The home node may have failed, so the report to it is not enough. */

@@ -13,8 +13,8 @@ const client = await DiscoveryClient.create({ endpoints, peerId, address: '127.0
 let count = 0;
 
 /* Returns true if the loop should end. */
-async function handle(data) {
-  const number = ++count;
+async function handle(data, attempts = 0) {
+  const number = attempts ? 0 : ++count; /* after an outage, a failure would cost 5 minutes */
   if (trap === `poison:${data}`) process.kill(process.pid, 'SIGKILL');
   await pause(trap === `crash:${number}` ? CRASH_MS : 1);
   if (trap === `crash:${number}`) process.exit(9);
@@ -34,7 +34,8 @@ async function receive() {
     const message = await client.receive({ timeout: 500 }).catch(() => false);
     if (message === false) return;
     if (!message) continue;
-    const isLast = await handle(message.data).catch(() => message.reject().catch(() => {}));
+    const isLast = await handle(message.data, message.attempts)
+      .catch(() => message.reject().catch(() => {}));
     await message.acknowledge().catch(() => {});
     if (isLast) await client.close();
   }
@@ -58,7 +59,8 @@ if (style === 'callback')
 await client.startHeartbeat();
 const obeyed = obey();
 const consume = () => client.consume((message) => {
-  if (trap !== 'outage' || !message.id || message.attempts > 10) return handle(message.data);
+  if (trap !== 'outage' || !message.id || message.attempts > 10)
+    return handle(message.data, message.attempts);
   say(`rejected ${message.data}`.toUpperCase());
   return message.reject({ delaySeconds: 0 });
 });

@@ -29,9 +29,9 @@ numbers = itertools.count(1)
 options = {"port": 0, "address": "127.0.0.1", "auto_register": False}
 
 
-def handle(_sender, data):
+def handle(_sender, data, attempts=0):
     """Returns True if the loop should end."""
-    number = next(numbers)
+    number = 0 if attempts else next(numbers)  # after an outage, a failure would cost 5 minutes
     if trap == f"poison:{data}":
         os.kill(os.getpid(), 9)
     if trap == f"crash:{number}":
@@ -52,7 +52,7 @@ def consume(message):
         print(f"rejected {message.data}".upper(), flush=True)
         message.reject(0)
     else:
-        handle(message.sender, message.data)
+        handle(message.sender, message.data, message.attempts)
 
 
 def after_input(then):
@@ -80,7 +80,7 @@ def receive(client):
         while True:
             if message := client.receive(0.5):
                 with contextlib.suppress(RuntimeError, AuroraError), message:
-                    if handle(message.sender, message.data):
+                    if handle(message.sender, message.data, message.attempts):
                         return
 
 
@@ -106,9 +106,9 @@ def main():
 
 
 async def async_main():
-    async def handle_later(sender, data):
+    async def handle_later(*message):
         await asyncio.sleep(0.001)
-        return handle(sender, data)
+        return handle(*message)
 
     async def read():
         async for sender, data in client.messages():
@@ -123,7 +123,7 @@ async def async_main():
             client.on("message", handle_later)
             await over.wait()
         elif style == "async-consume":
-            consuming = client.consume(lambda message: handle_later(message.sender, message.data))
+            consuming = client.consume(lambda one: handle_later(one.sender, one.data, one.attempts))
             task = asyncio.ensure_future(consuming)
             await over.wait()
             await client.close()
