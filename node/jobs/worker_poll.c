@@ -195,6 +195,8 @@ struct worker_status worker_status_of(const struct api *api, struct span peer_id
         api->http.now_ms <
             server->loading_ms + (worker->slots > 0 ? FIRST_LIST_MS : MODEL_LOADING_MS))
         status.flags |= WORKER_LOADING;
+    else if (server->is_loading && question->model.len > 0)
+        status.flags |= WORKER_FAILING;
     if (worker->number != 0 && worker->slots > 0)
         status_add_jobs(api, worker, asker, &status);
     return status;

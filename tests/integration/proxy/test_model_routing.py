@@ -999,8 +999,9 @@ def test_broken_and_absent_servers_do_not_block_their_pool(machines: Machines) -
     assert machines.peers({"model": "placeholder"}) == {"first"}
     broken = Server("owl")
     broken.fixed["/v1/models"] = (500, {})
-    machines.add(1, "broken", broken)
-    wait_until(lambda: machines.peers({"model": "owl"}) == {"broken"}, 15, "it is used")
+    machines.add(1, "broken", broken, "--archetype", "owl")
+    wait_until(lambda: machines.peers({"model": "placeholder"}) == {"first"}, 15, "it is avoided")
+    assert machines.peers({"model": "owl"}) == {"broken"}
     machines.nodes[1].freeze()
     assert machines.hold(0, {"model": "placeholder"}).result().ok
 
