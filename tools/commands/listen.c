@@ -67,17 +67,20 @@ static void listen_on_hear(struct session *session, const char *text, const json
 
 /* --- The command line --- */
 
-/* Returns true if the registration would change a service's port or archetypes. */
+/* Returns true if the peer is a service, unless it may be an earlier run of this command. */
 static bool would_replace(const json_t *peer, const char *registration)
 {
     json_auto_t *own = json_text_read(registration, 0);
-    json_auto_t *reader =
-        json_pack("[s]", "agent"); /* reading a mailbox lists the peer like this */
-    const json_t *port = json_object_get(peer, "port");
+    json_auto_t *reader = json_pack("[s]", "agent"); /* the listing of a mailbox's reader */
     const json_t *archetypes = json_object_get(peer, "archetypes");
-    return (json_integer_value(port) != 0 && !json_equal(port, json_object_get(own, "port"))) ||
-           (json_array_size(archetypes) > 0 && !json_equal(archetypes, reader) &&
-            !json_equal(archetypes, json_object_get(own, "archetypes")));
+    json_int_t port = json_integer_value(json_object_get(peer, "port"));
+    bool has_archetypes = json_array_size(archetypes) > 0 && !json_equal(archetypes, reader);
+    if (port == 0 && !has_archetypes)
+        return false;
+    return !json_equal(json_object_get(peer, "ttl_seconds"), json_object_get(own, "ttl_seconds")) ||
+           json_object_get(peer, "check") != NULL ||
+           port != json_integer_value(json_object_get(own, "port")) ||
+           (has_archetypes && !json_equal(archetypes, json_object_get(own, "archetypes")));
 }
 
 static bool names_service(const struct request *request, const char *registration)
@@ -131,8 +134,7 @@ const struct command command_listen = {
         "status 3, and the remaining messages stay queued.\n"
         "\n"
         "If this program is killed, you can restart it with the same ID immediately. Otherwise\n"
-        "the peer expires within 15 s, or after --ttl. The ID of a service with another port or\n"
-        "other archetypes is refused.\n"
+        "the peer expires within 15 s, or after --ttl. The ID of a service is refused.\n"
         "\n"
         "  --group NAME     also print messages published to this group; may be "
         "repeated\n" REGISTRATION_HELP

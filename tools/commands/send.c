@@ -142,6 +142,8 @@ static void take_receipt(struct sending *sending, const char *text, const json_t
     auto_free char *why = output_cell(json_object_get(receipt, "error"));
     fail(sending, status == 504 ? EXIT_LOST : client_status(status));
     say_failed(sending, number, why);
+    if (number == 1 && admin_is_refused(status, why))
+        admin_explain();
 }
 
 /* Reports all messages without a receipt as possibly delivered, because the node may have forwarded

@@ -9,9 +9,16 @@ from running import Running
 
 def test_listen_refuses_the_id_of_a_service(node):
     node.register("pay-1", ["pay"])
-    for more in ([], ["--archetype", "pay"], ["--port", "9000"]):
+    for more in ([], ["--archetype", "pay"], ["--archetype", "pay", "--port", "9000"]):
         aurora("--node", node.http, "listen", "pay-1", *more, status=3)
     assert node.peers()["pay-1"]["archetypes"] == ["pay"]
+
+
+def test_killed_listen_can_restart_with_its_description(node):
+    for _ in range(2):
+        with Running([node], "listen", "kai", "--archetype", "chat", "--port", "1") as kai:
+            kai.wait_line("kai listens", of="err")
+            kai.process.kill()
 
 
 def test_command_can_seek_in_an_input_file(node):
