@@ -44,9 +44,6 @@ class AuroraP2PClient(aurora_p2p.AuroraP2PClient):
     connect_to_peer = _lenient(aurora_p2p.AuroraP2PClient.connect_to_peer, lambda error: None)
     start_listener = _lenient(aurora_p2p.AuroraP2PClient.start_listener, lambda error: None)
 
-    async def _keep_in_block(self) -> None:
-        """As in the original client, `with` starts no heartbeats."""
-
     def __exit__(self, *_exception: object) -> None:
         """Calls stop(), so the registration lasts until its ttl is over."""
         self.stop()

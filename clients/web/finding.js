@@ -3,7 +3,7 @@
 import { AuroraError, faultOf } from './error.js';
 import { Emitter } from './events.js';
 import { hexOf } from './identity.js';
-import { Nodes } from './nodes.js';
+import { Nodes, RETRY_MAX_MS } from './nodes.js';
 import { checkNames, filterOf, queryOf } from './query.js';
 import { TIMEOUT_MS } from './request.js';
 import { clearTimer, msOf, setTimer, within } from './timers.js';
@@ -123,6 +123,15 @@ export class Finder extends Emitter {
         for (const name of ['snapshot', 'closed']) watch.once(name, resolve);
       });
       this.#cached.set(key, pool = { watch, first });
+      /* After an outage, services need a while to register again. */
+      watch.on('state', ({ state }) => {
+        if (state !== 'live') return;
+        const old = chooserOf([...watch.peers.values()], watch.isServing);
+        const ends = Date.now() + RETRY_MAX_MS;
+        watch.once('snapshot', ({ peers }) => {
+          if (peers.length === 0) watch.chooser = () => (Date.now() < ends ? old() : null);
+        });
+      });
     }
     const event = pool.event ??= await within(this.deadlineMs, pool.first);
     if (event?.peers) return oneOf(pool.watch);

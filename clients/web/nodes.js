@@ -22,7 +22,7 @@ const OPENING_MS = 5000;
 const REFUSED_MIN_MS = 5000;
 const REFUSED_MAX_MS = 5 * 60000;
 const RETRY_MIN_MS = 500;
-const RETRY_MAX_MS = 30000;
+export const RETRY_MAX_MS = 30000;
 /* Maximum random delay before switching to another node, so that not all clients of a failed node
  * arrive there at once. */
 const JITTER_MS = 250;

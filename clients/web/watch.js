@@ -112,7 +112,8 @@ export class PeerWatch extends Emitter {
         if (failures === this.#nodes.urls.length) this.#warn(error, '; retrying');
         const wishMs = this.#retryMs * (1 + Math.random()) / 2;
         this.#retryMs = 0;
-        const waitMs = Math.max(this.#nodes.retryMs(failures), wishMs);
+        const most = this.isServing ? this.#nodes.urls.length + 4 : Infinity; /* at most 8 s */
+        const waitMs = Math.max(this.#nodes.retryMs(Math.min(failures, most)), wishMs);
         if (await pause(waitMs, signal)) failures = 0;
       }
   }

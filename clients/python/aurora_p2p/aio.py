@@ -274,13 +274,13 @@ class AsyncAuroraP2PClient(Hearer):
             raise fault
 
     async def __aenter__(self) -> AsyncAuroraP2PClient:
-        try:
-            if self._auto_register:
+        if self._auto_register:
+            try:
                 await self._run(self.sync._auto_register)
-            await self._run(self.sync._keep_in_block)
-        except BaseException:
-            await self.stop()
-            raise
+            except BaseException:
+                await self.stop()
+                raise
+        self.sync._loop.submit(self.sync._life.renew_in_block)
         return self
 
     async def __aexit__(self, *_exception: object) -> None:

@@ -161,6 +161,7 @@ class AuroraP2PClient(Asker, Messenger, Linker):
         self._is_named = bool(peer_id or key)
         self._callbacks = Callbacks()
         self._signalled: Callable[[str, dict[str, Any]], Any] | None = None
+        self._cached = {}  # a forked child inherits the lists
         self._loop = Loop()
         self._begin()
         _clients.add(self)
@@ -201,7 +202,6 @@ class AuroraP2PClient(Asker, Messenger, Linker):
         )
         self._life.listens = bool(self._callbacks.listed["on_message"])
         self._watches = weakref.WeakSet()
-        self._cached = {}
         self._tellers = weakref.WeakSet()
         self._interactions = collections.deque(maxlen=1000)
         self._abandoned = weakref.finalize(
@@ -409,6 +409,7 @@ class AuroraP2PClient(Asker, Messenger, Linker):
     def _end(self, leaves: bool) -> None:
         self._loop.is_closed = True  # keep callbacks from restarting the loop
         _kept.discard(self)
+        self._cached = {}
         self._receiver.close()
         try:
             for watch in list(self._watches):
@@ -435,15 +436,10 @@ class AuroraP2PClient(Asker, Messenger, Linker):
             loop.close()
         self._inbox.clear()
 
-    async def _keep_in_block(self) -> None:
-        self._is_listening_later = not self._life.is_made
-        if self._life.is_made:
-            await self._life.keep()
-
     def __enter__(self: Me) -> Me:
         if self._life.has_left:
             self.register()
-        self._loop.run(self._keep_in_block)
+        self._loop.submit(self._life.renew_in_block)
         return self
 
     def __exit__(self, *_exception: object) -> None:

@@ -8,6 +8,7 @@ import functools
 import itertools
 import random
 import threading
+import time
 import weakref
 from typing import Any, Awaitable, Callable, Mapping, cast
 
@@ -15,12 +16,14 @@ from . import arguments
 from .arguments import Texts
 from .errors import AuroraError, AuroraProtocolError, AuroraStopped, log
 from .events import Hearer, weakly
+from .keeper import RETRY_CAP_S
 from .life import Life
 from .loop import Changing, Loop, aside, blocking, like, within
 from .nodes import Headers, Nodes, Params
 from .peer import PeerInfo
 from .watch import SERVING, SILENCE_S, PeerEvent, Watch
 
+Chooser = Callable[[], "PeerInfo | None"]
 WITH_HEALTH = ("with_health", "true")
 LIMIT_MAX = ("limit", "100000")  # the default of 10,000 could leave out all healthy peers
 
@@ -101,7 +104,7 @@ class Finder(Hearer):
             if not cached:
                 return _chooser(*await self._discover([*key, SERVING, LIMIT_MAX]))()
             if key not in self._cached or self._cached[key].watch.is_over:
-                self._cached[key] = Pool(self._watch_of([*key, SERVING]))
+                self._cached[key] = Pool(self._watch_of([*key, SERVING]), self._cached.get(key))
             first = self._cached[key].first(or_none=True)
             return await within(self._nodes.timeout, first, lambda: "choose: no node has responded")
 
@@ -205,19 +208,23 @@ def _best_of(peers: list[PeerInfo]) -> list[PeerInfo]:
     return [peer for peer in usable if grade(peer) == best]
 
 
-def _chooser(peers: list[PeerInfo], are_serving: bool) -> Callable[[], PeerInfo | None]:
+def _chooser(peers: list[PeerInfo], are_serving: bool) -> Chooser:
     peers = peers if are_serving else _best_of(peers)
     sums = list(itertools.accumulate(peer.weight for peer in peers))
     return lambda: random.choices(peers, cum_weights=sums)[0] if peers else None
 
 
+def _until(ends: float, choose: Chooser) -> Chooser:
+    return lambda: choose() if time.monotonic() < ends else None
+
+
 class Pool(Changing):
     """Follows a watch in the client's event loop. Any thread may call `choose`, once it is set."""
 
-    def __init__(self, watch: Watch) -> None:
+    def __init__(self, watch: Watch, inherited: Pool | None = None) -> None:
         super().__init__()
         self.watch, watch.client = watch, None  # lets the client be garbage-collected
-        self.choose: Callable[[], PeerInfo | None] | None = None
+        self.choose: Chooser | None = inherited.choose if inherited else None
         self._error: AuroraError = AuroraStopped("stopped")
         self._task = asyncio.ensure_future(self._follow())
 
@@ -227,8 +234,13 @@ class Pool(Changing):
                 await self.watch.fill()
             except AuroraError as error:
                 self._error = error
-            if list(iter(self.watch.take, None)) and self.watch.is_synced:
-                self.choose = _chooser(self.watch.peers(), SERVING in self.watch._params)
+            events = list(iter(self.watch.take, None))
+            peers, old = self.watch.peers(), self.choose
+            if old and old() and not peers and events and events[-1].kind == "synced":
+                # After an outage, services need this long to register again.
+                self.choose = _until(time.monotonic() + RETRY_CAP_S, old)
+            elif events and self.watch.is_synced:
+                self.choose = _chooser(peers, SERVING in self.watch._params)
             self.changed()
 
     async def first(self, or_none: bool = False) -> PeerInfo | None:

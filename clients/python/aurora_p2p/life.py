@@ -67,6 +67,7 @@ class Life:
     groups: set[str] = field(default_factory=set)  # joined groups; these need no registered peer
     _is_used: bool = False  # keep a connection open even without a registered peer, for groups
     _is_saying: bool = False
+    _is_in_block: bool = False
     listens: bool = False  # the program has, or has had, a callback for messages
     _said_role: tuple[bool, int] = (False, 0)  # _role() in the last registration
     _warning: object = None  # the node's warning about the last registration
@@ -325,6 +326,20 @@ class Life:
         if self.state in ("starting", "lost"):
             self._become("registered", "renewed")
 
+    async def renew_in_block(self) -> None:
+        """Sends heartbeats inside `with`, until let_go(). Uses HTTP, because a WebSocket would
+        attract direct messages that the program may not read."""
+        self._is_in_block, last_s = True, now_s()
+        while self._is_in_block:
+            every_s = min(self._registration.every_s, (self._expires - time.time()) / 2)
+            if self.is_made and not self.is_kept and now_s() > last_s + every_s:
+                last_s = now_s()
+                try:
+                    await self.renew()
+                except AuroraError as error:
+                    self._become("lost" if self.is_made else self.state, f"{error}; retrying")
+            await asyncio.sleep(1)
+
     async def _renew_over_http(self) -> None:
         """A node that is cut off returns 503 instead of 404 for a peer that it does not know, for
         as long as the outage lasts. It still accepts registrations, so the client registers its
@@ -413,7 +428,7 @@ class Life:
     async def let_go(self) -> None:
         """Stops the heartbeats. The peer stays registered until its ttl expires."""
         connection, is_kept = self.keeper.connection, self.is_kept
-        self.is_kept = False
+        self.is_kept = self._is_in_block = False
         self._end_renewals()
         await self.keeper.stop()
         if is_kept and connection is not None and connection is self._over and self.is_made:

@@ -24,7 +24,7 @@ from .peer import PeerInfo
 
 SILENCE_S = 40.0  # nodes send something every 15 s, so one message may be lost or late
 DELAY_BASE_S = 0.25
-DELAY_CAP_S = 30.0
+DELAY_CAP_S = 10.0
 SERVING = ("serving", "true")  # selects the peers that should get traffic
 
 # Fields to ignore when comparing records, because they differ between nodes.

@@ -40,12 +40,13 @@ for await (const _ of createInterface({ input: process.stdin })) {
 ]  # fmt: skip
 
 
+def shows(one, ending):
+    one.tell("")
+    return one.says("^=").endswith(ending)
+
+
 @pytest.mark.parametrize("is_old", [False, True])
 def test_cached_choice_follows_health_and_outlasts_the_node_and_the_lease(node, is_old):
-    def shows(one, ending):
-        one.tell("")
-        return one.says("^=").endswith(ending)
-
     if is_old:
         node.replace(program(RELEASES[5])).wait_converged()
     for name in "abc":
@@ -59,6 +60,19 @@ def test_cached_choice_follows_health_and_outlasts_the_node_and_the_lease(node, 
         node.kill()
         for one in () if is_old else (python, web):
             wait_until(lambda: shows(one, "lost 0 a"), 20, "the lease has expired")
+
+
+def test_cached_choice_outlasts_a_node_that_returns_empty(cluster, node):
+    node.register("a", ["db"])
+    python, web = (Program(*words, node.url(""), env=peer_environment()) for words in CHOOSERS)
+    with python, web:
+        assert shows(python, " a") and shows(web, " a")
+        node.kill()
+        empty = cluster.add("empty", ["--http", node.http], seeds=[]).wait_converged()
+        wait_until(lambda: empty.metric("aurora_http_watchers") == 2, 20, "both have reconnected")
+        assert shows(python, " a") and shows(web, " a")
+        empty.register("b", ["db"])
+        wait_until(lambda: shows(python, " b") and shows(web, " b"), 10, "the new list is used")
 
 
 def test_readme_programs_wait_for_the_local_node(own_network, cluster, programs):  # noqa: F811
@@ -85,9 +99,13 @@ async def test_python_keeps_a_peer_inside_with_and_after_a_factory(node):
 
     reference = create_app()
     gc.collect()
-    with reference(), AuroraP2PClient(node.url(""), "sync", port=0):
-        async with AsyncAuroraP2PClient(node.url(""), "async", port=0):
-            wait_until(lambda: node.metric("aurora_http_connects") == 3, 10, "all are kept alive")
+    options = {"port": 0, "heartbeat_interval": 0.1}
+    with reference(), AuroraP2PClient(node.url(""), "sync", **options):
+        async with AsyncAuroraP2PClient(node.url(""), "async", **options):
+            for name in ("sync", "async"):
+                assert node.session.delete(node.url(f"/v1/peers/{name}"), timeout=5).ok
+            wait_until(lambda: len(node.peers()) == 3, 10, "heartbeats restore them")
+            assert node.metric("aurora_http_connects") == 1, "`with` attracts no direct messages"
     gc.collect()
     assert reference() is None and not node.peers()
 

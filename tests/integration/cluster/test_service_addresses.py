@@ -193,7 +193,7 @@ def test_seed_that_has_not_responded_counts_as_another_machine(lan):
         assert register(here, port) == (HERE, False)
 
 
-def test_loopback_peer_of_another_machine_is_a_last_resort(lan):
+def test_loopback_peer_of_another_machine_is_a_last_resort(lan, made):
     cluster, add_other = lan
     here = cluster.add("here", ["--bind", f"{HERE}:0", "--dns", "127.0.0.1:0"])
     there = add_other()
@@ -215,6 +215,9 @@ def test_loopback_peer_of_another_machine_is_a_last_resort(lan):
     there.register("reachable", ["web"], 80, THERE)
     here.register("own", ["web"], 80, "127.0.0.1")
     expect(THERE, "127.0.0.1")
+    client = made([here])
+    assert all(client.choose("web", cached=cached).peer_id != "foreign"
+               for cached in (False, True) * 20)  # fmt: skip
 
 
 def test_nearest_ipv6_peer_does_not_hide_distant_ipv4_peers(cluster):
