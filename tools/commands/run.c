@@ -110,7 +110,8 @@ static const char *exit_describe(int status)
 {
     static char text[32];
 
-    if (status == 0)
+    /* A batch job may finish, but a server that exits by itself is lost whatever its status. */
+    if (status == 0 && peer.port == 0 && peer.check.command == NULL)
         return "stopped";
     if (!WIFSIGNALED(status))
         snprintf(text, sizeof text, "exited with status %d", WEXITSTATUS(status));
@@ -127,7 +128,7 @@ static bool service_run(struct process *process, long delay_ms)
     siginfo_t first = supervise(process, -1, NULL);
 
     peer.has_exited = process->has_exited;
-    peer.session.exit = exit_describe(first.si_signo != 0 ? 0 : process->status);
+    peer.session.exit = first.si_signo != 0 ? "stopped" : exit_describe(process->status);
     stop_request();
     long until_ms = client_now_ms() + peer.request.client.timeout_ms;
     siginfo_t second = {0};

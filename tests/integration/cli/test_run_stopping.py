@@ -196,3 +196,13 @@ def test_crash_is_an_outage_with_its_exit_status(keyed, has_node):
         os.kill(pid_in(running), signal.SIGUSR2)
         wait_until(lambda: other.status()["services_down"] == 1, TIMEOUT_S, "the outage")
         assert "SIGUSR2" in aurora("--node", other.http, "why", "p")
+
+
+@pytest.mark.parametrize("port, outages", [(0, 0), (80, 1)])
+def test_unrequested_exit_with_status_0_is_an_outage_only_for_a_server(node, port, outages):
+    with Running([node], "run", "--archetype=web", f"--port={port}",
+                 "sh", "-c", "trap 'exit 0' TERM; echo pid $$; sleep 600 & wait") as running:
+        wait_listed(node)
+        os.kill(pid_in(running), signal.SIGTERM)
+        assert running.process.wait(TIMEOUT_S) == 0
+        assert not listed(node) and node.status()["services_down"] == outages
