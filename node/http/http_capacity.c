@@ -26,17 +26,19 @@ struct http_capacity http_capacity_of(uint64_t descriptors, size_t threads)
         left = 1 + descriptors / HTTP_FEW_SHARE;
     if (left > UINT32_MAX)
         left = UINT32_MAX;
+    /* The node's own health checks get half of this, and the two kinds of trials the rest. */
+    uint32_t health = capacity_share(left, 1, HTTP_CHECKS_MAX - 1 + 2 * (HTTP_TRIALS_MAX - 1));
+    uint32_t checks = health / 2 < HTTP_CHECKS_MAX ? health / 2 : HTTP_CHECKS_MAX - 1;
     struct http_capacity capacity = {
         .lingering = capacity_share(left, threads, HTTP_LINGERING_MAX),
         .files = capacity_share(left, threads, ANSWER_FILES_MAX),
-        .checks = 1 + capacity_share(left, 1, HTTP_CHECKS_MAX - 1),
-        .trials = 1 + capacity_share(left / 16, 1, HTTP_TRIALS_MAX - 1),
+        .checks = 1 + checks,
+        .trials = 1 + (health - checks) / 2,
         .upstreams = capacity_share(left / 4, 1, HTTP_UPSTREAMS_MAX),
         .channels = capacity_share(left / 4, 1, HTTP_CHANNELS_MAX),
     };
-    capacity.sockets =
-        (uint32_t)(left - threads * capacity.files - (capacity.checks - 1) -
-                   2 * (capacity.trials - 1) - capacity.upstreams - 2 * capacity.channels);
+    capacity.sockets = (uint32_t)(left - threads * capacity.files - health - capacity.upstreams -
+                                  2 * capacity.channels);
     capacity.connections = (uint32_t)(capacity.sockets - threads * capacity.lingering -
                                       capacity_share(left, 1, HTTP_ACCEPTS_PER_TURN));
     return capacity;

@@ -19,7 +19,8 @@ Test(http_capacity, all_together_leave_the_node_its_own)
             struct http_capacity capacity = http_capacity_of(descriptors, threads);
 
             cr_assert_leq(own(threads) + capacity.sockets + threads * capacity.files +
-                              capacity.checks + capacity.upstreams + 2 * capacity.channels,
+                              capacity.checks + 2 * (capacity.trials - 1) + capacity.upstreams +
+                              2 * capacity.channels,
                           descriptors + 1);
             cr_assert_leq(capacity.connections + threads * capacity.lingering, capacity.sockets);
             cr_assert_geq(10 * capacity.connections, 7 * (descriptors - own(threads)), "most stay");
