@@ -336,10 +336,12 @@ static enum parsed parse(struct request *request, int argc, char **argv)
 }
 
 /* These commands use the control socket, so they can only act on a node of this machine. */
-static bool acts_locally(const struct command *command)
+static bool acts_locally(const struct request *request)
 {
+    const struct command *command = request->command;
     return command == &command_drain || command == &command_leave || command == &command_join ||
-           command == &command_invite;
+           command == &command_invite ||
+           (command == &command_maintenance && request_option(request, "machine") != NULL);
 }
 
 /* Returns true if --node names the node in the data directory, perhaps by another address. */
@@ -378,7 +380,7 @@ static enum exit_status request_run(struct request *request)
     if (command != &command_run) /* which starts its command first */
         port_probe_apply(&request->client.nodes);
     enum exit_status status =
-        has_node_option && acts_locally(command) && !names_local_node(request)
+        has_node_option && acts_locally(request) && !names_local_node(request)
             ? request_refuse(request,
                              "--node does not name the local node, and this command cannot act on "
                              "another one. Run it on that node's machine, with --data if needed")

@@ -81,6 +81,7 @@ def test_machine_stays_in_maintenance_across_a_restart(cluster):
     assert record(other, "own")["maintenance"]
     aurora(*command, "--machine", "web-1", "on", status=1)
     aurora(*command, "on", status=1)
+    aurora("--node", other.http, *command, "--machine", "on", status=1)
 
 
 @pytest.mark.parametrize("content", [b"", b"\xff\x01", b"x" * 500, b"reason\nlater field"], ids=len)
