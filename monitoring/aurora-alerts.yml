@@ -32,6 +32,13 @@ groups:
         annotations:
           summary: "Service {{ $labels.archetype }} has no healthy peer"
           runbook_url: docs/MONITORING.md#service-down
+      # In a crash loop, each restart ends the outage before the alert above fires.
+      - alert: AuroraServiceFlapping
+        expr: quantile by (job, archetype) (0.5, resets(aurora_service_down[10m])) >= 2
+        labels: {severity: warning}
+        annotations:
+          summary: "Service {{ $labels.archetype }} keeps going down"
+          runbook_url: docs/MONITORING.md#service-down
       - alert: AuroraNotConverged
         expr: aurora_converged == 0
         for: 2m

@@ -13,7 +13,15 @@ tests:
       - {series: 'aurora_service_down{job="aurora",instance="b",archetype="web"}', values: '0x5'}
       - {series: 'aurora_service_down{job="aurora",instance="c",archetype="web"}', values: '1x5'}
       - {series: 'aurora_service_down{job="aurora",instance="a",archetype="blip"}', values: '0 0 1 0 0 0'}
+      - {series: 'aurora_service_down{job="aurora",instance="a",archetype="loop"}', values: '0 1 0 1 0 1'}
     alert_rule_test:
+      - eval_time: 5m
+        alertname: AuroraServiceFlapping
+        exp_alerts:
+          - exp_labels: {severity: warning, job: aurora, archetype: loop}
+            exp_annotations:
+              summary: Service loop keeps going down
+              runbook_url: docs/MONITORING.md#service-down
       - {eval_time: 2m, alertname: AuroraServiceDown, exp_alerts: []}
       - eval_time: 3m
         alertname: AuroraServiceDown
