@@ -23,9 +23,9 @@ struct watcher {
     struct api *api;
     struct hold hold;
     TAILQ_ENTRY(watcher) place;    /* entry in watch.all */
-    bool is_idle;                  /* there was nothing to send at the last attempt */
     struct watch_filter *filter;   /* owned, or NULL if the client wants all peers */
     struct serving_watch *serving; /* replaces the ring buffer if the filter has serving=true */
+    bool is_idle;                  /* there was nothing to send at the last attempt */
     bool is_early;                 /* the snapshot has to wait until the first sync is complete */
     /* the client now gets changes, because its snapshot is complete or was not needed */
     bool is_live;
