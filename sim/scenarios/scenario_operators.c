@@ -229,5 +229,7 @@ const struct scenario scenario_operators = {
     .takes = TAKES({SET_REPETITIONS, 5}),
     .values = 1,
     .live = operators_live,
+    .sheet = "Services, nodes and machines restart",
+    .columns = "world|restarts",
     .figures = FIGURES({"restarts", grid_sum, 0, NULL, 0}),
 };

@@ -65,11 +65,12 @@ def test_peer_is_registered_found_and_removed(pair):
     assert "deregistered" in aurora(first, "why web-1")
 
 
-@uses("health", "maintenance", "services")
+@uses("health", "maintenance", "weight", "services")
 def test_peer_is_taken_out_of_service_and_put_back(node):
     token = aurora_json(node, "register web-1 --archetype web --port 80")["lease_token"]
     for line, healthy in (("health web-1 unhealthy", 0), ("health web-1 healthy", 1),
-                          ("maintenance web-1 on", 0), ("maintenance web-1 off", 1)):  # fmt: skip
+                          ("maintenance web-1 on", 0), ("maintenance web-1 off", 1),
+                          ("weight web-1 5", 1)):  # fmt: skip
         aurora(node, f"{line} --token={token}")
         (service,) = aurora_json(node, "services")["services"]
         assert (service["name"], service["healthy"]) == ("web", healthy), line
