@@ -170,6 +170,10 @@ bool admin_is_refused(long http, const char *error)
 
 void admin_explain(void)
 {
+    if (token_file.latest[0] != '\0') {
+        output_say("write a valid access token to %s", getenv(ADMIN_TOKEN_FILE));
+        return;
+    }
     if (fault != NULL)
         output_say("%s", fault);
     output_say("pass an access token with --access-token (or --api-key) or " CLIENT_API_KEY

@@ -185,7 +185,7 @@ const struct command command_run = {
         "  --local-port N   the server's own port, if --port is a container's published one\n"
         "  --check-command COMMAND\n"
         "                   a shell command to use instead of --check. It passes with status 0;\n"
-        "                   otherwise, its output is shown as the reason\n"
+        "                   otherwise, its output is shown as the reason. Status 99 deregisters\n"
         "\n"
         "All options of `aurora register` work too. --ttl defaults to 15s, and --wait to all.\n"
         "\n"

@@ -15,6 +15,8 @@
 /* The same defaults as for a node's checks. */
 #define CHECK_DEFAULT_INTERVAL_S 5
 #define CHECK_DEFAULT_TIMEOUT_S  2
+/* The exit status with which a command deregisters the peer, as after a change of role. */
+#define STATUS_DEREGISTER 99
 /* Output beyond this is discarded, so that a command cannot fill the memory before its timeout. */
 #define OUTPUT_KEPT_BYTES 4096
 
@@ -134,6 +136,7 @@ static bool run_check_finish(struct run_check *check)
 
     group_untie(check->tie);
     check->is_running = false;
+    check->wants_removal = status == STATUS_DEREGISTER;
     if (status != 0 && !check->has_timed_out) {
         run_check_set_reason(check, span_of(output, len));
         if (check->reason[0] == '\0')

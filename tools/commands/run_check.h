@@ -17,6 +17,7 @@ struct run_check {
     bool is_running, has_timed_out;
     long opposite_count; /* consecutive results that contradict is_healthy */
     bool is_healthy;
+    bool wants_removal; /* the last result says that the peer should not be listed */
     char reason[HEALTH_REASON_MAX_BYTES + 1]; /* of the last failure */
 };
 

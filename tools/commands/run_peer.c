@@ -259,6 +259,29 @@ static void check_command_poll(struct session *session)
                    check->reason);
         peer->warn_ms = 0;
     }
+    if (check->wants_removal && !check->is_healthy && session->registration != NULL &&
+        session->websocket != NULL) {
+        peer->check.wants_removal = false;
+        session_send(session, "{\"type\":\"goodbye\",\"exit\":\"stopped\"}");
+    }
+}
+
+/* A session disconnects after a goodbye. If the check has caused that, starts over without a peer.
+ */
+static void check_command_on_disconnect(struct session *session)
+{
+    const struct run_peer *peer = (struct run_peer *)session;
+
+    if (session->ended == NULL || session->is_ending)
+        return;
+    json_decref(session->ended);
+    session->ended = NULL;
+    session->silence_ms = 0;
+    if (peer->check.is_healthy)
+        return;
+    output_say("%s is deregistered until its check passes again", peer->id);
+    free(session->registration);
+    session->registration = NULL;
 }
 
 /* Keeps the result current without a node, so that the next one does not get an outdated one. */
@@ -492,6 +515,7 @@ bool run_peer_init(struct run_peer *peer, const struct request *request)
                           listener_find((unsigned)peer->port, (char[INET6_ADDRSTRLEN]){0});
     if (peer->check.command != NULL) {
         functions.read = check_command_poll;
+        functions.lost = check_command_on_disconnect;
         functions.offline = check_command_poll_offline;
     }
     peer->session = (struct session){.request = &peer->request,

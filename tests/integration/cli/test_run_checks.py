@@ -69,6 +69,12 @@ def test_command_decides_health_and_only_changes_are_written(node, tmp_path):
         before = record(node)["registered_at"]
         check.wait_runs(3)
         assert record(node)["registered_at"] == before
+        check.set("exit 99")
+        wait_health(node, None)
+        check.wait_runs(2)
+        assert not listed(node) and node.status()["services_down"] == 0
+        check.set("true")
+        wait_health(node, "healthy")
         assert running.ends(signal.SIGTERM, TIMEOUT_S) == 0
         assert not listed(node)
 
@@ -225,8 +231,7 @@ def test_dns_names_follow_a_postgresql_promotion(cluster, postgres, tmp_path, mo
         postgres("pg_ctl", "stop", "-D", "a", "-m", "immediate")
         postgres("pg_ctl", "promote", "-D", "b")
         wait_role("primary", "b")
-        (former,) = wait_listed(node, "replica", health="unhealthy")
-        assert record(node, former)["health_reason"].endswith("this server is a primary")
+        wait_until(lambda: not listed(node, "replica"), TIMEOUT_S, "the former role is removed")
 
 
 def test_grpc_recipe_checks_a_real_server(node, tmp_path, monkeypatch):
