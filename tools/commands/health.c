@@ -146,6 +146,8 @@ static enum exit_status maintenance_run(const struct request *request)
             ? machine_set(request, is_on)
             : health_report_send(request, json_pack("{sb}", "maintenance", is_on),
                                  is_on ? "is in maintenance" : "is no longer in maintenance");
+    if (!is_on && status == EXIT_NOT_FOUND)
+        output_say("a stopped peer keeps its maintenance; start it, and run this command again");
     if (drains && (status == EXIT_DONE || status == EXIT_DIFFERENT))
         poll(NULL, 0, (int)delay_ms);
     return status;
