@@ -61,15 +61,33 @@ static struct peer_kind *kind_find(struct checked_address *address, uint64_t has
     return NULL;
 }
 
+static void kind_add(struct checked_address *address, struct peer_kind kind)
+{
+    struct peer_kind *known = kind_find(address, kind.hash);
+    if (known == NULL)
+        address->kinds[address->next_kind++ % ADDRESS_KINDS_MAX] = kind;
+    else if (kind.last_ms > known->last_ms)
+        *known = (struct peer_kind){kind.hash, kind.last_id, known->first_ms, kind.last_ms};
+}
+
+struct checked_address *address_reuse_move(struct address_reuse *reuse,
+                                           struct checked_address *from, const struct addr *addr)
+{
+    struct checked_address *to = address_reuse_add(reuse, addr);
+    for (size_t i = 0; i < ADDRESS_KINDS_MAX; i++)
+        if (from->kinds[i].hash != 0)
+            kind_add(to, from->kinds[i]);
+    to->home = from->home;
+    to->passed_ms = from->passed_ms;
+    address_reuse_remove(reuse, from);
+    return to;
+}
+
 void address_reuse_on_arrival(struct checked_address *address, const struct record *record,
                               int64_t at_ms)
 {
-    struct peer_kind arrival = {kind_hash(record), at_ms, at_ms};
-    struct peer_kind *known = kind_find(address, arrival.hash);
-    if (known == NULL)
-        address->kinds[address->next_kind++ % ADDRESS_KINDS_MAX] = arrival;
-    else if (at_ms > known->last_ms)
-        known->last_ms = at_ms;
+    uint64_t id = fnv64_add(FNV64_START, record->peer.peer_id);
+    kind_add(address, (struct peer_kind){kind_hash(record), id, at_ms, at_ms});
 }
 
 bool address_reuse_detect(struct checked_address *address, const struct record *record,
@@ -77,8 +95,11 @@ bool address_reuse_detect(struct checked_address *address, const struct record *
 {
     struct peer_kind *own = kind_find(address, kind_hash(record));
     bool is_reused = false;
-    if (own != NULL && own->last_ms > since_ms)
-        return true;
+    if (own != NULL && own->last_ms > since_ms) {
+        if (own->last_id != fnv64_add(FNV64_START, record->peer.peer_id))
+            return true;
+        since_ms = own->last_ms; /* a peer is not its own successor */
+    }
     for (size_t i = 0; i < ADDRESS_KINDS_MAX; i++)
         is_reused |= address->kinds[i].hash != 0 && address->kinds[i].first_ms > since_ms;
     if (is_reused && own != NULL) /* if this kind returns, it is new to its successor */

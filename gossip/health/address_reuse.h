@@ -16,10 +16,10 @@
 struct checked_address {
     struct addr addr;
     size_t check_count;
-    uint64_t home;     /* the home node in the record of the check that began last */
+    uint64_t home;     /* the node whose registrations at this address have been judged, or 0 */
     int64_t passed_ms; /* when any check of this address last passed */
     struct peer_kind {
-        uint64_t hash;
+        uint64_t hash, last_id;    /* hashes of the kind, and of its latest peer's ID */
         int64_t first_ms, last_ms; /* when its first and its latest peer arrived */
     } kinds[ADDRESS_KINDS_MAX];
     size_t next_kind;
@@ -33,6 +33,9 @@ struct address_reuse {
 struct checked_address *address_reuse_find(const struct address_reuse *, const struct addr *);
 struct checked_address *address_reuse_add(struct address_reuse *, const struct addr *);
 void address_reuse_remove(struct address_reuse *, struct checked_address *);
+/* Moves one check to another address, which inherits the arrivals. */
+struct checked_address *address_reuse_move(struct address_reuse *, struct checked_address *,
+                                           const struct addr *);
 void address_reuse_on_arrival(struct checked_address *, const struct record *, int64_t at_ms);
 /* Returns true if a possible successor of this peer has arrived after `since_ms`. */
 bool address_reuse_detect(struct checked_address *, const struct record *, int64_t since_ms);

@@ -100,8 +100,11 @@ enum check_role check_role_of(const struct gossip *g, const struct checked_peer 
         return health->sight == SEEN_REPLACED ? ROLE_REPLACED : ROLE_CHECKING;
     if (health->sight == SEEN_REPLACED)
         return ROLE_NONE;
-    if (health->check != CHECK_OWN && (is_origin || has_accepted(g, it)))
+    if (health->check != CHECK_OWN && (is_origin || has_accepted(g, it))) {
+        /* A node that has just restored the lease knows better whether there is a successor. */
+        *delay_ms = health->sight == SEEN_NOTHING ? TURN_MS : 0;
         return ROLE_TAKING_BACK;
+    }
     bool is_silent =
         health->sight == SEEN_SILENT && log->member->life->protocol_version >= TAKEOVER_VERSION;
     if (!may_move || !(is_unattended || is_silent))
@@ -120,15 +123,15 @@ enum check_role check_role_of(const struct gossip *g, const struct checked_peer 
  * That is if its check was interrupted, and a successor (address_reuse.h) has arrived since the
  * address was last certain to be the peer's. Any word from its client proves the opposite. */
 
-/* A repeated registration keeps the result, and a restored lease its time of registration. */
 static bool awaits_first_result(const struct checked_peer *it)
 {
-    return it->health.sight == SEEN_NOTHING && it->health.since_ms <= it->record.registered_at_ms;
+    return it->health.sight == SEEN_NOTHING && it->health.since_ms != HEALTH_RESULT_LOST_MS;
 }
 
 bool check_is_new(const struct gossip *g, const struct checked_peer *it)
 {
-    return it->record.home == g->tag && it->record.registered_at_ms == g->now.wall_ms;
+    return it->record.home == g->tag && it->record.registered_at_ms == g->now.wall_ms &&
+           it->health.since_ms != HEALTH_RESULT_LOST_MS;
 }
 
 /* Returns the time of a registration on this node's monotonic clock. */
@@ -139,7 +142,8 @@ static int64_t arrival_ms(const struct gossip *g, uint64_t wall_ms)
                                      : (int64_t)g->now.mono_ms - (age_ms > 0 ? age_ms : 0);
 }
 
-/* Other IDs that were registered at the checked peer's own node have been judged there. */
+/* Other IDs that were registered at the checked peer's own node have been judged there, unless the
+ * peer was down. */
 void check_on_arrival(const struct gossip *g, struct checked_address *address,
                       const struct checked_peer *it)
 {
@@ -149,13 +153,28 @@ void check_on_arrival(const struct gossip *g, struct checked_address *address,
     if (it->health.sight == SEEN_REPLACED ||
         (record->home != g->tag && !health_check_can_move(record, &it->health)))
         return;
-    if (awaits_first_result(it) && (is_foreign || check_is_new(g, it)))
+    if (awaits_first_result(it) && (record->home != g->tag || check_is_new(g, it)))
         at_ms = (int64_t)g->now.mono_ms;
-    else if (is_foreign)
-        at_ms = arrival_ms(g, it->health.since_ms < record->registered_at_ms
+    else if (is_foreign && (record->home != g->tag || it->health.sight != SEEN_NOTHING))
+        at_ms = arrival_ms(g, it->health.sight != SEEN_NOTHING &&
+                                      it->health.since_ms < record->registered_at_ms
                                   ? it->health.since_ms
                                   : record->registered_at_ms);
     address_reuse_on_arrival(address, record, at_ms);
+}
+
+static bool is_listed_as_down(const struct checked_peer *it)
+{
+    return it->health.sight == SEEN_CLOSED || it->health.sight == SEEN_SILENT;
+}
+
+void check_interrupt(const struct gossip *g, struct check *check, int64_t shared_ms)
+{
+    if (check->certain_ms == LONG_AGO)
+        return;
+    if (check->interrupted_ms == LONG_AGO && shared_ms > check->certain_ms)
+        check->certain_ms = shared_ms;
+    check->interrupted_ms = (int64_t)g->now.mono_ms;
 }
 
 bool check_begin(const struct gossip *g, struct check *check, const struct checked_peer *it)
@@ -164,17 +183,21 @@ bool check_begin(const struct gossip *g, struct check *check, const struct check
     const struct lease *lease = peer_lease(g, it->peer);
     int64_t now_ms = (int64_t)g->now.mono_ms;
     bool is_new = check_is_new(g, it);
-    bool is_resumed = !is_new && (it->record.home == g->tag || home->is == HOME_GONE);
-    check->address->home = it->record.home;
+    bool is_down = is_listed_as_down(it) && it->record.home != g->tag && !it->health.is_static;
+    bool is_resumed = !is_new && (it->record.home == g->tag || home->is == HOME_GONE || is_down);
+    check->address->home = is_down ? 0 : home->is == HOME_GONE ? it->record.home : g->tag;
     check->renewed_ms = lease != NULL ? lease->heartbeat_ms : LONG_AGO;
     check->certain_ms = awaits_first_result(it) ? LONG_AGO : now_ms;
-    check->interrupted_ms =
-        is_resumed || (!is_new && it->record.peer.placement.is_connected) ? now_ms : LONG_AGO;
+    check->interrupted_ms = is_new ? LONG_AGO : now_ms;
     if (!is_resumed || awaits_first_result(it))
         return false;
-    int64_t gap_ms = home->is == HOME_GONE ? home->since_ms - CRASH_NOTICE_MS : check->renewed_ms;
+    int64_t gap_ms = is_down
+                         ? arrival_ms(g, it->health.since_ms - health_check_timeout_ms(&it->health))
+                     : home->is == HOME_GONE ? home->since_ms - CRASH_NOTICE_MS
+                                             : check->renewed_ms;
     int64_t registered_ms = arrival_ms(g, it->record.registered_at_ms);
-    check->certain_ms = gap_ms > registered_ms ? gap_ms : registered_ms;
+    if (gap_ms != LONG_AGO)
+        check->certain_ms = gap_ms > registered_ms ? gap_ms : registered_ms;
     return true;
 }
 
@@ -191,27 +214,30 @@ static bool has_successor(const struct gossip *g, struct check *check,
 {
     enum check_outcome outcome = check_outcome_of(run->result);
     int64_t now_ms = (int64_t)g->now.mono_ms;
-    bool is_in_doubt = check->interrupted_ms != LONG_AGO;
-    if (outcome != CHECK_PASSED && (is_in_doubt || !run->has_connected) &&
-        check->role != ROLE_TAKING_BACK && check->certain_ms != LONG_AGO) {
-        /* An ID that has passed since, or has gone silent too, belongs to the same server. */
-        int64_t shared_ms = outcome == CHECK_SILENT ? check->started_ms : check->address->passed_ms;
-        if (!is_in_doubt && shared_ms > check->certain_ms)
-            check->certain_ms = shared_ms;
-        check->interrupted_ms = now_ms;
-        is_in_doubt = true;
-    }
-    if (is_in_doubt && outcome != CHECK_SILENT && !it->health.is_static &&
+    /* While another node runs the check, its results count, because this one may have no route. */
+    bool is_standby = check->role == ROLE_TAKING_BACK;
+    bool is_up = outcome == CHECK_PASSED || (is_standby && !is_listed_as_down(it));
+    bool has_no_route = is_up && outcome == CHECK_SILENT && check->failed_trials > 0;
+    /* An ID that has passed since, or has gone silent too, belongs to the same server. */
+    if (is_standby && is_listed_as_down(it))
+        check_interrupt(g, check, LONG_AGO);
+    else if (!is_up && (check->interrupted_ms != LONG_AGO || !run->has_connected))
+        check_interrupt(g, check,
+                        outcome == CHECK_SILENT ? check->started_ms : check->address->passed_ms);
+    if (check->interrupted_ms != LONG_AGO && outcome != CHECK_SILENT && !it->health.is_static &&
         check->certain_ms != LONG_AGO &&
         address_reuse_detect(check->address, &it->record, check->certain_ms))
         return true;
-    if (outcome != CHECK_PASSED)
+    if (run->has_connected && check->certain_ms == LONG_AGO)
+        check->certain_ms = now_ms;
+    if (!is_up)
         return false;
     check->address->passed_ms = now_ms;
     /* A client that had a connection comes back if it is alive, so wait for it. */
-    if (check->interrupted_ms < now_ms - DOUBT_MS && !it->record.peer.placement.is_connected)
+    if ((check->interrupted_ms < now_ms - DOUBT_MS || has_no_route) &&
+        !it->record.peer.placement.is_connected)
         check->interrupted_ms = LONG_AGO;
-    if (check->interrupted_ms == LONG_AGO || check->certain_ms == LONG_AGO)
+    if (check->interrupted_ms == LONG_AGO)
         check->certain_ms = now_ms;
     return false;
 }
@@ -233,6 +259,8 @@ static bool hears_client(const struct gossip *g, struct check *check, const stru
 static void check_renew(struct gossip *g, struct check *check, const struct checked_peer *it)
 {
     struct gossip_reply reply = {0};
+    if (check->awaits_client)
+        return;
     lease_heartbeat(g, it->peer, &(struct command){0}, &reply);
     blob_release(reply.record);
     check->renewed_ms = (int64_t)g->now.mono_ms;
@@ -292,6 +320,9 @@ static void check_adopt(struct gossip *g, struct check *check, struct checked_pe
     }
     it->health.check = check->role == ROLE_TAKING_BACK ? CHECK_OWN : CHECK_TAKEN_OVER;
     check->renewed_ms = (int64_t)g->now.mono_ms;
+    if (check->role == ROLE_SECOND_OPINION && check->failed_trials == 0 &&
+        !it->record.peer.placement.is_connected)
+        check->interrupted_ms = LONG_AGO; /* it was the other node that was interrupted */
     check->failed_trials = 0;
     check_write(g, it, true);
 }
@@ -306,8 +337,13 @@ uint64_t check_on_result(struct gossip *g, struct check *check, struct checked_p
     if (hears_client(g, check, it) && check->role == ROLE_REPLACED)
         check->role = ROLE_CHECKING;
     bool is_replaced = check->role != ROLE_REPLACED && has_successor(g, check, it, run);
+    check->awaits_client = it->record.peer.is_supervised && it->health.check == CHECK_OWN &&
+                           check->interrupted_ms != LONG_AGO;
     enum check_outcome outcome = is_replaced ? CHECK_SUCCESSOR : check_outcome_of(run->result);
     unsigned result = is_replaced ? SEEN_REPLACED : run->result;
+    if (check->failures == 0 && !health_is_failed_check(it->health.sight))
+        check->expires_ms =
+            (uint64_t)check->started_ms - next_ms + it->record.peer.ttl_s * UINT64_C(1000);
     bool counts = check_count(check, &it->health, outcome == CHECK_PASSED) || is_replaced;
     switch (transitions[check->role][outcome]) {
     case PUBLISH: check_publish(g, check, it, result, counts); break;

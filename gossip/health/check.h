@@ -34,11 +34,15 @@ struct check {
     enum check_role role;
     uint8_t failures, successes; /* consecutive results, up to HEALTH_THRESHOLD_MAX */
     uint32_t failed_trials;
+    /* A supervised peer is back at its own node after an interruption, but its client is not. Its
+     * check then renews nothing, because it may be reaching any program. */
+    bool awaits_client;
     struct checked_address *address;
     int64_t started_ms;     /* when the latest run began */
     int64_t certain_ms;     /* until when the address was certainly this peer's, or LONG_AGO */
     int64_t interrupted_ms; /* the end of an interruption that is still in doubt, or LONG_AGO */
     int64_t renewed_ms;     /* the last renewal of the lease that the client did not cause */
+    uint64_t expires_ms;    /* when the consecutive failures will cover a TTL */
 };
 
 /* Returns this node's state. For a trial, `delay_ms` is the time that other nodes get first. */
@@ -48,6 +52,8 @@ enum check_role check_role_of(const struct gossip *, const struct checked_peer *
 bool check_is_new(const struct gossip *, const struct checked_peer *);
 /* Starts a check whose role and address are set. Returns true if no node has run it for a while. */
 bool check_begin(const struct gossip *, struct check *, const struct checked_peer *);
+/* Notes an interruption. Peers that had arrived by `shared_ms` are other IDs of the same server. */
+void check_interrupt(const struct gossip *, struct check *, int64_t shared_ms);
 /* Records when a peer arrived at an address that this node checks. */
 void check_on_arrival(const struct gossip *, struct checked_address *, const struct checked_peer *);
 /* Carries out the transition for a result, which invalidates the checked_peer. Returns the time

@@ -19,6 +19,8 @@
 #define TRIAL_CONNECT_MS 1000
 /* An exiting process closes its sockets one by one, so its port may stay open for a moment. */
 #define AFTER_CLOSE_MS 10
+/* Nodes that consider this one dead take its checks again at once, so it must not insist. */
+#define RECLAIM_PAUSE_MS 3000
 /* One search for successors serves all checks that resume within this time. It is longer in a large
  * registry, so that searches take a small part of it. */
 #define SEARCH_DELAY_MS   10
@@ -32,7 +34,8 @@ struct scheduled_check {
     struct timer timer; /* when it is due; while it waits, overdue; while it runs, lost */
     struct check_schedule *queue;
     struct blob *record;
-    uint64_t run; /* number of the latest run */
+    uint64_t run;        /* number of the latest run */
+    uint64_t reclaim_ms; /* the earliest time to take the check back again */
     bool is_overdue;
 };
 
@@ -111,18 +114,26 @@ static void scheduled_set_overdue(struct gossip *g, struct scheduled_check *sche
                                                     (uint32_t)scheduled->queue->taken, is}});
 }
 
-static void scheduled_free(struct gossip *g, struct scheduled_check *scheduled)
+static void scheduled_stop(struct gossip *g, struct scheduled_check *scheduled)
 {
     scheduled_set_overdue(g, scheduled, false);
-    timer_cancel(&g->checker->timers, &scheduled->timer);
     if (scheduled->queue != NULL)
         check_schedule_remove(scheduled->queue, &scheduled->entry);
+    scheduled->queue = NULL;
+    scheduled->run = 0;
+    event_push(g, (struct gossip_event){.kind = GOSSIP_EVENT_CHECK,
+                                        .check.record = blob_retain(scheduled->record)});
+    checker_wake_at(g, g->now.mono_ms + 1); /* its place is free */
+}
+
+static void scheduled_free(struct gossip *g, struct scheduled_check *scheduled)
+{
+    scheduled_stop(g, scheduled);
+    timer_cancel(&g->checker->timers, &scheduled->timer);
     address_reuse_remove(&g->checker->reuse, scheduled->check.address);
     table_remove(&g->checker->by_id, scheduled_hash(g, scheduled_id(scheduled)), scheduled);
-    event_push(
-        g, (struct gossip_event){.kind = GOSSIP_EVENT_CHECK, .check.record = scheduled->record});
+    blob_release(scheduled->record);
     mem_free(scheduled);
-    checker_wake_at(g, g->now.mono_ms + 1); /* its place is free */
 }
 
 static struct scheduled_check *scheduled_new(struct gossip *g, const struct checked_peer *it,
@@ -144,28 +155,63 @@ static struct scheduled_check *scheduled_new(struct gossip *g, const struct chec
     return scheduled;
 }
 
+/* Starts over in a new role or at a new address. The check keeps what it knows about successors. */
+static void scheduled_retry(struct gossip *g, struct scheduled_check *scheduled, uint64_t delay_ms)
+{
+    scheduled_stop(g, scheduled);
+    scheduled->check.failed_trials = scheduled->check.failures = scheduled->check.successes = 0;
+    scheduled_wait(g, scheduled, delay_ms);
+}
+
+static void scheduled_change_role(struct gossip *g, struct scheduled_check *scheduled,
+                                  enum check_role role, uint64_t delay_ms)
+{
+    if (scheduled->check.role == ROLE_TAKING_BACK)
+        scheduled->reclaim_ms = g->now.mono_ms + RECLAIM_PAUSE_MS;
+    if (role < ROLE_TAKING_OVER)
+        return;
+    if (role == ROLE_TAKING_BACK && g->now.mono_ms < scheduled->reclaim_ms)
+        delay_ms = RECLAIM_PAUSE_MS;
+    check_interrupt(g, &scheduled->check, scheduled->check.address->passed_ms);
+    scheduled_retry(g, scheduled, delay_ms);
+}
+
+/* Follows a relocation. Returns false if the peer has registered a different check. */
+static bool scheduled_follow(struct gossip *g, struct scheduled_check *scheduled,
+                             const struct checked_peer *it)
+{
+    struct check *check = &scheduled->check;
+    struct checked_peer before;
+    (void)checked_read(scheduled->record, &before);
+    if (addr_equal(&before.health.at, &it->health.at) || it->record.home != g->tag ||
+        check_is_new(g, it))
+        return health_is_same_check(&before.health, &it->health) &&
+               before.health.interval_s == it->health.interval_s;
+    check->address = address_reuse_move(&g->checker->reuse, check->address, &it->health.at);
+    check->renewed_ms = (int64_t)g->now.mono_ms;
+    scheduled_retry(g, scheduled, 0);
+    return true;
+}
+
 /* Starts, updates or ends the peer's check, as its current record requires. */
 static struct scheduled_check *scheduled_update(struct gossip *g, struct span peer_id,
                                                 struct checked_peer *it)
 {
     struct scheduled_check *scheduled = scheduled_find(g, peer_id);
-    struct checked_peer before;
     uint64_t delay_ms = 0;
     it->peer = registry_peer(g, peer_id);
     struct entry *winner = it->peer != NULL ? peer_winner(g, it->peer) : NULL;
     bool has_check = winner != NULL && winner->is_shown && checked_read(winner->blob, it);
     enum check_role role = has_check ? check_role_of(g, it, &delay_ms) : ROLE_NONE;
-    /* A check continues through an adoption by this node, and starts afresh for any new trial. */
-    if (scheduled != NULL &&
-        (role == ROLE_NONE || (role != scheduled->check.role && role >= ROLE_TAKING_OVER) ||
-         !checked_read(scheduled->record, &before) ||
-         !health_is_same_check(&before.health, &it->health) ||
-         before.health.interval_s != it->health.interval_s)) {
+
+    if (scheduled != NULL && (role == ROLE_NONE || !scheduled_follow(g, scheduled, it))) {
         scheduled_free(g, scheduled);
         scheduled = NULL;
     }
     if (scheduled == NULL && role != ROLE_NONE)
         scheduled = scheduled_new(g, it, delay_ms);
+    else if (scheduled != NULL && role != scheduled->check.role)
+        scheduled_change_role(g, scheduled, role, delay_ms);
     if (winner != NULL)
         winner->awaits_trial = role >= ROLE_TAKING_OVER && scheduled->check.failed_trials < 2;
     if (scheduled != NULL) {
@@ -302,9 +348,11 @@ bool checker_is_overdue(const struct gossip *g, const struct peer *peer)
 {
     const struct scheduled_check *scheduled =
         scheduled_find(g, entry_peer_id(peer_winner(g, peer)));
-    /* A restored lease may have less time left than its first check takes. */
+
     return scheduled != NULL && scheduled->check.role == ROLE_CHECKING &&
-           (scheduled->is_overdue || scheduled->check.failures == 0);
+           !scheduled->check.awaits_client &&
+           (scheduled->is_overdue || scheduled->check.failures == 0 ||
+            g->now.mono_ms + OVERDUE_MS < scheduled->check.expires_ms);
 }
 
 void checker_free(struct gossip *g)

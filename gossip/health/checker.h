@@ -16,5 +16,6 @@ void checker_free(struct gossip *);
 void checker_on_peer(struct gossip *, const struct blob *record, bool is_new);
 void checker_on_timer(struct gossip *);
 void checker_on_result(struct gossip *, const struct gossip_check_result *);
-/* Returns true if the peer's lease must not end yet, because its check is overdue. */
+/* Returns true if the peer's lease must not end yet, because its check is overdue, or has not been
+ * failing for a TTL. */
 bool checker_is_overdue(const struct gossip *, const struct peer *);

@@ -70,7 +70,8 @@ void observe_relocation(struct gossip *g, const struct gossip_relocation *reloca
     if (!addr_equal(&health.at, &relocation->target)) { /* the peer is new at that address */
         health.at = relocation->target;
         health.sight = SEEN_NOTHING;
-        health.since_ms = record.registered_at_ms = g->now.wall_ms;
+        record.registered_at_ms = g->now.wall_ms;
+        health.since_ms = HEALTH_RESULT_LOST_MS;
     }
     health.by = record.home = g->tag;
     health.check = CHECK_OWN;

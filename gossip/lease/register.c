@@ -214,6 +214,7 @@ static bool entrant_check(struct gossip *g, struct entrant *entrant, size_t othe
     if (known != NULL && peer->is_leased &&
         entry_log(g, peer_winner(g, peer)) == g->registry->own &&
         peer_description_is_same(&known->peer, fresh) && is_same_token(known, registration) &&
+        known->peer.placement.is_local == fresh->placement.is_local &&
         known->peer.placement.is_chosen == fresh->placement.is_chosen &&
         known->peer.placement.is_pinned == fresh->placement.is_pinned &&
         span_equal(statement_observed(known), statement_observed(&entrant->issue.record))) {

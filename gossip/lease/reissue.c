@@ -292,21 +292,28 @@ static void keep_expiry(struct gossip *g, const struct restored_lease *lease, ui
                                          .kept = {blob_retain(winner->blob), (uint64_t)left_ms}});
 }
 
-/* Nobody could check the peer while this node was down, so a lease with a check does not expire in
- * that time. It loses its result, which is too old to trust. Returns its remaining time, or 0. */
-static uint64_t revive_checked(const struct gossip *g, struct record *record,
+/* Nobody could check the peer while this node was down, so a lease with a check gets a whole TTL.
+ * If it had run out, it loses its result, which is too old to trust. Returns its remaining time. */
+static uint64_t revive_checked(const struct gossip *g, struct record *record, uint64_t runs_ms,
                                uint8_t tail[STATEMENT_MAX_BYTES])
 {
+    const struct peer *peer = registry_peer(g, record->peer.peer_id);
     uint8_t data[OBSERVED_MAX_BYTES];
     struct health health;
     if (g->config.check_places == 0 || !health_read(record, &health) ||
         health.at.family == ADDR_NONE || health_is_paused(&health) || health.sight == SEEN_REPLACED)
+        return runs_ms;
+    /* Running nodes have dropped the peer. If it is alive, its client registers it again. */
+    if (runs_ms == 0 && record->peer.placement.is_connected && g->sync->is_complete &&
+        (peer == NULL || !peer_is_visible(g, peer)))
         return 0;
+    if (health_is_failed_check(health.sight)) /* its TTL was running out already */
+        return runs_ms > 0 ? runs_ms : record->peer.ttl_s * UINT64_C(1000) / RENEW_DIVISOR;
     health.sight = SEEN_NOTHING;
-    health.since_ms =
-        g->now.wall_ms > record->registered_at_ms ? g->now.wall_ms : record->registered_at_ms + 1;
-    statement_observe(record, health_write(&health, data), tail, STATEMENT_MAX_BYTES);
-    return record->peer.ttl_s * UINT64_C(1000) / RENEW_DIVISOR;
+    health.since_ms = HEALTH_RESULT_LOST_MS;
+    if (runs_ms == 0)
+        statement_observe(record, health_write(&health, data), tail, STATEMENT_MAX_BYTES);
+    return record->peer.ttl_s * UINT64_C(1000);
 }
 
 /* Signs the lease again if it is still valid. The seq stays the same, because with a higher one,
@@ -320,10 +327,8 @@ static void reissue_own(struct gossip *g, struct restored_lease *lease, struct l
     bool is_outdated = conflict_overrides_saved(g, peer, record) &&
                        (peer->is_leased || (!copies_has_lost_reports(g, peer, record) &&
                                             conflict_judge(g, peer, saved) == CONFLICT_END));
-    uint64_t runs_ms = remaining_ms(g, record, lease);
     uint8_t tail[STATEMENT_MAX_BYTES];
-    if (runs_ms == 0)
-        runs_ms = revive_checked(g, record, tail);
+    uint64_t runs_ms = revive_checked(g, record, remaining_ms(g, record, lease), tail);
     if (is_outdated)
         report_superseded(g, lease);
     else if (runs_ms > 0)

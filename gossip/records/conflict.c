@@ -531,8 +531,8 @@ enum conflict_verdict conflict_judge(const struct gossip *g, const struct peer *
         if (lease->may_reclaim)
             return CONFLICT_STANDBY;
         /* Take the lead if the winner's home node is gone, or the peer would be hidden with its
-         * orphans. */
-        if (!resumes && !may_take_lead(g, entry))
+         * orphans. A takeover needs a new trial instead. */
+        if (!resumes && (!may_take_lead(g, entry) || health_data_is_taken_over(&lease->record)))
             return CONFLICT_STANDBY;
         return rewrite_as(g, lease, winner, conflict_adoption_seq(winner.seq));
     }

@@ -32,17 +32,21 @@
 #define STEP_ENTRIES 256
 #define STEP_MS      1
 #define HOLD_MS      1000 /* how often to look at an orphan whose end is postponed */
+#define CATCH_UP_MS  5000 /* how long a node that was cut off may need to learn what has changed */
 
 /* Returns true if the orphan has a check that this node has yet to try, or that its home node may
- * well be running, because it is this node that is cut off. */
+ * well be running, because it is this node that is or has just been cut off. */
 static bool orphan_is_held(const struct gossip *g, const struct log *log, const struct entry *entry)
 {
     struct record record;
     if (!entry->is_shown || g->config.check_places == 0)
         return false;
     statement_record_of(entry->blob, &record);
-    return entry->awaits_trial ||
-           (g->health->is_cut_off && !log_is_over(log) && health_is_node_managed(&record));
+    uint64_t rejoined_ms = g->health->silence_ended_ms;
+    bool is_uninformed = g->health->is_cut_off
+                             ? !log_is_over(log)
+                             : rejoined_ms != 0 && g->now.mono_ms < rejoined_ms + CATCH_UP_MS;
+    return entry->awaits_trial || (is_uninformed && health_is_node_managed(&record));
 }
 
 /* Hides or drops an orphan (a peer whose home node is gone) if it is time to do so. Returns the

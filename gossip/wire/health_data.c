@@ -70,8 +70,8 @@ void health_data_adopt(struct record *record, uint64_t tag, const struct record 
                        uint8_t room[STATEMENT_MAX_BYTES])
 {
     struct health health = health_in(record), known = health_in(own);
-    /* Only what this node has seen counts: the peer may have died with the other one. */
-    bool is_alive = known.check == CHECK_TAKEN_OVER || known.check == CHECK_PAUSED_ALIVE;
+    /* Only a heartbeat at this node counts: the peer may have died with the other one. */
+    bool is_alive = known.check == CHECK_PAUSED_ALIVE;
     health_data_vouch(record, tag, own);
     if (is_run_by(&health, &known) || !health_is_node_managed(record))
         adopt_as(record, tag, CHECK_OWN, room);

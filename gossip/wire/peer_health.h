@@ -72,6 +72,9 @@ static inline bool health_is_paused(const struct health *health)
     return health->check == CHECK_PAUSED || health->check == CHECK_PAUSED_ALIVE;
 }
 
+/* `since_ms` of a peer that has lost its result in a restart or a relocation, and is not new. */
+#define HEALTH_RESULT_LOST_MS 1
+
 #define HEALTH_PATH_MAX_BYTES 120
 /* An interval or timeout takes two bytes, which a path of the full length does not leave free. */
 #define HEALTH_TIMED_PATH_MAX_BYTES (HEALTH_PATH_MAX_BYTES - 2)

@@ -89,6 +89,8 @@ size_t why_peer_put_state(const struct view *view, struct span peer_id, struct j
     if (health.reputation.jobs > 0)
         state_event_put(view, &record, (uint64_t)health.reputation.last_ms, "peer.reputation",
                         reputation_text(&health.reputation, jobs), json);
+    if (health.since_ms == HEALTH_RESULT_LOST_MS)
+        health.since_ms = record.registered_at_ms;
     if (has_health)
         state_event_put(view, &record, health.since_ms, "peer.health", health_text(&health, text),
                         json);
