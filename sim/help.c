@@ -176,6 +176,10 @@ static const char checks_text[] =
     "       a starting node does not claim it with part of the registry during its join wait\n"
     "  I43  Maintenance and an operator's weight outlast restarts of services and nodes\n"
     "  I44  Every node takes an unplanned loss of a service for an outage, and no other\n"
+    "  I45  A working service keeps getting traffic if any node in contact can reach it\n"
+    "  I46  A service that has stopped, or whose host has died, stops getting traffic\n"
+    "  I47  A peer is healthy only if its own process responds, at its listed address\n"
+    "  I48  No running service is removed because of a fault of the registry\n"
     "\n"
     "* Liveness invariant: a state must be reached in time (exit status 128 if violated).\n"
     "  All others are safety invariants (exit status 129).\n";

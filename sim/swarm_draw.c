@@ -121,6 +121,14 @@ static const struct draw draws[] = {
     {SET_POWER_CUT, 0, 0.3, 4, LOG},
     {SET_DISK_SLOW, 0, 0.3, 6, LOG},
     {SET_DISK_FULL, 0, 0.3, 6, LOG},
+
+    {SET_SERVICES, 0.5, 2, 16, LOG},
+    {SET_SERVICE_FAILURE, 0.6, 0.5, 10, LOG},
+    {SET_SERVICE_REPLACE, 0.5, 0.5, 6, LOG},
+    {SET_SERVICE_SECOND_ID, 0.4, 0.5, 4, LOG},
+    {SET_HOST_DEATH, 0, 0.3, 3, LOG},
+    {SET_HOST_ADDRESS, 0, 0.3, 6, LOG},
+    {SET_ROUTE_LOSS, 0, 0.3, 6, LOG},
 };
 
 static double draw_value(const struct draw *draw, struct random *random)
@@ -169,6 +177,9 @@ static void fit_together(struct settings *settings, size_t nodes)
     /* Without upgrades, no node runs a later release, so turn off the settings for what such nodes
      * write. */
     for (size_t i = SET_LATER_WRITE; i <= SET_LATER_EARLY && value[SET_UPGRADE] == 0; i++)
+        value[i] = 0;
+
+    for (size_t i = SET_SERVICE_FAILURE; i <= SET_ROUTE_LOSS && value[SET_SERVICES] == 0; i++)
         value[i] = 0;
 
     /* Keep the number of clients, which determines how long a run takes. */

@@ -20,6 +20,7 @@ enum heap_kind {
     HEAP_FLAP,       /* next step of a fault such as a flapping link */
     HEAP_CLIENT,     /* a client sends a heartbeat */
     HEAP_DISK,       /* a slow disk completes a barrier */
+    HEAP_GUEST,      /* a timer of the world's guest is due */
 };
 
 /* An entry in the heap. If all fields are zero, it is not in a heap. */

@@ -106,6 +106,20 @@ uint64_t bound_early_us(uint64_t timer_us);
 uint64_t bound_record_held_us(const struct gossip_config *, size_t members, uint32_t ttl_s);
 uint64_t bound_delete_held_us(const struct gossip_config *, size_t members, uint32_t ttl_s);
 
+/* --- Health checks (invariants I45 to I48) --- */
+
+#define BOUND_CHECK_INTERVAL_US (5 * BOUND_SECOND_US)
+#define BOUND_CHECK_TIMEOUT_US  (2 * BOUND_SECOND_US)
+/* How long a working service may get no traffic when its node fails. */
+#define BOUND_GAP_US (2 * BOUND_SECOND_US)
+/* How many nodes try a check that no node runs, and one whose node gets no response. */
+#define BOUND_TAKEOVER_NODES  16
+#define BOUND_SECOND_OPINIONS 3
+/* How long a node or a link must have worked before time limits apply to it. */
+#define BOUND_STEADY_US (10 * BOUND_SECOND_US)
+/* How long after an interrupted check a new peer at the same address counts as a successor. */
+#define BOUND_DOUBT_US (10 * BOUND_SECOND_US)
+
 /* --- Traffic --- */
 
 /* Maximum number of nodes to which a node may announce a batch that it applied (invariant I11). */

@@ -10,6 +10,7 @@
  * since before the registration. */
 #include "sim/checks/checks_impl.h"
 
+#include "gossip/wire/peer_health.h"
 #include "sim/base/memory.h"
 
 #include <inttypes.h>
@@ -134,11 +135,21 @@ static void must_have_asked(struct world *world, size_t node, size_t peer, uint6
         fail(world, node, I29, peer, what, asked_us);
 }
 
+/* A health check renews a lease without a client. Invariants I45 to I48 cover such peers. */
+static bool is_unfollowed(const struct world *world, size_t peer, const struct blob *blob)
+{
+    struct record record;
+
+    return peer == INTERN_NONE ||
+           (world->config.check_places > 0 && statement_read_record(blob_span(blob), &record) &&
+            health_is_node_managed(&record));
+}
+
 static void renewed(struct world *world, size_t node, const struct gossip_event *event)
 {
     size_t peer = world_peer_of(world, event->heartbeat.record);
 
-    if (peer == INTERN_NONE)
+    if (is_unfollowed(world, peer, event->heartbeat.record))
         return;
     must_have_asked(world, node, peer, client_of(world, peer)->renewing_us,
                     "was renewed although its client stopped sending heartbeats long ago");
@@ -163,7 +174,8 @@ static void ended(struct world *world, size_t node, const struct gossip_event *e
 {
     size_t peer = world_peer_of(world, event->peer.record);
 
-    if (peer == INTERN_NONE || event->peer.reason != PEER_DOWN_DEREGISTERED)
+    if (event->peer.reason != PEER_DOWN_DEREGISTERED ||
+        is_unfollowed(world, peer, event->peer.record))
         return;
     struct client_check *client = client_of(world, peer);
     client->removers |= UINT64_C(1) << (node % 64);

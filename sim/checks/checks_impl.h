@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* checks_impl.h - the checkers' data, and the functions that checks.c calls
  *
- * I1 to I44 are the invariants that `aurora-sim help checks` lists. */
+ * I1 to I48 are the invariants that `aurora-sim help checks` lists. */
 #pragma once
 
 #include <stdbool.h>

@@ -94,6 +94,8 @@ void cluster_free(struct cluster *cluster)
     for (size_t i = 0; i < world->options.nodes; i++)
         if (world->nodes[i].core != NULL)
             host_end(world, i, true);
+    if (world->guest != NULL && world->guest->release != NULL)
+        world->guest->release(world->guest);
     clients_free(cluster);
     flaps_free(world);
     checks_free(world->checks);

@@ -31,6 +31,7 @@ static void entry_happen(struct cluster *cluster, struct heap_entry *entry)
         if (drive_on_due(world, NODE_OF(entry, drive.due)))
             host_drain(world, NODE_OF(entry, drive.due)->index);
         break;
+    case HEAP_GUEST: world->guest->on_due(world->guest, entry); break;
     case HEAP_FLAP: flap_step(world, (struct flap *)entry); break;
     case HEAP_CLIENT: client_beat(cluster, (struct client *)entry); break;
     }

@@ -194,6 +194,17 @@ static const struct setting_info table[SETTINGS] = {
     [SET_POWER_CUT] = FAULT("power_cut", "a node stops and loses what its disk has not synced"),
     [SET_DISK_SLOW] = FAULT("disk_slow", "each write to a node's disk takes up to four seconds"),
     [SET_DISK_FULL] = FAULT("disk_full", "a node's disk is full"),
+    [SET_SERVICE_FAILURE] =
+        FAULT("service_failure", "a service crashes, hangs or returns errors, and then recovers"),
+    [SET_SERVICE_REPLACE] =
+        FAULT("service_replace", "a service is killed, and another one gets its address and port"),
+    [SET_SERVICE_SECOND_ID] =
+        FAULT("service_second_id", "a service registers one more ID for its port"),
+    [SET_HOST_DEATH] = FAULT("host_death", "a host dies silently, with its node and its services"),
+    [SET_HOST_ADDRESS] = FAULT("host_address", "the services of a host get a new address"),
+    [SET_ROUTE_LOSS] = FAULT("route_loss", "a node cannot reach the services on other machines"),
+    [SET_SERVICES] = {"services", S, "", 0, 10000, 0, true, NULL,
+                      "number of services with a health check"},
 };
 
 #undef W

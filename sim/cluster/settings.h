@@ -121,6 +121,13 @@ enum setting {
     SET_POWER_CUT,
     SET_DISK_SLOW,
     SET_DISK_FULL,
+    SET_SERVICE_FAILURE,
+    SET_SERVICE_REPLACE,
+    SET_SERVICE_SECOND_ID,
+    SET_HOST_DEATH,
+    SET_HOST_ADDRESS,
+    SET_ROUTE_LOSS,
+    SET_SERVICES, /* belongs to GROUP_SCENARIO */
 
     SETTINGS,
     SETTINGS_FAULTS /* stands for all of GROUP_FAULT in a list of settings */

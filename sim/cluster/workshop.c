@@ -210,7 +210,7 @@ struct workshop *workshop_new(struct cluster *cluster, size_t workers,
 {
     struct workshop *shop = memory_new(1, sizeof *shop);
 
-    *shop = (struct workshop){.guest = {workshop_hear},
+    *shop = (struct workshop){.guest = {.hear = workshop_hear},
                               .cluster = cluster,
                               .random = random_stream(cluster_seed(cluster), 'w'),
                               .draw_ms = draw_ms,

@@ -100,7 +100,8 @@ void node_start(struct world *world, size_t index, enum disk disk)
         node->epoch = node->disk.epoch + 1;
     node->disk.epoch = node->epoch;
     node->started_us = world->now_us;
-    node->is_paused = node->is_blocked = false;
+    node->is_paused = node->is_blocked = node->is_powered_off = false;
+    node->started_with = disk;
     node->spent_us = node->busy_us = 0;
     observe_free(&node->seen);
     checks_on_start(world, index, disk);

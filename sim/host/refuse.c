@@ -25,7 +25,7 @@ void refuse_packet(struct world *world, const struct packet *packet)
     struct network_fate fate;
 
     if (world->network.faults.hides_refusals || packet->from >= NODES_MAX || packet->is_refusal ||
-        packet->len > QUOTED_MAX_BYTES)
+        packet->len > QUOTED_MAX_BYTES || world->nodes[packet->to].is_powered_off)
         return;
     network_send(&world->network, world->now_us, packet->to, packet->from, packet->len, &fate);
     if (fate.copies > 0)

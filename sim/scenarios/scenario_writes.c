@@ -18,18 +18,13 @@ static void writes_change(const struct run *run, struct cluster_options *options
     storm_add_others(run, options);
 }
 
-/* Faults hide each other, so each world leaves out most of those that the user has not set. */
 static void writes_live(struct cell *cell, struct cluster *cluster)
 {
     struct random random = random_stream(cluster_seed(cluster), 'W');
-    double chance = 0.6 * random_unit(&random);
     struct run run = *cell->run;
     struct cell storm = *cell;
 
-    for (enum setting i = SET_CUT; i < SETTINGS; i++)
-        if (!random_chance(&random, chance) && setting_info(i)->group == GROUP_FAULT &&
-            !run.settings.is_given[i])
-            run.settings.value[i] = 0;
+    storm_omit_faults(&run.settings, &random);
     if (random_chance(&random, 0.2) && !run.settings.is_given[SET_TTL_S])
         run.settings.value[SET_TTL_S] = PEER_TTL_MIN_S; /* so that peers also expire */
     if (run.duration_s == 0)

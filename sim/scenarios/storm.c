@@ -106,6 +106,16 @@ void storm_add_others(const struct run *run, struct cluster_options *options)
     options->nodes += options->foreign;
 }
 
+void storm_omit_faults(struct settings *settings, struct random *random)
+{
+    double chance = 0.6 * random_unit(random);
+
+    for (enum setting i = SET_CUT; i < SETTINGS; i++)
+        if (!random_chance(random, chance) && setting_info(i)->group == GROUP_FAULT &&
+            !settings->is_given[i])
+            settings->value[i] = 0;
+}
+
 static void boot(struct storm *storm)
 {
     storm->began_us = storm->world->now_us;
@@ -224,6 +234,7 @@ static void heal(struct storm *storm)
                         hidden_ms(storm);
 
     storm_faults_heal(storm);
+    storm_service_heal(storm);
     storm->is_healed = true;
     checks_on_heal(storm->world);
     if (storm->operation.entry.place)
@@ -270,6 +281,7 @@ void storm_live(struct cell *cell, struct cluster *cluster)
     storm->cluster = cluster;
     storm->world = cluster_world(cluster);
     storm->sample_every_us = (uint64_t)(1e6 * fmax(whole_s, 2 * faults_s) / STORM_SAMPLES);
+    storm_service_start_all(storm);
     boot(storm);
     storm_faults_start(storm);
     storm_run_until(storm, storm->began_us + (uint64_t)(1e6 * faults_s));
@@ -280,6 +292,7 @@ void storm_live(struct cell *cell, struct cluster *cluster)
     heap_free(&storm->schedule);
     free(storm->starts);
     free(storm->peers);
+    free(storm->instances);
     free(storm->clients);
     free(storm->is_copy);
     free(storm->visible_ms);

@@ -35,6 +35,8 @@ enum storm_value {
 
 /* Adds the nodes of a second cluster if SET_ADDRESS_REUSE needs them. */
 void storm_add_others(const struct run *, struct cluster_options *);
+/* Faults hide each other, so this turns off most of those that the user has not set. */
+void storm_omit_faults(struct settings *, struct random *);
 /* Runs one world with random faults, and stores the measurements. */
 void storm_live(struct cell *, struct cluster *);
 /* Reports how often each fault occurred. */

@@ -456,6 +456,12 @@ const struct fault_kind fault_kinds[] = {
     {SET_POWER_CUT, RATE, storm_machine_cut_power, start_again, 0.01, 60, 0},
     {SET_DISK_SLOW, RATE, storm_machine_break_disk, storm_machine_repair_disk, 5, 90, 0},
     {SET_DISK_FULL, RATE, storm_machine_break_disk, storm_machine_repair_disk, 5, 90, 0},
+    {SET_SERVICE_FAILURE, RATE, storm_service_break, storm_service_repair, 0.1, 60, 0},
+    {SET_SERVICE_REPLACE, RATE, storm_service_end, storm_service_deploy, 0.1, 40, 0},
+    {SET_SERVICE_SECOND_ID, RATE, storm_service_add_id, NULL, 0, 0, 0},
+    {SET_HOST_DEATH, RATE, storm_service_break_host, start_again, 5, 120, 0},
+    {SET_HOST_ADDRESS, RATE, storm_service_break_host, NULL, 0, 0, 0},
+    {SET_ROUTE_LOSS, RATE, storm_service_break_host, storm_service_restore_route, 1, 90, 0},
 };
 const size_t fault_kind_count = sizeof(fault_kinds) / sizeof(*fault_kinds);
 

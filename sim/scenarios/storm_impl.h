@@ -6,6 +6,7 @@
 #include "sim/base/random.h"
 #include "sim/checks/model.h"
 #include "sim/scenarios/storm.h"
+#include "sim/services/services.h"
 
 /* A scheduled event, embedded in the object that it concerns. */
 struct storm_event {
@@ -40,6 +41,7 @@ struct fault {
     size_t node;   /* affected node, or SIZE_MAX */
     uint64_t life; /* the node's start count when the fault began, to detect a restart */
     struct storm_client *client;
+    size_t instance;          /* index in storm.instances */
     struct node_set from, to; /* the two sides of a partition */
     bool is_both_ways;
     int64_t off_ms; /* change to the node's wall clock */
@@ -101,6 +103,8 @@ struct storm {
     size_t peer_names; /* how many IDs they have had */
     struct storm_client *clients;
     size_t client_count;
+    struct services *services;  /* NULL if the world has none */
+    struct service **instances; /* the latest process at each of SET_SERVICES addresses */
     /* Events that perform random operations, measure how a registration spreads, and take samples
      * for the plots. */
     struct storm_event operation, look, sample;
@@ -191,3 +195,17 @@ void storm_machine_repair_disk(struct storm *, struct fault *);
 
 bool storm_later_upgrade(struct storm *, struct fault *, struct random *);
 bool storm_later_write(struct storm *, struct fault *, struct random *);
+
+/* --- storm_service.c --- */
+
+/* Call this before any node starts. */
+void storm_service_start_all(struct storm *);
+void storm_service_heal(struct storm *);
+/* Begin and end functions for struct fault_kind. */
+bool storm_service_break(struct storm *, struct fault *, struct random *);
+void storm_service_repair(struct storm *, struct fault *);
+bool storm_service_end(struct storm *, struct fault *, struct random *);
+void storm_service_deploy(struct storm *, struct fault *);
+bool storm_service_add_id(struct storm *, struct fault *, struct random *);
+bool storm_service_break_host(struct storm *, struct fault *, struct random *);
+void storm_service_restore_route(struct storm *, struct fault *);

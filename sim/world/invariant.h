@@ -50,6 +50,10 @@ enum invariant {
     I42,
     I43,
     I44,
+    I45,
+    I46,
+    I47,
+    I48,
     INVARIANTS
 };
 

@@ -63,6 +63,8 @@ struct node {
     /* A slow or limited CPU handles ticks and packets in turn. True if a tick came last. */
     bool was_tick;
     bool is_paused, is_blocked;
+    bool is_powered_off; /* its host sends no ICMP errors, until the node starts */
+    enum disk started_with;
     /* Number of this node's packets and ticks that ahead.c has taken from the heap to run them
      * early. */
     uint32_t ahead;
@@ -100,6 +102,8 @@ struct answer {
  * true if it gave the node's core a command. */
 struct guest {
     bool (*hear)(struct guest *, size_t node, const struct gossip_event *);
+    void (*on_due)(struct guest *, struct heap_entry *); /* for entries of kind HEAP_GUEST */
+    void (*release)(struct guest *); /* called when the cluster is freed; may be NULL */
 };
 
 struct world_options {

@@ -1,0 +1,251 @@
+// SPDX-License-Identifier: Apache-2.0
+/* traffic_limits.c - what health checks cannot promise: the only exceptions to I45 to I48
+ *
+ * Each section is one item of the list in docs/SIMULATION.md. */
+#include "sim/checks/checks_impl.h"
+#include "sim/services/services_impl.h"
+
+/* Returns the longest time from a change of the service until a check has shown it. */
+static uint64_t check_period_us(const struct service *service)
+{
+    uint8_t timeout_s = service->options.timeout_s;
+
+    return BOUND_CHECK_INTERVAL_US +
+           (timeout_s > 0 ? timeout_s * BOUND_SECOND_US : BOUND_CHECK_TIMEOUT_US);
+}
+
+/* --- 1. A node learns of a change by a check, or by detecting that the checking node is gone. ---
+ */
+
+bool traffic_limits_is_established(const struct service *service)
+{
+    uint64_t since_us = service->server->changed_us > service->registered_us
+                            ? service->server->changed_us
+                            : service->registered_us;
+
+    return truth_is_working(service) && service->registered_us != 0 && !service->may_be_lost &&
+           !service->server->is_displaced &&
+           service->services->world->now_us > since_us + check_period_us(service);
+}
+
+/* A home node that is only partly reachable neither delivers its results, nor counts as gone. */
+bool traffic_limits_can_notice(const struct service *service, size_t node)
+{
+    const struct services *services = service->services;
+    size_t home = listing_home(service, node);
+
+    return !service->is_masked && !service->awaits_successor &&
+           !identity_is_byzantine(services->world, service->listings[node].home) &&
+           (home == SIZE_MAX || services->hosts[home].audible_us < services->world->now_us ||
+            contact_is_steady(services, node, home));
+}
+
+/* A witness has no reason to take over from a node that it still reaches. */
+static bool is_home_partly_reachable(const struct service *service, size_t witness, size_t node)
+{
+    const struct services *services = service->services;
+    size_t home = listing_home(service, witness);
+    uint64_t now_us = services->world->now_us;
+
+    return home != SIZE_MAX && services->cut_us[witness * services->nodes + home] < now_us &&
+           services->cut_us[node * services->nodes + home] + BOUND_STEADY_US > now_us;
+}
+
+uint64_t traffic_limits_stale_us(const struct service *service, size_t node)
+{
+    const struct services *services = service->services;
+    size_t home = listing_home(service, node);
+    uint64_t limit_us = check_period_us(service) + BOUND_GAP_US;
+
+    if (home != SIZE_MAX && contact_is_steady(services, node, home))
+        return limit_us;
+    limit_us += bound_detect_us(&services->world->config, services->nodes);
+    /* A suspicion lasts longer if other nodes cannot confirm it. */
+    for (size_t i = 0; i < services->nodes; i++)
+        if (services->world->nodes[i].tag != service->listings[node].home &&
+            !contact_is_steady(services, node, i))
+            return limit_us + bound_suspicion_max_us(&services->world->config, services->nodes);
+    return limit_us;
+}
+
+/* --- 2. If a live node has lost its route to a service, its failed check counts until a second
+ * opinion has passed twice. Only a limited number of nodes try a check. --- */
+
+bool traffic_limits_must_help(const struct service *service, size_t witness, size_t node)
+{
+    size_t unable_count = 0;
+    size_t tries_max = service->listings[witness].result == SEEN_SILENT ? 1 + BOUND_SECOND_OPINIONS
+                                                                        : BOUND_TAKEOVER_NODES;
+
+    for (size_t i = 0; witness != service->options.node && i < service->services->nodes; i++)
+        unable_count += !service->listings[i].is_witness;
+    return unable_count < tries_max && !is_home_partly_reachable(service, witness, node);
+}
+
+uint64_t traffic_limits_gap_us(const struct service *service, size_t node)
+{
+    const struct listing *listing = &service->listings[node];
+
+    return BOUND_GAP_US + (listing->result == SEEN_SILENT ? 2 * check_period_us(service) : 0);
+}
+
+/* --- 3. A service is removed after a TTL of failed checks, or with the last copy of its record.
+ * --- */
+
+bool traffic_limits_may_expire(const struct service *service, size_t node)
+{
+    const struct listing *listing = &service->listings[node];
+    const struct world *world = service->services->world;
+
+    for (size_t i = 0; i < service->services->nodes; i++)
+        if (listing_home(service, i) == i && service->listings[i].pass_count > 0)
+            return false;
+    return (listing->home == world->nodes[node].tag || node == service->options.node) &&
+           listing->failing_us != 0 &&
+           world->now_us + BOUND_CHECK_INTERVAL_US + BOUND_SECOND_US + SERVICES_STEP_US >=
+               listing->failing_us + service->options.ttl_s * BOUND_SECOND_US;
+}
+
+void traffic_limits_on_start(struct service *service, size_t node)
+{
+    const struct world *world = service->services->world;
+    const struct node *it = &world->nodes[node];
+
+    if (node == service->options.node &&
+        (it->started_with != DISK_LATEST || it->drive.lost_count > 0))
+        service->may_be_lost = service->is_unsaved = true;
+}
+
+/* --- 4. A check cannot tell processes apart, so a successor is recognised by its registration. ---
+ */
+
+/* A kind of peer that has been at this address before counts as the same server, restarted. */
+static bool is_familiar(const struct service *successor, const struct service *service)
+{
+    struct addr address = truth_address(successor);
+
+    for (size_t i = 0; i < successor->index; i++) {
+        const struct service *earlier = service->services->all[i];
+        struct addr earlier_address = truth_address(earlier);
+
+        if (earlier->options.archetype == successor->options.archetype &&
+            earlier->options.node == successor->options.node &&
+            addr_equal(&earlier_address, &address))
+            return successor->options.archetype != service->options.archetype;
+    }
+    return false;
+}
+
+/* Call this when a successor has responded to the check of a service that has ended. */
+static void successor_excuse(struct service *service, const struct service *successor, size_t node)
+{
+    uint64_t now_us = service->services->world->now_us;
+
+    service->awaits_successor = successor->listings[node].record == NULL;
+    bool is_seamless = service->interrupted_us < service->server->changed_us;
+    bool is_late = service->awaits_successor &&
+                   now_us + BOUND_CHECK_INTERVAL_US > service->interrupted_us + BOUND_DOUBT_US;
+
+    /* A client's closed connection is an interruption that does not end. */
+    if ((!service->options.is_supervised && (is_seamless || is_late)) || !service->has_responded ||
+        successor == service->server || successor->may_be_overlooked ||
+        is_familiar(successor, service))
+        service->is_masked = true;
+}
+
+/* --- 5. A new ID that a process adds during or just after an interruption looks like a successor.
+ * --- */
+
+static bool is_in_doubt(const struct service *service, uint64_t since_us)
+{
+    return since_us != 0 &&
+           service->services->world->now_us < since_us + BOUND_DOUBT_US + check_period_us(service);
+}
+
+void traffic_limits_on_registration(const struct service *service)
+{
+    const struct services *services = service->services;
+
+    if (!service->server->has_second_id || service->listings[service->options.node].record != NULL)
+        return;
+    for (size_t i = 0; i < services->count; i++) {
+        struct service *sibling = services->all[i];
+
+        if (sibling == service || sibling->server != service->server)
+            continue;
+        sibling->sibling_us = services->world->now_us;
+        if (is_in_doubt(sibling, sibling->interrupted_us) ||
+            is_in_doubt(sibling, sibling->resumed_us))
+            sibling->may_be_replaced = true;
+    }
+}
+
+/* --- The observations on which the exceptions depend --- */
+
+void traffic_limits_on_result(const struct service_probe *probe)
+{
+    struct service *service = probe->service;
+    const struct service *responder = probe->responder;
+    uint64_t now_us = service->services->world->now_us;
+    bool is_starting = is_in_doubt(service, service->interrupted_us) &&
+                       health_state_of(probe->result) != HEALTH_HEALTHY;
+
+    if (!probe->is_trial && (responder == NULL || is_starting)) {
+        service->interrupted_us = now_us;
+        service->may_be_replaced |= service->sibling_us > service->server->passed_us ||
+                                    service->sibling_us >= probe->started_us;
+    }
+    service->has_responded |= responder == service->server;
+    if (responder == service->server && health_state_of(probe->result) == HEALTH_HEALTHY)
+        service->server->passed_us = probe->started_us;
+    if (responder == NULL || !service_has_ended(service))
+        return;
+    service->is_fooled = true;
+    if (responder->options.node == service->options.node || service->options.binding == BIND_REMOTE)
+        successor_excuse(service, responder, probe->node);
+}
+
+void traffic_limits_on_publication(struct service *service, size_t node,
+                                   const struct health *health)
+{
+    const struct world *world = service->services->world;
+    const struct listing *listing = &service->listings[node];
+
+    /* Only the saved lease permits a node to check its own machine again (3). */
+    service->may_be_lost |= service->is_unsaved && health_is_paused(health);
+    /* A starting node may restore a record that the others have retired (4). */
+    if (health->sight == SEEN_REPLACED)
+        service->was_retired = true;
+    else if (service->was_retired && service_has_ended(service) && listing->checked_us == 0)
+        service->is_masked = true;
+    if (service->registered_us == 0 || listing_home(service, node) == node)
+        return;
+    service->resumed_us = world->now_us;
+    /* Other nodes know only roughly when the home node stopped checking (5). */
+    if (listing_home(service, node) != SIZE_MAX &&
+        contact_is_steady(service->services, node, listing_home(service, node)))
+        return;
+    service->may_be_replaced |= is_in_doubt(service, service->sibling_us);
+}
+
+void traffic_limits_step(struct service *service)
+{
+    const struct services *services = service->services;
+    const struct world *world = services->world;
+    size_t origin = service->options.node;
+    bool is_attended = false;
+    bool is_registering = service->registered_us == 0
+                              ? service->life != 0
+                              : world->now_us < service->registered_us + check_period_us(service);
+
+    for (size_t i = 0; i < services->nodes && !is_attended; i++)
+        is_attended =
+            service->listings[i].home == world->nodes[i].tag && listing_home(service, i) == i;
+    if (!is_attended && service->registered_us != 0)
+        service->interrupted_us = world->now_us;
+    if (is_registering &&
+        (!world_is_present(world, origin) || network_is_bad_at(&world->network, origin)))
+        service->may_be_overlooked = true;
+    if (service->is_displaced && contact_is_steady(services, origin, origin))
+        service->is_displaced = false;
+}

@@ -1,0 +1,333 @@
+// SPDX-License-Identifier: Apache-2.0
+/* test_services.c - who gets traffic after each kind of fault
+ *
+ * Invariants I45 to I48 judge every moment of these scenarios. The assertions add the final state,
+ * so that no test passes because of an exception. */
+#include <criterion/criterion.h>
+
+#include "sim/services/services.h"
+#include "tests/scenario/scene.h"
+
+TestSuite(traffic, .fini = scene_end);
+
+enum { SETTLE_MS = 20000, MINUTE_MS = 60000, HOUR_MS = 3600000 };
+
+static struct cluster *c;
+static struct services *all;
+
+#define START(...) service_start(all, &(struct service_options){__VA_ARGS__})
+
+/* Node 0 has a working service, so that no other one is chosen as a last resort. */
+static void boot(size_t nodes)
+{
+    c = scene_new(&(struct cluster_options){.nodes = nodes, .seeds = nodes});
+    all = services_new(c);
+    cluster_boot(c);
+    START(.node = 0);
+}
+
+static void expect_after(uint64_t ms, const struct service *service, enum choice_grade grade)
+{
+    cluster_run_for(c, ms);
+    for (size_t i = 0; i < cluster_nodes(c); i++)
+        if (world_is_present(cluster_world(c), i))
+            cr_assert_eq(service_grade(service, i), grade, "seed %lu: %s has grade %d at n%zu",
+                         (unsigned long)cluster_seed(c), service_id(service),
+                         service_grade(service, i), i);
+    cr_assert(cluster_check(c));
+}
+
+static struct service *settled_service(struct service *service)
+{
+    expect_after(SETTLE_MS, service, CHOICE_GOOD);
+    return service;
+}
+
+static void restart_process(struct service *service, uint64_t down_ms)
+{
+    service_set_state(service, SERVICE_STOPPED);
+    cluster_run_for(c, down_ms);
+    service_set_state(service, SERVICE_WORKING);
+}
+
+/* --- Faults of nodes --- */
+
+Test(traffic, default_service_survives_its_node)
+{
+    void (*const faults[])(struct cluster *, size_t) = {cluster_crash, cluster_leave, cluster_pause,
+                                                        cluster_isolate};
+
+    for (size_t i = 0; i < sizeof(faults) / sizeof(*faults); i++) {
+        boot(3);
+        services_ignore_partitions(all);
+        struct service *web = settled_service(START(.node = 1, .is_supervised = true));
+        faults[i](c, 1);
+        expect_after(MINUTE_MS, web, CHOICE_GOOD);
+        cluster_heal_all(c);
+        cluster_start_all(c);
+        expect_after(MINUTE_MS, web, CHOICE_GOOD);
+        cr_assert_eq(cluster_peer_home(c, 0, service_id(web)), 1);
+    }
+}
+
+Test(traffic, isolated_node_keeps_its_list)
+{
+    boot(3);
+    struct service *web = settled_service(START(.node = 1, .is_supervised = true));
+    struct service *own = settled_service(START(.node = 2));
+    cluster_isolate(c, 2);
+    cluster_run_for(c, 10 * (uint64_t)MINUTE_MS);
+    cr_assert_eq(service_grade(web, 2), CHOICE_ORPHANED);
+    cluster_heal(c);
+    expect_after(MINUTE_MS, own, CHOICE_GOOD);
+}
+
+Test(traffic, isolated_node_does_not_remove_what_others_have_taken_over)
+{
+    boot(3);
+    struct service *db = settled_service(START(.node = 2, .binding = BIND_REMOTE));
+    cluster_isolate(c, 2);
+    cluster_run_for(c, MINUTE_MS);
+    cluster_heal(c);
+    expect_after(MINUTE_MS, db, CHOICE_GOOD);
+}
+
+Test(traffic, first_list_after_a_long_outage_is_complete)
+{
+    boot(3);
+    struct service *web = START(.node = 1, .is_supervised = true);
+    struct service *db = settled_service(START(.node = 2));
+    cluster_crash_all(c);
+    cluster_run_for(c, HOUR_MS);
+    cluster_start_all(c);
+    cr_assert_leq(cluster_wait_at(c, 0, converged(), SETTLE_MS), SETTLE_MS);
+    cr_expect(cluster_sees_peer(c, 0, service_id(web)) && cluster_sees_peer(c, 0, service_id(db)));
+    expect_after(SETTLE_MS, db, CHOICE_GOOD);
+}
+
+Test(traffic, restart_with_a_fast_clock_resumes_checks)
+{
+    boot(3);
+    struct service *web = settled_service(START(.node = 1, .binding = BIND_LOOPBACK));
+    cluster_crash(c, 1);
+    cluster_set_clock(c, 1, HOUR_MS);
+    cluster_start(c, 1);
+    cluster_run_for(c, 1000);
+    cluster_set_clock(c, 1, 0);
+    expect_after(MINUTE_MS, web, CHOICE_GOOD);
+}
+
+Test(traffic, downtime_of_a_node_does_not_count_as_failed_checks)
+{
+    void (*const faults[])(struct cluster *, size_t) = {cluster_crash, cluster_pause};
+
+    for (size_t i = 0; i < sizeof(faults) / sizeof(*faults); i++) {
+        boot(1);
+        struct service *web = settled_service(START(.ttl_s = 30));
+        faults[i](c, 0);
+        cluster_run_for(c, MINUTE_MS);
+        service_set_state(web, SERVICE_STOPPED);
+        cluster_resume(c, 0);
+        cluster_start_all(c);
+        restart_process(web, 18000);
+        expect_after(SETTLE_MS, web, CHOICE_GOOD);
+    }
+}
+
+/* --- Dead hosts --- */
+
+Test(traffic, service_of_a_dead_host_gets_no_traffic)
+{
+    boot(3);
+    struct service *db = settled_service(START(.node = 1, .ttl_s = 300));
+    services_kill_host(all, 1);
+    expect_after(MINUTE_MS / 2, db, CHOICE_ORPHANED);
+}
+
+Test(traffic, container_of_another_host_keeps_no_peer_alive)
+{
+    boot(3);
+    struct service *orders = START(.node = 2, .binding = BIND_BRIDGE, .port = 80, .archetype = 1);
+    struct service *payments =
+        settled_service(START(.node = 1, .binding = BIND_BRIDGE, .port = 80));
+    services_kill_host(all, 1);
+    expect_after(MINUTE_MS, payments, CHOICE_NEVER);
+    expect_after(0, orders, CHOICE_GOOD);
+}
+
+Test(traffic, dead_peers_delay_neither_takeovers_nor_own_checks)
+{
+    enum { PEERS = 5020, RUNNING_EVERY = 251 };
+    static struct service *peers[PEERS];
+
+    boot(2);
+    struct service *own = START(.node = 0);
+    for (size_t i = 0; i < PEERS; i++)
+        peers[i] = START(.node = 1, .binding = BIND_REMOTE, .timeout_s = 10);
+    cluster_run_for(c, 13000);
+    for (size_t i = 0; i < PEERS; i++)
+        if (i % RUNNING_EVERY != 0)
+            service_end(peers[i]);
+    services_kill_host(all, 1);
+    cluster_run_for(c, 12000);
+    service_end(own);
+    cluster_run_for(c, 12000);
+    for (size_t i = 0; i < PEERS; i++)
+        cr_assert_eq(service_grade(peers[i], 0) == CHOICE_GOOD, i % RUNNING_EVERY == 0);
+}
+
+/* --- Addresses --- */
+
+Test(traffic, service_follows_the_address_of_its_host)
+{
+    boot(3);
+    struct service *web = settled_service(START(.node = 1));
+    services_readdress(all, 1);
+    expect_after(SETTLE_MS, web, CHOICE_GOOD);
+    cluster_crash(c, 1);
+    services_readdress(all, 1);
+    cluster_run_for(c, MINUTE_MS);
+    cluster_start(c, 1);
+    expect_after(SETTLE_MS, web, CHOICE_GOOD);
+}
+
+Test(traffic, service_is_listed_where_it_listens)
+{
+    boot(2);
+    for (enum service_binding binding = BIND_ANY; binding < BINDINGS; binding++) {
+        struct service *late = START(.node = 1, .binding = binding, .is_late = true);
+        struct service *early = START(.node = 1, .binding = binding);
+        cluster_run_for(c, 3000);
+        service_set_state(late, SERVICE_WORKING);
+        expect_after(SETTLE_MS, late, CHOICE_GOOD);
+        expect_after(0, early, CHOICE_GOOD);
+    }
+}
+
+/* --- Lost routes --- */
+
+Test(traffic, lost_route_moves_both_ids_of_a_server)
+{
+    boot(3);
+    struct service *web = settled_service(START(.node = 1, .binding = BIND_REMOTE));
+    cluster_run_for(c, 1000);
+    struct service *metrics = START(.server = web, .archetype = 1);
+    cluster_run_for(c, 1000);
+    services_set_route(all, 1, false);
+    expect_after(MINUTE_MS, web, CHOICE_GOOD);
+    services_set_route(all, 1, true);
+    expect_after(SETTLE_MS, web, CHOICE_GOOD);
+    expect_after(0, metrics, CHOICE_GOOD);
+}
+
+Test(traffic, only_a_node_with_a_route_takes_over)
+{
+    boot(5);
+    struct service *web = START(.node = 1);
+    for (size_t i = 2; i < 5; i++)
+        services_set_route(all, i, false);
+    settled_service(web);
+    cluster_crash(c, 1);
+    expect_after(MINUTE_MS, web, CHOICE_GOOD);
+    cr_assert_eq(cluster_peer_home(c, 2, service_id(web)), 0);
+}
+
+/* --- Several IDs at one address --- */
+
+Test(traffic, clock_that_is_set_back_replaces_no_peer)
+{
+    boot(1);
+    struct service *web = settled_service(START(.node = 0));
+    settled_service(START(.server = web, .archetype = 1));
+    cluster_set_clock(c, 0, -MINUTE_MS);
+    cluster_run_for(c, 6000);
+    restart_process(web, 6000);
+    expect_after(MINUTE_MS, web, CHOICE_GOOD);
+}
+
+Test(traffic, permanent_id_outlives_the_id_of_each_start)
+{
+    boot(1);
+    struct service *web = START(.ttl_s = 60);
+    struct service *first = settled_service(START(.server = web, .archetype = 1, .ttl_s = 60));
+    service_end(first);
+    restart_process(web, SETTLE_MS);
+    START(.server = web, .archetype = 1);
+    expect_after(SETTLE_MS, web, CHOICE_GOOD);
+    expect_after(0, first, CHOICE_NEVER);
+}
+
+Test(traffic, successor_keeps_no_peer_alive)
+{
+    boot(3);
+    struct service *old = settled_service(START(.node = 1, .port = 80, .ttl_s = 30));
+    service_end(old);
+    cluster_run_for(c, 6000);
+    START(.node = 1, .port = 80, .archetype = 1);
+    expect_after(MINUTE_MS, old, CHOICE_NEVER);
+}
+
+Test(traffic, restart_during_a_takeover_leaves_no_second_record)
+{
+    boot(3);
+    struct service *old = settled_service(START(.node = 1, .port = 80, .is_supervised = true));
+    cluster_crash(c, 1);
+    cluster_run_for(c, SETTLE_MS);
+    service_end(old);
+    struct service *next = START(.node = 1, .port = 80, .is_supervised = true);
+    cluster_run_for(c, MINUTE_MS);
+    cluster_start(c, 1);
+    expect_after(SETTLE_MS, old, CHOICE_NEVER);
+    expect_after(0, next, CHOICE_GOOD);
+}
+
+Test(traffic, second_opinion_does_not_mistake_a_successor)
+{
+    boot(3);
+    struct service *old = settled_service(START(.node = 1, .binding = BIND_REMOTE, .port = 80));
+    service_end(old);
+    cluster_run_for(c, 1000); /* its next check is waiting for the timeout */
+    START(.node = 1, .binding = BIND_REMOTE, .port = 80);
+    expect_after(MINUTE_MS, old, CHOICE_NEVER);
+}
+
+Test(traffic, reboot_with_a_new_address_leaves_no_second_record)
+{
+    boot(3);
+    struct service *old = settled_service(START(.node = 1, .port = 80, .is_supervised = true));
+    services_kill_host(all, 1);
+    services_readdress(all, 1);
+    cluster_run_for(c, MINUTE_MS);
+    cluster_start(c, 1);
+    cluster_run_for(c, 3000);
+    START(.node = 1, .port = 80, .is_supervised = true);
+    expect_after(SETTLE_MS, old, CHOICE_NEVER);
+}
+
+Test(traffic, returning_node_revives_no_supervised_peer_that_the_cluster_has_removed)
+{
+    boot(3);
+    struct service *old = settled_service(START(.node = 1, .port = 80, .is_supervised = true));
+    cluster_crash(c, 1);
+    cluster_run_for(c, SETTLE_MS);
+    service_end(old);
+    expect_after(MINUTE_MS, old, CHOICE_NEVER);
+    START(.node = 1, .port = 80, .is_unregistered = true);
+    cluster_start(c, 1);
+    expect_after(SETTLE_MS, old, CHOICE_NEVER);
+    cr_assert_eq(cluster_peer_ups(c, 0, service_id(old)), 1);
+}
+
+Test(traffic, supervised_peer_expires_if_its_client_does_not_return)
+{
+    for (size_t nodes = 1; nodes <= 3; nodes += 2) {
+        boot(nodes);
+        struct service *old = settled_service(START(.port = 80, .is_supervised = true));
+        cluster_crash(c, 0);
+        service_end(old);
+        START(.port = 80, .is_unregistered = true);
+        cluster_run_for(c, MINUTE_MS);
+        cluster_start(c, 0);
+        expect_after(SETTLE_MS, old, CHOICE_NEVER);
+    }
+}
