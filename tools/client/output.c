@@ -14,7 +14,7 @@
 #include "tools/client/memory.h"
 #include "tools/client/secrets.h"
 
-#define COLUMN_LEAST 8 /* columns are never shrunk below this width */
+#define COLUMN_LEAST 10 /* columns are never shrunk below this width, which fits their titles */
 
 /* --- Untrusted text --- */
 

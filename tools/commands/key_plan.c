@@ -97,11 +97,13 @@ static const char *first_seen(const json_t *node, const char *key)
     return NULL;
 }
 
-/* A key is newer than another if some node got it later, and no node got it earlier. The times of
- * different nodes prove nothing, because a new or restored node dates all keys to its own start. */
+/* A key is newer than another if the first node to get it already had the other, and no node got
+ * them in the opposite order. A late time alone proves nothing, because a new or restored node
+ * dates all keys to its own start, and may bring a retired key along. */
 static bool is_newer_key(const json_t *nodes, const char *key, const char *other)
 {
     bool has_witness = false;
+    const char *earliest = NULL;
     const json_t *node;
     size_t i;
     json_array_foreach(nodes, i, node) {
@@ -109,7 +111,11 @@ static bool is_newer_key(const json_t *nodes, const char *key, const char *other
         int order = since != NULL && other_since != NULL ? strcmp(since, other_since) : 0;
         if (order < 0)
             return false;
-        has_witness |= order > 0;
+        int lateness = since == NULL ? 1 : earliest == NULL ? -1 : strcmp(since, earliest);
+        if (lateness < 0 || (lateness == 0 && order > 0)) {
+            earliest = since;
+            has_witness = order > 0;
+        }
     }
     return has_witness;
 }

@@ -211,6 +211,9 @@ enum config_outcome service_unit_apply(struct node_config *config, enum config_o
     if (!environment_replace(error))
         return CONFIG_WRONG;
     int count = options_add(words, 2);
+    char key_option[] = "--key-file=/etc/aurora/keys";
+    if (config->access != ACCESS_OPEN && config->key_file[0] == '\0')
+        words[count++] = key_option;
     for (int i = 1; i < argc; i++)
         words[count++] = argv[i];
     outcome = config_parse(config, count, words, error);

@@ -180,7 +180,7 @@ def test_machines_of_a_template_join_with_the_script_of_the_manual(tmp_path):
         first.sh("systemctl start aurora")
         assert first.sh("cat /etc/aurora/keys") != second.sh("cat /etc/aurora/keys")
         key = first.sh("aurora key new").strip()
-        for host in (first, second):
+        for host in (first, second, second):
             host.sh(f"fetch_secret() {{ echo {key}; }}\n{script}")
         wait_alive(first, 2)
         second.sh("rm /etc/aurora/keys; systemctl restart aurora", status=1)
@@ -276,6 +276,7 @@ def test_the_check_sees_what_the_service_sees(host):
             status=status,
         )
 
+    host.sh("cd /etc/aurora; echo access=write >node.conf; aurora-node --check --config node.conf")
     assert '"open" (AURORA_ACCESS)' in check("access=all", "Environment=AURORA_ACCESS=open")
     host.sh("echo 'AURORA_ZONE=\"b\"' >/etc/aurora/env")
     said = check(

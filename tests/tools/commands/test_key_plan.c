@@ -108,9 +108,16 @@ static json_t *model_keys(const struct model_node *node, const char *names)
     return keys;
 }
 
+/* Returns true if the node got this key after the other one. */
+static bool model_saw_arrive(const struct model_node *node, size_t key)
+{
+    return node->since_s[1 - key] != 0 && node->since_s[1 - key] < node->since_s[key];
+}
+
 static void model_check(const struct model_node *nodes, uint64_t seed)
 {
     json_auto_t *all = json_array();
+    const struct model_node *first[2] = {nodes, nodes}; /* the first to have each key */
     uint32_t least = 3;
     bool saw_rotation = false, saw_reverse = false;
 
@@ -119,17 +126,22 @@ static void model_check(const struct model_node *nodes, uint64_t seed)
                                              model_keys(node, stages[node->stage]), "history",
                                              model_keys(node, "ab")));
         least = node->stage < least ? node->stage : least;
-        saw_rotation |= node->since_s[0] != 0 && node->since_s[0] < node->since_s[1];
-        saw_reverse |= node->since_s[1] != 0 && node->since_s[1] < node->since_s[0];
+        for (size_t key = 0; key < 2; key++)
+            if (first[key]->since_s[key] == 0 ||
+                (node->since_s[key] != 0 && node->since_s[key] < first[key]->since_s[key]))
+                first[key] = node;
+        saw_rotation |= model_saw_arrive(node, 1);
+        saw_reverse |= model_saw_arrive(node, 0);
     }
     /* With every witness gone, this is the same as a deliberate rotation from b to a. */
-    if (saw_reverse && !saw_rotation)
+    if (!saw_rotation && model_saw_arrive(first[0], 0))
         return;
     char *next = key_plan_next(all);
     bool is_harmful = strstr(next, "new key, a") != NULL ||
                       (strstr(next, "Next: move") != NULL && least < 1) ||
                       (strstr(next, "Next: remove") != NULL && least < 2);
-    bool is_evasive = saw_rotation && !saw_reverse && strstr(next, "unclear") != NULL;
+    bool is_evasive =
+        model_saw_arrive(first[1], 1) && !saw_reverse && strstr(next, "unclear") != NULL;
     if (is_harmful || is_evasive)
         cr_assert_fail("seed %lu: %s", (unsigned long)seed, next);
     free(next);

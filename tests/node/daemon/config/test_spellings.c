@@ -104,7 +104,7 @@ Test(option_spellings, a_mistyped_variable_gets_a_warning)
 Test(option_spellings, a_port_alone_keeps_the_host)
 {
     static const char *const same[] = {"4790", ":4790", "localhost:4790", "lo:4790"};
-    static const char *const wrong[] = {":", "65536", ":x", "localhost:", "no-such-if0", ""};
+    static const char *const wrong[] = {":", "65536", ":x", "localhost:", "example.net", ""};
 
     for (size_t i = 0; i < sizeof same / sizeof same[0]; i++) {
         ACCEPTED("--http", same[i]);
