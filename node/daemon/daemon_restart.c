@@ -9,6 +9,7 @@
 #include "base/service_names.h"
 #include "node/daemon/config/interfaces.h"
 #include "node/daemon/daemon_parts.h"
+#include "node/daemon/listeners.h"
 #include "node/daemon/notify.h"
 #include "node/system/file.h"
 #include "node/system/net.h"
@@ -39,12 +40,25 @@ static const char *interface_changed(const struct daemon *daemon)
     return NULL;
 }
 
+/* Returns true if the machine has all the addresses that the node needs to start. */
+static bool has_required_addresses(const struct daemon *daemon)
+{
+    struct node_config next;
+    char error[ERROR_MAX_BYTES];
+
+    /* If the configuration is invalid, the reload that follows reports it. */
+    return config_parse(&next, daemon->argc, daemon->argv, error) != CONFIG_RUN ||
+           (listeners_check_interfaces(&next, error) && listeners_check(&next, error));
+}
+
 static void interfaces_on_timer(void *context)
 {
     struct daemon *daemon = context;
     char error[ERROR_MAX_BYTES];
     const char *name = daemon->is_leaving ? NULL : interface_changed(daemon);
 
+    if (name != NULL && !has_required_addresses(daemon))
+        name = NULL;
     /* The node would not come back if its files had become invalid. */
     if (name == NULL || !daemon_reload(daemon, error)) {
         loop_timer_start(&daemon->interfaces_timer,

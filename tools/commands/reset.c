@@ -248,6 +248,10 @@ static enum exit_status reset_template(const struct request *request)
          "  stop:     the node, until the next boot\n"
          "  disable:  cluster, seed, name, bind and advertise in " SERVICE_CONFIG "\n"
          "  delete:   the cluster's key, its backups, and everything in " SERVICE_DATA);
+    auto_free char *target = realpath(SERVICE_KEYS, NULL);
+    if (target != NULL && strcmp(target, SERVICE_KEYS) != 0)
+        output_say("WARNING: the key file is a link to %s; keep that file out of the image",
+                   target);
     if (!is_confirmed(request, &(struct reset){.purges = true}) ||
         service_apply(report, &change) == SERVICE_UNCHANGED)
         return EXIT_REFUSED;

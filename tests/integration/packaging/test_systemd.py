@@ -169,6 +169,15 @@ def test_an_installation_into_an_image_creates_no_secret(host):
     assert host.sh("ls /etc/aurora /var/lib | grep -x 'keys\\|aurora' || true") == ""
 
 
+@only_long
+def test_an_upgrade_leaves_a_template_without_secrets(host):
+    host.sh(f"{STATIC}/install && aurora reset --template --yes && {STATIC}/install")
+    assert host.sh("find /etc/aurora /var/lib/aurora ! -type d") == "/etc/aurora/node.conf\n"
+    host.sh("cd /etc/aurora; touch keys /keys; mount --bind /keys keys")
+    host.sh("aurora uninstall --purge --yes", status=3)
+    assert host.service("UnitFileState") == "enabled"
+
+
 def test_machines_of_a_template_join_with_the_script_of_the_manual(tmp_path):
     manual = (ROOT / "docs/INSTALL.md").read_text(encoding="utf-8")
     script = re.search(r"```sh\n(.*?)```", manual.partition("## System images")[2], re.S)[1]
