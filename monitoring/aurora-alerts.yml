@@ -93,10 +93,10 @@ groups:
           summary: "The certificate of node {{ $labels.instance }} {{ if gt $value 0.0 }}expires in {{ $value | humanizeDuration }}{{ else }}has expired{{ end }}"
           runbook_url: docs/SECURING.md#tls-and-https
       - alert: AuroraTokenEnds
-        expr: (aurora_token_end_seconds > 0) - time()
+        expr: min by (job) (aurora_token_end_seconds > 0) - time()
         labels: {severity: warning}
         annotations:
-          summary: "An access token in use at node {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
+          summary: "An access token that is in use expires in {{ $value | humanizeDuration }}"
           runbook_url: docs/DEPLOYING.md#replacing-an-access-token
       - alert: AuroraWrongKey
         expr: increase(aurora_drops_total{reason="unknown_key"}[3m]) > 0

@@ -9,7 +9,6 @@ import { heard, mayAsk } from '../pages/members.js';
 const ASK_MS = 1000;
 const OVERDUE_MS = 2000; /* the page warns if the answer to a poll has not begun after this long */
 const SLOWLY_MS = 10000; /* how often to request data that changes slowly, or is large */
-const REPORTS_MS = 60000; /* how often to poll the nodes that the page cannot reach itself */
 const COMPARE_MS = 1500; /* a small cluster's nodes are compared at every second poll */
 const AGAIN_MAX_MS = 10000; /* maximum retry delay */
 const WITHIN_MS = 8000;
@@ -84,8 +83,6 @@ export class Cluster {
   seconds = 300;
   /** @type {Map<string, any>} other nodes' responses to GET /v1/status, by node id */
   others = new Map();
-  /** @type {any[]} the same responses of the remaining nodes, which this node has relayed */
-  relayed = [];
   /** @type {{since: number, error: any}|null} set while the node does not answer */
   failure = null;
   /** @type {any} the answer to GET /v1/usage, or null if it is refused */
@@ -221,14 +218,6 @@ export class Cluster {
     this.lacksEvents = false;
   }
 
-  async #askRelayed() {
-    const reports = await Promise.all(this.members
-      .filter(({ id, self, state }) => !self && state === 'alive' && this.others.get(id)?.id !== id)
-      .slice(0, OTHERS_MAX)
-      .map(({ name }) => ask(`v1/members/${encodeURIComponent(name)}/report`).catch(() => null)));
-    this.relayed = reports.flatMap((report) => report?.responses?.status ?? []);
-  }
-
   async #askOthers() {
     const asked = this.members
       .filter(({ self, state, http }) => !self && state === 'alive' && mayAsk(http))
@@ -237,7 +226,6 @@ export class Cluster {
     this.others = new Map(answers.flatMap((answer, at) => (
       answer.status === 'fulfilled' ? [[asked[at].id, answer.value]] : [])));
     this.#differences.compare(this.status, this.others);
-    this.#refresh('relayed', '', () => this.#askRelayed(), REPORTS_MS);
     for (const id of this.launches.keys())
       if (!this.members.some((member) => member.id === id)) this.launches.delete(id);
     /* A loopback URL may lead to another node than the intended one, so compare the ids. */

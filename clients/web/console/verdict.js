@@ -313,17 +313,15 @@ function refusesClients({ status, usage }) {
 
 /** @returns {Finding|null} */
 function tokenExpires(cluster) {
-  const [first] = [cluster.status, ...cluster.others.values(), ...cluster.relayed ?? []]
-    .filter((status) => status.token_expires_at)
-    .sort((a, b) => timeOf(a.token_expires_at) - timeOf(b.token_expires_at));
-  if (!first) return null;
-  const left = Math.max(0, Math.round((timeOf(first.token_expires_at) - Date.now()) / 1000));
+  const time = cluster.status.token_expires_at;
+  if (!time) return null;
+  const left = Math.max(0, Math.round((timeOf(time) - Date.now()) / 1000));
   return {
-    kind: 'warn', title: phrase`An access token in use at ${nodeName(first.name)} expires soon.`,
+    kind: 'warn', title: phrase`An access token that is in use expires soon.`,
     text: phrase`In ${countdown(duration(left))}, its clients lose access, and their services stop
       getting traffic.`,
     advice: { title: 'Replace the token',
-              text: phrase`The event token.expiring in that node’s log names it. To list all tokens,
+              text: phrase`The event token.expiring in this node’s log names it. To list all tokens,
                 run:`,
               command: auroraCommand(launchOf(cluster), 'token list') },
   };

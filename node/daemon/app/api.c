@@ -16,6 +16,7 @@
 #include "node/observability/ready.h"
 #include "node/observability/timeline.h"
 #include "node/observability/why.h"
+#include "node/registry/access/token_expiry.h"
 #include "node/registry/api/api_answer.h"
 #include "node/registry/api/api_command.h"
 #include "node/registry/lists/search.h"
@@ -204,6 +205,9 @@ static void on_note(struct api *api, uint64_t node, const struct letter *note)
     switch (kind) {
     case NOTE_NODE_QUERY:
     case NOTE_NODE_ANSWER: node_reports_on_note(api, node, text); break;
+    case NOTE_TOKEN_EXPIRING:
+        token_expiry_on_note(&api->view, api->options.access, text, api_now_s(api));
+        break;
     case NOTE_HEALTH:
     case NOTE_HEALTH_STAMPED: checks_on_note(api, text); break;
     case NOTE_HOME_ENDS:
@@ -306,6 +310,7 @@ void api_on_time(struct api *api, bool is_idle)
     }
     answer_cache_sweep(api->cache, now_ms);
     holds_look(api);
+    token_expiry_announce(&api->view, api->options.bridge, api_now_s(api));
     watch_on_time(api);
     delayed_removals_send(api);
     ADDONS_CALL(api, on_time, api);

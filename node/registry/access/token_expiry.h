@@ -5,7 +5,9 @@
  * ends when clients stop using the token. Any thread may call these functions. */
 #pragma once
 
-#include "node/registry/access/claims.h"
+#include "node/cluster/control_message.h"
+#include "node/cluster/view/view.h"
+#include "node/registry/access/access.h"
 
 enum token_use {
     TOKEN_OF_REQUEST,
@@ -16,3 +18,7 @@ enum token_use {
 void token_expiry_note(const struct claims *, enum token_use, uint64_t now_s);
 /* Returns the earliest expiry time of the tokens with a warning, or 0 if there is none. */
 uint64_t token_expiry_next_s(uint64_t now_s);
+/* Sends the most urgent warning of this node's own clients to all members, because monitoring may
+ * reach only some of them. Call this regularly. */
+void token_expiry_announce(const struct view *, struct bridge_end *, uint64_t now_s);
+void token_expiry_on_note(const struct view *, struct access *, struct span note, uint64_t now_s);

@@ -150,6 +150,7 @@ def test_ticket_ends_only_the_registration_that_it_was_issued_for(keyed):
 
 def test_expiring_token_is_announced_and_replaced_without_a_gap(keyed, tmp_path):
     node, file = keyed.add("n", ["--access", "write"]).wait_converged(), tmp_path / "token"
+    other = keyed.add("other").wait_converged()
 
     def grant(permission, lifetime):
         token = aurora("--node", node.http, "--data", node.data, "token", "new", "--name=deploy",
@@ -173,16 +174,17 @@ def test_expiring_token_is_announced_and_replaced_without_a_gap(keyed, tmp_path)
         wait_count("is registered", 2)
         grant("register:other", "30d")
         wait_count("is registered", 3)
-        grant("register:web", "16s")
+        grant("register:web", "20s")
         wait_count("is registered", 4)
         aurora("--node", node.http, "--data", node.data, "token", "revoke", first)
-        wait_until(lambda: node.status()["token_expires_at"], TIMEOUT_S, "the warning")
+        wait_until(lambda: other.status()["token_expires_at"], TIMEOUT_S, "the warning")
         assert node.metric("aurora_token_end_seconds") > 0
         grant("register:web", "30d")
         wait_count("is registered", 5)
         wait_until(lambda: not node.status()["token_expires_at"], TIMEOUT_S, "the warning ends")
         (line,) = node.said("token.expiring")
         assert "deploy" in line and listed(node)
+        assert len(other.said("token.expiring")) == 1
 
 
 @pytest.mark.parametrize("has_node", [True, False])

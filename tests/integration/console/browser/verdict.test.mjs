@@ -66,10 +66,9 @@ test('the_gravest_comes_first', () => {
   kinds.forEach((kind, at) => assert.match(said[at], kind));
 });
 
-test('expiring_token_at_any_node_is_a_warning', () => {
-  const status = { name: 'blue', token_expires_at: TIME };
-  for (const where of [{ status }, { others: new Map([['b', status]]) }, { relayed: [status] }])
-    assert.deepEqual(titles(clusterWith(where)), ['An access token in use at blue expires soon.']);
+test('expiring_token_is_a_warning', () => {
+  assert.deepEqual(titles(clusterWith({ status: { token_expires_at: TIME } })),
+                   ['An access token that is in use expires soon.']);
 });
 
 test('all_is_well_since_the_last_trouble_ended', () => {

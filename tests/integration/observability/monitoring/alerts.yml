@@ -134,9 +134,9 @@ tests:
       - eval_time: 1h
         alertname: AuroraTokenEnds
         exp_alerts:
-          - exp_labels: {severity: warning, instance: b}
+          - exp_labels: {severity: warning}
             exp_annotations:
-              summary: An access token in use at node b expires in 1d 0h 0m 0s
+              summary: An access token that is in use expires in 1d 0h 0m 0s
               runbook_url: docs/DEPLOYING.md#replacing-an-access-token
   - interval: 1h # a and b are made for 90 days, c for one; d says only when it ends
     input_series:
