@@ -11,7 +11,9 @@ from harness import NODE, aurora, run
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 # An IP address other than loopback, or a placeholder for one.
 NETWORK = r"(?!127\.|\[::1\])(?:\d+\.\d+\.\d+\.\d+|\[[0-9a-f:]+\]|ADDRESS|HOST)"
-STARTS_NODE = re.compile(rf"aurora-node .*--(?:http|bind)[ =]{NETWORK}|(?:podman|docker) run .*-p ")
+# A container whose command is `aurora run` has a service, and no node.
+NODE_CONTAINER = r"(?:podman|docker) run (?![^;&|]* aurora run ).*(?:-p |--publish)"
+STARTS_NODE = re.compile(rf"aurora-node .*--(?:http|bind)[ =]{NETWORK}|{NODE_CONTAINER}")
 PROTECTS = ("--access |AURORA_ACCESS=", "--key-file |AURORA_KEY_FILE=")
 ADVISES = re.compile(rf"--http[ =]{NETWORK}|\bhttp = {NETWORK}|--bind(?:,| and) --http")
 AS_ROOT = re.compile(r"sudo (?:-\S+ |\w+=\S+ )*(?:\S*/)?aurora\b[^\n`|)]* serve\b|`sudo aurora` in")
@@ -48,6 +50,7 @@ def messages_in(source):
         "aurora-node --name a --http 0.0.0.0",
         "podman run -p 4780:4780 aurora --key-file /keys",
         "podman run -p 4780:4780 -e AURORA_KEY_FILE=/keys aurora",
+        "podman run --publish 4780:4780 aurora && aurora run ./server",
         "Add `http = 10.0.0.2` to the file.",
         messages_in('say("restart your own node with --bind "\n    "and --http");'),
         "sudo aurora --data /var/lib/aurora serve -- claude -p",
