@@ -66,7 +66,7 @@ export async function the_console_names_a_dead_node_and_what_follows(visit) {
   await page.getByText('3 nodes are in sync, with 1 peer registered.').waitFor();
   await visit.kill('n0');
   await saysAtNextPoll(visit, page, firstIs('dead'), /n0 has been down since \d\d:\d\d\./);
-  await page.getByText(/1 peer will stay listed for up to 9 min \d+ s\./).waitFor();
+  await page.getByText(/1 peer will stay listed for up to 4 min \d+ s\./).waitFor();
   await page.getByText(/Restart aurora-node on 127\.0\.0\.1, with the same data .*n0/).waitFor();
   assert.doesNotMatch(await page.locator('.verdict').textContent(), /systemctl/);
   /* n2 has hidden the dead node's peer `lamp`, but n1 still lists it. The page must notice that
