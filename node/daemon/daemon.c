@@ -381,6 +381,8 @@ enum daemon_exit daemon_run(const struct node_config *config, int argc, char **a
             driver_ended(daemon->driver) == DRIVER_CONFLICT ? DAEMON_CONFLICT : DAEMON_STOPPED;
         if (outcome == DAEMON_CONFLICT && !daemon->is_leaving)
             daemon->restarts = daemon_yield_identity(daemon);
+        if (outcome == DAEMON_STOPPED)
+            daemon_record_machine(daemon, false);
         if (config->is_test_run && !daemon->has_passed_test)
             outcome = DAEMON_FAILED;
     }

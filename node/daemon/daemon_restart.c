@@ -4,6 +4,7 @@
  * Many threads share the sockets and the identity, and derive other state from them. A graceful
  * restart replaces all of that, and keeps the process ID, so that it needs no service manager. */
 #include <fcntl.h>
+#include <limits.h>
 #include <unistd.h>
 
 #include "base/service_names.h"
@@ -84,34 +85,47 @@ void daemon_follow_interfaces(struct daemon *daemon)
 
 /* --- Clones --- */
 
+/* The content of DATA/machine-id. The host name distinguishes clones that have kept the ID. */
+struct machine_mark {
+    char id[MACHINE_ID_BYTES], host_name[HOST_NAME_MAX + 1];
+};
+
 /* Only the service has a fixed directory, so that a copy of it must be on another machine. */
-static bool machine_id_read(const struct node_config *config, const char *path,
-                            char id[MACHINE_ID_BYTES])
+static bool machine_marks_read(const struct node_config *config, struct machine_mark *own,
+                               struct machine_mark *saved)
 {
-    return strcmp(config->data, SERVICE_DATA) == 0 &&
-           file_read(AT_FDCWD, path, id, MACHINE_ID_BYTES) == MACHINE_ID_BYTES;
+    *own = *saved = (struct machine_mark){0};
+    if (strcmp(config->data, SERVICE_DATA) != 0)
+        return false;
+    (void)file_read(AT_FDCWD, SERVICE_DATA "/machine-id", saved, sizeof *saved);
+    (void)gethostname(own->host_name, HOST_NAME_MAX);
+    return file_read(AT_FDCWD, "/etc/machine-id", own->id, sizeof own->id) == MACHINE_ID_BYTES;
 }
 
 void daemon_record_machine(const struct daemon *daemon, bool is_new_identity)
 {
-    char id[MACHINE_ID_BYTES];
+    struct machine_mark own, saved;
 
-    if ((is_new_identity || !machine_id_read(daemon->config, SERVICE_DATA "/machine-id", id)) &&
-        machine_id_read(daemon->config, "/etc/machine-id", id))
-        (void)file_replace(store_directory(daemon->store), "machine-id", id, sizeof id, 0600);
+    if (!machine_marks_read(daemon->config, &own, &saved))
+        return;
+    /* A node that has run without a conflict may have been renamed, and is still the original. */
+    bool is_renamed = daemon->is_leaving && memcmp(own.id, saved.id, sizeof own.id) == 0 &&
+                      memcmp(&own, &saved, sizeof own) != 0;
+    if (is_new_identity || is_renamed || saved.id[MACHINE_ID_BYTES - 1] == '\0')
+        (void)file_replace(store_directory(daemon->store), "machine-id", &own,
+                           sizeof own.id + strlen(own.host_name), 0600);
 }
 
 bool daemon_yield_identity(const struct daemon *daemon)
 {
     const struct node_config *config = daemon->config;
-    char id[MACHINE_ID_BYTES], original[MACHINE_ID_BYTES];
+    struct machine_mark own, saved;
 
     /* A standalone node that has found its clone nearby must not join the clone's cluster. */
     if (!daemon->has_saved_members && config->seed_count == 0 && !driver_is_joined(daemon->driver))
         return false;
-    if (!machine_id_read(config, "/etc/machine-id", id) ||
-        !machine_id_read(config, SERVICE_DATA "/machine-id", original) ||
-        memcmp(id, original, sizeof id) != 0 || unlink(SERVICE_DATA "/identity") != 0)
+    if (!machine_marks_read(config, &own, &saved) || memcmp(&own, &saved, sizeof own) != 0 ||
+        unlink(SERVICE_DATA "/identity") != 0)
         return false;
     log_say(LOG_LEVEL_WARNING, "identity.renewed",
             "a clone of this machine has taken the node's identity, so the node restarts with a "

@@ -178,7 +178,7 @@ bool service_is_cloned(void)
 {
     auto_free char *own = service_config_text("/etc/machine-id");
     auto_free char *original = service_config_text(SERVICE_DATA "/machine-id");
-    return own != NULL && original != NULL && strncmp(own, original, strlen(original)) != 0;
+    return own != NULL && original != NULL && strncmp(own, original, strcspn(own, "\n")) != 0;
 }
 
 bool service_has_room(void)

@@ -223,6 +223,17 @@ def test_a_clone_that_starts_a_cluster_is_warned_and_not_merged(tmp_path):
         assert "identity.renewed" not in first.log()
 
 
+@only_long
+def test_a_clone_with_the_same_machine_id_stops(tmp_path):
+    with connected_hosts(tmp_path, 2) as (first, second):
+        first.install_like_the_packages()
+        (first.folder / "etc/aurora/node.conf").write_text("bind = 0.0.0.0\nseed = 10.0.0.1\n")
+        first.sh("aurora status --wait")
+        clone(first, second)
+        shutil.copy(first.folder / "etc/machine-id", second.folder / "etc")
+        wait_until(lambda: second.service("ExecMainStatus") == "3", 20, "the clone has stopped")
+
+
 def test_a_clone_accepts_an_invitation_and_never_displaces_its_original(tmp_path):
     with connected_hosts(tmp_path, 3) as (first, second, third):
         first.install_like_the_packages()
