@@ -7,6 +7,7 @@
 #include "gossip/membership/reconnect.h"
 
 #include "gossip/core/core.h"
+#include "gossip/membership/damping.h"
 #include "gossip/membership/detector.h"
 #include "gossip/membership/gateway.h"
 #include "gossip/membership/members.h"
@@ -35,6 +36,7 @@ void reconnect_on_move(struct gossip *g)
     size_t n = members->count, start = prng_below(&g->prng, (uint32_t)n), left = ASKED_ON_MOVE;
     struct member *known[] = {members_find(g, g->detector->last_relay),
                               members_find(g, g->detector->answered)};
+    g->damping->deaths = 0; /* deaths on the previous connection do not show that this one flaps */
     for (size_t i = 0; i < n + 2 && left > 0; i++) {
         struct member *member = i < 2 ? known[i] : members->ring[(start + i) % n];
         if (member == NULL || member == members->self || member->is_dismissed ||

@@ -198,6 +198,9 @@ void refute_on_timer(struct gossip *g)
     if (g->is_leaving)
         return;
     struct suspicion_terms terms = detector_terms(g);
+    /* If one accuser is enough, as in a cluster of two, the accuser may be the one that flaps. */
+    if (terms.quorum == 1)
+        damping->deaths = 0;
     struct damping_step step =
         damping_next(damping, terms.quorum, terms.min_ms, is_trouble_shared(g), g->now.mono_ms);
     if (damping->is_declared_dead != was_dead)

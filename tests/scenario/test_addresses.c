@@ -92,6 +92,31 @@ Test(addresses, a_laptop_finds_its_server_from_another_network)
     }
 }
 
+Test(addresses, a_laptop_that_moves_often_is_not_held_back_as_flapping)
+{
+    for (uint64_t seed = 1; seed <= 6; seed++) {
+        struct cluster *c = scene_of(2 + seed % 3, seed);
+
+        for (uint64_t move = 0; move < 20; move++) {
+            cluster_isolate(c, 1);
+            cluster_run_for(c, 3000 + 1700 * move);
+            cluster_heal(c);
+            cluster_rebind(c, 1);
+            struct addr addr = source_of(c, 1);
+            check_address_told(cluster_world(c), &addr);
+            cluster_run_for(c, 250 * (move % 5)); /* the host takes a moment to notice */
+            announce(c, 1, &addr, 1);
+            cr_assert(scene_settles(c, 10000), "seed %lu", (unsigned long)seed);
+            /* It also returns to the same network, where its address does not change. */
+            cluster_isolate(c, 1);
+            cluster_run_for(c, 15000);
+            cluster_heal(c);
+            announce(c, 1, &addr, 1);
+            cr_assert(scene_settles(c, 10000), "seed %lu", (unsigned long)seed);
+        }
+    }
+}
+
 /* Starts the last node, behind a NAT if `is_hidden`. Returns how long it takes until all nodes see
  * it. */
 static uint64_t join_ms(uint64_t seed, bool is_hidden)
