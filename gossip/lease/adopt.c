@@ -7,12 +7,16 @@
 #include "gossip/records/conflict.h"
 #include "gossip/wire/health_data.h"
 
-void adopt_vouch(const struct gossip *g, const struct peer *peer, struct record *record)
+static bool own_record_read(const struct gossip *g, const struct peer *peer, struct record *own)
 {
     const struct entry *entry = log_entry_of(g, g->registry->own, peer);
+    return entry != NULL && statement_read_record(blob_span(entry->blob), own);
+}
+
+void adopt_vouch(const struct gossip *g, const struct peer *peer, struct record *record)
+{
     struct record own;
-    bool has_own = entry != NULL && statement_read_record(blob_span(entry->blob), &own);
-    health_data_vouch(record, g->tag, has_own ? &own : NULL);
+    health_data_vouch(record, g->tag, own_record_read(g, peer, &own) ? &own : NULL);
 }
 
 enum gossip_result adopt_with(struct gossip *g, struct peer *peer, const struct record *record)
@@ -31,13 +35,16 @@ enum gossip_result adopt_with(struct gossip *g, struct peer *peer, const struct 
 
 bool adopt_peer(struct gossip *g, struct peer *peer, enum gossip_result *why)
 {
-    uint8_t tail[STATEMENT_MAX_BYTES];
-    struct record record;
+    uint8_t tail[STATEMENT_MAX_BYTES], resumed[STATEMENT_MAX_BYTES];
+    struct record record, own;
     if (!statement_read_record(blob_span(peer_winner(g, peer)->blob), &record)) {
         *why = RESULT_UNKNOWN_PEER;
         return false;
     }
     record.seq = conflict_adoption_seq(record.seq);
+    /* Pausing a check that this node has accepted would replace its only proof of that. */
+    if (own_record_read(g, peer, &own) && health_data_can_resume(&record, &own))
+        health_data_adopt(&record, g->tag, &own, resumed);
     *why = adopt_with(g, peer, &record);
     /* A report may have used up the record's slack. Losing it is better than losing the peer. */
     if (*why == RESULT_TOO_LARGE) {

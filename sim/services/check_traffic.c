@@ -73,7 +73,9 @@ static void removal_verify(struct service *service, size_t node, const struct go
     const struct node *it = &service->services->world->nodes[node];
     struct gossip_member_info home;
 
-    service->was_retired |= service_has_ended(service) && event->peer.reason == PEER_DOWN_EXPIRED;
+    service->was_retired |=
+        service_has_ended(service) &&
+        (event->peer.reason == PEER_DOWN_EXPIRED || node == service->options.node);
     if (service_has_ended(service) || service->may_be_lost)
         return;
     if (event->peer.reason == PEER_DOWN_ORPHAN_GRACE && it->seen.is_cut_off &&

@@ -52,13 +52,6 @@ void listing_set(struct service *service, size_t node, struct blob *blob)
                   health.check);
 }
 
-void listing_clear(struct service *service, size_t node)
-{
-    service_probe_cancel(service, node);
-    blob_release(service->listings[node].record);
-    service->listings[node] = (struct listing){0};
-}
-
 static struct known_home *known_home_of(struct services *services, size_t node, uint64_t tag,
                                         uint64_t epoch)
 {

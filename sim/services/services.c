@@ -8,6 +8,13 @@
 
 enum { NODE_CHECK_PLACES = 64, SERVICE_TTL_S = 15, FIRST_PORT = 10000 };
 
+static void listing_clear(struct service *service, size_t node)
+{
+    service_probe_cancel(service, node);
+    blob_release(service->listings[node].record);
+    service->listings[node] = (struct listing){0};
+}
+
 /* Forgets what a node knew before it stopped. */
 static void life_follow(struct services *services, size_t node)
 {

@@ -64,7 +64,7 @@ struct service {
     uint64_t sibling_us;     /* when its process last registered another ID */
     bool is_fooled;          /* another process has responded to its check */
     bool has_responded;
-    bool was_retired; /* a node has marked it as replaced, or let it expire after its end */
+    bool was_retired; /* a node has marked it as replaced, or removed it after its end */
     bool is_unsaved;  /* its node has lost data since it started */
 
     /* --- The exceptions that apply to it (traffic_limits.c) --- */
@@ -137,7 +137,6 @@ bool contact_can_check(const struct service *, size_t node);
 struct service *listing_service(struct services *, const struct blob *record);
 /* `record` is NULL if the node no longer lists the service. */
 void listing_set(struct service *, size_t node, struct blob *record);
-void listing_clear(struct service *, size_t node);
 void listing_on_home(struct services *, size_t node, const struct gossip_event *);
 /* Returns the running node that has signed the listed record in its current epoch, or SIZE_MAX. */
 size_t listing_home(const struct service *, size_t node);

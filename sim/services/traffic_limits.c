@@ -85,7 +85,12 @@ bool traffic_limits_must_help(const struct service *service, size_t witness, siz
 uint64_t traffic_limits_gap_us(const struct service *service, size_t node)
 {
     const struct listing *listing = &service->listings[node];
+    size_t home = listing_home(service, node);
 
+    /* The last result of a node that is gone counts until that is detected (1). */
+    if (listing->record != NULL && listing->attended_grade > CHOICE_ORPHANED &&
+        (home == SIZE_MAX || !contact_is_steady(service->services, node, home)))
+        return traffic_limits_stale_us(service, node);
     return BOUND_GAP_US + (listing->result == SEEN_SILENT ? 2 * check_period_us(service) : 0);
 }
 
@@ -209,14 +214,14 @@ void traffic_limits_on_publication(struct service *service, size_t node,
                                    const struct health *health)
 {
     const struct world *world = service->services->world;
-    const struct listing *listing = &service->listings[node];
 
     /* Only the saved lease permits a node to check its own machine again (3). */
     service->may_be_lost |= service->is_unsaved && health_is_paused(health);
-    /* A starting node may restore a record that the others have retired (4). */
+    /* A node that was away may bring back a record that the others have retired (4). */
     if (health->sight == SEEN_REPLACED)
         service->was_retired = true;
-    else if (service->was_retired && service_has_ended(service) && listing->checked_us == 0)
+    else if (service->was_retired && service_has_ended(service) &&
+             listing_home(service, node) != node)
         service->is_masked = true;
     if (service->registered_us == 0 || listing_home(service, node) == node)
         return;
@@ -244,7 +249,8 @@ void traffic_limits_step(struct service *service)
     if (!is_attended && service->registered_us != 0)
         service->interrupted_us = world->now_us;
     if (is_registering &&
-        (!world_is_present(world, origin) || network_is_bad_at(&world->network, origin)))
+        (!world_is_present(world, origin) || world->nodes[origin].lives != service->life ||
+         network_is_bad_at(&world->network, origin)))
         service->may_be_overlooked = true;
     if (service->is_displaced && contact_is_steady(services, origin, origin))
         service->is_displaced = false;

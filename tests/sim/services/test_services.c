@@ -191,6 +191,23 @@ Test(traffic, service_follows_the_address_of_its_host)
     expect_after(SETTLE_MS, web, CHOICE_GOOD);
 }
 
+Test(traffic, service_that_a_heartbeat_has_brought_home_still_follows_its_address)
+{
+    boot(2);
+    struct service *web = settled_service(START(.node = 1, .ttl_s = 300));
+    cluster_pause(c, 1);
+    cluster_run_for(c, SETTLE_MS);
+    service_set_state(web, SERVICE_STOPPED); /* so that no trial takes the check back */
+    cluster_resume(c, 1);
+    cluster_run_for(c, SETTLE_MS);
+    cluster_crash(c, 0);
+    cluster_run_for(c, SETTLE_MS);
+    cr_assert_eq(cluster_heartbeat(c, 1, service_id(web)), RESULT_OK);
+    service_set_state(web, SERVICE_WORKING);
+    services_readdress(all, 1);
+    expect_after(SETTLE_MS, web, CHOICE_GOOD);
+}
+
 Test(traffic, service_is_listed_where_it_listens)
 {
     boot(2);
