@@ -125,10 +125,15 @@ static void witnesses_update(struct service *service)
 
 static bool has_witness(const struct service *service, size_t node)
 {
-    for (size_t i = 0; i < service->services->nodes; i++)
-        if (service->listings[i].is_witness && contact_is_steady(service->services, node, i) &&
-            traffic_limits_must_help(service, i, node))
+    for (size_t i = 0; i < service->services->nodes; i++) {
+        /* Its own node comes first, because that one is the cheapest to confirm. */
+        size_t witness = (service->options.node + i) % service->services->nodes;
+
+        if (service->listings[witness].is_witness &&
+            contact_is_steady(service->services, node, witness) &&
+            traffic_limits_must_help(service, witness, node))
             return true;
+    }
     return false;
 }
 

@@ -78,7 +78,8 @@ bool traffic_limits_must_help(const struct service *service, size_t witness, siz
                                                                         : BOUND_TAKEOVER_NODES;
 
     for (size_t i = 0; witness != service->options.node && i < service->services->nodes; i++)
-        unable_count += !service->listings[i].is_witness;
+        unable_count +=
+            !service->listings[i].is_witness || !contact_is_steady(service->services, node, i);
     return unable_count < tries_max && !is_home_partly_reachable(service, witness, node);
 }
 

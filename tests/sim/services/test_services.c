@@ -287,7 +287,8 @@ Test(traffic, successor_keeps_no_peer_alive)
 Test(traffic, restart_during_a_takeover_leaves_no_second_record)
 {
     boot(3);
-    struct service *old = settled_service(START(.node = 1, .port = 80, .is_supervised = true));
+    struct service *old =
+        settled_service(START(.ttl_s = 60, .node = 1, .port = 80, .is_supervised = true));
     cluster_crash(c, 1);
     cluster_run_for(c, SETTLE_MS);
     service_end(old);
