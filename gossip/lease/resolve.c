@@ -92,10 +92,10 @@ static void lease_resolve(struct gossip *g, struct lease *lease, bool may_end)
         return;
     }
     if (verdict == CONFLICT_STANDBY)
-        take_newer_reports(g, lease);
+        take_newer_reports(g, lease); /* invalidates `own` */
     if (verdict == CONFLICT_STANDBY && losing.may_reclaim) {
         lease_report_standby(g, lease);
-        registry_notice_peer(g, own, false);
+        registry_notice_peer(g, log_entry_of(g, g->registry->own, lease->peer), false);
     }
     if (verdict == CONFLICT_END)
         announce_end(g, lease);

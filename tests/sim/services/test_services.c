@@ -70,6 +70,29 @@ Test(traffic, default_service_survives_its_node)
     }
 }
 
+Test(traffic, thawed_node_takes_back_peers_whose_reports_have_changed)
+{
+    enum { PEERS = 8 };
+    struct service *peers[PEERS];
+
+    boot(3);
+    for (size_t i = 0; i < PEERS; i++)
+        peers[i] = START(.node = 1, .ttl_s = 300);
+    cluster_run_for(c, SETTLE_MS);
+    cluster_pause(c, 1);
+    cluster_run_for(c, SETTLE_MS);
+    for (size_t i = 0; i < PEERS; i++)
+        cluster_ask_home(c, 0,
+                         &(struct command){.kind = COMMAND_REPORT,
+                                           .peer_id = span_of_text(service_id(peers[i])),
+                                           .change.weight = 5});
+    cluster_run_for(c, 1000);
+    cluster_resume(c, 1);
+    expect_after(SETTLE_MS, peers[0], CHOICE_GOOD);
+    for (size_t i = 0; i < PEERS; i++)
+        cr_assert_eq(cluster_peer_home(c, 0, service_id(peers[i])), 1);
+}
+
 Test(traffic, isolated_node_keeps_its_list)
 {
     boot(3);
