@@ -124,8 +124,11 @@ export class Finder extends Emitter {
       });
       this.#cached.set(key, pool = { watch, first });
       /* After an outage, services need a while to register again. */
-      watch.on('state', ({ state }) => {
-        if (state !== 'live') return;
+      let failures = 0, last;
+      watch.on('state', ({ endpoint }) => {
+        const wasOutage = endpoint && (endpoint === last || failures > 1);
+        [failures, last] = endpoint ? [0, endpoint] : [failures + 1, last];
+        if (!wasOutage) return;
         const old = chooserOf([...watch.peers.values()], watch.isServing);
         const ends = Date.now() + RETRY_MAX_MS;
         watch.once('snapshot', ({ peers }) => {

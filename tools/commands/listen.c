@@ -75,12 +75,18 @@ static bool would_replace(const json_t *peer, const char *registration)
     const json_t *archetypes = json_object_get(peer, "archetypes");
     json_int_t port = json_integer_value(json_object_get(peer, "port"));
     bool has_archetypes = json_array_size(archetypes) > 0 && !json_equal(archetypes, reader);
-    if (port == 0 && !has_archetypes)
+    const json_t *metadata = json_object_get(peer, "metadata");
+    bool has_metadata = json_array_size(archetypes) == 0 && json_object_size(metadata) > 0 &&
+                        json_object_get(metadata, "client") == NULL; /* Python's default */
+    if (port == 0 && !has_archetypes && !has_metadata)
         return false;
+    for (size_t i = 0; has_archetypes && i < json_array_size(archetypes); i++)
+        if (!json_equal(json_array_get(archetypes, i),
+                        json_array_get(json_object_get(own, "archetypes"), i)))
+            return true;
     return !json_equal(json_object_get(peer, "ttl_seconds"), json_object_get(own, "ttl_seconds")) ||
            json_object_get(peer, "check") != NULL ||
-           port != json_integer_value(json_object_get(own, "port")) ||
-           (has_archetypes && !json_equal(archetypes, json_object_get(own, "archetypes")));
+           port != json_integer_value(json_object_get(own, "port"));
 }
 
 static bool names_service(const struct request *request, const char *registration)

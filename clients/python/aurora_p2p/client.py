@@ -312,7 +312,8 @@ class AuroraP2PClient(Asker, Messenger, Linker):
     @blocking
     async def heartbeat(self) -> bool:
         """Renews the registration, or registers the peer again if its lease has expired. Returns
-        True, or raises AuroraError."""
+        True, or raises AuroraError. From then on, `with` leaves the heartbeats to the program."""
+        self._life._is_in_block = False
         await self._life.renew()
         return True
 

@@ -104,7 +104,9 @@ class Finder(Hearer):
             if not cached:
                 return _chooser(*await self._discover([*key, SERVING, LIMIT_MAX]))()
             if key not in self._cached or self._cached[key].watch.is_over:
-                self._cached[key] = Pool(self._watch_of([*key, SERVING]), self._cached.get(key))
+                watch = self._watch_of([*key, SERVING])
+                watch._shared = self._life.keeper.spare()
+                self._cached[key] = Pool(watch, self._cached.get(key))
             first = self._cached[key].first(or_none=True)
             return await within(self._nodes.timeout, first, lambda: "choose: no node has responded")
 
@@ -224,19 +226,28 @@ class Pool(Changing):
     def __init__(self, watch: Watch, inherited: Pool | None = None) -> None:
         super().__init__()
         self.watch, watch.client = watch, None  # lets the client be garbage-collected
-        self.choose: Chooser | None = inherited.choose if inherited else None
+        self.choose: Chooser | None = None
         self._error: AuroraError = AuroraStopped("stopped")
-        self._task = asyncio.ensure_future(self._follow())
+        self._task = asyncio.ensure_future(self._follow(inherited.choose if inherited else None))
 
-    async def _follow(self) -> None:
+    async def _follow(self, inherited: Chooser | None) -> None:
+        try:
+            if inherited:
+                await self.watch.open()
+        except AuroraError as error:
+            self.choose = inherited if error.may_succeed_elsewhere else None
+            self.changed()
         while not self.watch.is_over:
+            url, failures = self.watch.url, self.watch._failures
             try:
                 await self.watch.fill()
             except AuroraError as error:
                 self._error = error
             events = list(iter(self.watch.take, None))
             peers, old = self.watch.peers(), self.choose
-            if old and old() and not peers and events and events[-1].kind == "synced":
+            was_outage = self.watch.url == url or self.watch._failures > failures
+            is_empty_snapshot = not peers and events and events[-1].kind == "synced"
+            if was_outage and is_empty_snapshot and old and old():
                 # After an outage, services need this long to register again.
                 self.choose = _until(time.monotonic() + RETRY_CAP_S, old)
             elif events and self.watch.is_synced:

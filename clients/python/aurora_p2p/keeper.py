@@ -11,7 +11,7 @@ import asyncio
 import contextlib
 import random
 import time
-from typing import Callable, TYPE_CHECKING
+from typing import Awaitable, Callable, TYPE_CHECKING
 
 from .connection import Connection, Unheard
 from .errors import AuroraError, AuroraRefused, AuroraStopped, AuroraUnavailable, log
@@ -111,6 +111,21 @@ class Keeper(Changing):
         if self.connection is None:
             raise AuroraUnavailable(self.why_not())
         return self.connection
+
+    def spare(self) -> Callable[[], Awaitable[Connection | None]]:
+        """Returns a function that replaces a watch's own connection, which has no peer. Unlike an
+        event stream, a WebSocket notices a frozen node within seconds."""
+        opened: list[Connection] = []
+
+        async def reopen() -> Connection | None:
+            while opened:
+                opened.pop().close()
+            with contextlib.suppress(AuroraError):
+                opened.append(await self._nodes.first(lambda url: Connection.open(
+                    self._nodes, url, self._life.hear, self._life.has_room)))
+            return opened[0] if opened else None
+
+        return reopen
 
     def why_not(self) -> str:
         """Returns the reason why a call got no answer."""

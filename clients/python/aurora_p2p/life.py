@@ -319,6 +319,9 @@ class Life:
                 self._become("ended", "removed by another program with the same ID")
                 self.keeper.close()
                 return
+            if self._is_in_block and not self.is_kept and await self._was_ended():
+                self._expires = 0  # deleted on purpose, so `with` does not restore it
+                return
             why = "the lease was lost; registering again"
             if self.state != "starting":
                 self._become("starting" if self.state == "ended" else "lost", why)
@@ -332,7 +335,7 @@ class Life:
         self._is_in_block, last_s = True, now_s()
         while self._is_in_block:
             every_s = min(self._registration.every_s, (self._expires - time.time()) / 2)
-            if self.is_made and not self.is_kept and now_s() > last_s + every_s:
+            if self.is_made and self._expires and not self.is_kept and now_s() > last_s + every_s:
                 last_s = now_s()
                 try:
                     await self.renew()

@@ -168,6 +168,7 @@ class Watch:
     is_synced: bool = False  # the first snapshot is complete
     connects: int = 0
     resumes: int = 0
+    _failures: int = 0  # attempts that have reached no node
 
     # --- Public methods ---
 
@@ -272,6 +273,7 @@ class Watch:
                     # Log only the first of several consecutive failures as a warning.
                     level = logging.WARNING if is_connecting and not self._is_lost else logging.INFO
                     self._is_lost = self._is_lost or is_connecting
+                    self._failures += is_connecting
                     log.log(level, "watch: %s; retrying", error)
                     await asyncio.sleep(self._backoff.next_delay())
         except asyncio.CancelledError:

@@ -15,8 +15,8 @@ def test_listen_refuses_the_id_of_a_service(node):
 
 
 def test_killed_listen_can_restart_with_its_description(node):
-    for _ in range(2):
-        with Running([node], "listen", "kai", "--archetype", "chat", "--port", "1") as kai:
+    for more in ([], ["--archetype", "new"]):
+        with Running([node], "listen", "kai", "--archetype", "chat", "--port", "1", *more) as kai:
             kai.wait_line("kai listens", of="err")
             kai.process.kill()
 

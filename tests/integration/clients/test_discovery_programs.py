@@ -100,11 +100,12 @@ async def test_python_keeps_a_peer_inside_with_and_after_a_factory(node):
     reference = create_app()
     gc.collect()
     options = {"port": 0, "heartbeat_interval": 0.1}
-    with reference(), AuroraP2PClient(node.url(""), "sync", **options):
-        async with AsyncAuroraP2PClient(node.url(""), "async", **options):
+    with reference(), AuroraP2PClient(node.url(""), "sync", **options) as one:
+        async with AsyncAuroraP2PClient(node.url(""), "async", **options) as other:
             for name in ("sync", "async"):
                 assert node.session.delete(node.url(f"/v1/peers/{name}"), timeout=5).ok
-            wait_until(lambda: len(node.peers()) == 3, 10, "heartbeats restore them")
+            wait_until(lambda: one.state == other.state == "lost", 10, "heartbeats notice it")
+            assert set(node.peers()) == {"factory"}
             assert node.metric("aurora_http_connects") == 1, "`with` attracts no direct messages"
     gc.collect()
     assert reference() is None and not node.peers()
