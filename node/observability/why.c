@@ -299,6 +299,8 @@ void why_record(struct api *api, enum trouble trouble, const struct gossip_event
     struct why *why = api->why;
     const struct view *view = &api->view;
 
+    departures_exchange(why->departures, &api->view,
+                        api->http.thread == HTTP_FIRST_THREAD ? api->options.bridge : NULL, event);
     switch (event->kind) {
     case GOSSIP_EVENT_PEER_UP:
         why_peer(why, event, (struct words){"peer.up", "became visible"});

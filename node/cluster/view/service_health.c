@@ -60,7 +60,8 @@ static void outage_begin(struct view *view, struct peer_loss loss, struct span n
     table_add(&view->services.outages_by_name, view_hash(view, name), outage);
 }
 
-void service_health_on_removal(struct view *view, struct peer_loss loss, int64_t removed_ms)
+void service_health_on_removal(struct view *view, struct peer_loss loss, int64_t removed_ms,
+                               bool is_replay)
 {
     struct record record;
 
@@ -69,10 +70,10 @@ void service_health_on_removal(struct view *view, struct peer_loss loss, int64_t
     for (size_t i = 0; i < record.peer.archetype_count; i++) {
         struct span name = record.peer.archetypes[i];
         const struct view_archetype *rest = view_archetype_find(view, name);
-        /* A removal from before a restart may be older than the peers that are in maintenance. */
-        bool is_last = rest == NULL || (view->status.synced &&
-                                        rest->counts[PEERS_MAINTENANCE] == rest->peers.count);
+        bool is_last = rest == NULL || rest->counts[PEERS_MAINTENANCE] == rest->peers.count;
 
+        if (is_replay && rest != NULL) /* its peers may be newer than the removal */
+            continue;
         outage_end(view, name, view_hash(view, name));
         if (is_lost && is_last && !is_unlisted(&name, 1))
             outage_begin(view, loss, name, removed_ms);

@@ -66,7 +66,7 @@ enum peer_class service_health_orphan_class(const struct view *, const struct vi
 void service_health_count(struct view *, struct view_archetype *, enum peer_class, int change);
 /* Decides for each archetype of a removed peer, if it has no other peers, whether that is an
  * outage. Calls must be in the order of `removed_ms`, and may be repeated. */
-void service_health_on_removal(struct view *, struct peer_loss, int64_t removed_ms);
+void service_health_on_removal(struct view *, struct peer_loss, int64_t removed_ms, bool is_replay);
 /* Forgets the outages that are older than OUTAGE_KEEP_MS. */
 void service_health_on_time(struct view *, int64_t now_ms);
 

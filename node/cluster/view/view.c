@@ -419,7 +419,7 @@ void view_apply_peer(struct view *view, const struct gossip_event *event,
     if (event->kind != GOSSIP_EVENT_PEER_DOWN)
         peer_add(view, hash, event, record, false, event->peer.digest);
     else
-        service_health_on_removal(view, peer_loss_of(event), (int64_t)event->mono_ms);
+        service_health_on_removal(view, peer_loss_of(event), (int64_t)event->mono_ms, false);
     digest_follow(view, event->peer.view_digest);
 }
 

@@ -4,12 +4,14 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/base64.h"
 #include "base/digits.h"
 #include "base/json_scan.h"
 #include "base/mem.h"
+#include "node/cluster/control_message.h"
 #include "node/cluster/view/model_archetypes.h"
 #include "node/registry/api/limits.h"
 #include "node/storage/journal.h"
@@ -21,6 +23,12 @@
 #define LINE_MAX_BYTES                                                          \
     (64 + BASE64_SIZE(NODE_NAME_MAX_BYTES) + BASE64_SIZE(STATEMENT_MAX_BYTES) + \
      BASE64_SIZE(HEALTH_REASON_MAX_BYTES))
+
+/* A node informs only this many members, those that follow it by tag, so that a healed partition
+ * does not cause a message between each pair. */
+#define NEIGHBOURS_MAX 8
+#define SHARE_DELAY_MS 2000 /* lets the member catch up with the peers first */
+#define SHARED_MAX     256  /* of outages, and again of deregistrations */
 
 struct departure_list {
     TAILQ_HEAD(departure_queue, departure) all; /* oldest first */
@@ -34,6 +42,9 @@ struct departures {
     struct departure_list lists[2]; /* indexed by is_rare */
     struct journal *journal;        /* NULL if departures are not saved */
     size_t line_count;              /* records in the journal */
+    struct {
+        uint64_t tag, due_ms;
+    } returned[NEIGHBOURS_MAX]; /* members to inform; the tag is 0 in unused entries */
 };
 
 static struct departures *new_with_key(const uint8_t hash_key[HASH_SHORT_KEY_BYTES])
@@ -113,24 +124,45 @@ bool departures_have_archetype(const struct departures *departures, const struct
     return false;
 }
 
+static int departure_compare(const void *one, const void *other)
+{
+    const struct departure *a = *(const struct departure *const *)one,
+                           *b = *(const struct departure *const *)other;
+
+    return (a->wall_ms > b->wall_ms) - (a->wall_ms < b->wall_ms);
+}
+
+/* Returns the departures that can still be outages, oldest first. The caller frees the array. */
+static const struct departure **departures_recent(const struct departures *departures,
+                                                  uint64_t now_wall_ms, size_t *count)
+{
+    size_t most = departures->lists[false].count + departures->lists[true].count;
+    const struct departure **recent = mem_alloc((most + 1) * sizeof(struct departure *)), *each;
+
+    *count = 0;
+    for (size_t i = 2; i-- > 0;)
+        TAILQ_FOREACH(each, &departures->lists[i].all, in_list)
+            if (each->wall_ms + OUTAGE_KEEP_MS > now_wall_ms)
+                recent[(*count)++] = each;
+    qsort(recent, *count, sizeof(struct departure *), departure_compare);
+    return recent;
+}
+
 void departures_restore_outages(const struct departures *departures, struct view *view,
                                 int64_t now_ms)
 {
-    const struct departure *next[2] = {TAILQ_FIRST(&departures->lists[false].all),
-                                       TAILQ_FIRST(&departures->lists[true].all)};
+    size_t count;
+    const struct departure **recent =
+        departures_recent(departures, view_wall_ms(view, now_ms), &count);
 
-    while (next[false] != NULL || next[true] != NULL) {
-        bool is_rare_older = next[false] == NULL ||
-                             (next[true] != NULL && next[true]->wall_ms <= next[false]->wall_ms);
-        const struct departure *departure = next[is_rare_older];
-        int64_t removed_ms = (int64_t)departure->wall_ms - view->wall_ahead_ms;
+    for (size_t i = 0; i < count; i++) {
+        int64_t removed_ms = (int64_t)recent[i]->wall_ms - view->wall_ahead_ms;
 
         /* The wall clock may have been set back since the departure was saved. */
-        if (removed_ms + OUTAGE_KEEP_MS > now_ms)
-            service_health_on_removal(view, departure->loss,
-                                      removed_ms < now_ms ? removed_ms : now_ms);
-        next[is_rare_older] = TAILQ_NEXT(departure, in_list);
+        service_health_on_removal(view, recent[i]->loss, removed_ms < now_ms ? removed_ms : now_ms,
+                                  true);
     }
+    mem_free(recent);
 }
 
 static void departure_forget(struct departures *departures, struct departure *departure)
@@ -271,11 +303,9 @@ static bool take_base64(struct span *rest, uint8_t *room, size_t capacity, struc
                          &bytes->len);
 }
 
-/* Returns false if the payload makes no sense, or has a reason from a later release. */
-static bool departure_read(void *context, const struct journal_record *saved)
+/* Returns NULL if the payload makes no sense, or has a reason from a later release. */
+static struct departure *departure_parse(struct departures *departures, struct span line)
 {
-    struct departures *departures = context;
-    struct span line = saved->payload;
     uint8_t home_room[NODE_NAME_MAX_BYTES], record_room[STATEMENT_MAX_BYTES];
     uint64_t rare, wall_ms, reason;
     struct span home, bytes;
@@ -287,7 +317,7 @@ static bool departure_read(void *context, const struct journal_record *saved)
         reason < PEER_DOWN_EXPIRED || !take_base64(&line, home_room, sizeof home_room, &home) ||
         !take_base64(&line, record_room, sizeof record_room, &bytes) ||
         !statement_read_record(bytes, &record))
-        return false;
+        return NULL;
     struct departure *departure =
         departure_new(departures, &record, (enum peer_down_reason)reason, home);
 
@@ -297,10 +327,154 @@ static bool departure_read(void *context, const struct journal_record *saved)
         departure->loss.failure = blob_new(bytes);
     departure->wall_ms = wall_ms;
     departure->is_rare = rare == 1;
+    return departure;
+}
+
+static bool departure_read(void *departures, const struct journal_record *saved)
+{
+    struct departure *departure = departure_parse(departures, saved->payload);
+
+    if (departure == NULL)
+        return false;
     departure->is_restored = true;
     departure_supersede(departures, departure);
     departure_insert(departures, departure);
     return true;
+}
+
+/* --- NOTE_DEPARTURES: a line with the sender's wall time, and one for each payload --- */
+
+static void note_add(struct buffer *note, const struct departure *departure)
+{
+    char line[LINE_MAX_BYTES];
+
+    buffer_add_text(note, "\n");
+    buffer_add_span(note, line_of(departure, line));
+}
+
+/* Sends the losses that are outages here, and the planned stops of services, which may end some. */
+static void departures_send(const struct departures *departures, const struct view *view,
+                            struct bridge_end *bridge, uint64_t node, uint64_t wall_ms)
+{
+    size_t count, losses = 0, stops = 0;
+    const struct departure **recent = departures_recent(departures, wall_ms, &count);
+    const struct outage *outage;
+    struct record record;
+    struct buffer note;
+    char head[32];
+
+    snprintf(head, sizeof head, "%c%" PRIu64, NOTE_DEPARTURES, wall_ms);
+    buffer_init(&note, SIZE_MAX);
+    buffer_add_text(&note, head);
+    TAILQ_FOREACH_REVERSE(outage, &view->services.outages, outage_queue, by_age) {
+        const struct departure *lost =
+            departure_of(departures, statement_peer_id_of(blob_span(outage->loss.record)));
+
+        if (lost != NULL && losses++ < SHARED_MAX)
+            note_add(&note, lost);
+    }
+    while (count-- > 0 && stops < SHARED_MAX) {
+        const struct peer_loss *loss = &recent[count]->loss;
+
+        statement_record_of(loss->record, &record);
+        if (loss->reason == PEER_DOWN_DEREGISTERED && loss->failure == NULL &&
+            (record.peer.is_supervised || health_is_node_managed(&record))) {
+            note_add(&note, recent[count]);
+            stops++;
+        }
+    }
+    if (losses + stops > 0)
+        (void)control_message_send(bridge, node, 0, buffer_span(&note));
+    buffer_free(&note);
+    mem_free(recent);
+}
+
+/* For one registration, its client's word is final, and any cause is better than none. */
+static bool departure_is_news(const struct departure *told, const struct departure *known)
+{
+    uint64_t registered_ms = statement_order_of(blob_span(told->loss.record)).registered_at_ms;
+    struct record record;
+
+    statement_record_of(known->loss.record, &record);
+    if (registered_ms != record.registered_at_ms)
+        return registered_ms > record.registered_at_ms;
+    return known->loss.reason != PEER_DOWN_DEREGISTERED &&
+           (told->loss.reason == PEER_DOWN_DEREGISTERED || told->wall_ms > known->wall_ms ||
+            !loss_is_unplanned(&record, known->loss.reason, NULL));
+}
+
+static void departures_receive(struct departures *departures, struct view *view, struct span text,
+                               int64_t now_ms)
+{
+    uint64_t sent_ms, wall_ms = view_wall_ms(view, now_ms);
+
+    if (!digits_read(take_until(&text, '\n'), UINT64_MAX / 1000, &sent_ms))
+        return;
+    for (int i = 0; i < 2 * SHARED_MAX && text.len > 0; i++) {
+        struct departure *told = departure_parse(departures, take_until(&text, '\n'));
+
+        if (told == NULL)
+            continue;
+        const struct departure *known = departure_of(departures, id_of(told));
+        uint64_t age_ms = sent_ms > told->wall_ms ? sent_ms - told->wall_ms : 0;
+        told->wall_ms = wall_ms > age_ms ? wall_ms - age_ms : 0;
+        if (view_peer_find(view, id_of(told)) != NULL ||
+            (known != NULL && !departure_is_news(told, known))) {
+            peer_loss_release(told->loss);
+            mem_free(told);
+            continue;
+        }
+        departure_supersede(departures, told);
+        told->is_rare = is_rare(departures, told);
+        departure_insert(departures, told);
+    }
+    if (view->status.synced)
+        departures_restore_outages(departures, view, now_ms);
+}
+
+static void departures_on_member(struct departures *departures, const struct view *view,
+                                 const struct gossip_event *event)
+{
+    const struct view_member *known = view_member_find(view, event->member.tag);
+    size_t closer = 0, slot = 0;
+
+    if (event->member.is_self || event->member.state != MEMBER_ALIVE ||
+        (known != NULL && known->state < MEMBER_UNREACHABLE && known->epoch == event->member.epoch))
+        return;
+    for (size_t i = 0; i < view->member_count; i++)
+        closer += view->members[i]->state == MEMBER_ALIVE &&
+                  view->members[i]->tag - view->own_tag < event->member.tag - view->own_tag;
+    while (slot < NEIGHBOURS_MAX && departures->returned[slot].tag != 0)
+        slot++;
+    if (closer > NEIGHBOURS_MAX || slot == NEIGHBOURS_MAX)
+        return;
+    departures->returned[slot].tag = event->member.tag;
+    departures->returned[slot].due_ms = event->mono_ms + SHARE_DELAY_MS;
+}
+
+void departures_exchange(struct departures *departures, struct view *view,
+                         struct bridge_end *bridge, const struct gossip_event *event)
+{
+    int64_t now_ms = (int64_t)event->mono_ms;
+
+    if (event->kind == GOSSIP_EVENT_NOTE && event->note.letter != NULL) {
+        struct span text = letter_text(event->note.letter);
+
+        if (text.len > 0 && text.data[0] == NOTE_DEPARTURES)
+            departures_receive(departures, view, span_of(text.data + 1, text.len - 1), now_ms);
+    } else if (event->kind == GOSSIP_EVENT_MEMBER && bridge != NULL) {
+        departures_on_member(departures, view, event);
+    } else if (event->kind == GOSSIP_EVENT_STATUS && view->status.synced) {
+        for (size_t i = 0; i < NEIGHBOURS_MAX; i++) {
+            uint64_t tag = departures->returned[i].tag;
+
+            if (tag == 0 || event->mono_ms < departures->returned[i].due_ms)
+                continue;
+            departures->returned[i].tag = 0;
+            if (view_member_reads(view_member_find(view, tag), REPORTS_VERSION))
+                departures_send(departures, view, bridge, tag, view_wall_ms(view, now_ms));
+        }
+    }
 }
 
 /* --- The journal --- */

@@ -5,7 +5,10 @@
  * departures of each kind in each hour count as rare, and have their own list, so that a busy hour
  * cannot push them out. Their kind is the reason together with the peer's first archetype.
  *
- * Every HTTP thread has its own copy. The first thread saves it in the journal `departures`. */
+ * Every HTTP thread has its own copy. The first thread saves it in the journal `departures`.
+ *
+ * A member that starts or returns has missed departures, so its neighbours send it those that
+ * decide about outages. */
 #pragma once
 
 #include <stdbool.h>
@@ -15,6 +18,7 @@
 #include "gossip/gossip.h"
 #include "node/cluster/view/view.h"
 
+struct bridge_end;
 struct departures;
 struct loop;
 
@@ -43,6 +47,10 @@ void departures_on_time(struct departures *);
 /* Replays the recent departures, so that the view has the outages from before a restart. Call this
  * after the first sync, because until then any service may seem to have no peers. */
 void departures_restore_outages(const struct departures *, struct view *, int64_t now_ms);
+/* Sends and receives NOTE_DEPARTURES. Call this before view_apply. Only one thread may send, so the
+ * others pass no bridge. */
+void departures_exchange(struct departures *, struct view *, struct bridge_end *,
+                         const struct gossip_event *);
 /* Returns the peer's latest departure, or NULL. The peer may have come back since. */
 const struct departure *departures_find(const struct departures *, struct span peer_id);
 /* Returns true if a peer left with this archetype, other than as a model, and is not back with

@@ -122,3 +122,27 @@ def test_dead_node_fails_its_checked_services_but_not_maintenance(cluster):
     home.kill()
     wait_until(lambda: services(other)["db"]["status"] == "down", 30, "the service is down")
     aurora("--node", other.http, "maintenance", "web-1", "on", "--wait", "--drain-delay=0")
+
+
+@pytest.mark.extended("waits for real timers")
+def test_node_that_was_down_learns_which_outages_began_and_ended(cluster):
+    cluster.options = ["--http-threads", "2"]
+    home, other = cluster.start(2)
+
+    def end(name, how):
+        home.register(name, [name], int(home.http.rpartition(":")[2]), "127.0.0.1", check={})
+        assert home.session.delete(home.url(f"/v1/peers/{name}"), json={"exit": how}).ok
+
+    def lists(node, name):
+        # Each new connection may reach another thread.
+        return all(aurora("--node", node.http, "services").split()[11::9] == [name]
+                   for _ in range(4))  # fmt: skip
+
+    end("repaired", "crashed")
+    wait_until(lambda: lists(other, "repaired"), 15, "the first outage")
+    other.stop()
+    end("repaired", "stopped")
+    end("lost", "crashed")
+    other.start()
+    for node in other, cluster.add("new"):
+        wait_until(lambda one=node: lists(one, "lost"), 15, "only the second outage")
