@@ -432,24 +432,30 @@ static void departures_receive(struct departures *departures, struct view *view,
         departures_restore_outages(departures, view, now_ms);
 }
 
-static void departures_on_member(struct departures *departures, const struct view *view,
-                                 const struct gossip_event *event)
+static void departures_schedule(struct departures *departures, const struct view *view,
+                                uint64_t tag, uint64_t now_ms)
 {
-    const struct view_member *known = view_member_find(view, event->member.tag);
     size_t closer = 0, slot = 0;
 
-    if (event->member.is_self || event->member.state != MEMBER_ALIVE ||
-        (known != NULL && known->state < MEMBER_UNREACHABLE && known->epoch == event->member.epoch))
-        return;
-    for (size_t i = 0; i < view->member_count; i++)
+    for (size_t i = 0; i < view->member_count && closer <= NEIGHBOURS_MAX; i++)
         closer += view->members[i]->state == MEMBER_ALIVE &&
-                  view->members[i]->tag - view->own_tag < event->member.tag - view->own_tag;
-    while (slot < NEIGHBOURS_MAX && departures->returned[slot].tag != 0)
+                  view->members[i]->tag - view->own_tag < tag - view->own_tag;
+    while (slot < NEIGHBOURS_MAX && departures->returned[slot].tag != 0 &&
+           departures->returned[slot].tag != tag)
         slot++;
-    if (closer > NEIGHBOURS_MAX || slot == NEIGHBOURS_MAX)
+    if (tag == view->own_tag || closer > NEIGHBOURS_MAX || slot == NEIGHBOURS_MAX)
         return;
-    departures->returned[slot].tag = event->member.tag;
-    departures->returned[slot].due_ms = event->mono_ms + SHARE_DELAY_MS;
+    departures->returned[slot].tag = tag;
+    departures->returned[slot].due_ms = now_ms + SHARE_DELAY_MS;
+}
+
+static bool member_has_returned(const struct view *view, const struct gossip_event *event)
+{
+    const struct view_member *known = view_member_find(view, event->member.tag);
+
+    return event->member.state == MEMBER_ALIVE &&
+           (known == NULL || known->state >= MEMBER_UNREACHABLE ||
+            known->epoch != event->member.epoch);
 }
 
 void departures_exchange(struct departures *departures, struct view *view,
@@ -462,9 +468,15 @@ void departures_exchange(struct departures *departures, struct view *view,
 
         if (text.len > 0 && text.data[0] == NOTE_DEPARTURES)
             departures_receive(departures, view, span_of(text.data + 1, text.len - 1), now_ms);
-    } else if (event->kind == GOSSIP_EVENT_MEMBER && bridge != NULL) {
-        departures_on_member(departures, view, event);
-    } else if (event->kind == GOSSIP_EVENT_STATUS && view->status.synced) {
+    } else if (event->kind == GOSSIP_EVENT_MEMBER && bridge != NULL &&
+               member_has_returned(view, event)) {
+        departures_schedule(departures, view, event->member.tag, event->mono_ms);
+    } else if (event->kind == GOSSIP_EVENT_STATUS && bridge != NULL && view->status.synced) {
+        /* A node that is cut off declares nobody dead, so it sees no member return. */
+        for (size_t i = 0;
+             view->status.cut_off && !event->status->cut_off && i < view->member_count; i++)
+            if (view->members[i]->state < MEMBER_UNREACHABLE)
+                departures_schedule(departures, view, view->members[i]->tag, event->mono_ms);
         for (size_t i = 0; i < NEIGHBOURS_MAX; i++) {
             uint64_t tag = departures->returned[i].tag;
 
