@@ -129,6 +129,7 @@ static const struct draw draws[] = {
     {SET_HOST_DEATH, 0, 0.3, 3, LOG},
     {SET_HOST_ADDRESS, 0, 0.3, 6, LOG},
     {SET_ROUTE_LOSS, 0, 0.3, 6, LOG},
+    {SET_SERVICE_WEIGHT, 0.4, 2, 30, LOG},
 };
 
 static double draw_value(const struct draw *draw, struct random *random)
@@ -179,7 +180,7 @@ static void fit_together(struct settings *settings, size_t nodes)
     for (size_t i = SET_LATER_WRITE; i <= SET_LATER_EARLY && value[SET_UPGRADE] == 0; i++)
         value[i] = 0;
 
-    for (size_t i = SET_SERVICE_FAILURE; i <= SET_ROUTE_LOSS && value[SET_SERVICES] == 0; i++)
+    for (size_t i = SET_SERVICE_FAILURE; i <= SET_SERVICE_WEIGHT && value[SET_SERVICES] == 0; i++)
         value[i] = 0;
 
     /* Keep the number of clients, which determines how long a run takes. */

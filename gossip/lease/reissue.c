@@ -15,6 +15,7 @@
 #include "gossip/lease/lease.h"
 #include "gossip/membership/members.h"
 #include "gossip/membership/own.h"
+#include "gossip/membership/rejoin.h"
 #include "gossip/records/conflict.h"
 #include "gossip/records/deletes.h"
 #include "gossip/records/head.h"
@@ -303,9 +304,12 @@ static uint64_t revive_checked(const struct gossip *g, struct record *record, ui
     if (g->config.check_places == 0 || !health_read(record, &health) ||
         health.at.family == ADDR_NONE || health_is_paused(&health) || health.sight == SEEN_REPLACED)
         return runs_ms;
-    /* Running nodes have dropped the peer. If it is alive, its client registers it again. */
-    if (runs_ms == 0 && record->peer.placement.is_connected && g->sync->is_complete &&
-        (peer == NULL || !peer_is_visible(g, peer)))
+    /* Running nodes have dropped the peer. That is final if they could try its check, or if its
+     * client would register it again. */
+    if (runs_ms == 0 && g->sync->is_complete && (peer == NULL || !peer_is_visible(g, peer)) &&
+        (record->peer.placement.is_connected ||
+         (g->config.takes_over_checks && health_check_can_move(record, &health) &&
+          rejoin_has_member_kept_running(g))))
         return 0;
     if (health_is_failed_check(health.sight)) /* its TTL was running out already */
         return runs_ms > 0 ? runs_ms : record->peer.ttl_s * UINT64_C(1000) / RENEW_DIVISOR;

@@ -223,3 +223,14 @@ void rejoin_on_timer(struct gossip *g)
         reconnect_probe(g, old);
     rejoin_seed(g);
 }
+
+bool rejoin_has_member_kept_running(const struct gossip *g)
+{
+    for (size_t i = 0; i < g->join->saved_count && i < SEEDS_MAX; i++) {
+        const struct member *member = members_find(g, g->join->saved[i].tag);
+        if (member != NULL && member->state == MEMBER_ALIVE &&
+            member->life->epoch == g->join->saved[i].epoch)
+            return true;
+    }
+    return false;
+}

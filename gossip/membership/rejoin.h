@@ -27,3 +27,5 @@ bool rejoin_lacks_members(struct gossip *);
 bool rejoin_awaits_peers(const struct gossip *);
 /* Returns true if the member announces the address of a seed, or has answered there. */
 bool rejoin_is_seed(const struct gossip *, const struct member *);
+/* Returns true if a saved member has run for the whole time that this node was down. */
+bool rejoin_has_member_kept_running(const struct gossip *);

@@ -203,6 +203,8 @@ static const struct setting_info table[SETTINGS] = {
     [SET_HOST_DEATH] = FAULT("host_death", "a host dies silently, with its node and its services"),
     [SET_HOST_ADDRESS] = FAULT("host_address", "the services of a host get a new address"),
     [SET_ROUTE_LOSS] = FAULT("route_loss", "a node cannot reach the services on other machines"),
+    [SET_SERVICE_WEIGHT] =
+        FAULT("service_weight", "an operator changes a service's weight at a random node"),
     [SET_SERVICES] = {"services", S, "", 0, 10000, 0, true, NULL,
                       "number of services with a health check"},
 };

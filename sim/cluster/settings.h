@@ -127,7 +127,8 @@ enum setting {
     SET_HOST_DEATH,
     SET_HOST_ADDRESS,
     SET_ROUTE_LOSS,
-    SET_SERVICES, /* belongs to GROUP_SCENARIO */
+    SET_SERVICES,       /* belongs to GROUP_SCENARIO */
+    SET_SERVICE_WEIGHT, /* belongs to GROUP_FAULT */
 
     SETTINGS,
     SETTINGS_FAULTS /* stands for all of GROUP_FAULT in a list of settings */

@@ -459,6 +459,7 @@ const struct fault_kind fault_kinds[] = {
     {SET_SERVICE_FAILURE, RATE, storm_service_break, storm_service_repair, 0.1, 60, 0},
     {SET_SERVICE_REPLACE, RATE, storm_service_end, storm_service_deploy, 0.1, 40, 0},
     {SET_SERVICE_SECOND_ID, RATE, storm_service_add_id, NULL, 0, 0, 0},
+    {SET_SERVICE_WEIGHT, RATE, storm_service_set_weight, NULL, 0, 0, 0},
     {SET_HOST_DEATH, RATE, storm_service_break_host, start_again, 5, 120, 0},
     {SET_HOST_ADDRESS, RATE, storm_service_break_host, NULL, 0, 0, 0},
     {SET_ROUTE_LOSS, RATE, storm_service_break_host, storm_service_restore_route, 1, 90, 0},

@@ -207,5 +207,6 @@ void storm_service_repair(struct storm *, struct fault *);
 bool storm_service_end(struct storm *, struct fault *, struct random *);
 void storm_service_deploy(struct storm *, struct fault *);
 bool storm_service_add_id(struct storm *, struct fault *, struct random *);
+bool storm_service_set_weight(struct storm *, struct fault *, struct random *);
 bool storm_service_break_host(struct storm *, struct fault *, struct random *);
 void storm_service_restore_route(struct storm *, struct fault *);

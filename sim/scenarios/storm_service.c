@@ -91,6 +91,16 @@ bool storm_service_add_id(struct storm *storm, struct fault *fault, struct rando
     return true;
 }
 
+bool storm_service_set_weight(struct storm *storm, struct fault *fault, struct random *random)
+{
+    fault->node = storm_pick(storm, random);
+    if (fault->node == SIZE_MAX || !instance_pick(storm, fault, random))
+        return false;
+    service_set_weight(storm->instances[fault->instance], fault->node,
+                       (uint16_t)(1 + random_below(random, 100)));
+    return true;
+}
+
 bool storm_service_break_host(struct storm *storm, struct fault *fault, struct random *random)
 {
     if (storm->services == NULL)

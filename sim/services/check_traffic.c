@@ -117,7 +117,7 @@ static void witnesses_update(struct service *service)
         if (!is_due || !contact_is_steady(service->services, i, i) ||
             !contact_can_check(service, i))
             listing->is_witness = false;
-        else if (i == service->options.node ||
+        else if ((i == service->options.node && !service->has_left_home) ||
                  (listing->record != NULL && listing_is_usable(service, i)))
             listing->is_witness = true;
     }

@@ -107,6 +107,17 @@ static void service_ping(struct service *service, bool is_farewell)
                                                          .is_farewell = is_farewell}});
 }
 
+void service_set_weight(struct service *service, size_t node, uint16_t weight)
+{
+    struct gossip_command command = {.request = world_request(service->services->world),
+                                     .kind = GOSSIP_TELL_HOME,
+                                     .to_home = {.kind = COMMAND_REPORT,
+                                                 .peer_id = span_of_text(service->id),
+                                                 .change.weight = weight}};
+
+    service_client_command(service->services, node, &command);
+}
+
 void service_client_relocate(struct service *service)
 {
     size_t node = service->options.node;

@@ -24,6 +24,8 @@ static void life_follow(struct services *services, size_t node)
 
     if (host->life == life)
         return;
+    if (host->life != 0)
+        host->stopped_us = services->world->now_us;
     host->life = life;
     host->impaired_us = services->world->now_us;
     for (size_t i = 0; i < services->count; i++) {
@@ -51,7 +53,7 @@ static bool services_on_event(struct guest *guest, size_t node, const struct gos
     case GOSSIP_EVENT_LEASE_END:
         service = listing_service(services, event->heartbeat.record);
         if (service != NULL)
-            service->may_be_lost |= traffic_limits_may_expire(service, node);
+            traffic_limits_on_lease_end(service, node);
         break;
     case GOSSIP_EVENT_PEER_UP:
     case GOSSIP_EVENT_PEER_UPDATE:

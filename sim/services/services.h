@@ -62,6 +62,8 @@ struct service *service_start(struct services *, const struct service_options *)
 bool service_set_state(struct service *, enum service_state);
 /* Kills the process and its client for good. A second ID ends without its process. */
 void service_end(struct service *);
+/* Sends an operator's change to a running node. */
+void service_set_weight(struct service *, size_t node, uint16_t weight);
 bool service_has_ended(const struct service *);
 const char *service_id(const struct service *);
 struct service_options service_options_of(const struct service *);

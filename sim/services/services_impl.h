@@ -69,6 +69,7 @@ struct service {
 
     /* --- The exceptions that apply to it (traffic_limits.c) --- */
     bool may_be_lost;       /* until it registers again */
+    bool has_left_home;     /* its own node has failed to reach it, and holds no lease any more */
     bool may_be_replaced;   /* another ID of its process looks like a successor */
     bool may_be_overlooked; /* as a successor, because its node failed right after it registered */
     bool awaits_successor;  /* the process that responds in its place has yet to register */
@@ -81,7 +82,8 @@ struct service_host {
     size_t node;
     struct addr address;
     bool has_no_route, is_isolated;
-    uint64_t life; /* the start count of its node, or 0 while that is down */
+    uint64_t life;       /* the start count of its node, or 0 while that is down */
+    uint64_t stopped_us; /* when its node last stopped */
     /* The last times at which its node had a fault, had no route, and could talk to any other. */
     uint64_t impaired_us, unrouted_us, audible_us;
 };
@@ -162,6 +164,7 @@ void check_traffic_result(const struct service_probe *);
 
 void traffic_limits_step(struct service *);
 void traffic_limits_on_start(struct service *, size_t node);
+void traffic_limits_on_lease_end(struct service *, size_t node);
 void traffic_limits_on_result(const struct service_probe *);
 void traffic_limits_on_publication(struct service *, size_t node, const struct health *);
 /* Call this when a client sends a registration. */

@@ -98,18 +98,48 @@ uint64_t traffic_limits_gap_us(const struct service *service, size_t node)
 /* --- 3. A service is removed after a TTL of failed checks, or with the last copy of its record.
  * --- */
 
+static bool has_failed_for_ttl(const struct service *service, size_t node)
+{
+    uint64_t failing_us = service->listings[node].failing_us;
+    uint64_t slack_us = BOUND_CHECK_INTERVAL_US + BOUND_SECOND_US + SERVICES_STEP_US;
+
+    return failing_us != 0 && service->services->world->now_us + slack_us >=
+                                  failing_us + service->options.ttl_s * BOUND_SECOND_US;
+}
+
 bool traffic_limits_may_expire(const struct service *service, size_t node)
 {
-    const struct listing *listing = &service->listings[node];
-    const struct world *world = service->services->world;
+    const struct services *services = service->services;
 
-    for (size_t i = 0; i < service->services->nodes; i++)
+    for (size_t i = 0; i < services->nodes; i++)
         if (listing_home(service, i) == i && service->listings[i].pass_count > 0)
             return false;
-    return (listing->home == world->nodes[node].tag || node == service->options.node) &&
-           listing->failing_us != 0 &&
-           world->now_us + BOUND_CHECK_INTERVAL_US + BOUND_SECOND_US + SERVICES_STEP_US >=
-               listing->failing_us + service->options.ttl_s * BOUND_SECOND_US;
+    return (service->listings[node].home == services->world->nodes[node].tag ||
+            node == service->options.node) &&
+           has_failed_for_ttl(service, node);
+}
+
+/* Returns true if the node has just returned, and one that ran meanwhile has given up the check. */
+static bool was_given_up(const struct service *service, size_t node)
+{
+    const struct services *services = service->services;
+    const struct node *nodes = services->world->nodes;
+
+    if (service->listings[node].checked_us != 0 ||
+        (service->options.binding != BIND_ANY && service->options.binding != BIND_REMOTE))
+        return false;
+    for (size_t i = 0; i < services->nodes; i++)
+        if (i != node && nodes[i].core != NULL &&
+            nodes[i].started_us < services->hosts[node].stopped_us &&
+            service->listings[i].record == NULL)
+            return true;
+    return false;
+}
+
+void traffic_limits_on_lease_end(struct service *service, size_t node)
+{
+    service->may_be_lost |= traffic_limits_may_expire(service, node) || was_given_up(service, node);
+    service->has_left_home |= node == service->options.node && has_failed_for_ttl(service, node);
 }
 
 void traffic_limits_on_start(struct service *service, size_t node)
@@ -171,8 +201,11 @@ static bool is_in_doubt(const struct service *service, uint64_t since_us)
 void traffic_limits_on_registration(const struct service *service)
 {
     const struct services *services = service->services;
+    const struct listing *listing = &service->listings[service->options.node];
+    struct addr address = truth_address(service);
 
-    if (!service->server->has_second_id || service->listings[service->options.node].record != NULL)
+    if (!service->server->has_second_id ||
+        (listing->record != NULL && addr_equal(&listing->address, &address)))
         return;
     for (size_t i = 0; i < services->count; i++) {
         struct service *sibling = services->all[i];
@@ -216,6 +249,7 @@ void traffic_limits_on_publication(struct service *service, size_t node,
 {
     const struct world *world = service->services->world;
 
+    service->has_left_home &= node != service->options.node;
     /* Only the saved lease permits a node to check its own machine again (3). */
     service->may_be_lost |= service->is_unsaved && health_is_paused(health);
     /* A node that was away may bring back a record that the others have retired (4). */

@@ -77,7 +77,7 @@ static void expect_fault(enum setting fault)
         lived.run.settings.value[SET_CRASH] = 30;
     if (fault == SET_LATER_WRITE || fault == SET_LATER_EARLY)
         lived.run.settings.value[SET_UPGRADE] = 20;
-    if (fault >= SET_SERVICE_FAILURE && fault <= SET_ROUTE_LOSS)
+    if (fault >= SET_SERVICE_FAILURE && fault <= SET_SERVICE_WEIGHT)
         lived.run.settings.value[SET_SERVICES] = 4;
     lived.run.settings.value[fault] = setting_info(fault)->most >= 10 ? 20 : 0.8;
     live(&lived, 7);

@@ -82,10 +82,7 @@ Test(traffic, thawed_node_takes_back_peers_whose_reports_have_changed)
     cluster_pause(c, 1);
     cluster_run_for(c, SETTLE_MS);
     for (size_t i = 0; i < PEERS; i++)
-        cluster_ask_home(c, 0,
-                         &(struct command){.kind = COMMAND_REPORT,
-                                           .peer_id = span_of_text(service_id(peers[i])),
-                                           .change.weight = 5});
+        service_set_weight(peers[i], 0, 5);
     cluster_run_for(c, 1000);
     cluster_resume(c, 1);
     expect_after(SETTLE_MS, peers[0], CHOICE_GOOD);
@@ -209,7 +206,7 @@ Test(traffic, service_follows_the_address_of_its_host)
     expect_after(SETTLE_MS, web, CHOICE_GOOD);
     cluster_crash(c, 1);
     services_readdress(all, 1);
-    cluster_run_for(c, MINUTE_MS);
+    cluster_run_for(c, 10000);
     cluster_start(c, 1);
     expect_after(SETTLE_MS, web, CHOICE_GOOD);
 }
@@ -345,18 +342,21 @@ Test(traffic, reboot_with_a_new_address_leaves_no_second_record)
     expect_after(SETTLE_MS, old, CHOICE_NEVER);
 }
 
-Test(traffic, returning_node_revives_no_supervised_peer_that_the_cluster_has_removed)
+Test(traffic, returning_node_revives_no_peer_that_the_cluster_has_removed)
 {
-    boot(3);
-    struct service *old = settled_service(START(.node = 1, .port = 80, .is_supervised = true));
-    cluster_crash(c, 1);
-    cluster_run_for(c, SETTLE_MS);
-    service_end(old);
-    expect_after(MINUTE_MS, old, CHOICE_NEVER);
-    START(.node = 1, .port = 80, .is_unregistered = true);
-    cluster_start(c, 1);
-    expect_after(SETTLE_MS, old, CHOICE_NEVER);
-    cr_assert_eq(cluster_peer_ups(c, 0, service_id(old)), 1);
+    for (int is_supervised = 0; is_supervised <= 1; is_supervised++) {
+        boot(3);
+        struct service *old =
+            settled_service(START(.node = 1, .port = 80, .is_supervised = is_supervised));
+        cluster_crash(c, 1);
+        cluster_run_for(c, SETTLE_MS);
+        service_end(old);
+        expect_after(MINUTE_MS, old, CHOICE_NEVER);
+        START(.node = 1, .port = 80, .is_unregistered = true);
+        cluster_start(c, 1);
+        expect_after(SETTLE_MS, old, CHOICE_NEVER);
+        cr_assert_eq(cluster_peer_ups(c, 0, service_id(old)), 1);
+    }
 }
 
 Test(traffic, supervised_peer_expires_if_its_client_does_not_return)
