@@ -58,11 +58,12 @@ struct service {
     uint64_t registered_us; /* time of the first acknowledgement since it was last lost, or 0 */
 
     /* --- What the checker has observed. Each time is 0 until the event has occurred. --- */
-    uint64_t passed_us;      /* when the process last passed a check of any of its IDs */
-    uint64_t interrupted_us; /* when its check last failed to connect, or no node ran it */
-    uint64_t resumed_us;     /* when a node last adopted or restored it */
-    uint64_t sibling_us;     /* when its process last registered another ID */
-    bool is_fooled;          /* another process has responded to its check */
+    uint64_t passed_us;              /* when the process last passed a check of any of its IDs */
+    uint64_t interrupted_us;         /* when its check last failed to connect, or no node ran it */
+    uint64_t resumed_us;             /* when a node last adopted or restored it */
+    uint64_t sibling_us;             /* when its process last registered another ID */
+    const struct service *successor; /* the last one that has responded to its check, or NULL */
+    bool is_fooled;                  /* another process has responded to its check */
     bool has_responded;
     bool was_retired; /* a node has marked it as replaced, or removed it after its end */
     bool is_unsaved;  /* its node has lost data since it started */

@@ -177,6 +177,7 @@ static void successor_excuse(struct service *service, const struct service *succ
 {
     uint64_t now_us = service->services->world->now_us;
 
+    service->successor = successor;
     service->awaits_successor = successor->listings[node].record == NULL;
     bool is_seamless = service->interrupted_us < service->server->changed_us;
     bool is_late = service->awaits_successor &&
@@ -184,8 +185,7 @@ static void successor_excuse(struct service *service, const struct service *succ
 
     /* A client's closed connection is an interruption that does not end. */
     if ((!service->options.is_supervised && (is_seamless || is_late)) || !service->has_responded ||
-        successor == service->server || successor->may_be_overlooked ||
-        is_familiar(successor, service))
+        successor == service->server || is_familiar(successor, service))
         service->is_masked = true;
 }
 
@@ -287,6 +287,8 @@ void traffic_limits_step(struct service *service)
         (!world_is_present(world, origin) || world->nodes[origin].lives != service->life ||
          network_is_bad_at(&world->network, origin)))
         service->may_be_overlooked = true;
+    if (service->successor != NULL && service->successor->may_be_overlooked)
+        service->is_masked = true;
     if (service->is_displaced && contact_is_steady(services, origin, origin))
         service->is_displaced = false;
 }
