@@ -44,8 +44,8 @@ static void takeover_verify(struct service *service, size_t node)
     check_asked(service->services->world, I47);
     if (!listing->has_response)
         traffic_failed(service, node, I47, "was taken over by a node that cannot reach it");
-    else if (former != SIZE_MAX && listing->result == SEEN_SILENT && listing->pass_count < 2 &&
-             contact_is_steady(service->services, node, former))
+    else if (former != SIZE_MAX && !listing->is_paused && listing->result == SEEN_SILENT &&
+             listing->pass_count < 2 && contact_is_steady(service->services, node, former))
         traffic_failed(service, node, I47, "was taken from a live node after a single success");
 }
 

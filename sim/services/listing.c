@@ -43,6 +43,7 @@ void listing_set(struct service *service, size_t node, struct blob *blob)
     listing->epoch = record.epoch;
     listing->address = listed_address(&record.peer);
     listing->result = health.sight;
+    listing->is_paused = health_is_paused(&health);
     listing->attended_grade = grade_of(&record, NULL);
     if (world->trace.file != NULL)
         trace_say(&world->trace, world->now_us, node,

@@ -25,6 +25,7 @@ struct listing {
     uint64_t home, epoch;
     struct addr address;
     unsigned result;
+    bool is_paused;                   /* no node runs its check */
     enum choice_grade attended_grade; /* the grade while its home node is present */
     enum choice_grade grade;          /* as of the last step */
     struct service_probe probe;

@@ -226,7 +226,8 @@ void traffic_limits_on_result(const struct service_probe *probe)
     struct service *service = probe->service;
     const struct service *responder = probe->responder;
     uint64_t now_us = service->services->world->now_us;
-    bool is_starting = is_in_doubt(service, service->interrupted_us) &&
+    bool is_starting = (is_in_doubt(service, service->interrupted_us) ||
+                        is_in_doubt(service, service->resumed_us)) &&
                        health_state_of(probe->result) != HEALTH_HEALTHY;
 
     if (!probe->is_trial && (responder == NULL || is_starting)) {
