@@ -156,7 +156,9 @@ def clone(original, copy):
     copy.install_like_the_packages()
     for name in ("etc/aurora", "var/lib/aurora"):
         shutil.rmtree(copy.folder / name, ignore_errors=True)
-        run("cp", "-a", original.folder / name, copy.folder / name)
+        # The copy fails if the running node renames a temporary file meanwhile.
+        command = ("cp", "-aT", original.folder / name, copy.folder / name)
+        wait_until(lambda: ended(*command).returncode == 0, 10, "the disk is copied")
 
 
 def wait_alive(host, count):
