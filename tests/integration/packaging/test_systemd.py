@@ -191,9 +191,11 @@ def test_machines_of_a_template_join_with_the_script_of_the_manual(tmp_path):
         first.sh("systemctl start aurora")
         assert first.sh("cat /etc/aurora/keys") != second.sh("cat /etc/aurora/keys")
         key = first.sh("aurora key new").strip()
+        second.sh("echo access = all >>/etc/aurora/node.conf")
         for host in (first, second, second):
             host.sh(f"fetch_secret() {{ echo {key}; }}\n{script}")
         wait_alive(first, 2)
+        assert second.sh("grep ^access /etc/aurora/node.conf") == "access = all\n"
         second.sh("rm /etc/aurora/keys; systemctl restart aurora", status=1)
 
 
