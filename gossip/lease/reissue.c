@@ -22,6 +22,7 @@
 #include "gossip/records/operation.h"
 #include "gossip/records/sync.h"
 #include "gossip/records/sync_first.h"
+#include "gossip/wire/health_data.h"
 #include "gossip/wire/peer_health.h"
 
 /* How many leases to sign at a time. Each takes about 30 microseconds. Signing 200,000 in one go
@@ -333,6 +334,13 @@ static void reissue_own(struct gossip *g, struct restored_lease *lease, struct l
                                             conflict_judge(g, peer, saved) == CONFLICT_END));
     uint8_t tail[STATEMENT_MAX_BYTES];
     uint64_t runs_ms = revive_checked(g, record, remaining_ms(g, record, lease), tail);
+    /* If no node has seen a supervised peer end, it waits for its client as an orphan. Should that
+     * not return, the expiry is an outage. */
+    if (runs_ms == 0 && record->peer.is_supervised && !health_is_node_managed(record) &&
+        !rejoin_has_member_kept_running(g)) {
+        health_data_adopt_orphan(record, g->tag, tail);
+        runs_ms = record->peer.ttl_s * UINT64_C(1000) / RENEW_DIVISOR;
+    }
     if (is_outdated)
         report_superseded(g, lease);
     else if (runs_ms > 0)

@@ -137,6 +137,26 @@ Test(traffic, restart_with_a_fast_clock_resumes_checks)
     expect_after(MINUTE_MS, web, CHOICE_GOOD);
 }
 
+Test(traffic, supervised_peer_without_a_check_expires_visibly_after_a_power_cut)
+{
+    for (size_t nodes = 1; nodes <= 3; nodes += 2) {
+        struct gossip_registration registration = cluster_registration("db", 15);
+
+        registration.peer.is_supervised = true;
+        boot(nodes);
+        cr_assert_eq(cluster_register_as(c, 0, &registration), RESULT_OK);
+        cluster_run_for(c, 3000);
+        cluster_crash_all(c);
+        cluster_run_for(c, MINUTE_MS);
+        cluster_start_all(c);
+        cluster_run_for(c, 2000);
+        cr_assert(cluster_sees_peer(c, nodes - 1, "db"), "%zu nodes", nodes);
+        cluster_run_for(c, SETTLE_MS);
+        cr_assert_not(cluster_sees_peer(c, nodes - 1, "db"));
+        cr_assert(cluster_check(c));
+    }
+}
+
 Test(traffic, downtime_of_a_node_does_not_count_as_failed_checks)
 {
     void (*const faults[])(struct cluster *, size_t) = {cluster_crash, cluster_pause};
