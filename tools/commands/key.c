@@ -177,10 +177,6 @@ static void keys_show(const struct request *request, json_t *nodes)
         output_table(nodes, columns, sizeof columns / sizeof *columns);
         puts("");
         output_tell("%s", next);
-        fflush(stdout);
-        if (newest != NULL)
-            output_say("\"new\" is the key that these nodes received last. If you have put a "
-                       "retired key back, remove it instead");
     }
 }
 

@@ -177,6 +177,11 @@ static void say_step(FILE *out, const json_t *nodes, const char *new)
                 "`aurora token list` first: tokens not marked \"good\" will stop working once you "
                 "remove the old key.",
                 old, new);
+    if (first == NULL)
+        fprintf(out,
+                " Do this only if you generated %s for this rotation: until a key is in use, the "
+                "nodes cannot tell a new one from a retired one that was put back.",
+                new);
 }
 
 /* Writes `before`, the names of all nodes for which `holds` returns true, and `behind`. If there

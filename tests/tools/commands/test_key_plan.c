@@ -72,6 +72,7 @@ Test(key_plan, what_cannot_be_told_is_not_guessed)
 {
     next_is("n1:ab n2:ba", "It is unclear which key is the new one");
     next_is("n1:B n2:a", "It is unclear"); /* n1 may have been restored with a retired key */
+    next_is("n1:aB n2:aB", "only if you generated B");
     next_is("n1: n2:", "the cluster is open");
     next_is("", "the cluster is open");
 }
