@@ -28,6 +28,8 @@ const PATIENCE_MS = 500;
 const LEAVING_MS = 2000;
 /* Limit on the delay between attempts, during the last KEPT_TTL_S of a lease. */
 const URGENT_MS = 1000;
+/* Time between lookups of a peer that only its health check renews. */
+const LOOKUP_MS = 5000;
 const OLD_NODE = /^(0|1\.[01])\./;
 /* The error with which nodes older than 1.5.0 reject the parameter, without making the change. */
 const WAIT_UNKNOWN = 'wait: unknown query parameter';
@@ -45,6 +47,8 @@ export class Life extends Peer {
   #isPlaced = false;
   #beatAt = Infinity;
   #expiresAt = Infinity; /* when the lease ends, unless a WebSocket or health check renews it */
+  #checkedUntil = Infinity; /* the same for a peer with a check, according to the lookups */
+  #lookup; /* the timer of the next lookup */
   /** @type {AbortController | null} stops the heartbeats; null while they are off */
   #keeping = null;
   #asking = new AbortController(); /* aborts requests to register or remove the peer */
@@ -115,11 +119,30 @@ export class Life extends Peer {
   }
 
   get isRegistered() {
-    return this.#isMade && Boolean(this.socket || this.check || Date.now() < this.#expiresAt);
+    const endsAt = this.check ? this.#checkedUntil : this.#expiresAt;
+    return this.#isMade && Boolean(this.socket || Date.now() < endsAt);
   }
 
   #noteLease() {
     this.#expiresAt = Date.now() + 1000 * this.ttlSeconds;
+    this.#checkedUntil = Infinity;
+    if (this.check) this.#followCheck(1000 * this.ttlSeconds);
+  }
+
+  /* Once a TTL has passed, only the nodes know whether the check has renewed the lease. */
+  #followCheck(delayMs) {
+    clearTimer(this.#lookup);
+    const timer = this.#lookup = setTimer(async () => {
+      if (!this.#isMade || this.socket || this.closing.signal.aborted) return;
+      const status = await this.get(`/v1/peers/${encodeURIComponent(this.peerId)}`)
+        .then(() => 200, (error) => error.status);
+      /* Stop if the lease was renewed meanwhile, or if the token may not read. */
+      if (timer !== this.#lookup || status === 401 || status === 403) return;
+      const endsAt = status === 404 ? 0 : Date.now() + 1000 * this.ttlSeconds;
+      this.#checkedUntil = status === 200 ? Infinity : Math.min(this.#checkedUntil, endsAt);
+      this.#followCheck(LOOKUP_MS);
+    }, delayMs);
+    this.#lookup.timeout.unref?.();
   }
 
   get isHeartbeating() {

@@ -43,6 +43,7 @@ STARTING_S = 1.0
 PATIENCE_S = 0.5
 LEAVING_S = 2.0
 AGAIN_S = 0.25
+LOOKUP_S = 5.0  # between lookups of a peer that only its health check renews
 OLD_NODE = re.compile(r"(0|1\.[01])\.")
 
 
@@ -75,6 +76,7 @@ class Life:
     _over: Connection | None = None  # connection over which the peer is registered, or None
     _trouble: Any = None  # last problem that was logged, to avoid repeating it
     _expires: float = math.inf  # when the lease ends, by time.time(), unless a node renews it
+    _lookups: asyncio.Task[None] | None = None
 
     def __post_init__(self) -> None:
         self.keeper = Keeper(self._nodes, self)
@@ -97,6 +99,25 @@ class Life:
         ttl_s = self._registration.ttl or (left_s if left_s > 0 else DEFAULT_TTL_S)
         is_renewed = (self.is_kept and self._over) or self._registration.check is not None
         self._expires = math.inf if is_renewed else time.time() + ttl_s
+        if self._lookups is not None:
+            self._lookups.cancel()
+        if self._registration.check is not None:
+            self._lookups = asyncio.create_task(self._follow_check(ttl_s))
+
+    async def _follow_check(self, ttl_s: float) -> None:
+        """Once a TTL has passed, only the nodes know whether the check has renewed the lease."""
+        await asyncio.sleep(ttl_s)
+        while self.is_made and self._expires:
+            try:
+                if not (self.is_kept and self._over):
+                    await self._nodes.ask("GET", self._path)
+                    self._expires = math.inf
+            except AuroraError as error:
+                status = getattr(error, "status", None)
+                if status in (401, 403):  # the token may not read
+                    return
+                self._expires = min(self._expires, time.time() + (0 if status == 404 else ttl_s))
+            await asyncio.sleep(LOOKUP_S)
 
     def _become(self, state: State, reason: str) -> None:
         if state == self.state or (self.state == "ending" and state != "ended"):

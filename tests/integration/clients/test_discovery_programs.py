@@ -3,6 +3,7 @@
 
 import gc
 import re
+import socket
 import sys
 import time
 import weakref
@@ -115,6 +116,19 @@ def test_python_discover_returns_maintenance_and_weight(node, made):
     node.register("db-1", ["db"], weight=9, health_report={"maintenance": True})
     [peer] = made([node]).discover("db")
     assert (peer.maintenance, peer.weight) == (True, 9)
+
+
+def test_state_shows_that_a_checked_peer_has_expired(node, make):
+    with socket.create_server(("127.0.0.1", 0)) as server:
+        alive, dead = (make([node], address="127.0.0.1", port=port, ttl=10, check={})
+                       for port in (server.getsockname()[1], free_port()))  # fmt: skip
+        alive.register()
+        dead.register()
+        wait_until(lambda: len(node.peers()) == 1, 30, "one has expired")
+        wait_until(lambda: dead.state() == "lost", 10, "its client notices")
+        assert alive.state() == "registered"
+        dead.register()
+        assert dead.state() == "registered"
 
 
 def test_own_report_is_restated_only_for_a_lost_peer(node, make):
