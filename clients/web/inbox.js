@@ -111,7 +111,11 @@ export class Inbox {
   #call(listener, entry, retryS = RETRY_S) {
     const retry = () => {
       const isWanted = !this.#isClosed && this.#entries.has(entry.id) && this.#client.has(listener);
-      if (isWanted) this.#call(listener, entry, Math.min(2 * retryS, DELAY_CAP_S));
+      if (isWanted) {
+        /* The node counts the failure. The copy that it then sends is dropped as a duplicate. */
+        entry.socket.ask('reject', { message: entry.id, delay: 0 }).catch(() => {});
+        this.#call(listener, entry, Math.min(2 * retryS, DELAY_CAP_S));
+      }
       this.#settle(entry, isWanted ? 'skipped' : 'failed');
     };
     const fail = (/** @type {unknown} */ error) => {

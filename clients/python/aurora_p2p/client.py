@@ -188,7 +188,7 @@ class AuroraP2PClient(Asker, Messenger, Linker):
         registration, is_named = self._registration, self._is_named
         self._inbox = Inbox(
             Handled(lambda: registration.peer_id if is_named else None), self._loop.soon,
-            weakly(self._wake), weakly(self._acknowledge_late),
+            weakly(self._wake), weakly(self._acknowledge_late), weakly(self._queue_retry),
         )
         self._receiver = Receiver(self._inbox.handled, self._loop.soon)
         self._states = Line()

@@ -319,6 +319,11 @@ class Delivery(NamedTuple):
     def __call__(self) -> None:
         self.connection.say(said("confirm", {"message": self.id}))
 
+    def count_failure(self) -> None:
+        """Has the node count a failure. The copy that it then sends is dropped as a duplicate."""
+        if self.connection.fault is None:
+            self.connection.ask("reject", {"message": self.id, "delay": 0})
+
 
 class Subscription:
     """A watch over a connection: one request with many events."""

@@ -191,7 +191,7 @@ class Hearer:
         - `on_state(state, reason)`: this peer's `state` has changed
         - `on_message(sender, data)`: a message from the peer `sender`. Adding this callback starts
           heartbeats. Queued messages are held until there is a callback, and are acknowledged when
-          it returns. If it raises, the message is delivered again at the next start. New programs
+          it returns. If it raises, it gets the message again after a growing delay. New programs
           should use consume()
         - `on_missed(group, count)`: messages to a group were lost because this client was too slow
           or the network failed. `count` is `None` after a failover, when it is unknown
@@ -269,6 +269,7 @@ def is_due(callback: Callback, arguments: tuple[Any, ...]) -> bool:
     if isinstance(callback, Collector):
         callback.put(arguments)
         return False
+    arguments.callback = callback
     return arguments.begin()
 
 
@@ -285,6 +286,11 @@ def ending(arguments: tuple[Any, ...]) -> Iterator[None]:
         if isinstance(arguments, Turn) and has_exited(error):
             outcome = "handled"
             arguments.inbox.warn_of_exit(arguments)
+        raise
+    except Exception:
+        if isinstance(arguments, Turn):
+            outcome = "skipped"
+            arguments.inbox.retry_later(arguments)
         raise
     finally:
         if isinstance(arguments, Turn):

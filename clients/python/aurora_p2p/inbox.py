@@ -22,8 +22,11 @@ from . import exits
 from .errors import log
 from .exits import has_exited
 from .handled import Handled
+from .receiving import DELAY_CAP_S
 
-# `skipped`: a loop has ended before it got to the message.
+RETRY_S = 5  # until a callback that has raised gets its message again; doubles each time
+
+# `skipped`: a loop has ended before it got to the message, or a callback will get it again.
 Outcome = Literal["handled", "failed", "skipped"]
 
 # The id of the message that this thread or task is handling. Not set until it has got one itself.
@@ -40,9 +43,10 @@ class Entry:
 
     id: str
     message: dict[str, Any]
-    confirm: Callable[[], Any]
+    confirm: Any  # a Delivery, which mypy does not accept as a callable
     is_out: bool = False  # callbacks or loops have received it
     turn_count: int = 0  # how many of them have not finished
+    retry_count: int = 0  # how many callbacks have raised, and await their next turn
     outcomes: set[Outcome] = field(default_factory=set)
 
 
@@ -51,6 +55,8 @@ class Turn(Tuple[str, Any]):
 
     inbox: Inbox
     entry: Entry
+    callback: Callable[..., Any]  # not set for a loop
+    retry_s: int = RETRY_S
     taken_at: tuple[CodeType, int] | None = None  # the instruction that took it from a loop
     consumer: CodeType | None = None  # the function that got it, perhaps through generators
     is_left: bool = False  # the program has left the loop without an exception
@@ -117,16 +123,17 @@ def _is_handled(turn: Turn, error: BaseException | None, is_clean: bool) -> bool
 class Inbox:
     """The unacknowledged messages of a client. May be used from any thread. soon(function) calls a
     function in the client's event loop, and wake() has the client deliver what is unread.
-    late(id) acknowledges a message after the client was closed."""
+    late(id) acknowledges a message after the client was closed. retry(turn) is called in the event
+    loop when a callback that has raised is due again."""
 
     def __init__(
         self, handled: Handled, soon: Callable[[Callable[[], Any]], Any], wake: Callable[[], Any],
-        late: Callable[[str], Any],
+        late: Callable[[str], Any], retry: Callable[[Turn], Any],
     ) -> None:
         self.handled = handled
         self.is_closed = False  # the client has closed the connection that brought the messages
         self.has_acknowledged = False
-        self._soon, self._wake, self._late = soon, wake, late
+        self._soon, self._wake, self._late, self._retry = soon, wake, late, retry
         # Must be reentrant, because the garbage collector may end a loop at any time.
         self._lock = threading.RLock()
         self._entries: dict[str, Entry] = {}  # oldest first
@@ -167,13 +174,29 @@ class Inbox:
             entry.turn_count += 1
         return turn
 
+    def retry_later(self, turn: Turn) -> None:
+        """Call this before ending the turn of a callback that has raised."""
+        with self._lock:
+            turn.entry.retry_count += 1
+        self._soon(lambda: asyncio.get_running_loop().call_later(turn.retry_s, self._retry, turn))
+
+    def turn_after(self, failed: Turn) -> Turn | None:
+        """Returns a callback's next turn, or None if the message was acknowledged or dropped."""
+        with self._lock:
+            if self._entries.get(failed.entry.id) is not failed.entry:
+                return None
+            failed.entry.retry_count -= 1
+            turn = self.turn(failed.entry)
+        turn.retry_s = min(2 * failed.retry_s, DELAY_CAP_S)
+        return turn
+
     def settle(self, entry: Entry, outcome: Outcome) -> None:
         """Ends a turn. After the last one, acknowledges the message, or keeps it for the next loop
         if none has seen it. One that has failed stays at the node for the client's next start."""
         with self._lock:
             entry.outcomes.add(outcome)
             entry.turn_count -= 1
-            if entry.turn_count > 0 or "failed" in entry.outcomes:
+            if entry.turn_count > 0 or entry.retry_count > 0 or "failed" in entry.outcomes:
                 return
             entry.is_out = "handled" in entry.outcomes
         if entry.is_out:

@@ -15,7 +15,7 @@ from .errors import AuroraError, AuroraStopped, log
 from .events import Events, Mailbox, weakly
 from .finding import Finder
 from .handlers import GeneratorRefused, check_handler, complete
-from .inbox import Entry, Inbox, Outcome
+from .inbox import Entry, Inbox, Outcome, Turn
 from .loop import aside, blocking, within
 from .nodes import Message, Nodes
 from .receiving import ReceivedMessage, Receiver, RejectionUnknown
@@ -240,6 +240,18 @@ class Messenger(Finder):
                 self._callbacks.fire("on_message", turn=lambda: self._inbox.turn(entry))
         finally:
             self._inbox.settle(entry, outcome)
+
+    def _queue_retry(self, failed: Turn) -> None:
+        if not self._loop.is_closed:
+            self._mailbox.put(weakly(self._retry), failed)
+
+    def _retry(self, failed: Turn) -> None:
+        """Calls a callback that has raised again, unless it was removed."""
+        is_wanted = (failed.callback, False) in self._callbacks.listed["on_message"]
+        if is_wanted and (turn := self._inbox.turn_after(failed)) is not None:
+            self._loop.soon(turn.entry.confirm.count_failure)
+            with self._inbox.delivering:
+                self._callbacks.call("on_message", failed.callback, turn)
 
     def _wake(self) -> None:
         """Has the mailbox's thread deliver the unread messages."""

@@ -17,7 +17,7 @@ from aurora_p2p import AsyncAuroraP2PClient, AuroraArgumentError, AuroraError, A
 from aurora_p2p.handled import Handled
 from aurora_p2p.life import Life
 from aurora_p2p.receiving import Receiver
-from harness import ended
+from harness import ended, wait_until
 from history_peers import PEERS, peer_environment
 from releases import RELEASES, program
 from test_acknowledging import PYTHON, WEB, queue, read, states, wait_read
@@ -281,13 +281,30 @@ def test_copy_from_before_an_http_rejection_is_not_received(copies, expected):
     assert json.loads(web.stdout) == expected
 
 
-def test_listener_that_throws_gets_its_message_again(node):
-    ids = queue(node, 1)
-    done = run(node, "web", """let count = 0;
+@pytest.mark.parametrize("kind, code", [
+    ("python", """import threading
+divisors, done = [1, 0], threading.Event()
+c.register()
+c.on('message', lambda *_: print('other'))
+c.on('message', lambda *_: (1 / divisors.pop(), done.set()))
+assert done.wait(15)"""),
+    ("python", """async def main():
+    divisors, done = [1, 0], asyncio.Event()
+    async def handle(*_): 1 / divisors.pop(); done.set()
+    a.on('message', lambda *_: print('other'))
+    a.on('message', handle)
+    async with a: await asyncio.wait_for(done.wait(), 15)
+asyncio.run(main())"""),
+    ("web", """let count = 0;
 c.on('message', () => console.log('other'));
-c.on('message', async () => { if (++count < 2) throw new Error('as planned'); c.close(); });""")
+c.on('message', async () => { if (++count < 2) throw new Error('as planned'); c.close(); });"""),
+], ids=["python", "async", "web"])  # fmt: skip
+def test_listener_that_throws_gets_its_message_again(node, kind, code):
+    ids = queue(node, 1)
+    done = run(node, kind, code)
     assert (done.returncode, done.stdout) == (0, "other\n"), done.stderr
     wait_read(node, ids)
+    wait_until(lambda: node.metric("aurora_message_retries_total") == 1, 5, "it is counted")
 
 
 @pytest.mark.parametrize("kind, code, count", [
