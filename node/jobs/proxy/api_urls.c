@@ -247,6 +247,7 @@ static void url_begin(struct api *api, struct model_call *model, const struct ur
     bool is_list = pool != NULL && ask.content->length == 0 && model_list_is_asked(model, pool);
     bool has_models = pool != NULL ? pool->has_models
                                    : peer != NULL && job_peer_server(peer) == PEER_SERVER_MODELS;
+    bool is_strict = ask.has_server && model_call_is_strict(api, model);
     struct job_content content = *ask.content;
     struct job_peer_query query;
 
@@ -259,7 +260,7 @@ static void url_begin(struct api *api, struct model_call *model, const struct ur
     url_note_scope(call, content.headers, ask.is_truncated);
     ask.content = &content;
     ask.is_quick = is_quick(call);
-    if (has_models && model_call_refuse_unreadable(api, model))
+    if ((has_models || is_strict) && model_call_refuse_unreadable(api, model))
         return;
     if (is_list) {
         model_list_begin(api, model, pool, ask, &reply_functions);
@@ -267,7 +268,7 @@ static void url_begin(struct api *api, struct model_call *model, const struct ur
     }
     content.model = model_of_request(model, pool, peer);
     if (pool == NULL) {
-        if (model_search_is_needed(api, model, peer))
+        if ((is_strict && !has_models) || model_search_is_needed(api, model, peer))
             ask.router = model_route_new_to(api, model, ask.is_quick);
     } else if (may_name_model(pool)) {
         url_route_by_name(api, model, &ask, &query);
@@ -275,7 +276,7 @@ static void url_begin(struct api *api, struct model_call *model, const struct ur
             ask.router->free(api, ask.router);
             return;
         }
-    } else if (needs_route(call, pool) ||
+    } else if (needs_route(call, pool) || (is_strict && !has_models) ||
                (pool->peer_count == 1 && model_search_is_needed(api, model, pool->only_peer))) {
         ask.router = model_route_new(api, model, pool, ask.is_quick);
     }

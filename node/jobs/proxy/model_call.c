@@ -50,6 +50,12 @@ bool model_call_uses_model(struct model_call *model)
     return !model_path_is_management(path) && model_call_read(model)->model_len > 0;
 }
 
+bool model_call_is_strict(const struct api *api, const struct model_call *model)
+{
+    return api->options.has_strict_models && model->call->request->method == METHOD_POST &&
+           model_path_is_inference(model->call->path);
+}
+
 /* Servers decode a path, so such a request would reach them without the checks for its kind. */
 static bool is_encoded_api_path(struct span path)
 {

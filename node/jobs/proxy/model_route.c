@@ -252,7 +252,9 @@ static void route_add_peer(const struct api *api, struct model_route *route,
     *known = (struct model_candidate){
         .status = model_search_record_status(found->peer, route->poll.question.model),
         .kind = found->kind,
-        .has_models = server == PEER_SERVER_MODELS};
+        .has_models =
+            server == PEER_SERVER_MODELS ||
+            (server != PEER_SERVER_NONE && route->runs_model && api->options.has_strict_models)};
     *worker = (struct polled_worker){.node = node, .id_len = (uint8_t)id.len};
     memcpy(worker->id, id.data, id.len);
     if (!hash_is_among(view_hash(&api->view, id), route->offered, route->refused_count) &&
@@ -421,9 +423,10 @@ struct job_router *model_route_new(struct api *api, struct model_call *model,
                                    const struct url_pool *pool, bool is_quick)
 {
     const struct api_call *call = model->call;
+    bool needs_name =
+        pool->may_have_models || !pool->has_server || model_call_is_strict(api, model);
     struct model_route *route =
-        route_new(api, &pool->kinds,
-                  pool->may_have_models || !pool->has_server ? model_call_read(model) : NULL);
+        route_new(api, &pool->kinds, needs_name ? model_call_read(model) : NULL);
 
     route->api = pool->may_have_models
                      ? model_api_of(call->path, call->request->method == METHOD_HEAD)

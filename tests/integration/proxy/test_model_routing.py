@@ -1010,6 +1010,13 @@ def test_strict_models_refuses_every_unlisted_name(cluster: Cluster) -> None:
     cluster.options += ["--strict-models", "on"]
     with contextlib.ExitStack() as stack:
         machines = Machines(cluster.start(2), stack)
+        unlisted = Server()
+        unlisted.fixed["/v1/models"] = (404, {})
+        machines.add(0, "bare", unlisted, "--archetype", "elk", kind="app")
+        for prefix in ("/at/app", "/to/bare"):
+            assert refusals(machines, prefix, "foxx") == {404}
+            assert machines.peers({"model": "elk"}, f"{prefix}/v1/completions") == {"bare"}
+            assert machines.peers({"model": "coupe"}, f"{prefix}/cars") == {"bare"}
         for at, model in enumerate(("fox", "owl")):
             server = machines.add(at, f"gpu{at}", Server(model))
             for prefix in ("/at/gpu", "/to/gpu0"):
