@@ -290,3 +290,17 @@ def test_the_console_shows_how_to_try_the_same_without_it(demo: None, programs: 
     harness.wait_until(lambda: programs.lines().count("HELLO") == 3, LINE_TIMEOUT_S, "3 answers")
     worker.ends(signal.SIGINT)
     programs.end(are_endless=False)
+
+
+def test_examples_run_with_the_documented_token_where_writes_need_one(
+    own_network: None, cluster: harness.Cluster, programs: Programs  # noqa: F811
+) -> None:
+    keys = harness.secret_file(programs.folder / "keys", harness.aurora("key", "new"))
+    options = ["--access", "write", "--key-file", keys, "--http", "127.0.0.1:4780"]
+    node = cluster.add("n0", options).wait_converged()
+    page = (ROOT / "docs" / "SECURING.md").read_text(encoding="utf-8")
+    (setup,) = [block for block in BLOCKS.findall(page) if "curl()" in block]
+    setup = setup.replace("sudo aurora", f"aurora --data {node.data}")
+    (_, text), (_, shown) = EXAMPLES["HTTP: Register a peer"][:2]
+    run_sh(programs, f"node=http://{node.http}\n{setup}{text}")
+    assert programs.all[-1].ends() == 0 and is_shown(shown, programs.lines()), programs.lines()

@@ -20,7 +20,7 @@ pytestmark = [
 ]
 
 PAGE = (pathlib.Path(__file__).resolve().parents[3] / "docs" / "SECURING.md").read_text("utf-8")
-NEW_KEY, NEW_TOKEN, WORKER, FIRST_DEPLOY = re.findall(r"\n\n((?:    .*\n)+)", PAGE)
+NEW_KEY, NEW_TOKEN, _, WORKER, FIRST_DEPLOY = re.findall(r"\n\n((?:    .*\n)+)", PAGE)
 TLS_LINES, DEPLOY_HOOK = re.findall(r"^```\n(.*?)^```$", PAGE, re.M | re.S)
 PROGRAMS = {"sudo": 'exec env "$@"', "claude": 'echo "reviewed $(cat)"'}
 
