@@ -84,8 +84,10 @@ static bool listening_scan(uint8_t protocol, uint8_t family, struct addr *out)
 
 bool listening_find(uint8_t protocol, struct addr *addr)
 {
-    for (uint8_t family = ADDR_IPV4; family <= ADDR_IPV6; family += ADDR_IPV6 - ADDR_IPV4) {
-        struct addr loopback = addr_loopback(family, addr->port);
+    static const uint8_t families[] = {ADDR_IPV4, ADDR_IPV6};
+
+    for (size_t i = 0; i < sizeof families; i++) {
+        struct addr loopback = addr_loopback(families[i], addr->port);
 
         if (listening_at(protocol, &loopback)) {
             *addr = loopback;
