@@ -11,6 +11,9 @@ import statistics
 import time
 
 DEMAND = re.compile(r"(ratio|value) (>=|<=) ([0-9.]+)")
+# What a side needs to win a row. docs/PERFORMANCE.md states this rule for its readers.
+WIN_FACTOR = 1.05
+WIN_SHARE_OF_ROUNDS = 0.8  # so that one disturbed round of five does not decide
 
 
 def row(what, value, rival=None, of="", demand="", slowness=None):
@@ -47,6 +50,26 @@ def ratio_of(value, rival):
     if are_rounds and all(rival):
         return middle([ours / theirs for ours, theirs in zip(value, rival, strict=True)])
     return middle(value) / middle(rival) if middle(rival) else None
+
+
+def is_tie(one):
+    """Returns whether a row has a rival, but no winner. A winner is ahead by WIN_FACTOR in both the
+    results and the ratio, and is ahead in WIN_SHARE_OF_ROUNDS of the rounds."""
+    if one["value"] is None or one["rival"] is None:
+        return False
+    our_total, their_total = one.get("totals", (1, 1))
+    results = [(one["value"] * their_total, one["rival"] * our_total)]
+    if one["ratio"] is not None:
+        results.append((one["ratio"], 1))
+    ours, theirs = one.get("rounds") or [], one.get("rival_rounds") or []
+    rounds = list(zip(ours, theirs, strict=True)) if len(ours) == len(theirs) else []
+
+    def is_higher(side, other):
+        is_clear = all(pair[side] > pair[other] * WIN_FACTOR for pair in results)
+        higher_count = sum(pair[side] > pair[other] for pair in rounds)
+        return is_clear and higher_count >= len(rounds) * WIN_SHARE_OF_ROUNDS
+
+    return not is_higher(0, 1) and not is_higher(1, 0)
 
 
 def at_par(value, demand, slowness):
@@ -116,7 +139,8 @@ def lines(rows, width=0):
         mark = {None: "", True: "yes", False: "no"}[one["holds"]]
         ratio = "-" if one["ratio"] is None else ratio_text(one["ratio"])
         figures = (figure_text(one["value"]), figure_text(one["rival"]), ratio)
-        cells.append((one["what"], *figures, one["demand"], mark, one["of"] or par_text(one)))
+        rival = f"{one['of']} (tie)" if is_tie(one) else one["of"]
+        cells.append((one["what"], *figures, one["demand"], mark, rival or par_text(one)))
     first = max(width, *(len(what) for what, *_ in cells))
     for what, here, rival, ratio, demand, mark, of in cells:
         yield (

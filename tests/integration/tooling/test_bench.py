@@ -303,3 +303,27 @@ def test_turns_of_a_loop_are_bounded_from_above():
     assert size.turns_within_ms(before, after, 0.5) == 1
     assert size.turns_within_ms(before, after, 0.99) == 5
     assert size.turns_within_ms(before, after, 1) is None
+
+
+@pytest.mark.parametrize(
+    "ours, theirs, is_tie",
+    [
+        pytest.param([1, 1, 1, 1, 3], [2] * 5, False, id="four rounds of five"),
+        pytest.param([1, 1, 1, 3, 3], [2] * 5, True, id="three rounds of five"),
+        pytest.param([1, 2, 4, 8, 16], [1.5, 3, 3, 12, 24], True, id="ratio against medians"),
+        pytest.param([100] * 5, [104] * 5, True, id="small difference"),
+        pytest.param(100, 110, False, id="one measurement"),
+        pytest.param(0, 0, True, id="both zero"),
+        pytest.param(0, 3, False, id="one zero"),
+    ],
+)
+def test_a_row_without_a_clear_winner_is_a_tie(ours, theirs, is_tie):
+    for one in table.row("time", ours, theirs, "nginx"), table.row("time", theirs, ours, "nginx"):
+        assert table.is_tie(one) == is_tie
+        assert list(table.lines([one]))[-1].endswith("(tie)") == is_tie
+
+
+def test_a_tie_needs_a_rival_and_compares_shares_rather_than_counts():
+    assert not table.is_tie(table.row("failed", 0))
+    assert table.is_tie(table.share_row("failed", (10, 100), (20, 200), "Consul"))
+    assert not table.is_tie(table.share_row("failed", (10, 100), (10, 200), "Consul"))

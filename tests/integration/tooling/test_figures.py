@@ -52,7 +52,7 @@ def written(tmp_path: pathlib.Path, *words: str, status: int = 0) -> str:
     shutil.copytree(BENCH, bench)
     (bench / "run").write_text(RUN)
     machine = {"cpu": "A CPU", "cores": 2, "date": "2026-12-21T12:00:00+00:00"}
-    rivals = [("nginx", 40000, 2.07), ("slow", 1, 82800), ("Redis", 0, None)]
+    rivals = [("nginx", 40000, 2.07), ("slow", 1, 82800), ("Redis", 0, None), ("h2o", 7e4, 1)]
     rows = [row("requests/s", rival=rival, ratio=ratio, of=of) for of, rival, ratio in rivals]
     for part, measured in {
         "some-part": [*rows, row("p99, ms")],
@@ -70,6 +70,7 @@ def test_a_table_has_what_was_measured_last(tmp_path: pathlib.Path) -> None:
     page = written(tmp_path)
     rows = "| requests/s | higher | 82,800 | nginx | 40,000 | 2.1 |\n| | | | Redis | 0 | |\n"
     assert rows in page and SHARES in page
+    assert "| | | | h2o | 70,000 | tie |" in page
     assert "`make bench-some-part`, A CPU, 2 cores, 2026-12-21" in page
     assert "old" not in page and "p99" not in page
     assert page.count("| kept |") == 2
