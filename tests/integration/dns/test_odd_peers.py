@@ -73,11 +73,16 @@ def start_script(town):
     return folder / "accepted"
 
 
+@pytest.fixture(scope="session", name="traefik")
+def traefik_program():
+    """The wide scope makes the download happen before the test enters its network namespace."""
+    return conda.program("traefik", VERSIONS["traefik"]) or pytest.skip("needs micromamba")
+
+
 @pytest.mark.usefixtures("own_network")
-def test_no_peer_hides_a_good_one(tmp_path):
+def test_no_peer_hides_a_good_one(tmp_path, traefik):
     seed = int(os.environ.get("SEED", random.randrange(1 << 32)))
     print("seed", seed)
-    traefik = conda.program("traefik", VERSIONS["traefik"]) or pytest.skip("needs micromamba")
     town = Town(tmp_path)
     with town.stack:
         town.node = node = town.start_node("n0", ["--http", "127.0.0.1:4780"])

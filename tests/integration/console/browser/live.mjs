@@ -35,7 +35,7 @@ export async function a_run_can_be_sent_to_others_and_needs_no_node(visit) {
   await tells(page,
     /^Peer 1 registers with node \d+\. It is visible on all 50 nodes after \d+ ms\.$/);
   await page.getByRole('button', { name: /^Node 7: alive/ }).click();
-  await tells(page, /^Node 7 is killed\..* All 49 nodes declared it dead within .* s\.$/);
+  await tells(page, /^Node 7 is killed\..* All 49 nodes declared it dead within .* m?s\.$/);
   await page.getByLabel('Packet loss').fill('5');
   await page.getByRole('button', { name: 'Partition' }).click();
   await tells(page, /^The network is partitioned/);
