@@ -22,8 +22,9 @@ struct word_vector {
 };
 
 /* Embeds meanings.bin with the assembler, because C11 has no #embed. The notices of its sources
- * follow it, because WordNet's licence wants them in every copy, and nodes are copied alone. */
-__asm__(".pushsection .rodata\n"
+ * follow it, because WordNet's licence wants them in every copy, and nodes are copied alone.
+ * The labels are global, because -flto may put the code that uses them into another object. */
+__asm__(".pushsection .rodata\n.globl meanings, meanings_end\n.hidden meanings, meanings_end\n"
         "meanings:\n.incbin \"node/search/meanings.bin\"\n"
         "meanings_end:\n.incbin \"NOTICE\"\n.byte 0\n.popsection");
 extern const uint8_t meanings[] __attribute__((visibility("hidden")));

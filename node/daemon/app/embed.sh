@@ -52,9 +52,12 @@ for pair in "$@"; do
     /sim) script="$script 'wasm-unsafe-eval'" ;; # allows WebAssembly, but not eval()
     esac
     gzip -9n <"$file" >"$packed/$count.gz"
+    # The labels are global, because -flto may put the table into another object.
+    labels="page_$count, page_${count}_end, packed_$count, packed_${count}_end"
     cat <<C
 
-__asm__(".pushsection .rodata\\n.balign 16\\npage_$count:\\n.incbin \"$file\"\\n"
+__asm__(".globl $labels\\n.hidden $labels\\n"
+        ".pushsection .rodata\\n.balign 16\\npage_$count:\\n.incbin \"$file\"\\n"
         "page_${count}_end:\\n.byte 0\\npacked_$count:\\n.incbin \"$packed/$count.gz\"\\n"
         "packed_${count}_end:\\n.byte 0\\n.popsection");
 extern const char page_$count[] __attribute__((visibility("hidden")));
@@ -64,7 +67,7 @@ extern const char packed_${count}_end[] __attribute__((visibility("hidden")));
 C
     table="$table    {\"$url\", \"$type\", \"W/\\\"$etag\\\"\",
      PAGE_PACKED PAGE_HEADERS(\"$script\", \"$style\"),
-     page_$count, page_${count}_end, packed_$count, packed_${count}_end},
+     $labels},
 "
     count=$((count + 1))
 done

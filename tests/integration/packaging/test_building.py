@@ -44,6 +44,14 @@ def test_embedded_files_compile_in_any_folder(tree):
     assert str(tree).encode() not in embedded
 
 
+def test_embedded_files_link_with_link_time_optimization(tree):
+    """One partition for each symbol separates the assembler's labels from the code that uses them,
+    as may happen in any large program. .ci/distributions builds all of the programs."""
+    objects = ["build/node/pages_data.o", "build/node/search/meaning.o"]
+    make(tree, *objects, "CFLAGS=-flto -fPIC")
+    run("gcc", "-flto", "-flto-partition=max", "-shared", "-o", "embedded.so", *objects, cwd=tree)
+
+
 @pytest.mark.parametrize("place", ["environment", "command line"])
 def test_packagers_flags_are_added_to_ours(tree, place):
     flags = {"CC": "cc", "CFLAGS": "-O3 -Wp,-D_FORTIFY_SOURCE=3", "CPPFLAGS": "-DFROM='\"a b\"'",
