@@ -149,9 +149,10 @@ void check_on_arrival(const struct gossip *g, struct checked_address *address,
 {
     const struct record *record = &it->record;
     bool is_foreign = record->home != address->home && it->health.check == CHECK_OWN;
+    bool is_checked_here = record->home == g->tag && it->health.check == CHECK_OWN;
     int64_t at_ms = LONG_AGO;
     if (it->health.sight == SEEN_REPLACED ||
-        (record->home != g->tag && !health_check_can_move(record, &it->health)))
+        (!is_checked_here && !health_check_can_move(record, &it->health)))
         return;
     if (awaits_first_result(it) && (record->home != g->tag || check_is_new(g, it)))
         at_ms = (int64_t)g->now.mono_ms;

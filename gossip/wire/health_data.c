@@ -54,10 +54,9 @@ void health_data_vouch(struct record *record, uint64_t tag, const struct record 
         placement->is_local = false;
 }
 
-static void adopt_as(struct record *record, uint64_t tag, enum check_state check,
-                     uint8_t room[STATEMENT_MAX_BYTES])
+static void adopt_as(struct record *record, struct health health, uint64_t tag,
+                     enum check_state check, uint8_t room[STATEMENT_MAX_BYTES])
 {
-    struct health health = health_in(record);
     uint8_t data[OBSERVED_MAX_BYTES];
     health.by = record->home = tag;
     health.check = check;
@@ -73,17 +72,24 @@ void health_data_adopt(struct record *record, uint64_t tag, const struct record 
     /* Only a heartbeat at this node counts: the peer may have died with the other one. */
     bool is_alive = known.check == CHECK_PAUSED_ALIVE;
     health_data_vouch(record, tag, own);
+    /* A paused check has no news, so it does not overrule a failure that this node has seen. */
+    if (is_run_by(&health, &known) && health_is_paused(&health) &&
+        health_state_of(health.sight) == HEALTH_HEALTHY && health_is_failed_check(known.sight) &&
+        known.since_ms > health.since_ms) {
+        health.sight = known.sight;
+        health.since_ms = known.since_ms;
+    }
     if (is_run_by(&health, &known) || !health_is_node_managed(record))
-        adopt_as(record, tag, CHECK_OWN, room);
+        adopt_as(record, health, tag, CHECK_OWN, room);
     else
-        adopt_as(record, tag, is_alive ? CHECK_PAUSED_ALIVE : CHECK_PAUSED, room);
+        adopt_as(record, health, tag, is_alive ? CHECK_PAUSED_ALIVE : CHECK_PAUSED, room);
 }
 
 void health_data_adopt_orphan(struct record *record, uint64_t tag,
                               uint8_t room[STATEMENT_MAX_BYTES])
 {
     health_data_vouch(record, tag, NULL);
-    adopt_as(record, tag, CHECK_PAUSED, room);
+    adopt_as(record, health_in(record), tag, CHECK_PAUSED, room);
 }
 
 bool health_data_put_reports(struct record *record, const struct reports *reports,

@@ -112,6 +112,37 @@ Test(traffic, isolated_node_does_not_remove_what_others_have_taken_over)
     expect_after(MINUTE_MS, db, CHOICE_GOOD);
 }
 
+Test(traffic, paused_copy_does_not_revive_a_failing_service)
+{
+    boot(3);
+    struct service *web = settled_service(START(.node = 1, .ttl_s = 300));
+    cluster_isolate(c, 1);
+    service_set_state(web, SERVICE_HUNG);
+    cluster_run_for(c, SETTLE_MS);
+    cluster_heartbeat(c, 0, service_id(web)); /* node 0 adopts it */
+    cluster_run_for(c, SETTLE_MS);
+    cluster_heal(c);
+    for (int i = 0; i < SETTLE_MS / 100; i++) {
+        cluster_run_for(c, 100);
+        cr_assert_neq(service_grade(web, 1), CHOICE_GOOD);
+    }
+}
+
+Test(traffic, adopted_container_of_another_host_does_not_hide_a_successor)
+{
+    boot(3);
+    START(.node = 1, .binding = BIND_BRIDGE, .port = 80, .archetype = 1, .ttl_s = 300);
+    struct service *old = START(.node = 0, .binding = BIND_BRIDGE, .port = 80, .ttl_s = 300);
+    cluster_run_for(c, SETTLE_MS);
+    cluster_crash_all(c);
+    service_end(old);
+    cluster_start(c, 0);
+    cluster_start(c, 2);
+    cluster_run_for(c, SETTLE_MS);
+    settled_service(START(.node = 0, .binding = BIND_BRIDGE, .port = 80, .archetype = 1));
+    cr_assert_neq(service_grade(old, 0), CHOICE_GOOD);
+}
+
 Test(traffic, first_list_after_a_long_outage_is_complete)
 {
     boot(3);
