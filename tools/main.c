@@ -107,10 +107,12 @@ static void print_help(bool wants_all)
         puts("Run `aurora --help=all` for the global options and exit statuses.");
 }
 
-static void print_command_help(const struct command *command)
+static void print_command_help(const struct command *command, bool with_summary)
 {
-    printf("usage: aurora %s%s%s\n\n%s.\n", command->name, command->arguments[0] ? " " : "",
-           command->arguments, command->summary);
+    printf("usage: aurora %s%s%s\n", command->name, command->arguments[0] ? " " : "",
+           command->arguments);
+    if (with_summary)
+        printf("\n%s.\n", command->summary);
     if (command->help[0] != '\0')
         printf("\n%s\n", command->help);
 }
@@ -127,7 +129,7 @@ static void print_reference(void)
     puts("```");
     for (size_t i = 0; i < COMMAND_COUNT; i++) {
         printf("\n### aurora %s\n\n```text\n", commands[i]->name);
-        print_command_help(commands[i]);
+        print_command_help(commands[i], false); /* the table has the summary */
         puts("```");
     }
 }
@@ -422,7 +424,7 @@ int main(int argc, char **argv)
         return EXIT_DONE;
     }
     if (parsed == PARSED_HELP && request.command != NULL) {
-        print_command_help(request.command);
+        print_command_help(request.command, true);
         return EXIT_DONE;
     }
     if (parsed != PARSED_RUN || request.command == NULL) {

@@ -125,7 +125,6 @@ static void print_option_markdown(FILE *out, const struct option *option)
         fprintf(out, " It takes %s.", option_expected(option, text));
     if (option->is_live)
         fputs(" It can be reloaded without a restart.", out);
-    fprintf(out, "\n\nEnvironment variable: `%s`.", option_variable(option->name, text));
     option_default(option, text);
     fprintf(out, " Default: %s%s%s.\n", quote, text[0] != '\0' ? text : "\"\"", quote);
 }
