@@ -7,7 +7,6 @@
 #include <poll.h>
 #include <pthread.h>
 #include <signal.h>
-#include <spawn.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -24,8 +23,7 @@
 #include "tools/client/memory.h"
 #include "tools/client/output.h"
 #include "tools/client/secrets.h"
-#include "tools/commands/leftovers.h"
-#include "tools/commands/run_monitor.h"
+#include "tools/client/subprocess.h"
 
 /* Maximum length of the error message that the requester gets if a job fails. */
 #define ERROR_MAX_BYTES 1000
@@ -230,24 +228,11 @@ static char **open_variables(const char *const *own)
 static int spawn(struct child *child, const char *const *words, const char *const *own, int out,
                  int err)
 {
-    posix_spawn_file_actions_t files;
-    posix_spawnattr_t attributes;
     auto_free char **variables = open_variables(own);
     keep_own_files();
-    posix_spawn_file_actions_init(&files);
-    posix_spawn_file_actions_adddup2(&files, child->in_reader, STDIN_FILENO);
-    posix_spawn_file_actions_adddup2(&files, out, STDOUT_FILENO);
-    posix_spawn_file_actions_adddup2(&files, err, STDERR_FILENO);
-    posix_spawnattr_init(&attributes);
-    sigset_t none; /* `aurora run` blocks all signals */
-    sigemptyset(&none);
-    posix_spawnattr_setsigmask(&attributes, &none);
-    posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETPGROUP | POSIX_SPAWN_SETSIGMASK);
-    int why =
-        posix_spawnp(&child->pid, words[0], &files, &attributes, (char *const *)words, variables);
-    posix_spawnattr_destroy(&attributes);
-    posix_spawn_file_actions_destroy(&files);
-    return why;
+    const struct subprocess_options options = {
+        .words = words, .variables = variables, .streams = {child->in_reader, out, err}};
+    return subprocess_start(&child->pid, options);
 }
 
 bool child_start(struct child *child, const char *const *words, const char *const *variables,
@@ -400,5 +385,5 @@ int child_end(struct child *child, char **output, size_t *len, char **error)
                      number) < 0)
             abort();
     }
-    return WIFSIGNALED(status) ? 128 + number : number;
+    return subprocess_status(status);
 }

@@ -53,7 +53,7 @@ bool child_pump(struct child *, long wait_ms);
  * only if the command `has_ended`. The caller frees the text. */
 char *child_news(struct child *, bool has_ended);
 /* Sends SIGTERM to the command and the processes that it has started. Those that remain after
- * CHILD_STOP_MS get SIGKILL, even after child_end (leftovers.h). */
+ * CHILD_STOP_MS get SIGKILL, even after child_end (leftovers_kill_at). */
 #define CHILD_STOP_MS 5000
 void child_stop(struct child *);
 /* Sends SIGKILL to the command's process group, and stops reading its output. */

@@ -10,7 +10,7 @@
 
 #include "base/text.h"
 #include "tools/client/memory.h"
-#include "tools/commands/run_monitor.h"
+#include "tools/client/subprocess.h"
 
 /* The same defaults as for a node's checks. */
 #define CHECK_DEFAULT_INTERVAL_S 5

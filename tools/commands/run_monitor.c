@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "tools/client/memory.h"
+#include "tools/client/subprocess.h"
 #include "tools/commands/run_terminal.h"
 
 /* No signal announces an adopted process, so the monitor looks for them at this interval. */
@@ -25,30 +26,6 @@ static struct signalled_group {
     uint64_t ticks;
 } * signalled;
 static size_t signalled_count;
-
-/* PDEATHSIG would reach only the command, and not the server that a wrapper script has started.
- * Closing one end of a pipe signals the owner of the other end; both are set up because either may
- * close first. */
-void group_tie(pid_t group, int number, int ends[2])
-{
-    if (pipe2(ends, O_CLOEXEC) != 0)
-        ends[0] = ends[1] = -1;
-    for (int i = 0; i < 2 && ends[i] >= 0; i++) {
-        fcntl(ends[i], F_SETOWN, -group);
-        fcntl(ends[i], F_SETSIG, number);
-        fcntl(ends[i], F_SETFL, O_ASYNC);
-    }
-}
-
-void group_untie(const int ends[2])
-{
-    if (ends[0] < 0)
-        return;
-    fcntl(ends[0], F_SETFL, 0);
-    fcntl(ends[1], F_SETFL, 0);
-    close(ends[0]);
-    close(ends[1]);
-}
 
 static void number_write(int fd, int number)
 {
@@ -65,7 +42,8 @@ static void exit_write(int fd, int status)
     (void)ignored;
 }
 
-/* Returns the command's process ID, or a negative errno value. */
+/* Returns the command's process ID, or a negative errno value. subprocess_start would not do:
+ * the command must get the terminal before it runs, and may be a script without "#!". */
 static pid_t command_spawn(char *const *words, const sigset_t *mask)
 {
     int ends[2], tie[2], error = 0;

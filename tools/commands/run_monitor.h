@@ -24,7 +24,3 @@ struct monitor_exit {
  * descendants, and exits when none is left. If it had to kill them, it calls `after_kill` first. */
 _Noreturn void monitor_run(char *const *words, const sigset_t *mask, pid_t parent, int report,
                            int stop_signal, void (*after_kill)(void));
-/* Makes the kernel send a signal to the process group when this process ends, even by SIGKILL.
- * group_untie cancels that. */
-void group_tie(pid_t group, int number, int ends[2]);
-void group_untie(const int ends[2]);

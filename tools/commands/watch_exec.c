@@ -4,14 +4,13 @@
 
 #include <errno.h>
 #include <signal.h>
-#include <spawn.h>
 #include <sys/mman.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "tools/client/json_text.h"
 #include "tools/client/stop.h"
-#include "tools/commands/run_monitor.h"
+#include "tools/client/subprocess.h"
 #include "tools/commands/watch_input.h"
 
 #define QUIET_MS       100  /* a burst of changes ends after this long without one */
@@ -91,23 +90,17 @@ static const char *node_fault(const json_t *status)
  * list even if this program is killed. Returns an errno value. */
 static int command_start(const char *command, const char *peers, pid_t *pid)
 {
-    char *const words[] = {"sh", "-c", (char *)command, NULL};
+    const char *words[] = {"sh", "-c", command, NULL};
     int input = memfd_create("aurora-peers", MFD_CLOEXEC), error;
-    posix_spawn_file_actions_t files;
-    posix_spawnattr_t attributes;
+    const struct subprocess_options options = {
+        .words = words, .path = "/bin/sh", .variables = environ, .streams = {input, -1, -1}};
 
     if (input < 0)
         return errno;
-    posix_spawn_file_actions_init(&files);
-    posix_spawn_file_actions_adddup2(&files, input, STDIN_FILENO);
-    posix_spawnattr_init(&attributes);
-    posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETPGROUP);
     if (dprintf(input, "%s\n", peers) < 0 || lseek(input, 0, SEEK_SET) != 0)
         error = errno;
     else
-        error = posix_spawn(pid, "/bin/sh", &files, &attributes, words, environ);
-    posix_spawnattr_destroy(&attributes);
-    posix_spawn_file_actions_destroy(&files);
+        error = subprocess_start(pid, options);
     close(input);
     return error;
 }
@@ -132,7 +125,7 @@ static bool command_succeeds(const char *command, const char *peers)
     group_untie(tie);
     if (status != 0)
         output_say("--exec: the command failed with status %d, and will be run again",
-                   WIFSIGNALED(status) ? 128 + WTERMSIG(status) : WEXITSTATUS(status));
+                   subprocess_status(status));
     return status == 0;
 }
 

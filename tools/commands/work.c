@@ -11,7 +11,7 @@
 #include "tools/client/memory.h"
 #include "tools/client/output.h"
 #include "tools/client/payload.h"
-#include "tools/commands/leftovers.h"
+#include "tools/client/subprocess.h"
 
 /* Limit on the total size of queued messages, including WORK_BYTES for each one. The node limits
  * only the number of jobs, so messages can pile up here. */

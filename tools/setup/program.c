@@ -6,13 +6,12 @@
 #include <libgen.h>
 #include <limits.h>
 #include <signal.h>
-#include <spawn.h>
-#include <stdint.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "tools/client/memory.h"
 #include "tools/client/output.h"
+#include "tools/client/subprocess.h"
 
 char *program_beside(const char *name)
 {
@@ -21,28 +20,21 @@ char *program_beside(const char *name)
     return memory_format("%s/%s", dirname(own), name);
 }
 
-/* Returns 0 or an errno value. */
-static int program_spawn(pid_t *child, const char *const *words, int output)
+/* Prints an error and returns -1 on failure. */
+static pid_t program_spawn(const char *const *words, int output)
 {
     auto_free char *path =
         memory_format("PATH=%s", getenv("PATH") != NULL ? getenv("PATH") : "/usr/bin:/bin");
     char *variables[] = {path, NULL};
-    posix_spawn_file_actions_t files;
-    posix_spawnattr_t options;
-    sigset_t none;
-    sigemptyset(&none);
-    posix_spawnattr_init(&options);
-    posix_spawnattr_setsigmask(&options, &none);
-    posix_spawnattr_setflags(&options, POSIX_SPAWN_SETSID | POSIX_SPAWN_SETSIGMASK);
-    posix_spawn_file_actions_init(&files);
-    if (output >= 0)
-        posix_spawn_file_actions_adddup2(&files, output, STDOUT_FILENO);
-    /* NOLINTNEXTLINE(performance-no-int-to-ptr): drops a const that posix_spawnp lacks */
-    char *const *arguments = (char *const *)(uintptr_t)words;
-    int error = posix_spawnp(child, words[0], &files, &options, arguments, variables);
-    posix_spawn_file_actions_destroy(&files);
-    posix_spawnattr_destroy(&options);
-    return error;
+    const struct subprocess_options options = {.words = words,
+                                               .variables = variables,
+                                               .streams = {-1, output, -1},
+                                               .has_own_session = true};
+    pid_t child;
+    int error = subprocess_start(&child, options);
+    if (error != 0)
+        output_say("cannot run %s: %s", words[0], strerror(error));
+    return error == 0 ? child : -1;
 }
 
 static char *program_output(int from)
@@ -59,29 +51,22 @@ static char *program_output(int from)
 bool program_run(const char *const *words, char **output)
 {
     int ends[2] = {-1, -1}, status = -1;
-    pid_t child;
     fflush(stdout);
     if (output != NULL)
         (void)!pipe2(ends, O_CLOEXEC);
-    int error = program_spawn(&child, words, ends[1]);
+    pid_t child = program_spawn(words, ends[1]);
     if (ends[1] >= 0)
         close(ends[1]);
     if (output != NULL)
         *output = program_output(ends[0]);
     if (ends[0] >= 0)
         close(ends[0]);
-    if (error != 0)
-        output_say("cannot run %s: %s", words[0], strerror(error));
-    return error == 0 && waitpid(child, &status, 0) == child && status == 0;
+    return child > 0 && waitpid(child, &status, 0) == child && status == 0;
 }
 
 pid_t program_start(const char *const *words)
 {
-    pid_t child;
-    int error = program_spawn(&child, words, -1);
-    if (error != 0)
-        output_say("cannot run %s: %s", words[0], strerror(error));
-    return error == 0 ? child : -1;
+    return program_spawn(words, -1);
 }
 
 bool program_is_interrupted(void)
