@@ -15,7 +15,7 @@
 #include "node/observability/why_peer.h"
 #include "node/registry/api/api.h"
 #include "node/registry/api/departures.h"
-#include "node/storage/store.h"
+#include "node/storage/limits.h"
 #include "node/system/closed_port.h"
 #include "node/system/time_text.h"
 
@@ -69,13 +69,13 @@ void why_init(struct api *api)
 void why_begin(struct api *api, struct loop *loop)
 {
     if (api->options.store != NULL)
-        departures_open(api->why->departures, store_directory(api->options.store),
+        departures_open(api->why->departures, api->options.store,
                         api->http.thread == HTTP_FIRST_THREAD ? loop : NULL);
 }
 
 void why_free(struct api *api)
 {
-    departures_free(api->why->departures);
+    departures_free(api->why->departures, JOURNAL_CLOSE_MS);
     for (size_t i = 0; i < WHY_EVENTS_MAX; i++)
         why_event_clear(&api->why->ring[i]);
     mem_free(api->why->ring);
@@ -299,8 +299,9 @@ void why_record(struct api *api, enum trouble trouble, const struct gossip_event
     struct why *why = api->why;
     const struct view *view = &api->view;
 
-    departures_exchange(why->departures, &api->view,
-                        api->http.thread == HTTP_FIRST_THREAD ? api->options.bridge : NULL, event);
+    departure_sync_on_event(&why->departure_sync, why->departures, &api->view,
+                            api->http.thread == HTTP_FIRST_THREAD ? api->options.bridge : NULL,
+                            event);
     switch (event->kind) {
     case GOSSIP_EVENT_PEER_UP:
         why_peer(why, event, (struct words){"peer.up", "became visible"});

@@ -13,6 +13,7 @@
 #include "gossip/gossip.h"
 #include "node/cluster/view/view.h"
 #include "node/observability/trouble.h"
+#include "node/registry/api/departure_sync.h"
 #include "node/registry/api/limits.h"
 
 /* The gossip core may report a dead member as alive, and correct this a moment later
@@ -20,8 +21,6 @@
 #define WHY_TENTATIVE_EVENTS 256
 
 struct api;
-struct departures;
-struct loop;
 struct why_event;
 
 struct why {
@@ -29,6 +28,7 @@ struct why {
     uint64_t count;         /* total number of events ever recorded */
     enum trouble trouble;   /* this node's problem as of the last status event */
     struct departures *departures;
+    struct departure_sync departure_sync;
     int64_t started_ms; /* when this node started (monotonic clock) */
 };
 

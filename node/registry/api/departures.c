@@ -11,24 +11,24 @@
 #include "base/digits.h"
 #include "base/json_scan.h"
 #include "base/mem.h"
-#include "node/cluster/control_message.h"
+#include "crypto/hex.h"
+#include "crypto/key.h"
+#include "node/cluster/view/health.h"
 #include "node/cluster/view/model_archetypes.h"
 #include "node/registry/api/limits.h"
 #include "node/storage/journal.h"
 #include "node/storage/limits.h"
+#include "node/storage/store.h"
 #include "node/system/unlisted.h"
 
 #define HOUR_MS 3600000
-/* Maximum size of a line: three numbers, and the other fields in base64. */
-#define LINE_MAX_BYTES                                                          \
-    (64 + BASE64_SIZE(NODE_NAME_MAX_BYTES) + BASE64_SIZE(STATEMENT_MAX_BYTES) + \
+/* Maximum size of a line: three numbers, the record in base64 or hex, and the rest in base64. */
+#define LINE_MAX_BYTES                                                       \
+    (64 + BASE64_SIZE(NODE_NAME_MAX_BYTES) + HEX_SIZE(STATEMENT_MAX_BYTES) + \
      BASE64_SIZE(HEALTH_REASON_MAX_BYTES))
 
-/* A node informs only this many members, those that follow it by tag, so that a healed partition
- * does not cause a message between each pair. */
-#define NEIGHBOURS_MAX 8
-#define SHARE_DELAY_MS 2000 /* lets the member catch up with the peers first */
-#define SHARED_MAX     256  /* of outages, and again of deregistrations */
+static const size_t tier_max[DEPARTURE_TIERS] = {DEPARTURES_COMMON_MAX, DEPARTURES_RARE_MAX,
+                                                 ENDED_PEERS_MAX};
 
 struct departure_list {
     TAILQ_HEAD(departure_queue, departure) all; /* oldest first */
@@ -36,15 +36,16 @@ struct departure_list {
     struct departure *unsaved; /* the oldest departure that is not in the journal yet, or NULL */
 };
 
+struct departure_file {
+    struct journal *journal; /* NULL if departures are not saved */
+    size_t line_count;       /* records in the journal */
+};
+
 struct departures {
     uint8_t hash_key[HASH_SHORT_KEY_BYTES];
-    struct table by_id;             /* each peer's latest departure */
-    struct departure_list lists[2]; /* indexed by is_rare */
-    struct journal *journal;        /* NULL if departures are not saved */
-    size_t line_count;              /* records in the journal */
-    struct {
-        uint64_t tag, due_ms;
-    } returned[NEIGHBOURS_MAX]; /* members to inform; the tag is 0 in unused entries */
+    struct table by_id; /* each peer's latest departure */
+    struct departure_list lists[DEPARTURE_TIERS];
+    struct departure_file file, rated_file;
 };
 
 static struct departures *new_with_key(const uint8_t hash_key[HASH_SHORT_KEY_BYTES])
@@ -52,8 +53,8 @@ static struct departures *new_with_key(const uint8_t hash_key[HASH_SHORT_KEY_BYT
     struct departures *departures = mem_alloc(sizeof *departures);
 
     memcpy(departures->hash_key, hash_key, sizeof departures->hash_key);
-    TAILQ_INIT(&departures->lists[false].all);
-    TAILQ_INIT(&departures->lists[true].all);
+    for (size_t i = 0; i < DEPARTURE_TIERS; i++)
+        TAILQ_INIT(&departures->lists[i].all);
     return departures;
 }
 
@@ -113,7 +114,7 @@ bool departures_have_archetype(const struct departures *departures, const struct
 {
     const struct departure *departure;
 
-    for (size_t i = 0; i < 2; i++)
+    for (size_t i = 0; i <= DEPARTURE_RARE; i++)
         TAILQ_FOREACH(departure, &departures->lists[i].all, in_list)
             if (departure_has_archetype(departure, name)) {
                 const struct view_peer *peer = view_peer_find(view, id_of(departure));
@@ -132,15 +133,15 @@ static int departure_compare(const void *one, const void *other)
     return (a->wall_ms > b->wall_ms) - (a->wall_ms < b->wall_ms);
 }
 
-/* Returns the departures that can still be outages, oldest first. The caller frees the array. */
-static const struct departure **departures_recent(const struct departures *departures,
-                                                  uint64_t now_wall_ms, size_t *count)
+const struct departure **departures_recent(const struct departures *departures,
+                                           uint64_t now_wall_ms, size_t *count)
 {
-    size_t most = departures->lists[false].count + departures->lists[true].count;
+    size_t most =
+        departures->lists[DEPARTURE_COMMON].count + departures->lists[DEPARTURE_RARE].count;
     const struct departure **recent = mem_alloc((most + 1) * sizeof(struct departure *)), *each;
 
     *count = 0;
-    for (size_t i = 2; i-- > 0;)
+    for (size_t i = DEPARTURE_RARE + 1; i-- > 0;)
         TAILQ_FOREACH(each, &departures->lists[i].all, in_list)
             if (each->wall_ms + OUTAGE_KEEP_MS > now_wall_ms)
                 recent[(*count)++] = each;
@@ -167,7 +168,7 @@ void departures_restore_outages(const struct departures *departures, struct view
 
 static void departure_forget(struct departures *departures, struct departure *departure)
 {
-    struct departure_list *list = &departures->lists[departure->is_rare];
+    struct departure_list *list = &departures->lists[departure->tier];
 
     if (list->unsaved == departure)
         list->unsaved = TAILQ_NEXT(departure, in_list);
@@ -214,7 +215,7 @@ static void departure_supersede(struct departures *departures, struct departure 
 
     /* The journal is in the order of time only within each list. */
     departure->is_latest = previous == NULL || !departure->is_restored ||
-                           departure->is_rare == previous->is_rare ||
+                           departure->tier == previous->tier ||
                            departure->wall_ms >= previous->wall_ms;
     if (previous == NULL || !departure->is_latest)
         return;
@@ -226,9 +227,9 @@ static void departure_supersede(struct departures *departures, struct departure 
 
 static void departure_insert(struct departures *departures, struct departure *departure)
 {
-    struct departure_list *list = &departures->lists[departure->is_rare];
+    struct departure_list *list = &departures->lists[departure->tier];
 
-    if (list->count == (departure->is_rare ? DEPARTURES_RARE_MAX : DEPARTURES_COMMON_MAX))
+    if (list->count == tier_max[departure->tier])
         departure_forget(departures, TAILQ_FIRST(&list->all));
     TAILQ_INSERT_TAIL(&list->all, departure, in_list);
     list->count++;
@@ -238,48 +239,79 @@ static void departure_insert(struct departures *departures, struct departure *de
         list->unsaved = departure;
 }
 
-/* Returns true if the departure counts as rare, which protects it from being pushed out by a busy
+/* Decides whether the departure counts as rare, which protects it from being pushed out by a busy
  * hour. Only the first few departures of each kind in each hour do, up to an hourly total. */
-static bool is_rare(const struct departures *departures, const struct departure *departure)
+static enum departure_tier departure_classify(const struct departures *departures,
+                                              const struct departure *departure)
 {
     const struct departure *earlier;
     size_t count = 0, same_count = 0;
 
-    TAILQ_FOREACH_REVERSE(earlier, &departures->lists[true].all, departure_queue, in_list) {
+    TAILQ_FOREACH_REVERSE(earlier, &departures->lists[DEPARTURE_RARE].all, departure_queue,
+                          in_list) {
         if (earlier->wall_ms / HOUR_MS != departure->wall_ms / HOUR_MS)
             break;
         same_count += earlier->kind == departure->kind;
         if (++count == DEPARTURES_RARE_PER_HOUR || same_count == DEPARTURES_RARE_PER_KIND)
-            return false;
+            return DEPARTURE_COMMON;
     }
-    return true;
+    return DEPARTURE_RARE;
 }
 
-void departures_add(struct departures *departures, const struct view *view,
-                    const struct gossip_event *event)
+/* Keeps a peer's last record if it has a reputation, and a lease token or a signature. */
+static void rated_add(struct departures *departures, struct blob *statement, bool is_restored)
 {
-    char room[NUMBER_HEX_SIZE];
     struct record record;
 
-    statement_record_of(event->peer.record, &record);
-    if (is_unlisted(record.peer.archetypes, record.peer.archetype_count))
+    if (!statement_read_record(blob_span(statement), &record) ||
+        !(record.has_token || record.peer.is_signed) || reputation_of_record(&record).jobs == 0)
         return;
-    struct departure *departure = departure_new(departures, &record, event->peer.reason,
-                                                view_node_name(view, event->peer.home, room));
+    struct departure *departure = mem_alloc(sizeof *departure);
 
-    departure->loss = peer_loss_retain(peer_loss_of(event));
-    departure->wall_ms = view_wall_ms(view, (int64_t)event->mono_ms);
-    departure_supersede(departures, departure);
-    departure->is_rare = is_rare(departures, departure);
+    departure->tier = DEPARTURE_RATED;
+    departure->loss.record = blob_retain(statement);
+    departure->is_restored = is_restored;
     departure_insert(departures, departure);
+}
+
+/* Returns true if the new registration comes from the owner of the old record. For a signed peer,
+ * the id is a public key, and nodes accept no registration for it without a valid signature. */
+static bool is_same_owner(const struct record *record,
+                          const struct gossip_registration *registration)
+{
+    return record->peer.is_signed ||
+           (record->has_token && registration->has_token &&
+            key_equal(record->token_hash, registration->token_hash, LEASE_TOKEN_HASH_BYTES));
+}
+
+struct reputation departures_reputation(const struct departures *departures,
+                                        const struct gossip_registration *registration)
+{
+    const struct departure *last;
+    struct record record;
+
+    TAILQ_FOREACH_REVERSE(last, &departures->lists[DEPARTURE_RATED].all, departure_queue, in_list)
+        if (span_equal(id_of(last), registration->peer.peer_id))
+            break;
+    if (last == NULL)
+        return (struct reputation){0};
+    statement_record_of(last->loss.record, &record);
+    return is_same_owner(&record, registration) ? reputation_of_record(&record)
+                                                : (struct reputation){0};
 }
 
 /* --- Payloads: "IS_RARE WALL_MS REASON HOME RECORD [FAILURE]", from HOME on in base64 --- */
 
 static struct span line_of(const struct departure *departure, char line[LINE_MAX_BYTES])
 {
-    size_t len = (size_t)snprintf(line, LINE_MAX_BYTES, "%d %" PRIu64 " %d ", departure->is_rare,
-                                  departure->wall_ms, (int)departure->loss.reason);
+    if (departure->tier == DEPARTURE_RATED) { /* only the record, in hexadecimal */
+        hex_encode(departure->loss.record->bytes, departure->loss.record->len, line,
+                   LINE_MAX_BYTES);
+        return span_of_text(line);
+    }
+    size_t len = (size_t)snprintf(line, LINE_MAX_BYTES, "%d %" PRIu64 " %d ",
+                                  departure->tier == DEPARTURE_RARE, departure->wall_ms,
+                                  (int)departure->loss.reason);
 
     len += base64_encode(BASE64_STANDARD, departure->home, departure->home_bytes, line + len,
                          LINE_MAX_BYTES - len);
@@ -326,7 +358,7 @@ static struct departure *departure_parse(struct departures *departures, struct s
         loss_is_failure(bytes) && health_reason_is_fine(bytes))
         departure->loss.failure = blob_new(bytes);
     departure->wall_ms = wall_ms;
-    departure->is_rare = rare == 1;
+    departure->tier = rare == 1 ? DEPARTURE_RARE : DEPARTURE_COMMON;
     return departure;
 }
 
@@ -342,51 +374,28 @@ static bool departure_read(void *departures, const struct journal_record *saved)
     return true;
 }
 
-/* --- NOTE_DEPARTURES: a line with the sender's wall time, and one for each payload --- */
+static bool rated_read(void *departures, const struct journal_record *saved)
+{
+    uint8_t bytes[STATEMENT_MAX_BYTES];
+    size_t len = saved->payload.len / 2;
+    struct record record;
 
-static void note_add(struct buffer *note, const struct departure *departure)
+    if (len <= STATEMENT_SIGNATURE_BYTES || len > sizeof bytes ||
+        !hex_decode((const char *)saved->payload.data, saved->payload.len, bytes, len) ||
+        !statement_read_record(span_of(bytes, len), &record))
+        return false;
+    struct blob *statement = blob_new(span_of(bytes, len));
+
+    rated_add(departures, statement, true);
+    blob_release(statement);
+    return true;
+}
+
+void departure_encode(struct buffer *out, const struct departure *departure)
 {
     char line[LINE_MAX_BYTES];
 
-    buffer_add_text(note, "\n");
-    buffer_add_span(note, line_of(departure, line));
-}
-
-/* Sends the losses that are outages here, and the planned stops of services, which may end some. */
-static void departures_send(const struct departures *departures, const struct view *view,
-                            struct bridge_end *bridge, uint64_t node, uint64_t wall_ms)
-{
-    size_t count, losses = 0, stops = 0;
-    const struct departure **recent = departures_recent(departures, wall_ms, &count);
-    const struct outage *outage;
-    struct record record;
-    struct buffer note;
-    char head[32];
-
-    snprintf(head, sizeof head, "%c%" PRIu64, NOTE_DEPARTURES, wall_ms);
-    buffer_init(&note, SIZE_MAX);
-    buffer_add_text(&note, head);
-    TAILQ_FOREACH_REVERSE(outage, &view->services.outages, outage_queue, by_age) {
-        const struct departure *lost =
-            departure_of(departures, statement_peer_id_of(blob_span(outage->loss.record)));
-
-        if (lost != NULL && losses++ < SHARED_MAX)
-            note_add(&note, lost);
-    }
-    while (count-- > 0 && stops < SHARED_MAX) {
-        const struct peer_loss *loss = &recent[count]->loss;
-
-        statement_record_of(loss->record, &record);
-        if (loss->reason == PEER_DOWN_DEREGISTERED && loss->failure == NULL &&
-            (record.peer.is_supervised || health_is_node_managed(&record))) {
-            note_add(&note, recent[count]);
-            stops++;
-        }
-    }
-    if (losses + stops > 0)
-        (void)control_message_send(bridge, node, 0, buffer_span(&note));
-    buffer_free(&note);
-    mem_free(recent);
+    buffer_add_span(out, line_of(departure, line));
 }
 
 /* For one registration, its client's word is final, and any cause is better than none. */
@@ -403,160 +412,165 @@ static bool departure_is_news(const struct departure *told, const struct departu
             !loss_is_unplanned(&record, known->loss.reason, NULL));
 }
 
-static void departures_receive(struct departures *departures, struct view *view, struct span text,
-                               int64_t now_ms)
+void departures_merge(struct departures *departures, const struct view *view, struct span line,
+                      uint64_t sent_ms, uint64_t wall_ms)
 {
-    uint64_t sent_ms, wall_ms = view_wall_ms(view, now_ms);
+    struct departure *told = departure_parse(departures, line);
 
-    if (!digits_read(take_until(&text, '\n'), UINT64_MAX / 1000, &sent_ms))
+    if (told == NULL)
         return;
-    for (int i = 0; i < 2 * SHARED_MAX && text.len > 0; i++) {
-        struct departure *told = departure_parse(departures, take_until(&text, '\n'));
-
-        if (told == NULL)
-            continue;
-        const struct departure *known = departure_of(departures, id_of(told));
-        uint64_t age_ms = sent_ms > told->wall_ms ? sent_ms - told->wall_ms : 0;
-        told->wall_ms = wall_ms > age_ms ? wall_ms - age_ms : 0;
-        if (view_peer_find(view, id_of(told)) != NULL ||
-            (known != NULL && !departure_is_news(told, known))) {
-            peer_loss_release(told->loss);
-            mem_free(told);
-            continue;
-        }
-        departure_supersede(departures, told);
-        told->is_rare = is_rare(departures, told);
-        departure_insert(departures, told);
-    }
-    if (view->status.synced)
-        departures_restore_outages(departures, view, now_ms);
-}
-
-static void departures_schedule(struct departures *departures, const struct view *view,
-                                uint64_t tag, uint64_t now_ms)
-{
-    size_t closer = 0, slot = 0;
-
-    for (size_t i = 0; i < view->member_count && closer <= NEIGHBOURS_MAX; i++)
-        closer += view->members[i]->state == MEMBER_ALIVE &&
-                  view->members[i]->tag - view->own_tag < tag - view->own_tag;
-    while (slot < NEIGHBOURS_MAX && departures->returned[slot].tag != 0 &&
-           departures->returned[slot].tag != tag)
-        slot++;
-    if (tag == view->own_tag || closer > NEIGHBOURS_MAX || slot == NEIGHBOURS_MAX)
+    const struct departure *known = departure_of(departures, id_of(told));
+    uint64_t age_ms = sent_ms > told->wall_ms ? sent_ms - told->wall_ms : 0;
+    told->wall_ms = wall_ms > age_ms ? wall_ms - age_ms : 0;
+    if (view_peer_find(view, id_of(told)) != NULL ||
+        (known != NULL && !departure_is_news(told, known))) {
+        peer_loss_release(told->loss);
+        mem_free(told);
         return;
-    departures->returned[slot].tag = tag;
-    departures->returned[slot].due_ms = now_ms + SHARE_DELAY_MS;
-}
-
-static bool member_has_returned(const struct view *view, const struct gossip_event *event)
-{
-    const struct view_member *known = view_member_find(view, event->member.tag);
-
-    return event->member.state == MEMBER_ALIVE &&
-           (known == NULL || known->state >= MEMBER_UNREACHABLE ||
-            known->epoch != event->member.epoch);
-}
-
-void departures_exchange(struct departures *departures, struct view *view,
-                         struct bridge_end *bridge, const struct gossip_event *event)
-{
-    int64_t now_ms = (int64_t)event->mono_ms;
-
-    if (event->kind == GOSSIP_EVENT_NOTE && event->note.letter != NULL) {
-        struct span text = letter_text(event->note.letter);
-
-        if (text.len > 0 && text.data[0] == NOTE_DEPARTURES)
-            departures_receive(departures, view, span_of(text.data + 1, text.len - 1), now_ms);
-    } else if (event->kind == GOSSIP_EVENT_MEMBER && bridge != NULL &&
-               member_has_returned(view, event)) {
-        departures_schedule(departures, view, event->member.tag, event->mono_ms);
-    } else if (event->kind == GOSSIP_EVENT_STATUS && bridge != NULL && view->status.synced) {
-        /* A node that is cut off declares nobody dead, so it sees no member return. */
-        for (size_t i = 0;
-             view->status.cut_off && !event->status->cut_off && i < view->member_count; i++)
-            if (view->members[i]->state < MEMBER_UNREACHABLE)
-                departures_schedule(departures, view, view->members[i]->tag, event->mono_ms);
-        for (size_t i = 0; i < NEIGHBOURS_MAX; i++) {
-            uint64_t tag = departures->returned[i].tag;
-
-            if (tag == 0 || event->mono_ms < departures->returned[i].due_ms)
-                continue;
-            departures->returned[i].tag = 0;
-            if (view_member_reads(view_member_find(view, tag), REPORTS_VERSION))
-                departures_send(departures, view, bridge, tag, view_wall_ms(view, now_ms));
-        }
     }
+    departure_supersede(departures, told);
+    told->tier = departure_classify(departures, told);
+    departure_insert(departures, told);
 }
 
-/* --- The journal --- */
+/* --- The journals --- */
 
 static void departures_shorten(const void *hash_key, struct span file, struct buffer *out);
+static void rated_shorten(const void *hash_key, struct span file, struct buffer *out);
 
 static const struct journal_type file_type = {.name = "departures",
                                               .lines = JOURNAL_LINES_ANYWHERE,
                                               .unwritten_max_bytes = JOURNAL_UNWRITTEN_SMALL_BYTES,
                                               .shorten = departures_shorten};
+static const struct journal_type rated_type = {.name = "ended",
+                                               .unwritten_max_bytes = JOURNAL_UNWRITTEN_SMALL_BYTES,
+                                               .shorten = rated_shorten};
 
 /* Keeps only the records that a restart would keep. Runs on the journal's thread. */
-static void departures_shorten(const void *hash_key, struct span file, struct buffer *out)
+static void departures_compact(const struct journal_type *type, journal_taker take,
+                               const void *hash_key, struct span file, struct buffer *out)
 {
     struct departures *kept = new_with_key(hash_key);
     const struct departure *departure;
     char line[LINE_MAX_BYTES];
 
-    (void)journal_parse(&file_type, file, departure_read, kept);
-    for (size_t i = 0; i < 2; i++)
+    (void)journal_parse(type, file, take, kept);
+    for (size_t i = 0; i < DEPARTURE_TIERS; i++)
         TAILQ_FOREACH(departure, &kept->lists[i].all, in_list)
             journal_record_put(out, line_of(departure, line));
-    departures_free(kept);
+    departures_free(kept, 0);
 }
 
-void departures_open(struct departures *departures, int dir, struct loop *loop)
+static void departures_shorten(const void *hash_key, struct span file, struct buffer *out)
 {
-    struct journal_report report = journal_load(&file_type, dir, departure_read, departures);
-
-    departures->line_count = report.count;
-    if (loop != NULL)
-        departures->journal = journal_open(&file_type, dir, &report, departures->hash_key, loop);
+    departures_compact(&file_type, departure_read, hash_key, file, out);
 }
 
-/* Passes up to `count_max` unsaved departures to the journal, the rare ones first. */
-static void departures_save(struct departures *departures, size_t count_max)
+static void rated_shorten(const void *hash_key, struct span file, struct buffer *out)
+{
+    departures_compact(&rated_type, rated_read, hash_key, file, out);
+}
+
+/* Passes up to `count_max` unsaved departures to the journal, and returns their number. */
+static size_t departure_list_save(struct departure_list *list, struct departure_file *file,
+                                  size_t count_max)
 {
     char line[LINE_MAX_BYTES];
     size_t count = 0;
 
-    for (size_t i = 2; i-- > 0;) {
-        struct departure_list *list = &departures->lists[i];
-
-        for (; list->unsaved != NULL && count < count_max; count++) {
-            (void)journal_add(departures->journal, line_of(list->unsaved, line));
-            list->unsaved = TAILQ_NEXT(list->unsaved, in_list);
-        }
+    for (; file->journal != NULL && list->unsaved != NULL && count < count_max; count++) {
+        (void)journal_add(file->journal, line_of(list->unsaved, line));
+        list->unsaved = TAILQ_NEXT(list->unsaved, in_list);
     }
-    departures->line_count += count;
+    file->line_count += count;
+    return count;
+}
+
+static void departures_save(struct departures *departures, size_t count_max)
+{
+    for (size_t i = DEPARTURE_RARE + 1; i-- > 0;) /* the rare ones first */
+        count_max -= departure_list_save(&departures->lists[i], &departures->file, count_max);
+}
+
+/* Does not wait for departures_on_time, because the store is about to drop its own copy. */
+static void rated_save(struct departures *departures)
+{
+    struct departure_file *file = &departures->rated_file;
+
+    if (departure_list_save(&departures->lists[DEPARTURE_RATED], file, SIZE_MAX) > 0 &&
+        file->line_count >= 2 * ENDED_PEERS_MAX) {
+        journal_shorten(file->journal);
+        file->line_count = ENDED_PEERS_MAX;
+    }
+}
+
+static struct departure_file departures_load(struct departures *departures,
+                                             const struct journal_type *type, journal_taker take,
+                                             int dir, struct loop *loop)
+{
+    struct journal_report report = journal_load(type, dir, take, departures);
+    struct departure_file file = {.line_count = report.count};
+
+    if (loop != NULL)
+        file.journal = journal_open(type, dir, &report, departures->hash_key, loop);
+    return file;
+}
+
+void departures_open(struct departures *departures, const struct store *store, struct loop *loop)
+{
+    int dir = store_directory(store);
+    struct blob *expired;
+
+    departures->file = departures_load(departures, &file_type, departure_read, dir, loop);
+    departures->rated_file = departures_load(departures, &rated_type, rated_read, dir, loop);
+    for (size_t i = 0; (expired = store_expired_at(store, i)) != NULL; i++)
+        rated_add(departures, expired, false);
+    rated_save(departures);
+}
+
+void departures_add(struct departures *departures, const struct view *view,
+                    const struct gossip_event *event)
+{
+    char room[NUMBER_HEX_SIZE];
+    struct record record;
+
+    rated_add(departures, event->peer.record, false);
+    rated_save(departures);
+    statement_record_of(event->peer.record, &record);
+    if (is_unlisted(record.peer.archetypes, record.peer.archetype_count))
+        return;
+    struct departure *departure = departure_new(departures, &record, event->peer.reason,
+                                                view_node_name(view, event->peer.home, room));
+
+    departure->loss = peer_loss_retain(peer_loss_of(event));
+    departure->wall_ms = view_wall_ms(view, (int64_t)event->mono_ms);
+    departure_supersede(departures, departure);
+    departure->tier = departure_classify(departures, departure);
+    departure_insert(departures, departure);
 }
 
 void departures_on_time(struct departures *departures)
 {
+    struct departure_file *file = &departures->file;
+
     /* Write nothing while the disk is failing. Unsaved departures wait in memory, in lists of
      * limited length. */
-    if (departures->journal == NULL || journal_progress(departures->journal).is_failing)
+    if (file->journal == NULL || journal_progress(file->journal).is_failing)
         return;
     departures_save(departures, DEPARTURES_SAVED_PER_S);
-    if (departures->line_count > DEPARTURES_LINES_MAX) {
-        journal_shorten(departures->journal);
-        departures->line_count = departures->lists[false].count + departures->lists[true].count;
+    if (file->line_count > DEPARTURES_LINES_MAX) {
+        journal_shorten(file->journal);
+        file->line_count =
+            departures->lists[DEPARTURE_COMMON].count + departures->lists[DEPARTURE_RARE].count;
     }
 }
 
-void departures_free(struct departures *departures)
+void departures_free(struct departures *departures, uint64_t wait_ms)
 {
-    if (departures->journal != NULL)
-        departures_save(departures, SIZE_MAX);
-    journal_close(departures->journal, JOURNAL_CLOSE_MS);
-    for (size_t i = 0; i < 2; i++)
+    departures_save(departures, SIZE_MAX);
+    journal_close(departures->file.journal, wait_ms);
+    journal_close(departures->rated_file.journal, wait_ms);
+    for (size_t i = 0; i < DEPARTURE_TIERS; i++)
         while (!TAILQ_EMPTY(&departures->lists[i].all))
             departure_forget(departures, TAILQ_FIRST(&departures->lists[i].all));
     table_free(&departures->by_id);

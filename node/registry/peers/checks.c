@@ -351,8 +351,6 @@ static void checks_on_backlog(struct api *api, const struct gossip_event *event)
 
 void checks_on_event(struct api *api, const struct gossip_event *event, const struct record *record)
 {
-    if (record != NULL && event->kind == GOSSIP_EVENT_PEER_DOWN)
-        ended_peers_add(&api->checks->ended, event->peer.record);
     if (!checks_run_here(api))
         return;
     if (record != NULL) {
@@ -386,14 +384,12 @@ void checks_set_services(struct api *api, const struct service_list *list)
 void checks_init(struct api *api)
 {
     api->checks = mem_alloc(sizeof *api->checks);
-    ended_peers_load(&api->checks->ended, api->options.store);
 }
 
 void checks_begin(struct api *api, struct loop *loop)
 {
     api->checks->loop = loop;
     health_reports_begin(&api->checks->reports, api, loop);
-    ended_peers_save(&api->checks->ended, api->options.store, loop);
 }
 
 bool checks_run_here(const struct api *api)
@@ -411,7 +407,6 @@ void checks_free(struct api *api)
     blob_release(checks->followed);
     health_reports_free(&checks->reports);
     static_services_free(&checks->services);
-    ended_peers_free(&checks->ended);
     check_tls_settings_free(checks->tls[false]);
     check_tls_settings_free(checks->tls[true]);
     table_free(&checks->by_id);

@@ -9,7 +9,6 @@
 
 #include "base/table.h"
 #include "node/cluster/view/health.h"
-#include "node/registry/peers/ended_peers.h"
 #include "node/registry/peers/health_reports.h"
 #include "node/registry/peers/static_services.h"
 #include "node/system/loop.h"
@@ -22,7 +21,6 @@ struct checks {
     size_t kept_count;         /* connections that are kept open between checks */
     struct ssl_ctx_st *tls[2]; /* settings of HTTPS checks, by skips_verify; NULL until needed */
     struct blob *followed;     /* the last record that default_address_follow has looked at */
-    struct ended_peers ended;
     struct health_reports reports;
     struct static_services services;
 };

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "node/registry/api/api_command.h"
+#include "node/registry/api/departures.h"
 #include "node/registry/peers/checks.h"
 #include "node/system/clock.h"
 #include "node/system/net.h"
@@ -90,7 +91,7 @@ static struct reputation reputation_next(const struct api *api, const struct cur
     struct reputation reputation = {0};
 
     if (!current->exists)
-        reputation = ended_peers_find(&api->checks->ended, registration);
+        reputation = departures_reputation(api->departures, registration);
     else if (current->record.has_token || current->record.peer.is_signed)
         reputation = current->health.reputation;
     reputation_fade(&reputation, (int64_t)(api->http.wall_us / 1000));

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-/* test_ended_peers.c - the reputation of peers that have ended survives a restart of the node */
-#include "node/registry/peers/ended_peers.h"
+/* test_departures_rated.c - the reputation of peers that have ended survives a restart */
+#include "node/registry/api/departures.h"
 
 #include <criterion/criterion.h>
 
 #include "crypto/hex.h"
 #include "node/cluster/view/health.h"
-#include "node/storage/ended_file.h"
+#include "node/registry/api/limits.h"
 #include "node/storage/journal.h"
 #include "node/storage/store.h"
 #include "node/system/file.h"
@@ -19,7 +19,8 @@
 #define TTL_S       10
 #define PATIENCE_MS 100000
 
-static struct ended_peers ended;
+static struct view view;
+static struct departures *departures;
 static struct store *store;
 static struct loop *loop;
 
@@ -29,23 +30,14 @@ static void node_start(uint64_t wall_ms)
 
     store = store_open(folder, wall_ms, error);
     cr_assert_not_null(store, "%s", error);
-    ended = (struct ended_peers){0};
-    ended_peers_load(&ended, store);
-    ended_peers_save(&ended, store, loop);
+    departures = departures_new(&view);
+    departures_open(departures, store, loop);
     cr_assert(store_start(store));
-}
-
-/* Writes all that is waiting for the disk, however slow that is. */
-static void journal_finish(void)
-{
-    journal_close(ended.journal, PATIENCE_MS);
-    ended.journal = NULL;
 }
 
 static void node_stop(void)
 {
-    journal_finish();
-    ended_peers_free(&ended);
+    departures_free(departures, PATIENCE_MS);
     cr_assert(store_close(store, PATIENCE_MS));
 }
 
@@ -71,7 +63,7 @@ static void end(void)
     folder_end();
 }
 
-TestSuite(ended_peers, .init = begin, .fini = end, .timeout = 300);
+TestSuite(departures_rated, .init = begin, .fini = end, .timeout = 300);
 
 /* Returns the record of a protected peer that has answered this many jobs. */
 static struct blob *record_of(const char *id, uint8_t jobs)
@@ -96,11 +88,33 @@ static struct blob *record_of(const char *id, uint8_t jobs)
     return statement_of_record(&record, &home, &scope);
 }
 
+static void record_ends(struct blob *record)
+{
+    departures_add(
+        departures, &view,
+        &(struct gossip_event){.kind = GOSSIP_EVENT_PEER_DOWN,
+                               .peer = {.record = record, .reason = PEER_DOWN_DEREGISTERED}});
+}
+
+static bool line_accept(void *context, const struct journal_record *saved)
+{
+    (void)context;
+    (void)saved;
+    return true;
+}
+
+static size_t saved_count(void)
+{
+    return journal_load(&(struct journal_type){.name = "ended"}, store_directory(store),
+                        line_accept, NULL)
+        .count;
+}
+
 static void peer_ends(const char *id, uint8_t jobs)
 {
     struct blob *record = record_of(id, jobs);
 
-    ended_peers_add(&ended, record);
+    record_ends(record);
     blob_release(record);
 }
 
@@ -108,22 +122,23 @@ static unsigned jobs_of(const char *id)
 {
     const struct gossip_registration again = {.peer.peer_id = span_of_text(id), .has_token = true};
 
-    return ended_peers_find(&ended, &again).jobs;
+    return departures_reputation(departures, &again).jobs;
 }
 
-Test(ended_peers, the_latest_reputation_survives_restarts)
+Test(departures_rated, the_latest_reputation_survives_restarts)
 {
     cr_assert_eq(jobs_of("bob"), 0U);
     peer_ends("bob", 3);
     peer_ends("eve", 5);
     peer_ends("bob", 12);
+    peer_ends("bob", 0);
     for (int i = 0; i < 2; i++) {
         node_restart(WALL_MS);
         cr_assert(jobs_of("bob") == 12 && jobs_of("eve") == 5);
     }
 }
 
-Test(ended_peers, a_lease_that_expired_while_the_node_was_down_counts_as_ended)
+Test(departures_rated, a_lease_that_expired_while_the_node_was_down_counts_as_ended)
 {
     struct blob *record = record_of("bob", 12);
 
@@ -136,38 +151,36 @@ Test(ended_peers, a_lease_that_expired_while_the_node_was_down_counts_as_ended)
     }
 }
 
-Test(ended_peers, damaged_and_unknown_lines_are_skipped)
+Test(departures_rated, damaged_and_unknown_lines_are_skipped)
 {
     struct blob *record = record_of("bob", 12);
     char text[HEX_SIZE(STATEMENT_MAX_BYTES)];
     struct buffer lines;
 
-    journal_finish();
     buffer_init(&lines, 10000);
     buffer_add_text(&lines, "\n00\n{\"from\":\"a later release\"}\n");
     hex_encode(record->bytes, record->len, text, sizeof text);
     journal_record_put(&lines, span_of_text(text));
     journal_record_put(&lines, span_of_text(text));
-    cr_assert(
-        file_replace(store_directory(store), ENDED_FILE_NAME, lines.data, lines.len - 9, 0600));
+    cr_assert(file_replace(store_directory(store), "ended", lines.data, lines.len - 9, 0600));
     buffer_free(&lines);
     blob_release(record);
     node_restart(WALL_MS);
     peer_ends("eve", 5);
     node_restart(WALL_MS);
-    cr_assert(ended.count == 2 && jobs_of("bob") == 12 && jobs_of("eve") == 5);
+    cr_assert(saved_count() == 2 && jobs_of("bob") == 12 && jobs_of("eve") == 5);
 }
 
-Test(ended_peers, the_file_does_not_grow_for_ever)
+Test(departures_rated, the_file_does_not_grow_for_ever)
 {
     struct blob *record = record_of("eve", 5);
 
     peer_ends("old", 1);
     for (size_t i = 0; i < 5 * ENDED_PEERS_MAX; i++)
-        ended_peers_add(&ended, record);
+        record_ends(record);
     blob_release(record);
     peer_ends("bob", 12);
     node_restart(WALL_MS);
-    cr_assert_leq(ended.count, 2U * ENDED_PEERS_MAX);
+    cr_assert_leq(saved_count(), 2U * ENDED_PEERS_MAX);
     cr_assert(jobs_of("old") == 0 && jobs_of("bob") == 12);
 }

@@ -1,0 +1,129 @@
+// SPDX-License-Identifier: Apache-2.0
+/* departure_sync.c - sends a member that starts or returns the departures that it has missed */
+#include "node/registry/api/departure_sync.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "base/digits.h"
+#include "base/mem.h"
+#include "node/cluster/control_message.h"
+
+#define SHARE_DELAY_MS 2000 /* lets the member catch up with the peers first */
+#define SHARED_MAX     256  /* of outages, and again of deregistrations */
+
+/* --- NOTE_DEPARTURES: a line with the sender's wall time, and one for each payload --- */
+
+static void note_add(struct buffer *note, const struct departure *departure)
+{
+    buffer_add_text(note, "\n");
+    departure_encode(note, departure);
+}
+
+/* Sends the losses that are outages here, and the planned stops of services, which may end some. */
+static void departures_send(const struct departures *departures, const struct view *view,
+                            struct bridge_end *bridge, uint64_t node, uint64_t wall_ms)
+{
+    size_t count, losses = 0, stops = 0;
+    const struct departure **recent = departures_recent(departures, wall_ms, &count);
+    const struct outage *outage;
+    struct record record;
+    struct buffer note;
+    char head[32];
+
+    snprintf(head, sizeof head, "%c%" PRIu64, NOTE_DEPARTURES, wall_ms);
+    buffer_init(&note, SIZE_MAX);
+    buffer_add_text(&note, head);
+    TAILQ_FOREACH_REVERSE(outage, &view->services.outages, outage_queue, by_age) {
+        const struct departure *lost =
+            departures_find(departures, statement_peer_id_of(blob_span(outage->loss.record)));
+
+        if (lost != NULL && losses++ < SHARED_MAX)
+            note_add(&note, lost);
+    }
+    while (count-- > 0 && stops < SHARED_MAX) {
+        const struct peer_loss *loss = &recent[count]->loss;
+
+        statement_record_of(loss->record, &record);
+        if (loss->reason == PEER_DOWN_DEREGISTERED && loss->failure == NULL &&
+            (record.peer.is_supervised || health_is_node_managed(&record))) {
+            note_add(&note, recent[count]);
+            stops++;
+        }
+    }
+    if (losses + stops > 0)
+        (void)control_message_send(bridge, node, 0, buffer_span(&note));
+    buffer_free(&note);
+    mem_free(recent);
+}
+
+static void departures_receive(struct departures *departures, struct view *view, struct span text,
+                               int64_t now_ms)
+{
+    uint64_t sent_ms, wall_ms = view_wall_ms(view, now_ms);
+
+    if (!digits_read(take_until(&text, '\n'), UINT64_MAX / 1000, &sent_ms))
+        return;
+    for (int i = 0; i < 2 * SHARED_MAX && text.len > 0; i++)
+        departures_merge(departures, view, take_until(&text, '\n'), sent_ms, wall_ms);
+    if (view->status.synced)
+        departures_restore_outages(departures, view, now_ms);
+}
+
+static void departures_schedule(struct departure_sync *sync, const struct view *view, uint64_t tag,
+                                uint64_t now_ms)
+{
+    size_t closer = 0, slot = 0;
+
+    for (size_t i = 0; i < view->member_count && closer <= NEIGHBOURS_MAX; i++)
+        closer += view->members[i]->state == MEMBER_ALIVE &&
+                  view->members[i]->tag - view->own_tag < tag - view->own_tag;
+    while (slot < NEIGHBOURS_MAX && sync->returned[slot].tag != 0 &&
+           sync->returned[slot].tag != tag)
+        slot++;
+    if (tag == view->own_tag || closer > NEIGHBOURS_MAX || slot == NEIGHBOURS_MAX)
+        return;
+    sync->returned[slot].tag = tag;
+    sync->returned[slot].due_ms = now_ms + SHARE_DELAY_MS;
+}
+
+static bool member_has_returned(const struct view *view, const struct gossip_event *event)
+{
+    const struct view_member *known = view_member_find(view, event->member.tag);
+
+    return event->member.state == MEMBER_ALIVE &&
+           (known == NULL || known->state >= MEMBER_UNREACHABLE ||
+            known->epoch != event->member.epoch);
+}
+
+void departure_sync_on_event(struct departure_sync *sync, struct departures *departures,
+                             struct view *view, struct bridge_end *bridge,
+                             const struct gossip_event *event)
+{
+    int64_t now_ms = (int64_t)event->mono_ms;
+
+    if (event->kind == GOSSIP_EVENT_NOTE && event->note.letter != NULL) {
+        struct span text = letter_text(event->note.letter);
+
+        if (text.len > 0 && text.data[0] == NOTE_DEPARTURES)
+            departures_receive(departures, view, span_of(text.data + 1, text.len - 1), now_ms);
+    } else if (event->kind == GOSSIP_EVENT_MEMBER && bridge != NULL &&
+               member_has_returned(view, event)) {
+        departures_schedule(sync, view, event->member.tag, event->mono_ms);
+    } else if (event->kind == GOSSIP_EVENT_STATUS && bridge != NULL && view->status.synced) {
+        /* A node that is cut off declares nobody dead, so it sees no member return. */
+        for (size_t i = 0;
+             view->status.cut_off && !event->status->cut_off && i < view->member_count; i++)
+            if (view->members[i]->state < MEMBER_UNREACHABLE)
+                departures_schedule(sync, view, view->members[i]->tag, event->mono_ms);
+        for (size_t i = 0; i < NEIGHBOURS_MAX; i++) {
+            uint64_t tag = sync->returned[i].tag;
+
+            if (tag == 0 || event->mono_ms < sync->returned[i].due_ms)
+                continue;
+            sync->returned[i].tag = 0;
+            if (view_member_reads(view_member_find(view, tag), REPORTS_VERSION))
+                departures_send(departures, view, bridge, tag, view_wall_ms(view, now_ms));
+        }
+    }
+}
