@@ -2,6 +2,7 @@
 /* run_peer.c - keeps the peer of `aurora run` registered, and removes it at the end */
 #include "tools/commands/run_peer.h"
 
+#include <arpa/inet.h>
 #include <netdb.h>
 #include <poll.h>
 #include <sys/timerfd.h>
@@ -72,13 +73,25 @@ static char *endpoint_format(const char *host, long port)
     return memory_format(needs_brackets ? "[%s]:%ld" : "%s:%ld", host, port);
 }
 
+/* Returns the Host header that the node will send. By default, that names the IP address from which
+ * the peer has registered, which is --address only behind a NAT. */
+static char *check_host_header(const char *name, const char *address, const char *host, long port)
+{
+    bool is_ip = address != NULL && (strchr(address, ':') != NULL ||
+                                     inet_pton(AF_INET, address, &(struct in_addr){0}) == 1);
+    auto_free char *source =
+        endpoint_format(is_ip && !listener_is_loopback(host) ? address : host, port);
+
+    return memory_format("Host: %s", name != NULL ? name : source);
+}
+
 static bool check_passes_at(const struct run_peer *peer, const json_t *registration,
                             const char *host, CURLcode *code)
 {
     const json_t *check = json_object_get(registration, "check");
     const char *path = json_text_of(check, "path"), *name = json_text_of(check, "host");
     const char *address = json_text_of(registration, "address");
-    /* The URL sets only the Host header and the TLS server name, which a server may insist on. */
+    /* The URL sets only the TLS server name, which a server may insist on. */
     auto_free char *listed = endpoint_format(address != NULL ? address : host, peer->port);
     auto_free char *url =
         memory_format("http%s://%s%s", json_is_true(json_object_get(check, "https")) ? "s" : "",
@@ -86,11 +99,14 @@ static bool check_passes_at(const struct run_peer *peer, const json_t *registrat
     auto_free char *target = endpoint_format(host, peer->port);
     auto_free char *route = memory_format("::%s", target);
     struct curl_slist *routes = memory_own(curl_slist_append(NULL, route));
+    auto_free char *header = check_host_header(name, address, host, peer->port);
+    struct curl_slist *headers = memory_own(curl_slist_append(NULL, header));
     CURL *curl = memory_own(curl_easy_init());
     long status = 0;
 
     curl_easy_setopt(curl, CURLOPT_URL, url);
     curl_easy_setopt(curl, CURLOPT_CONNECT_TO, routes);
+    curl_easy_setopt(curl, CURLOPT_HTTPHEADER, headers);
     curl_easy_setopt(curl, CURLOPT_CONNECT_ONLY, (long)(path == NULL));
     curl_easy_setopt(curl, CURLOPT_PROXY, "");
     curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);
@@ -107,6 +123,7 @@ static bool check_passes_at(const struct run_peer *peer, const json_t *registrat
     curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &status);
     curl_easy_cleanup(curl);
     curl_slist_free_all(routes);
+    curl_slist_free_all(headers);
     return path == NULL ? *code == CURLE_OK : status / 100 == 2;
 }
 

@@ -8,6 +8,7 @@ import re
 import shlex
 import shutil
 import signal
+import ssl
 import tempfile
 import time
 
@@ -166,6 +167,54 @@ def test_first_check_agrees_with_the_nodes(node, server, response, delay_s, pass
         wait_until(lambda: listed(node) or len(requests) > 4, TIMEOUT_S, "the first checks")
         assert bool(listed(node)) == passes
     assert len(set(requests) - {(b"",)}) == 1, "the same request line and Host header"
+
+
+def test_first_check_agrees_on_host_address_and_tls(cluster, server, authority, monkeypatch):
+    monkeypatch.setenv("SSL_CERT_FILE", str(authority.file))
+    (node,) = cluster.start(1)
+    numeric, named = authority.sign("numeric"), authority.sign("named", "DNS:web.example")
+    expired = authority.sign("expired", begins=-2, ends=-1)
+
+    def compare(peer_id, certificate, options, passes):
+        names, requests, attempts = set(), set(), []
+        context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        context.load_cert_chain(*certificate or numeric)
+        context.sni_callback = lambda _socket, name, _context: names.add(name)
+
+        def respond(connection, _):
+            attempts.append(connection)
+            with context.wrap_socket(connection, True) if certificate else connection as stream:
+                requests.update(re.findall(rb"GET .*\nHost: .*", stream.recv(4096)))
+                stream.sendall(b"HTTP/1.1 204 No Content\r\n\r\n")
+
+        words = [f"--port={server(respond).port}", "--check=/", *options.split()]
+        aurora("--node", node.http, "register", peer_id, *words, "--token=secret-of-the-lease")
+        wait_health(node, "healthy" if passes else "unhealthy", peer_id)
+        aurora("--node", node.http, "deregister", peer_id, "--token=secret-of-the-lease")
+        attempts.clear()
+        with Running([node], "run", f"--archetype={peer_id}", *words):
+            wait_until(lambda: listed(node, peer_id) or not passes and len(attempts) > 3,
+                       TIMEOUT_S, options)
+            assert bool(listed(node, peer_id)) == passes, options
+        assert len(names) <= 1 and len(requests) == passes, (options, names, requests)
+
+    for number, row in enumerate([
+        (None, "--check-host=web.example:80", True),
+        (None, "--check-host=[::1]:81", True),
+        (None, "--check-https --check-no-verify", False),
+        (numeric, "", False),
+        (numeric, "--check-https", True),
+        (numeric, "--check-https --check-host=web.example", False),
+        (named, "--check-https", False),
+        (named, "--check-https --check-host=web.example:443", True),
+        (named, "--check-https --check-host=web.example.", True),
+        (expired, "--check-https", False),
+        (expired, "--check-https --check-no-verify --check-host=web.example", True),
+        (None, "--address=localhost", True),
+        (None, "--address=127.0.0.2", True),
+        (numeric, "--check-https --address=127.0.0.2", False),
+    ]):
+        compare(f"p{number}", *row)
 
 
 def test_server_is_found_at_the_address_that_it_has_opened(node):
