@@ -72,7 +72,7 @@ USES_node   := node jobs gossip http crypto base
 USES_tools  := tools gossip http crypto base
 USES_fuzz   := node jobs sim tools gossip http crypto base
 LENT_fuzz   := tests/node/http_stage.c tests/node/frames.c # helpers from another folder's tests
-LENT_node   := tests/gossip/samples.c
+LENT_node   := tests/gossip/samples.c tests/gossip/cast.c tests/gossip/lone.c
 LENT_gossip := tests/scenario/scene.c
 LENT_sim    := tests/scenario/scene.c
 
