@@ -63,11 +63,9 @@ static void bypass_proxy(CURL *curl)
 {
     static const char here[] = "localhost,.localhost,127.0.0.0/8,0.0.0.0,::1,::";
     const char *others = getenv("no_proxy") != NULL ? getenv("no_proxy") : getenv("NO_PROXY");
-    auto_free char *all = NULL;
     if (others != NULL && strcmp(others, "*") == 0)
         return;
-    if (asprintf(&all, "%s,%s", here, others != NULL ? others : "") < 0)
-        abort();
+    auto_free char *all = memory_format("%s,%s", here, others != NULL ? others : "");
     curl_easy_setopt(curl, CURLOPT_NOPROXY, all);
 }
 

@@ -30,10 +30,7 @@
 
 static char *path_with(const char *path, const char *suffix)
 {
-    char *whole;
-    if (asprintf(&whole, "%s%s", path, suffix) < 0)
-        abort();
-    return whole;
+    return memory_format("%s%s", path, suffix);
 }
 
 static bool id_is_valid(const char *id)
@@ -111,8 +108,7 @@ void handled_open(struct handled *handled, const char *peer_id)
     /* A peer's id may contain slashes, and be too long for a file name. */
     hmac_of((const uint8_t *)NAME_KEY, strlen(NAME_KEY), peer_id, strlen(peer_id), mac);
     hex_encode(mac, NAME_BYTES, name, sizeof name);
-    if (asprintf(&handled->path, "%s/%s", folder, name) < 0)
-        abort();
+    handled->path = memory_format("%s/%s", folder, name);
     load(handled);
     prune(folder);
 }
@@ -157,12 +153,9 @@ static bool append_id(char *path, const char *id)
 /* Returns the path of the file for a message's reply, or NULL if it can have none. */
 static char *reply_path(const struct handled *handled, const char *id)
 {
-    char *path;
     if (handled->path == NULL || !id_is_valid(id) || strchr(id, '/') != NULL)
         return NULL;
-    if (asprintf(&path, "%s.%s.reply", handled->path, id) < 0)
-        abort();
-    return path;
+    return memory_format("%s.%s.reply", handled->path, id);
 }
 
 void handled_add(struct handled *handled, const char *id)

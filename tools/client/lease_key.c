@@ -15,6 +15,7 @@
 #include "crypto/key.h"
 #include "tools/client/memory.h"
 #include "tools/client/output.h"
+#include "tools/client/secrets.h"
 #include "tools/client/user_file.h"
 
 #define SECRET_BYTES 32
@@ -29,13 +30,8 @@ long lease_key_holder(void)
 
 static bool make_secret(const char *path)
 {
-    uint8_t secret[SECRET_BYTES];
-    char digits[HEX_SIZE(SECRET_BYTES)], text[sizeof digits + 1];
-    if (!key_library_init())
-        abort();
-    key_random(secret, sizeof secret);
-    hex_encode(secret, sizeof secret, digits, sizeof digits);
-    snprintf(text, sizeof text, "%s\n", digits);
+    auto_free char *digits = secret_random(SECRET_BYTES);
+    auto_free char *text = memory_format("%s\n", digits);
     return user_file_write(path, text, true);
 }
 

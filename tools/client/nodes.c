@@ -24,14 +24,12 @@
 
 static void add_one(struct nodes *nodes, const char *text, size_t len)
 {
-    char *url;
     bool has_scheme = memmem(text, len, "://", 3) != NULL;
     while (len > 0 && text[len - 1] == '/')
         len--;
     if (len == 0 || nodes->count == NODES_MAX)
         return;
-    if (asprintf(&url, "%s%.*s", has_scheme ? "" : "http://", (int)len, text) < 0)
-        abort();
+    char *url = memory_format("%s%.*s", has_scheme ? "" : "http://", (int)len, text);
     nodes->urls[nodes->count++] = url;
 }
 

@@ -223,7 +223,7 @@ static void fit_widths(size_t *widths, size_t count, size_t most)
  * it. */
 static char *cell_text(const json_t *row, const char *key, size_t width)
 {
-    char *text = output_cell(at_path(row, key)), *cut;
+    char *text = output_cell(at_path(row, key));
     size_t len = 0;
     if (output_width(text) <= width)
         return text;
@@ -231,8 +231,7 @@ static char *cell_text(const json_t *row, const char *key, size_t width)
         left -= ((unsigned char)text[len + 1] & 0xc0) != 0x80;
     while (len > 0 && ((unsigned char)text[--len] & 0xc0) == 0x80)
         ;
-    if (asprintf(&cut, "%.*s…", (int)len, text) < 0)
-        abort();
+    char *cut = memory_format("%.*s…", (int)len, text);
     free(text);
     return cut;
 }

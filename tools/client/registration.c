@@ -135,9 +135,7 @@ static char *put_first(const char *name, const json_t *value, char *object)
     auto_free char *text = memory_own(json_dumps(value, JSON_COMPACT | JSON_ENCODE_ANY));
     const char *rest = object + strspn(object, JSON_TEXT_BLANKS) + 1;
     bool is_empty = rest[strspn(rest, JSON_TEXT_BLANKS)] == '}';
-    char *all;
-    if (asprintf(&all, "{\"%s\":%s%s%s", name, text, is_empty ? "" : ",", rest) < 0)
-        abort();
+    char *all = memory_format("{\"%s\":%s%s%s", name, text, is_empty ? "" : ",", rest);
     free(object);
     return all;
 }

@@ -215,9 +215,8 @@ enum exit_status request_change(const struct request *request, const char *metho
                                 const char *body, const char *done)
 {
     json_auto_t *answer = NULL;
-    auto_free char *path = NULL, *escaped = client_escape(id);
-    if (asprintf(&path, "%s/%s%s", place, escaped, suffix) < 0)
-        abort();
+    auto_free char *escaped = client_escape(id);
+    auto_free char *path = memory_format("%s/%s%s", place, escaped, suffix);
     enum exit_status status = request_ask(request, method, path, body, &answer);
     if (answer != NULL)
         output_tell("%s %s", id, done);

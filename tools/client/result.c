@@ -24,10 +24,7 @@
 /* Returns a message about a job. `rest` is inserted after the job's number. */
 static char *about_job(long long job, const char *rest)
 {
-    char *text;
-    if (asprintf(&text, "{\"type\":\"result\",\"job\":%lld%s}", job, rest) < 0)
-        abort();
-    return text;
+    return memory_format("{\"type\":\"result\",\"job\":%lld%s}", job, rest);
 }
 
 char *result_nothing(long long job)

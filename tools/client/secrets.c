@@ -6,6 +6,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "crypto/hex.h"
+#include "crypto/key.h"
 #include "tools/client/admin.h"
 #include "tools/client/client.h"
 #include "tools/client/memory.h"
@@ -71,4 +73,16 @@ void secrets_take_all(void)
     for (char **variable = environ; *variable != NULL; variable++)
         if (secret_is_in(*variable))
             *variable = secret_take(*variable);
+}
+
+char *secret_random(size_t bytes)
+{
+    uint8_t random[32];
+    char digits[HEX_SIZE(sizeof random)];
+
+    if (bytes > sizeof random || !key_library_init())
+        abort();
+    key_random(random, bytes);
+    hex_encode(random, bytes, digits, sizeof digits);
+    return memory_own(strdup(digits));
 }

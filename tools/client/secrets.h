@@ -7,6 +7,7 @@
 #pragma once
 
 #include <stdbool.h>
+#include <stddef.h>
 
 /* Overwrites the secret, and returns a copy that stays valid until the program ends. */
 char *secret_take(char *value);
@@ -19,3 +20,5 @@ char *secrets_hide_in(char *text);
 void secrets_take_all(void);
 /* Returns true if a variable "NAME=value" contains a secret. */
 bool secret_is_in(const char *variable);
+/* Returns up to 32 random bytes in hexadecimal. The caller frees the text. */
+char *secret_random(size_t bytes);

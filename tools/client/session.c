@@ -7,12 +7,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "crypto/hex.h"
-#include "crypto/key.h"
 #include "tools/client/admin.h"
 #include "tools/client/json_text.h"
 #include "tools/client/lease_key.h"
 #include "tools/client/memory.h"
+#include "tools/client/secrets.h"
 #include "tools/client/stop.h"
 #include "tools/client/websocket.h"
 #include "tools/client/write.h"
@@ -24,12 +23,7 @@
 
 void session_name(char name[SESSION_NAME_SIZE])
 {
-    uint8_t random[4];
-    char digits[2 * sizeof random + 1];
-    if (!key_library_init())
-        abort();
-    key_random(random, sizeof random);
-    hex_encode(random, sizeof random, digits, sizeof digits);
+    auto_free char *digits = secret_random(4);
     snprintf(name, SESSION_NAME_SIZE, "cli-%s", digits);
 }
 

@@ -79,9 +79,7 @@ static bool write_all(int file, const char *text)
 
 bool user_file_write(const char *path, const char *text, bool keeps)
 {
-    auto_free char *draft = NULL;
-    if (asprintf(&draft, "%s.XXXXXX", path) < 0)
-        abort();
+    auto_free char *draft = memory_format("%s.XXXXXX", path);
     user_file_make_folders(draft);
     int file = mkostemp(draft, O_CLOEXEC); /* creates it with mode 0600 */
     if (file < 0)

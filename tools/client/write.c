@@ -96,12 +96,10 @@ static enum exit_status write_call(const struct request *request, struct client 
                                    char **text, json_t **response)
 {
     const char *wait = request_option(request, "wait");
-    auto_free char *with_wait = NULL;
 
     if (wait == NULL)
         return client_call(client, method, path, body, text, response);
-    if (asprintf(&with_wait, "%s?wait=%s", path, wait) < 0)
-        abort();
+    auto_free char *with_wait = memory_format("%s?wait=%s", path, wait);
     enum exit_status status = client_call_next(client, method, with_wait, body, text, response);
     if (status == EXIT_DONE || *response == NULL)
         return status;
@@ -284,10 +282,9 @@ enum exit_status write_change_peer(const struct request *request, const char *me
                                    const char *suffix, const char *body, const char *done)
 {
     json_auto_t *response = NULL;
-    auto_free char *path = NULL, *escaped = client_escape(request->words[0]);
+    auto_free char *escaped = client_escape(request->words[0]);
 
-    if (asprintf(&path, "/v1/peers/%s%s", escaped, suffix) < 0)
-        abort();
+    auto_free char *path = memory_format("/v1/peers/%s%s", escaped, suffix);
     enum exit_status status = write_send(request, method, path, body, &response);
     if (response != NULL)
         output_tell("%s %s", request->words[0], done);

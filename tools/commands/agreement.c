@@ -172,9 +172,7 @@ static void compare_members(json_t *agreement, const json_t *nodes)
         json_auto_t *states = json_array();
         for (size_t i = 0; i < json_array_size(nodes); i++)
             json_array_append_new(states, json_string(state_at(json_array_get(nodes, i), id)));
-        auto_free char *what = NULL;
-        if (asprintf(&what, "node %s", json_string_value(name)) < 0)
-            abort();
+        auto_free char *what = memory_format("node %s", json_string_value(name));
         is_same = compare(agreement, nodes, what, states, NULL) && is_same;
         alive += strcmp(most_common(states), "alive") == 0;
     }

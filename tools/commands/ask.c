@@ -113,12 +113,10 @@ static void asking_on_ready(struct session *session, const char *text, const jso
     struct asking *asking = asking_of(session);
     long left_ms = asking->ends_ms - client_now_ms();
     char timeout[48] = "";
-    auto_free char *question = NULL;
     if (asking->ends_ms != 0)
         snprintf(timeout, sizeof timeout, "\"timeout_ms\":%ld,", left_ms > 1 ? left_ms : 1);
-    if (asprintf(&question, "{%s,%s%s%s", asking->type, timeout, asking->name,
-                 asking->question + 1) < 0)
-        abort();
+    auto_free char *question =
+        memory_format("{%s,%s%s%s", asking->type, timeout, asking->name, asking->question + 1);
     asking->is_asked = true;
     session_send(session, question);
 }
@@ -195,8 +193,8 @@ static void take_ticket(struct asking *asking, const json_t *moved)
     free(asking->type);
     if (ticket == NULL)
         asking->type = memory_own(strdup(TYPE));
-    else if (asprintf(&asking->type, "\"type\":\"continue\",\"ticket\":\"%s\"", ticket) < 0)
-        abort();
+    else
+        asking->type = memory_format("\"type\":\"continue\",\"ticket\":\"%s\"", ticket);
     asking->is_asked = false;
 }
 

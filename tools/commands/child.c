@@ -45,8 +45,7 @@ bool child_is_found(const char *program)
         return access(program, X_OK) == 0;
     char *all = memory_own(strdup(path)), *rest = all, *folder, *file;
     while (!is_found && (folder = strsep(&rest, ":")) != NULL) {
-        if (asprintf(&file, "%s/%s", folder[0] != '\0' ? folder : ".", program) < 0)
-            abort();
+        file = memory_format("%s/%s", folder[0] != '\0' ? folder : ".", program);
         is_found = access(file, X_OK) == 0;
         free(file);
     }
@@ -381,9 +380,8 @@ int child_end(struct child *child, char **output, size_t *len, char **error)
     int number = WIFSIGNALED(status) ? WTERMSIG(status) : WEXITSTATUS(status);
     if (status != 0 && (*error)[0] == '\0') {
         free(*error);
-        if (asprintf(error, WIFSIGNALED(status) ? "killed by signal %d" : "exited with status %d",
-                     number) < 0)
-            abort();
+        *error = memory_format(
+            WIFSIGNALED(status) ? "killed by signal %d" : "exited with status %d", number);
     }
     return subprocess_status(status);
 }

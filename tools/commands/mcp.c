@@ -14,12 +14,12 @@
 #include <unistd.h>
 
 #include "base/mcp_clients.h"
-#include "crypto/hex.h"
 #include "crypto/key.h"
 #include "tools/client/admin.h"
 #include "tools/client/command.h"
 #include "tools/client/json_text.h"
 #include "tools/client/memory.h"
+#include "tools/client/secrets.h"
 #include "tools/client/sse.h"
 #include "tools/client/stop.h"
 #include "tools/commands/mcp_offline.h"
@@ -156,12 +156,8 @@ static size_t passing_on_bytes(char *bytes, size_t size, size_t count, void *con
 /* Gives a message a key, so that it is queued only once even if a proxy repeats the request. */
 static struct curl_slist *with_idempotency_key(struct curl_slist *headers)
 {
-    static const char name[] = "Idempotency-Key: ";
-    uint8_t key[16];
-    char line[sizeof name + HEX_SIZE(sizeof key)];
-    key_random(key, sizeof key);
-    memcpy(line, name, sizeof name);
-    hex_encode(key, sizeof key, line + sizeof name - 1, HEX_SIZE(sizeof key));
+    auto_free char *key = secret_random(16);
+    auto_free char *line = memory_format("Idempotency-Key: %s", key);
     return curl_slist_append(headers, line);
 }
 
@@ -209,10 +205,9 @@ static void passing_send(struct session *session, struct passing *passing)
 {
     const struct nodes *nodes = &session->request->client.nodes;
     const char *url = nodes->urls[passing->node % nodes->count];
-    auto_free char *path = NULL;
-    if (asprintf(&path, "%s?paged=%s%s%s", session->path, session->is_paged ? "true" : "false",
-                 session->had[0] != '\0' ? "&had=" : "", session->had) < 0)
-        abort();
+    auto_free char *path =
+        memory_format("%s?paged=%s%s%s", session->path, session->is_paged ? "true" : "false",
+                      session->had[0] != '\0' ? "&had=" : "", session->had);
     CURL *curl = passing->curl = client_handle(url, path);
     long timeout_ms = session->request->client.timeout_ms;
     if (passing->offline != NULL && timeout_ms > OPENING_MS)
@@ -514,16 +509,14 @@ static int name_length(const char *text)
 /* Returns the names of this machine and the current directory, such as "laptop-web". */
 static char *default_name(void)
 {
-    char host[NAME_MAX_BYTES + 1] = "agent", *name;
+    char host[NAME_MAX_BYTES + 1] = "agent";
     auto_free char *folder = getcwd(NULL, 0);
     const char *slash = folder != NULL ? strrchr(folder, '/') : NULL;
     gethostname(host, sizeof host - 1);
     host[strcspn(host, ".")] = '\0';
     bool has_folder = slash != NULL && slash[1] != '\0';
     const char *end = has_folder ? slash + 1 : "";
-    if (asprintf(&name, "%s%s%.*s", host, has_folder ? "-" : "", name_length(end), end) < 0)
-        abort();
-    return name;
+    return memory_format("%s%s%.*s", host, has_folder ? "-" : "", name_length(end), end);
 }
 
 static enum exit_status mcp(const struct request *request)

@@ -20,13 +20,12 @@ static enum exit_status text_publish(const struct request *request, const char *
 
 static enum exit_status publish_run(const struct request *request)
 {
-    auto_free char *name = memory_own(client_escape(request->words[0])), *text = NULL, *path = NULL;
+    auto_free char *name = memory_own(client_escape(request->words[0])), *text = NULL;
     enum exit_status status = EXIT_DONE;
     json_int_t members = 0;
     size_t room = 0;
     ssize_t len;
-    if (asprintf(&path, "/v1/groups/%s", name) < 0)
-        abort();
+    auto_free char *path = memory_format("/v1/groups/%s", name);
     if (request->word_count > 1) {
         text = request_text(request, 1);
         status = text_publish(request, path, text, &members);

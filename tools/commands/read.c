@@ -158,11 +158,10 @@ static enum exit_status fetch(struct reading *reading, long wait_s, char **text,
 
 static enum exit_status acknowledge(struct reading *reading, json_t *ids)
 {
-    auto_free char *path = NULL, *text = NULL;
+    auto_free char *text = NULL;
     json_auto_t *answer = NULL, *members = memory_own(json_pack("{s:O}", "messages", ids));
     auto_free char *body = memory_own(json_dumps(members, JSON_COMPACT));
-    if (asprintf(&path, "%s/ack", reading->path) < 0)
-        abort();
+    auto_free char *path = memory_format("%s/ack", reading->path);
     reading->client.timeout_ms = reading->request->client.timeout_ms;
     enum exit_status status =
         client_call_next(&reading->client, "POST", path, body, &text, &answer);
@@ -265,8 +264,7 @@ static enum exit_status read_messages(struct reading *reading, const char *name,
     auto_free char *token = reading->client.token == NULL ? lease_key_token(name, false) : NULL;
     time_t now = time(NULL) + 1; /* rounded up */
     struct tm parts;
-    if (asprintf(&reading->path, "/v1/peers/%s/messages", escaped) < 0)
-        abort();
+    reading->path = memory_format("/v1/peers/%s/messages", escaped);
     if (token != NULL)
         reading->client.token = token;
     reading->began_ms = client_now_ms();

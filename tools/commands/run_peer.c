@@ -8,11 +8,10 @@
 #include <sys/timerfd.h>
 #include <unistd.h>
 
-#include "crypto/hex.h"
-#include "crypto/key.h"
 #include "tools/client/json_text.h"
 #include "tools/client/listener.h"
 #include "tools/client/port_probe.h"
+#include "tools/client/secrets.h"
 #include "tools/client/stop.h"
 #include "tools/client/websocket.h"
 #include "tools/client/write.h"
@@ -31,21 +30,9 @@
 #define ID_RANDOM_BYTES  6
 #define TOKEN_BYTES      16
 
-static char *random_digits(size_t bytes)
-{
-    uint8_t random[TOKEN_BYTES];
-    char digits[2 * TOKEN_BYTES + 1];
-
-    if (!key_library_init())
-        abort();
-    key_random(random, bytes);
-    hex_encode(random, bytes, digits, sizeof digits);
-    return memory_own(strdup(digits));
-}
-
 static char *id_generate(const struct request *request)
 {
-    auto_free char *digits = random_digits(ID_RANDOM_BYTES);
+    auto_free char *digits = secret_random(ID_RANDOM_BYTES);
 
     for (size_t i = 0; i < request->option_count; i++)
         if (strcmp(request->options[i].name, "archetype") == 0 &&
@@ -514,7 +501,7 @@ bool run_peer_init(struct run_peer *peer, const struct request *request)
     const char *id = request_option(request, "id"), *wait = request_option(request, "wait");
 
     peer->request = *request;
-    peer->random_token = random_digits(TOKEN_BYTES);
+    peer->random_token = secret_random(TOKEN_BYTES);
     peer->id = id != NULL ? memory_own(strdup(id)) : id_generate(request);
     if (!request_is_text(request, id != NULL ? "--id" : "--archetype", peer->id))
         return false;

@@ -82,16 +82,14 @@ static void print_line(struct show *show, char sign, const json_t *id, const jso
 /* Prints a peer, such as "printer,colour  192.0.2.7:9100  orphaned". */
 static void print_peer(struct show *show, char sign, const json_t *peer)
 {
-    auto_free char *rest = NULL;
     auto_free char *archetypes = output_cell(json_object_get(peer, "archetypes"));
     auto_free char *address = output_cell(json_object_get(peer, "address"));
     const char *status = json_text_of(peer, "status");
     bool is_v6 = strchr(address, ':') != NULL;
-    if (asprintf(&rest, "%s  %s%s%s:%d%s", archetypes[0] != '\0' ? archetypes : "-",
-                 is_v6 ? "[" : "", address, is_v6 ? "]" : "",
-                 (int)json_integer_value(json_object_get(peer, "port")),
-                 status != NULL && strcmp(status, "orphaned") == 0 ? "  orphaned" : "") < 0)
-        abort();
+    auto_free char *rest = memory_format(
+        "%s  %s%s%s:%d%s", archetypes[0] != '\0' ? archetypes : "-", is_v6 ? "[" : "", address,
+        is_v6 ? "]" : "", (int)json_integer_value(json_object_get(peer, "port")),
+        status != NULL && strcmp(status, "orphaned") == 0 ? "  orphaned" : "");
     print_line(show, sign, json_object_get(peer, "peer_id"), json_object_get(peer, "home"), rest);
 }
 
@@ -246,7 +244,6 @@ void show_json(const struct sse *sse)
         return;
     }
     const char *comma = rest[1 + strspn(rest + 1, " \t")] == '}' ? "" : ",";
-    if (asprintf(&event, "%.*s%s%s", (int)strlen(begin) - 1, begin, comma, rest + 1) < 0)
-        abort();
+    event = memory_format("%.*s%s%s", (int)strlen(begin) - 1, begin, comma, rest + 1);
     output_raw(event);
 }

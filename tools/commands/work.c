@@ -62,10 +62,7 @@ bool work_has_ended(struct work *work, long wait_ms)
 /* Returns "name=value" for the command's environment. The caller frees it. */
 static char *variable(const char *name, const char *value)
 {
-    char *text;
-    if (asprintf(&text, "%s=%s", name, value != NULL ? value : "") < 0)
-        abort();
-    return text;
+    return memory_format("%s=%s", name, value != NULL ? value : "");
 }
 
 bool work_read_stdin_option(const struct request *request)
