@@ -296,7 +296,6 @@ struct jobs_count jobs_count_now(const struct jobs *jobs)
     struct jobs_count count = jobs->count;
 
     count.open = jobs->asked.by_number.count;
-    count.open_bytes = jobs->asked.bytes;
     return count;
 }
 

@@ -257,7 +257,7 @@ size_t jobs_held_bytes(const struct jobs *);
 struct jobs_count {
     /* Numbers of jobs submitted and ended since the start. `ended` is indexed by enum job_end. */
     uint64_t asked, ended[JOB_LOST + 1];
-    size_t open, open_bytes; /* unfinished jobs of this node's clients */
+    size_t open; /* unfinished jobs of this node's clients */
     /* Jobs waiting for this node's workers, or running on them. */
     size_t waiting, running;
 };

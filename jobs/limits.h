@@ -12,8 +12,6 @@
 #define JOB_KEY_MAX_BYTES 4096
 /* Room for the key, and for conditions that a node adds to a client's query. */
 #define JOB_QUERY_ADDED_MAX_BYTES (JOB_KEY_MAX_BYTES + 32)
-/* Maximum size of a job's content, or of one part of its answer. */
-#define JOB_TEXT_MAX_BYTES STREAM_TEXT_MAX_BYTES
 /* Maximum size of the unread part of an answer. The client's node and the worker's node may each
  * hold this much. */
 #define JOB_UNREAD_MAX_BYTES (256u << 10)

@@ -31,15 +31,10 @@ bool roaming_successor(const struct node_config *config, struct addr *addr)
     return true;
 }
 
-static bool is_same_host(const struct addr *a, const struct addr *b)
-{
-    return a->family == b->family && memcmp(a->ip, b->ip, sizeof a->ip) == 0;
-}
-
 bool roaming_is_frozen(const struct node_config *config, const struct addr *addr)
 {
     return config->key_file[0] != '\0' && config->data[0] != '\0' && config->bind_count == 1 &&
-           is_same_host(addr, &config->bind[0]) && is_same_host(addr, &config->http[0]) &&
+           addr_is_same_host(addr, &config->bind[0]) && addr_is_same_host(addr, &config->http[0]) &&
            !net_is_wildcard(addr) && !net_is_loopback(addr) && !net_is_own(addr);
 }
 
@@ -83,7 +78,7 @@ static bool address_behind(const struct roaming *roaming, size_t socket,
     const struct addr *bound = &roaming->udp->addrs[socket], *local = &roaming->local[socket];
 
     *out = *bound;
-    if (local->family != advertised->family || is_same_host(local, advertised) ||
+    if (local->family != advertised->family || addr_is_same_host(local, advertised) ||
         net_is_loopback(local) || net_is_loopback(advertised) || net_is_own(advertised) ||
         (net_is_wildcard(bound) && !own_address_default(bound->family, out) &&
          !own_address_beside(advertised, out)))
@@ -220,7 +215,7 @@ static void take_resolved(struct roaming *roaming, size_t socket,
     for (size_t i = 0; i < answer->count; i++) {
         const struct addr *addr = &answer->addrs[i];
 
-        if ((first == NULL || is_same_host(addr, advertised)) &&
+        if ((first == NULL || addr_is_same_host(addr, advertised)) &&
             addr->family == advertised->family && !net_is_loopback(addr) && !net_is_wildcard(addr))
             first = addr;
     }

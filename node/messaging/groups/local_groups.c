@@ -25,8 +25,8 @@ struct local_group {
     LIST_ENTRY(local_group) beside;
     LIST_HEAD(, group_member) members; /* the newest member comes first */
     uint32_t count, marked;
-    /* values of `count` and `marked` that were last reported to the gossip core */
-    uint32_t reported, reported_marked;
+    /* value of `count` that was last reported to the gossip core */
+    uint32_t reported;
     bool is_unreported;
     TAILQ_ENTRY(local_group) next_unreported;
 
@@ -135,7 +135,6 @@ static void group_drop_message(struct local_groups *groups, struct local_group *
 static void group_is_reported(struct local_groups *groups, struct local_group *group)
 {
     group->reported = group->count;
-    group->reported_marked = group->marked;
     if (group->is_unreported)
         TAILQ_REMOVE(&groups->unreported, group, next_unreported);
     group->is_unreported = false;
