@@ -20,6 +20,7 @@
 #include "gossip/membership/members.h"
 #include "gossip/membership/outbox.h"
 #include "gossip/membership/probes.h"
+#include "gossip/records/entries.h"
 #include "gossip/records/logs.h"
 #include "gossip/records/pull.h"
 #include "gossip/records/registry.h"
@@ -97,6 +98,15 @@ static uint64_t deletes_left_ms(const struct gossip *g, const struct log *log)
     return log->deletes.until_ms > g->now.mono_ms ? log->deletes.until_ms - g->now.mono_ms : 1;
 }
 
+/* Returns the version that a pull can reach, which takes a signature (close_range in log.c). A log
+ * that is over may lack its last HEAD, and have dropped its last operations. */
+static uint64_t reachable_version(const struct log *log, uint64_t applied)
+{
+    uint64_t highest = entries_highest(log);
+    uint64_t signed_to = highest > log->head.version ? highest : log->head.version;
+    return log_is_over(log) && signed_to < applied ? signed_to : applied;
+}
+
 /* Appends a log to the list. Trailing times of 0 are omitted. */
 static void draft_put(const struct gossip *g, struct draft *draft, const struct log *log,
                       uint64_t gone_ms)
@@ -107,7 +117,7 @@ static void draft_put(const struct gossip *g, struct draft *draft, const struct 
     wire_put_array(&draft->writer, keep_ms > 0 ? 7 : gone_ms > 0 ? 6 : 5);
     wire_put_uint(&draft->writer, log->home);
     wire_put_uint(&draft->writer, log->epoch);
-    wire_put_uint(&draft->writer, facts.applied);
+    wire_put_uint(&draft->writer, reachable_version(log, facts.applied));
     wire_put_uint(&draft->writer, facts.head_version);
     wire_put_uint(&draft->writer, facts.head_root);
     if (gone_ms > 0 || keep_ms > 0)

@@ -528,6 +528,20 @@ Test(sync, joiner_takes_orphans_with_their_age)
     cr_assert_not(cast_sees(stage, "orphan"), "the grace does not begin anew");
 }
 
+Test(sync, page_lists_an_ended_log_only_as_far_as_it_can_be_pulled)
+{
+    uint64_t applied;
+    stage_fill(stage, 0, 0, 2);
+    struct log *log = stage_log(stage, 0);
+    stage_restart(stage, 0);
+    registry_entry_drop(stage->core, slot_entry(log, 1), PEER_DOWN_SWEPT);
+    cast_forget(stage);
+    say_none(2, SYNC_ASK | SYNC_ORPHANS, 0);
+    struct wire_message message = cast_message(stage, 2, WIRE_LOGS_LIST, 0);
+    cr_assert(entry_of(&message, stage->actors[0].tag, &applied));
+    cr_assert_eq(applied, 1);
+}
+
 Test(sync, pages_show_orphans_and_end)
 {
     uint64_t applied;
