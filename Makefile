@@ -236,10 +236,11 @@ cover: packages
 # A node without the add-ons. Its objects are named one by one, so that linking fails if any of them
 # needs an add-on. tests/tidy reads ADDONS, too.
 ADDONS := jobs/ node/jobs/ node/messaging/ node/adapters/mcp/ node/adapters/signalling/ node/search/
+ADDONS += http/addons/
 NO_ADDONS := $(BUILD)/node-without-addons
 $(NO_ADDONS): $(call objects,node/main.c version.c node/pages_data.c tests/addons/empty_table.c \
-    $(filter-out $(ADDONS:=%) %/addon_table.c,$(call sources,node))) \
-    $(call archives,gossip http crypto base)
+    $(filter-out $(ADDONS:=%) %/addon_table.c,$(call sources,node) $(call sources,http))) \
+    $(call archives,gossip crypto base)
 	$(call say,LINK)
 	$(Q)$(LINKING) -o $@ $^ $(LIBRARIES)
 test-no-addons: all $(NO_ADDONS) # needs root

@@ -8,7 +8,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "base/reputation.h"
+#include "gossip/wire/reputation.h"
 
 /* Returns the time that an answer from this worker is expected to take, including other attempts if
  * it fails. Use the value only to compare workers. */

@@ -12,7 +12,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "base/reputation.h"
+#include "gossip/wire/reputation.h"
 #include "gossip/wire/statement.h"
 
 /* Result of the latest health check. Values of 100 and above are HTTP status codes. */

@@ -2,6 +2,7 @@
 /* job_peers.c - queries that name several peers, and what a record says about a peer's server */
 #include "node/jobs/job_peers.h"
 
+#include "base/json_scan.h"
 #include "node/http/http_query.h"
 #include "node/jobs/work.h"
 #include "node/registry/api/api.h"
@@ -42,12 +43,26 @@ bool job_peer_set_is_quick(struct span query)
     return is_set(query) && query.data[2] == 'q';
 }
 
+static_assert(PEER_SERVERS <= VIEW_CATEGORIES, "the view counts each kind of server");
+
+unsigned job_peer_category(const struct record *record)
+{
+    const struct span yes = span_of_text("true");
+
+    if (!span_equal(json_scan_member(record->peer.metadata, "http"), yes))
+        return PEER_SERVER_NONE;
+    struct span has_models = json_scan_member(record->peer.metadata, "model_server");
+    return span_equal(has_models, yes)                     ? PEER_SERVER_MODELS
+           : span_equal(has_models, span_of_text("false")) ? PEER_SERVER_OTHER
+                                                           : PEER_SERVER_UNKNOWN;
+}
+
 enum peer_server job_peer_server(const struct view_peer *peer)
 {
     struct record record;
 
     statement_record_of(peer->record, &record);
-    return peer_server_of(&record);
+    return (enum peer_server)job_peer_category(&record);
 }
 
 bool job_peer_offer_quick(struct api *api, uint64_t job, struct span query)

@@ -10,9 +10,9 @@
 #include <stdint.h>
 
 #include "base/buffer.h"
-#include "node/cluster/view/peer_server.h"
 
 struct api;
+struct record;
 struct view_peer;
 
 void job_peer_set_begin(struct buffer *query, bool is_quick);
@@ -21,6 +21,16 @@ bool job_peer_set_add(struct buffer *query, struct span peer_id);
 bool job_peer_set_has(struct span query, struct span peer_id);
 bool job_peer_set_is_quick(struct span query);
 
+enum peer_server {
+    PEER_SERVER_NONE = 0,
+    PEER_SERVER_OTHER,   /* an HTTP server without models */
+    PEER_SERVER_UNKNOWN, /* it has not responded yet, or its `aurora serve` is of release 1.3.0 */
+    PEER_SERVER_MODELS,
+};
+#define PEER_SERVERS (PEER_SERVER_MODELS + 1)
+
+/* Returns an enum peer_server, for view.category_of. */
+unsigned job_peer_category(const struct record *);
 enum peer_server job_peer_server(const struct view_peer *);
 
 /* If the query names one peer, which is a model server, offers it the job as a quick one. Otherwise

@@ -2,7 +2,7 @@
 /* model_jobs.c - keeps a model server from taking the jobs of a worker with its model's name */
 #include "node/jobs/model_jobs.h"
 
-#include "node/cluster/view/model_archetypes.h"
+#include "node/cluster/view/own_archetypes.h"
 #include "node/cluster/view/selection.h"
 #include "node/http/http_query.h"
 #include "node/jobs/job_peers.h"
@@ -14,7 +14,7 @@ bool model_jobs_have_worker(const struct api *api, struct span archetype)
 {
     const struct view_archetype *known = view_archetype_find(&api->view, archetype);
 
-    return (known != NULL && model_archetypes_count_peers(known) < known->peers.count) ||
+    return (known != NULL && own_archetypes_derived_peers(known) < known->peers.count) ||
            departures_have_archetype(api->departures, &api->view, archetype);
 }
 
@@ -22,7 +22,7 @@ bool model_jobs_is_shadowed(const struct api *api, const struct peer_query *quer
                             const struct view_peer *peer)
 {
     for (size_t i = query->own_count; i < query->archetype_count; i++)
-        if (!model_archetypes_is_own(peer, query->archetypes[i]) &&
+        if (!own_archetypes_include(peer, query->archetypes[i]) &&
             model_jobs_have_worker(api, query->archetypes[i]))
             return true;
     return false;
@@ -42,7 +42,7 @@ bool model_jobs_put_query(struct buffer *out, const struct api *api, const struc
     (void)job_peer_set_add(out, view_peer_id(peer));
     size_t plain_len = out->len;
     for (size_t i = query->own_count; i < query->archetype_count; i++)
-        if (!model_archetypes_is_own(peer, query->archetypes[i])) {
+        if (!own_archetypes_include(peer, query->archetypes[i])) {
             buffer_add(out, &(char){MODEL_MARK}, 1);
             (void)job_peer_set_add(out, query->archetypes[i]);
         }
@@ -75,7 +75,7 @@ bool model_jobs_refresh(const struct api *api, struct connected_worker *worker)
     if (peer == NULL)
         return false;
     statement_record_of(peer->record, &record);
-    for (size_t i = model_archetypes_own_count(&record); i < record.peer.archetype_count; i++)
+    for (size_t i = own_archetypes_count(&record); i < record.peer.archetype_count; i++)
         shadowed |= (uint64_t)model_jobs_have_worker(api, record.peer.archetypes[i]) << i;
     worker->server.shadowed = shadowed;
     return shadowed != before;

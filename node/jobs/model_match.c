@@ -4,8 +4,8 @@
 
 #include "base/ascii.h"
 #include "base/json_scan.h"
-#include "base/model_names.h"
 #include "base/text.h"
+#include "http/addons/model_names.h"
 
 /* Returns true if the code point has Unicode's property White_Space. */
 static bool is_space(uint32_t code)

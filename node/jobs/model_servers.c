@@ -5,8 +5,8 @@
 #include "base/base64.h"
 #include "base/json_scan.h"
 #include "base/mem.h"
-#include "base/model_names.h"
-#include "node/cluster/view/model_archetypes.h"
+#include "http/addons/model_names.h"
+#include "node/cluster/view/own_archetypes.h"
 #include "node/jobs/job_peers.h"
 #include "node/jobs/work.h"
 #include "node/registry/api/api.h"
@@ -42,7 +42,7 @@ bool model_record_lists(const struct blob *blob, struct span model)
     struct record record;
 
     statement_record_of(blob, &record);
-    for (size_t i = model_archetypes_own_count(&record); i < record.peer.archetype_count; i++)
+    for (size_t i = own_archetypes_count(&record); i < record.peer.archetype_count; i++)
         if (model_match_name(model, record.peer.archetypes[i], false) != MATCH_NONE)
             return true;
     return false;

@@ -13,8 +13,8 @@
 #include <sys/queue.h>
 #include <unistd.h>
 
-#include "base/mcp_clients.h"
 #include "crypto/key.h"
+#include "http/addons/mcp_clients.h"
 #include "tools/client/admin.h"
 #include "tools/client/command.h"
 #include "tools/client/json_text.h"

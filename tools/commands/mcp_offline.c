@@ -4,7 +4,7 @@
 
 #include <string.h>
 
-#include "base/mcp_schema.h"
+#include "http/addons/mcp_schema.h"
 #include "tools/client/json_text.h"
 #include "tools/client/memory.h"
 

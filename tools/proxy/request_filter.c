@@ -5,7 +5,7 @@
 #include <string.h>
 #include <strings.h>
 
-#include "base/model_paths.h"
+#include "http/addons/model_paths.h"
 #include "tools/client/memory.h"
 
 /* Returns true for /models/NAME. A name such as "org/model" has several segments, of which none may

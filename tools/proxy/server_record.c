@@ -8,8 +8,8 @@
 #include <string.h>
 
 #include "base/base64.h"
-#include "base/model_names.h"
 #include "base/text.h"
+#include "http/addons/model_names.h"
 #include "tools/client/json_text.h"
 #include "tools/client/memory.h"
 #include "tools/client/session.h"

@@ -13,7 +13,7 @@
 #include <sys/socket.h>
 
 #include "base/base64.h"
-#include "base/model_paths.h"
+#include "http/addons/model_paths.h"
 #include "http/http_forward.h"
 #include "tools/client/json_text.h"
 #include "tools/client/memory.h"

@@ -91,7 +91,7 @@ struct mcp_call {
     struct http_exchange *exchange;
     struct agent *agent;
     bool is_modern, is_reading;
-    bool is_paged;    /* the client is a coding agent, not a script (base/mcp_clients.h) */
+    bool is_paged;    /* the client is a coding agent, not a script (http/addons/mcp_clients.h) */
     bool waits;       /* the argument `wait` of the tool `read_messages` */
     uint64_t session; /* identifies the client, which alone may cancel the call */
     struct buffer id, progress_token; /* JSON values from the request, NUL-terminated */

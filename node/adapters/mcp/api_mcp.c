@@ -5,9 +5,9 @@
 #include <strings.h>
 
 #include "base/json_scan.h"
-#include "base/mcp_clients.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "http/addons/mcp_clients.h"
 #include "http/http_list.h"
 #include "node/adapters/mcp/mcp.h"
 #include "node/adapters/mcp/routes.h"

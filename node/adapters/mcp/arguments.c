@@ -4,8 +4,8 @@
 
 #include <stdio.h>
 
-#include "base/mcp_schema.h"
 #include "base/suggestion.h"
+#include "http/addons/mcp_schema.h"
 #include "node/adapters/mcp/quote.h"
 
 /* Gemini CLI adds this argument to the schema of every tool, and passes it on to the server. */

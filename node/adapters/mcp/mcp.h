@@ -7,7 +7,7 @@
  * All state is on the first HTTP thread. */
 #pragma once
 
-#include "base/mcp_schema.h"
+#include "http/addons/mcp_schema.h"
 #include "node/adapters/mcp/agent.h"
 #include "node/adapters/mcp/rpc.h"
 #include "node/registry/api/addon.h"

@@ -11,7 +11,7 @@
 #include "node/adapters/mcp/limits.h"
 #include "node/adapters/mcp/quote.h"
 #include "node/cluster/view/health.h"
-#include "node/cluster/view/model_archetypes.h"
+#include "node/cluster/view/own_archetypes.h"
 #include "node/cluster/view/reputation_json.h"
 #include "node/cluster/view/selection.h"
 #include "node/http/http_query.h"
@@ -165,7 +165,7 @@ static bool cut_lines(struct buffer *text)
 const struct view_peer *peer_lines_named(const struct api *api, struct span word)
 {
     const struct view_archetype *known = view_archetype_find(&api->view, word);
-    bool is_archetype = known != NULL && model_archetypes_count_peers(known) < known->peers.count;
+    bool is_archetype = known != NULL && own_archetypes_derived_peers(known) < known->peers.count;
 
     return is_archetype ? NULL : view_peer_find(&api->view, word);
 }

@@ -8,8 +8,8 @@
 #include <strings.h>
 
 #include "base/base64.h"
-#include "base/mcp_schema.h"
 #include "base/mem.h"
+#include "http/addons/mcp_schema.h"
 
 #define META "io.modelcontextprotocol/"
 /* Limit for a request's id and its progressToken, which the node keeps until it responds. */

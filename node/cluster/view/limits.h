@@ -37,3 +37,6 @@
 /* Services in /metrics. Clients choose archetypes freely, and each one costs Prometheus five series
  * per node. */
 #define SERVICE_METRICS_MAX 200
+
+/* Number of results of view.category_of. Each costs 8 bytes per archetype. */
+#define VIEW_CATEGORIES 4

@@ -21,7 +21,7 @@ struct peer_query {
     /* The archetypes that a peer must have. There can be as many as in a peer's own list. */
     struct span archetypes[PEER_ARCHETYPES_MAX];
     size_t archetype_count;
-    size_t own_count; /* how many of the first ones must not be names of models */
+    size_t own_count; /* how many of the first ones must not be derived archetypes */
     struct peer_query_meta meta[PEER_QUERY_META_MAX];
     size_t meta_count;
     struct span excludes[PEER_QUERY_EXCLUDES_MAX];

@@ -3,7 +3,7 @@
 #pragma once
 
 #include "base/json_writer.h"
-#include "base/reputation.h"
+#include "gossip/wire/reputation.h"
 
 #define REPUTATION_TEXT_BYTES 160
 /* Writes a sentence such as "answered 98 of its last 100 jobs, usually in 1.2 s; the last one had

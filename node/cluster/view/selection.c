@@ -4,7 +4,7 @@
 
 #include "base/json_scan.h"
 #include "node/cluster/view/health.h"
-#include "node/cluster/view/model_archetypes.h"
+#include "node/cluster/view/own_archetypes.h"
 #include "node/cluster/view/peer_words.h"
 
 /* --- Matching a peer --- */
@@ -27,7 +27,7 @@ static bool peer_has_archetypes(const struct peer_query *query, const struct vie
             !view_peer_has(peer, query->archetypes[i]))
             return false;
     for (size_t i = 0; i < query->own_count; i++)
-        if (!model_archetypes_is_own(peer, query->archetypes[i]))
+        if (!own_archetypes_include(peer, query->archetypes[i]))
             return false;
     return true;
 }

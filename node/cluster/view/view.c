@@ -11,7 +11,7 @@
 #include "gossip/records/view_digest.h"
 #include "node/cluster/view/fragment.h"
 #include "node/cluster/view/health.h"
-#include "node/cluster/view/model_archetypes.h"
+#include "node/cluster/view/own_archetypes.h"
 #include "node/cluster/view/remembered.h"
 #include "node/cluster/view/view_members.h"
 #include "node/cluster/view/view_names.h"
@@ -127,8 +127,8 @@ static struct view_archetype *archetype_open(struct view *view, struct span name
 /* The counters of an archetype that include a peer. */
 struct counted_as {
     enum peer_class class;
-    enum peer_server server;
-    bool is_model;
+    unsigned category;
+    bool is_derived;
 };
 
 static void archetype_leave(struct view *view, struct span name, uint32_t reference,
@@ -140,7 +140,7 @@ static void archetype_leave(struct view *view, struct span name, uint32_t refere
     view_digest_subtract(archetype->digest, digest);
     peer_order_remove(&archetype->peers, reference);
     service_health_count(view, archetype, as.class, -1);
-    archetype->servers[as.is_model][as.server]--;
+    archetype->categories[as.is_derived][as.category]--;
     archetype_changed(view, archetype);
     if (archetype->peers.count > 0)
         return;
@@ -158,7 +158,7 @@ static void archetype_join(struct view *view, struct span name, uint32_t referen
     view_digest_add(archetype->digest, digest);
     order_add(view, &archetype->peers, reference);
     service_health_count(view, archetype, as.class, 1);
-    archetype->servers[as.is_model][as.server]++;
+    archetype->categories[as.is_derived][as.category]++;
     archetype_changed(view, archetype);
 }
 
@@ -233,11 +233,11 @@ static void archetypes_change(struct view *view, const struct record *record, ui
     const struct peer_description *peer = &record->peer;
     const struct view_home *home = view_home_of(view, cells_at(&view->cells, reference));
     struct counted_as as = {service_health_class_of(record, home->orphan_class),
-                            peer_server_of(record), false};
-    size_t own_count = model_archetypes_own_count(record);
+                            view->category_of != NULL ? view->category_of(record) : 0, false};
+    size_t own_count = own_archetypes_count(record);
 
     for (size_t i = 0; i < peer->archetype_count; i++) {
-        as.is_model = i >= own_count;
+        as.is_derived = i >= own_count;
         if (!archetype_is_repeated(peer, i))
             change(view, peer->archetypes[i], reference, as, digest);
     }

@@ -25,7 +25,6 @@
 #include "node/cluster/view/limits.h"
 #include "node/cluster/view/mixture.h"
 #include "node/cluster/view/peer_order.h"
-#include "node/cluster/view/peer_server.h"
 #include "node/cluster/view/service_health.h"
 
 struct view_member;
@@ -57,9 +56,9 @@ struct view_archetype {
     uint64_t digest[2]; /* digest of the archetype's peers, see gossip/records/view_digest.h */
     struct peer_order peers;
     uint32_t counts[PEER_CLASSES]; /* number of peers by health */
-    /* Number of peers by their kind of server. The first index is true for those that have this
-     * archetype only as a model's name (model_archetypes.h). */
-    uint32_t servers[2][PEER_SERVERS];
+    /* Number of peers by view.category_of. The first index is true for those that have this
+     * archetype only as a derived one (own_archetypes.h). */
+    uint32_t categories[2][VIEW_CATEGORIES];
     TAILQ_ENTRY(view_archetype) same_status; /* in view.services.by_status */
 };
 
@@ -157,6 +156,9 @@ struct view {
     /* All archetypes that clients may see. Used to find the largest. */
     struct archetype_order archetypes;
     struct service_health services;
+    /* Lets an add-on have the peers of each archetype counted by category. Set it while the view is
+     * empty. If it is NULL, all peers are in category 0. */
+    unsigned (*category_of)(const struct record *);
 };
 
 void view_init(struct view *, uint64_t own_tag);

@@ -4,6 +4,7 @@
 #include "node/http/http_query.h"
 #include "node/jobs/addon/connect_jobs.h"
 #include "node/jobs/channels/channels.h"
+#include "node/jobs/job_peers.h"
 #include "node/jobs/metrics.h"
 #include "node/jobs/model_match.h"
 #include "node/jobs/proxy/a2a.h"
@@ -55,6 +56,7 @@ static const struct addon_metric metrics[] = {
 
 static void jobs_addon_init(struct api *api)
 {
+    api->view.category_of = job_peer_category;
     work_init(api);
     upstreams_init(api);
     channels_init(api);

@@ -6,7 +6,7 @@
  * jobs. */
 #include <stdio.h>
 
-#include "base/model_paths.h"
+#include "http/addons/model_paths.h"
 #include "http/http_forward.h"
 #include "jobs/limits.h"
 #include "node/cluster/view/selection.h"

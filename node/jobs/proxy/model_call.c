@@ -2,7 +2,7 @@
 /* model_call.c - a request to /at/ or /to/, whose body is decoded and parsed at most once */
 #include "node/jobs/proxy/model_call.h"
 
-#include "base/model_paths.h"
+#include "http/addons/model_paths.h"
 #include "http/http_header.h"
 #include "node/http/http_query.h"
 #include "node/http/limits.h"

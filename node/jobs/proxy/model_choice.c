@@ -4,7 +4,7 @@
 
 #include <limits.h>
 
-#include "base/model_paths.h"
+#include "http/addons/model_paths.h"
 
 typedef unsigned rank_function(const struct model_candidate *, const struct model_wish *);
 #define RANK_NEVER UINT_MAX

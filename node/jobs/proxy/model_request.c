@@ -8,9 +8,9 @@
 #include "base/ascii.h"
 #include "base/big_endian.h"
 #include "base/json_scan.h"
-#include "base/model_names.h"
-#include "base/model_paths.h"
 #include "crypto/hash.h"
+#include "http/addons/model_names.h"
+#include "http/addons/model_paths.h"
 #include "node/http/http_query.h"
 #include "node/jobs/proxy/form_field.h"
 

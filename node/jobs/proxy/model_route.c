@@ -3,7 +3,7 @@
 #include "node/jobs/proxy/model_route.h"
 
 #include "base/mem.h"
-#include "base/model_paths.h"
+#include "http/addons/model_paths.h"
 #include "jobs/limits.h"
 #include "node/cluster/view/choice.h"
 #include "node/http/http_query.h"

@@ -8,7 +8,7 @@
 #include "base/mem.h"
 #include "jobs/limits.h"
 #include "node/cluster/view/health.h"
-#include "node/cluster/view/model_archetypes.h"
+#include "node/cluster/view/own_archetypes.h"
 #include "node/jobs/work.h"
 
 bool model_search_has_latest(const struct blob *blob, struct span model)
@@ -32,7 +32,7 @@ bool model_search_has_latest(const struct blob *blob, struct span model)
 static bool record_proves_model(const struct view_peer *peer, struct span model)
 {
     return model_record_match(peer->record, model) == MATCH_SAME &&
-           !model_archetypes_is_own(peer, model) && !model_search_has_latest(peer->record, model);
+           !own_archetypes_include(peer, model) && !model_search_has_latest(peer->record, model);
 }
 
 struct worker_status model_search_record_status(const struct view_peer *peer, struct span model)

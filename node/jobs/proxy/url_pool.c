@@ -2,8 +2,8 @@
 /* url_pool.c - the peers that a URL such as /at/gpu,laptop/ can reach */
 #include "node/jobs/proxy/url_pool.h"
 
-#include "base/model_paths.h"
-#include "node/cluster/view/model_archetypes.h"
+#include "http/addons/model_paths.h"
+#include "node/cluster/view/own_archetypes.h"
 #include "node/http/http_query.h"
 #include "node/jobs/model_match.h"
 
@@ -12,7 +12,7 @@ static void url_pool_describe(struct url_pool *pool, const struct view_archetype
 {
     for (size_t server = 0; server < PEER_SERVERS; server++) {
         size_t count =
-            known->servers[false][server] + (takes_models ? known->servers[true][server] : 0);
+            known->categories[false][server] + (takes_models ? known->categories[true][server] : 0);
 
         if (count == 0)
             continue;
@@ -27,7 +27,7 @@ static void url_pool_describe(struct url_pool *pool, const struct view_archetype
     struct peer_order_place place = peer_order_after(&known->peers, span_of("", 0));
     do
         pool->only_peer = peer_order_next(&known->peers, &place);
-    while (!takes_models && !model_archetypes_is_own(pool->only_peer, known->name));
+    while (!takes_models && !own_archetypes_include(pool->only_peer, known->name));
 }
 
 static bool call_runs_model(struct model_call *model_call, struct span model)
@@ -70,7 +70,7 @@ static void url_pool_add(struct url_pool *pool, const struct api *api, struct mo
 
     if (name.len == 0 || name.len > PEER_ARCHETYPE_MAX_BYTES)
         return;
-    size_t models = known != NULL ? model_archetypes_count_peers(known) : 0;
+    size_t models = known != NULL ? own_archetypes_derived_peers(known) : 0;
     bool has_own = known != NULL && models < known->peers.count;
     bool takes_models = models > 0 && reaches_models(api, model, name, has_own);
     if (!has_own && !takes_models)
@@ -131,7 +131,7 @@ size_t url_kinds_peers(const struct url_kinds *kinds, const struct api *api,
             while (at < count && peers[at].peer != peer)
                 at++;
             if (at == count &&
-                (kinds->list[kind].takes_models || model_archetypes_is_own(peer, known->name)))
+                (kinds->list[kind].takes_models || own_archetypes_include(peer, known->name)))
                 peers[count++] = (struct url_peer){peer, kind};
         }
     }

@@ -14,9 +14,9 @@
 #include <unistd.h>
 
 #include "base/mem.h"
-#include "base/model_paths.h"
 #include "base/text.h"
 #include "crypto/key.h"
+#include "http/addons/model_paths.h"
 #include "http/http_forward.h"
 #include "jobs/limits.h"
 #include "node/http/http_capacity.h"

@@ -9,7 +9,7 @@
 
 #include "base/mem.h"
 #include "gossip/lease/permit.h"
-#include "node/cluster/view/model_archetypes.h"
+#include "node/cluster/view/own_archetypes.h"
 #include "node/http/http_query.h"
 #include "node/registry/access/token_expiry.h"
 #include "node/registry/api/api_answer.h"
@@ -511,8 +511,8 @@ bool caller_can_send_to_record(const struct api *api, const struct caller *calle
     statement_record_of(blob, &record);
     return caller_sends_anywhere(api, caller) ||
            (caller->claims != NULL &&
-            claims_can_send(caller->claims, record.peer.archetypes,
-                            model_archetypes_own_count(&record), record.peer.peer_id));
+            claims_can_send(caller->claims, record.peer.archetypes, own_archetypes_count(&record),
+                            record.peer.peer_id));
 }
 
 bool caller_may_ask(struct api *api, struct http_exchange *exchange, const struct caller *caller,

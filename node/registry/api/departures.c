@@ -14,7 +14,7 @@
 #include "crypto/hex.h"
 #include "crypto/key.h"
 #include "node/cluster/view/health.h"
-#include "node/cluster/view/model_archetypes.h"
+#include "node/cluster/view/own_archetypes.h"
 #include "node/registry/api/limits.h"
 #include "node/storage/journal.h"
 #include "node/storage/limits.h"
@@ -103,7 +103,7 @@ static bool departure_has_archetype(const struct departure *departure, struct sp
     /* `aurora serve --http` of 1.3.0 did not mark the names of models, which follow the others. */
     bool is_unmarked = json_scan_member(record.peer.metadata, "http").len > 0 &&
                        json_scan_member(record.peer.metadata, "model_server").len == 0;
-    for (size_t i = model_archetypes_own_count(&record); i-- > 0;)
+    for (size_t i = own_archetypes_count(&record); i-- > 0;)
         if (span_equal(record.peer.archetypes[i], name) && (i == 0 || !is_unmarked))
             return true;
     return false;
@@ -200,7 +200,7 @@ static bool has_archetypes_of(const struct departure *departure, const struct de
     struct record record;
 
     statement_record_of(other->loss.record, &record);
-    for (size_t i = model_archetypes_own_count(&record); i-- > 0;)
+    for (size_t i = own_archetypes_count(&record); i-- > 0;)
         if (departure_has_archetype(other, record.peer.archetypes[i]) &&
             !departure_has_archetype(departure, record.peer.archetypes[i]))
             return false;

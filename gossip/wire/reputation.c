@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* reputation.c - a peer's reputation, which is part of its record */
-#include "base/reputation.h"
+#include "gossip/wire/reputation.h"
 
 #include <assert.h>
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* model_paths.c - the paths of the APIs of OpenAI, Anthropic, Ollama, llama.cpp and vLLM */
-#include "base/model_paths.h"
+#include "http/addons/model_paths.h"
 
 static const char *const reading[] = {
     "/", "/health", "/models", "/api/tags", "/api/ps", "/api/version", "/props", NULL,

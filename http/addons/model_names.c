@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* model_names.c - the short form of a model's name, and a Bloom filter of such names */
-#include "base/model_names.h"
+#include "http/addons/model_names.h"
 
 #include "base/ascii.h"
 #include "base/fnv.h"
