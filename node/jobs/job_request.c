@@ -10,24 +10,48 @@
 #include "node/jobs/job_json.h"
 #include "node/jobs/job_nodes.h"
 #include "node/jobs/job_peers.h"
-#include "node/jobs/job_request_state.h"
+#include "node/jobs/job_upload.h"
 #include "node/jobs/work.h"
 #include "node/registry/api/api_answer.h"
 
-/* Memory for large jobs that have been sent, but may have to go to another worker: two of the
- * largest size, or about 20 prompts with a photo. Further jobs cannot fail over. */
-#define RESEND_MAX_BYTES (64u << 20)
+struct job_request {
+    LIST_ENTRY(job_request) beside; /* entry in job_requests.reading, while has_unread */
+    LIST_HEAD(, requested_job) jobs;
+    bool is_for_all, is_quick;
+    struct job_router *router; /* owned, or NULL */
+    struct letter *query;      /* only kept with a router, is_for_all or a large job */
+    struct api *api;
+    struct http_exchange *exchange;
+    const struct job_reply_functions *reply;
+    struct letter *said; /* last part of the answer, or NULL if it has not arrived yet */
+    struct job_upload upload;
+    unsigned resends;
+    bool has_begun; /* the client has received a part of the answer */
+    bool was_lost;  /* an earlier worker may have run it */
+    /* is_pipe: the worker may switch to another protocol, and then exchange bytes with the client.
+     * is_awaited: the worker has asked for the client's next bytes. */
+    bool is_pipe, is_awaited;
+    bool has_unread;       /* some parts of the answer are waiting for the client to read them */
+    unsigned answers;      /* number of peers that have answered; only used with is_for_all */
+    struct left_jobs left; /* jobs that the client will continue on another node */
+    /* The search for all matching peers; only used with is_for_all. */
+    struct job_search_slot search;
+    struct job_ask ask; /* template for the jobs of this request */
+    struct job_failure failure;
+};
+
+/* One job of a request. A request for all matching peers has one job for each of them. */
+struct requested_job {
+    LIST_ENTRY(requested_job) beside;
+    uint64_t number;
+    struct job_request *request;
+    size_t unread;                 /* size of the answer parts that the client has not read yet */
+    struct job_search_slot search; /* search for nodes with suitable workers */
+    /* the peer that does this job; only used with is_for_all */
+    char peer_id[PEER_ID_MAX_BYTES + 1];
+};
 
 /* --- Creating and freeing --- */
-
-static void job_request_drop_resend(struct api *api, struct job_request *request)
-{
-    if (request->resend.len == 0)
-        return;
-    work_of(api)->requests.resend_bytes -= request->resend.len;
-    buffer_free(&request->resend);
-    request->whole = span_of("", 0);
-}
 
 static struct requested_job *requested_job_find(const struct job_requests *requests,
                                                 uint64_t number)
@@ -57,11 +81,11 @@ static void job_request_free(struct api *api, struct job_request *request)
     job_search_cancel(api, &request->search);
     if (request->router != NULL)
         request->router->free(api, request->router);
-    job_request_drop_resend(api, request);
+    job_upload_drop_resend(api, &request->upload);
     letter_release(request->query);
     letter_release(request->said);
     letter_release(request->ask.text);
-    buffer_free(&request->reports);
+    buffer_free(&request->failure.reports);
     mem_free(request->left.list);
     mem_free(request);
 }
@@ -141,8 +165,8 @@ static void job_request_refuse(struct api *api, struct job_request *request)
 
     pending_end(request->exchange);
     if (request->reply->fail != NULL)
-        job_error_send(api, request, 429,
-                       &(struct job_content){.error = span_of_text(text), .outcome = "busy"});
+        job_failure_send(api, &request->failure, 429,
+                         &(struct job_content){.error = span_of_text(text), .outcome = "busy"});
     else
         api_error(api, request->exchange, 429, text);
     job_request_drop(api, request);
@@ -179,7 +203,7 @@ void job_request_found(struct api *api, struct job_search_slot *slot,
         job_request_refuse(api, request);
     } else if (names->count == 0) {
         pending_end(request->exchange);
-        job_error_end(api, request, JOB_NOBODY);
+        job_failure_send_end(api, &request->failure, JOB_NOBODY);
         job_request_free(api, request);
     }
 }
@@ -190,7 +214,7 @@ static void job_request_start(struct api *api, struct job_request *request,
     char room[JOB_QUERY_MAX_BYTES + JOB_QUERY_ADDED_MAX_BYTES];
     struct span query = job_parameters_query(api, caller, terms, room, sizeof room);
 
-    if (terms->router != NULL || terms->is_for_all || request->whole.len > 0)
+    if (terms->router != NULL || terms->is_for_all || request->upload.whole.len > 0)
         request->query = letter_of_text(query);
     if (!http_exchange_hold(request->exchange, request->ask.text->text_len))
         job_request_refuse(api, request);
@@ -222,8 +246,8 @@ void job_request_begin(struct api *api, struct http_exchange *exchange, const st
         .reply = reply,
         .is_for_all = terms->is_for_all,
         .is_quick = terms->is_quick,
-        .has_server = terms->has_server,
-        .is_truncated = terms->is_truncated,
+        .failure = {exchange, reply->fail, terms->router, .has_server = terms->has_server,
+                    .is_truncated = terms->is_truncated},
         .router = terms->router,
         .ask = {.client = caller->holder,
                 .text = job_parameters_text(api, terms->content, caller),
@@ -233,13 +257,13 @@ void job_request_begin(struct api *api, struct http_exchange *exchange, const st
                 .waits_once_queued = terms->waits_once_queued,
                 .repeats = terms->repeats},
     };
-    buffer_init(&request->reports, SIZE_MAX);
+    buffer_init(&request->failure.reports, SIZE_MAX);
     if (terms->left.count > 0)
         request->ask.ticket = terms->left.list[0].ticket;
     request->is_pipe = terms->is_pipe && terms->content->length == 0;
     if (terms->content->length != 0) {
-        request->sent = request->first_bytes = terms->content->body.len;
-        request->whole = terms->whole;
+        request->upload.sent = request->upload.first_bytes = terms->content->body.len;
+        request->upload.whole = terms->whole;
     }
     pending_begin(exchange, job_request_cancel, request);
     exchange->ends_with_client = true;
@@ -270,14 +294,14 @@ static bool job_request_send_part(struct api *api, struct job_request *request,
     if (!request->has_unread)
         LIST_INSERT_HEAD(&work_of(api)->requests.reading, request, beside);
     request->has_unread = request->has_begun = true;
-    if (request->sent == request->whole.len)
-        job_request_drop_resend(api, request);
+    if (request->upload.sent == request->upload.whole.len)
+        job_upload_drop_resend(api, &request->upload);
     if (request->router != NULL)
         request->router->see_answer(api, request->router, content);
     if (request->reply->part(api, request->exchange, content))
         return true;
     pending_end(request->exchange);
-    job_error_slow(api, request);
+    job_failure_send_slow(api, &request->failure);
     job_request_drop(api, request);
     return false;
 }
@@ -289,7 +313,7 @@ static void job_request_progress(struct api *api, struct job_request *request, s
     if (!job_content_read(text, &content) || content.progress.data == NULL)
         return;
     if (request->reply->fail != NULL)
-        job_failure_note(&request->reports, content.progress);
+        job_failure_note(&request->failure.reports, content.progress);
     if (request->reply->progress != NULL)
         request->reply->progress(
             api, request->exchange,
@@ -306,27 +330,6 @@ bool job_requests_want_json(const struct api *api, const struct job_action *act)
     return job != NULL &&
            (job->request->reply->wants_json ||
             (job_content_read(letter_text(act->text), &content) && content.error.data != NULL));
-}
-
-/* Sends the worker the next piece of a large job. Never sends a piece twice in one attempt, or a
- * worker could make this node send far more data than the client did. */
-static void requested_job_send_piece(struct api *api, const struct requested_job *job,
-                                     uint32_t wanted)
-{
-    struct job_request *request = job->request;
-
-    if (wanted != request->sent || wanted >= request->whole.len)
-        return;
-    struct span piece = span_of(request->whole.data + wanted, request->whole.len - wanted);
-    piece.len = piece.len < JOB_PIECE_BYTES ? piece.len : JOB_PIECE_BYTES;
-    jobs_send_piece(work_of(api)->jobs, api->http.now_ms, job->number, piece);
-    request->sent += piece.len;
-    if (request->sent < request->whole.len || request->resend.len > 0)
-        return;
-    request->resend = http_exchange_take_body(request->exchange);
-    work_of(api)->requests.resend_bytes += request->resend.len;
-    if (request->has_begun || work_of(api)->requests.resend_bytes > RESEND_MAX_BYTES)
-        job_request_drop_resend(api, request);
 }
 
 void job_request_hear(struct http_exchange *exchange)
@@ -348,7 +351,9 @@ static void requested_job_go_on(struct api *api, const struct requested_job *job
     struct job_request *request = job->request;
 
     if (!request->is_pipe) {
-        requested_job_send_piece(api, job, wanted);
+        job_upload_send_piece(api, &request->upload, request->exchange, job->number, wanted);
+        if (request->has_begun && request->upload.sent == request->upload.whole.len)
+            job_upload_drop_resend(api, &request->upload);
         return;
     }
     request->is_awaited = true;
@@ -393,11 +398,11 @@ static void job_request_answer(struct api *api, struct job_request *request, enu
     if (request->router != NULL)
         request->router->see_answer(api, request->router, &content);
     if (end != JOB_ANSWERED)
-        job_error_failure(api, request, &content, end);
+        job_failure_send_error(api, &request->failure, &content, end);
     else if (http_exchange_hold(request->exchange, content.body.len))
         request->reply->answer(api, request->exchange, &content);
     else
-        job_error_slow(api, request);
+        job_failure_send_slow(api, &request->failure);
     job_content_free(&content);
 }
 
@@ -409,7 +414,7 @@ static void job_request_end(struct api *api, struct job_request *request, enum j
     else if (end == JOB_ANSWERED || end == JOB_REFUSED || end == JOB_FAILED)
         job_request_answer(api, request, end);
     else
-        job_error_end(api, request, request->was_lost ? JOB_LOST : end);
+        job_failure_send_end(api, &request->failure, request->was_lost ? JOB_LOST : end);
     job_request_free(api, request);
 }
 
@@ -449,11 +454,12 @@ static bool job_request_may_resend(const struct job_request *request, enum job_e
 {
     struct job_content failure;
 
-    bool can_resend = request->whole.len > 0 || (request->router != NULL && request->sent == 0);
+    bool can_resend =
+        request->upload.whole.len > 0 || (request->router != NULL && request->upload.sent == 0);
     if (!can_resend || request->has_begun || request->resends + 1 == JOB_WORKERS_LOST_MAX)
         return false;
     if (end == JOB_LOST) /* jobs/ has made its own attempts if no piece was requested */
-        return request->ask.repeats && request->sent > request->first_bytes;
+        return request->ask.repeats && request->upload.sent > request->upload.first_bytes;
     return (end == JOB_FAILED || end == JOB_REFUSED) && request->said != NULL &&
            job_content_read(letter_text(request->said), &failure) && failure.wants != 0;
 }
@@ -473,7 +479,7 @@ static bool requested_job_retry(struct api *api, struct requested_job *job, enum
         return false;
     request->resends += resends;
     request->was_lost |= end == JOB_LOST;
-    request->sent = request->first_bytes;
+    request->upload.sent = request->upload.first_bytes;
     requested_job_free(api, job);
     return true;
 }
@@ -484,7 +490,7 @@ void job_requests_end(struct api *api, const struct job_action *act)
 
     if (job == NULL)
         return;
-    job->request->has_more_nodes = job->search.is_truncated;
+    job->request->failure.has_more_nodes = job->search.is_truncated;
     if (job->request->is_for_all)
         requested_job_end(api, job, act->end);
     else if (!requested_job_retry(api, job, act->end))

@@ -8,7 +8,7 @@
 #include "node/cluster/view/choice.h"
 #include "node/http/http_query.h"
 #include "node/jobs/job_content.h"
-#include "node/jobs/proxy/model_route_state.h"
+#include "node/jobs/proxy/model_guess.h"
 #include "node/jobs/work.h"
 
 /* How long a later turn waits for its conversation's worker if that is full, before others may take
@@ -20,10 +20,40 @@
 static_assert(FIRST_TURN_KEY + MODEL_TURNS_MAX == WORKER_POLL_KEYS_MAX,
               "a poll has room for all keys");
 
-static struct model_route *route_of(struct job_router *router)
-{
-    return (struct model_route *)(void *)router;
-}
+/* How many ids of one response to remember. The response's own is among the first. */
+#define STORED_IDS_MAX 8
+
+struct model_route {
+    struct job_router router;
+    struct worker_poll poll;
+    struct model_candidate *candidates; /* one for each of poll.workers */
+    struct url_kinds kinds;
+    /* If there are no `kinds`: the peers that the URL may reach, as hashes of their ids. */
+    uint64_t allowed[WORKER_POLL_PEERS_MAX];
+    size_t allowed_count;
+    bool allows_all;     /* also servers that appear while the request waits */
+    struct letter *name; /* the peer or model that such a URL names */
+    bool is_to;
+    uint64_t holder; /* hash of the peer that has the model which an upload replaces, or 0 */
+    struct model_guess guess;   /* its search also finds the model that a URL names */
+    struct model_choice choice; /* waits here for the end of the search */
+    bool is_moving;
+    enum model_api api;
+    struct model_request request;
+    bool is_post, is_quick, runs_model, stores;
+    uint64_t job, begun_ms;
+    /* Hashes of the peers that the job was offered to. The first `refused_count` have refused. */
+    uint64_t offered[WORKER_POLL_PEERS_MAX];
+    size_t offered_count, refused_count;
+    uint64_t counted_for; /* hash of the peer whose load includes this request, or 0 */
+    bool has_answer, has_failed;
+    uint64_t stored[STORED_IDS_MAX];
+    size_t stored_count;
+    char refusal[128 + 3 * PEER_ID_MAX_BYTES];
+};
+
+#define ROUTE_OF(pointer, member) \
+    ((struct model_route *)(void *)((char *)(pointer)-offsetof(struct model_route, member)))
 
 /* --- Requests that are on their way --- */
 
@@ -108,7 +138,7 @@ static void choice_sort_by_node(const struct api *api, const struct model_route 
     model_choice_sort_by_rank(choice, ranks);
 }
 
-void route_offer(struct api *api, struct model_route *route)
+static void route_offer(struct api *api, struct model_route *route)
 {
     const struct model_choice *choice = &route->choice;
     struct job_place places[WORKER_POLL_PEERS_MAX];
@@ -138,7 +168,8 @@ void route_offer(struct api *api, struct model_route *route)
         letter_release(queries[i]);
 }
 
-void route_refuse(struct api *api, struct model_route *route, unsigned status, const char *why)
+static void route_refuse(struct api *api, struct model_route *route, unsigned status,
+                         const char *why)
 {
     route->router.status = status;
     route->router.refusal = why;
@@ -157,6 +188,22 @@ static void route_refuse_ambiguous(struct api *api, struct model_route *route, s
 }
 
 /* --- Choosing --- */
+
+static void route_on_guess(struct api *api, struct model_guess *guess, unsigned status,
+                           const char *refusal)
+{
+    if (refusal != NULL)
+        route_refuse(api, ROUTE_OF(guess, guess), status, refusal);
+    else
+        route_offer(api, ROUTE_OF(guess, guess));
+}
+
+static void route_on_new_lists(struct api *api, struct model_guess *guess)
+{
+    struct model_route *route = ROUTE_OF(guess, guess);
+
+    route->router.find(api, &route->router, route->job);
+}
 
 /* Combines a node's answer with what route_add_peer has taken from the peer's record. */
 static struct model_candidate route_candidate(const struct api *api,
@@ -193,8 +240,7 @@ static bool route_awaits_preferred(const struct model_route *route,
 
 static void route_on_result(struct api *api, struct worker_poll *poll, bool is_final)
 {
-    struct model_route *route =
-        (struct model_route *)(void *)((char *)poll - offsetof(struct model_route, poll));
+    struct model_route *route = ROUTE_OF(poll, poll);
     struct model_candidate candidates[WORKER_POLL_PEERS_MAX];
     const struct model_wish wish = {
         .api = route->api,
@@ -226,11 +272,12 @@ static void route_on_result(struct api *api, struct worker_poll *poll, bool is_f
     if (choice.is_any)
         choice_sort_by_node(api, route, &choice);
     route->choice = choice;
+    route->guess.candidates = route->candidates;
     route->is_moving = is_moving;
     if (choice.is_ambiguous)
         route_refuse_ambiguous(api, route, polled_id(&poll->workers[choice.order[0]]));
     else if (choice.is_guess && choice.count > 0 && !route->has_answer)
-        route_look_elsewhere(api, route);
+        model_guess_check(api, &route->guess, &route->kinds);
     else
         route_offer(api, route);
 }
@@ -285,7 +332,7 @@ static void route_poll(struct api *api, struct model_route *route, const struct 
 /* Continues with the servers that have the model which the URL names. */
 static void route_on_named(struct api *api, struct worker_poll *poll, bool is_final)
 {
-    struct model_route *route = route_of_search(poll);
+    struct model_route *route = ROUTE_OF(poll, guess.search.poll);
     struct url_peer peers[WORKER_POLL_PEERS_MAX];
     uint8_t best = MATCH_SIMILAR;
     bool is_silent = false;
@@ -293,7 +340,7 @@ static void route_on_named(struct api *api, struct worker_poll *poll, bool is_fi
 
     for (size_t i = 0; i < poll->count; i++) {
         const struct view_peer *peer = view_peer_find(&api->view, polled_id(&poll->workers[i]));
-        uint8_t match = model_search_result(&route->search, i).match;
+        uint8_t match = model_search_result(&route->guess.search, i).match;
         is_silent |= poll->workers[i].is_awaited;
         if (peer == NULL || match < best)
             continue;
@@ -318,23 +365,23 @@ static void route_find_named(struct api *api, struct model_route *route)
 {
     const struct model_servers *servers = model_servers_of(api);
 
-    model_search_reset(&route->search, letter_text(route->name));
+    model_search_reset(&route->guess.search, letter_text(route->name));
     for (size_t i = 0; i < servers->count; i++)
         if (servers->list[i].forget_ms == 0 &&
             (route->allows_all ||
              hash_is_among(servers->list[i].id_hash, route->allowed, route->allowed_count)))
-            model_search_add(&route->search, api, &servers->list[i], true);
-    route->search.poll.on_result = route_on_named;
-    worker_poll_begin(api, &route->search.poll);
+            model_search_add(&route->guess.search, api, &servers->list[i], true);
+    route->guess.search.poll.on_result = route_on_named;
+    worker_poll_begin(api, &route->guess.search.poll);
 }
 
 static void route_find_workers(struct api *api, struct job_router *router, uint64_t job)
 {
-    struct model_route *route = route_of(router);
+    struct model_route *route = ROUTE_OF(router, router);
     struct url_peer peers[WORKER_POLL_PEERS_MAX];
 
     worker_poll_end(&route->poll);
-    worker_poll_end(&route->search.poll);
+    worker_poll_end(&route->guess.search.poll);
     route->job = job;
     router->refusal = NULL;
     if (route->is_to) {
@@ -351,11 +398,11 @@ static void route_find_workers(struct api *api, struct job_router *router, uint6
 
 static bool route_retries(struct job_router *router)
 {
-    struct model_route *route = route_of(router);
+    struct model_route *route = ROUTE_OF(router, router);
     bool has_new_refusal = route->offered_count > route->refused_count;
 
     worker_poll_end(&route->poll);
-    worker_poll_end(&route->search.poll);
+    worker_poll_end(&route->guess.search.poll);
     route->refused_count = route->offered_count;
     return has_new_refusal;
 }
@@ -363,7 +410,7 @@ static bool route_retries(struct job_router *router)
 static void route_see_answer(struct api *api, struct job_router *router,
                              const struct job_content *content)
 {
-    struct model_route *route = route_of(router);
+    struct model_route *route = ROUTE_OF(router, router);
     struct span rest = content->body;
     uint64_t key;
 
@@ -387,12 +434,12 @@ static void route_see_answer(struct api *api, struct job_router *router,
 
 static void route_free(struct api *api, struct job_router *router)
 {
-    struct model_route *route = route_of(router);
+    struct model_route *route = ROUTE_OF(router, router);
 
     worker_poll_end(&route->poll);
     route_count_for(api, route, 0);
     mem_free(route->poll.workers);
-    model_search_free(&route->search);
+    model_search_free(&route->guess.search);
     letter_release(route->name);
     mem_free(route->candidates);
     mem_free(route);
@@ -412,6 +459,12 @@ static struct model_route *route_new(const struct api *api, const struct url_kin
     route->kinds = *kinds;
     route->begun_ms = api->http.now_ms;
     route->request = request != NULL ? *request : (struct model_request){0};
+    route->guess = (struct model_guess){.poll = &route->poll,
+                                        .choice = &route->choice,
+                                        .name_key = route->request.named,
+                                        .begun_ms = route->begun_ms,
+                                        .on_result = route_on_guess,
+                                        .on_new_lists = route_on_new_lists};
     question->model = span_of(route->request.model, route->request.model_len);
     question->keys[0] = route->request.stored;
     question->keys[1] = route->request.named;
@@ -459,7 +512,7 @@ static struct model_route *route_new_without_kinds(struct api *api, struct model
                                                    bool is_quick)
 {
     const struct url_pool pool = {.has_server = true, .may_have_models = true, .has_models = true};
-    struct model_route *route = route_of(model_route_new(api, model, &pool, is_quick));
+    struct model_route *route = ROUTE_OF(model_route_new(api, model, &pool, is_quick), router);
 
     route->name = letter_of_text(model->call->id);
     return route;

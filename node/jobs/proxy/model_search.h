@@ -38,3 +38,11 @@ static inline struct span polled_id(const struct polled_worker *worker)
 {
     return span_of(worker->id, worker->id_len);
 }
+
+static inline bool hash_is_among(uint64_t number, const uint64_t *numbers, size_t count)
+{
+    for (size_t i = 0; i < count; i++)
+        if (numbers[i] == number)
+            return true;
+    return false;
+}
