@@ -361,6 +361,34 @@ static void requested_job_go_on(struct api *api, const struct requested_job *job
         job_request_hear(request->exchange);
 }
 
+/* Starts the job again as a new one. Returns false if that is not possible. */
+static bool requested_job_replace(struct api *api, struct requested_job *job)
+{
+    struct job_request *request = job->request;
+
+    if (api->http.is_stopping || !job_request_add_job(api, request, letter_text(request->query)))
+        return false;
+    request->upload.sent = request->upload.first_bytes;
+    jobs_forget(work_of(api)->jobs, api->http.now_ms, job->number);
+    requested_job_free(api, job);
+    return true;
+}
+
+static bool job_request_can_resend(const struct job_request *request)
+{
+    return !request->has_begun && (request->upload.whole.len > 0 ||
+                                   (request->router != NULL && request->upload.sent == 0));
+}
+
+static bool job_request_rejects(struct api *api, struct job_request *request, struct span part)
+{
+    struct job_content content;
+
+    return request->router != NULL && job_request_can_resend(request) &&
+           job_content_read(part, &content) &&
+           request->router->rejects(api, request->router, &content);
+}
+
 void job_requests_on_part(struct api *api, const struct job_action *act)
 {
     struct requested_job *job = requested_job_find(&work_of(api)->requests, act->job);
@@ -372,6 +400,9 @@ void job_requests_on_part(struct api *api, const struct job_action *act)
         job_request_progress(api, job->request, letter_text(act->text));
         return;
     }
+    if (job_request_rejects(api, job->request, letter_text(act->text)) &&
+        requested_job_replace(api, job))
+        return;
     if (!act->has_more && !job->request->is_for_all) {
         letter_release(job->request->said);
         job->request->said = letter_retain(act->text);
@@ -454,9 +485,7 @@ static bool job_request_may_resend(const struct job_request *request, enum job_e
 {
     struct job_content failure;
 
-    bool can_resend =
-        request->upload.whole.len > 0 || (request->router != NULL && request->upload.sent == 0);
-    if (!can_resend || request->has_begun || request->resends + 1 == JOB_WORKERS_LOST_MAX)
+    if (!job_request_can_resend(request) || request->resends + 1 == JOB_WORKERS_LOST_MAX)
         return false;
     if (end == JOB_LOST) /* jobs/ has made its own attempts if no piece was requested */
         return request->ask.repeats && request->upload.sent > request->upload.first_bytes;
@@ -472,15 +501,12 @@ static bool requested_job_retry(struct api *api, struct requested_job *job, enum
 
     bool resends = job_request_may_resend(request, end);
 
-    if (api->http.is_stopping ||
-        !(resends || (end == JOB_NOBODY && request->router != NULL &&
+    if (!(resends || (end == JOB_NOBODY && request->router != NULL &&
                       request->router->retries(request->router))) ||
-        !job_request_add_job(api, request, letter_text(request->query)))
+        !requested_job_replace(api, job))
         return false;
     request->resends += resends;
     request->was_lost |= end == JOB_LOST;
-    request->upload.sent = request->upload.first_bytes;
-    requested_job_free(api, job);
     return true;
 }
 

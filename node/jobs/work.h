@@ -96,6 +96,7 @@ struct work_routes {
     /* The latest names that no server has listed, and when each counts as unknown. */
     struct unknown_model {
         uint64_t key, certain_ms;
+        bool is_placeholder; /* see model_guess_is_placeholder */
     } unknown[UNKNOWN_MODELS_MAX];
     size_t unknown_count;
 };

@@ -201,7 +201,8 @@ void model_choose(struct model_choice *choice, const struct model_candidate *all
                                        (wish->names_stored && !is_stored));
     /* llama.cpp answers with its own model, whatever the name. So it must not get a request for a
      * model that another server may turn out to have. */
-    if (choice->is_unsure || (lacks_model && has_loading && wish->runs_model))
+    if (choice->is_unsure ||
+        (lacks_model && has_loading && wish->runs_model && !wish->is_placeholder))
         choice->count = 0;
     (void)choice_narrow(choice, all, wish, rank_health);
     (void)choice_narrow(choice, all, wish, rank_turn);

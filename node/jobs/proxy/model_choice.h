@@ -10,6 +10,7 @@
  * 5. The kind of server that has the path: Ollama, or the others.
  * 6. The workers of the first archetype that is left.
  * 7. If nobody lists the model, the workers that have no list, because only they may have it.
+ *    If they fail the request, the others get it (model_guess_was_wrong).
  *
  * They are then ordered by how busy they are. See enum model_action for the exceptions. */
 #pragma once
@@ -37,10 +38,11 @@ struct model_wish {
     enum model_action action;
     bool names_model, names_stored;
     bool runs_model;
-    bool is_final;     /* silent nodes will not answer, so their records must do */
-    bool has_waited;   /* the conversation's worker has been full for too long: ignore rule 4 */
-    bool gives_chance; /* ignore reputations, or a worker with a bad one could never improve it */
-    uint64_t turn;     /* chooses among workers that are equally busy */
+    bool is_placeholder; /* the name need not be reserved for a server that is loading */
+    bool is_final;       /* silent nodes will not answer, so their records must do */
+    bool has_waited;     /* the conversation's worker has been full for too long: ignore rule 4 */
+    bool gives_chance;   /* ignore reputations, or a worker with a bad one could never improve it */
+    uint64_t turn;       /* chooses among workers that are equally busy */
 };
 
 struct model_choice {

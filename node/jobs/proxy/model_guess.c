@@ -7,17 +7,71 @@
 /* Within this time, every worker reads its server's list (tools/proxy/server_watch.c). */
 #define NEW_LIST_MS 2300
 
-/* Returns when the workers' lists will be newer than this node's first request for the model. */
-static uint64_t unknown_model_certain_ms(struct api *api, uint64_t key)
+static struct unknown_model *unknown_model_find(struct work_routes *routes, uint64_t key)
 {
-    struct work_routes *routes = work_routes(api);
-
     for (size_t i = 0; i < routes->unknown_count && i < UNKNOWN_MODELS_MAX; i++)
         if (routes->unknown[i].key == key)
-            return routes->unknown[i].certain_ms;
-    struct unknown_model *added = &routes->unknown[routes->unknown_count++ % UNKNOWN_MODELS_MAX];
-    *added = (struct unknown_model){key, api->http.now_ms + NEW_LIST_MS};
-    return added->certain_ms;
+            return &routes->unknown[i];
+    return NULL;
+}
+
+/* `certain_ms` is when the workers' lists will be newer than this node's first request for it. */
+static struct unknown_model *unknown_model_add(struct api *api, uint64_t key)
+{
+    struct work_routes *routes = work_routes(api);
+    struct unknown_model *model = unknown_model_find(routes, key);
+
+    if (model == NULL) {
+        model = &routes->unknown[routes->unknown_count++ % UNKNOWN_MODELS_MAX];
+        *model = (struct unknown_model){.key = key, .certain_ms = api->http.now_ms + NEW_LIST_MS};
+    }
+    return model;
+}
+
+bool model_guess_is_placeholder(struct api *api, const struct model_guess *guess)
+{
+    const struct unknown_model *model = unknown_model_find(work_routes(api), guess->name_key);
+
+    return model != NULL && model->is_placeholder;
+}
+
+/* Returns the peer's status if it has got the request without a sign that it has the model. */
+static const struct worker_status *guess_status_of(const struct model_guess *guess,
+                                                   struct span peer)
+{
+    for (size_t i = 0; i < guess->poll->count && guess->choice->is_guess; i++)
+        if (span_equal(polled_id(&guess->poll->workers[i]), peer) &&
+            guess->candidates[i].status.match == MATCH_NONE)
+            return &guess->candidates[i].status;
+    return NULL;
+}
+
+void model_guess_note_success(struct api *api, const struct model_guess *guess, struct span peer)
+{
+    const struct worker_status *status = guess_status_of(guess, peer);
+    bool ignores_name =
+        status != NULL && (status->flags & (WORKER_HAS_LIST | WORKER_OLLAMA)) == WORKER_HAS_LIST;
+
+    if (ignores_name != model_guess_is_placeholder(api, guess))
+        unknown_model_add(api, guess->name_key)->is_placeholder = ignores_name;
+}
+
+bool model_guess_was_wrong(const struct model_guess *guess, struct span peer, unsigned http_status)
+{
+    /* Other errors, such as 400 and 429, come from a working server that may well have the model.
+     */
+    if (http_status < 500 && (http_status < 401 || http_status > 405))
+        return false;
+    const struct worker_status *status = guess_status_of(guess, peer);
+    if (status == NULL || (status->flags & WORKER_HAS_LIST) != 0 ||
+        (status->recalled & RECALLED_STORED) != 0)
+        return false;
+    for (size_t i = 0; i < guess->poll->count; i++) {
+        const struct worker_status *other = &guess->candidates[i].status;
+        if (other != status && (other->flags & (WORKER_READY | WORKER_OLLAMA)) == WORKER_READY)
+            return true;
+    }
+    return false;
 }
 
 static struct model_guess *guess_of_search(struct worker_poll *poll)
@@ -44,7 +98,7 @@ static void guess_check_unknown(struct api *api, struct model_guess *guess)
                      (WORKER_HAS_LIST | WORKER_OLLAMA)) == WORKER_HAS_LIST;
     may_wait = (may_wait && guess->poll->count > 1) || api->options.has_strict_models;
     may_wait &= api->http.now_ms < guess->begun_ms + NEW_LIST_MS;
-    uint64_t certain_ms = may_wait ? unknown_model_certain_ms(api, guess->name_key) : 0;
+    uint64_t certain_ms = may_wait ? unknown_model_add(api, guess->name_key)->certain_ms : 0;
     if (certain_ms <= api->http.now_ms) {
         if (api->options.has_strict_models)
             guess->on_result(api, guess, 404,

@@ -23,3 +23,11 @@ struct model_guess {
 
 /* May call back before it returns. */
 void model_guess_check(struct api *, struct model_guess *, const struct url_kinds *);
+/* Returns true if a server without a list has failed the request, and another one might serve it.
+ */
+bool model_guess_was_wrong(const struct model_guess *, struct span peer, unsigned http_status);
+
+/* Call this for every request that has run a model. */
+void model_guess_note_success(struct api *, const struct model_guess *, struct span peer);
+/* Returns true if the name was last served by a server whose list does not have it. */
+bool model_guess_is_placeholder(struct api *, const struct model_guess *);

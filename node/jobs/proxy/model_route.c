@@ -40,13 +40,14 @@ struct model_route {
     bool is_moving;
     enum model_api api;
     struct model_request request;
-    bool is_post, is_quick, runs_model, stores;
+    bool is_post, is_quick, is_inference, runs_model, stores;
     uint64_t job, begun_ms;
     /* Hashes of the peers that the job was offered to. The first `refused_count` have refused. */
     uint64_t offered[WORKER_POLL_PEERS_MAX];
     size_t offered_count, refused_count;
     uint64_t counted_for; /* hash of the peer whose load includes this request, or 0 */
     bool has_answer, has_failed;
+    bool skips_ollama; /* its 404 for an unknown name would hide another server's error */
     uint64_t stored[STORED_IDS_MAX];
     size_t stored_count;
     char refusal[128 + 3 * PEER_ID_MAX_BYTES];
@@ -220,7 +221,8 @@ static struct model_candidate route_candidate(const struct api *api,
     one.status.flags |= known.status.flags & WORKER_FAILING;
     if ((one.status.flags & WORKER_HAS_LIST) == 0)
         one.status.match = known.status.match;
-    if ((known.status.flags & WORKER_READY) == 0)
+    if ((known.status.flags & WORKER_READY) == 0 ||
+        (route->skips_ollama && (one.status.flags & WORKER_OLLAMA) != 0))
         one.status.flags &= (uint8_t)~WORKER_READY;
     return one;
 }
@@ -248,6 +250,7 @@ static void route_on_result(struct api *api, struct worker_poll *poll, bool is_f
         .names_model = route->request.model_len > 0,
         .names_stored = route->request.stored != 0,
         .runs_model = route->runs_model,
+        .is_placeholder = model_guess_is_placeholder(api, &route->guess),
         .is_final = is_final,
         .has_waited = api->http.now_ms >= route->begun_ms + TURN_WAIT_MS,
         .gives_chance = work_routes(api)->choices % CHANCE_EVERY == CHANCE_EVERY - 1,
@@ -272,7 +275,6 @@ static void route_on_result(struct api *api, struct worker_poll *poll, bool is_f
     if (choice.is_any)
         choice_sort_by_node(api, route, &choice);
     route->choice = choice;
-    route->guess.candidates = route->candidates;
     route->is_moving = is_moving;
     if (choice.is_ambiguous)
         route_refuse_ambiguous(api, route, polled_id(&poll->workers[choice.order[0]]));
@@ -324,6 +326,7 @@ static void route_poll(struct api *api, struct model_route *route, const struct 
     route->poll.workers =
         mem_resize(route->poll.workers, (count + 1) * sizeof(struct polled_worker));
     route->candidates = mem_resize(route->candidates, (count + 1) * sizeof *route->candidates);
+    route->guess.candidates = route->candidates;
     for (size_t i = 0; i < count; i++)
         route_add_peer(api, route, &peers[i]);
     worker_poll_begin(api, &route->poll);
@@ -407,6 +410,22 @@ static bool route_retries(struct job_router *router)
     return has_new_refusal;
 }
 
+static bool route_rejects(struct api *api, struct job_router *router,
+                          const struct job_content *content)
+{
+    struct model_route *route = ROUTE_OF(router, router);
+
+    /* After an error of the worker, such as a lost connection, the server may have done the job. */
+    if (!route->is_inference || content->error.data != NULL ||
+        route->refused_count == WORKER_POLL_PEERS_MAX ||
+        !model_guess_was_wrong(&route->guess, content->from, content->status))
+        return false;
+    route->offered_count = route->refused_count;
+    route->offered[route->offered_count++] = view_hash(&api->view, content->from);
+    route->skips_ollama = true;
+    return route_retries(router);
+}
+
 static void route_see_answer(struct api *api, struct job_router *router,
                              const struct job_content *content)
 {
@@ -420,6 +439,8 @@ static void route_see_answer(struct api *api, struct job_router *router,
         route_count_for(api, route, view_hash(&api->view, content->from));
         if (!route->has_failed && route->runs_model && route->request.whole != 0)
             worker_poll_remember(api, content->from, route->request.whole);
+        if (!route->has_failed && route->runs_model)
+            model_guess_note_success(api, &route->guess, content->from);
         if (!route->has_failed && route->request.made != 0)
             worker_poll_remember(api, content->from, route->request.made);
     }
@@ -453,6 +474,7 @@ static struct model_route *route_new(const struct api *api, const struct url_kin
 
     route->router = (struct job_router){.find = route_find_workers,
                                         .retries = route_retries,
+                                        .rejects = route_rejects,
                                         .see_answer = route_see_answer,
                                         .free = route_free};
     route->poll.on_result = route_on_result;
@@ -486,9 +508,9 @@ struct job_router *model_route_new(struct api *api, struct model_call *model,
                      : MODEL_API_ANY;
     route->is_post = call->request->method == METHOD_POST;
     route->is_quick = is_quick;
-    route->runs_model = route->is_post && model_path_is_inference(call->path);
+    route->is_inference = route->is_post && model_path_is_inference(call->path);
     route->stores = route->is_post && pool->may_have_models && model_request_stores(call->path);
-    route->runs_model |= pool->has_models && model_call_uses_model(model);
+    route->runs_model = (pool->has_models && model_call_uses_model(model)) || route->is_inference;
     return &route->router;
 }
 

@@ -1024,3 +1024,38 @@ def test_strict_models_refuses_every_unlisted_name(cluster: Cluster) -> None:
             assert machines.peers({"model": model}) == {f"gpu{at}"}
         server.models = ("cat",)
         assert machines.peers({"model": "cat"}) == {"gpu1"}
+
+
+def statuses_for(machines: Machines, model: str) -> set[int]:
+    return {node.post(CHAT, {"model": model}).status_code for node in machines.nodes}
+
+
+@pytest.mark.parametrize("list_status", [401, 404])
+def test_a_placeholder_fails_over_from_a_server_without_a_list(
+    machines: Machines, list_status: int
+) -> None:
+    broken, path = Server(), "/v1/chat/completions"
+    broken.fixed = {"/v1/models": (list_status, {}), path: (401, {})}
+    machines.add(1, "broken", broken, "--archetype", "owl")
+    machines.add(0, "ollama", Server("cat:latest"))
+    assert statuses_for(machines, "placeholder") == {401}, "Ollama would hide the error"
+    machines.add(0, "working", Server("fox"))
+    assert statuses_for(machines, "owl") == {401}, "no other model answers for its own"
+    broken.fixed[path] = (400, {})
+    assert statuses_for(machines, "placeholder") == {400}, "the request is at fault"
+    for status, text in ((401, "x"), (404, "x" * (2 << 20)), (500, "x")):
+        broken.fixed[path] = (status, {"error": text})
+        for node in machines.nodes:
+            response = node.post(CHAT, {"model": "placeholder", "prompt": text})
+            assert response.headers.get("Aurora-Peer") == "working", (status, response.text[:200])
+
+
+def test_a_loading_server_does_not_block_a_placeholder_in_use(machines: Machines) -> None:
+    machines.add(0, "first", Server("fox"))
+    second = machines.add(1, "second", Server("owl"))
+    assert None not in machines.peers({"model": "placeholder"})
+    second.is_loading = True
+    wait_until(lambda: statuses_for(machines, "owl") == {503}, 5, "its model is down")
+    machines.workers["second"].wait_line("is not ready", of="err")
+    assert statuses_for(machines, "new") == {503}
+    assert machines.peers({"model": "placeholder"}) == {"first"}
