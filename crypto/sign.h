@@ -23,9 +23,9 @@
 
 #define SIGN_BYTES       64
 #define SIGN_SCOPE_BYTES 16
-/* Maximum size of a message to be signed: large enough for any packet, and small enough for a
+/* Maximum size of a message to be signed: large enough for any record, and small enough for a
  * buffer on the stack. */
-#define SIGN_MESSAGE_MAX 1400
+#define SIGN_MESSAGE_MAX 9216
 
 enum sign_domain {
     SIGN_ALIVE = 1, /* "alive"   a node's statement about itself */

@@ -1649,7 +1649,7 @@ components:
       description: peer_version is not greater than the current version
       content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}
     TooLarge:
-      description: The body exceeds 64 KiB, a message 1 MiB, the metadata 512 bytes, or the record 1,000 bytes
+      description: The body exceeds 64 KiB, a message 1 MiB, the metadata 8 KiB (512 bytes while a node runs 1.5 or older), or the rest of the record its limit
       content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}
     WrongType:
       description: The request's content type is not JSON
@@ -1768,7 +1768,7 @@ components:
         ip: {type: string, description: "An alias of `address`, for older clients"}
         port: {oneOf: [{type: integer, minimum: 0, maximum: 65535}, {type: string, pattern: '^\d{1,5}(\.0)?$'}]}
         archetypes: {type: array, nullable: true, maxItems: 16, items: {type: string, minLength: 1, maxLength: 64}}
-        metadata: {type: object, nullable: true, description: "Up to 512 bytes of JSON, returned exactly as sent"}
+        metadata: {type: object, nullable: true, description: "Up to 8 KiB of JSON, returned exactly as sent"}
         ttl_seconds:
           oneOf:
             - {type: integer, nullable: true, minimum: 10, maximum: 86400}

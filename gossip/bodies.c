@@ -7,9 +7,26 @@
 #include "gossip/groups/presence.h"
 #include "gossip/groups/publish.h"
 #include "gossip/host_note.h"
+#include "gossip/lease/reissue.h"
 #include "gossip/letters/arrival.h"
 #include "gossip/letters/sending.h"
+#include "gossip/records/range.h"
 #include "gossip/state.h"
+
+static void bodies_on_log(struct gossip *g, struct member *from, struct span body)
+{
+    struct wire_reader reader = {.rest = span_of(body.data + 1, body.len - 1)};
+    struct wire_message message;
+    if (reader.rest.len > LOG_MESSAGE_MAX_BYTES ||
+        wire_read_next(&reader, &message) != WIRE_NEXT_MESSAGE)
+        drop_count(g, DROP_MALFORMED);
+    else if (message.type == WIRE_SPREAD_BATCH)
+        spread_on_batch(g, from, &message);
+    else if (message.type == WIRE_RANGE)
+        range_on_message(g, from, &message, reissue_has_saved(g, &message.range.batch));
+    else
+        drop_count(g, DROP_UNKNOWN_TYPE);
+}
 
 void bodies_on_part(struct gossip *g, struct member *from, const struct stream_part *part)
 {
@@ -28,6 +45,7 @@ void bodies_on_part(struct gossip *g, struct member *from, const struct stream_p
         case BODY_LETTER: arrival_on_run(g, from, body); break;
         case BODY_LETTER_FATE: sending_on_run_fate(g, from, body); break;
         case BODY_NOTE: host_note_on_body(g, from, body); break;
+        case BODY_LOG: bodies_on_log(g, from, body); break;
         default: drop_count(g, DROP_UNKNOWN_TYPE); /* sent by a newer protocol version */
         }
     }

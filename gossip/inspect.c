@@ -278,6 +278,7 @@ static void weigh_records(const struct gossip *g, struct gossip_memory *out)
     out->records = registry->records_held;
     out->deletes = registry->deletes_held;
     out->record_bytes = bytes;
+    out->large_bytes = g->registry->large_bytes;
 }
 
 void gossip_memory_now(const struct gossip *g, struct gossip_memory *out)

@@ -96,5 +96,6 @@ struct gossip_memory {
     size_t record_bytes;    /* logs, operations, peers and leases */
     size_t stream_bytes;    /* messages in streams between nodes */
     size_t lasting_deletes; /* those of `deletes` that are kept for more than half a day */
+    size_t large_bytes;     /* the part of record_bytes that large records take */
 };
 void gossip_memory_now(const struct gossip *, struct gossip_memory *);

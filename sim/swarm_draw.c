@@ -130,6 +130,8 @@ static const struct draw draws[] = {
     {SET_HOST_ADDRESS, 0, 0.3, 6, LOG},
     {SET_ROUTE_LOSS, 0, 0.3, 6, LOG},
     {SET_SERVICE_WEIGHT, 0.4, 2, 30, LOG},
+
+    {SET_LARGE_METADATA, 0.3, 0.05, 1, LOG},
 };
 
 static double draw_value(const struct draw *draw, struct random *random)

@@ -265,7 +265,7 @@ export interface ClientOptions {
   /** The peer's port. Default: 0, for a peer that does not accept connections, such as a browser
    * tab. */
   port?: number;
-  /** Any data about the peer, up to 512 bytes of JSON. */
+  /** Any data about the peer, up to 8 KiB of JSON. */
   metadata?: Metadata;
   check?: Check | null;
   /**

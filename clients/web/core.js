@@ -16,7 +16,7 @@ const RULES = {
   archetypes: 'must be at most 16 strings of 1 to 64 bytes without control characters',
   address: 'must be 1 to 255 bytes without control characters',
   port: 'must be an integer from 0 to 65535',
-  metadata: 'must be a JSON object of at most 512 bytes',
+  metadata: 'must be a JSON object of at most 8192 bytes',
   ttl_seconds: 'must be an integer from 10 to 86400',
   weight: 'must be an integer from 1 to 1000',
   peer_version: 'must be an integer from 1 to 9223372036854775807',
@@ -61,7 +61,7 @@ export function check({ peerId, address, port, archetypes, metadata, ttlSeconds,
   checkText('address', address, 255);
   /* Reject control characters, except those that JSON allows as whitespace: tab, line feed and
    * carriage return. */
-  checkText('metadata', metadata ?? '', 512, /^(\{[^\0-\x08\x0b\x0c\x0e-\x1f]*\})?$/);
+  checkText('metadata', metadata ?? '', 8192, /^(\{[^\0-\x08\x0b\x0c\x0e-\x1f]*\})?$/);
   demand('weight', isWhole(weight ?? 1, 1, 1000));
   demand('ttl_seconds', isWhole(ttlSeconds, 10, 86400));
 }

@@ -175,6 +175,8 @@ export class Peer extends Finder {
     const given = this.jobsAtOnce > 0 ? JSON.parse(words.metadata) : null;
     if (!given || 'jobs' in given) return words;
     const marked = { ...words, metadata: JSON.stringify({ ...given, jobs: this.jobsAtOnce }) };
+    const [own, total] = [words, marked].map((one) => new Blob([one.metadata]).size);
+    if (own <= 512 && total > 512) return words; /* older nodes cannot read more */
     try {
       if (this.isSelfCertified) encode({ ...marked, peerVersion: BigInt(Date.now()) });
       else check({ ...marked, address: marked.address ?? NO_ADDRESS });

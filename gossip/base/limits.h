@@ -21,9 +21,11 @@
 /* Every sender leaves this much of a packet free, for what a relay must add to the header
  * (relay.h). */
 #define PACKET_RELAY_BYTES 2
-/* A signed record or delete must fit into one SPREAD message (part of a broadcast), along with that
- * message's own fields. */
-#define STATEMENT_MAX_BYTES 1000
+/* A signed statement must fit into one SPREAD message (part of a broadcast), along with that
+ * message's own fields. Only the metadata of a large record does not count (log_transport.h). */
+#define STATEMENT_MAX_BYTES   1000
+#define RECORD_MAX_BYTES      (STATEMENT_MAX_BYTES + PEER_METADATA_MAX_BYTES)
+#define LOG_MESSAGE_MAX_BYTES (MESSAGE_MAX_BYTES + PEER_METADATA_MAX_BYTES)
 /* Each statement starts with a signature. */
 #define STATEMENT_SIGNATURE_BYTES 64
 /* Registrations that are waiting at the same time are signed in pairs, to save CPU time. Each
@@ -52,9 +54,17 @@ static_assert(STATEMENT_MAX_BYTES + SPREAD_OVERHEAD_MAX_BYTES <= MESSAGE_MAX_BYT
 #define PEER_ARCHETYPES_MAX      16
 #define PEER_ARCHETYPE_MAX_BYTES 64
 #define PEER_ADDRESS_MAX_BYTES   255 /* maximum length of a host name (RFC 1035, section 2.3.4) */
-/* Size of the metadata as JSON. If it were larger, a record might not fit into
- * STATEMENT_MAX_BYTES. */
-#define PEER_METADATA_MAX_BYTES 512
+/* Size of the metadata as JSON. With more than the small size, the record is a large record, which
+ * older releases cannot read (LARGE_RECORDS_VERSION). */
+#define PEER_METADATA_MAX_BYTES   8192
+#define PEER_METADATA_SMALL_BYTES 512
+/* The size up to which Aurora adds members to a user's metadata. That never makes a record large.
+ */
+#define PEER_METADATA_ROOM(bytes)                                           \
+    ((size_t)((bytes) > PEER_METADATA_SMALL_BYTES ? PEER_METADATA_MAX_BYTES \
+                                                  : PEER_METADATA_SMALL_BYTES))
+/* Every reader of a list must parse it, and Python's parser fails at about 1,000 levels. */
+#define PEER_METADATA_DEPTH_MAX 256
 #define PEER_TTL_MIN_S          10 /* with a shorter TTL, one lost heartbeat would end the lease */
 #define PEER_TTL_MAX_S          86400
 #define LEASE_TOKEN_HASH_BYTES  16
@@ -105,6 +115,9 @@ static_assert(STATEMENT_MAX_BYTES + SPREAD_OVERHEAD_MAX_BYTES <= MESSAGE_MAX_BYT
 #define SEEDS_MAX      16
 /* Maximum number of peers in the whole cluster, enforced by the node that registers a peer. */
 #define RECORDS_MAX 1000000
+/* The same for the total size of large records. It is less than what a node preserves in its
+ * snapshot after a rollback (UNREAD_BYTES_MAX). */
+#define LARGE_RECORDS_MAX_BYTES (48u << 20)
 /* With three nodes, the two that remain after a failure can take over all peers. */
 #define RECORDS_PER_HOME_MAX 500000
 /* A node that remembers this many deletions rejects unknown peer IDs, because forgetting a deletion
@@ -140,7 +153,7 @@ static_assert(STATEMENT_MAX_BYTES + SPREAD_OVERHEAD_MAX_BYTES <= MESSAGE_MAX_BYT
 #define PULLS_OUT_MAX 4 /* bulk pulls that we serve at the same time */
 /* Maximum number of ranges (parts of a log) waiting for verification during bulk pulls. Four pulls
  * with the largest window need half of this, even if their packets are half empty. Including the
- * results, the queue takes about 10 MB. */
+ * results, the queue takes about 10 MB, or 40 MB with large records. */
 #define CHECKS_MAX 4096
 /* Number of ranges (parts of a log) whose hashes a home node signs together. The hashes fit into
  * one packet. */
@@ -171,9 +184,10 @@ static_assert(STATEMENT_MAX_BYTES + SPREAD_OVERHEAD_MAX_BYTES <= MESSAGE_MAX_BYT
 #define STREAM_TEXT_MAX_BYTES (3u << 19)
 /* Maximum size of the text plus the peer_ids of sender and receiver and a few other fields. */
 #define STREAM_BODY_MAX_BYTES (STREAM_TEXT_MAX_BYTES + 1024)
-/* Each stream has several lanes, so that a large body does not hold up those in other lanes. Lane 0
+/* Each stream has several lanes, so that a large body does not hold up those in other lanes. One
  * is reserved for messages between the nodes themselves. */
-#define STREAM_LANES 8
+#define STREAM_LANES    8
+#define STREAM_OWN_LANE 0
 /* Maximum size of a STREAM message, not counting its payload. */
 #define STREAM_OVERHEAD_MAX_BYTES 40
 #define STREAM_PART_MAX_BYTES     (MESSAGE_MAX_BYTES - STREAM_OVERHEAD_MAX_BYTES)

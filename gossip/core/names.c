@@ -49,6 +49,8 @@ static const char *const result_names[RESULTS] = {
     [RESULT_FORBIDDEN] = "forbidden",
     [RESULT_STATIC] = "static",
     [RESULT_ABANDONED] = "abandoned",
+    [RESULT_OLD_MEMBER] = "old_member",
+    [RESULT_QUOTA_LARGE] = "quota_large",
 };
 
 static const char *const member_names[] = {

@@ -21,14 +21,14 @@
 #define BATCH_LIST_BYTES       (MESSAGE_MAX_BYTES - SPREAD_OVERHEAD_MAX_BYTES)
 #define STATEMENT_HEADER_BYTES 3 /* type and length in front of each statement */
 static_assert(BATCH_LIST_BYTES >= STATEMENT_MAX_BYTES + STATEMENT_HEADER_BYTES,
-              "a batch must hold any one statement");
+              "a batch must hold any statement but a large record");
 
 /* Broadcasts as many operations as fit into one packet, starting after version `from`. Returns the
  * version of the last one. */
 static uint64_t batch_spread(struct gossip *g, uint64_t from)
 {
     const struct log *own = g->registry->own;
-    uint8_t bytes[BATCH_LIST_BYTES];
+    uint8_t bytes[STATEMENT_HEADER_BYTES + RECORD_MAX_BYTES];
     struct wire_writer list = {.data = bytes, .capacity = sizeof bytes};
     size_t room = mtu_room_of_all(g) - SPREAD_OVERHEAD_MAX_BYTES;
     uint32_t count = 0;

@@ -15,6 +15,7 @@
 #include "gossip/lease/machine.h"
 #include "gossip/lease/permit.h"
 #include "gossip/lease/repeat.h"
+#include "gossip/membership/versions.h"
 #include "gossip/records/conflict.h"
 #include "gossip/wire/health_data.h"
 #include "gossip/wire/peer_health.h"
@@ -56,6 +57,21 @@ static enum gossip_result known_check(const struct gossip *g, const struct peer 
         return RESULT_OK;
     const uint8_t *shown = registration->has_shown ? registration->shown_hash : NULL;
     return lease_token_check(known, shown, true);
+}
+
+/* Checks whether the cluster can take the metadata. A peer may always keep as much as it has, so
+ * that neither an older member nor a full quota can make it expire. */
+static enum gossip_result large_check(const struct gossip *g, const struct record *known,
+                                      const struct peer_description *fresh)
+{
+    size_t bytes = peer_description_large_bytes(fresh);
+    size_t known_bytes = known == NULL ? 0 : peer_description_large_bytes(&known->peer);
+    if (bytes <= known_bytes)
+        return RESULT_OK;
+    if (known_bytes == 0 && !versions_all_read(g, LARGE_RECORDS_VERSION))
+        return RESULT_OLD_MEMBER;
+    bool has_room = g->registry->large_bytes + bytes - known_bytes <= LARGE_RECORDS_MAX_BYTES;
+    return has_room ? RESULT_OK : RESULT_QUOTA_LARGE;
 }
 
 static bool is_same_token(const struct record *known, const struct gossip_registration *fresh)
@@ -207,6 +223,8 @@ static bool entrant_check(struct gossip *g, struct entrant *entrant, size_t othe
         return false;
     }
     reply->result = known_check(g, peer, known, fresh, registration);
+    if (reply->result == RESULT_OK)
+        reply->result = large_check(g, known, fresh);
     if (reply->result != RESULT_OK)
         return false;
     issue_fill(g, peer, registration, &entrant->issue);

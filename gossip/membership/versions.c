@@ -62,7 +62,16 @@ bool versions_may_write(struct gossip *g, uint64_t version)
 void versions_check(struct gossip *g)
 {
     const struct versions *versions = versions_now(g);
-    if (versions->is_mixed && versions->all_read < g->members->self->life->oldest &&
-        !has_said_left(g))
+    uint64_t oldest = g->members->self->life->oldest;
+    if (oldest > LARGE_RECORDS_VERSION && versions->all_read < oldest && !has_said_left(g))
         own_raise_epoch(g, g->epoch + 1);
+}
+
+void versions_announce_large(struct gossip *g, bool has_large_records)
+{
+    uint64_t oldest = g->members->self->life->oldest;
+    bool is_needed = has_large_records && !versions_all_read(g, LARGE_RECORDS_VERSION);
+    if ((is_needed ? oldest < LARGE_RECORDS_VERSION : oldest == LARGE_RECORDS_VERSION) &&
+        !has_said_left(g))
+        own_write_version(g, is_needed ? LARGE_RECORDS_VERSION : 1);
 }

@@ -68,8 +68,7 @@ bool check_add(struct gossip *g, const struct log *log, const struct member *fro
 {
     struct check_queue *checks = g->checks;
     const struct wire_list *list = &range->range.batch.statements;
-    assert(range->type == WIRE_RANGE && list->rest.len <= PACKET_PLAIN_MAX_BYTES &&
-           list->count > 0);
+    assert(range->type == WIRE_RANGE && list->rest.len <= LOG_MESSAGE_MAX_BYTES && list->count > 0);
     if (checks->count == CHECKS_MAX)
         return false;
     if (checks->ring == NULL)

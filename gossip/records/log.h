@@ -111,6 +111,7 @@ struct log {
     uint32_t slot_capacity;
     uint32_t held_count;   /* number of records and deletes in the log */
     uint32_t unread_count; /* number of records that only a newer protocol version can read */
+    uint32_t large_bytes;  /* total size of the large records */
     uint32_t hidden_count;
     uint32_t forget_next; /* slot at which to continue the search for old deletes */
     uint32_t reorder_count;

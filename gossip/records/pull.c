@@ -27,6 +27,7 @@
 #include "gossip/records/reorder.h"
 #include "gossip/records/repair.h"
 #include "gossip/records/sync.h"
+#include "gossip/stream/stream.h"
 
 #define TIMEOUT_MIN_MS 10
 /* Minimum timeout of a bulk pull. The server sends its ranges with a low priority, so they may be
@@ -94,7 +95,8 @@ static uint64_t bytes_to(const struct log *log, uint64_t target)
     uint64_t versions = target > log->applied ? target - log->applied : 0;
     /* Cap the number of missing versions, so that the multiplication can't overflow. No log can
      * really be this far behind. */
-    return (versions > RECORDS_MAX ? RECORDS_MAX : versions) * VERSION_BYTES;
+    return (versions > RECORDS_MAX ? RECORDS_MAX : versions) *
+           (VERSION_BYTES + log->large_bytes / (log->live_count + 1));
 }
 
 static uint64_t backlog_bytes(const struct log *log)
@@ -447,8 +449,8 @@ void pull_on_timer(struct gossip *g, struct pull *pull)
         pull_pause(g, pull); /* missing operations are still arriving through the broadcast tree */
     else if (pull->phase == PULL_WAITING)
         pull_ask(g, pull);
-    else if (pull->is_end_checking && pull->checking > 0)
-        pull_rearm(g, pull); /* nothing is lost, but the last ranges are still being verified */
+    else if ((pull->is_end_checking && pull->checking > 0) || stream_is_arriving(g, pull->from))
+        pull_rearm(g, pull); /* nothing is lost, but ranges are still being verified or streamed */
     else
         pull_on_lost(g, pull);
 }

@@ -11,8 +11,8 @@
 /* Maximum size of a RANGE message without its statements: type, request, flags, batch fields and
  * list header. */
 #define RANGE_OVERHEAD_BYTES 72
-#define RANGE_LIST_MAX_BYTES (MESSAGE_MAX_BYTES - RANGE_OVERHEAD_BYTES)
-static_assert(RANGE_LIST_MAX_BYTES >= STATEMENT_MAX_BYTES + 3,
+#define RANGE_LIST_MAX_BYTES (LOG_MESSAGE_MAX_BYTES - RANGE_OVERHEAD_BYTES)
+static_assert(RANGE_LIST_MAX_BYTES >= RECORD_MAX_BYTES + 3,
               "one statement of full size fits a RANGE");
 
 struct member;

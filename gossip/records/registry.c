@@ -294,6 +294,10 @@ static void entry_link(struct gossip *g, uint32_t peer_reference, uint32_t refer
     g->registry->records_held++;
     log->unread_count += entry->is_newer;
     g->registry->unread_count += entry->is_newer;
+    if (statement_is_large(blob_span(entry->blob))) {
+        log->large_bytes += entry->blob->len;
+        g->registry->large_bytes += entry->blob->len;
+    }
     entry->key = root_key_of(entry_peer_id(entry));
     root_add(&g->registry->pools.entries, &log->root, reference);
     home_state_entry_added(g, log, entry);
@@ -313,6 +317,10 @@ static uint32_t entry_unlink(struct gossip *g, struct peer *peer, struct entry *
         g->registry->records_held--;
         log->unread_count -= entry->is_newer;
         g->registry->unread_count -= entry->is_newer;
+        if (statement_is_large(blob_span(entry->blob))) {
+            log->large_bytes -= entry->blob->len;
+            g->registry->large_bytes -= entry->blob->len;
+        }
     }
     log->hidden_count -= entry->is_hidden ? 1 : 0;
     entries_remove(log, entry);

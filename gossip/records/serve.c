@@ -15,6 +15,7 @@
 #include "gossip/records/logs.h"
 #include "gossip/records/pull.h"
 #include "gossip/records/registry.h"
+#include "gossip/stream/log_transport.h"
 
 /* After this much silence, assume that a member has switched to another server for its bulk pull,
  * and free its slot. */
@@ -95,7 +96,7 @@ static bool send_range(struct gossip *g, struct member *to, const struct log *lo
     bool is_small = pull->pull.window_bytes <= SMALL_WINDOW_BYTES;
     *after = through;
     *bytes += list.len + RANGE_FIXED_BYTES;
-    return outbox_send(g, to, is_small ? PRIORITY_SET : PRIORITY_BULK, &message) && !is_last;
+    return log_transport_send(g, to, is_small ? PRIORITY_SET : PRIORITY_BULK, &message) && !is_last;
 }
 
 void serve_pull(struct gossip *g, struct member *from, const struct wire_message *message)

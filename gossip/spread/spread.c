@@ -24,6 +24,7 @@
 #include "gossip/spread/dedup.h"
 #include "gossip/spread/payload.h"
 #include "gossip/spread/piggyback.h"
+#include "gossip/stream/log_transport.h"
 
 /* Maximum number of unacknowledged broadcast packets to an address that is not verified. Further
  * ones wait for up to HELD_MAX_MS, and try again every HELD_MS. */
@@ -195,7 +196,7 @@ static void hop_send(struct gossip *g, struct hop *hop, struct member *to)
     sending_count(g, hop->attempts++ == 0);
     hop->token++;
     struct wire_message message = message_of(hop);
-    outbox_send(g, to, priority_of(hop->payload), &message);
+    log_transport_send(g, to, priority_of(hop->payload), &message);
     hop->addr = link->addr;
     if (link->hop_asked_ms == 0)
         link->hop_asked_ms = g->now.mono_ms;
@@ -235,7 +236,7 @@ static void hop_begin(struct gossip *g, struct payload *payload, struct arc arc,
         drop_count(g, DROP_LIMIT);
         struct hop unwatched = {.payload = payload, .arc = arc};
         struct wire_message message = message_of(&unwatched);
-        outbox_send(g, to, priority_of(payload), &message);
+        log_transport_send(g, to, priority_of(payload), &message);
         return;
     }
     struct hop *hop = mem_alloc(sizeof *hop);
@@ -298,6 +299,8 @@ static uint64_t hop_patience_ms(struct gossip *g, const struct hop *hop, struct 
     struct link *link = link_of(g, to);
     uint64_t now_ms = g->now.mono_ms, wait_ms = link_answer_ms(g, to, HOP_TIMEOUT_MIN_MS);
     uint64_t since_ms = hop->sent_ms > link->hop_heard_ms ? hop->sent_ms : link->hop_heard_ms;
+    if (!hop->payload->is_news && log_transport_is_busy(g, to, hop->payload->batch.home))
+        return wait_ms;
     if (link->hop_answered_ms > hop->sent_ms || !member_is_prompt(g, to))
         return 0;
     if (now_ms < since_ms + wait_ms)

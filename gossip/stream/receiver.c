@@ -98,11 +98,17 @@ size_t receiver_list_bytes(const struct receiver *receiver)
     return bytes;
 }
 
+bool receiver_has_unfinished(const struct receiver *receiver, size_t number)
+{
+    const struct receiving_lane *lane = receiver->lanes[number];
+    return lane != NULL && (lane->body != NULL || lane->buffered_count > 0);
+}
+
 void receiver_drop_unfinished(struct receiver *receiver)
 {
     for (size_t i = 0; i < STREAM_LANES; i++) {
         struct receiving_lane *lane = receiver->lanes[i];
-        if (lane == NULL || (lane->body == NULL && lane->buffered_count == 0))
+        if (!receiver_has_unfinished(receiver, i))
             continue;
         lane_drop(receiver, lane);
         lane->is_broken = true;
@@ -269,7 +275,7 @@ bool receiver_next_ack(struct receiver *receiver, bool is_pressed, struct stream
         .session = lane->session,
         .upto = lane->upto,
         .bits = lane_bits(lane),
-        .room = is_pressed ? 0 : STREAM_PARTS_AHEAD,
+        .room = is_pressed && number != STREAM_OWN_LANE ? 0 : STREAM_PARTS_AHEAD,
     };
     return true;
 }

@@ -46,3 +46,5 @@ void receiver_say_again(struct receiver *);
 /* Drops incomplete messages. Call this when the sender has been silent for so long that it must
  * have given up. */
 void receiver_drop_unfinished(struct receiver *);
+/* Returns true if the lane holds parts of a body that is not complete yet. */
+bool receiver_has_unfinished(const struct receiver *, size_t lane);

@@ -179,6 +179,15 @@ bool sender_add(struct sender *sender, const struct body *body, uint64_t now_ms)
     return true;
 }
 
+bool sender_has_ticket(const struct sender *sender, uint8_t number, uint64_t ticket, uint64_t mask)
+{
+    const struct sending_lane *lane = sender->lanes[number];
+    for (uint32_t i = 0; lane != NULL && i < lane->end - lane->first; i++)
+        if (((lane_body(lane, lane->first + i)->ticket ^ ticket) & mask) == 0)
+            return true;
+    return false;
+}
+
 static void body_end(struct sender *sender, struct sending_lane *lane, uint32_t index,
                      enum body_fate fate)
 {

@@ -102,3 +102,5 @@ void sender_give_up(struct sender *);
  * (message queue) are returned in order. The caller takes ownership of the reference to the
  * letter. */
 bool sender_next_end(struct sender *, struct body *);
+/* Returns true if a body in the lane has a ticket that equals `ticket` in the bits of `mask`. */
+bool sender_has_ticket(const struct sender *, uint8_t lane, uint64_t ticket, uint64_t mask);

@@ -204,6 +204,14 @@ bool stream_send(struct gossip *g, struct member *to, const struct body *body)
     return true;
 }
 
+bool stream_has_ticket(const struct gossip *g, const struct member *to, uint64_t ticket,
+                       uint64_t mask)
+{
+    const struct stream_peer *peer =
+        g->streams->waiting_bytes == 0 ? NULL : peer_find(g, to->life->tag);
+    return peer != NULL && sender_has_ticket(&peer->out, STREAM_OWN_LANE, ticket, mask);
+}
+
 bool stream_next_end(struct gossip *g, uint64_t *tag, struct body *body)
 {
     struct streams *streams = g->streams;
@@ -323,6 +331,13 @@ void stream_ack(struct gossip *g, struct stream_peer *peer, bool may_wait)
 bool stream_next_body(struct stream_peer *peer, const struct stream_part *part, struct span *body)
 {
     return receiver_next(&peer->in, part, body);
+}
+
+bool stream_is_arriving(const struct gossip *g, uint64_t tag)
+{
+    const struct stream_peer *peer = peer_find(g, tag);
+    return peer != NULL && g->now.mono_ms - peer->part_ms <= STREAM_ASK_MS &&
+           receiver_has_unfinished(&peer->in, STREAM_OWN_LANE);
 }
 
 void stream_on_ack(struct gossip *g, struct member *from, const struct stream_ack *ack)

@@ -23,9 +23,6 @@ struct gossip;
 struct member;
 struct timer;
 
-/* Lane for messages between the nodes themselves. Clients' messages use the others. */
-#define STREAM_OWN_LANE 0
-
 /* First byte of each message body, which determines the module that handles it. */
 enum body_kind {
     BODY_HERE = 1,    /* groups/: which groups have members at the sending node */
@@ -33,6 +30,7 @@ enum body_kind {
     BODY_LETTER,      /* letters/: a letter from one peer to another */
     BODY_LETTER_FATE, /* letters/: whether a letter was delivered */
     BODY_NOTE,        /* host_note.h: a message between host programs, for example about a job */
+    BODY_LOG,         /* log_transport.h: a SPREAD_BATCH or RANGE message */
 };
 
 struct stream_peer; /* the streams to and from one member (stream.c) */
@@ -71,6 +69,9 @@ bool stream_is_answered(const struct gossip *, const struct member *);
  * queue is full or the member can't be reached (stream_reaches). In that case, the caller keeps the
  * reference. */
 bool stream_send(struct gossip *, struct member *to, const struct body *);
+/* Like sender_has_ticket, for the member's STREAM_OWN_LANE. */
+bool stream_has_ticket(const struct gossip *, const struct member *, uint64_t ticket,
+                       uint64_t mask);
 /* Returns the next message body that was acknowledged or abandoned, and the tag of its receiver.
  * The caller takes ownership of the reference to its letter. */
 bool stream_next_end(struct gossip *, uint64_t *tag, struct body *);
@@ -84,6 +85,8 @@ bool stream_next_body(struct stream_peer *, const struct stream_part *, struct s
 /* Acknowledges the part that was just processed. If `may_wait` is true, the acknowledgement may be
  * delayed a little, so that it can share a packet with others or with an answer. */
 void stream_ack(struct gossip *, struct stream_peer *, bool may_wait);
+/* Returns true if a body is just arriving in this member's STREAM_OWN_LANE. */
+bool stream_is_arriving(const struct gossip *, uint64_t tag);
 void stream_on_ack(struct gossip *, struct member *from, const struct stream_ack *);
 void stream_on_timer(struct gossip *, struct timer *);
 /* Call this when members may have died or restarted. Abandons all bodies that were being sent to
@@ -92,8 +95,8 @@ void stream_on_members(struct gossip *);
 /* Call this before the host program takes a packet from the outbox. If there is room, adds the next
  * packet of a stream. */
 void stream_fill(struct gossip *);
-/* If `is_pressed`, asks all members to stop sending messages, because the host program cannot take
- * any more. Call this with false when it is ready again. */
+/* If `is_pressed`, asks all members to stop sending clients' messages, because the host program
+ * cannot take any more. Call this with false when it is ready again. */
 void stream_press(struct gossip *, bool is_pressed);
 /* Returns the last value passed to stream_press(). */
 bool stream_is_pressed(const struct gossip *);

@@ -48,6 +48,8 @@ enum statement_kind {
 #define STREAMS_VERSION 4
 /* First protocol version in which nodes exchange jobs in a binary format instead of JSON. */
 #define JOB_CONTENT_VERSION 5
+/* First protocol version with more metadata than PEER_METADATA_SMALL_BYTES. */
+#define LARGE_RECORDS_VERSION 9
 
 /* First byte of a Merkle path: the MessagePack type of a bin. No body begins with it, so readers
  * can tell whether there is a path. */
@@ -174,6 +176,12 @@ struct peer_description {
 static inline uint16_t peer_description_weight(const struct peer_description *peer)
 {
     return peer->is_weight_set ? peer->registered_weight : peer->weight;
+}
+
+/* Returns the size of the metadata if it makes the record large, and otherwise 0. */
+static inline size_t peer_description_large_bytes(const struct peer_description *peer)
+{
+    return peer->metadata.len > PEER_METADATA_SMALL_BYTES ? peer->metadata.len : 0;
 }
 
 enum record_flag { RECORD_WEIGHT_SET = 1, RECORD_SUPERVISED = 2 };
@@ -351,7 +359,7 @@ struct blob *statement_of_record(const struct record *, const struct key_pair *,
 /* An encoded record that is not signed yet, so that two can be signed together. */
 struct statement_draft {
     /* Free space for the signature and the Merkle path, followed by the encoded body. */
-    uint8_t bytes[STATEMENT_PATH_BYTES + STATEMENT_MAX_BYTES];
+    uint8_t bytes[STATEMENT_PATH_BYTES + RECORD_MAX_BYTES];
     size_t body_len;
 };
 /* Encodes a record. Returns false if it exceeds a limit, or if fewer than `slack_bytes` would
@@ -447,6 +455,12 @@ struct peer_contact {
     uint16_t port;
 };
 struct peer_contact peer_contact_of(struct span bytes);
+static inline bool statement_is_large(struct span bytes)
+{
+    return bytes.len > STATEMENT_SIGNATURE_BYTES + PEER_METADATA_SMALL_BYTES &&
+           statement_kind_of(bytes) == STATEMENT_RECORD &&
+           peer_contact_of(bytes).metadata.len > PEER_METADATA_SMALL_BYTES;
+}
 
 /* Verifies the signature and returns the statement as a blob that the caller owns, or NULL. `store`
  * may be NULL. With a store, the same bytes are verified only once. */

@@ -28,6 +28,7 @@ static_assert((int)STATEMENT_ALIVE == (int)SIGN_ALIVE && (int)STATEMENT_LEFT == 
                   (int)STATEMENT_PEER == (int)SIGN_PEER,
               "a statement's kind is its signature's domain");
 static_assert(STATEMENT_SIGNATURE_BYTES == SIGN_BYTES, "limits.h knows no crypto");
+static_assert(RECORD_MAX_BYTES <= SIGN_MESSAGE_MAX, "any record can be signed");
 
 /* A statement that is being written. The first 64 bytes are kept free for the signature. */
 struct draft {
@@ -214,11 +215,12 @@ bool statement_draft_record(struct statement_draft *draft, const struct record *
 {
     struct record check;
     struct wire_writer writer = {draft->bytes + DRAFT_FRONT_BYTES, 0,
-                                 STATEMENT_MAX_BYTES - STATEMENT_SIGNATURE_BYTES - slack_bytes,
-                                 false};
+                                 RECORD_MAX_BYTES - STATEMENT_SIGNATURE_BYTES, false};
     put_record(&writer, record);
     draft->body_len = writer.len;
     return !writer.overflowed &&
+           STATEMENT_SIGNATURE_BYTES + writer.len + slack_bytes <=
+               STATEMENT_MAX_BYTES + peer_description_large_bytes(&record->peer) &&
            statement_read_record(
                span_of(draft->bytes + STATEMENT_PATH_BYTES, STATEMENT_SIGNATURE_BYTES + writer.len),
                &check);

@@ -45,7 +45,7 @@ bool statement_may_name_key(struct span bytes)
 bool statement_peer_verify(const struct peer_description *peer)
 {
     struct key_public key;
-    uint8_t bytes[STATEMENT_MAX_BYTES];
+    uint8_t bytes[RECORD_MAX_BYTES];
     if (!statement_peer_key(peer->peer_id, &key))
         return true;
     if (!peer->is_signed)

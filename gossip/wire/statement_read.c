@@ -21,7 +21,7 @@ struct body {
 static struct span body_find(struct span bytes)
 {
     const struct span none = {0};
-    if (bytes.len <= STATEMENT_SIGNATURE_BYTES || bytes.len > STATEMENT_MAX_BYTES)
+    if (bytes.len <= STATEMENT_SIGNATURE_BYTES || bytes.len > RECORD_MAX_BYTES)
         return none;
     const uint8_t *path = bytes.data + STATEMENT_SIGNATURE_BYTES;
     if (path[0] != STATEMENT_PATH_MARK)
@@ -34,10 +34,11 @@ static struct span body_find(struct span bytes)
 }
 
 /* Only records may have a Merkle path. Otherwise other statements would have two valid
- * encodings. */
-static bool may_have_path(struct span bytes, struct span body, uint64_t kind)
+ * encodings. And only records may exceed a packet. */
+static bool kind_allows(struct span bytes, struct span body, uint64_t kind)
 {
-    return kind == STATEMENT_RECORD || body.data == bytes.data + STATEMENT_SIGNATURE_BYTES;
+    return kind == STATEMENT_RECORD || (body.data == bytes.data + STATEMENT_SIGNATURE_BYTES &&
+                                        bytes.len <= STATEMENT_MAX_BYTES);
 }
 
 static bool is_kind(uint64_t number, enum statement_kind kind)
@@ -57,7 +58,7 @@ static struct body body_open(struct span bytes, enum statement_kind kind, uint32
     struct body body = {.cursor = cursor_of(found)};
     uint32_t count = cursor_array(&body.cursor);
     if (!is_kind(cursor_uint(&body.cursor), kind) || count < known ||
-        !may_have_path(bytes, found, kind))
+        !kind_allows(bytes, found, kind))
         body.cursor.is_bad = true;
     else
         body.unknown = count - known;
@@ -132,7 +133,7 @@ enum statement_kind statement_kind_of(struct span bytes)
     uint64_t kind = cursor_uint(&cursor);
     /* A peer's signature is sent inside a record, never as a separate statement. */
     if (cursor.is_bad || kind < STATEMENT_ALIVE || kind == STATEMENT_PEER ||
-        !may_have_path(bytes, body, kind))
+        !kind_allows(bytes, body, kind))
         return 0;
     if (kind <= STATEMENT_COMMAND)
         return (enum statement_kind)kind;
@@ -334,7 +335,8 @@ static bool decode_record(struct span bytes, struct record *record)
 
 bool statement_read_record(struct span bytes, struct record *record)
 {
-    return decode_record(bytes, record) && statement_peer_check(&record->peer) == NULL;
+    return decode_record(bytes, record) && statement_peer_check(&record->peer) == NULL &&
+           bytes.len <= STATEMENT_MAX_BYTES + peer_description_large_bytes(&record->peer);
 }
 
 void statement_record_of(const struct blob *blob, struct record *out)

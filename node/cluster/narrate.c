@@ -168,9 +168,10 @@ static const struct {
                       "all members are running the same release again"},
     [MIXTURE_COMPATIBLE] = {LOG_LEVEL_INFO, "cluster.mixed",
                             "the members are running different but compatible releases"},
-    [MIXTURE_INCOMPATIBLE] =
-        {LOG_LEVEL_WARNING, "cluster.incompatible",
-         "some members are running incompatible releases; install the same release on all nodes"},
+    [MIXTURE_INCOMPATIBLE] = {LOG_LEVEL_WARNING, "cluster.incompatible",
+                              "some members are running incompatible releases; install the same "
+                              "release on all nodes. Release 1.5 and older cannot converge while "
+                              "any peer has more than 512 bytes of metadata"},
 };
 
 /* Avoids going through all members for each new one, which is slow when a large cluster forms. */
@@ -238,9 +239,9 @@ static void narrate_member(struct narrator *narrator, const struct gossip_event 
                 "change the whole cluster; set the same --access on every node",
                 log_text("member", known->name));
     }
-    if (!is_news)
+    if (!is_news && dialect.needs == known->dialect.needs)
         return;
-    if (!event->member.is_self)
+    if (is_news && !event->member.is_self)
         say_state(narrator, known, before, event->member.is_dismissed);
     narrate_mixture(narrator, known);
 }

@@ -15,12 +15,13 @@
 
 #include "base/cells.h"
 #include "base/refs.h"
+#include "gossip/base/limits.h"
 #include "gossip/wire/blob.h"
 #include "node/search/meaning.h"
 #include "node/search/words.h"
 
-/* Maximum number of distinct words per peer. A record of 1,000 bytes cannot contain more. */
-#define PEER_WORDS_MAX     512
+/* Maximum number of distinct words per peer. A record cannot contain more. */
+#define PEER_WORDS_MAX     (RECORD_MAX_BYTES / 2)
 #define QUESTION_WORDS_MAX 32
 /* Maximum number of words to read from a search text, including repeated ones, since each takes
  * time to look up. */

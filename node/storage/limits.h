@@ -2,7 +2,7 @@
 /* limits.h - limits on the files in the data directory */
 #pragma once
 
-/* Maximum length of a snapshot entry. It is a thousand times the length of this release's entries,
+/* Maximum length of a snapshot entry. It is a hundred times the length of this release's entries,
  * to leave room for later releases. A longer entry is a sign of damage. */
 #define SNAPSHOT_BYTES_MAX (1u << 20)
 

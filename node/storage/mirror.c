@@ -66,6 +66,20 @@ void mirror_free(struct mirror *mirror)
 
 /* --- Items --- */
 
+static void item_append(struct mirror *mirror, struct item *item, uint32_t at)
+{
+    item->next = 0;
+    item->previous = mirror->last;
+    *(mirror->last != 0 ? &item_at(mirror, mirror->last)->next : &mirror->first) = at;
+    mirror->last = at;
+}
+
+static void item_unlink(struct mirror *mirror, const struct item *item)
+{
+    *(item->previous != 0 ? &item_at(mirror, item->previous)->next : &mirror->first) = item->next;
+    *(item->next != 0 ? &item_at(mirror, item->next)->previous : &mirror->last) = item->previous;
+}
+
 /* Returns the key that identifies a signed statement in the file: the peer's id for a lease, or the
  * member's tag, which is written to `room`. An entry that removes a lease or member consists only
  * of this key. */
@@ -122,9 +136,7 @@ static uint32_t item_of(struct mirror *mirror, struct span statement, bool is_le
         return at;
     struct item *item = cells_take(&mirror->cells, &at);
     item->is_lease = is_lease;
-    item->previous = mirror->last;
-    *(mirror->last != 0 ? &item_at(mirror, mirror->last)->next : &mirror->first) = at;
-    mirror->last = at;
+    item_append(mirror, item, at);
     refs_add(&mirror->refs, hash, at);
     mirror->count++;
     mirror->lease_count += is_lease;
@@ -152,8 +164,7 @@ static void item_remove(struct mirror *mirror, uint32_t at)
     assert(!item->is_dirty && mirror->count > 0);
     if (mirror->walk == at)
         mirror->walk = item->next;
-    *(item->previous != 0 ? &item_at(mirror, item->previous)->next : &mirror->first) = item->next;
-    *(item->next != 0 ? &item_at(mirror, item->next)->previous : &mirror->last) = item->previous;
+    item_unlink(mirror, item);
     refs_remove(&mirror->refs, subject_hash(mirror, subject), at);
     mirror->count--;
     mirror->lease_count -= item->is_lease;
@@ -297,7 +308,7 @@ static bool load_statement(struct mirror *mirror, const struct snapshot_entry *e
     uint64_t epoch, known_epoch = 0;
     uint32_t ttl_s, known_ttl_s;
 
-    if (entry->bytes.len <= STATEMENT_SIGNATURE_BYTES || entry->bytes.len > STATEMENT_MAX_BYTES ||
+    if (entry->bytes.len <= STATEMENT_SIGNATURE_BYTES || entry->bytes.len > RECORD_MAX_BYTES ||
         !is_readable(entry->bytes, is_lease, &epoch, &ttl_s))
         return false;
     struct item *item = item_at(mirror, item_of(mirror, entry->bytes, is_lease));
@@ -342,7 +353,8 @@ bool mirror_load(struct mirror *mirror, const struct snapshot_entry *entry)
     case SNAPSHOT_LEASE: return has_time && load_statement(mirror, entry, true);
     case SNAPSHOT_MEMBER: return load_statement(mirror, entry, false);
     case SNAPSHOT_HEARTBEAT: return has_time && load_heartbeat(mirror, entry);
-    case SNAPSHOT_LEASE_END: return load_end(mirror, true, entry->bytes);
+    case SNAPSHOT_LEASE_END:
+        return entry->wall_ms == SNAPSHOT_END_FOR_OLDER || load_end(mirror, true, entry->bytes);
     case SNAPSHOT_MEMBER_END:
         return entry->bytes.len == NUMBER_BYTES && load_end(mirror, false, entry->bytes);
     default: return false;
@@ -428,6 +440,19 @@ size_t mirror_take(struct mirror *mirror, struct mirror_entry *out, size_t capac
             item_remove(mirror, at);
     }
     return count;
+}
+
+void mirror_put_large_last(struct mirror *mirror)
+{
+    for (uint32_t at = mirror->last, previous; at != 0; at = previous) {
+        struct item *item = item_at(mirror, at);
+
+        previous = item->previous;
+        if (statement_is_large(blob_span(item->blob))) {
+            item_unlink(mirror, item);
+            item_append(mirror, item, at);
+        }
+    }
 }
 
 void mirror_walk_begin(struct mirror *mirror)

@@ -66,3 +66,5 @@ size_t mirror_walk_next(struct mirror *, struct mirror_entry *out, size_t capaci
 size_t mirror_lease_count(const struct mirror *);
 size_t mirror_bytes(const struct mirror *); /* approximate size of a new snapshot file */
 bool mirror_is_dirty(const struct mirror *);
+/* Makes the next walk return the large records after everything else. */
+void mirror_put_large_last(struct mirror *);

@@ -9,12 +9,13 @@
 #include "node/storage/snapshot.h"
 #include "node/storage/unread.h"
 
-#define OUTPUT_BATCH_MAX 32 /* limited because each batch takes up 32 KB of stack */
+#define OUTPUT_BATCH_MAX 32
 
 struct output {
     int fd; /* -1 if no file is open */
     size_t bytes;
     size_t unread_end; /* end of the entries that were kept for later releases (unread.h) */
+    bool has_large_records;
     struct snapshot_chain chain;
 };
 

@@ -14,8 +14,9 @@
  * it. (It ignores new elements at the end of a statement.) Store new data in a separate file
  * instead: CONTRIBUTING.md, "Store something new".
  *
- * If a later release breaks this rule anyway, this one skips the entries that it cannot read,
- * and keeps them (unread.h). */
+ * Large records are the exception. Releases 1.1 to 1.5 skip and keep them, and for 0.1.0 they are
+ * moved to the end when the node stops. If a later release breaks the rule too, this one skips the
+ * entries that it cannot read, and keeps them (unread.h). */
 #pragma once
 
 #include <stdbool.h>
@@ -30,7 +31,7 @@
 #define SNAPSHOT_CHECK_BYTES  8
 #define SNAPSHOT_FRAME_BYTES  (SNAPSHOT_HEADER_BYTES + SNAPSHOT_CHECK_BYTES)
 /* Maximum length of an entry that this release writes. */
-#define SNAPSHOT_ENTRY_MAX_BYTES (SNAPSHOT_FRAME_BYTES + STATEMENT_MAX_BYTES)
+#define SNAPSHOT_ENTRY_MAX_BYTES (SNAPSHOT_FRAME_BYTES + RECORD_MAX_BYTES)
 
 enum snapshot_kind {
     /* a RECORD signed by this node, and the time of the client's last heartbeat */
@@ -40,6 +41,10 @@ enum snapshot_kind {
     SNAPSHOT_MEMBER_END, /* tag (8 bytes) of a member to forget */
     SNAPSHOT_HEARTBEAT,  /* a peer's id, and the time of its client's last heartbeat */
 };
+
+/* Time of the SNAPSHOT_LEASE_END that follows each large record, and that we ignore. Without it, a
+ * release that skips the record would restore the peer's previous one. */
+#define SNAPSHOT_END_FOR_OLDER UINT64_MAX
 
 struct snapshot_entry {
     uint8_t kind; /* enum snapshot_kind, or a kind that only later releases know */

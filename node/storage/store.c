@@ -494,13 +494,14 @@ static bool store_write(struct store *store)
     return !store->must_rewrite;
 }
 
-/* Rewrites the file if necessary, so that the entries of later releases are at its end. Release
- * 0.1.0 may use this directory next, and it stops reading at the first entry that it does not
- * know. */
+/* Rewrites the file if necessary, so that large records and the entries of later releases are at
+ * its end. Release 0.1.0 may use this directory next, and it stops reading at the first entry that
+ * it does not know. */
 static void put_unread_last(struct store *store)
 {
-    if (store->unread.count > 0 &&
-        (store->must_rewrite || store->output.bytes > store->output.unread_end))
+    if (store->output.has_large_records ||
+        (store->unread.count > 0 &&
+         (store->must_rewrite || store->output.bytes > store->output.unread_end)))
         rewrite(store); /* on failure, the old file remains, which has the same content */
 }
 
@@ -555,6 +556,8 @@ static void *store_run(void *context)
         /* after a failure, changes that were taken from the mirror still have to be written */
         store->is_writing = is_failing;
     }
+    if (store->output.has_large_records)
+        mirror_put_large_last(store->mirror);
     pthread_mutex_unlock(&store->mutex);
     if (!is_failing)
         put_unread_last(store);

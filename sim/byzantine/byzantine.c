@@ -94,7 +94,7 @@ static void byzantine_say(struct cluster *cluster, size_t liar, const struct nod
 static void send_operation(struct cluster *cluster, size_t liar, size_t to, uint64_t home,
                            uint64_t epoch, uint64_t version, struct blob *statement)
 {
-    uint8_t bytes[STATEMENT_MAX_BYTES + 8];
+    uint8_t bytes[RECORD_MAX_BYTES + 8];
     struct wire_writer list = {bytes, 0, sizeof(bytes), false};
     uint64_t tag = cluster_tag(cluster, to);
     struct node_set only = NODES(to);
@@ -167,7 +167,7 @@ static struct peer_description describe(struct span peer_id)
  * batch. Returns the forged record unchanged if the log has no such record. */
 static struct blob *disguise(const struct log *log, struct blob *forged)
 {
-    uint8_t bytes[STATEMENT_MAX_BYTES + STATEMENT_PATH_BYTES];
+    uint8_t bytes[RECORD_MAX_BYTES + STATEMENT_PATH_BYTES];
     size_t body_len = forged->len - STATEMENT_SIGNATURE_BYTES;
 
     for (size_t i = 0; log != NULL && i < log->slot_count; i++) {

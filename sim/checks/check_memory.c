@@ -126,7 +126,7 @@ static void check_bytes(struct world *world, size_t node, const struct gossip_me
                 BOUND_SUSPICION_BYTES * memory->suspicions);
     must_be(world, node, "bytes of records", memory->record_bytes,
             BOUND_BASE_BYTES + BOUND_OPERATION_BYTES * operations + BOUND_LOG_BYTES * memory->logs +
-                BOUND_SLOT_BYTES * memory->slots + BOUND_CELL_BYTES * most);
+                BOUND_SLOT_BYTES * memory->slots + BOUND_CELL_BYTES * most + memory->large_bytes);
     must_be(world, node, "bytes of stream data", memory->stream_bytes,
             BOUND_STREAM_BYTES + BOUND_STREAM_MEMBER_BYTES * memory->members);
 }

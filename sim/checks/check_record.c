@@ -12,7 +12,7 @@
 
 static bool is_signed_by_peer(const struct peer_description *peer)
 {
-    uint8_t bytes[STATEMENT_MAX_BYTES];
+    uint8_t bytes[RECORD_MAX_BYTES];
     struct key_public key;
 
     if (!statement_peer_key(peer->peer_id, &key))

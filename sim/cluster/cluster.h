@@ -337,6 +337,9 @@ uint64_t cluster_ask_send(struct cluster *, size_t node, const char *from, const
 /* Returns the registration that cluster_register uses: port 8080, archetype "test", address
  * 10.9.8.7, metadata {}. */
 struct gossip_registration cluster_registration(const char *peer_id, uint32_t ttl_s);
+void cluster_set_large_share(struct cluster *, double share);
+/* Gives that share of all descriptions large metadata. Its size depends on the ID and the port. */
+void cluster_add_metadata(const struct cluster *, struct peer_description *);
 
 struct client_stats {
     /* Heartbeats by result. `refused`: no node was running; `unknown`: the node did not know the

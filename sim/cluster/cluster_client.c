@@ -94,6 +94,24 @@ struct gossip_registration cluster_registration(const char *peer_id, uint32_t tt
                                                  .ttl_s = ttl_s}};
 }
 
+void cluster_set_large_share(struct cluster *cluster, double share)
+{
+    cluster->large_share = share;
+    memset(cluster->metadata, '{', sizeof(cluster->metadata));
+    cluster->metadata[sizeof(cluster->metadata) - 1] = '}';
+}
+
+void cluster_add_metadata(const struct cluster *cluster, struct peer_description *peer)
+{
+    static const size_t sizes[] = {PEER_METADATA_SMALL_BYTES + 1, 850, 3000,
+                                   PEER_METADATA_MAX_BYTES};
+    struct random random = random_stream(peer->peer_id.data[peer->peer_id.len - 1], peer->port);
+    size_t len = sizes[random_below(&random, sizeof(sizes) / sizeof(*sizes))];
+
+    if (random_chance(&random, cluster->large_share))
+        peer->metadata = span_of(cluster->metadata + sizeof(cluster->metadata) - len, len);
+}
+
 uint64_t cluster_ask_register(struct cluster *cluster, size_t node, const char *peer_id,
                               uint32_t ttl_s)
 {

@@ -25,6 +25,8 @@ struct cluster {
     struct client *clients;
     uint64_t last_request;
     uint32_t wait; /* see cluster_set_wait */
+    double large_share;
+    char metadata[PEER_METADATA_MAX_BYTES]; /* the core takes each suffix for an object */
 };
 
 /* Processes the next event. If there is none before limit_us, advances the time to limit_us and

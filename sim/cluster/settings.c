@@ -205,6 +205,8 @@ static const struct setting_info table[SETTINGS] = {
     [SET_ROUTE_LOSS] = FAULT("route_loss", "a node cannot reach the services on other machines"),
     [SET_SERVICE_WEIGHT] =
         FAULT("service_weight", "an operator changes a service's weight at a random node"),
+    [SET_LARGE_METADATA] = {"large_metadata", S, "", 0, 1, 0, false, NULL,
+                            "share of a storm's registrations that have up to 8 KiB of metadata"},
     [SET_SERVICES] = {"services", S, "", 0, 10000, 0, true, NULL,
                       "number of services with a health check"},
 };

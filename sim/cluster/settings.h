@@ -129,6 +129,7 @@ enum setting {
     SET_ROUTE_LOSS,
     SET_SERVICES,       /* belongs to GROUP_SCENARIO */
     SET_SERVICE_WEIGHT, /* belongs to GROUP_FAULT */
+    SET_LARGE_METADATA, /* belongs to GROUP_SCENARIO */
 
     SETTINGS,
     SETTINGS_FAULTS /* stands for all of GROUP_FAULT in a list of settings */

@@ -30,13 +30,15 @@ static bool is_operator(const struct storm_client *client)
 
 /* --- Sending requests --- */
 
-static struct gossip_registration registration_of(const struct storm_peer *peer,
+static struct gossip_registration registration_of(const struct cluster *cluster,
+                                                  const struct storm_peer *peer,
                                                   const struct model_request *request)
 {
     struct gossip_registration registration = cluster_registration(peer->id, request->ttl_s);
-    uint8_t bytes[STATEMENT_MAX_BYTES];
+    uint8_t bytes[RECORD_MAX_BYTES];
 
     registration.peer.port = request->port;
+    cluster_add_metadata(cluster, &registration.peer);
     if (!model_is_in_scope(request->port))
         registration.peer.archetypes[0] = span_of_text("other");
     registration.conn_set = peer->kind == CLIENT_SOCKET;
@@ -81,7 +83,7 @@ uint64_t storm_peer_send(struct cluster *cluster, const struct storm_peer *peer,
     struct gossip_registration registration;
 
     if (model_is_registration(request->kind)) {
-        registration = registration_of(peer, request);
+        registration = registration_of(cluster, peer, request);
         registration.permit.scope = scope;
         command.kind = GOSSIP_REGISTER;
         command.registration = &registration;
@@ -382,6 +384,7 @@ void storm_peers_start(struct storm *storm)
 {
     size_t peer_count = setting_count(storm->settings, SET_PEERS), each = 1 + operator_count(storm);
 
+    cluster_set_large_share(storm->cluster, setting(storm->settings, SET_LARGE_METADATA));
     storm->client_count = peer_count * each;
     storm->peers = memory_new(peer_count, sizeof(*storm->peers));
     storm->clients = memory_new(storm->client_count, sizeof(*storm->clients));

@@ -81,6 +81,7 @@ static void service_register(struct service *service)
     registration.peer.archetypes[0] = span_of_text(archetype);
     registration.peer.address = ip_text(&listed, address);
     registration.peer.port = options->port;
+    cluster_add_metadata(service->services->cluster, &registration.peer);
     registration.peer.placement.origin = placement_origin(health.by);
     registration.peer.placement.is_local = registration.peer.placement.is_chosen = is_local;
     registration.peer.placement.is_pinned = !placement_is_shared(&machine, &health.at);

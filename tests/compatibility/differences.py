@@ -8,7 +8,7 @@ import sys
 from typing import NamedTuple
 
 ENTRY = re.compile(
-    r"(\S+) (\S+::\S+) (reworded|corrected|superseded): \S.*((?:\n +- .+\n +\+ .+)*)"
+    r"(\S+) (\S+::\S+) (reworded|corrected|raised|superseded): \S.*((?:\n +- .+\n +\+ .+)*)"
 )
 EDIT = re.compile(r"\n +- (.+)\n +\+ (.+)")
 
@@ -30,7 +30,7 @@ def parse(text: str, suites: list[str], latest_version: str) -> list[Difference]
         suite, test, reason, edits = found.groups()
         if reason == "superseded" and suite.endswith(latest_version):
             sys.exit(f"differences.txt: no release has superseded the latest one: {entry}")
-        if reason == "corrected" and not edits:
+        if reason in ("corrected", "raised") and not edits:
             sys.exit(f"differences.txt: add the false expectation and its correction: {entry}")
         entries.append(Difference(suite, test, EDIT.findall(edits)))
     return entries

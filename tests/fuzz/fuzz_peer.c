@@ -45,7 +45,7 @@ static void carry(const struct peer_description *peer)
     struct record record = {.home = 1, .epoch = 1, .version = 1, .peer = *peer}, read;
     struct key_pair pair;
     struct sign_scope scope = {{0}};
-    uint8_t bytes[STATEMENT_MAX_BYTES];
+    uint8_t bytes[RECORD_MAX_BYTES];
 
     require(key_library_init());
     key_pair_from_seed(seed, &pair);

@@ -12,7 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define BYTES_MAX 2000
+#define BYTES_MAX 10000
 
 static json_t *file;
 static struct key_pair pair;

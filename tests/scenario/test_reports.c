@@ -265,7 +265,7 @@ Test(reports, full_record_takes_maintenance_or_refuses_it)
 {
     struct cluster *c = three_with_peer();
     struct gossip_registration registration = cluster_registration("p", TTL_S);
-    char text[PEER_METADATA_MAX_BYTES];
+    char text[PEER_METADATA_SMALL_BYTES];
     size_t accepted = 0, refused = 0;
 
     memset(text, 'x', sizeof text);

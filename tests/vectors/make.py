@@ -151,6 +151,7 @@ def good_statements():
     yield "record_sixteen_archetypes", "record", with_(RECORD,
                                                        archetypes=[str(i) for i in range(16)])
     yield "record_largest", "record", record_of(BODY_MAX)
+    yield "record_large_metadata", "record", with_(RECORD, metadata='{"m":"' + "x" * 8184 + '"}')
     yield "record_weight", "record", with_(RECORD, weight=1000)
     yield "record_decisions", "record", with_(RECORD, weight=5, text="canary")
     yield "record_certified_weight", "record", with_(certified(RECORD, DESCRIPTION), weight=1)
@@ -303,8 +304,10 @@ def bad_bodies():
     yield "record_long_address", "record", "256", replaced("record", RECORD, 6, "a" * 256)
     yield "record_port_65536", "record", "over 65535", replaced("record", RECORD, 7, 65536)
     yield "record_metadata_array", "record", "no object", replaced("record", RECORD, 8, "[]")
-    yield ("record_long_metadata", "record", "513 bytes",
-           replaced("record", RECORD, 8, '{"' + "x" * 507 + '":1}'))
+    yield ("record_long_metadata", "record", "8,193 bytes",
+           replaced("record", RECORD, 8, '{"' + "x" * 8187 + '":1}'))
+    yield ("record_large_apart_from_metadata", "record", "over 1,000 bytes without the metadata",
+           replaced("record", record_of(BODY_MAX + 100), 8, '{"' + "x" * 507 + '":1}'))
     yield "record_metadata_nul", "record", "a raw NUL", replaced("record", RECORD, 8, "{\0}")
     yield "record_ttl_9", "record", "under 10", replaced("record", RECORD, 9, 9)
     yield "record_ttl_86401", "record", "over a day", replaced("record", RECORD, 9, 86401)
@@ -409,6 +412,7 @@ def taken_fields():
             size = len(character.encode())
             text = character * (most // size) + "x" * (most % size)
             yield f"{field}_longest_{width}", with_text(field, text)
+    yield "metadata_large", with_(ORDINARY, metadata='{"m":"' + "x" * 8184 + '"}')
     yield "metadata_longest", with_(ORDINARY, metadata='{"m":"' + "x" * 504 + '"}')
     yield "metadata_blanks", with_(ORDINARY, metadata='{\r\n\t"m" : [ 1 ]}')
     yield "metadata_delete", with_(ORDINARY, metadata='{"m":"\x7f\x80"}')
@@ -456,7 +460,7 @@ def refused_fields():
         ORDINARY, archetypes=[f"{i}" for i in range(17)])
     yield "archetypes_second_empty", "archetypes", "each of them counts", with_(
         ORDINARY, archetypes=["a", ""])
-    for name, text in (("long", '{"m":"' + "x" * 505 + '"}'), ("array", "[1]"), ("text", '"{}"'),
+    for name, text in (("long", '{"m":"' + "x" * 8185 + '"}'), ("array", "[1]"), ("text", '"{}"'),
                        ("open", "{"), ("unclosed", '{"m":1'), ("blank_before", " {}"),
                        ("blank_after", "{} "), ("control", '{"m":"\x01"}')):
         yield f"metadata_{name}", "metadata", "no object's text, or too long", with_(

@@ -226,7 +226,7 @@ test('metadata that is no object, or no JSON, is refused', async () => {
   const ring = {};
   ring.ring = ring;
   for (const metadata of [[1], 'text', 7, ring, { big: 1n }, { half: '\ud800' },
-                          { long: 'x'.repeat(600) }]) {
+                          { long: 'x'.repeat(8200) }]) {
     const client = clientOf('http://127.0.0.1:1', { metadata });
     const error = await errorOf(client.register());
     assert.deepEqual([error.code, error.field], ['invalid', 'metadata']);

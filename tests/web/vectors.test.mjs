@@ -166,7 +166,7 @@ function somePeer() {
     address: someText(255),
     port: Math.floor(2 ** (Math.random() * 16.1)) - 1,
     archetypes: Array.from({ length: random(17) }, () => someText(64)),
-    metadata: random(2) ? `{${someText(510)}}` : '',
+    metadata: random(2) ? `{${someText(509)}}` : '', /* aurora.wasm stops at 512 bytes */
     ttlSeconds: Math.floor(2 ** (3 + Math.random() * 13.5)),
   };
 }

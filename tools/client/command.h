@@ -91,7 +91,7 @@ bool request_query(const struct request *, char *path);
     "  --about TEXT     a short description of the peer, of up to 200 bytes\n"                 \
     "  --address HOST   the peer's address, or HOST:PORT (default: this machine's)\n"          \
     "  --port N         the peer's port (default: 0, which means it accepts no connections)\n" \
-    "  --metadata JSON  a JSON object of up to 512 bytes, which is stored unchanged\n"         \
+    "  --metadata JSON  a JSON object of up to 8 KiB, which is stored unchanged\n"             \
     "  --ttl TIME       remove the peer after this long without a heartbeat; 10s to "          \
     "24h\n" WAIT_HELP
 /* Converts the options that describe a peer to the body of POST /v1/peers, which the caller frees.

@@ -164,7 +164,7 @@ static char *metadata_text(const struct request *request, long jobs)
     if (about != NULL)
         text = put_first("about", sentence, text);
     if (jobs > 0 && json_object_get(metadata, "jobs") == NULL &&
-        strlen(text) + JOBS_MEMBER_BYTES <= PEER_METADATA_MAX_BYTES) {
+        strlen(text) + JOBS_MEMBER_BYTES <= PEER_METADATA_ROOM(strlen(text))) {
         json_auto_t *number = json_integer(jobs);
         text = put_first("jobs", number, text);
     }

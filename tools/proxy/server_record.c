@@ -130,28 +130,29 @@ static char *marked_metadata(const struct request *request, const struct server_
     const char *rest = given != NULL ? given + strspn(given, JSON_TEXT_BLANKS) : "{}";
     json_auto_t *own = json_text_read(rest, 0), *added = json_pack("{s:b}", "http", 1);
     json_auto_t *about = json_string(request_option(request, "about"));
+    size_t own_bytes = strlen(rest) + (about != NULL ? json_bytes(about) : 0);
+    size_t room = PEER_METADATA_ROOM(own_bytes);
     char *marked;
-    if (!json_is_object(own) || strlen(rest) + json_bytes(added) > PEER_METADATA_MAX_BYTES)
+    if (!json_is_object(own) || strlen(rest) + json_bytes(added) > room)
         return name_count > 0 ? NULL : memory_own(strdup(rest));
-    size_t used = strlen(rest) + LATER_BYTES + (about != NULL ? json_bytes(about) : 0);
+    size_t used = own_bytes + LATER_BYTES;
     if (watch->kind != SERVER_UNKNOWN && detail < DETAIL_NONE &&
         json_object_get(own, "model_server") == NULL)
         json_object_set_new(added, "model_server", json_boolean(watch->kind == SERVER_OF_MODELS));
     if (name_count > 0)
         json_object_set_new(added, "model_archetypes", json_integer((json_int_t)name_count));
-    if (name_count > 0 && used + json_bytes(added) > PEER_METADATA_MAX_BYTES)
+    if (name_count > 0 && used + json_bytes(added) > room)
         return NULL;
-    if (used + json_bytes(added) > PEER_METADATA_MAX_BYTES)
+    if (used + json_bytes(added) > room)
         json_object_del(added, "model_server");
     if (watch->kind == SERVER_OF_MODELS &&
-        (detail == DETAIL_ALL_AND_FILTER || detail == DETAIL_FILTER) &&
-        used < PEER_METADATA_MAX_BYTES)
-        filter_add(added, request, watch, PEER_METADATA_MAX_BYTES - used);
+        (detail == DETAIL_ALL_AND_FILTER || detail == DETAIL_FILTER) && used < room)
+        filter_add(added, request, watch, room - used);
     if (about != NULL)
         json_object_set(own, "about", about);
     used += names_bytes;
-    if (watch->card != NULL && detail < DETAIL_NONE && used < PEER_METADATA_MAX_BYTES)
-        agent_profile_add(added, own, watch->card, PEER_METADATA_MAX_BYTES - used);
+    if (watch->card != NULL && detail < DETAIL_NONE && used < room)
+        agent_profile_add(added, own, watch->card, room - used);
     auto_free char *text = memory_own(json_dumps(added, JSON_COMPACT));
     bool is_empty = rest[1 + strspn(rest + 1, JSON_TEXT_BLANKS)] == '}';
     if (asprintf(&marked, "%.*s%s%s", (int)strlen(text) - 1, text, is_empty ? "" : ",", rest + 1) <

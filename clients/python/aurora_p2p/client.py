@@ -108,7 +108,7 @@ class AuroraP2PClient(Asker, Messenger, Linker):
         identity: None; "file" for the key in the default file (identity.default_path()); the path
             of a key file; or an Identity. The peer's id is then its public key, and the peer signs
             its registration. Needs PyNaCl.
-        metadata: any data about the peer; a JSON object of at most 512 bytes.
+        metadata: any data about the peer; a JSON object of at most 8 KiB.
         ttl: seconds that the registration lasts without a heartbeat, 10 to 86,400.
         address: the address at which others reach this peer. Default: this machine's address.
         verify: as in `requests`: whether to verify TLS certificates, or a file or directory of

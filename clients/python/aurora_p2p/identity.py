@@ -33,7 +33,7 @@ FIELDS: dict[str, int | range] = {
 }  # fmt: skip
 ARCHETYPES_MAX = 16
 ARCHETYPE_MAX_BYTES = 64
-METADATA_MAX_BYTES = 512
+METADATA_MAX_BYTES = 8192
 VERSIONS = range(2**63)
 WEIGHTS = range(1, 1001)
 OPTIONAL: dict[str, int | range] = {}  # unused, but programs for release 1.4 may import it

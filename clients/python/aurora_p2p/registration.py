@@ -18,6 +18,7 @@ from .identity import Identity, check_peer, json_text, signed
 from .loop import aside
 
 DEFAULT_TTL_S = 300
+SMALL_METADATA_BYTES = 512  # older nodes cannot read more
 SCRYPT = {"n": 2**14, "r": 8, "p": 1}  # makes each guess of the secret cost 16 MiB and about 50 ms
 
 
@@ -105,9 +106,11 @@ class Registration:
         """Returns the registration for a node. Without a ttl, the node uses its default. `jobs` is
         added to the metadata, so that lists show a worker, unless the metadata has that key or no
         room. Raises AuroraArgumentError if nodes would refuse the registration."""
-        if jobs > 0 and "jobs" not in self.metadata:
+        marked = {**self.metadata, "jobs": jobs}
+        own, total = (len(json_text("metadata", one).encode()) for one in (self.metadata, marked))
+        if jobs > 0 and "jobs" not in self.metadata and not own <= SMALL_METADATA_BYTES < total:
             with contextlib.suppress(AuroraArgumentError):
-                return await self._words(ttl_s, {**self.metadata, "jobs": jobs})
+                return await self._words(ttl_s, marked)
         return await self._words(ttl_s, self.metadata)
 
     async def _words(self, ttl_s: int | None, metadata: dict[str, Any]) -> dict[str, Any]:

@@ -138,7 +138,8 @@ static void add_services(struct dns_sources *sources, struct dns_writer *writer)
 struct texts {
     struct span all[DNS_TEXTS_MAX];
     size_t count, len;
-    uint8_t room[PEER_METADATA_MAX_BYTES + DNS_TEXTS_MAX + NODE_URL_MAX_BYTES + 256];
+    bool has_omitted;
+    uint8_t room[DNS_TEXTS_MAX_BYTES];
 };
 
 /* Adds a string, unless it is too long for DNS. */
@@ -147,8 +148,10 @@ static void texts_add(struct texts *texts, struct span key, struct span value)
     size_t len = key.len + 1 + value.len;
     uint8_t *at = texts->room + texts->len;
 
-    if (len > UINT8_MAX || texts->count == DNS_TEXTS_MAX || len > sizeof texts->room - texts->len)
+    if (len > UINT8_MAX || texts->count == DNS_TEXTS_MAX || len > sizeof texts->room - texts->len) {
+        texts->has_omitted = true;
         return;
+    }
     memcpy(at, key.data, key.len);
     at[key.len] = '=';
     if (value.len > 0)
@@ -188,6 +191,7 @@ static void add_peer_texts(struct dns_sources *sources, struct dns_writer *write
     struct texts texts;
     size_t bytes = 0;
 
+    texts.has_omitted = false;
     for (size_t i = 0; !writer->is_partial && (pick = pick_at(sources, i)) != NULL; i++) {
         struct peer_contact contact = dns_pick_contact(pick);
 
@@ -201,6 +205,8 @@ static void add_peer_texts(struct dns_sources *sources, struct dns_writer *write
         texts_add_metadata(&texts, contact.metadata);
         texts_put(&texts, writer);
     }
+    if (texts.has_omitted)
+        dns_writer_mark_partial(writer);
 }
 
 /* --- One function per kind of name; each returns false if the name does not exist --- */

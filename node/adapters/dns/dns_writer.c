@@ -215,18 +215,24 @@ bool dns_writer_add_service(struct dns_writer *writer, unsigned priority, uint16
 bool dns_writer_add_texts(struct dns_writer *writer, enum dns_type type, const struct span *texts,
                           size_t count, uint32_t ttl_s)
 {
-    uint8_t data[DNS_TEXTS_MAX * (1 + UINT8_MAX)];
+    uint8_t data[DNS_TEXTS_MAX_BYTES + DNS_TEXTS_MAX];
     size_t len = 0;
 
     assert(count <= DNS_TEXTS_MAX);
     for (size_t i = 0; i < count; i++) {
-        assert(texts[i].len <= UINT8_MAX);
+        assert(texts[i].len <= UINT8_MAX && len + texts[i].len < sizeof data);
         data[len++] = (uint8_t)texts[i].len;
         if (texts[i].len > 0)
             memcpy(data + len, texts[i].data, texts[i].len);
         len += texts[i].len;
     }
     return record_add(writer, DNS_ANSWERS, span_of(NULL, 0), type, ttl_s, span_of(data, len));
+}
+
+void dns_writer_mark_partial(struct dns_writer *writer)
+{
+    writer->is_partial = true;
+    writer->is_cut |= writer->question.has_edns && writer->most - writer->len < PARTIAL_BYTES;
 }
 
 bool dns_writer_add_zone(struct dns_writer *writer, enum dns_section section, struct span zone,

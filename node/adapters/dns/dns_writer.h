@@ -48,3 +48,5 @@ bool dns_writer_add_texts(struct dns_writer *, enum dns_type, const struct span 
 /* Adds the zone's SOA record, which answers questions for SOA and accompanies negative answers. */
 bool dns_writer_add_zone(struct dns_writer *, enum dns_section, struct span zone,
                          struct span server, uint32_t serial, uint32_t ttl_s);
+/* Reports that the records lack something. Call this after the last one. */
+void dns_writer_mark_partial(struct dns_writer *);

@@ -40,6 +40,8 @@
 /* Maximum number of strings in a TXT record: the peer's id, and as many members as fit into its
  * metadata. The shortest member, with its comma, takes 6 bytes. */
 #define DNS_TEXTS_MAX (1 + PEER_METADATA_MAX_BYTES / 6)
+/* Maximum size of a TXT record. No member is longer there than it is in JSON. */
+#define DNS_TEXTS_MAX_BYTES (PEER_METADATA_MAX_BYTES + 256)
 
 /* How many bytes of metadata to read for the TXT records of one answer. An answer has no room for
  * more, unless the metadata contains values that TXT records leave out. */

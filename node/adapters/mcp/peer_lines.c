@@ -46,10 +46,10 @@ static bool is_passing(const struct view_peer *peer)
 }
 
 /* Writes `before` and the value of a metadata member. Writes nothing if there is no such member. */
-static void put_member(struct buffer *text, const struct json_object *metadata, const char *name,
+static void put_member(struct buffer *text, struct span metadata, const char *name,
                        const char *before)
 {
-    struct span value = json_object_member(metadata, name), decoded;
+    struct span value = json_scan_member(metadata, name), decoded;
     uint8_t room[PEER_METADATA_MAX_BYTES];
 
     if (value.len <= 2 || value.len > sizeof room || !json_scan_text(value, room, &decoded))
@@ -62,23 +62,22 @@ static void put_member(struct buffer *text, const struct json_object *metadata, 
 
 /* Returns true if the metadata says how many jobs the peer does at once, as `aurora serve` and
  * our clients do. Other peers may take jobs, too, but only their own node knows that. */
-static bool takes_jobs(const struct json_object *metadata)
+static bool takes_jobs(struct span metadata)
 {
     uint64_t count;
 
-    return input_number(json_object_member(metadata, "jobs"), UINT64_MAX, &count) && count > 0;
+    return input_number(json_scan_member(metadata, "jobs"), UINT64_MAX, &count) && count > 0;
 }
 
 static void put_peer(const struct api *api, struct buffer *text, const struct view_peer *peer,
                      struct span own)
 {
-    struct json_object metadata = {.count = 0};
     char room[NUMBER_HEX_SIZE], sentence[REPUTATION_TEXT_BYTES];
     struct record record;
 
     statement_record_of(peer->record, &record);
     struct span home = view_node_name(&api->view, record.home, room);
-    (void)json_object_read(&metadata, record.peer.metadata);
+    struct span metadata = record.peer.metadata;
     quote_name(text, record.peer.peer_id);
     buffer_add_text(text, is_own(own, record.peer.peer_id) ? " (you): " : ": ");
     for (size_t i = 0; i < record.peer.archetype_count; i++) {
@@ -87,11 +86,11 @@ static void put_peer(const struct api *api, struct buffer *text, const struct vi
     }
     if (record.peer.archetype_count == 0)
         buffer_add_text(text, "no skills listed");
-    if (takes_jobs(&metadata))
+    if (takes_jobs(metadata))
         buffer_add_text(text, "; accepts jobs");
-    put_member(text, &metadata, "about", "; ");
-    put_member(text, &metadata, "program", "; ");
-    put_member(text, &metadata, "doing", "; now: ");
+    put_member(text, metadata, "about", "; ");
+    put_member(text, metadata, "program", "; ");
+    put_member(text, metadata, "doing", "; now: ");
     struct reputation reputation = reputation_of_record(&record);
     if (reputation.jobs > 0) {
         buffer_add_text(text, "; ");

@@ -87,10 +87,11 @@ const char *peer_status_set(struct api *api, const struct view_peer *peer, struc
         return "This peer signs its own record, so only its own program can change its status.";
     if (addon_is_off_at(view_home_of(&api->view, peer)->member, MCP_FLAG))
         return "MCP is disabled on this peer's home node (--mcp off), so its status cannot change.";
+    size_t room = PEER_METADATA_ROOM(record.peer.metadata.len);
     buffer_init(&metadata, SIZE_MAX);
     metadata_write(&metadata, record.peer.metadata, status);
     record.peer.metadata = buffer_span(&metadata);
-    if (metadata.len > PEER_METADATA_MAX_BYTES)
+    if (metadata.len > room)
         error = "doing: does not fit into this peer's metadata; use a shorter status";
     else if (!change_send(api, peer, &record, status, permit))
         error = "This peer's home node is unavailable or runs an older release; try again later.";

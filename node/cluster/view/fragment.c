@@ -12,7 +12,7 @@
 
 /* Maximum size of a peer as JSON. Escaping turns one byte into up to six characters, as in
  * "\u0001", and the member names take the rest. */
-#define FRAGMENT_MAX_BYTES (6 * STATEMENT_MAX_BYTES + 256)
+#define FRAGMENT_MAX_BYTES (6 * STATEMENT_MAX_BYTES + PEER_METADATA_MAX_BYTES + 256)
 
 /* The member names alone are longer than this. */
 #define FRAGMENT_MIN_BYTES 70

@@ -159,7 +159,7 @@ void peer_json_put_whole(struct view *view, struct json_writer *json, struct vie
                          uint64_t now_wall_us)
 {
     peer_json_put(view, json, peer, now_wall_us);
-    char text[BASE64_SIZE(STATEMENT_MAX_BYTES)];
+    char text[BASE64_SIZE(RECORD_MAX_BYTES)];
     base64_encode(BASE64_STANDARD, peer->record->bytes, peer->record->len, text, sizeof text);
     writer_put_string(json, "statement", text);
 }

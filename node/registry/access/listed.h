@@ -29,7 +29,7 @@
 /* Maximum size of a token's list entry. Once encrypted and base64-encoded, it must fit into a
  * peer's metadata. It is encrypted because not everybody who may read peers should know who has
  * which token. */
-#define LISTED_TEXT_SIZE ((PEER_METADATA_MAX_BYTES - sizeof "{\"token\":\"\"}") / 4 * 3 + 1)
+#define LISTED_TEXT_SIZE ((PEER_METADATA_SMALL_BYTES - sizeof "{\"token\":\"\"}") / 4 * 3 + 1)
 
 /* Writes the list entry of a token. If the rights do not fit, replaces the last ones with "...". */
 void listed_write(const struct claims *, struct span token, char text[LISTED_TEXT_SIZE]);

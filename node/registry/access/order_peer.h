@@ -20,7 +20,7 @@
 struct order_peer {
     struct gossip_registration registration; /* its strings are stored in this struct */
     struct access_peer peer;
-    char metadata[PEER_METADATA_MAX_BYTES + 1];
+    char metadata[PEER_METADATA_SMALL_BYTES + 1];
 };
 
 /* Computes only the ID and lease of the peer that distributes this order, which is fast because no

@@ -243,6 +243,13 @@ static const struct refusal refusals[RESULTS] = {
     [RESULT_ABANDONED] = {503, 1,
                           "this node was frozen, and the client had closed the connection when "
                           "it read the request; try again"},
+    [RESULT_OLD_MEMBER] = {413, 0,
+                           "metadata: must be at most 512 bytes of JSON while a node runs release "
+                           "1.5 or older; upgrade or forget that node (see `aurora nodes`)"},
+    [RESULT_QUOTA_LARGE] =
+        {429, 60,
+         "quota: the peers with more than 512 bytes of metadata have reached the cluster's limit "
+         "of 48 MiB; shorten the metadata, or remove such peers"},
 };
 
 /* These results mean something else for a health report. */

@@ -14,8 +14,16 @@
 
 /* --- NOTE_DEPARTURES: a line with the sender's wall time, and one for each payload --- */
 
-static void note_add(struct buffer *note, const struct departure *departure)
+/* Many large records need several notes, each with the same first line. */
+static void note_add(struct buffer *note, const struct departure *departure,
+                     struct bridge_end *bridge, uint64_t node)
 {
+    struct span text = buffer_span(note);
+
+    if (text.len > STREAM_TEXT_MAX_BYTES / 2) {
+        (void)control_message_send(bridge, node, 0, text);
+        note->len = take_until(&text, '\n').len;
+    }
     buffer_add_text(note, "\n");
     departure_encode(note, departure);
 }
@@ -39,7 +47,7 @@ static void departures_send(const struct departures *departures, const struct vi
             departures_find(departures, statement_peer_id_of(blob_span(outage->loss.record)));
 
         if (lost != NULL && losses++ < SHARED_MAX)
-            note_add(&note, lost);
+            note_add(&note, lost, bridge, node);
     }
     while (count-- > 0 && stops < SHARED_MAX) {
         const struct peer_loss *loss = &recent[count]->loss;
@@ -47,7 +55,7 @@ static void departures_send(const struct departures *departures, const struct vi
         statement_record_of(loss->record, &record);
         if (loss->reason == PEER_DOWN_DEREGISTERED && loss->failure == NULL &&
             (record.peer.is_supervised || health_is_node_managed(&record))) {
-            note_add(&note, recent[count]);
+            note_add(&note, recent[count], bridge, node);
             stops++;
         }
     }

@@ -23,8 +23,8 @@
 
 #define HOUR_MS 3600000
 /* Maximum size of a line: three numbers, the record in base64 or hex, and the rest in base64. */
-#define LINE_MAX_BYTES                                                       \
-    (64 + BASE64_SIZE(NODE_NAME_MAX_BYTES) + HEX_SIZE(STATEMENT_MAX_BYTES) + \
+#define LINE_MAX_BYTES                                                    \
+    (64 + BASE64_SIZE(NODE_NAME_MAX_BYTES) + HEX_SIZE(RECORD_MAX_BYTES) + \
      BASE64_SIZE(HEALTH_REASON_MAX_BYTES))
 
 static const size_t tier_max[DEPARTURE_TIERS] = {DEPARTURES_COMMON_MAX, DEPARTURES_RARE_MAX,
@@ -32,6 +32,7 @@ static const size_t tier_max[DEPARTURE_TIERS] = {DEPARTURES_COMMON_MAX, DEPARTUR
 
 struct departure_list {
     TAILQ_HEAD(departure_queue, departure) all; /* oldest first */
+    size_t record_bytes;
     size_t count;
     struct departure *unsaved; /* the oldest departure that is not in the journal yet, or NULL */
 };
@@ -174,6 +175,7 @@ static void departure_forget(struct departures *departures, struct departure *de
         list->unsaved = TAILQ_NEXT(departure, in_list);
     TAILQ_REMOVE(&list->all, departure, in_list);
     list->count--;
+    list->record_bytes -= departure->loss.record->len;
     if (departure->is_latest)
         table_remove(&departures->by_id, text_hash(departures, id_of(departure)), departure);
     peer_loss_release(departure->loss);
@@ -229,7 +231,8 @@ static void departure_insert(struct departures *departures, struct departure *de
 {
     struct departure_list *list = &departures->lists[departure->tier];
 
-    if (list->count == tier_max[departure->tier])
+    list->record_bytes += departure->loss.record->len;
+    while (list->count == tier_max[departure->tier] || list->record_bytes > DEPARTURES_MAX_BYTES)
         departure_forget(departures, TAILQ_FIRST(&list->all));
     TAILQ_INSERT_TAIL(&list->all, departure, in_list);
     list->count++;
@@ -338,7 +341,7 @@ static bool take_base64(struct span *rest, uint8_t *room, size_t capacity, struc
 /* Returns NULL if the payload makes no sense, or has a reason from a later release. */
 static struct departure *departure_parse(struct departures *departures, struct span line)
 {
-    uint8_t home_room[NODE_NAME_MAX_BYTES], record_room[STATEMENT_MAX_BYTES];
+    uint8_t home_room[NODE_NAME_MAX_BYTES], record_room[RECORD_MAX_BYTES];
     uint64_t rare, wall_ms, reason;
     struct span home, bytes;
     struct record record;
@@ -376,7 +379,7 @@ static bool departure_read(void *departures, const struct journal_record *saved)
 
 static bool rated_read(void *departures, const struct journal_record *saved)
 {
-    uint8_t bytes[STATEMENT_MAX_BYTES];
+    uint8_t bytes[RECORD_MAX_BYTES];
     size_t len = saved->payload.len / 2;
     struct record record;
 

@@ -68,7 +68,7 @@
 #define WHY_EVENTS_MAX 4096 /* events kept for /v1/why: 1 MB, several days in a quiet cluster */
 
 /* Limits on the gone peers that /v1/why remembers (node/registry/api/departures.h). Each takes
- * about 400 bytes of memory, and at most 1,200. */
+ * about 400 bytes of memory, and at most 1,200 plus any large metadata. */
 
 /* Maximum number of rare departures, which are the first few of each kind in each hour. Enough for
  * 32 hours at DEPARTURES_RARE_PER_HOUR. */
@@ -78,6 +78,8 @@
 #define DEPARTURES_COMMON_MAX    1024 /* latest departures to keep besides the rare ones */
 #define DEPARTURES_SAVED_PER_S   32   /* departures to save per second, which takes under 1 ms */
 #define DEPARTURES_LINES_MAX     8192 /* lines in the journal before it is shortened */
+/* Size of the records in each list of departures. Only large records can reach it. */
+#define DEPARTURES_MAX_BYTES (4u << 20)
 
 /* Limits on the history that the console shows (node/observability/past.h). */
 #define PAST_SAMPLES_MAX      288  /* a day, with a sample every five minutes */
@@ -125,7 +127,7 @@
 #define WATCH_JOINED_FILTERS 8
 /* Maximum size of an event, except for a page of peers. Enough for a peer's record in which every
  * byte is escaped, together with the signed original in base64. */
-#define WATCH_EVENT_MAX_BYTES 16384
+#define WATCH_EVENT_MAX_BYTES 40960
 /* No more records are added to a page of peers once it has reached this size. Such a page usually
  * fits into a socket's buffer, and 10,000 unsent pages fit into memory. */
 #define WATCHER_PAGE_BYTES 16384

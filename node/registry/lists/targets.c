@@ -14,6 +14,7 @@
 #include "node/cluster/view/health.h"
 #include "node/registry/api/api.h"
 #include "node/registry/lists/search.h"
+#include "node/registry/peers/metadata_check.h"
 #include "node/registry/peers/peer_address.h"
 
 #define LABEL_PREFIX "__meta_aurora_metadata_"
@@ -105,18 +106,21 @@ static bool label_next(struct json_members *members, struct span *value, char na
 static void put_metadata_labels(struct json_writer *json, struct span metadata)
 {
     uint8_t room[PEER_METADATA_MAX_BYTES];
-    char name[LABEL_BYTES], later_name[LABEL_BYTES];
+    char name[LABEL_BYTES];
+    uint64_t hashes[METADATA_KEYS_MAX];
+    size_t count = 0;
     struct json_members members;
     struct span value, text;
 
     if (metadata.len == 0 || !json_scan_members_begin(&members, metadata))
         return;
-    while (label_next(&members, &value, name)) {
-        struct json_members later = members;
+    for (struct json_members all = members; label_next(&all, &value, name);)
+        hashes[count++] = metadata_key_hash(span_of_text(name + strlen(LABEL_PREFIX)));
+    for (size_t i = 0; i < count && label_next(&members, &value, name); i++) {
         bool is_repeated = false;
 
-        while (!is_repeated && label_next(&later, &text, later_name))
-            is_repeated = strcmp(name, later_name) == 0;
+        for (size_t later = i + 1; later < count && !is_repeated; later++)
+            is_repeated = hashes[later] == hashes[i];
         /* A number, true, false or null stays as it is. */
         if (!is_repeated)
             writer_put_text(json, name, json_scan_text(value, room, &text) ? text : value);

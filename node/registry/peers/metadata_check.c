@@ -7,19 +7,24 @@
 #include <stdlib.h>
 
 #include "base/json_scan.h"
-#include "gossip/base/limits.h"
+#include "crypto/hash.h"
 
-/* Maximum number of members in an object of the maximum size. The shortest possible member,
- * `"":0,`, takes 5 bytes. */
-#define KEYS_MAX (PEER_METADATA_MAX_BYTES / 5 + 1)
 /* Numbers that are shorter than this and have no exponent always fit in a double. */
 #define NUMBER_SAFE_BYTES 300
 
 /* A stack of the member names seen so far in each open object, innermost object last. */
 struct names {
-    struct span keys[KEYS_MAX];
+    uint64_t hashes[METADATA_KEYS_MAX];
     size_t count;
+    uint8_t room[PEER_METADATA_MAX_BYTES + 1]; /* too large for the stack of each level */
 };
+
+uint64_t metadata_key_hash(struct span key)
+{
+    static const uint8_t no_secret[HASH_SHORT_KEY_BYTES];
+
+    return hash_short(key.data, key.len, no_secret);
+}
 
 /* Decodes a string. Refuses unpaired surrogates, because many languages cannot encode them. */
 static const char *text_check(struct span string, uint8_t room[PEER_METADATA_MAX_BYTES],
@@ -31,26 +36,24 @@ static const char *text_check(struct span string, uint8_t room[PEER_METADATA_MAX
 
 static const char *member_name_check(struct names *names, size_t from, struct span key)
 {
-    uint8_t room[PEER_METADATA_MAX_BYTES];
     struct span name;
-    const char *fault = text_check(key, room, &name);
+    const char *fault = text_check(key, names->room, &name);
 
     if (fault != NULL)
         return fault;
     if (name.len > 0 && memchr(name.data, '\0', name.len) != NULL)
         return "a key contains U+0000";
+    uint64_t hash = metadata_key_hash(name);
     for (size_t i = from; i < names->count; i++)
-        if (json_scan_equals(names->keys[i], name))
+        if (names->hashes[i] == hash)
             return "a key appears more than once";
-    assert(names->count < KEYS_MAX);
-    names->keys[names->count++] = key;
+    assert(names->count < METADATA_KEYS_MAX);
+    names->hashes[names->count++] = hash;
     return NULL;
 }
 
-static const char *number_check(struct span number)
+static const char *number_check(struct span number, char text[PEER_METADATA_MAX_BYTES + 1])
 {
-    char text[PEER_METADATA_MAX_BYTES + 1];
-
     if (number.len < NUMBER_SAFE_BYTES && memchr(number.data, 'e', number.len) == NULL &&
         memchr(number.data, 'E', number.len) == NULL)
         return NULL;
@@ -59,9 +62,9 @@ static const char *number_check(struct span number)
     return isinf(strtod(text, NULL)) ? "a number is out of range" : NULL;
 }
 
-static const char *check(struct names *names, struct span value);
+static const char *check(struct names *names, struct span value, size_t depth);
 
-static const char *object_check(struct names *names, struct span object)
+static const char *object_check(struct names *names, struct span object, size_t depth)
 {
     struct json_members members;
     struct json_member member;
@@ -72,13 +75,13 @@ static const char *object_check(struct names *names, struct span object)
     while (fault == NULL && json_scan_members_next(&members, &member)) {
         fault = member_name_check(names, from, member.key);
         if (fault == NULL)
-            fault = check(names, member.value);
+            fault = check(names, member.value, depth + 1);
     }
     names->count = from;
     return fault;
 }
 
-static const char *array_check(struct names *names, struct span array)
+static const char *array_check(struct names *names, struct span array, size_t depth)
 {
     struct json_members elements;
     struct span value;
@@ -86,25 +89,25 @@ static const char *array_check(struct names *names, struct span array)
 
     json_scan_elements_begin(&elements, array);
     while (fault == NULL && json_scan_elements_next(&elements, &value))
-        fault = check(names, value);
+        fault = check(names, value, depth + 1);
     return fault;
 }
 
-/* Recursion is safe here, because json_scan has already limited the nesting depth. */
-static const char *check(struct names *names, struct span value)
+static const char *check(struct names *names, struct span value, size_t depth)
 {
-    uint8_t room[PEER_METADATA_MAX_BYTES];
     struct span text;
 
     assert(value.len > 0);
+    if (depth > PEER_METADATA_DEPTH_MAX)
+        return "is nested too deeply";
     switch (value.data[0]) {
-    case '{': return object_check(names, value);
-    case '[': return array_check(names, value);
-    case '"': return text_check(value, room, &text);
+    case '{': return object_check(names, value, depth);
+    case '[': return array_check(names, value, depth);
+    case '"': return text_check(value, names->room, &text);
     case 't':
     case 'f':
     case 'n': return NULL;
-    default: return number_check(value);
+    default: return number_check(value, (char *)names->room);
     }
 }
 
@@ -114,5 +117,5 @@ const char *metadata_check(struct span metadata)
 
     assert(metadata.len <= PEER_METADATA_MAX_BYTES);
     names.count = 0;
-    return check(&names, metadata);
+    return check(&names, metadata, 0);
 }

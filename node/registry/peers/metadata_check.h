@@ -7,7 +7,14 @@
 #pragma once
 
 #include "base/span.h"
+#include "gossip/base/limits.h"
 
 /* Returns an error message, or NULL if the metadata is acceptable. `metadata` must be valid JSON of
  * at most PEER_METADATA_MAX_BYTES. */
 const char *metadata_check(struct span metadata);
+
+/* Maximum number of keys in the metadata. The shortest member, `"":0,`, takes 5 bytes. */
+#define METADATA_KEYS_MAX (PEER_METADATA_MAX_BYTES / 5 + 1)
+/* For finding duplicate keys, because comparing the texts of so many would take too long. A
+ * deliberate collision affects only its author's peer. */
+uint64_t metadata_key_hash(struct span key);

@@ -281,7 +281,8 @@ static bool service_finish(const struct service_reader *reader)
         strncmp(service->id, "ed25519:", 8) == 0 ? "id" : statement_peer_check(&peer);
     if (field != NULL)
         return refuse(reader->error, "its %s is not valid for a peer", field);
-    size_t bytes = peer.peer_id.len + peer.address.len + peer.metadata.len;
+    size_t bytes = peer.peer_id.len + peer.address.len + peer.metadata.len -
+                   peer_description_large_bytes(&peer);
     for (size_t i = 0; i < peer.archetype_count; i++)
         bytes += peer.archetypes[i].len + 2;
     return bytes <= DESCRIPTION_MAX_BYTES ||

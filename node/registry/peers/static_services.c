@@ -25,6 +25,7 @@ struct static_service {
     bool has_name;    /* the host is a name, not an IP address */
     struct addr addr; /* ADDR_NONE until the name has resolved */
     bool is_resolving, is_unresolved;
+    unsigned attempts; /* to register the service since it was last listed as declared */
     uint64_t resolve_ms, renew_ms; /* when to resolve the name and to renew the lease next */
     /* While the peer is missing, the health data of its last record, and that record's home node.
      * Another node that declared the service too may have removed it during maintenance. */
@@ -104,6 +105,17 @@ static struct health health_wanted(const struct static_service *entry)
     return health;
 }
 
+/* The core does not reply to these registrations, so a refusal shows only in the registry. */
+static void service_count_attempt(struct static_service *entry, bool is_listed)
+{
+    entry->attempts = is_listed ? 0 : entry->attempts + 1;
+    if (entry->attempts == 3 && strlen(entry->service.metadata) > PEER_METADATA_SMALL_BYTES)
+        log_say(LOG_LEVEL_WARNING, "service.too_large",
+                "cannot register more than 512 bytes of metadata while a node runs release 1.5 or "
+                "older, or the cluster's quota is used up; upgrade that node, or shorten it",
+                log_text("peer", entry->service.id));
+}
+
 /* Registers the service if the registry differs from the configuration, or its lease is due. */
 static void service_keep(struct api *api, struct static_service *entry, uint64_t now_ms)
 {
@@ -131,6 +143,7 @@ static void service_keep(struct api *api, struct static_service *entry, uint64_t
     (void)peer_record_change(api, &change);
     statement_peer_unique(&registration.peer);
     bool is_same = peer != NULL && peer_description_is_same(&record.peer, &registration.peer);
+    service_count_attempt(entry, is_same);
     /* While another node reaches the service, the core takes it back only if this one does too. It
      * does not recognise a service that this node declared before it lost its identity. */
     if (is_same && known.is_static && known.check == CHECK_TAKEN_OVER &&

@@ -83,7 +83,7 @@ Test(register, same_peer_twice_at_once_is_once_after_the_other)
 
 Test(register, refused_ones_take_no_version_and_no_signature)
 {
-    char text[PEER_METADATA_MAX_BYTES], name[PEER_ADDRESS_MAX_BYTES];
+    char text[PEER_METADATA_SMALL_BYTES], name[PEER_ADDRESS_MAX_BYTES];
     struct gossip_reply replies[5];
     struct cast *lone = lone_new(NULL);
     struct gossip_registration registrations[5] = {

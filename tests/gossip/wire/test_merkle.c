@@ -43,7 +43,7 @@ Test(merkle, the_root_hangs_on_both_leaves_and_their_order)
 static void sign_some(size_t count, bool are_large, struct blob **out)
 {
     struct statement_draft drafts[SIGNED_TOGETHER_MAX];
-    char wide[PEER_METADATA_MAX_BYTES], id[32];
+    char wide[PEER_METADATA_SMALL_BYTES], id[32];
 
     memset(wide, 'x', sizeof wide);
     wide[0] = '{';

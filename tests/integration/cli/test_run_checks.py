@@ -132,7 +132,7 @@ def test_peer_does_not_stay_healthy_without_results(node, tmp_path):
 @pytest.mark.parametrize("options", [
     "--check-command=", "--check-command=true --check=tcp", "--check-command=true --check-port=1",
     "--check=/ --check-timeout=11", "--check-command=true --check-interval=0", "--check-interval=1",
-    "--stop-signal=KILL", '--metadata={"a":"%s"}' % ("x" * 505),
+    "--stop-signal=KILL", '--metadata={"a":"%s"}' % ("x" * 8185),
 ], ids=lambda options: options[:40])
 def test_invalid_option_is_refused_before_the_command_starts(options):
     done = run_alone("--port=1", *options.split(), "echo", "started")

@@ -83,12 +83,22 @@ def test_a_changed_registration_keeps_its_token(nodes: Nodes, make: Make) -> Non
     assert record(nodes[0], client.peer_id) is None
 
 
+def test_metadata_may_have_8_kib(nodes: Nodes, make: Make) -> None:
+    """A peer keeps the largest metadata while a WebSocket holds its lease."""
+    metadata = {"m": "ü" * 4092}
+    client = make(nodes[:1], peer_id=new("p"), metadata=metadata)
+    client.register()
+    client.start_heartbeat()
+    wait_until(lambda: record(nodes[-1], client.peer_id), SOON_S, "the peer")
+    assert record(nodes[-1], client.peer_id)["metadata"] == metadata
+
+
 def test_what_is_refused_is_not_kept(nodes: Nodes, make: Make) -> None:
     """A refused update changes nothing, neither at the node nor in the client."""
     client = make(nodes[:1], peer_id=new("p"), metadata={"n": 1})
     client.register()
     with pytest.raises(Refusal) as refused:
-        client.register(metadata={"n": "x" * 600})
+        client.register(metadata={"n": "x" * 8200})
     assert refused.value.field == "metadata"
     client.register(archetypes=["a"])
     assert record(nodes[0], client.peer_id)["metadata"] == {"n": 1}
@@ -116,7 +126,7 @@ WRONG = [
     ("archetypes", {"archetypes": ["x" * 65]}),
     ("metadata", {"metadata": ["x"]}),
     ("metadata", {"metadata": {"half": "\ud800"}}),
-    ("metadata", {"metadata": {"long": "x" * 600}}),
+    ("metadata", {"metadata": {"long": "x" * 8200}}),
     ("peer_id", {"peer_id": "a\nb"}),
     ("address", {"address": "\t"}),
     ("ttl", {"ttl": 9}),

@@ -142,7 +142,7 @@ def test_a_watch_without_nodes_is_a_warning_and_goes_on(cluster, made, caplog):
 
 def test_what_is_refused_is_said_at_once(node, made, caplog):
     with pytest.raises(AuroraArgumentError, match="^metadata"):
-        made([node], metadata={"x": "y" * 600}).start_heartbeat()
+        made([node], metadata={"x": "y" * 8200}).start_heartbeat()
     made([node], "p2", protect="mine").register()
     made([node], "p2", archetypes=["thief"]).start_heartbeat()
     wait_until(lambda: "401" in caplog.text, 5, "said")

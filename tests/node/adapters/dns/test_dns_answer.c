@@ -511,7 +511,7 @@ Test(dns_answer, reports_that_it_has_reached_the_maximum_of_records)
  * limited amount of metadata for each answer. */
 Test(dns_answer, reads_a_limited_amount_of_metadata)
 {
-    char id[16], metadata[PEER_METADATA_MAX_BYTES + 1];
+    char id[16], metadata[PEER_METADATA_SMALL_BYTES + 1];
 
     snprintf(metadata, sizeof metadata, "{\"deep\":[%0500d]}", 0);
     for (char *at = metadata + 9; at[1] != ']'; at++)

@@ -242,7 +242,7 @@ Test(registration_body, seventeen_archetypes_are_too_many)
 /* Parses a registration with an id and metadata of these sizes. Returns true if it is accepted. */
 static bool reads_sizes(int peer_id, int metadata)
 {
-    char text[1024];
+    char text[RECORD_MAX_BYTES];
 
     snprintf(text, sizeof text, "{\"peer_id\":\"%0*d\",\"port\":1,\"metadata\":{\"k\":\"%0*d\"}}",
              peer_id, 0, metadata - 8, 0);
@@ -251,9 +251,9 @@ static bool reads_sizes(int peer_id, int metadata)
 
 Test(registration_body, ids_and_metadata_have_a_largest_size)
 {
-    cr_assert(reads_sizes(128, 512), "%s", body.error);
+    cr_assert(reads_sizes(128, 8192), "%s", body.error);
     cr_assert(!reads_sizes(129, 512) && strncmp(body.error, "peer_id: ", 9) == 0);
-    cr_assert(!reads_sizes(128, 513) && body.status == 413);
+    cr_assert(!reads_sizes(128, 8193) && body.status == 413);
 }
 
 Test(registration_body, a_signature_makes_a_signed_peer)
