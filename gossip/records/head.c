@@ -13,6 +13,7 @@
 #include "gossip/membership/compare.h"
 #include "gossip/membership/members.h"
 #include "gossip/membership/own.h"
+#include "gossip/membership/versions.h"
 #include "gossip/records/gap.h"
 #include "gossip/records/logs.h"
 #include "gossip/records/pull.h"
@@ -20,6 +21,11 @@
 #include "gossip/records/repair.h"
 #include "gossip/records/root.h"
 #include "gossip/records/sync.h"
+
+/* First protocol version that forwards the HEAD in a SPREAD_BATCH. */
+#define ATTACHED_HEAD_VERSION 9
+/* Size of the longest HEAD that this version writes, with its bin header. */
+#define ATTACHED_HEAD_MAX_BYTES 143
 
 /* --- HEADs of our own log --- */
 
@@ -36,16 +42,18 @@ static void head_hold(struct gossip *g, struct log *log, const struct head *head
     blob_release(log->head_blob);
     log->head = *head;
     log->head_blob = blob;
+    log->is_head_unverified = false;
     log_see(log, head->version);
     sync_log_changed(g, log);
 }
 
-void head_on_timer(struct gossip *g)
+/* Returns NULL if no new HEAD is needed. */
+static struct blob *head_sign(struct gossip *g)
 {
     struct log *own = g->registry->own;
     bool is_known = own != NULL && own->head_blob != NULL && own->head.version == own->applied;
     if (own == NULL || g->is_leaving || is_known || own->state == LOG_EQUIVOCATING)
-        return;
+        return NULL;
     struct head head = {
         .home = own->home,
         .epoch = own->epoch,
@@ -58,8 +66,28 @@ void head_on_timer(struct gossip *g)
     assert(blob != NULL && "a HEAD has no long field");
     signing_made(g, blob);
     head_hold(g, own, &head, blob);
-    notice_news(g, blob);
     repair_check(g, own);
+    return blob;
+}
+
+void head_on_timer(struct gossip *g)
+{
+    struct blob *blob = head_sign(g);
+    if (blob != NULL)
+        notice_news(g, blob);
+}
+
+/* In a burst, one HEAD at the end is cheaper. And if the previous batch had none, receivers would
+ * have to verify this one. */
+struct blob *head_to_attach(struct gossip *g, const struct wire_batch *batch, size_t room_bytes)
+{
+    if (g->now.mono_ms < g->head->attach_from_ms || batch->v0 != g->registry->own->head.version ||
+        batch->v1 != batch->applied ||
+        batch->statements.rest.len + ATTACHED_HEAD_MAX_BYTES > room_bytes ||
+        !versions_all_read(g, ATTACHED_HEAD_VERSION))
+        return NULL;
+    g->head->attach_from_ms = g->now.mono_ms + BATCH_QUIET_MS;
+    return head_sign(g);
 }
 
 /* --- HEADs of other homes --- */
@@ -90,6 +118,22 @@ static bool is_held(const struct log *log, struct span statement)
 static struct blob *head_verify(struct gossip *g, const struct log *log, struct span statement)
 {
     return signing_verify(g, statement, STATEMENT_HEAD, &log->member->life->id);
+}
+
+/* Without a HEAD, our digest differs from the others, so the next comparison fetches one. */
+void head_verify_deferred(struct gossip *g, struct log *log)
+{
+    if (!log->is_head_unverified)
+        return;
+    struct blob *verified = head_verify(g, log, blob_span(log->head_blob));
+    blob_release(log->head_blob);
+    log->head_blob = verified;
+    log->is_head_unverified = false;
+    if (verified != NULL)
+        return;
+    drop_count(g, DROP_BAD_SIGNATURE);
+    log->head = (struct head){0};
+    repair_check(g, log);
 }
 
 /* Raises our epoch, because another node has sent a HEAD with our signature that contradicts our
@@ -141,6 +185,7 @@ static enum news_verdict on_old_head(struct gossip *g, struct log *log, const st
     blob_release(log->head_blob);
     log->head = first;
     log->head_blob = one;
+    log->is_head_unverified = false;
     log_freeze(g, log, two);
     return NEWS_NEW;
 }
@@ -172,6 +217,8 @@ enum news_verdict head_on_statement(struct gossip *g, struct span statement, str
         return NEWS_STALE;
     if (is_held(log, statement))
         return NEWS_KNOWN;
+    if (head.version == log->head.version)
+        head_verify_deferred(g, log);
     bool has_one = log->head_blob != NULL;
     bool is_second = has_one && head.version == log->head.version;
     if (log->state == LOG_EQUIVOCATING)
@@ -197,4 +244,36 @@ enum news_verdict head_on_statement(struct gossip *g, struct span statement, str
     else
         head_accept(g, log, &head, blob, from);
     return NEWS_NEW;
+}
+
+static bool describes_our_copy(struct log *log, const struct head *head)
+{
+    struct hash root;
+    if (log->state == LOG_EQUIVOCATING || head->version != log->applied ||
+        head->live_count != log->live_count)
+        return false;
+    root_compute(&log->pools->entries, &log->root, &root);
+    return hash_equal(&root, &head->root);
+}
+
+/* If a proved log has received every later version, each with its home node's signature, nothing
+ * can have been withheld. A HEAD that agrees with such a copy is true whoever wrote it, so its
+ * signature is verified only when another node has to be convinced. */
+struct blob *head_on_attached(struct gossip *g, struct log *log, const struct wire_batch *batch,
+                              struct span statement, bool extends_proof)
+{
+    struct head head;
+    if (statement.len == 0 || log == g->registry->own || !statement_read_head(statement, &head) ||
+        head.home != log->home || head.epoch != log->epoch || head.version != batch->v1)
+        return NULL;
+    if (extends_proof && batch->statements.count == batch->v1 - batch->v0 &&
+        head.version > log->head.version && describes_our_copy(log, &head)) {
+        head_hold(g, log, &head, blob_new(statement));
+        log->is_head_unverified = true;
+        repair_check(g, log);
+    } else if (head_on_statement(g, statement, NULL) == NEWS_BAD) {
+        drop_count(g, DROP_BAD_SIGNATURE);
+    }
+    bool is_ours = log->head_blob != NULL && span_equal(blob_span(log->head_blob), statement);
+    return is_ours ? log->head_blob : NULL;
 }

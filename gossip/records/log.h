@@ -121,6 +121,7 @@ struct log {
     uint32_t is_doubted : 1; /* true if the log is behind or differs from its signed HEAD */
     /* True if the log is over, and is compared only because of its deletes (sync.c). */
     uint32_t is_residual : 1;
+    uint32_t is_head_unverified : 1; /* see head_on_attached */
     /* Out-of-order batches, sorted by v0, at most REORDER_BATCHES_MAX. */
     struct buffered_batch *reorder_buffer;
     uint64_t seen;            /* highest version in any signed statement for this log */

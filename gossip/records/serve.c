@@ -11,6 +11,7 @@
 #include "gossip/membership/outbox.h"
 #include "gossip/membership/probes.h"
 #include "gossip/records/entries.h"
+#include "gossip/records/head.h"
 #include "gossip/records/log.h"
 #include "gossip/records/logs.h"
 #include "gossip/records/pull.h"
@@ -189,9 +190,10 @@ void serve_head_pull(struct gossip *g, struct member *from, const struct wire_me
     uint32_t count = 0;
     while (wire_list_list(&entries, &entry) && wire_list_uint(&entry, &home) &&
            wire_list_uint(&entry, &epoch)) {
-        const struct log *log = logs_find(g, home, epoch);
+        struct log *log = logs_find(g, home, epoch);
         if (log == NULL)
             continue;
+        head_verify_deferred(g, log);
         add_head(g, from, log->head_blob, room, &list, &count);
         add_head(g, from, log->evidence, room, &list, &count);
     }

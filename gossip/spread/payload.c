@@ -36,9 +36,16 @@ struct payload *payload_new(const struct wire_list *statements, const struct wir
     return payload;
 }
 
+void payload_attach(struct payload *payload, struct blob *head)
+{
+    payload->head = head == NULL ? NULL : blob_retain(head);
+}
+
 void payload_release(struct payload *payload)
 {
     assert(payload->references > 0);
-    if (--payload->references == 0)
-        mem_free(payload);
+    if (--payload->references > 0)
+        return;
+    blob_release(payload->head);
+    mem_free(payload);
 }

@@ -25,6 +25,7 @@ struct payload {
     uint32_t on_way;      /* unacknowledged packets; only counted if flow_number is not 0 */
     uint64_t key;
     struct wire_batch batch; /* header of the batch, without its statements */
+    struct blob *head;       /* the HEAD that is attached to the batch, or NULL; owned */
     uint32_t statement_count;
     size_t len;
     uint8_t statements[];
@@ -32,4 +33,6 @@ struct payload {
 
 /* Copies the statements. `batch` is NULL for news. The caller owns the first reference. */
 struct payload *payload_new(const struct wire_list *statements, const struct wire_batch *batch);
+/* Keeps its own reference to the HEAD, which may be NULL. */
+void payload_attach(struct payload *, struct blob *head);
 void payload_release(struct payload *);

@@ -15,8 +15,10 @@
 #include "gossip/membership/compare.h"
 #include "gossip/membership/link.h"
 #include "gossip/membership/members.h"
+#include "gossip/membership/mtu.h"
 #include "gossip/membership/outbox.h"
 #include "gossip/records/announce.h"
+#include "gossip/records/head.h"
 #include "gossip/records/logs.h"
 #include "gossip/records/operation.h"
 #include "gossip/records/pull.h"
@@ -65,6 +67,8 @@ static struct wire_message message_of(const struct hop *hop)
     } else {
         message.spread.batch = payload->batch;
         message.spread.batch.statements = list;
+        if (payload->head != NULL)
+            message.spread.head = blob_span(payload->head);
     }
     return message;
 }
@@ -460,10 +464,12 @@ void spread_on_batch(struct gossip *g, struct member *from, const struct wire_me
         compare_with(g, from);
         return;
     }
-    bool is_taken;
+    bool is_taken, extends_proof = log_is_proved(log) && log->applied == batch->v0;
     if (!batch_take(g, from, log, batch, &is_taken))
         return;
     struct payload *payload = payload_new(&batch->statements, batch);
+    payload_attach(payload, head_on_attached(g, log, batch, message->spread.head, extends_proof));
+    g->spread->busy_until_ms = g->now.mono_ms + COMPARE_AFTER_CHANGE_MS - COMPARE_INTERVAL_MS;
     struct arc arc = {message->spread.arc_low, message->spread.arc_high};
     bool is_ours = !dedup_has(&g->spread->handled, payload->key, arc);
     if (!is_ours || batch_is_signed(g, log, batch)) {
@@ -520,6 +526,11 @@ void spread_batch(struct gossip *g, const struct wire_batch *batch)
 {
     assert(batch->home == g->tag && batch->v1 > batch->v0);
     struct payload *payload = payload_new(&batch->statements, batch);
+    /* In a quiet cluster, the HEAD follows separately, to alert nodes that have missed the batch.
+     * After another home node's write, they find out just as soon by comparing logs. */
+    if (g->now.mono_ms < g->spread->busy_until_ms)
+        payload_attach(payload,
+                       head_to_attach(g, batch, mtu_room_of_all(g) - SPREAD_OVERHEAD_MAX_BYTES));
     payload->flow_number = flow_send(&g->spread->flow);
     g->spread->batches_seen++;
     g->stats.batches_made++;

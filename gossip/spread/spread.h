@@ -29,8 +29,9 @@ struct spread {
     struct hop *hops[HOP_LISTS];
     size_t hop_count;
     struct dedup_table handled;
-    struct flow flow;      /* flow control for our own log */
-    uint64_t batches_seen; /* number of batches sent or received, for all logs */
+    struct flow flow;       /* flow control for our own log */
+    uint64_t batches_seen;  /* number of batches sent or received, for all logs */
+    uint64_t busy_until_ms; /* until then, another home node counts as writing */
     /* How many resends are currently allowed, up to RESENDS_SAVED_MAX. */
     uint32_t resends_left;
 

@@ -194,6 +194,7 @@ struct wire_message {
         struct {
             uint64_t token, arc_low, arc_high;
             struct wire_batch batch;     /* only in SPREAD_BATCH */
+            struct span head;            /* only in SPREAD_BATCH: the HEAD of version v1, if any */
             struct wire_list statements; /* only in SPREAD_NEWS */
         } spread;
         struct {

@@ -96,6 +96,15 @@ static void read_fields(struct cursor *cursor, const struct wire_shape *shape, v
     }
 }
 
+/* Ignores an element of another type, as older versions do. */
+static void read_optional(struct cursor cursor, struct wire_field field, void *into)
+{
+    void *at = (char *)into + field.offset;
+    struct span bytes = cursor_bin(&cursor);
+    if (field.kind == FIELD_BIN && !cursor.is_bad)
+        *(struct span *)at = bytes;
+}
+
 static enum wire_next read_bad(struct wire_reader *reader)
 {
     reader->rest.len = 0;
@@ -117,6 +126,8 @@ enum wire_next wire_read_next(struct wire_reader *reader, struct wire_message *m
     if (shape != NULL && count >= known) {
         message->type = (enum wire_type)type;
         read_fields(&cursor, shape, message);
+        if (count > known)
+            read_optional(cursor, shape->fields[shape->count], message);
     }
     skip_rest(&cursor, count, known);
     if (cursor.is_bad || count < known)

@@ -24,7 +24,9 @@ struct wire_field {
     uint8_t offset;
 };
 
-#define WIRE_FIELDS_MAX 9
+/* `count` is the number of required fields. One optional FIELD_BIN may follow them, which is left
+ * out if it is empty. */
+#define WIRE_FIELDS_MAX 10
 struct wire_shape {
     uint8_t count;
     struct wire_field fields[WIRE_FIELDS_MAX];

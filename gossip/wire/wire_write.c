@@ -86,9 +86,15 @@ bool wire_write_message(struct wire_writer *writer, const struct wire_message *m
     const struct wire_shape *shape = wire_shape_of(message->type);
     assert(shape != NULL);
     struct wire_writer trial = *writer;
-    wire_put_array(&trial, 1u + shape->count);
+    struct wire_field last = shape->fields[shape->count];
+    struct span optional = {0};
+    if (last.kind == FIELD_BIN)
+        memcpy(&optional, (const char *)message + last.offset, sizeof optional);
+    wire_put_array(&trial, 1u + shape->count + (optional.len > 0));
     wire_put_uint(&trial, message->type);
     put_fields(&trial, shape, message);
+    if (optional.len > 0)
+        wire_put_bin(&trial, optional);
     if (trial.overflowed)
         return false;
     assert(trial.len > writer->len && trial.len <= trial.capacity);

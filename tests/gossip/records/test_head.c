@@ -279,3 +279,84 @@ Test(head, versions_are_reported_once_a_second_and_states_at_once)
     hear(stage_head(stage, 0, 42, &other_root));
     cr_assert_eq(cast_event(stage, GOSSIP_EVENT_LOG)->log.state, LOG_DIVERGED);
 }
+
+/* --- HEADs that are attached to batches --- */
+
+/* Broadcasts the versions (v0, v1] of actor 0, but only the records after `omitted`. Releases the
+ * HEAD. Returns the number of signatures that the core verified. */
+static uint64_t hear_attached(uint64_t v0, uint64_t omitted, uint64_t v1, struct blob *head)
+{
+    struct stage_list list;
+    uint64_t before = stage->core->stats.signatures_verified;
+    stage_list_records(stage, &list, 0, omitted, v1);
+    struct wire_message message = {
+        .type = WIRE_SPREAD_BATCH,
+        .spread = {.batch = stage_batch(stage, 0, v0, v1, v1, &list), .head = blob_span(head)}};
+    cast_say(stage, 1, &message);
+    blob_release(head);
+    return stage->core->stats.signatures_verified - before;
+}
+
+static size_t forwarded_head_bytes(void)
+{
+    struct wire_message message;
+    size_t actor = 0;
+    while (!cast_heard(stage, actor, WIRE_SPREAD_BATCH, 0, &message))
+        cr_assert_lt(++actor, STAGE_ACTORS);
+    return message.spread.head.len;
+}
+
+static bool serves_head(void)
+{
+    struct stage_list list;
+    stage_list_begin(&list);
+    wire_put_array(&list.writer, 2);
+    wire_put_uint(&list.writer, stage->actors[0].tag);
+    wire_put_uint(&list.writer, STAGE_EPOCH);
+    cast_say(stage, 2,
+             &(struct wire_message){.type = WIRE_HEAD_PULL,
+                                    .announce.entries = wire_list_of(&list.writer, 1)});
+    return cast_heard_count(stage, 2, WIRE_NEWS) > 0;
+}
+
+Test(head, attached_head_of_a_complete_log_costs_no_verification)
+{
+    cr_assert_eq(hear_attached(0, 0, 2, true_head_of_two()), 2, "only the two records");
+    cr_assert(log_is_proved(stage_log(stage, 0)));
+    cr_assert_gt(forwarded_head_bytes(), 0);
+    cr_assert(serves_head());
+    cr_assert_eq(hear(stage_head(stage, 0, 2, &other_root)), NEWS_NEW);
+    cr_assert_eq(stage_log(stage, 0)->state, LOG_EQUIVOCATING);
+}
+
+Test(head, forged_attached_head_cannot_hide_a_withheld_record)
+{
+    const char *ids[] = {"p2", "p3"};
+    uint64_t versions[] = {2, 3};
+    hear_attached(0, 1, 2, cast_forged(stage_true_head(stage, 0, 2, 1, ids, versions)));
+    cr_assert_eq(forwarded_head_bytes(), 0);
+    hear_attached(2, 2, 3, cast_forged(stage_true_head(stage, 0, 3, 2, ids, versions)));
+    cr_assert_null(stage_log(stage, 0)->head_blob);
+    cr_assert_eq(stage_log(stage, 0)->state, LOG_BEHIND);
+}
+
+Test(head, attached_head_with_another_root_is_verified_and_starts_a_repair)
+{
+    cr_assert_eq(hear_attached(0, 0, 2, stage_head(stage, 0, 2, &some_root)), 3);
+    cr_assert_eq(stage_log(stage, 0)->state, LOG_DIVERGED);
+}
+
+Test(head, forged_attached_head_is_never_served)
+{
+    hear_attached(0, 0, 2, cast_forged(true_head_of_two()));
+    cr_assert_not(serves_head());
+    cr_assert_eq(hear(true_head_of_two()), NEWS_NEW);
+    cr_assert(log_is_proved(stage_log(stage, 0)));
+}
+
+Test(head, forged_attached_head_is_no_evidence)
+{
+    hear_attached(0, 0, 2, cast_forged(true_head_of_two()));
+    hear(stage_head(stage, 0, 2, &other_root));
+    cr_assert_eq(stage_log(stage, 0)->state, LOG_DIVERGED);
+}
