@@ -204,7 +204,11 @@ static void past_add(struct past *past, enum past_kind kind, uint64_t key, struc
     line->is_draft = is_draft;
     if (past->journal == NULL)
         return;
-    journal_add(past->journal, span_of(line->text, line->len));
+    /* A finished group of peers was synced as a draft, or will be with its successor's draft. */
+    if (kind == PAST_PEERS && !is_draft)
+        journal_add_unsynced(past->journal, span_of(line->text, line->len));
+    else
+        journal_add(past->journal, span_of(line->text, line->len));
     if (++past->added > PAST_REPLACE_LINES) {
         journal_shorten(past->journal);
         past->added = 0;

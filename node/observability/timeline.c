@@ -20,6 +20,9 @@
 /* How often unfinished groups of events are saved. A crash loses at most this much of them. */
 #define GROUP_SAVE_MS 5000
 #define GROUPS_MAX    32 /* maximum number of open groups; to begin another one, the oldest ends */
+/* If many nodes write, nearly every event would end a group and save it. Once a minute has begun
+ * as many groups as the history holds, routine events are therefore counted under this node. */
+#define OTHER_NODES 0
 
 /* Peers with the same event, reason and node. They are reported as one event. */
 struct group {
@@ -27,6 +30,7 @@ struct group {
     const char *reason; /* why the peers went down, or NULL */
     uint64_t node;      /* the peers' home node, or the previous one if they have moved */
     bool check_failed;  /* the peers expired while their health checks were failing */
+    bool is_routine;    /* clients registered or deregistered the peers */
     uint64_t first_ms, last_ms;
     uint64_t count;
     uint64_t saved_count; /* `count` when the group was last saved */
@@ -40,6 +44,8 @@ struct timeline {
     uint64_t next_event; /* number of the next event to read from the ring buffer in why.h */
     uint64_t last_key;   /* key of the newest group */
     uint64_t save_ms;    /* earliest time to save open groups again (monotonic clock) */
+    uint64_t minute;     /* of the monotonic clock */
+    size_t begun_count;  /* groups that were begun in that minute */
 };
 
 void timeline_init(struct api *api)
@@ -61,7 +67,9 @@ static void group_put(const struct api *api, struct json_writer *json, const str
         writer_put_string(json, "reason", group->reason);
     if (group->check_failed)
         writer_put_bool(json, "check_failed", true);
-    writer_put_text(json, "node", view_node_name(&api->view, group->node, room));
+    writer_put_text(json, "node",
+                    group->node == OTHER_NODES ? span_of_text("other nodes")
+                                               : view_node_name(&api->view, group->node, room));
     writer_put_number(json, "count", group->count);
     writer_put_text(json, "peer_id", span_of(group->id, group->id_bytes));
     writer_object_close(json);
@@ -122,6 +130,18 @@ static struct group *group_of(struct api *api, const struct group *cause)
         if (group->event == NULL || (oldest->event != NULL && group->first_ms < oldest->first_ms))
             oldest = group;
     }
+    if (api->timeline->minute != api->http.now_ms / 60000) {
+        api->timeline->minute = api->http.now_ms / 60000;
+        api->timeline->begun_count = 0;
+    }
+    if (api->timeline->begun_count >= PAST_EVENTS_MAX && cause->is_routine &&
+        cause->node != OTHER_NODES) {
+        struct group shared = *cause;
+
+        shared.node = OTHER_NODES;
+        return group_of(api, &shared);
+    }
+    api->timeline->begun_count++;
     cause_end(api, oldest);
     *oldest = *cause;
     oldest->first_ms = api->http.wall_us / 1000;
@@ -172,13 +192,16 @@ void timeline_count(struct api *api, const struct gossip_event *event, const str
         return;
     switch (event->kind) {
     case GOSSIP_EVENT_PEER_UP:
-        group_add(api, event, &(struct group){.event = "peer.up", .node = event->peer.home});
+        group_add(
+            api, event,
+            &(struct group){.event = "peer.up", .is_routine = true, .node = event->peer.home});
         break;
     case GOSSIP_EVENT_PEER_UPDATE: count_move(api, event); break;
     case GOSSIP_EVENT_PEER_DOWN:
         group_add(api, event,
                   &(struct group){.event = "peer.down",
                                   .reason = down_reason_of(event->peer.reason)->name,
+                                  .is_routine = event->peer.reason == PEER_DOWN_DEREGISTERED,
                                   .check_failed = down_reason_is_failed_check(event->peer.reason,
                                                                               event->peer.record),
                                   .node = event->peer.home});
