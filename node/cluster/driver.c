@@ -12,6 +12,7 @@
 #include "node/cluster/narrate.h"
 #include "node/cluster/saver.h"
 #include "node/cluster/verifier.h"
+#include "node/cluster/view_pacer.h"
 #include "node/storage/statement_file.h"
 #include "node/system/clock.h"
 #include "node/system/fresh_random.h"
@@ -47,6 +48,7 @@ struct driver {
     struct driver_socket sockets[NODE_ADDRESSES_MAX];
     struct loop_timer timer; /* fires at the gossip core's next deadline */
     struct loop_timer leaving;
+    struct view_pacer pacer;
     /* wakes the loop to continue with commands that did not fit into one iteration */
     struct loop_wake again;
     uint64_t armed_ms;
@@ -157,6 +159,7 @@ static void drain_events(struct driver *driver)
            gossip_next_event(driver->gossip, &event)) {
         if (accused_is_told(&driver->accused, &event))
             continue; /* a repeated accusation; such events hold no memory to release */
+        view_pacer_count(&driver->pacer, &event, driver->saver.self);
         narrate_event(driver->narrator, &event);
         saver_on_event(&driver->saver, &event);
         act_on(driver, &event);
@@ -166,7 +169,7 @@ static void drain_events(struct driver *driver)
         else
             bridge_push_event(driver->bridge, &event);
     }
-    bridge_flush_events(driver->bridge);
+    view_pacer_flush(&driver->pacer);
     bool is_pressed = bridge_is_pressed(driver->bridge);
     if (is_pressed != driver->is_held)
         gossip_hold_pulls(driver->gossip, is_pressed);
@@ -330,17 +333,17 @@ static bool run_answers(struct driver *driver, struct gossip_time now)
 }
 
 /* Passes commands to the gossip core. Consecutive registrations go in one call, so that the core
- * can sign them together. */
+ * can sign and send them together. */
 static void on_commands(void *context)
 {
     struct driver *driver = context;
     struct gossip_time now = driver_now();
-    struct gossip_command *together[SIGNED_TOGETHER_MAX], *command;
+    struct gossip_command *together[COMMANDS_BATCH], *command;
     size_t count = 0, waiting = 0;
 
     for (; count < COMMANDS_BATCH && (command = bridge_next_command(driver->bridge)); count++) {
         together[waiting++] = command;
-        if (waiting == SIGNED_TOGETHER_MAX || command->kind != GOSSIP_REGISTER) {
+        if (command->kind != GOSSIP_REGISTER) {
             run_commands(driver, together, waiting, now);
             waiting = 0;
         }
@@ -393,6 +396,7 @@ struct driver *driver_new(struct loop *loop, struct gossip *gossip, uint64_t epo
     driver->verifier = verifier_new(loop, on_verdicts, driver);
     loop_timer_init(&driver->timer, loop, on_deadline, driver);
     loop_timer_init(&driver->leaving, loop, on_leaving_takes_too_long, driver);
+    view_pacer_init(&driver->pacer, loop, bridge);
     loop_wake_init(&driver->again, loop, on_again, driver);
     bridge_attach_gossip(bridge, loop, on_commands, driver);
     for (size_t i = 0; i < udp->count; i++) {
@@ -428,6 +432,7 @@ void driver_free(struct driver *driver)
         loop_fd_stop(&driver->sockets[i].watcher);
     loop_timer_stop(&driver->timer);
     loop_timer_stop(&driver->leaving);
+    loop_timer_stop(&driver->pacer.timer);
     loop_wake_stop(&driver->again);
     bridge_detach_gossip(driver->bridge);
     verifier_free(driver->verifier);
