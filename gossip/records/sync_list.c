@@ -143,7 +143,8 @@ static void draft_add(const struct gossip *g, struct draft *draft, const struct 
 static unsigned draft_bucket(struct gossip *g, struct member *to, uint64_t flags, unsigned bucket,
                              struct draft *part)
 {
-    unsigned sent = 0;
+    unsigned sent = 0, dismissed_count = 0;
+    struct member *dismissed = NULL;
     draft_open(g, to, part);
     for (size_t i = logs_index(g->registry, (uint64_t)bucket << 59, 0); i < g->registry->log_count;
          i++) {
@@ -157,10 +158,17 @@ static unsigned draft_bucket(struct gossip *g, struct member *to, uint64_t flags
             draft_send(g, to, flags | SYNC_PARTIAL, part);
         }
         draft_add(g, part, log);
+        if (log->member->is_dismissed && log->held_count > 0 &&
+            (++dismissed_count == 1 || prng_below(&g->prng, dismissed_count) == 0))
+            dismissed = log->member;
     }
     part->buckets = 1ull << bucket;
     if (sent == 0)
         return 0;
+    /* Partial lists do not show which dismissed members a node lacks (list_answer), so offer a
+     * random one. */
+    if (dismissed != NULL)
+        compare_tell(g, to, dismissed);
     draft_send(g, to, flags | SYNC_PARTIAL, part);
     return sent + 1;
 }
@@ -172,14 +180,19 @@ static void send_buckets(struct gossip *g, struct member *to, uint64_t flags, ui
     struct draft all, part;
     unsigned sent = 0;
     draft_open(g, to, &all);
-    for (unsigned bucket = 0; bucket < COMPARE_BUCKETS && sent < LIST_MESSAGES_MAX; bucket++) {
+    /* A long list is cut short, so every bucket must have a chance to come first. */
+    unsigned first =
+        g->registry->log_count > LIST_AT_ONCE_MAX ? prng_below(&g->prng, COMPARE_BUCKETS) : 0;
+    for (unsigned i = 0; i < COMPARE_BUCKETS && sent < LIST_MESSAGES_MAX; i++) {
+        unsigned bucket = (first + i) % COMPARE_BUCKETS;
         if ((buckets >> bucket & 1) == 0)
             continue;
         unsigned partial = draft_bucket(g, to, flags, bucket, &part);
         sent += partial;
         if (partial > 0)
             continue;
-        if (!draft_has_room(&all, part.writer.len, part.count)) {
+        bool has_wrapped = all.buckets > part.buckets; /* each message must be sorted */
+        if (has_wrapped || !draft_has_room(&all, part.writer.len, part.count)) {
             draft_send(g, to, flags, &all);
             sent++;
         }
@@ -443,7 +456,7 @@ void sync_list_on_message(struct gossip *g, struct member *from, const struct wi
         return;
     }
     sync_list_take(g, from, message->list.entries, false, &last_home);
-    if ((flags & SYNC_ANSWER) == 0)
+    if ((flags & SYNC_ANSWER) == 0 && message->list.buckets != 0)
         list_answer(g, from, message);
 }
 

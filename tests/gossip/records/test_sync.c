@@ -3,6 +3,7 @@
  * sync */
 #include <criterion/criterion.h>
 
+#include "gossip/records/logs.h"
 #include "gossip/records/serve.h"
 #include "gossip/records/sync_first.h"
 #include "gossip/records/sync_list.h"
@@ -561,4 +562,45 @@ Test(sync, pages_show_orphans_and_end)
     cr_assert(cast_heard(stage, 2, WIRE_LOGS_LIST, 0, &message));
     cr_assert_eq(message.list.entries.count, 0);
     cr_assert_eq(message.list.flags & SYNC_END, SYNC_END);
+}
+
+/* Adds a member with a nonempty log. Its ALIVE is not signed, which saves time. */
+static struct log *add_home(void)
+{
+    struct gossip *g = stage->core;
+    struct alive alive;
+    cr_assert(statement_read_alive(blob_span(cast_member(stage, 5)->life->statement), &alive));
+    uint64_t random = prng_next(&g->prng);
+    memcpy(alive.id.bytes, &random, sizeof random);
+    struct member *home = members_insert(g, life_read(statement_of_alive(&alive, NULL, &g->scope)));
+    struct log *log = logs_make(g, home->life->tag, alive.epoch);
+    log->applied = 1;
+    sync_log_changed(g, log);
+    cast_drain(stage);
+    cast_forget(stage);
+    return log;
+}
+
+Test(sync, comparisons_reach_the_last_log_and_dismissed_members_of_a_large_cluster)
+{
+    uint64_t sums[COMPARE_BUCKETS] = {0}, last = 0, applied;
+    bool is_listed = false, is_offered = false;
+    struct wire_message list;
+    stage_fill(stage, 1, 0, 1);
+    cast_give_left(stage, 1, STAGE_EPOCH, 1);
+    cr_assert(gossip_forget(stage->core, stage->now, stage->actors[1].tag, STAGE_EPOCH));
+    for (int i = 0; i < 3000; i++) {
+        uint64_t home = add_home()->home;
+        last = home > last ? home : last;
+    }
+    for (int round = 0; round < 30; round++) {
+        cast_forget(stage);
+        say_hashes(0, sums, COMPARE_BUCKETS);
+        cast_run(stage, 50);
+        for (size_t n = 0; cast_heard(stage, 0, WIRE_LOGS_LIST, n, &list); n++)
+            is_listed |= entry_of(&list, last, &applied);
+        is_offered |= cast_heard_count(stage, 0, WIRE_MEMBERS) > 0;
+    }
+    cr_expect(is_listed);
+    cr_expect(is_offered);
 }
