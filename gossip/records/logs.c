@@ -35,13 +35,14 @@ size_t logs_index(const struct registry *registry, uint64_t home, uint64_t epoch
     return low;
 }
 
+/* Goes through the member, because logs_index has a cache miss at every step. */
 struct log *logs_find(const struct gossip *g, uint64_t home, uint64_t epoch)
 {
-    size_t at = logs_index(g->registry, home, epoch);
-    if (at == g->registry->log_count)
-        return NULL;
-    struct log *log = g->registry->logs[at];
-    return log->home == home && log->epoch == epoch ? log : NULL;
+    const struct member *member = members_find(g, home);
+    struct log *log = member == NULL ? NULL : member_logs(member);
+    while (log != NULL && log->epoch != epoch)
+        log = log->older;
+    return log;
 }
 
 static void logs_add(struct registry *registry, struct log *log)
