@@ -139,3 +139,17 @@ Test(timeline, an_open_group_survives_a_crash_and_is_listed_once)
     cr_assert_eq(count_of(answer, "peer.up"), 1);
     cr_assert(says(answer, "\"node\":\"n2\",\"count\":2"));
 }
+
+Test(timeline, writes_of_very_many_nodes_are_counted_together)
+{
+    char id[16];
+
+    for (unsigned i = 0; i < PAST_EVENTS_MAX + 100; i++) {
+        snprintf(id, sizeof id, "p%u", i);
+        stage_peer(stage, 1000 + i, id, "", "{}");
+    }
+    stage_peer(stage, STAGE_OTHER, "a", "", "{}");
+    stage_peer_gone(stage, "a", PEER_DOWN_ORPHAN_GRACE);
+    cr_assert_eq(events_count("\"node\":\"other nodes\",\"count\":101"), 1);
+    cr_assert_eq(events_count("\"reason\":\"home-dead\",\"node\":\"n2\""), 1);
+}
