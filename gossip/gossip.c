@@ -60,6 +60,7 @@ void gossip_config_defaults(struct gossip_config *config)
     config->trial_places = TRIAL_PLACES;
     config->takes_over_checks = false;
     config->records_max = RECORDS_MAX;
+    config->members_max = MEMBERS_MAX;
     config->deletions_max = DELETIONS_MAX;
     config->records_per_home_max = RECORDS_PER_HOME_MAX;
     config->egress_bytes_per_s = EGRESS_BYTES_PER_S;

@@ -200,6 +200,8 @@ static enum gossip_drop run_join(struct gossip *g, const struct wire_header *hea
     struct wire_message message;
     if (wire_read_next(reader, &message) != WIRE_NEXT_MESSAGE || message.type != WIRE_JOIN)
         return DROP_NOT_FOR_US;
+    if (welcome_refuse(g, header->sender, addr, &message))
+        return DROP_CLUSTER_FULL;
     link_credit(members_find(g, header->sender), addr, len);
     if (welcome_on_request(g, header, addr, &message))
         packet_counts(g, NULL);
@@ -297,6 +299,13 @@ static enum gossip_drop run_past_life(struct gossip *g, struct member *member,
     return DROP_REPLAYED;
 }
 
+static bool refuses_our_join(const struct gossip *g, struct wire_reader reader)
+{
+    struct wire_message message;
+    return next_known(&reader, &message) && message.type == WIRE_JOIN_REFUSED &&
+           message.join_reply.request == g->join->request;
+}
+
 static enum gossip_drop run_packet(struct gossip *g, const struct addr *from, struct span plain,
                                    size_t len)
 {
@@ -316,6 +325,8 @@ static enum gossip_drop run_packet(struct gossip *g, const struct addr *from, st
         return clone_pass_on(g, &header, from, &reader) ? DROP_NONE : DROP_NOT_FOR_US;
     if (header.receiver != g->tag)
         return relay_forward(g, &header, from, &reader) ? DROP_NONE : DROP_NOT_FOR_US;
+    if (header.counter == 0 && refuses_our_join(g, reader))
+        return DROP_JOIN_REFUSED;
     g->relay = reader.is_relayed ? *from : (struct addr){.family = ADDR_NONE};
     struct member *member = sender_of(g, &header, reader);
     /* Without a signed ALIVE for this epoch, ignore the packet. Otherwise a forged packet with a

@@ -233,7 +233,7 @@ static void weigh_members(const struct gossip *g, struct gossip_memory *out)
         out->suspicions += member_suspicion(member) != NULL;
     }
     if (members->forgotten.lives != NULL)
-        bytes += FORGOTTEN_MAX * sizeof *members->forgotten.lives;
+        bytes += members->forgotten.capacity * sizeof *members->forgotten.lives;
     out->members = members->count;
     out->member_bytes = bytes;
 }

@@ -107,6 +107,7 @@ struct gossip_config {
      * how many first and repeated trials of other nodes' checks. */
     uint32_t check_places, trial_places;
     bool takes_over_checks; /* only for a cluster whose members are trusted */
+    uint32_t members_max;
     uint32_t records_max;
     uint32_t deletions_max;
     uint32_t records_per_home_max;

@@ -24,6 +24,8 @@ static const char *const drop_names[DROP_REASONS] = {
     [DROP_LIMIT] = "limit",
     [DROP_CONFLICT] = "conflict",
     [DROP_UNSOLICITED] = "unsolicited",
+    [DROP_CLUSTER_FULL] = "cluster_full",
+    [DROP_JOIN_REFUSED] = "join_refused",
 };
 
 static const char *const result_names[RESULTS] = {

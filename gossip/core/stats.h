@@ -24,6 +24,8 @@ enum gossip_drop {
     DROP_LIMIT,         /* a table is full */
     DROP_CONFLICT,      /* two nodes with different keys have the same tag or name */
     DROP_UNSOLICITED,   /* an answer that we did not ask for */
+    DROP_CLUSTER_FULL,  /* a JOIN for which the member table has no room */
+    DROP_JOIN_REFUSED,  /* the response to such a JOIN of ours */
     DROP_REASONS
 };
 const char *gossip_drop_name(enum gossip_drop);

@@ -83,11 +83,24 @@ static bool is_forgotten(const struct gossip *g, const struct alive *alive)
                            (alive->epoch == old->epoch && alive->incarnation <= old->incarnation));
 }
 
+/* A forgotten member keeps its entry while its records or deletions last, so there can be more
+ * entries than members. */
+static bool has_free_entry(const struct gossip *g)
+{
+    return g->members->count < 2 * (size_t)g->config.members_max;
+}
+
+/* DEAD and LEFT members do not count, because ephemeral_forget_due will make room. */
+bool admit_has_room(const struct gossip *g)
+{
+    return members_n(g->members) < g->config.members_max && has_free_entry(g);
+}
+
 bool admit_dismissed(struct gossip *g, struct span statement, const struct alive *alive,
                      uint64_t flags, int64_t since_ms)
 {
     if ((flags & (is_forgotten(g, alive) ? ROSTER_HAS_LOGS : ROSTER_DISMISSED)) == 0 ||
-        g->members->count >= MEMBERS_MAX)
+        !has_free_entry(g))
         return false;
     struct blob *blob = signing_verify(g, statement, STATEMENT_ALIVE, &alive->id);
     if (blob != NULL)
@@ -100,7 +113,7 @@ static enum news_verdict admit_stranger(struct gossip *g, struct span statement,
 {
     if (is_forgotten(g, alive))
         return admit_forgotten(g, statement, alive);
-    if (g->members->count >= MEMBERS_MAX) {
+    if (!admit_has_room(g)) {
         drop_count(g, DROP_LIMIT);
         return NEWS_KNOWN;
     }

@@ -11,6 +11,8 @@ struct alive;
 struct gossip;
 struct member;
 
+/* Returns false if the member table has no room for a new node. */
+bool admit_has_room(const struct gossip *);
 /* Handles an ALIVE, which may come from any member. Verifies its signature, unless we already have
  * the same statement. Sets *out to the signer's entry in the member table, or to NULL. */
 enum news_verdict admit_alive(struct gossip *, struct span statement, struct member **out);

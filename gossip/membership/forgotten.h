@@ -11,10 +11,11 @@
 struct forgotten {
     struct forgotten_life {
         uint64_t tag, epoch, incarnation;
-    } * lives; /* ring buffer of FORGOTTEN_MAX entries, allocated on first use */
-    size_t count;
+    } * lives; /* ring buffer of at least FORGOTTEN_MAX entries, allocated on first use */
+    size_t count, capacity;
 };
 
+void forgotten_reserve(struct forgotten *, size_t capacity);
 void forgotten_add(struct forgotten *, struct forgotten_life);
 /* Returns the last incarnation that we remember of a forgotten member, or NULL. */
 const struct forgotten_life *forgotten_last(const struct forgotten *, uint64_t tag);

@@ -163,3 +163,18 @@ bool welcome_on_request(struct gossip *g, const struct wire_header *header, cons
     blob_release(memory.alive);
     return verdict == NEWS_NEW;
 }
+
+bool welcome_refuse(struct gossip *g, uint64_t sender, const struct addr *from,
+                    const struct wire_message *message)
+{
+    struct alive alive;
+    if (admit_has_room(g) || members_find(g, sender) != NULL ||
+        !statement_read_alive(message->join.statement, &alive) || node_tag(&alive.id) != sender)
+        return false;
+    struct wire_message refusal = {.type = WIRE_JOIN_REFUSED,
+                                   .join_reply.request = message->join.request};
+    drop_count(g, DROP_LIMIT);
+    if (may_answer_at(g, &alive, NULL, from))
+        outbox_send_to(g, from, sender, PRIORITY_PROBE, &refusal);
+    return true;
+}

@@ -83,9 +83,10 @@ enum wire_type {
      * requests such a proof instead. Fields: requester, random, signature (bin). */
     WIRE_PROOF,
     /* --- Confirming writes (confirm.h, lookup.h) --- */
-    WIRE_CONFIRM,   /* fields: request, home, epoch, version, save_from */
-    WIRE_CONFIRMED, /* fields: request, is_shown, has_more, logs */
-    WIRE_REPEAT,    /* fields: request, peer_id, digest (repeat.h) */
+    WIRE_CONFIRM,      /* fields: request, home, epoch, version, save_from */
+    WIRE_CONFIRMED,    /* fields: request, is_shown, has_more, logs */
+    WIRE_REPEAT,       /* fields: request, peer_id, digest (repeat.h) */
+    WIRE_JOIN_REFUSED, /* fields: request; the member table is full */
     WIRE_TYPES
 };
 

@@ -93,6 +93,7 @@ static const struct wire_shape shapes[WIRE_TYPES] = {
                             AT(BOOL, confirmed.has_more), AT(LISTS, confirmed.logs)}},
     [WIRE_REPEAT] = {3,
                      {AT(UINT, repeat.request), AT(BIN, repeat.peer_id), AT(UINT, repeat.digest)}},
+    [WIRE_JOIN_REFUSED] = {1, {AT(UINT, join_reply.request)}},
 };
 
 const struct wire_shape wire_batch_shape = {

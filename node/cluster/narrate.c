@@ -451,6 +451,10 @@ static const char *const drop_messages[DROP_REASONS] = {
     [DROP_MALFORMED] = "dropped a malformed packet from a member",
     [DROP_BAD_SIGNATURE] = "dropped a packet with an invalid signature",
     [DROP_CONFLICT] = "dropped a packet from a node whose identity conflicts with another member's",
+    [DROP_CLUSTER_FULL] = "refused a new node, because the cluster has reached its limit of "
+                          "members; stop or forget another node first",
+    [DROP_JOIN_REFUSED] =
+        "a seed refused this node, because its cluster has reached the limit of members; retrying",
 };
 
 void narrate_drop(struct narrator *narrator, enum gossip_drop reason, const struct addr *from,

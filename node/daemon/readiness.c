@@ -167,6 +167,11 @@ static bool has_failed_to_join(struct readiness *readiness, const struct gossip_
     if (is_waiting && clock_mono_ms() - readiness->started_ms < JOIN_EXPLAIN_MS)
         return false;
     bool has_seeds = join_failure_explain(readiness->seeds, bound, readiness->cluster, text);
+    if (status->stats.drops[DROP_JOIN_REFUSED] > 0)
+        snprintf(text, sizeof text,
+                 "The only reply was a refusal, because the cluster has reached its limit of %d "
+                 "members: stop or forget another node.",
+                 MEMBERS_MAX);
     if (strcmp(text, readiness->join_failure) != 0 || is_waiting != readiness->was_waiting) {
         readiness->was_waiting = is_waiting;
         memcpy(readiness->join_failure, text, strlen(text) + 1);

@@ -46,6 +46,7 @@ static const char *const names[WIRE_TYPES] = {
     [WIRE_CONFIRM] = "confirm",
     [WIRE_CONFIRMED] = "confirmed",
     [WIRE_REPEAT] = "repeat",
+    [WIRE_JOIN_REFUSED] = "join-refused",
 };
 
 /* Appends a message's name to `out` and returns the new length. Omits the name if it does not

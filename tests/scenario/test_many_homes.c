@@ -7,7 +7,7 @@
 
 TestSuite(many_homes, .fini = scene_end);
 
-#define NODES 40
+#define HOMES 40
 
 /* Registers one peer at each node. Checks the counts per 100 deliveries of a write to a node. */
 static void assert_cost(uint32_t protocol_version, uint64_t least, uint64_t most)
@@ -17,13 +17,13 @@ static void assert_cost(uint32_t protocol_version, uint64_t least, uint64_t most
 
     gossip_config_defaults(&config);
     config.protocol_version = protocol_version;
-    struct cluster *c = scene_new(&(struct cluster_options){.nodes = NODES, .config = &config});
-    for (size_t i = 0; i < NODES; i++)
+    struct cluster *c = scene_new(&(struct cluster_options){.nodes = HOMES, .config = &config});
+    for (size_t i = 0; i < HOMES; i++)
         cluster_start(c, i);
     cr_assert_leq(cluster_wait_everywhere(c, all_alive(), 15000), 15000);
     cluster_run_for(c, 10000);
     struct gossip_stats before = cluster_stats(c);
-    for (size_t i = 0; i < NODES; i++) {
+    for (size_t i = 0; i < HOMES; i++) {
         snprintf(id, sizeof id, "peer-%zu", i);
         cr_assert_eq(cluster_register_ttl(c, i, id, 300), RESULT_OK);
         cluster_run_for(c, 5);
@@ -33,10 +33,10 @@ static void assert_cost(uint32_t protocol_version, uint64_t least, uint64_t most
     uint64_t counts[] = {after.signatures_verified - before.signatures_verified,
                          after.spread_sent - before.spread_sent};
     for (size_t i = 0; i < 2; i++) {
-        uint64_t share = 100 * counts[i] / NODES / (NODES - 1);
+        uint64_t share = 100 * counts[i] / HOMES / (HOMES - 1);
         cr_assert(share >= least && share <= most, "count %zu is %u", i, (unsigned)share);
     }
-    for (size_t i = 0; i < NODES; i++)
+    for (size_t i = 0; i < HOMES; i++)
         cr_assert_eq(cluster_status(c, i).logs_behind, 0);
 }
 

@@ -42,12 +42,15 @@ MESSAGES = [
     ("confirm", 34, [0x0123456789AB0001, TAG, 1763812800, 18, 0]),
     ("confirmed", 35, [0x0123456789AB0001, True, False, [[TAG, 1763812800, 18]]]),
     ("repeat", 36, [0x8123456789AB0001, b"web-1", 0x1122334455667788]),
+    ("join_refused", 37, [0x8123456789AB0002]),
 ]
 
 
 def good_packets():
     for name, number, parts in MESSAGES:
         yield name, HEADER, [[number] + parts], True
+    yield "spread_batch_with_head", HEADER, [[12, 1, 0, U64, BATCH, S[0]]], True
+    yield "spread_batch_with_other", HEADER, [[12, 1, 0, U64, BATCH, 7]], False
     yield "empty", [U64, U64, U64, U64], [], True
     yield "relayed", [*HEADER, PEER_ADDRESS], [[4, 7]], False
     yield "three_messages", HEADER, [[m[1]] + m[2] for m in MESSAGES[:3]], True

@@ -20,7 +20,8 @@ static const struct member_event events[] = {
 
 static const struct member_event dismissed = {
     LOG_LEVEL_INFO, "member.forgotten",
-    "was removed with `aurora forget` or --forget-after; its peers can still move to another node"};
+    "was removed with `aurora forget` or --forget-after, or to make room; its peers can still move "
+    "to another node"};
 
 static const struct member_event vacant = {LOG_LEVEL_WARNING, "member.unreachable",
                                            "is not responding to this node and its port is closed, "

@@ -487,3 +487,20 @@ Test(join, a_command_asks_another_address)
     cast_drain(cast);
     cr_assert(cast_heard_at(cast, &elsewhere, WIRE_JOIN, 0, NULL));
 }
+
+Test(join, full_table_forgets_the_member_that_left_first_and_rejects_its_replayed_alive)
+{
+    struct gossip_config config;
+    cast_config(&config);
+    config.members_max = 4;
+    struct cast *cast = cast_new(&config, 4, 3);
+    cast->actors[0].answers = cast->actors[2].answers = cast->actors[3].answers = true;
+    cast_give_left(cast, 1, CAST_EPOCH, 1);
+    cast_run(cast, 70000);
+    cast_give_left(cast, 2, CAST_EPOCH, 1);
+    cr_assert_eq(cast_give_alive(cast, 3, CAST_EPOCH, 1), NEWS_NEW);
+    cast_run(cast, 2 * OLD_MEMBER_PROBE_MS);
+    cr_assert_eq(cast_state(cast, 2), MEMBER_LEFT);
+    cr_assert_eq(cast_give_alive(cast, 1, CAST_EPOCH, 1), NEWS_STALE);
+    cr_assert_null(cast_member(cast, 1));
+}

@@ -265,6 +265,8 @@ Test(wire, elements_of_a_confirmation_land_in_their_fields)
     EQ(m.repeat.request, 101U);
     BIN(m.repeat.peer_id, 102);
     EQ(m.repeat.digest, 103U);
+    m = message_of(WIRE_JOIN_REFUSED, "u");
+    EQ(m.join_reply.request, 101U);
 }
 
 Test(wire, elements_of_forwarding_land_in_their_fields)
