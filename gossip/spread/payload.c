@@ -38,7 +38,11 @@ struct payload *payload_new(const struct wire_list *statements, const struct wir
 
 void payload_attach(struct payload *payload, struct blob *head)
 {
-    payload->head = head == NULL ? NULL : blob_retain(head);
+    if (head == NULL)
+        return;
+    payload->head = blob_retain(head);
+    /* A separate broadcast of the HEAD would have been a second chance to reach each member. */
+    payload->attempts_max = 2 * HOP_ATTEMPTS_MAX;
 }
 
 void payload_release(struct payload *payload)

@@ -527,7 +527,7 @@ void spread_batch(struct gossip *g, const struct wire_batch *batch)
     assert(batch->home == g->tag && batch->v1 > batch->v0);
     struct payload *payload = payload_new(&batch->statements, batch);
     /* In a quiet cluster, the HEAD follows separately, to alert nodes that have missed the batch.
-     * After another home node's write, they find out just as soon by comparing logs. */
+     * After another home node's write, they soon find out by comparing logs. */
     if (g->now.mono_ms < g->spread->busy_until_ms)
         payload_attach(payload,
                        head_to_attach(g, batch, mtu_room_of_all(g) - SPREAD_OVERHEAD_MAX_BYTES));
