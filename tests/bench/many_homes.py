@@ -22,7 +22,7 @@ from releases import RELEASES
 from table import row
 
 NODES, NODES_RATE = 30, 30
-MOCKS, MOCKS_RATE = 1000, 1000
+MOCKS, MOCKS_RATE = int(os.environ.get("AURORA_BENCH_MEMBERS", "5000")), 1000
 SECONDS, WARM_UP_S, ROUNDS, SEED = 3, 1, 3, 1
 BASELINE = RELEASES[5]  # 1.5.0 broadcasts a separate HEAD after each of these writes
 COUNTERS = {"verified": "aurora_signatures_verified_total", "packets": "aurora_packets_out_total"}
@@ -133,5 +133,5 @@ def rows(measure, title, demand, folder, seconds):
     yield compared(f"{title}: packets sent per node and write", seen, "packets", BASELINE)
 
 
-large = partial(rows, among_mocks, f"{MOCKS:,} mock members, {MOCKS_RATE:,} writes/s", "ratio <= 0.5")
+large = partial(rows, among_mocks, f"{MOCKS:,} mocks, {MOCKS_RATE:,} writes/s", "ratio <= 0.5")
 small = partial(rows, among_nodes, f"{NODES} nodes, {NODES_RATE} writes/s", "")
