@@ -13,9 +13,9 @@
 #include "node/system/counters.h"
 #include "node/system/queue.h"
 
-/* A queue with more events than this counts as full. This keeps one slot free: if an HTTP thread is
+/* A queue with fewer free slots counts as full. This keeps one slot free: if an HTTP thread is
  * suspended while removing an event, the event no longer counts but still occupies its slot. */
-#define EVENTS_FULL (BRIDGE_EVENTS_MAX - 2)
+#define EVENTS_SPARE 2
 /* Space for strings in each recycled command. Few commands need more. */
 #define COMMAND_TEXT_BYTES 512
 
@@ -46,6 +46,7 @@ struct bridge {
     struct queue *answers;
     struct loop_wake gossip;
     atomic_bool gossip_attached;
+    atomic_size_t events_max;      /* how much of each event queue is used */
     atomic_bool room_wanted;       /* the gossip thread is waiting for room in the event queues */
     atomic_size_t published_bytes; /* total size of group messages in the event queues */
     /* Recycled events, allocated by the gossip thread and freed by HTTP threads. */
@@ -192,6 +193,7 @@ struct bridge *bridge_new(size_t ends)
     struct bridge *bridge = mem_alloc(sizeof *bridge + ends * sizeof bridge->ends[0]);
 
     assert(ends >= 1 && ends <= BRIDGE_ENDS_MAX);
+    atomic_init(&bridge->events_max, BRIDGE_EVENTS_MAX);
     bridge->commands = queue_new(BRIDGE_COMMANDS_MAX);
     bridge->answers = queue_new(LETTERS_MAX);
     bridge->end_count = ends;
@@ -305,7 +307,8 @@ static void bridge_offer_room(struct bridge_end *end)
 {
     struct bridge *bridge = end->bridge;
 
-    if (!atomic_load(&bridge->room_wanted) || queue_count(end->events) > BRIDGE_EVENTS_MAX / 4)
+    if (!atomic_load(&bridge->room_wanted) ||
+        queue_count(end->events) > atomic_load(&bridge->events_max) / 4)
         return;
     if (atomic_exchange(&bridge->room_wanted, false) && atomic_load(&bridge->gossip_attached))
         loop_wake_send(&bridge->gossip);
@@ -462,10 +465,12 @@ void bridge_push_event(struct bridge *bridge, const struct gossip_event *event)
 {
     struct event_box *box = spares_take(&bridge->boxes, sizeof *box);
 
-    assert(!has_over(bridge, EVENTS_FULL));
+    assert(!has_over(bridge, BRIDGE_EVENTS_MAX - EVENTS_SPARE));
     /* Inspect the event before pushing it, because another thread may free it immediately
      * afterwards. */
     bool is_light = event_is_light(event);
+    if (event->kind == GOSSIP_EVENT_STATUS && event->status->synced)
+        atomic_store(&bridge->events_max, BRIDGE_EVENTS_SYNCED_MAX);
     box->event = *event;
     box->bridge = bridge;
     atomic_init(&box->is_taken, false);
@@ -500,14 +505,15 @@ static bool is_full_of_messages(struct bridge *bridge)
 
 bool bridge_has_room(struct bridge *bridge)
 {
-    return !bridge_is_over(bridge, EVENTS_FULL);
+    return !bridge_is_over(bridge, atomic_load(&bridge->events_max) - EVENTS_SPARE);
 }
 
 bool bridge_is_pressed(struct bridge *bridge)
 {
     if (is_full_of_messages(bridge))
         atomic_store(&bridge->room_wanted, true);
-    return is_full_of_messages(bridge) || bridge_is_over(bridge, BRIDGE_EVENTS_MAX / 2);
+    return is_full_of_messages(bridge) ||
+           bridge_is_over(bridge, atomic_load(&bridge->events_max) / 2);
 }
 
 void bridge_flush_events(struct bridge *bridge)

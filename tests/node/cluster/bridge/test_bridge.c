@@ -9,6 +9,7 @@
 #include <stdatomic.h>
 #include <string.h>
 
+#include "base/mem.h"
 #include "node/system/thread.h"
 
 static void nothing(void *context)
@@ -130,6 +131,22 @@ Test(bridge, above_half_the_core_is_told_to_hold_and_no_event_is_dropped)
     }
     cr_assert_null(bridge_next_event(bridge_end_of(bridge, 0)));
     cr_assert_not(bridge_is_pressed(bridge));
+    bridge_free(bridge);
+}
+
+Test(bridge, few_events_can_precede_a_request_after_the_first_sync)
+{
+    struct bridge *bridge = bridge_new(1);
+    struct gossip_status *status = mem_alloc(sizeof *status);
+    struct gossip_event event = reply(1);
+
+    status->synced = true;
+    bridge_push_event(bridge,
+                      &(struct gossip_event){.kind = GOSSIP_EVENT_STATUS, .status = status});
+    while (bridge_has_room(bridge))
+        bridge_push_event(bridge, &event);
+    cr_assert_lt(bridge_event_count(bridge_end_of(bridge, 0)), BRIDGE_EVENTS_SYNCED_MAX);
+    cr_assert(bridge_is_pressed(bridge));
     bridge_free(bridge);
 }
 
