@@ -10,7 +10,7 @@ struct accused_member {
     /* The first ACCUSATIONS_MAX accusers. Accusations by further members are not reported. */
     uint64_t accusers[ACCUSATIONS_MAX];
     size_t count;
-    SLIST_ENTRY(accused_member) others;
+    LIST_ENTRY(accused_member) others;
 };
 
 static struct accused_member *accused_find(const struct accused *accused, uint64_t tag)
@@ -25,7 +25,7 @@ static struct accused_member *accused_add(struct accused *accused, uint64_t tag)
     struct accused_member *member = mem_alloc(sizeof *member);
 
     member->tag = tag;
-    SLIST_INSERT_HEAD(&accused->all, member, others);
+    LIST_INSERT_HEAD(&accused->all, member, others);
     table_add(&accused->table, tag, member);
     return member;
 }
@@ -33,14 +33,14 @@ static struct accused_member *accused_add(struct accused *accused, uint64_t tag)
 static void accused_drop(struct accused *accused, struct accused_member *member)
 {
     table_remove(&accused->table, member->tag, member);
-    SLIST_REMOVE(&accused->all, member, accused_member, others);
+    LIST_REMOVE(member, others);
     mem_free(member);
 }
 
 void accused_free(struct accused *accused)
 {
-    while (!SLIST_EMPTY(&accused->all))
-        accused_drop(accused, SLIST_FIRST(&accused->all));
+    while (!LIST_EMPTY(&accused->all))
+        accused_drop(accused, LIST_FIRST(&accused->all));
     table_free(&accused->table);
 }
 

@@ -18,7 +18,7 @@ struct accused_member;
 struct accused {
     /* entries (struct accused_member), indexed by the member's tag (short id) */
     struct table table;
-    SLIST_HEAD(, accused_member) all;
+    LIST_HEAD(, accused_member) all;
 };
 
 void accused_free(struct accused *);

@@ -30,6 +30,13 @@ struct known {
     SLIST_ENTRY(known) others;
 };
 
+/* How many members that are neither dead nor gone run one release. */
+struct dialect_count {
+    struct dialect dialect;
+    int count;
+    LIST_ENTRY(dialect_count) others;
+};
+
 struct narrator {
     uint64_t self;
     struct table table;   /* entries (struct known), indexed by the member's tag (short id) */
@@ -38,8 +45,8 @@ struct narrator {
     uint64_t unlisted_count; /* visible peers that are internal (unlisted.h) */
     bool was_told, was_converged, was_cut_off;
     bool watches_access; /* until the warning of narrator_watch_access has been logged */
-    struct mixture mixture;
-    bool is_mixture_stale; /* a member that `mixture` includes has changed or is gone */
+    LIST_HEAD(, dialect_count) dialects;
+    enum mixture_kind mixture;
     /* Highest required protocol version about which this node has warned. It warns once per
      * version. */
     uint64_t version_needed;
@@ -54,6 +61,28 @@ struct narrator *narrator_new(uint64_t self)
     return narrator;
 }
 
+/* Adds the member to the count of its release (`change` is 1), or removes it (-1). */
+static void known_count(struct narrator *narrator, const struct known *known, int change)
+{
+    struct dialect_count *entry;
+
+    if (known->state >= MEMBER_DEAD)
+        return;
+    LIST_FOREACH(entry, &narrator->dialects, others)
+        if (!dialects_differ(&entry->dialect, &known->dialect))
+            break;
+    if (entry == NULL) {
+        entry = mem_alloc(sizeof *entry);
+        entry->dialect = known->dialect;
+        LIST_INSERT_HEAD(&narrator->dialects, entry, others);
+    }
+    entry->count += change;
+    if (entry->count == 0) {
+        LIST_REMOVE(entry, others);
+        mem_free(entry);
+    }
+}
+
 void narrator_free(struct narrator *narrator)
 {
     struct known *known;
@@ -62,6 +91,7 @@ void narrator_free(struct narrator *narrator)
         return;
     while ((known = SLIST_FIRST(&narrator->all)) != NULL) {
         SLIST_REMOVE_HEAD(&narrator->all, others);
+        known_count(narrator, known, -1);
         mem_free(known);
     }
     table_free(&narrator->table);
@@ -174,20 +204,17 @@ static const struct {
                               "any peer has more than 512 bytes of metadata"},
 };
 
-/* Avoids going through all members for each new one, which is slow when a large cluster forms. */
-static void narrate_mixture(struct narrator *narrator, const struct known *changed)
+static void narrate_mixture(struct narrator *narrator)
 {
-    struct mixture mixture = narrator->is_mixture_stale ? (struct mixture){0} : narrator->mixture;
-    const struct known *known = narrator->is_mixture_stale ? SLIST_FIRST(&narrator->all) : NULL;
+    struct mixture mixture = {0};
+    const struct dialect_count *entry;
 
-    for (; known != NULL; known = SLIST_NEXT(known, others))
-        mixture_add(&mixture, known->state, &known->dialect);
-    mixture_add(&mixture, changed->state, &changed->dialect);
-    if (mixture.kind != narrator->mixture.kind)
+    LIST_FOREACH(entry, &narrator->dialects, others)
+        mixture_add(&mixture, MEMBER_ALIVE, &entry->dialect);
+    if (mixture.kind != narrator->mixture)
         log_say(mixtures[mixture.kind].level, mixtures[mixture.kind].event,
                 mixtures[mixture.kind].message);
-    narrator->mixture = mixture;
-    narrator->is_mixture_stale = false;
+    narrator->mixture = mixture.kind;
 }
 
 void narrator_watch_access(struct narrator *narrator)
@@ -219,17 +246,16 @@ static void narrate_member(struct narrator *narrator, const struct gossip_event 
 
     if (known == NULL)
         known = known_add(narrator, event->member.tag);
-    struct dialect dialect = known->dialect;
+    uint64_t needed = known->dialect.needs;
+    known_count(narrator, known, -1);
     known_update(narrator, known, event->member.alive);
-    narrator->is_mixture_stale |=
-        known->state < MEMBER_DEAD &&
-        (event->member.state >= MEMBER_DEAD || dialects_differ(&dialect, &known->dialect));
     if (event->member.addr.family != ADDR_NONE)
         known->addr = event->member.addr;
     enum member_state before = known->state;
     bool is_news = known->state != event->member.state || known->epoch != event->member.epoch;
     known->state = event->member.state;
     known->epoch = event->member.epoch;
+    known_count(narrator, known, 1);
     if (known->state == MEMBER_ALIVE)
         closed_port_drop(&known->addr);
     if (narrator->watches_access && !event->member.is_self && is_protected(event->member.alive)) {
@@ -239,11 +265,11 @@ static void narrate_member(struct narrator *narrator, const struct gossip_event 
                 "change the whole cluster; set the same --access on every node",
                 log_text("member", known->name));
     }
-    if (!is_news && dialect.needs == known->dialect.needs)
+    if (!is_news && needed == known->dialect.needs)
         return;
     if (is_news && !event->member.is_self)
         say_state(narrator, known, before, event->member.is_dismissed);
-    narrate_mixture(narrator, known);
+    narrate_mixture(narrator);
 }
 
 static void narrate_accused(struct narrator *narrator, const struct gossip_event *event)

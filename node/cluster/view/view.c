@@ -243,6 +243,12 @@ static void archetypes_change(struct view *view, const struct record *record, ui
     }
 }
 
+static bool record_depends_on_home(const struct record *record)
+{
+    return statement_observed(record).len > 0 && service_health_class_of(record, PEERS_HEALTHY) !=
+                                                     service_health_class_of(record, PEERS_FAILING);
+}
+
 void view_recount_home(struct view *view, struct view_home *home, int64_t now_ms)
 {
     enum peer_class counted = home->orphan_class;
@@ -250,14 +256,8 @@ void view_recount_home(struct view *view, struct view_home *home, int64_t now_ms
     struct record record;
 
     home->orphan_class = service_health_orphan_class(view, home, now_ms);
-    if (home->orphan_class == counted || home->peer_count == 0)
-        return;
-    for (size_t i = 0; i < view->peers.count; i++) {
-        const struct view_peer *peer = peer_order_any(&view->peers, &place);
-
-        if (peer->home != home->reference)
-            continue;
-        statement_record_of(peer->record, &record);
+    for (size_t i = 0; home->orphan_class != counted && i < home->dependents.count; i++) {
+        statement_record_of(peer_order_any(&home->dependents, &place)->record, &record);
         enum peer_class before = service_health_class_of(&record, counted);
         enum peer_class after = service_health_class_of(&record, home->orphan_class);
         for (size_t k = 0; before != after && k < record.peer.archetype_count; k++) {
@@ -290,7 +290,10 @@ static void peer_remove(struct view *view, uint64_t hash, uint32_t reference)
     refs_remove(&view->by_id, hash, reference);
     view_names_remove_peer(view, record.peer.peer_id);
     fragment_drop(view, peer);
-    home->peer_count--;
+    if (record_depends_on_home(&record))
+        peer_order_remove(&home->dependents, reference);
+    if (--home->peer_count == 0)
+        view_home_toggle_absence(view, home);
     home->unlisted_count -= peer->is_unlisted;
     view->unlisted_count -= peer->is_unlisted;
     view->unhealthy_count -= peer->is_unhealthy && !peer->is_unlisted;
@@ -341,7 +344,10 @@ static void peer_add(struct view *view, uint64_t hash, const struct gossip_event
     peer->is_unhealthy = health_overall(&health) == HEALTH_UNHEALTHY;
     peer->is_pending = health_is_pending(&health);
     peer->is_unconfirmed = health.check == CHECK_PAUSED;
-    home->peer_count++;
+    if (record_depends_on_home(record))
+        order_add(view, &home->dependents, reference);
+    if (home->peer_count++ == 0)
+        view_home_toggle_absence(view, home);
     home->unlisted_count += peer->is_unlisted;
     if (!peer->is_unlisted && record->peer.ttl_s > home->ttl_max_s)
         home->ttl_max_s = record->peer.ttl_s;

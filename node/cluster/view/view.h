@@ -46,6 +46,7 @@ struct view_home {
     size_t unlisted_count;        /* the internal ones among them (unlisted.h) */
     uint32_t ttl_max_s;           /* the longest TTL that any of the others has had */
     enum peer_class orphan_class; /* see service_health_class_of */
+    struct peer_order dependents; /* the peers whose class depends on `orphan_class` */
 };
 
 struct view_archetype {
@@ -140,8 +141,11 @@ struct view {
     size_t unhealthy_count;    /* number of listed peers that are unhealthy or in maintenance */
     struct view_home **homes;  /* sorted by tag, then epoch */
     size_t home_count, home_capacity;
+    uint64_t absent_digest[2];    /* digest of the homes that have peers and are not present */
     struct view_member **members; /* sorted by tag */
     size_t member_count, member_capacity;
+    size_t older_count; /* number of members that may not read this release's protocol version */
+    uint64_t alive_sum; /* checksum of the tags and epochs of the members that are alive */
     struct fragments fragments;
     int64_t wall_ahead_ms;       /* wall-clock time minus monotonic time */
     struct gossip_status status; /* from the latest status event; all zeros before the first */
@@ -223,6 +227,8 @@ struct view_archetype *view_archetype_find(const struct view *, struct span name
 const struct view_archetype *view_archetype_next(const struct view *, size_t *at);
 /* Returns the number of peers that clients may see. */
 size_t view_peer_count(const struct view *);
+/* Returns the index in `members` of the first member whose tag is not lower than this one. */
+size_t view_member_rank(const struct view *, uint64_t tag);
 struct view_member *view_member_find(const struct view *, uint64_t tag);
 /* Returns true if the member is alive, but its release is too old to support groups and jobs. */
 bool view_member_is_old(const struct view_member *);

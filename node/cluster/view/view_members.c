@@ -8,6 +8,7 @@
 #include "base/mem.h"
 #include "crypto/hex.h"
 #include "crypto/number.h"
+#include "gossip/records/view_digest.h"
 #include "gossip/wire/reports.h"
 
 /* Inserts an item into a sorted array. Moving the rest is cheap enough, because these arrays change
@@ -75,6 +76,7 @@ struct view_home *view_home_open(struct view *view, uint64_t tag, uint64_t epoch
     home->reference = reference;
     home->tag = tag;
     home->epoch = epoch;
+    home->dependents.cells = &view->cells;
     home->member = view_member_find(view, tag);
     view->homes = array_insert(view->homes, &view->home_count, &view->home_capacity,
                                home_rank(view, tag, epoch), home);
@@ -90,7 +92,19 @@ void view_home_tidy(struct view *view, struct view_home *home)
     size_t at = home_rank(view, home->tag, home->epoch);
     assert(view->homes[at] == home);
     array_remove(view->homes, &view->home_count, at);
+    peer_order_free(&home->dependents);
     cells_give(&view->home_cells, home->reference);
+}
+
+void view_home_toggle_absence(struct view *view, const struct view_home *home)
+{
+    uint64_t share[2];
+
+    if (home->presence == HOME_PRESENT)
+        return;
+    view_digest_of(home->tag, home->epoch, home->presence, span_of("", 0), share);
+    view->absent_digest[0] ^= share[0];
+    view->absent_digest[1] ^= share[1];
 }
 
 void view_on_home(struct view *view, const struct gossip_event *event)
@@ -100,12 +114,16 @@ void view_on_home(struct view *view, const struct gossip_event *event)
 
     if (!was_gone)
         home->noticed_ms = (int64_t)event->mono_ms;
+    if (home->peer_count > 0)
+        view_home_toggle_absence(view, home);
     home->presence = event->home.presence;
     home->since_ms = event->home.since_ms;
     home->grace_ms = event->home.grace_ms;
     view_recount_home(view, home, (int64_t)event->mono_ms);
-    if (home->peer_count > 0)
+    if (home->peer_count > 0) {
+        view_home_toggle_absence(view, home);
         view_invalidate(view);
+    }
 }
 
 void view_on_log(struct view *view, const struct gossip_event *event)
@@ -123,7 +141,7 @@ void view_on_log(struct view *view, const struct gossip_event *event)
 
 /* --- Members --- */
 
-static size_t member_rank(const struct view *view, uint64_t tag)
+size_t view_member_rank(const struct view *view, uint64_t tag)
 {
     size_t low = 0, high = view->member_count;
 
@@ -140,7 +158,7 @@ static size_t member_rank(const struct view *view, uint64_t tag)
 
 struct view_member *view_member_find(const struct view *view, uint64_t tag)
 {
-    size_t at = member_rank(view, tag);
+    size_t at = view_member_rank(view, tag);
 
     return at < view->member_count && view->members[at]->tag == tag ? view->members[at] : NULL;
 }
@@ -167,7 +185,7 @@ static void member_forget(struct view *view, uint64_t tag)
     if (member == NULL)
         return;
     homes_link(view, tag, NULL);
-    array_remove(view->members, &view->member_count, member_rank(view, tag));
+    array_remove(view->members, &view->member_count, view_member_rank(view, tag));
     view_member_free(member);
 }
 
@@ -180,7 +198,7 @@ static struct view_member *member_open(struct view *view, uint64_t tag)
     member = mem_alloc(sizeof *member);
     member->tag = tag;
     view->members = array_insert(view->members, &view->member_count, &view->member_capacity,
-                                 member_rank(view, tag), member);
+                                 view_member_rank(view, tag), member);
     homes_link(view, tag, member);
     return member;
 }
@@ -204,7 +222,7 @@ static void member_speak(struct view_member *member, struct blob *statement)
     member->dns_zone = member_canonical(alive.zone, member->dns_room[1]);
 }
 
-void view_on_member(struct view *view, const struct gossip_event *event)
+static void member_update(struct view *view, const struct gossip_event *event)
 {
     if (event->member.state == MEMBER_FORGOTTEN) {
         member_forget(view, event->member.tag);
@@ -235,6 +253,22 @@ void view_on_member(struct view *view, const struct gossip_event *event)
     blob_release(old);
     if (is_renamed)
         view_invalidate(view); /* cached answers contain the node's old name */
+}
+
+/* Adds a member, which may be NULL, to the view's totals (`change` is 1), or removes it (-1). */
+static void member_totals_change(struct view *view, const struct view_member *member, int change)
+{
+    if (member != NULL && member->state == MEMBER_ALIVE)
+        view->alive_sum += (uint64_t)change * (member->tag + member->epoch);
+    if (member != NULL && !view_member_reads(member, PROTOCOL_VERSION))
+        view->older_count += (size_t)change;
+}
+
+void view_on_member(struct view *view, const struct gossip_event *event)
+{
+    member_totals_change(view, view_member_find(view, event->member.tag), -1);
+    member_update(view, event);
+    member_totals_change(view, view_member_find(view, event->member.tag), 1);
 }
 
 static bool view_member_is(const struct view_member *member, struct span name)
@@ -316,6 +350,8 @@ void view_members_free(struct view *view)
 {
     for (size_t i = 0; i < view->member_count; i++)
         view_member_free(view->members[i]);
+    for (size_t i = 0; i < view->home_count; i++)
+        peer_order_free(&view->homes[i]->dependents);
     cells_free(&view->home_cells);
     mem_free(view->members);
     mem_free(view->homes);

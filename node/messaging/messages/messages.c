@@ -157,18 +157,6 @@ static void renew_names(struct api *api)
         }
 }
 
-/* Returns true if the set of live members has changed since the last call. */
-static bool have_members_changed(struct api *api)
-{
-    uint64_t before = messages_of(api)->members, sum = 0;
-
-    for (size_t i = 0; i < api->view.member_count; i++)
-        if (api->view.members[i]->state == MEMBER_ALIVE)
-            sum += api->view.members[i]->tag + api->view.members[i]->epoch;
-    messages_of(api)->members = sum;
-    return sum != before;
-}
-
 void messages_on_time(struct api *api)
 {
     struct messages *messages = messages_of(api);
@@ -177,7 +165,8 @@ void messages_on_time(struct api *api)
 
     if (!messages->has_begun)
         return;
-    bool must_ask_soon = have_members_changed(api);
+    bool must_ask_soon = messages->members != api->view.alive_sum;
+    messages->members = api->view.alive_sum;
     messages->due_ms = UINT64_MAX;
     for (receiver = TAILQ_FIRST(&messages->store.receivers); receiver != NULL; receiver = next) {
         if (must_ask_soon && receiver->ask_ms != 0)

@@ -81,11 +81,15 @@ static void departures_receive(struct departures *departures, struct view *view,
 static void departures_schedule(struct departure_sync *sync, const struct view *view, uint64_t tag,
                                 uint64_t now_ms)
 {
-    size_t closer = 0, slot = 0;
+    size_t closer = 0, slot = 0, own = view_member_rank(view, view->own_tag);
 
-    for (size_t i = 0; i < view->member_count && closer <= NEIGHBOURS_MAX; i++)
-        closer += view->members[i]->state == MEMBER_ALIVE &&
-                  view->members[i]->tag - view->own_tag < tag - view->own_tag;
+    for (size_t i = 0; i < view->member_count && closer <= NEIGHBOURS_MAX; i++) {
+        const struct view_member *member = view->members[(own + i) % view->member_count];
+
+        if (member->tag - view->own_tag >= tag - view->own_tag)
+            break;
+        closer += member->state == MEMBER_ALIVE;
+    }
     while (slot < NEIGHBOURS_MAX && sync->returned[slot].tag != 0 &&
            sync->returned[slot].tag != tag)
         slot++;

@@ -39,13 +39,8 @@ static void etag_write(const struct api *api, enum query_kind kind, struct span 
     hash_begin(&state, "etag");
     hash_update(&state, &head, 1);
     digest_update(&state, &api->view, common_archetype(&api->query.peers));
-    for (size_t i = 0; kind == QUERY_V1 && i < api->view.home_count; i++) {
-        const struct view_home *home = api->view.homes[i];
-        uint64_t presence[3] = {home->tag, home->epoch, home->presence};
-
-        if (home->peer_count > 0 && home->presence != HOME_PRESENT)
-            hash_update(&state, presence, sizeof presence);
-    }
+    if (kind == QUERY_V1 && !serving_is_settled(&api->view))
+        hash_update(&state, api->view.absent_digest, sizeof api->view.absent_digest);
     hash_update(&state, query.data, query.len);
     hash_end(&state, &hash);
     memcpy(out, "W/\"", 3);

@@ -64,10 +64,7 @@ bool serving_takes(const struct serving *serving, const struct view *view,
 
 bool serving_is_settled(const struct view *view)
 {
-    for (size_t i = 0; i < view->home_count; i++)
-        if (view->homes[i]->peer_count > 0 && view->homes[i]->presence != HOME_PRESENT)
-            return false;
-    return true;
+    return (view->absent_digest[0] | view->absent_digest[1]) == 0;
 }
 
 /* --- Watching --- */
@@ -90,7 +87,7 @@ struct serving_watch {
     struct view_stamp stamp; /* of the view when the last comparison began */
     uint64_t ended_ms;
     size_t looks;      /* number of peers that it has examined */
-    bool is_unsettled; /* the home node of one of them was absent */
+    bool is_unsettled; /* one of them is an orphan that counts as good only for a while */
     bool is_full;
 };
 
@@ -149,6 +146,7 @@ static struct serving_change comparison_keep(struct serving_watch *watch, struct
                             view_peer_is_unattended(&watch->api->view, peer)};
     struct serving_change change = {.peer = peer};
 
+    watch->is_unsettled |= now.is_orphaned && watch->serving.grade == CHOICE_GOOD;
     buffer_add(&watch->after, &now, sizeof now);
     if (old.record == NULL && ++watch->api->watch->serving_count > WATCH_SERVING_MAX)
         watch->is_full = true;
@@ -171,7 +169,6 @@ static struct serving_change comparison_add(struct serving_watch *watch)
 
     selection_begin(&selection, view, watch->query, span_of(serving->after, serving->after_len));
     while ((peer = selection_next(&selection)) != NULL) {
-        watch->is_unsettled |= view_home_of(view, peer)->presence != HOME_PRESENT;
         if (serving_takes(serving, view, watch->query, peer) && selection_takes(&selection, peer))
             change = comparison_keep(watch, peer);
         if (++watch->looks % WATCHER_LOOKS == 0 && change.kind == SERVING_DONE &&

@@ -56,18 +56,39 @@ Test(serving, watch_adds_the_fallback_before_it_removes_the_last_good_peer)
     cr_assert(up != NULL && says(up, "event: down"));
 }
 
-Test(serving, watch_polls_only_while_a_home_node_is_absent)
+/* Lets the watcher see a change. Returns the time until it looks again. */
+static uint64_t next_poll_ms(struct http_conn *conn)
 {
-    stage_peer(stage, STAGE_OTHER, "a", "web", "{}");
-    struct http_conn *conn = watch_web();
-    answer_heard(conn);
-    cr_assert_gt(watch_wait_ms(stage->api.watch, stage->mono_ms), 10000);
-    stage_home(stage, STAGE_OTHER, HOME_SUSPECT, STAGE_WALL_MS);
     stage_wait(stage, 20);
     cr_assert_eq(watch_wait_ms(stage->api.watch, stage->mono_ms), 0);
     watch_round(&stage->api);
-    cr_assert_str_empty(answer_heard(conn));
-    cr_assert_eq(watch_wait_ms(stage->api.watch, stage->mono_ms), 100);
+    answer_heard(conn);
+    return watch_wait_ms(stage->api.watch, stage->mono_ms);
+}
+
+Test(serving, watch_polls_only_while_an_orphan_counts_as_good)
+{
+    uint8_t room[OBSERVED_MAX_BYTES];
+    const struct health passing = {
+        .by = STAGE_OTHER, .sight = 200, .at = {ADDR_IPV4, {192, 0, 2, 7}, 80}};
+
+    stage_peer_as(stage, STAGE_OTHER,
+                  &(struct gossip_registration){.peer = {.peer_id = span_of_text("a"),
+                                                         .archetypes = {span_of_text("web")},
+                                                         .archetype_count = 1,
+                                                         .address = span_of_text("192.0.2.7"),
+                                                         .ttl_s = 300},
+                                                .seen = health_write(&passing, room)});
+    struct http_conn *conn = watch_web();
+    answer_heard(conn);
+    cr_assert_gt(watch_wait_ms(stage->api.watch, stage->mono_ms), 10000);
+    stage_home(stage, STAGE_OTHER, HOME_GONE, STAGE_WALL_MS);
+    cr_assert_gt(next_poll_ms(conn), 10000);
+    /* Grades use the real clock. The wait for a takeover must outlast the test. */
+    stage->api.view.expects_takeover = true;
+    view_home_find(&stage->api.view, STAGE_OTHER, STAGE_EPOCH)->noticed_ms = INT64_MAX / 2;
+    stage_home(stage, STAGE_OTHER, HOME_GONE, STAGE_WALL_MS);
+    cr_assert_eq(next_poll_ms(conn), 100);
 }
 
 Test(serving, watch_beyond_the_limit_is_dropped)
