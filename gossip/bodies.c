@@ -67,12 +67,14 @@ static void bodies_on_ends(struct gossip *g)
     }
 }
 
+void bodies_on_member(struct gossip *g, uint64_t tag)
+{
+    stream_on_member(g, tag);
+    presence_on_member(g, tag);
+}
+
 void bodies_follow(struct gossip *g)
 {
-    if (g->streams->all != NULL && g->streams->members_digest != g->members->digest)
-        stream_on_members(g);
-    if (g->groups->members_digest != 0)
-        presence_follow(g);
     if (g->streams->over != NULL)
         bodies_on_ends(g);
 }

@@ -22,6 +22,7 @@ static void on_member_changed(struct gossip *g, uint64_t tag)
         return;
     orphans_on_home(g, member);
     reconnect_on_change(g, member);
+    bodies_on_member(g, tag);
 }
 
 /* Removes a member from the table. Its logs of peer records are dropped first, because they refer
@@ -60,11 +61,11 @@ static void on_digest(struct gossip *g, uint64_t tag, uint64_t digest)
 void effects_run(struct gossip *g)
 {
     struct notice notice;
-    if (g->members->versions.is_mixed)
-        versions_announce_large(g, g->registry->large_bytes > 0);
+    versions_announce_large(g, g->registry->large_bytes > 0);
     while (notice_next(g, &notice)) {
         switch (notice.kind) {
         case NOTICE_MEMBER_CHANGED: on_member_changed(g, notice.tag); break;
+        case NOTICE_MEMBER_TABLE: bodies_on_member(g, notice.tag); break;
         case NOTICE_MEMBER_OVER: on_member_over(g, notice.tag, false); break;
         case NOTICE_MEMBER_EXPIRED: on_member_expired(g, notice.tag); break;
         case NOTICE_EPOCH_RAISED: reissue_epoch_raised(g); break;

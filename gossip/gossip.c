@@ -303,14 +303,19 @@ static void fire(struct gossip *g, struct timer *timer)
  * commands are handled in between. */
 #define LEASES_A_TICK 32
 
+/* Isolation makes the orphans of all logs due at once. Packets and commands must not wait for all
+ * of them. */
+#define ORPHAN_STEPS_A_TICK 16
+
 void gossip_tick(struct gossip *g, struct gossip_time now)
 {
     time_pass(g, now);
     struct timer *timer;
-    size_t leases = 0;
-    while (!g->is_stopped && leases < LEASES_A_TICK &&
+    size_t leases = 0, orphan_steps = 0;
+    while (!g->is_stopped && leases < LEASES_A_TICK && orphan_steps < ORPHAN_STEPS_A_TICK &&
            (timer = timers_pop(&g->timers, now.mono_ms)) != NULL) {
         leases += timer->kind == TIMER_LEASE;
+        orphan_steps += timer->kind == TIMER_ORPHANS;
         fire(g, timer);
         effects_run(g);
     }

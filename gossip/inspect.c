@@ -173,15 +173,12 @@ void gossip_begin_known(struct gossip *g, struct gossip_time now, struct blob *c
     struct members *members = g->members;
     assert(now.mono_ms == g->now.mono_ms && members->count == 1 && "right after gossip_new");
     members_reserve(members, count);
-    members->digest = 0;
     for (size_t i = 0; i < count; i++) {
         struct life *life = life_read(alives[i]);
         assert(life != NULL && (i == 0 || life->tag > members->tags[i - 1]) && "in order");
         members->tags[i] = life->tag;
         members->marks[i] = life->marks;
         members->ring[i] = life->tag == g->tag ? members->self : cells_new(&members->cells);
-        members->digest += life->digests[CLASS_ALIVE];
-        members_on_life(g, life);
         if (life->tag == g->tag) {
             members->own_index = i;
             continue;
@@ -191,8 +188,9 @@ void gossip_begin_known(struct gossip *g, struct gossip_time now, struct blob *c
                                             .since_ms = (int64_t)now.mono_ms,
                                             .state = MEMBER_ALIVE,
                                             .knows_our_life = true};
+        member_tally(g, members->ring[i], 1);
     }
-    members->count = members->counts[MEMBER_ALIVE] = count;
+    members->count = count;
     assert(members_find(g, g->tag) == members->self && "ours is among them");
     join_begin_known(g);
     sync_first_begin(g, NULL);

@@ -23,7 +23,7 @@ static uint32_t count_wanted(const struct puller *puller)
 {
     uint32_t count = 0;
     const struct log *log;
-    STAILQ_FOREACH(log, &puller->wanted, wanted.next)
+    TAILQ_FOREACH(log, &puller->wanted, wanted.next)
         count++;
     return count;
 }

@@ -15,7 +15,8 @@ struct gossip;
 enum notice_kind {
     /* --- Queued by gossip/membership --- */
     NOTICE_MEMBER_CHANGED = 1, /* the state or epoch of the member `tag` has changed */
-    NOTICE_MEMBER_OVER,        /* the member `tag` should be forgotten, with its peers */
+    NOTICE_MEMBER_TABLE, /* the member `tag` has been added to the table, or removed from it */
+    NOTICE_MEMBER_OVER,  /* the member `tag` should be forgotten, with its peers */
     /* The member `tag` should be forgotten early, but its peers still expire as usual. */
     NOTICE_MEMBER_EXPIRED,
     NOTICE_EPOCH_RAISED, /* our own epoch was raised */

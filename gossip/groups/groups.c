@@ -123,11 +123,8 @@ void groups_free(struct gossip *g)
         groups->first->members = groups->first->reach_count = 0;
         group_check(g, groups->first);
     }
-    while (groups->neighbour != NULL) {
-        struct neighbour *next = groups->neighbour->next;
-        mem_free(groups->neighbour);
-        groups->neighbour = next;
-    }
+    for (size_t i = 0; i < groups->neighbours.capacity; i++)
+        mem_free(groups->neighbours.slots[i].item);
     table_free(&groups->neighbours);
     timer_cancel(&g->timers, &groups->timer);
     table_free(&groups->names);

@@ -47,7 +47,6 @@ struct group {
 /* The state of the exchange of group lists between this node and another one. */
 struct neighbour {
     uint64_t tag, epoch;
-    struct neighbour *next;
     /* Version of our groups that the neighbour will have once the update in flight has arrived. 0
      * if it needs the full list. */
     uint64_t sent;
@@ -75,12 +74,8 @@ struct groups {
     /* Ring buffer of the last GROUPS_GONE_MAX groups that have lost their last member on this
      * node. */
     struct group_gone *gone;
-    uint64_t gone_count;         /* how many groups have lost their last member here */
-    struct table neighbours;     /* hash table of struct neighbour, by tag */
-    struct neighbour *neighbour; /* first in the list of all neighbours */
-    /* Value of members->digest when presence_follow last looked for changed members. 0 if groups
-     * are not in use yet. */
-    uint64_t members_digest;
+    uint64_t gone_count;     /* how many groups have lost their last member here */
+    struct table neighbours; /* hash table of struct neighbour, by tag */
     /* Time after which we no longer wait for new members to report their groups. */
     uint64_t known_ms;
     /* Ring buffer of clients that are waiting to join a group (presence.c). */

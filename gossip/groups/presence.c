@@ -51,8 +51,6 @@ static struct neighbour *neighbour_of(struct gossip *g, const struct member *mem
     neighbour = mem_alloc(sizeof *neighbour);
     neighbour->tag = member->life->tag;
     neighbour->epoch = member->life->epoch;
-    neighbour->next = g->groups->neighbour;
-    g->groups->neighbour = neighbour;
     table_add(&g->groups->neighbours, neighbour->tag, neighbour);
     return neighbour;
 }
@@ -233,7 +231,6 @@ static void group_set(struct gossip *g, struct group *group, uint32_t members, u
 void presence_set(struct gossip *g, uint64_t request, const struct gossip_group_size *attendance)
 {
     struct groups *groups = g->groups;
-    presence_follow(g);
     struct group *group = group_find(g, &attendance->group);
     uint32_t members = attendance->members, marked = attendance->marked;
     bool is_more = members > (group == NULL ? 0 : group->members);
@@ -309,7 +306,9 @@ void presence_on_here(struct gossip *g, struct member *member, struct span body)
         drop_count(g, DROP_MALFORMED);
         return;
     }
-    presence_follow(g);
+    const struct neighbour *known = neighbour_find(g, member->life->tag);
+    if (known != NULL && known->epoch != member->life->epoch) /* this packet brought a new epoch */
+        presence_on_member(g, known->tag);
     struct neighbour *from = neighbour_of(g, member);
     bool is_whole = body.data[1] != 0;
     from->lists += is_whole;
@@ -339,35 +338,21 @@ static bool neighbour_follow(struct gossip *g, struct neighbour *neighbour)
     return member != NULL;
 }
 
-/* Returns the time by which even the newest member should have reported its groups to us. */
-static uint64_t known_ms(const struct gossip *g)
-{
-    int64_t latest_ms = 0;
-    for (size_t i = 0; i < g->members->count; i++)
-        if (g->members->ring[i] != g->members->self && g->members->ring[i]->since_ms > latest_ms)
-            latest_ms = g->members->ring[i]->since_ms;
-    return (uint64_t)latest_ms + GROUPS_MEET_MS;
-}
-
-void presence_follow(struct gossip *g)
+void presence_on_member(struct gossip *g, uint64_t tag)
 {
     struct groups *groups = g->groups;
-    if (groups->members_digest == g->members->digest)
-        return;
-    groups->members_digest = g->members->digest;
-    groups->known_ms = known_ms(g);
-    for (struct neighbour **at = &groups->neighbour; *at != NULL;) {
-        struct neighbour *neighbour = *at;
-        if (neighbour_follow(g, neighbour)) {
-            at = &neighbour->next;
-            continue;
-        }
-        *at = neighbour->next;
-        table_remove(&groups->neighbours, neighbour->tag, neighbour);
+    struct member *member = members_find(g, tag);
+    struct neighbour *neighbour = neighbour_find(g, tag);
+    if (neighbour != NULL && !neighbour_follow(g, neighbour)) {
+        table_remove(&groups->neighbours, tag, neighbour);
         mem_free(neighbour);
     }
-    tell_all(g);
-    answer_joinings(g);
+    if (member != NULL && member_class_of(member->state) == CLASS_ALIVE)
+        groups->known_ms = g->now.mono_ms + GROUPS_MEET_MS;
+    if (member != NULL && groups->version > 0 && stream_reaches(g, member))
+        neighbour_tell(g, neighbour_of(g, member), member);
+    if (tag == groups->slowest)
+        answer_joinings(g);
 }
 
 bool presence_is_unknown(const struct gossip *g, const struct member *member)

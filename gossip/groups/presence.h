@@ -22,9 +22,8 @@ void presence_set(struct gossip *, uint64_t request, const struct gossip_group_s
 void presence_on_timer(struct gossip *);
 void presence_on_here(struct gossip *, struct member *from, struct span body);
 void presence_on_end(struct gossip *, uint64_t tag, const struct body *);
-/* If nodes have joined, died or restarted since the last call, updates what we know about their
- * groups. */
-void presence_follow(struct gossip *);
+/* If the node has joined, died or restarted, updates what we know about its groups. */
+void presence_on_member(struct gossip *, uint64_t tag);
 /* Returns true if this member has just joined the cluster and has not reported its groups yet. Any
  * group may have members there. */
 bool presence_is_unknown(const struct gossip *, const struct member *);

@@ -140,7 +140,6 @@ void publish(struct gossip *g, uint64_t request, const struct gossip_publication
     struct letter *letter = letter_with_text(
         message->from, span_of(message->group.bytes, GROUP_NAME_BYTES), message->text);
     uint32_t ticket;
-    presence_follow(g);
     g->groups->publications.item_bytes = sizeof(struct publication);
     struct publication *publication = cells_take(&g->groups->publications, &ticket);
     publication->request = request;

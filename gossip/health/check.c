@@ -50,27 +50,33 @@ static const enum check_action transitions[][CHECK_OUTCOMES] = {
 
 /* --- Who checks a peer --- */
 
-/* The peer's home node comes first, then the members in its zone. Rendezvous hashing orders the
- * members within these groups, which spreads a node's checks evenly. */
-static uint64_t takeover_priority(const struct member *member, const struct member *home,
-                                  struct span peer_id)
+static uint64_t takeover_hash(uint64_t tag, struct span peer_id)
 {
     uint8_t key[HASH_SHORT_KEY_BYTES] = {0};
-    number_to_bytes(member->life->tag, key);
-    return (uint64_t)(member == home) << 63 |
-           (uint64_t)span_equal(member->life->zone, home->life->zone) << 62 |
-           hash_short(peer_id.data, peer_id.len, key) >> 2;
+    number_to_bytes(tag, key);
+    return hash_short(peer_id.data, peer_id.len, key) >> 2;
 }
 
+static uint64_t takeover_group(const struct member *member, const struct member *home)
+{
+    return (uint64_t)(member == home) << 63 |
+           (uint64_t)span_equal(member->life->zone, home->life->zone) << 62;
+}
+
+/* The peer's home node comes first, then the members in its zone. Rendezvous hashing orders the
+ * members within these groups, which spreads a node's checks evenly. */
 static size_t takeover_rank(const struct gossip *g, const struct member *home, struct span peer_id)
 {
-    uint64_t own = takeover_priority(g->members->self, home, peer_id);
+    uint64_t own = takeover_group(g->members->self, home) | takeover_hash(g->tag, peer_id);
     size_t rank = 0;
     for (size_t i = 0; i < g->members->count && rank < TAKEOVER_NODES_MAX; i++) {
         const struct member *member = g->members->ring[i];
-        rank += member->state == MEMBER_ALIVE &&
-                member->life->protocol_version >= TAKEOVER_VERSION &&
-                takeover_priority(member, home, peer_id) > own;
+        uint64_t hash = takeover_hash(g->members->tags[i], peer_id);
+        /* Reading a member costs cache misses, so skip one that would lose even in the zone. */
+        if (member == home || (hash | UINT64_C(1) << 62) > own)
+            rank += member->state == MEMBER_ALIVE &&
+                    member->life->protocol_version >= TAKEOVER_VERSION &&
+                    (takeover_group(member, home) | hash) > own;
     }
     return rank;
 }

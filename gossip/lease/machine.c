@@ -57,11 +57,13 @@ static const struct life *machine_find(const struct gossip *g, const struct reco
     if (is_on_machine_of(&at, members->self->life) ||
         (health->check == CHECK_OWN && is_on_own_interface(g, &at)))
         return life_in_maintenance(members->self);
-    for (size_t i = 0; i < members->count; i++)
-        if (life_in_maintenance(members->ring[i]) != NULL &&
-            is_on_machine_of(&at, members->ring[i]->life))
-            return members->ring[i]->life;
-    return NULL;
+    const struct life *found = NULL; /* the lowest tag, so that all nodes choose the same one */
+    const struct member *member;
+    LIST_FOREACH(member, &members->in_maintenance, dossier->in_maintenance)
+        if (!member->is_dismissed && is_on_machine_of(&at, member->life) &&
+            (found == NULL || member->life->tag < found->tag))
+            found = member->life;
+    return found;
 }
 
 /* Encoding the health data removes a character that this cuts in two. */
@@ -82,7 +84,7 @@ bool machine_apply(struct gossip *g, struct record *record, uint64_t since_ms,
     uint8_t data[OBSERVED_MAX_BYTES];
     struct buffer text;
     struct health health;
-    if (record->machine == 0 && g->members->maintenance_count == 0)
+    if (record->machine == 0 && LIST_EMPTY(&g->members->in_maintenance))
         return false;
     (void)health_read(record, &health);
     /* An adopted peer stays in maintenance until its machine's node is known to have ended that. */

@@ -175,7 +175,11 @@ static void repeat_start(struct gossip *g, struct repeat *repeat)
     bool can_ask = state_is_settled(g, repeat->peer_id, repeat->digest) && !rejoin_lacks_members(g);
     LIST_INSERT_HEAD(&g->forwards->repeats, repeat, next);
     table_add(&g->forwards->repeats_by_request, repeat->request, repeat);
-    for (size_t i = 0; i < members->count && can_ask; i++)
+    /* Beyond those that are asked, only a member that is suspected or has failed matters. */
+    bool is_calm =
+        members_n(members) + members->counts[MEMBER_DEAD] == members->counts[MEMBER_ALIVE];
+    size_t enough = is_calm ? LOOKUP_MEMBERS_MAX : SIZE_MAX;
+    for (size_t i = 0; i < members->count && can_ask && repeat->awaited_count < enough; i++)
         can_ask = member_await(g, repeat, members->ring[(first + i) % members->count]);
     if (!can_ask) {
         repeat->awaited_count = repeat->end_ms = 0;

@@ -196,13 +196,35 @@ void member_report(struct gossip *g, struct member *member)
     member_tell(g, member, member->state, false);
 }
 
-/* Adds the member to the counts and the digest (by = 1), or removes it from them (by = -1). */
-static void member_count(struct members *members, const struct member *member, int by)
+/* Keeps the counts from which versions.c derives the lowest protocol version. */
+static void versions_tally(const struct gossip *g, const struct member *member, int by)
 {
+    struct versions *versions = &g->members->versions;
+    uint64_t reads = member->life->protocol_version, ours = g->config.protocol_version;
+    if (member->is_dismissed || (reads >= ours && member->life->oldest <= ours))
+        return;
+    versions->is_stale = true;
+    if (reads < ours)
+        versions->older[reads < PROTOCOL_VERSION ? reads : PROTOCOL_VERSION]
+                       [member->state == MEMBER_LEFT] += by;
+    else
+        versions->newer_count += by;
+}
+
+void member_tally(const struct gossip *g, struct member *member, int by)
+{
+    struct members *members = g->members;
     size_t *count = member->is_dismissed ? &members->dismissed : &members->counts[member->state];
     assert(by > 0 || *count > 0);
     *count += (size_t)by;
-    members->maintenance_count += member->life->is_in_maintenance ? (size_t)by : 0;
+    if (member->life->is_in_maintenance && by > 0) {
+        (void)member_dossier(member);
+        LIST_INSERT_HEAD(&members->in_maintenance, member, dossier->in_maintenance);
+    } else if (member->life->is_in_maintenance) {
+        LIST_REMOVE(member, dossier->in_maintenance);
+    }
+    members->has_returned |= member->life->whole_at > 0;
+    versions_tally(g, member, by);
     members->digest += (uint64_t)by * member_digest(member);
 }
 
@@ -212,10 +234,10 @@ void member_set_state(struct gossip *g, struct member *member, enum member_state
     assert(state < MEMBER_FORGOTTEN);
     assert(member != g->members->self || state == MEMBER_ALIVE);
     bool is_new = member->state != state;
-    member_count(g->members, member, -1);
+    member_tally(g, member, -1);
     member->state = (uint8_t)state;
     member->is_dismissed &= state >= MEMBER_UNREACHABLE;
-    member_count(g->members, member, 1);
+    member_tally(g, member, 1);
     if (is_new || since_ms < member->since_ms)
         member->since_ms = since_ms;
     if (!is_new)
@@ -277,13 +299,6 @@ void member_answered(struct gossip *g, struct member *member)
 
 /* --- Adding and removing members --- */
 
-void members_on_life(const struct gossip *g, const struct life *life)
-{
-    uint64_t ours = g->config.protocol_version;
-    g->members->versions.is_mixed |= life->protocol_version < ours || life->oldest > ours;
-    g->members->has_returned |= life->whole_at > 0;
-}
-
 void members_reserve(struct members *members, size_t capacity)
 {
     assert(capacity >= members->count);
@@ -319,8 +334,8 @@ static struct member *member_add(struct gossip *g, struct life *life, bool is_di
     size_t index = members_index(members, life->tag);
     assert(index == members->count || members->tags[index] != life->tag);
     ring_put(members, index, member);
-    member_count(members, member, 1);
-    members_on_life(g, life);
+    member_tally(g, member, 1);
+    notice_leave(g, (struct notice){.kind = NOTICE_MEMBER_TABLE, .tag = life->tag});
     if (members->self == NULL) {
         members->self = member;
         members->own_tag = life->tag;
@@ -359,13 +374,12 @@ bool member_renew(struct gossip *g, struct member *member, struct life *life)
     assert(is_new_life || life->incarnation > old->incarnation);
     member_acquit(g, member);
     member->is_replaced = false;
-    member_count(g->members, member, -1);
+    member_tally(g, member, -1);
     member->life = life;
     g->members->marks[members_index(g->members, life->tag)] = life->marks;
-    member_count(g->members, member, 1);
+    member_tally(g, member, 1);
     if (old->is_in_maintenance || life->is_in_maintenance)
         notice_leave(g, (struct notice){.kind = NOTICE_MACHINE});
-    members_on_life(g, life);
     if (is_renamed)
         member_seek_namesakes(g->members, member);
     blob_release(old->statement);
@@ -435,9 +449,9 @@ void members_dismiss(struct gossip *g, struct member *member)
     assert(member->state >= MEMBER_UNREACHABLE);
     if (member->is_dismissed)
         return;
-    member_count(g->members, member, -1);
+    member_tally(g, member, -1);
     member->is_dismissed = true;
-    member_count(g->members, member, 1);
+    member_tally(g, member, 1);
     member_tell(g, member, MEMBER_FORGOTTEN, true);
     notice_leave(g, (struct notice){.kind = NOTICE_MEMBER_CHANGED, .tag = member->life->tag});
 }
@@ -453,7 +467,8 @@ void members_forget(struct gossip *g, struct member *member, bool is_dismissed)
     members->count--;
     members->own_index -= index < members->own_index;
     members->found = NULL;
-    member_count(members, member, -1);
+    member_tally(g, member, -1);
+    notice_leave(g, (struct notice){.kind = NOTICE_MEMBER_TABLE, .tag = member->life->tag});
     forgotten_add(
         &members->forgotten,
         (struct forgotten_life){member->life->tag, member->life->epoch, member->life->incarnation});

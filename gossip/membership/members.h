@@ -9,6 +9,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <sys/queue.h>
 
 #include "base/cells.h"
 #include "gossip/core/event.h"
@@ -49,6 +50,7 @@ struct dossier {
      * again. */
     uint64_t ended_epoch;
     uint64_t needed_until_ms; /* see logs_need_member */
+    LIST_ENTRY(member) in_maintenance;
 };
 
 /* Kept small, because every node stores one for every other node. Rarely needed state is in
@@ -106,9 +108,9 @@ struct members {
     struct cells links; /* memory pool for struct link */
     /* Version at which our log contained all leases from before our last restart. */
     uint64_t own_whole_at;
-    enum disk_state own_disk; /* the state that our last ALIVE announced */
-    size_t maintenance_count; /* members whose machines are in maintenance */
-    bool lacks_machine;       /* one of our records has named an unknown member as such a machine */
+    enum disk_state own_disk;           /* the state that our last ALIVE announced */
+    LIST_HEAD(, member) in_maintenance; /* members whose machines are in maintenance */
+    bool lacks_machine; /* one of our records has named an unknown member as such a machine */
     /* When we last refuted an ALIVE that another process signed with our key in our own epoch. */
     uint64_t refuted_ms;
     struct forgotten forgotten;
@@ -183,9 +185,8 @@ bool member_renew(struct gossip *, struct member *, struct life *);
 /* Records that the member has answered us. If another live member with the same name has also
  * answered, reports a name conflict to the host program. */
 void member_answered(struct gossip *, struct member *);
-/* Called for each new ALIVE. Records whether the members' protocol versions differ, and whether any
- * restarted member has had to re-issue its leases. */
-void members_on_life(const struct gossip *, const struct life *);
+/* Adds the member to the counts and the digest (by = 1), or removes it from them (by = -1). */
+void member_tally(const struct gossip *, struct member *, int by);
 /* Sends the host program an event with the member's current state. */
 void member_report(struct gossip *, struct member *);
 /* Like members_find. If there is none, each new member then causes a NOTICE_MACHINE. */

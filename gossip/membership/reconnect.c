@@ -50,13 +50,15 @@ void reconnect_on_move(struct gossip *g)
 /* --- Dead members --- */
 
 /* Counts members that died at about the same time. They will probably return together, so each can
- * be probed less often: any answer shows that the partition is over. */
+ * be probed less often: any answer shows that the partition is over. Stops at the count that gives
+ * the longest pause. */
 static size_t reconnect_group_size(const struct gossip *g, const struct member *member)
 {
     const struct members *members = g->members;
-    size_t count = 0;
-    for (size_t i = 0; i < members->count; i++) {
-        const struct member *other = members->ring[i];
+    size_t count = 0, first = members_index(members, member->life->tag);
+    uint64_t enough = g->config.old_member_probe_ms / RECONNECT_PROBE_MS * RECONNECT_FEW;
+    for (size_t i = 0; i < members->count && count < enough; i++) {
+        const struct member *other = members->ring[(first + i) % members->count];
         count += other->state == MEMBER_DEAD &&
                  other->since_ms < member->since_ms + RECONNECT_GROUP_MS &&
                  member->since_ms < other->since_ms + RECONNECT_GROUP_MS;

@@ -10,18 +10,17 @@
 static void versions_sum_up(const struct gossip *g)
 {
     struct versions *versions = &g->members->versions;
-    *versions = (struct versions){.digest = g->members->digest,
-                                  .all_read = g->config.protocol_version,
-                                  .active_read = g->config.protocol_version};
-    for (size_t i = 0; i < g->members->count; i++) {
+    versions->is_stale = false;
+    versions->all_read = versions->active_read = g->config.protocol_version;
+    versions->needed = versions->needed_by = 0;
+    for (uint64_t version = PROTOCOL_VERSION; version > 0; version--) {
+        if (versions->older[version][0] > 0)
+            versions->active_read = version;
+        if (versions->older[version][0] + versions->older[version][1] > 0)
+            versions->all_read = version;
+    }
+    for (size_t i = 0; versions->newer_count > 0 && i < g->members->count; i++) {
         const struct member *member = g->members->ring[i];
-        members_on_life(g, member->life);
-        if (member->is_dismissed)
-            continue;
-        if (member->state != MEMBER_LEFT && member->life->protocol_version < versions->active_read)
-            versions->active_read = member->life->protocol_version;
-        if (member->life->protocol_version < versions->all_read)
-            versions->all_read = member->life->protocol_version;
         if (member->life->oldest > versions->needed && member_is_live(g, member)) {
             versions->needed = member->life->oldest;
             versions->needed_by = member->life->tag;
@@ -32,7 +31,7 @@ static void versions_sum_up(const struct gossip *g)
 const struct versions *versions_now(const struct gossip *g)
 {
     const struct versions *versions = &g->members->versions;
-    if (versions->is_mixed && versions->digest != g->members->digest)
+    if (versions->is_stale)
         versions_sum_up(g);
     return versions;
 }

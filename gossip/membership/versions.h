@@ -11,17 +11,20 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "gossip/base/limits.h"
+
 struct gossip;
 
 /* Summary of all members' protocol versions. Usually they are the same as ours. Otherwise, the
- * summary is recomputed whenever the digest of the member table has changed. */
+ * summary is recomputed from the counts whenever an older or newer member has changed. */
 struct versions {
-    bool is_mixed; /* true once any member could not read our version, or wrote a newer one */
-    uint64_t digest;
+    bool is_stale;
     uint64_t all_read;    /* highest protocol version that every member can read */
     uint64_t active_read; /* the same without the members that have left */
-    uint64_t needed;      /* lowest protocol version that can read what live members write */
+    uint64_t needed;      /* highest version that live members write, if it is above ours */
     uint64_t needed_by;   /* tag of the first member that writes formats of version `needed` */
+    int newer_count;      /* members that write a newer version than ours */
+    int older[PROTOCOL_VERSION + 1][2]; /* by the version that they read; [1] if they have left */
 };
 const struct versions *versions_now(const struct gossip *);
 

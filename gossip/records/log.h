@@ -138,7 +138,7 @@ struct log {
      * may therefore be older than `applied` suggests. */
     uint64_t holes_until;
     struct {
-        SLIST_ENTRY(log) next; /* next log with unreported changes */
+        LIST_ENTRY(log) next; /* next log with unreported changes */
         uint64_t applied, head_version;
         uint32_t live_count;
         enum log_state state : 8;
@@ -156,7 +156,7 @@ struct log {
     uint64_t first_target;
     struct gap *gap; /* announced version that has not arrived yet, or NULL; owned by gap.c */
     struct {
-        STAILQ_ENTRY(log) next; /* next in the queue of logs to be pulled */
+        TAILQ_ENTRY(log) next; /* next in the queue of logs to be pulled */
         bool is_waiting;
         uint64_t from;    /* tag of the last member that had a newer version than we did */
         uint64_t version; /* version of the log that the member `from` has */

@@ -52,17 +52,17 @@ void log_state_report_all(struct gossip *g)
     if (g->now.mono_ms < registry->report_at_ms)
         return;
     registry->report_at_ms = g->now.mono_ms + REPORT_INTERVAL_MS;
-    while ((log = SLIST_FIRST(&registry->unreported)) != NULL) {
-        log_state_forget(g, log);
+    while ((log = LIST_FIRST(&registry->unreported)) != NULL) {
+        log_state_forget(log);
         if (!host_knows(log))
             log_state_report(g, log, false);
     }
 }
 
-void log_state_forget(struct gossip *g, struct log *log)
+void log_state_forget(struct log *log)
 {
     if (log->reported.is_waiting)
-        SLIST_REMOVE(&g->registry->unreported, log, log, reported.next);
+        LIST_REMOVE(log, reported.next);
     log->reported.is_waiting = false;
 }
 
@@ -71,7 +71,7 @@ void log_state_report_soon(struct gossip *g, struct log *log)
     if (host_knows(log) || log->reported.is_waiting)
         return;
     log->reported.is_waiting = true;
-    SLIST_INSERT_HEAD(&g->registry->unreported, log, reported.next);
+    LIST_INSERT_HEAD(&g->registry->unreported, log, reported.next);
 }
 
 /* --- State of a log --- */

@@ -17,4 +17,4 @@ void log_state_report_soon(struct gossip *, struct log *);
 /* Sends a GOSSIP_EVENT_LOG for each log that has changed, at most about once a second. */
 void log_state_report_all(struct gossip *);
 /* Cancels the log's pending report, because the log is being dropped. */
-void log_state_forget(struct gossip *, struct log *);
+void log_state_forget(struct log *);

@@ -168,7 +168,7 @@ void logs_close(struct gossip *g, struct log *log)
 {
     pull_log_gone(g, log);
     gap_drop(g, log);
-    log_state_forget(g, log);
+    log_state_forget(log);
     sync_log_settled(g, log);
 }
 

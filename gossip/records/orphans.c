@@ -33,6 +33,8 @@
 #define STEP_MS      1
 #define HOLD_MS      1000 /* how often to look at an orphan whose end is postponed */
 #define CATCH_UP_MS  5000 /* how long a node that was cut off may need to learn what has changed */
+/* An isolated node holds all checked peers, so it adds 1 ms to HOLD_MS for this many peers. */
+#define HOLD_PEERS_A_MS 5
 
 /* Returns true if the orphan has a check that this node has yet to try, or that its home node may
  * well be running, because it is this node that is or has just been cut off. */
@@ -58,7 +60,8 @@ static int64_t entry_step(struct gossip *g, struct log *log, struct entry *entry
     int64_t hidden = home_state_grace_end(g, log, ttl_s) + delay_ms;
     int64_t now = (int64_t)g->now.mono_ms;
     if (now >= hidden && orphan_is_held(g, log, entry))
-        return now + HOLD_MS;
+        return now + HOLD_MS +
+               (g->health->is_cut_off ? (int64_t)g->registry->visible_count / HOLD_PEERS_A_MS : 0);
     if (now >= gone) {
         deletes_drop_record(g, entry, PEER_DOWN_ORPHAN_GRACE);
         log->home_state.has_dropped = true;
@@ -174,8 +177,13 @@ static void log_returned(struct gossip *g, struct log *log)
 
 static void log_update(struct gossip *g, struct log *log)
 {
+    const struct timer *timer = &log->home_state.timer;
     if (home_state_update(g, log))
         log_returned(g, log);
+    /* The change may end a hold, which must not wait for the long pause of an isolated node. */
+    if (timer_is_set(timer) && log->live_count > log->hidden_count &&
+        timer->at_ms > g->now.mono_ms + HOLD_MS)
+        home_state_timer_at(g, log, (int64_t)g->now.mono_ms + HOLD_MS);
     sync_log_changed(g, log);
 }
 

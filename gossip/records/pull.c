@@ -50,7 +50,7 @@
 void pull_init(struct gossip *g)
 {
     g->puller->next_request = prng_next(&g->prng) >> 16;
-    STAILQ_INIT(&g->puller->wanted);
+    TAILQ_INIT(&g->puller->wanted);
 }
 
 static void pull_forget(struct gossip *g, struct pull *pull)
@@ -114,14 +114,14 @@ static enum pull_kind backlog_kind(const struct log *log)
 static void wanted_add(struct puller *puller, struct log *log)
 {
     if (!log->wanted.is_waiting)
-        STAILQ_INSERT_TAIL(&puller->wanted, log, wanted.next);
+        TAILQ_INSERT_TAIL(&puller->wanted, log, wanted.next);
     log->wanted.is_waiting = true;
 }
 
 static void wanted_remove(struct puller *puller, struct log *log)
 {
     if (log->wanted.is_waiting)
-        STAILQ_REMOVE(&puller->wanted, log, log, wanted.next);
+        TAILQ_REMOVE(&puller->wanted, log, wanted.next);
     log->wanted.is_waiting = false;
 }
 
@@ -198,11 +198,11 @@ static void pull_start(struct gossip *g, struct log *log)
 void pull_next(struct gossip *g)
 {
     struct puller *puller = g->puller;
-    while (!STAILQ_EMPTY(&puller->wanted) && puller->pull_count < PULLS_MAX) {
+    while (!TAILQ_EMPTY(&puller->wanted) && puller->pull_count < PULLS_MAX) {
         struct log *best = NULL;
-        struct log *log = STAILQ_FIRST(&puller->wanted);
+        struct log *log = TAILQ_FIRST(&puller->wanted);
         for (int i = 0; i < WANTED_SCAN_MAX && log != NULL; i++) {
-            struct log *next = STAILQ_NEXT(log, wanted.next);
+            struct log *next = TAILQ_NEXT(log, wanted.next);
             if (log->pull != NULL || log->applied >= log_target(log))
                 wanted_remove(puller, log);
             else if (pull_may_start(g, log) &&

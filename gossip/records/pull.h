@@ -91,7 +91,7 @@ struct serving; /* a bulk pull by another member (serve.c) */
 struct puller {
     struct pull *pulls[PULLS_MAX];
     size_t pull_count, bulk_count;
-    STAILQ_HEAD(, log) wanted; /* logs that are waiting to be pulled */
+    TAILQ_HEAD(, log) wanted; /* logs that are waiting to be pulled */
     size_t gap_count;
     struct serving *serving; /* bulk pulls by other members: array of PULLS_OUT_MAX, or NULL */
     uint64_t next_request;

@@ -27,9 +27,9 @@ struct registry {
     uint8_t hash_key[16];
     struct log **logs; /* sorted by (home, epoch) */
     size_t log_count, log_capacity;
-    SLIST_HEAD(, log) unreported; /* logs with unreported changes */
-    uint64_t report_at_ms;        /* earliest time for the next report */
-    struct log *own;              /* the log for this node's current epoch */
+    LIST_HEAD(, log) unreported; /* logs with unreported changes */
+    uint64_t report_at_ms;       /* earliest time for the next report */
+    struct log *own;             /* the log for this node's current epoch */
     /* Deletes whose own log is gone (deletes.h). Not in `logs`, and never sent to other nodes. */
     struct log kept;
     size_t records_held; /* number of records in all logs; the cluster quota limits it */

@@ -374,8 +374,11 @@ static void list_answer(struct gossip *g, struct member *to, const struct wire_m
     draft_open(g, to, &ours);
     for (size_t i = 0; i < g->registry->log_count; i++) {
         const struct log *log = g->registry->logs[i];
-        if ((message->list.buckets >> sync_bucket_of(log->home) & 1) == 0)
+        if ((message->list.buckets >> sync_bucket_of(log->home) & 1) == 0) {
+            uint64_t bucket_end = log->home | UINT64_MAX / COMPARE_BUCKETS;
+            i = logs_index(g->registry, bucket_end, UINT64_MAX) - 1;
             continue;
+        }
         bool is_there = entry_for(&entries, &theirs, &has_next, log);
         if (is_there ? !is_worth_answering(g, log, &theirs) : is_partial || log->digest == 0)
             continue;

@@ -51,20 +51,12 @@ static struct stream_peer *peer_find(const struct gossip *g, uint64_t tag)
     return peer;
 }
 
-static void members_note(struct gossip *g)
-{
-    g->streams->members_digest = g->members->digest;
-    g->streams->epoch = g->epoch;
-}
-
 /* Returns the streams to and from this member, creating them if necessary. */
 static struct stream_peer *peer_of(struct gossip *g, const struct member *member)
 {
     struct stream_peer *peer = peer_find(g, member->life->tag);
     if (peer != NULL)
         return peer;
-    if (g->streams->all == NULL)
-        members_note(g);
     peer = mem_alloc(sizeof *peer);
     peer->tag = member->life->tag;
     peer->epoch = member->life->epoch;
@@ -238,23 +230,24 @@ static void peer_give_up(struct gossip *g, struct stream_peer *peer)
     peer_over(g->streams, peer);
 }
 
-void stream_on_members(struct gossip *g)
+void stream_on_member(struct gossip *g, uint64_t tag)
 {
+    struct stream_peer *peer;
     /* If this node has begun a new epoch, receivers discard the incomplete bodies from its old one.
      * So abandon all bodies that are being sent. */
-    bool is_new_life = g->streams->epoch != g->epoch;
-    members_note(g);
-    for (struct stream_peer *peer = g->streams->all; peer != NULL; peer = peer->next) {
-        const struct member *member = members_find(g, peer->tag);
-        if (member == NULL || member->life->epoch != peer->epoch) {
-            receiver_free(&peer->in);
-            peer->in = (struct receiver){.held = &g->streams->held_bytes};
-            peer->epoch = member == NULL ? 0 : member->life->epoch;
-            peer->is_gone = member == NULL;
-            peer_give_up(g, peer);
-        } else if (is_new_life || member_class_of(member->state) != CLASS_ALIVE) {
-            peer_give_up(g, peer);
-        }
+    for (peer = g->streams->all; tag == g->tag && peer != NULL; peer = peer->next)
+        peer_give_up(g, peer);
+    if ((peer = peer_find(g, tag)) == NULL)
+        return;
+    const struct member *member = members_find(g, tag);
+    if (member == NULL || member->life->epoch != peer->epoch) {
+        receiver_free(&peer->in);
+        peer->in = (struct receiver){.held = &g->streams->held_bytes};
+        peer->epoch = member == NULL ? 0 : member->life->epoch;
+        peer->is_gone = member == NULL;
+        peer_give_up(g, peer);
+    } else if (member_class_of(member->state) != CLASS_ALIVE) {
+        peer_give_up(g, peer);
     }
 }
 

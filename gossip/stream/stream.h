@@ -48,9 +48,6 @@ struct streams {
     uint64_t sessions;
     /* Size of all outgoing messages, and of all incomplete incoming ones. */
     size_t waiting_bytes, held_bytes;
-    /* Values of members->digest and of our epoch at the last call of stream_on_members(), to detect
-     * changes. */
-    uint64_t members_digest, epoch;
     bool is_pressed;
 };
 
@@ -89,9 +86,9 @@ void stream_ack(struct gossip *, struct stream_peer *, bool may_wait);
 bool stream_is_arriving(const struct gossip *, uint64_t tag);
 void stream_on_ack(struct gossip *, struct member *from, const struct stream_ack *);
 void stream_on_timer(struct gossip *, struct timer *);
-/* Call this when members may have died or restarted. Abandons all bodies that were being sent to
- * such members. */
-void stream_on_members(struct gossip *);
+/* Call this when a member's state or epoch has changed. If it has died or restarted, abandons all
+ * bodies that were being sent to it. */
+void stream_on_member(struct gossip *, uint64_t tag);
 /* Call this before the host program takes a packet from the outbox. If there is room, adds the next
  * packet of a stream. */
 void stream_fill(struct gossip *);
