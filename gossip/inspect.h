@@ -31,7 +31,7 @@ const struct detector_variant *gossip_variant(enum gossip_detector);
 void gossip_begin_known(struct gossip *, struct gossip_time now, struct blob *const *alives,
                         size_t count);
 /* Sets the cache that lets nodes in one process read each other's packets
- * without decrypting them (sealed.h). Call this before another thread runs this node. */
+ * without decrypting them (sealed.h). */
 void gossip_share_sealed(struct gossip *, struct sealed_last *);
 
 /* --- Commands --- */

@@ -227,9 +227,7 @@ int run_main(const struct cli *cli)
     if (!run_check(&live.run) || !choose_cells(&live, cli))
         return EXIT_USAGE;
     leave_out_idle(&live.run.settings);
-    size_t worlds = live.batch.count, workers = cli->trace != NULL ? 1 : cli->workers;
-    live.run.is_helped = cli->workers >= 2 * (worlds < workers ? worlds : workers);
-    live.batch.pool = pool_new(workers);
+    live.batch.pool = pool_new(cli->trace != NULL ? 1 : cli->workers);
     enum exit_status status = run_cells(&live, cli);
     /* Delete unfinished files first: pool_free unblocks signals, and a second interrupt would then
      * end the process. */

@@ -61,12 +61,11 @@ static struct marks marks_of(const struct alive *alive)
 struct life *life_read(struct blob *statement)
 {
     struct alive alive;
-    struct life *_Atomic *place = blob_life(statement), *known;
+    struct life **place = blob_life(statement);
     if (place == NULL)
         return NULL;
-    known = atomic_load_explicit(place, memory_order_acquire);
-    if (known != NULL || !statement_read_alive(blob_span(statement), &alive))
-        return known;
+    if (*place != NULL || !statement_read_alive(blob_span(statement), &alive))
+        return *place;
     struct life *life = mem_alloc(sizeof *life);
     *life = (struct life){
         .statement = statement,
@@ -88,10 +87,8 @@ struct life *life_read(struct blob *statement)
     memcpy(life->addresses, alive.addresses, sizeof life->addresses);
     for (enum member_class class = CLASS_ALIVE; class < MEMBER_CLASSES; class ++)
         life->digests[class] = life_digest(life, class);
-    if (atomic_compare_exchange_strong(place, &known, life))
-        return life;
-    mem_free(life); /* another thread has parsed the statement in the meantime */
-    return known;
+    *place = life;
+    return life;
 }
 
 /* Returns the member's first address in a family (IPv4 or IPv6) that this node also uses. */

@@ -13,11 +13,11 @@
 
 static size_t life_at(size_t len)
 {
-    size_t align = alignof(struct life * _Atomic);
+    size_t align = alignof(struct life *);
     return (offsetof(struct blob, bytes) + len + align - 1) / align * align;
 }
 
-struct life *_Atomic *blob_life(struct blob *blob)
+struct life **blob_life(struct blob *blob)
 {
     void *place = (char *)blob + life_at(blob->len);
     return blob->has_life ? place : NULL;
@@ -27,7 +27,7 @@ struct blob *blob_new(struct span bytes)
 {
     assert(bytes.len <= UINT16_MAX);
     bool has_life = statement_kind_of(bytes) == STATEMENT_ALIVE;
-    struct blob *blob = has_life ? mem_alloc(life_at(bytes.len) + sizeof(struct life * _Atomic))
+    struct blob *blob = has_life ? mem_alloc(life_at(bytes.len) + sizeof(struct life *))
                                  : mem_resize(NULL, offsetof(struct blob, bytes) + bytes.len);
     blob->slot = 0;
     atomic_init(&blob->references, 1);

@@ -33,7 +33,7 @@ void blob_release(struct blob *blob);
 
 /* Returns where an ALIVE blob stores the pointer to its parsed form (life.c), which the blob then
  * owns. Returns NULL for other statements: there are too many of them to spend memory on this. */
-struct life *_Atomic *blob_life(struct blob *);
+struct life **blob_life(struct blob *);
 
 static inline struct span blob_span(const struct blob *blob)
 {
@@ -42,7 +42,7 @@ static inline struct span blob_span(const struct blob *blob)
 
 /* Shares identical statements between simulated nodes, and remembers that their signatures were
  * verified, so that a simulation of a thousand nodes verifies each statement only once. The daemon
- * uses no store. All functions except blob_store_sweep are thread-safe. */
+ * uses no store. Not thread-safe. */
 struct blob_store;
 struct blob_store *blob_store_new(void);
 /* Frees the store. Blobs that are referenced elsewhere stay allocated. */

@@ -23,18 +23,6 @@ static uint64_t bytes_hash(struct span bytes)
     return hash_short(bytes.data, bytes.len, key);
 }
 
-/* A spinlock, held for less than a microsecond. */
-static void store_lock(struct blob_store *store)
-{
-    while (atomic_flag_test_and_set_explicit(&store->is_busy, memory_order_acquire))
-        continue;
-}
-
-static void store_unlock(struct blob_store *store)
-{
-    atomic_flag_clear_explicit(&store->is_busy, memory_order_release);
-}
-
 static void verified_free(struct verified *entry)
 {
     blob_release(entry->blob);
@@ -69,11 +57,8 @@ static struct blob *store_find(struct blob_store *store, struct span bytes,
                                const struct key_public *signer, const struct sign_scope *scope)
 {
     uint64_t hash = bytes_hash(bytes);
-    store_lock(store);
     struct verified *entry = store_search(store, hash, bytes, signer, scope);
-    struct blob *blob = entry == NULL ? NULL : blob_retain(entry->blob);
-    store_unlock(store);
-    return blob;
+    return entry == NULL ? NULL : blob_retain(entry->blob);
 }
 
 static void store_grow(struct blob_store *store)
@@ -88,7 +73,6 @@ static void store_add(struct blob_store *store, struct blob *blob, const struct 
                       const struct sign_scope *scope)
 {
     uint64_t hash = bytes_hash(blob_span(blob));
-    store_lock(store);
     if (store_search(store, hash, blob_span(blob), signer, scope) == NULL) {
         struct verified *entry = mem_alloc(sizeof *entry);
         *entry = (struct verified){blob_retain(blob), hash, *signer, *scope};
@@ -97,13 +81,11 @@ static void store_add(struct blob_store *store, struct blob *blob, const struct 
         table_add(&store->by_bytes, hash, entry);
         assert(store->by_bytes.count == store->count);
     }
-    store_unlock(store);
 }
 
 struct blob_store *blob_store_new(void)
 {
     struct blob_store *store = mem_alloc(sizeof *store);
-    atomic_flag_clear(&store->is_busy);
     store->find = store_find;
     store->add = store_add;
     return store;

@@ -13,7 +13,6 @@ struct blob_store {
                          const struct sign_scope *);
     void (*add)(struct blob_store *, struct blob *, const struct key_public *,
                 const struct sign_scope *);
-    atomic_flag is_busy;
     struct table by_bytes;
     struct verified **list;
     size_t count;

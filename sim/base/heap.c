@@ -9,7 +9,7 @@
 
 enum { ARITY = 4 };
 
-bool heap_is_before(const struct heap_slot *a, const struct heap_slot *b)
+static bool heap_is_before(const struct heap_slot *a, const struct heap_slot *b)
 {
     return a->at_us != b->at_us ? a->at_us < b->at_us : a->order < b->order;
 }
@@ -103,11 +103,6 @@ void heap_remove(struct heap *heap, struct heap_entry *entry)
     assert(entry->place > 0 && entry->place <= heap->count);
     assert(heap->slots[entry->place - 1].entry == entry);
     take_out(heap, entry->place - 1);
-}
-
-const struct heap_slot *heap_first(const struct heap *heap)
-{
-    return heap->count > 0 ? heap->slots : NULL;
 }
 
 uint64_t heap_next_us(const struct heap *heap)

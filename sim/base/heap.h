@@ -51,9 +51,6 @@ void heap_insert(struct heap *, struct heap_entry *, uint64_t at_us);
  * time. */
 void heap_move(struct heap *, struct heap_entry *, uint64_t at_us);
 void heap_remove(struct heap *, struct heap_entry *);
-/* Returns the first slot, valid until the heap changes, or NULL if the heap is empty. */
-const struct heap_slot *heap_first(const struct heap *);
-bool heap_is_before(const struct heap_slot *, const struct heap_slot *);
 /* Returns the time of the first entry, or UINT64_MAX if the heap is empty. */
 uint64_t heap_next_us(const struct heap *);
 /* Removes and returns the first entry, or returns NULL if the heap is empty. */

@@ -160,7 +160,6 @@ static bool holds_back(const struct world *world, size_t subject)
 {
     struct gossip_queues queues;
 
-    ahead_settle(world->ahead);
     gossip_queues_now(world->nodes[subject].core, &queues);
     return queues.refutations > 0;
 }

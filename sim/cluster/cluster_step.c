@@ -55,7 +55,7 @@ static void pass_time(struct world *world)
 bool cluster_step(struct cluster *cluster, uint64_t limit_us)
 {
     struct world *world = cluster->world;
-    uint64_t next_us = ahead_next_us(world->ahead);
+    uint64_t next_us = heap_next_us(&world->heap);
 
     assert(next_us >= world->now_us);
     if (next_us > limit_us) {
@@ -65,7 +65,7 @@ bool cluster_step(struct cluster *cluster, uint64_t limit_us)
     world->now_us = next_us;
     world->steps++;
     pass_time(world);
-    entry_happen(cluster, ahead_pop(world->ahead));
+    entry_happen(cluster, heap_pop(&world->heap));
     return true;
 }
 
@@ -73,7 +73,6 @@ void cluster_run_for(struct cluster *cluster, uint64_t ms)
 {
     uint64_t limit_us = cluster->world->now_us + ms * 1000;
 
-    do
-        ahead_look(cluster->world->ahead, limit_us);
-    while (cluster_step(cluster, limit_us));
+    while (cluster_step(cluster, limit_us))
+        continue;
 }

@@ -184,8 +184,6 @@ static uint64_t wait_run(struct cluster *cluster, struct wait *wait, uint64_t bo
             if (wait_holds(cluster, wait))
                 return (world->now_us - began_us + 999) / 1000;
         }
-        if (!is_about_events_only)
-            ahead_look(world->ahead, look_us - 1 < limit_us ? look_us - 1 : limit_us);
         if (!cluster_step(cluster, limit_us))
             break;
     }

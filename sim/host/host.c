@@ -136,14 +136,6 @@ void host_send(struct world *world, struct packet *packet)
         packet_free(&world->packets, packet);
 }
 
-static bool next_packet(struct world *world, struct node *node, struct gossip_time time,
-                        struct addr *to, uint8_t bytes[PACKET_MAX_BYTES], size_t *len)
-{
-    if (ahead_has_happened(world->ahead))
-        return ahead_next_packet(world->ahead, to, bytes, len);
-    return gossip_next_packet(node->core, time, to, bytes, len);
-}
-
 static void drain_packets(struct world *world, struct node *node)
 {
     struct gossip_time time = world_time(world, node->index);
@@ -151,9 +143,8 @@ static void drain_packets(struct world *world, struct node *node)
     struct addr addr;
     size_t len;
 
-    if (!ahead_has_happened(world->ahead))
-        gossip_check_all(node->core, time);
-    while (next_packet(world, node, time, &addr, bytes, &len)) {
+    gossip_check_all(node->core, time);
+    while (gossip_next_packet(node->core, time, &addr, bytes, &len)) {
         uint32_t to = address_find(&world->addresses, &addr, world->now_us);
 
         checks_on_packet_out(world, node->index, &addr, bytes, len);
@@ -221,18 +212,6 @@ static void answer_letter(struct world *world, struct node *node, const struct g
                          is_taken);
 }
 
-/* Gets the node's next event. Returns false if there is none. If the core has run ahead of virtual
- * time, ahead.c has kept its events until now. The core itself then has further events only if the
- * caller has given it an answer or a command (has_answered). */
-static bool next_event(struct world *world, struct node *node, bool has_answered,
-                       struct gossip_event *event)
-{
-    bool is_ahead = ahead_has_happened(world->ahead);
-
-    return (is_ahead && ahead_next_event(world->ahead, event)) ||
-           ((!is_ahead || has_answered) && gossip_next_event(node->core, event));
-}
-
 /* Processes all events. Returns true if this gave the core an answer or a command, in which case it
  * may have more packets to send. */
 static bool drain_events(struct world *world, struct node *node)
@@ -240,7 +219,7 @@ static bool drain_events(struct world *world, struct node *node)
     struct gossip_event event;
     bool has_answered = false;
 
-    while (next_event(world, node, has_answered, &event)) {
+    while (gossip_next_event(node->core, &event)) {
         world->events_seen++;
         narrate_event(world, node->index, &event);
         checks_on_event(world, node->index, &event);
@@ -270,8 +249,7 @@ static bool drain_events(struct world *world, struct node *node)
 static void host_arm(struct world *world, struct node *node)
 {
     uint64_t at_us = world->now_us;
-    uint64_t deadline_ms = ahead_has_happened(world->ahead) ? ahead_deadline_ms(world->ahead)
-                                                            : gossip_deadline_ms(node->core);
+    uint64_t deadline_ms = gossip_deadline_ms(node->core);
 
     if (node->is_paused || node->is_tick_due || deadline_ms == UINT64_MAX)
         return;
@@ -294,10 +272,10 @@ void host_drain(struct world *world, size_t index)
     struct node *node = &world->nodes[index];
 
     assert(node->core != NULL);
-    for (drain_packets(world, node); drain_events(world, node); drain_packets(world, node))
-        ahead_forget(world->ahead);
+    do
+        drain_packets(world, node);
+    while (drain_events(world, node));
     host_arm(world, node);
-    ahead_forget(world->ahead);
     if (node->processor > 0)
         node->busy_us = (is_busy(world, node) ? node->busy_us : world->now_us) + work_take_us(node);
     if (node->seen.has_left || node->seen.must_stop)
@@ -376,9 +354,8 @@ static void hand_over(struct world *world, struct packet *packet)
         world->heard_from = packet->from < NODES_MAX ? packet->from : SIZE_MAX;
         world->sealed.laid_open = packet->is_open ? packet->bytes : NULL;
         contents_report_acks(world, packet->to, span_of(packet->bytes, packet->len));
-        if (!ahead_has_happened(world->ahead))
-            gossip_receive(node->core, world_time(world, packet->to), &from, packet->bytes,
-                           packet->len);
+        gossip_receive(node->core, world_time(world, packet->to), &from, packet->bytes,
+                       packet->len);
         host_drain(world, packet->to);
         world->heard_from = SIZE_MAX;
     }
@@ -388,10 +365,8 @@ static void hand_over(struct world *world, struct packet *packet)
 static void tick(struct world *world, struct node *node)
 {
     struct gossip_time time = world_time(world, node->index);
-    bool has_happened = ahead_has_happened(world->ahead);
 
-    if (has_happened ? ahead_was_due(world->ahead)
-                     : gossip_deadline_ms(node->core) <= time.mono_ms) {
+    if (gossip_deadline_ms(node->core) <= time.mono_ms) {
         node->spins = node->ticked_us == world->now_us ? node->spins + 1 : 0;
         node->ticked_us = world->now_us;
         if (node->spins > SPINS_MAX) {
@@ -400,8 +375,7 @@ static void tick(struct world *world, struct node *node)
             abort();
         }
         trace_add(&world->trace, TRACE_TICK, world->now_us, node->index, 0, 0, 0);
-        if (!has_happened)
-            gossip_tick(node->core, time);
+        gossip_tick(node->core, time);
     }
     host_drain(world, node->index);
 }

@@ -2,9 +2,7 @@
 /* cell.c - creates, runs and evaluates the worlds of a scenario */
 #include "sim/scenarios/grid.h"
 
-#include "sim/base/helper.h"
 #include "sim/base/pool.h"
-#include "sim/base/progress.h"
 
 #include <assert.h>
 #include <inttypes.h>
@@ -90,19 +88,10 @@ bool cell_boot(struct cell *cell, struct cluster *cluster)
     return false;
 }
 
-static struct helper *cell_helper(struct cluster *cluster)
-{
-    struct ahead *ahead = cluster_world(cluster)->ahead;
-
-    ahead_expect_help(ahead, progress_now_s);
-    return helper_new(ahead_help, ahead);
-}
-
 void cell_live(struct cell *cell)
 {
     const struct scenario *scenario = cell->run->scenario;
     struct cluster *cluster = cell_cluster(cell);
-    struct helper *helper = cell->run->is_helped ? cell_helper(cluster) : NULL;
 
     if (scenario->losses != NULL && !scenario->starts_itself)
         cell_lose(cell, cluster);
@@ -111,7 +100,6 @@ void cell_live(struct cell *cell)
             cluster_run_for(cluster, scenario->quiet_ms);
         scenario->live(cell, cluster);
     }
-    helper_free(helper);
     cell_end(cell, cluster);
 }
 

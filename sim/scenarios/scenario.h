@@ -26,7 +26,6 @@ struct run {
     size_t nodes;      /* number of nodes, or 0 for the scenario's default size or sizes */
     double duration_s; /* virtual duration of each world, or 0 for the scenario's default */
     const char *trace; /* trace file; worlds then run one at a time and append to it */
-    bool is_helped;    /* there are spare processors, so two threads run each world */
 };
 
 /* The parameters that vary between the worlds of a run. */

@@ -74,7 +74,6 @@ struct world *world_new(const struct world_options *options)
     world->store = options->has_no_memo ? NULL : blob_store_new();
     make_clusters(world);
     make_nodes(world);
-    world->ahead = ahead_new(world);
     return world;
 }
 
@@ -82,7 +81,6 @@ void world_free(struct world *world)
 {
     struct heap_entry *entry;
 
-    ahead_free(world->ahead);
     for (size_t i = 0; i < world->options.nodes; i++) {
         assert(world->nodes[i].core == NULL);
         disk_clear(&world->nodes[i].disk);
@@ -119,13 +117,8 @@ void world_free(struct world *world)
 
 struct gossip_time world_time(const struct world *world, size_t index)
 {
-    return world_time_at(world, index, world->now_us);
-}
-
-struct gossip_time world_time_at(const struct world *world, size_t index, uint64_t at_us)
-{
     const struct node *node = &world->nodes[index];
-    uint64_t us = clock_us(&node->clock, at_us), ms = us / 1000;
+    uint64_t us = clock_us(&node->clock, world->now_us), ms = us / 1000;
 
     return (struct gossip_time){WORLD_MONO_MS + ms, WORLD_WALL_MS + ms + (uint64_t)node->skew_ms,
                                 (uint32_t)(us % 1000)};

@@ -19,7 +19,6 @@
 #include "sim/base/intern.h"
 #include "sim/base/map.h"
 #include "sim/world/address.h"
-#include "sim/world/ahead.h"
 #include "sim/world/capture.h"
 #include "sim/world/disk.h"
 #include "sim/world/network.h"
@@ -65,9 +64,6 @@ struct node {
     bool is_paused, is_blocked;
     bool is_powered_off; /* its host sends no ICMP errors, until the node starts */
     enum disk started_with;
-    /* Number of this node's packets and ticks that ahead.c has taken from the heap to run them
-     * early. */
-    uint32_t ahead;
     bool is_later;     /* runs a later release; changes only while it is down */
     bool is_byzantine; /* the node did something that no honest core does */
     /* For a node behind a NAT that admits only replies: when it last sent something to each of the
@@ -134,7 +130,6 @@ struct world {
     uint64_t steps;       /* number of events processed */
     uint64_t events_seen; /* number of events that nodes reported */
     struct heap heap;
-    struct ahead *ahead;
     struct network network;
     struct random random;
     struct trace trace;
@@ -185,7 +180,6 @@ void world_free(struct world *);
 /* --- Queries --- */
 
 struct gossip_time world_time(const struct world *, size_t node);
-struct gossip_time world_time_at(const struct world *, size_t node, uint64_t at_us);
 /* Returns true if the node is running and neither paused nor blocked. In this API, "everywhere"
  * means on all such nodes. */
 bool world_is_present(const struct world *, size_t node);
