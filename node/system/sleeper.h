@@ -3,7 +3,8 @@
  *
  * Waking a thread takes 5 microseconds, or 30 if its CPU core is idle and has to wake up first.
  * This is often longer than the work itself. So a thread that has a little work for a sleeping
- * thread does it itself, which we call a visit.
+ * thread does it itself, which we call a visit. Without visits, the round trip of a message between
+ * two nodes takes about 16% longer (`make bench-messages-trip`).
  *
  * Each thread holds its own lock except while it sleeps. A visitor takes this lock, but only if it
  * is free, and cannot visit a third thread in the meantime. So nobody ever waits for a working

@@ -8,6 +8,9 @@
  * see unix(7)). The node never opens one itself: otherwise, any peer could make it connect to any
  * address.
  *
+ * Through the worker, large responses reach only a third of nginx's throughput, and the first byte
+ * takes 1.8 times as long as on this path (`make bench-urls`).
+ *
  * A worker that supports this says so in its `work` message. If no connection is idle, a request
  * goes through the worker, which then passes on the connection that it has used. Requests that need
  * the worker's help always go through it: long uploads, WebSockets and agent cards. */
