@@ -432,3 +432,17 @@ def test_node_of_release_1_4_keeps_its_static_services(keyed, serve):
     wait_for(other, ["db"], home=home.name, status="live")
     server.status = 500
     wait_for(home, ["web", "db"], health="unhealthy")
+
+
+def test_large_metadata_survives_a_takeover(keyed, serve):
+    witness, _, home = keyed.start(3)
+    metadata = {"m": "x" * 8100}
+    register(home, serve(), "web", metadata=metadata)
+
+    def peer():
+        return witness.get("/v1/peers/web").json()
+
+    wait_until(lambda: peer().get("health") == "healthy", 10, "the first check")
+    home.kill()
+    wait_until(lambda: peer()["home"] != home.name, 30, "the takeover")
+    assert peer()["metadata"] == metadata
