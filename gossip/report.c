@@ -6,7 +6,6 @@
 #include "gossip/lease/copies.h"
 #include "gossip/lease/reissue.h"
 #include "gossip/membership/rejoin.h"
-#include "gossip/records/entries.h"
 #include "gossip/records/log_state.h"
 #include "gossip/state.h"
 

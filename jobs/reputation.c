@@ -2,7 +2,6 @@
 /* reputation.c - how a worker did its last jobs, and what that says about the next one */
 #include "jobs/reputation.h"
 
-#include <assert.h>
 #include <string.h>
 
 #include "jobs/limits.h"

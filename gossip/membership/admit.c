@@ -16,7 +16,6 @@
 #include "gossip/membership/refute.h"
 #include "gossip/membership/roster.h"
 #include "gossip/membership/rounds.h"
-#include "gossip/membership/suspicion.h"
 
 /* Handles an old ALIVE of a member that this node has forgotten. It may be a replay, or the member
  * may have been cut off for longer than we remember members. So we send the member a JOIN, and add

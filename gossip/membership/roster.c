@@ -12,7 +12,6 @@
 #include <assert.h>
 
 #include "gossip/core/core.h"
-#include "gossip/membership/detector.h"
 #include "gossip/membership/members.h"
 #include "gossip/membership/outbox.h"
 #include "gossip/membership/probes.h"

@@ -6,7 +6,6 @@
 
 #include "base/mem.h"
 #include "gossip/core/core.h"
-#include "gossip/membership/link.h"
 #include "gossip/membership/members.h"
 #include "gossip/membership/outbox.h"
 #include "gossip/membership/probes.h"

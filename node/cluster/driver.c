@@ -5,7 +5,6 @@
 #include <assert.h>
 
 #include "base/mem.h"
-#include "crypto/key.h"
 #include "node/cluster/accused.h"
 #include "node/cluster/barriers.h"
 #include "node/cluster/limits.h"

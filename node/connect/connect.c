@@ -5,9 +5,7 @@
 
 #include <string.h>
 
-#include "base/json_scan.h"
 #include "base/mem.h"
-#include "crypto/hash.h"
 #include "node/connect/routes.h"
 #include "node/http/http_conn.h"
 #include "node/registry/lists/watcher.h"

@@ -2,7 +2,6 @@
 /* daemon_invite.c - creates invitations, which give a new node the cluster's name, keys and
  * seeds */
 #include <stdio.h>
-#include <string.h>
 
 #include "base/base64.h"
 #include "base/json_writer.h"

@@ -6,7 +6,6 @@
 #include <string.h>
 #include <strings.h>
 
-#include "base/digits.h"
 #include "base/input.h"
 #include "node/http/http_query.h"
 #include "node/system/net.h"

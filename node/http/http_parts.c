@@ -2,7 +2,6 @@
 /* http_parts.c - sends a body in parts, with chunked encoding if possible */
 #include "node/http/http_parts.h"
 
-#include <assert.h>
 #include <stdio.h>
 #include <string.h>
 

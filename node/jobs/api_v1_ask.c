@@ -2,7 +2,6 @@
 /* api_v1_ask.c - POST /v1/ask and POST /v1/peers/{id}/ask: passes a job from an HTTP client to a
  * suitable peer */
 #include "base/input.h"
-#include "base/text.h"
 #include "jobs/limits.h"
 #include "node/http/http_query.h"
 #include "node/jobs/job_http.h"

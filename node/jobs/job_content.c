@@ -6,7 +6,6 @@
 #include <strings.h>
 
 #include "base/mem.h"
-#include "node/http/http_stats.h"
 #include "node/http/limits.h"
 
 #define FORMAT 1

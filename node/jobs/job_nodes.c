@@ -13,7 +13,6 @@
 #include "node/jobs/job_peers.h"
 #include "node/jobs/model_jobs.h"
 #include "node/jobs/work.h"
-#include "node/registry/api/api_answer.h"
 #include "node/system/clock.h"
 
 #define PEERS_PER_CLOCK 64 /* number of peers to examine before checking the time again */

@@ -7,7 +7,6 @@
 #include "jobs/jobs.h"
 #include "jobs/limits.h"
 #include "node/jobs/job_failure.h"
-#include "node/jobs/job_json.h"
 #include "node/jobs/job_nodes.h"
 #include "node/jobs/job_peers.h"
 #include "node/jobs/job_upload.h"

@@ -2,7 +2,6 @@
 /* job_upload.c - sends the body of a large job in pieces, and keeps it for another attempt */
 #include "node/jobs/job_upload.h"
 
-#include "jobs/limits.h"
 #include "node/jobs/work.h"
 
 /* Memory for large jobs that have been sent, but may have to go to another worker: two of the

@@ -7,11 +7,9 @@
 
 #include "base/mem.h"
 #include "crypto/key.h"
-#include "jobs/limits.h"
 #include "jobs/note.h"
 #include "node/jobs/channels/channels.h"
 #include "node/jobs/job_peers.h"
-#include "node/registry/api/api_answer.h"
 #include "node/system/clock.h"
 
 static struct connected_worker *connected_worker_find(const struct work *work, uint64_t number)

@@ -8,12 +8,9 @@
 #include <stdlib.h>
 
 #include "node/cluster/view/choice.h"
-#include "node/cluster/view/health.h"
 #include "node/jobs/work.h"
 #include "node/registry/api/api.h"
-#include "node/registry/api/api_command.h"
 #include "node/registry/peers/peer_record.h"
-#include "node/system/clock.h"
 
 /* Returns a hash that identifies the peer's id and its owner. Anybody can take over an id that has
  * neither a signature nor a lease token, so each registration of such an id counts as a new

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* connect_groups.c - groups over GET /v1/connect: joining, leaving, publishing and receiving
  * messages */
-#include <string.h>
 
 #include "base/mem.h"
 #include "base/text.h"

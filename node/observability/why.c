@@ -8,7 +8,6 @@
 
 #include "base/mem.h"
 #include "node/cluster/view/down_reason.h"
-#include "node/cluster/view/health.h"
 #include "node/cluster/view/member_event.h"
 #include "node/cluster/view/peer_json.h"
 #include "node/observability/deaths.h"

@@ -2,7 +2,6 @@
 /* api_catalogue.c - serves the Agentic Resource Discovery (ARD) catalogue, its search, and agent
  * cards */
 #include <stdio.h>
-#include <string.h>
 
 #include "base/digits.h"
 #include "base/json_object.h"

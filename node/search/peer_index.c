@@ -2,7 +2,6 @@
 /* peer_index.c - a full-text index of the peers' profiles */
 #include "node/search/peer_index.h"
 
-#include <assert.h>
 #include <math.h>
 #include <string.h>
 

@@ -3,7 +3,6 @@
 #include "node/storage/mirror.h"
 
 #include <assert.h>
-#include <string.h>
 
 #include "base/cells.h"
 #include "base/mem.h"

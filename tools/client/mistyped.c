@@ -2,7 +2,6 @@
 /* mistyped.c - reports unknown commands, subcommands and options, and suggests what was meant */
 #include "tools/client/mistyped.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/suggestion.h"

@@ -9,7 +9,6 @@
 #include <sysexits.h>
 
 #include "base/text.h"
-#include "tools/client/json_text.h"
 #include "tools/client/memory.h"
 #include "tools/client/payload.h"
 #include "tools/client/websocket.h"

@@ -1,12 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 /* health.c - aurora health, maintenance and weight: control how much traffic peers get */
 #include <poll.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/digits.h"
 #include "tools/client/command.h"
-#include "tools/client/json_text.h"
 #include "tools/client/memory.h"
 #include "tools/client/survey.h"
 #include "tools/client/write.h"

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* publish.c - aurora publish: sends messages to all members of a group */
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "tools/client/command.h"

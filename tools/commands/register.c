@@ -1,13 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 /* register.c - aurora register, heartbeat and deregister: manage a peer's lease */
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 #include <unistd.h>
 
-#include "gossip/base/limits.h"
 #include "tools/client/command.h"
-#include "tools/client/json_text.h"
 #include "tools/client/memory.h"
 #include "tools/client/write.h"
 

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 /* serve.c - aurora serve: registers a peer, and runs a command for each job and message */
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/epoll.h>

@@ -2,7 +2,6 @@
 /* status.c - aurora status and why: show the state of a node, and what happened to a peer or
  * node */
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 /* token.c - aurora token: creates, lists, shows and revokes access tokens */
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <time.h>
 #include <unistd.h>

@@ -3,7 +3,6 @@
 #include "tools/commands/work.h"
 
 #include <errno.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 

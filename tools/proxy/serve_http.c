@@ -5,7 +5,6 @@
  * control. */
 #include "tools/proxy/serve_http.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/epoll.h>

@@ -7,7 +7,6 @@
 #include <unistd.h>
 
 #include "tools/client/json_text.h"
-#include "tools/client/memory.h"
 
 /* Jobs wait while we ask the node, so give up soon. */
 #define STATUS_MS 2000

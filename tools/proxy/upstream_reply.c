@@ -2,7 +2,6 @@
 /* upstream_reply.c - the messages of `aurora serve --http` to the node about jobs */
 #include "tools/proxy/upstream_reply.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 

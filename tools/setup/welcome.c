@@ -8,7 +8,6 @@
 
 #include "base/base64.h"
 #include "crypto/hex.h"
-#include "tools/client/json_text.h"
 #include "tools/client/memory.h"
 
 #define SCHEME "http://"

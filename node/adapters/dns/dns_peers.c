@@ -2,7 +2,6 @@
 /* dns_peers.c - selects and orders the peers for a DNS answer */
 #include "node/adapters/dns/dns_peers.h"
 
-#include <assert.h>
 #include <string.h>
 
 #include "base/buffer.h"
@@ -10,7 +9,6 @@
 #include "crypto/hash.h"
 #include "crypto/key.h"
 #include "node/cluster/view/choice.h"
-#include "node/cluster/view/health.h"
 #include "node/cluster/view/view_names.h"
 #include "node/system/net.h"
 

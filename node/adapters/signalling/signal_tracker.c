@@ -3,8 +3,6 @@
  *
  * Info hashes and peer ids are 20 bytes long. In JSON, each byte is a character from U+0000 to
  * U+00FF. The node passes these strings on unchanged. */
-#include <stdio.h>
-#include <string.h>
 
 #include "node/adapters/signalling/routes.h"
 #include "node/adapters/signalling/signal_client.h"

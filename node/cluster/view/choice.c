@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "base/json_scan.h"
-#include "node/cluster/view/health.h"
 #include "node/cluster/view/selection.h"
 #include "node/system/clock.h"
 #include "node/system/net.h"

@@ -3,7 +3,6 @@
 #include "node/cluster/view/selection.h"
 
 #include "base/json_scan.h"
-#include "node/cluster/view/health.h"
 #include "node/cluster/view/own_archetypes.h"
 #include "node/cluster/view/peer_words.h"
 

@@ -6,7 +6,6 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
-#include "node/cluster/view/health.h"
 #include "node/cluster/view/view.h"
 #include "node/system/unlisted.h"
 

@@ -13,7 +13,6 @@
 #include "node/daemon/app/routes.h"
 #include "node/observability/api_v1_status.h"
 #include "node/registry/api/api_answer.h"
-#include "node/registry/api/api_command.h"
 #include "node/system/clock.h"
 
 /* Maximum number of waiting requests. `aurora` sends up to 64 at once. */

@@ -10,7 +10,6 @@
 #include "base/json_scan.h"
 #include "base/json_writer.h"
 #include "base/mem.h"
-#include "jobs/limits.h"
 #include "node/http/http_query.h"
 #include "node/jobs/job_content.h"
 #include "node/jobs/proxy/model_route.h"

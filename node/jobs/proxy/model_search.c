@@ -7,7 +7,6 @@
 #include "base/json_scan.h"
 #include "base/mem.h"
 #include "jobs/limits.h"
-#include "node/cluster/view/health.h"
 #include "node/cluster/view/own_archetypes.h"
 #include "node/jobs/work.h"
 

@@ -4,7 +4,6 @@
 
 #include "base/mem.h"
 #include "node/messaging/messages/message_store.h"
-#include "node/registry/api/limits.h"
 
 static uint64_t hash_of_ack(const struct view *view, struct span peer_id, struct span id)
 {

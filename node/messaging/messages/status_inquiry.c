@@ -6,7 +6,6 @@
 #include "base/mem.h"
 #include "node/messaging/messages/delivery.h"
 #include "node/messaging/messages/switched_off.h"
-#include "node/registry/api/api_command.h"
 
 struct asked {
     uint64_t node;

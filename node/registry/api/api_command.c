@@ -6,7 +6,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "gossip/core/letter.h"
 #include "node/cluster/view/peer_json.h"
 #include "node/registry/api/api_answer.h"
 #include "node/registry/api/confirmation.h"

@@ -13,7 +13,6 @@
 #include "base/mem.h"
 #include "crypto/hex.h"
 #include "crypto/key.h"
-#include "node/cluster/view/health.h"
 #include "node/cluster/view/own_archetypes.h"
 #include "node/registry/api/limits.h"
 #include "node/storage/journal.h"

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* listing.c - writes the entries and the end of the lists for GET /discover and GET /v1/peers */
 #include "node/cluster/view/fragment.h"
-#include "node/cluster/view/health.h"
 #include "node/cluster/view/peer_json.h"
 #include "node/cluster/view/reputation_json.h"
 #include "node/registry/api/api.h"

@@ -11,7 +11,6 @@
 #include <string.h>
 
 #include "base/json_scan.h"
-#include "node/cluster/view/health.h"
 #include "node/registry/api/api.h"
 #include "node/registry/lists/search.h"
 #include "node/registry/peers/metadata_check.h"

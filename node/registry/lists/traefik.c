@@ -8,7 +8,6 @@
 #include <strings.h>
 
 #include "base/json_scan.h"
-#include "node/cluster/view/health.h"
 #include "node/cluster/view/selection.h"
 #include "node/registry/api/api_answer.h"
 #include "node/registry/lists/search.h"
