@@ -119,6 +119,8 @@ def wait_for(node, metric, condition):
 def phases(node, mocks, peers, port):
     """Yields the name of each phase at its end, or None after a step that is not measured."""
     remote = sum(len(member.records) for member in mocks.members)
+    wait_for(node, "synced", bool)
+    wait_for(node, 'logs{state="behind"}', lambda count: count == 0 or mocks.advertise_logs())
     wait_for(node, "peers", lambda count: count == remote)
     wait_for(node, "converged", bool)
     yield "the node joins"

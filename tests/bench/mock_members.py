@@ -33,7 +33,7 @@ from basis import hash_of, pack  # noqa: E402
 PING, ACK, PING_REQUEST, NACK, NEWS, JOIN, JOIN_REPLY, MEMBERS_PULL, MEMBERS = range(1, 10)
 SPREAD_BATCH, SPREAD_NEWS, HOP_ACKS, LOGS_LIST, PULL, RANGE, HEAD_PULL = 12, 13, 14, 17, 18, 19, 20
 STREAM, STREAM_ACK, CONFIRM, CONFIRMED, REPEAT = 31, 32, 34, 35, 36
-LIST_ASK, LIST_PAGE, LIST_MORE, LIST_END = 1, 2 | 8 | 16, 32, 64
+LIST_ASK, LIST_ANSWER, LIST_PAGE, LIST_MORE, LIST_END = 1, 2 | 4, 2 | 8 | 16, 32, 64
 
 CLUSTER = b"aurora"
 SIGN_SCOPE = hash_of("sign-scope", CLUSTER)[:16]
@@ -203,6 +203,13 @@ class MockCluster:
                 if not self.acknowledged.wait(RETRANSMIT_S):
                     for sender, message in self.pending.values():
                         self.send(sender, message)
+
+    def advertise_logs(self):
+        """Makes the node resume any pulls that it has given up, as a comparison of logs would."""
+        homes = [member for member in self.members if member.records]
+        for first in range(0, len(homes), PAGE_LOGS):
+            entries = [member.log_entry() for member in homes[first : first + PAGE_LOGS]]
+            self.send(homes[first], [LOGS_LIST, LIST_ANSWER, 0, entries])
 
     def fail(self, members):
         """Silences these members, and has a quorum of the others accuse each of them."""
