@@ -13,7 +13,7 @@
 #define BRIDGE_EVENTS_BATCH        32   /* events to process before checking the time again */
 /* The limit after the first sync. A request waits for all events that are queued before it, so this
  * bounds its delay during a burst to about 10 ms. */
-#define BRIDGE_EVENTS_SYNCED_MAX 2048
+#define BRIDGE_EVENTS_SYNCED_MAX 1024
 /* Maximum number of HTTP threads. A thread's number must fit into one byte, because it is part of
  * each request's number. */
 #define BRIDGE_ENDS_MAX 255
