@@ -4,6 +4,7 @@
 
 #include <assert.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/mem.h"
 #include "node/cluster/view/view.h"
@@ -12,8 +13,17 @@
 /* By this long after a node's death, others have taken over the checks that pass. */
 #define ORPHAN_FAILING_MS 4000
 
+/* The peers of one home node and archetype that change their class together. Isolation changes all
+ * home nodes at once, and decoding their records would stall lookups. */
+struct home_share {
+    struct view_archetype *archetype;
+    int count;
+    struct peer_classes classes;
+};
+
 void service_health_init(struct service_health *services)
 {
+    services->shares.item_bytes = sizeof(struct home_share);
     for (size_t i = 0; i < SERVICE_UP; i++)
         TAILQ_INIT(&services->by_status[i]);
     TAILQ_INIT(&services->outages);
@@ -94,11 +104,12 @@ void service_health_free(struct view *view)
 {
     service_health_on_time(view, INT64_MAX);
     table_free(&view->services.outages_by_name);
+    cells_free(&view->services.shares);
 }
 
 /* --- Counts --- */
 
-enum peer_class service_health_class_of(const struct record *record, enum peer_class orphan_class)
+struct peer_classes service_health_classes_of(const struct record *record)
 {
     static const enum peer_class classes[HEALTH_STATES] = {[HEALTH_UNKNOWN] = PEERS_UNKNOWN,
                                                            [HEALTH_HEALTHY] = PEERS_HEALTHY,
@@ -106,19 +117,21 @@ enum peer_class service_health_class_of(const struct record *record, enum peer_c
     struct health health;
 
     if (!health_read(record, &health))
-        return PEERS_UNKNOWN;
+        return (struct peer_classes){{PEERS_UNKNOWN, PEERS_UNKNOWN, PEERS_UNKNOWN}};
     if (health.report.is_in_maintenance)
-        return PEERS_MAINTENANCE;
-    enum peer_class class = classes[health_overall(&health)];
-    if (orphan_class == PEERS_FAILING && health.at.family != ADDR_NONE)
-        return PEERS_FAILING;
-    bool is_unattended = orphan_class != PEERS_HEALTHY || health.check == CHECK_PAUSED;
-    return class == PEERS_HEALTHY && is_unattended ? PEERS_UNKNOWN : class;
+        return (struct peer_classes){{PEERS_MAINTENANCE, PEERS_MAINTENANCE, PEERS_MAINTENANCE}};
+    uint8_t attended = (uint8_t)classes[health_overall(&health)];
+    uint8_t unattended = attended == PEERS_HEALTHY ? PEERS_UNKNOWN : attended;
+    return (struct peer_classes){{
+        [PEERS_HEALTHY] = health.check == CHECK_PAUSED ? unattended : attended,
+        [PEERS_UNKNOWN] = unattended,
+        [PEERS_FAILING] = health.at.family != ADDR_NONE ? PEERS_FAILING : unattended,
+    }};
 }
 
 /* Neither a node's orderly stop nor our own isolation says anything about its services. */
-enum peer_class service_health_orphan_class(const struct view *view, const struct view_home *home,
-                                            int64_t now_ms)
+static enum peer_class service_health_orphan_class(const struct view *view,
+                                                   const struct view_home *home, int64_t now_ms)
 {
     const struct view_member *member = home->member;
 
@@ -142,15 +155,11 @@ static enum service_status archetype_status(const struct view_archetype *archety
     return counts[PEERS_MAINTENANCE] > 0 && !has_good_peer ? SERVICE_MAINTENANCE : SERVICE_UP;
 }
 
-void service_health_count(struct view *view, struct view_archetype *archetype,
-                          enum peer_class class, int change)
+static void class_count(struct view *view, struct view_archetype *archetype, enum peer_class class,
+                        int change)
 {
     struct service_health *services = &view->services;
 
-    if (is_unlisted(&archetype->name, 1))
-        return;
-    if (change > 0 && class != PEERS_MAINTENANCE)
-        outage_end(view, archetype->name, archetype->hash);
     enum service_status before = archetype_status(archetype);
     archetype->counts[class] += (uint32_t)change;
     enum service_status after = archetype_status(archetype);
@@ -162,6 +171,48 @@ void service_health_count(struct view *view, struct view_archetype *archetype,
         TAILQ_INSERT_TAIL(&services->by_status[after], archetype, same_status);
     services->down_count -= before == SERVICE_DOWN;
     services->down_count += after == SERVICE_DOWN;
+}
+
+void service_health_count(struct view *view, struct view_archetype *archetype,
+                          struct view_home *home, struct peer_classes classes, int change)
+{
+    struct home_share *share;
+
+    if (is_unlisted(&archetype->name, 1))
+        return;
+    if (change > 0 && classes.of[PEERS_HEALTHY] != PEERS_MAINTENANCE)
+        outage_end(view, archetype->name, archetype->hash);
+    class_count(view, archetype, classes.of[home->orphan_class], change);
+    if (classes.of[PEERS_HEALTHY] == classes.of[PEERS_FAILING])
+        return;
+    TABLE_FOREACH(share, &home->shares, archetype->hash)
+        if (share->archetype == archetype && memcmp(&share->classes, &classes, sizeof classes) == 0)
+            break;
+    if (share == NULL) {
+        share = cells_new(&view->services.shares);
+        *share = (struct home_share){.archetype = archetype, .classes = classes};
+        table_add(&home->shares, archetype->hash, share);
+    }
+    share->count += change;
+    if (share->count == 0) {
+        table_remove(&home->shares, archetype->hash, share);
+        cells_drop(&view->services.shares, share);
+    }
+}
+
+void service_health_on_home(struct view *view, struct view_home *home, int64_t now_ms)
+{
+    enum peer_class before = home->orphan_class;
+
+    home->orphan_class = service_health_orphan_class(view, home, now_ms);
+    for (size_t i = 0; home->orphan_class != before && i < home->shares.capacity; i++) {
+        const struct home_share *share = home->shares.slots[i].item;
+
+        if (share == NULL)
+            continue;
+        class_count(view, share->archetype, share->classes.of[home->orphan_class], share->count);
+        class_count(view, share->archetype, share->classes.of[before], -share->count);
+    }
 }
 
 /* --- The list --- */

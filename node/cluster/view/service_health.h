@@ -13,6 +13,7 @@
 #include <stdint.h>
 #include <sys/queue.h>
 
+#include "base/cells.h"
 #include "base/table.h"
 #include "node/cluster/view/down_reason.h"
 
@@ -44,6 +45,7 @@ struct service_health {
     size_t down_count;                                  /* length of by_status[SERVICE_DOWN] */
     TAILQ_HEAD(outage_queue, outage) outages;           /* oldest first */
     struct table outages_by_name;
+    struct cells shares; /* pool of the items of view_home.shares */
 };
 
 /* One entry of the list of services. It is valid until the view changes. */
@@ -57,13 +59,18 @@ struct service_row {
 void service_health_init(struct service_health *);
 void service_health_free(struct view *);
 
-/* An orphan that was healthy counts as `orphan_class` if it has a check, and otherwise as unknown.
- * PEERS_HEALTHY means that the peer is not an orphan. */
-enum peer_class service_health_class_of(const struct record *, enum peer_class orphan_class);
-enum peer_class service_health_orphan_class(const struct view *, const struct view_home *,
-                                            int64_t now_ms);
+/* A peer's class for each `orphan_class` of its home node. An orphan that was healthy counts as
+ * `orphan_class` if it has a check, and otherwise as unknown. PEERS_HEALTHY means no orphan. */
+struct peer_classes {
+    uint8_t of[PEERS_FAILING + 1];
+};
+
+struct peer_classes service_health_classes_of(const struct record *);
 /* Counts a peer that joins (`change` is 1) or leaves (-1) the archetype. */
-void service_health_count(struct view *, struct view_archetype *, enum peer_class, int change);
+void service_health_count(struct view *, struct view_archetype *, struct view_home *,
+                          struct peer_classes, int change);
+/* Updates the counts if a home node has gone, stays dead or has returned. */
+void service_health_on_home(struct view *, struct view_home *, int64_t now_ms);
 /* Decides for each archetype of a removed peer, if it has no other peers, whether that is an
  * outage. Calls must be in the order of `removed_ms`, and may be repeated. */
 void service_health_on_removal(struct view *, struct peer_loss, int64_t removed_ms, bool is_replay);

@@ -126,7 +126,8 @@ static struct view_archetype *archetype_open(struct view *view, struct span name
 
 /* The counters of an archetype that include a peer. */
 struct counted_as {
-    enum peer_class class;
+    struct view_home *home;
+    struct peer_classes classes;
     unsigned category;
     bool is_derived;
 };
@@ -139,7 +140,7 @@ static void archetype_leave(struct view *view, struct span name, uint32_t refere
     assert(archetype != NULL);
     view_digest_subtract(archetype->digest, digest);
     peer_order_remove(&archetype->peers, reference);
-    service_health_count(view, archetype, as.class, -1);
+    service_health_count(view, archetype, as.home, as.classes, -1);
     archetype->categories[as.is_derived][as.category]--;
     archetype_changed(view, archetype);
     if (archetype->peers.count > 0)
@@ -157,7 +158,7 @@ static void archetype_join(struct view *view, struct span name, uint32_t referen
 
     view_digest_add(archetype->digest, digest);
     order_add(view, &archetype->peers, reference);
-    service_health_count(view, archetype, as.class, 1);
+    service_health_count(view, archetype, as.home, as.classes, 1);
     archetype->categories[as.is_derived][as.category]++;
     archetype_changed(view, archetype);
 }
@@ -231,8 +232,8 @@ static void archetypes_change(struct view *view, const struct record *record, ui
                               const uint64_t digest[2])
 {
     const struct peer_description *peer = &record->peer;
-    const struct view_home *home = view_home_of(view, cells_at(&view->cells, reference));
-    struct counted_as as = {service_health_class_of(record, home->orphan_class),
+    struct view_home *home = view_home_of(view, cells_at(&view->cells, reference));
+    struct counted_as as = {home, service_health_classes_of(record),
                             view->category_of != NULL ? view->category_of(record) : 0, false};
     size_t own_count = own_archetypes_count(record);
 
@@ -240,34 +241,6 @@ static void archetypes_change(struct view *view, const struct record *record, ui
         as.is_derived = i >= own_count;
         if (!archetype_is_repeated(peer, i))
             change(view, peer->archetypes[i], reference, as, digest);
-    }
-}
-
-static bool record_depends_on_home(const struct record *record)
-{
-    return statement_observed(record).len > 0 && service_health_class_of(record, PEERS_HEALTHY) !=
-                                                     service_health_class_of(record, PEERS_FAILING);
-}
-
-void view_recount_home(struct view *view, struct view_home *home, int64_t now_ms)
-{
-    enum peer_class counted = home->orphan_class;
-    struct peer_order_place place = {0};
-    struct record record;
-
-    home->orphan_class = service_health_orphan_class(view, home, now_ms);
-    for (size_t i = 0; home->orphan_class != counted && i < home->dependents.count; i++) {
-        statement_record_of(peer_order_any(&home->dependents, &place)->record, &record);
-        enum peer_class before = service_health_class_of(&record, counted);
-        enum peer_class after = service_health_class_of(&record, home->orphan_class);
-        for (size_t k = 0; before != after && k < record.peer.archetype_count; k++) {
-            struct view_archetype *archetype = view_archetype_find(view, record.peer.archetypes[k]);
-
-            if (archetype_is_repeated(&record.peer, k))
-                continue;
-            service_health_count(view, archetype, after, 1);
-            service_health_count(view, archetype, before, -1);
-        }
     }
 }
 
@@ -290,8 +263,6 @@ static void peer_remove(struct view *view, uint64_t hash, uint32_t reference)
     refs_remove(&view->by_id, hash, reference);
     view_names_remove_peer(view, record.peer.peer_id);
     fragment_drop(view, peer);
-    if (record_depends_on_home(&record))
-        peer_order_remove(&home->dependents, reference);
     if (--home->peer_count == 0)
         view_home_toggle_absence(view, home);
     home->unlisted_count -= peer->is_unlisted;
@@ -344,8 +315,6 @@ static void peer_add(struct view *view, uint64_t hash, const struct gossip_event
     peer->is_unhealthy = health_overall(&health) == HEALTH_UNHEALTHY;
     peer->is_pending = health_is_pending(&health);
     peer->is_unconfirmed = health.check == CHECK_PAUSED;
-    if (record_depends_on_home(record))
-        order_add(view, &home->dependents, reference);
     if (home->peer_count++ == 0)
         view_home_toggle_absence(view, home);
     home->unlisted_count += peer->is_unlisted;
@@ -550,7 +519,7 @@ void view_apply(struct view *view, const struct gossip_event *event)
         view->status = *event->status;
         digest_follow(view, event->status->view_digest);
         for (size_t i = 0; i < view->home_count; i++)
-            view_recount_home(view, view->homes[i], (int64_t)event->mono_ms);
+            service_health_on_home(view, view->homes[i], (int64_t)event->mono_ms);
         service_health_on_time(view, (int64_t)event->mono_ms);
         break;
     default: break; /* other events do not affect the view */

@@ -45,8 +45,8 @@ struct view_home {
     size_t peer_count;            /* number of visible peers that are registered on the home node */
     size_t unlisted_count;        /* the internal ones among them (unlisted.h) */
     uint32_t ttl_max_s;           /* the longest TTL that any of the others has had */
-    enum peer_class orphan_class; /* see service_health_class_of */
-    struct peer_order dependents; /* the peers whose class depends on `orphan_class` */
+    enum peer_class orphan_class; /* see struct peer_classes */
+    struct table shares; /* its peers whose class depends on `orphan_class` (service_health.c) */
 };
 
 struct view_archetype {
@@ -199,8 +199,6 @@ uint64_t view_peer_registered_ms(const struct view_peer *);
 struct view_stamp view_stamp_of(const struct view *, struct span archetype);
 /* Returns true if an answer made from this version of the view is still valid. */
 bool view_is_unchanged(const struct view *, struct view_stamp);
-/* Updates the services' counts if a home node has gone, stays dead or has returned. */
-void view_recount_home(struct view *, struct view_home *, int64_t now_ms);
 /* Invalidates all cached answers. */
 void view_invalidate(struct view *);
 

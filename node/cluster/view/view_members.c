@@ -76,7 +76,6 @@ struct view_home *view_home_open(struct view *view, uint64_t tag, uint64_t epoch
     home->reference = reference;
     home->tag = tag;
     home->epoch = epoch;
-    home->dependents.cells = &view->cells;
     home->member = view_member_find(view, tag);
     view->homes = array_insert(view->homes, &view->home_count, &view->home_capacity,
                                home_rank(view, tag, epoch), home);
@@ -92,7 +91,7 @@ void view_home_tidy(struct view *view, struct view_home *home)
     size_t at = home_rank(view, home->tag, home->epoch);
     assert(view->homes[at] == home);
     array_remove(view->homes, &view->home_count, at);
-    peer_order_free(&home->dependents);
+    table_free(&home->shares);
     cells_give(&view->home_cells, home->reference);
 }
 
@@ -119,7 +118,7 @@ void view_on_home(struct view *view, const struct gossip_event *event)
     home->presence = event->home.presence;
     home->since_ms = event->home.since_ms;
     home->grace_ms = event->home.grace_ms;
-    view_recount_home(view, home, (int64_t)event->mono_ms);
+    service_health_on_home(view, home, (int64_t)event->mono_ms);
     if (home->peer_count > 0) {
         view_home_toggle_absence(view, home);
         view_invalidate(view);
@@ -351,7 +350,7 @@ void view_members_free(struct view *view)
     for (size_t i = 0; i < view->member_count; i++)
         view_member_free(view->members[i]);
     for (size_t i = 0; i < view->home_count; i++)
-        peer_order_free(&view->homes[i]->dependents);
+        table_free(&view->homes[i]->shares);
     cells_free(&view->home_cells);
     mem_free(view->members);
     mem_free(view->homes);

@@ -54,6 +54,14 @@ static void peer_visit(const char *id, const char *archetypes, struct health hea
     stage_peer_gone(stage, id, reason);
 }
 
+static void home_set(enum home_presence presence)
+{
+    stage_event(stage,
+                (struct gossip_event){
+                    .kind = GOSSIP_EVENT_HOME,
+                    .home = {.tag = STAGE_OTHER, .epoch = STAGE_EPOCH, .presence = presence}});
+}
+
 static json_t *array_at(const char *target, const char *key)
 {
     return json_object_get(ask_json("GET", target, NULL), key);
@@ -85,6 +93,7 @@ static bool is_outage(const char *name)
 /* A peer has archetype number i if bit i of `archetypes` is set. With none, it is absent. */
 struct model {
     unsigned archetypes[MODEL_PEERS], kinds[MODEL_PEERS];
+    bool is_home_gone;
     bool is_lost[MODEL_SERVICES]; /* its last peer outside maintenance expired while failing */
 };
 
@@ -125,6 +134,10 @@ static bool model_check(const struct model *model, size_t index, const json_t *s
 
     for (size_t peer = 0; peer < MODEL_PEERS; peer++)
         counts[model->kinds[peer]] += model->archetypes[peer] >> index & 1;
+    if (model->is_home_gone) {
+        counts[1] += counts[0];
+        counts[0] = 0;
+    }
     unsigned good = counts[0] + counts[1], all = good + counts[2] + counts[3];
     if (all == 0 && !model->is_lost[index]) {
         cr_assert_null(service);
@@ -150,6 +163,8 @@ Test(service_health, counts_match_a_recount_after_random_changes)
         json_int_t down_count = 0;
 
         model_change(&model, &prng);
+        model.is_home_gone = prng_below(&prng, 2) == 0;
+        home_set(model.is_home_gone ? HOME_GONE : HOME_PRESENT);
         const json_t *services = array_at("/v1/services", "services");
         for (size_t i = 0; i < MODEL_SERVICES; i++)
             down_count += model_check(&model, i, services);
@@ -192,14 +207,6 @@ Test(service_health, failed_jobs_and_internal_peers_cause_no_outage)
     peer_visit("p3", "aurora-order", failing, PEER_DOWN_EXPIRED);
     cr_assert(is_outage("orphaned"));
     cr_assert_eq(json_array_size(array_at("/v1/services", "services")), 1);
-}
-
-static void home_set(enum home_presence presence)
-{
-    stage_event(stage,
-                (struct gossip_event){
-                    .kind = GOSSIP_EVENT_HOME,
-                    .home = {.tag = STAGE_OTHER, .epoch = STAGE_EPOCH, .presence = presence}});
 }
 
 static bool web_has(const char *fields)
