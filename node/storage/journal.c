@@ -519,9 +519,9 @@ uint64_t journal_add(struct journal *journal, struct span payload)
     return journal_queue(journal, payload, false, true);
 }
 
-void journal_add_unsynced(struct journal *journal, struct span payload)
+uint64_t journal_add_unsynced(struct journal *journal, struct span payload)
 {
-    (void)journal_queue(journal, payload, false, false);
+    return journal_queue(journal, payload, false, false);
 }
 
 uint64_t journal_offer(struct journal *journal, struct span payload)

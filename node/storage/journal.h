@@ -68,7 +68,7 @@ void journal_close(struct journal *, uint64_t wait_ms);
  * higher than all previous ones, or 0 if too many bytes are waiting. */
 uint64_t journal_add(struct journal *, struct span payload);
 /* Like journal_add, for a record that is not worth a sync of its own. */
-void journal_add_unsynced(struct journal *, struct span payload);
+uint64_t journal_add_unsynced(struct journal *, struct span payload);
 /* Like journal_add, but if writing fails, this and all other queued offers are dropped for good, so
  * that the owner can refuse what they stand for. Returns 0 from then on until journal_resume. */
 uint64_t journal_offer(struct journal *, struct span payload);

@@ -180,8 +180,16 @@ void message_file_name(struct message_store *store, struct receiver *receiver)
     if (store->journal == NULL)
         return;
     buffer_init(&record, SIZE_MAX);
-    receiver->is_changed = journal_add(store->journal, record_of_name(&record, receiver)) == 0;
+    receiver->is_changed =
+        journal_add_unsynced(store->journal, record_of_name(&record, receiver)) == 0;
+    store->has_unsynced_names = true;
     record_added(store, &record);
+}
+
+void message_file_sync_names(struct message_store *store)
+{
+    if (store->has_unsynced_names && store->journal != NULL)
+        store->has_unsynced_names = journal_add(store->journal, span_of("", 0)) == 0;
 }
 
 void message_file_cluster(struct message_store *store)
@@ -478,6 +486,7 @@ void message_file_open(struct message_store *store, int dir, struct loop *loop)
 
 void message_file_close(struct message_store *store)
 {
+    message_file_sync_names(store);
     journal_close(store->journal, JOURNAL_CLOSE_MS);
     store->journal = NULL;
 }

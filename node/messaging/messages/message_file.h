@@ -33,7 +33,9 @@ void message_file_add(struct message_store *, struct message *);
 void message_file_update(struct message_store *, const struct message *);
 /* Saves the final state of a message, unless message->line is 0. */
 void message_file_end(struct message_store *, const struct message *);
+/* Every node saves the name of every new peer, so the sync is left to message_file_sync_names. */
 void message_file_name(struct message_store *, struct receiver *);
+void message_file_sync_names(struct message_store *);
 void message_file_cluster(struct message_store *);
 /* Saves all names that have changed. */
 void message_file_tidy(struct message_store *);

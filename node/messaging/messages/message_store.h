@@ -128,6 +128,7 @@ struct message_store {
     const struct view *view; /* provides the hash function */
     struct journal *journal; /* NULL if messages are only stored in memory */
     size_t journal_bytes;    /* bytes written since the journal was last shortened */
+    bool has_unsynced_names;
     struct table by_id, by_name, by_number;
     TAILQ_HEAD(receivers, receiver) receivers; /* sorted by last change, most recent last */
     /* finished messages, oldest first; kept so that senders can ask for their state */

@@ -4,6 +4,7 @@
 
 #include "base/mem.h"
 #include "node/messaging/messages/delivery.h"
+#include "node/messaging/messages/message_file.h"
 #include "node/messaging/messages/message_key.h"
 #include "node/messaging/messages/switched_off.h"
 #include "node/registry/api/api_command.h"
@@ -165,6 +166,7 @@ void messages_on_time(struct api *api)
 
     if (!messages->has_begun)
         return;
+    message_file_sync_names(&messages->store);
     bool must_ask_soon = messages->members != api->view.alive_sum;
     messages->members = api->view.alive_sum;
     messages->due_ms = UINT64_MAX;
