@@ -28,6 +28,7 @@ MEMBERS_COMPARED = int(os.environ.get("AURORA_BENCH_MEMBERS", "1000"))
 MEMBERS_MAX = int(os.environ.get("AURORA_BENCH_MEMBERS", "20000"))
 SERVICE_PEERS = 100
 PEER_NETWORK = "198.18.0.0/15"  # local in the namespace, since checks of loopback never move
+PORT = 9000  # of all peers; a check could take an ephemeral one as its source port
 GRACE_S = 6  # short, so that the phases include the removal of orphans
 DNS_HOLD_S = 0.8  # a starting node deliberately lets queries wait this long for its first sync
 LOOKUP_PAUSE_S, POLL_PAUSE_S, SETTLE_S, TIMEOUT_S = 0.01, 0.5, 2, 240
@@ -95,14 +96,14 @@ def running(function, *arguments):
 # --- The cluster ---
 
 
-def mock_cluster(members, peers, layout, port):
+def mock_cluster(members, peers, layout):
     """With the layout "local", each mock has one peer, and the real node gets the others."""
     mocks = MockCluster(members - 1, key=os.urandom(32))  # only clusters with a key move checks
     for number in range(members if layout == "local" else peers):
         home = mocks.members[number % len(mocks.members)]
         address = f"198.{18 + (number >> 16 & 1)}.{number >> 8 & 255}.{number & 255}"
         archetypes = [f"service-{number // SERVICE_PEERS}"]
-        home.register(os.urandom(18).hex(), archetypes, address, port, layout == "checked")
+        home.register(os.urandom(18).hex(), archetypes, address, PORT, layout == "checked")
     return mocks
 
 
@@ -116,7 +117,7 @@ def wait_for(node, metric, condition):
     wait_until(is_met, TIMEOUT_S, f"{metric} has the expected value")
 
 
-def phases(node, mocks, peers, port):
+def phases(node, mocks, peers):
     """Yields the name of each phase at its end, or None after a step that is not measured."""
     remote = sum(len(member.records) for member in mocks.members)
     wait_for(node, "synced", bool)
@@ -137,7 +138,7 @@ def phases(node, mocks, peers, port):
     wait_for(node, "peers", lambda count: count == peers + 1)
     yield "the node returns"
     # From now on, the checks pass, so the node takes over its share of them.
-    with socket.create_server(("", port), backlog=4096) as listener, running(service, listener):
+    with socket.create_server(("", PORT), backlog=4096) as listener, running(service, listener):
         failing, leaving = mocks.members[2::10], mocks.members[1::2]
         mocks.fail(failing)
         wait_for(node, 'members{state="dead"}', lambda count: count == len(failing))
@@ -149,7 +150,7 @@ def phases(node, mocks, peers, port):
         yield "half leave"
 
 
-def measure(folder, path, mocks, peers, port):
+def measure(folder, path, mocks, peers):
     """Returns {phase: {"http", "dns", "cpu", "memory"}} for one node program."""
     slowest_ms = {"http": PROCESSES.Value("d"), "dns": PROCESSES.Value("d")}
     results, cpu_before, dns_port = {}, 0, free_port()
@@ -162,7 +163,7 @@ def measure(folder, path, mocks, peers, port):
         clients.enter_context(running(dns_client, dns_port, slowest_ms["dns"]))
         for query in "", "?serving=true":
             clients.enter_context(running(watcher, node.http, query))
-        for phase in phases(node, mocks, peers, port):
+        for phase in phases(node, mocks, peers):
             time.sleep(SETTLE_S)
             wait_for(node, "synced", bool)  # a stall that has begun belongs to this phase
             cpu = cpu_seconds(node.process.pid)
@@ -182,9 +183,8 @@ def measure_all(folder, paths, members, peers, layout):
         raise Missing("right to create a network namespace", command="only root has it")
     with own_loopback():
         run("ip", "route", "add", "local", PEER_NETWORK, "dev", "lo")
-        port = free_port()
-        mocks = mock_cluster(members, peers, layout, port)
-        return [measure(folder, path, mocks, peers, port) for path in paths]
+        mocks = mock_cluster(members, peers, layout)
+        return [measure(folder, path, mocks, peers) for path in paths]
 
 
 # --- Tables ---
