@@ -154,7 +154,8 @@ def measure(folder, path, mocks, peers):
     """Returns {phase: {"http", "dns", "cpu", "memory"}} for one node program."""
     slowest_ms = {"http": PROCESSES.Value("d"), "dns": PROCESSES.Value("d")}
     results, cpu_before, dns_port = {}, 0, free_port()
-    options = [*LASTING, "--key-file", secret_file(folder / "key", mocks.key.hex()),
+    options = [*LASTING, "--write-wait", "none",  # mocks confirm too slowly for the local layout
+               "--key-file", secret_file(folder / "key", mocks.key.hex()),
                "--dns", f"127.0.0.1:{dns_port}", "--orphan-grace", f"{GRACE_S}s"]  # fmt: skip
     with mocks.serving(), cluster_in(folder, options) as cluster, contextlib.ExitStack() as clients:
         cluster.program = path
