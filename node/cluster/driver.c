@@ -15,6 +15,7 @@
 #include "node/storage/statement_file.h"
 #include "node/system/clock.h"
 #include "node/system/fresh_random.h"
+#include "node/system/huge_pages.h"
 #include "node/system/log.h"
 
 /* Limits per iteration of the event loop, so that a flood of datagrams or commands cannot delay a
@@ -56,7 +57,7 @@ struct driver {
     driver_filter *filter;
     void *filter_context;
     uint64_t disk_failed_ms; /* when the disk was last seen failing, or 0 */
-    bool is_joined, is_alone, is_synced, is_held;
+    bool is_joined, is_alone, is_synced, is_held, is_large;
     enum driver_end end;
 };
 
@@ -76,6 +77,14 @@ static void end_with(struct driver *driver, enum driver_end end)
     loop_stop(driver->loop);
 }
 
+static void follow_size(struct driver *driver, const struct gossip_status *status)
+{
+    if (driver->is_large || status->records_held < HUGE_PAGES_FROM_PEERS)
+        return;
+    driver->is_large = true;
+    huge_pages_start();
+}
+
 /* Stops the driver if the node has left the cluster, or if another node is running with the same
  * identity. */
 static void act_on(struct driver *driver, const struct gossip_event *event)
@@ -89,6 +98,7 @@ static void act_on(struct driver *driver, const struct gossip_event *event)
     case GOSSIP_EVENT_BARRIER: barriers_add(&driver->barriers, &event->barrier); break;
     case GOSSIP_EVENT_STATUS:
         driver->is_synced = event->status->synced;
+        follow_size(driver, event->status);
         barriers_probe(&driver->barriers);
         break;
     case GOSSIP_EVENT_ALONE: driver->is_alone = true; break;

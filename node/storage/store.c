@@ -21,6 +21,7 @@
 #include "node/system/clock.h"
 #include "node/system/counters.h"
 #include "node/system/file.h"
+#include "node/system/huge_pages.h"
 #include "node/system/log.h"
 #include "node/system/loop.h"
 #include "node/system/thread.h"
@@ -119,7 +120,9 @@ static bool load_snapshot(struct store *store, uint64_t wall_ms, char *error)
     int why = 0;
 
     if (input_open(&input, store->directory.fd, "snapshot", STORE_SNAPSHOT_MAX_BYTES)) {
+        void *rest = huge_pages_expect(input.bytes + input.bytes / 4);
         load_entries(store, &input);
+        free(rest);
         why = input.error;
         input_close(&input);
         mirror_expire(store->mirror, wall_ms);
