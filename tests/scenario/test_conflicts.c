@@ -109,6 +109,7 @@ Test(conflicts, repeated_registration_beats_an_earlier_write)
         cluster_run_for(c, 100);
         cr_assert_eq(write_port(c, 0, 1), RESULT_OK);
         heal(c);
+        cluster_run_for(c, 100); /* the client did not wait, so node 0 may still be asking node 2 */
         expect_port(c, 1);
     }
 }
