@@ -244,7 +244,7 @@ static const struct refusal refusals[RESULTS] = {
                           "it read the request; try again"},
     [RESULT_OLD_MEMBER] = {413, 0,
                            "metadata: must be at most 512 bytes of JSON while a node runs release "
-                           "1.5 or older; upgrade or forget that node (see `aurora nodes`)"},
+                           "1.5 or older; upgrade or forget that node (see `aurora members`)"},
     [RESULT_QUOTA_LARGE] =
         {429, 60,
          "quota: the peers with more than 512 bytes of metadata have reached the cluster's limit "
