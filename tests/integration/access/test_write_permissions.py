@@ -344,7 +344,7 @@ def test_report_without_room_is_refused_at_once(cluster):
     assert any(
         stage.register("full", Record(("web", *(c * 64 for c in "abc")), "open"),
                        address="a" * 250, metadata={"d": "e" * size}).status() == 200
-        for size in range(504, 0, -8)
+        for size in range(496, 0, -8)  # metadata over 512 bytes does not use up the room
     )  # fmt: skip
     token = aurora("token", "new", "--data", stage.home.data, "--can=register:web",
                    *(f"--can=register:{c}*" for c in "abc"))  # fmt: skip
