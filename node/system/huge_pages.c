@@ -36,6 +36,7 @@ static bool heap_of(const char *line, uintptr_t *begin, uintptr_t *end)
 {
     char access[5], name[16];
     unsigned long inode;
+    /* NOLINTNEXTLINE(cert-err34-c): the kernel writes these numbers, so they fit */
     int fields = sscanf(line, "%" SCNxPTR "-%" SCNxPTR " %4s %*x %*x:%*x %lu %15s", begin, end,
                         access, &inode, name);
 
@@ -106,6 +107,7 @@ void *huge_pages_expect(size_t bytes)
                       MADV_COLLAPSE);
     for (size_t i = 0; i + 1 < count; i++)
         free(pieces[i]);
+    /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): all other pieces have been freed */
     return pieces[count - 1];
 }
 
