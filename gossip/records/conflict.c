@@ -502,6 +502,19 @@ static bool may_take_lead(const struct gossip *g, const struct entry *winner)
            entry_order(winner).seq < STATEMENT_NUMBER_MAX;
 }
 
+/* Returns true if a lease has a client or a report that the winner lacks. A takeover needs a new
+ * trial instead. A paused check must not displace a running one for nothing: a node that awaits its
+ * readmission counts as gone, and would take it back each time. */
+static bool adds_to(const struct gossip *g, const struct peer *peer, const struct record *own,
+                    const struct record *winner)
+{
+    struct health health;
+    (void)health_read(own, &health);
+    if (health.check == CHECK_PAUSED && health_data_can_resume(own, winner))
+        return conflict_has_newer_reports(g, peer, winner);
+    return health.check != CHECK_TAKEN_OVER;
+}
+
 bool conflict_standby_has_ended(const struct gossip *g, const struct entry *own_record)
 {
     struct statement_order order = entry_order(own_record);
@@ -531,8 +544,8 @@ enum conflict_verdict conflict_judge(const struct gossip *g, const struct peer *
         if (lease->may_reclaim)
             return CONFLICT_STANDBY;
         /* Take the lead if the winner's home node is gone, or the peer would be hidden with its
-         * orphans. A takeover needs a new trial instead. */
-        if (!resumes && (!may_take_lead(g, entry) || health_data_is_taken_over(&lease->record)))
+         * orphans. */
+        if (!resumes && !(may_take_lead(g, entry) && adds_to(g, peer, &lease->record, &winner)))
             return CONFLICT_STANDBY;
         return rewrite_as(g, lease, winner, conflict_adoption_seq(winner.seq));
     }

@@ -90,6 +90,23 @@ Test(traffic, thawed_node_takes_back_peers_whose_reports_have_changed)
         cr_assert_eq(cluster_peer_home(c, 0, service_id(peers[i])), 1);
 }
 
+/* After its second isolation, a node is in contact for a while before the others readmit it. */
+Test(traffic, node_on_probation_keeps_its_check)
+{
+    boot(3);
+    struct service *web = settled_service(START(.node = 1, .binding = BIND_BRIDGE, .ttl_s = 300));
+    for (uint16_t weight = 2; weight <= 3; weight++) {
+        cluster_isolate(c, 1);
+        cluster_run_for(c, SETTLE_MS);
+        service_set_weight(web, 0, weight);
+        cluster_run_for(c, 1000);
+        cluster_heal(c);
+        cluster_run_for(c, SETTLE_MS / 2);
+        cr_assert_eq(cluster_peer_home(c, 0, service_id(web)), 1);
+    }
+    expect_after(MINUTE_MS, web, CHOICE_GOOD);
+}
+
 Test(traffic, isolated_node_keeps_its_list)
 {
     boot(3);
