@@ -295,6 +295,10 @@ bool exception_may_expire(const struct model_peer *peer, size_t leased)
 {
     struct write_set rivals = write_set_without(peer->registrations, peer->renewals);
 
+    WRITE_SET_FOREACH(i, peer->renewals) {
+        if (peer->writes[i].request.node != peer->writes[leased].request.node)
+            write_set_add(&rivals, write_set_of(i));
+    }
     write_set_add(&rivals, peer->deregistrations);
     write_set_add(&rivals, peer->closes);
     rivals = write_set_without(rivals, peer->refused);
