@@ -24,7 +24,12 @@ enum gossip_result adopt_with(struct gossip *g, struct peer *peer, const struct 
     enum gossip_result result = holder_check_quota(g, peer, 0, 0);
     if (result != RESULT_OK)
         return result;
-    struct record vouched = *record;
+    uint8_t resumed[STATEMENT_MAX_BYTES];
+    struct record vouched = *record, own;
+    /* Pausing a check that this node has accepted would replace its only proof of that. */
+    if (record->home != g->tag && own_record_read(g, peer, &own) &&
+        health_data_can_resume(record, &own))
+        health_data_adopt(&vouched, g->tag, &own, resumed);
     adopt_vouch(g, peer, &vouched);
     if (!lease_issue(g, &vouched, record->peer.ttl_s * 1000ull, (int64_t)g->now.mono_ms))
         return RESULT_TOO_LARGE;
@@ -35,16 +40,13 @@ enum gossip_result adopt_with(struct gossip *g, struct peer *peer, const struct 
 
 bool adopt_peer(struct gossip *g, struct peer *peer, enum gossip_result *why)
 {
-    uint8_t tail[STATEMENT_MAX_BYTES], resumed[STATEMENT_MAX_BYTES];
-    struct record record, own;
+    uint8_t tail[STATEMENT_MAX_BYTES];
+    struct record record;
     if (!statement_read_record(blob_span(peer_winner(g, peer)->blob), &record)) {
         *why = RESULT_UNKNOWN_PEER;
         return false;
     }
     record.seq = conflict_adoption_seq(record.seq);
-    /* Pausing a check that this node has accepted would replace its only proof of that. */
-    if (own_record_read(g, peer, &own) && health_data_can_resume(&record, &own))
-        health_data_adopt(&record, g->tag, &own, resumed);
     *why = adopt_with(g, peer, &record);
     /* A report may have used up the record's slack. Losing it is better than losing the peer. */
     if (*why == RESULT_TOO_LARGE) {

@@ -107,6 +107,25 @@ Test(traffic, node_on_probation_keeps_its_check)
     expect_after(MINUTE_MS, web, CHOICE_GOOD);
 }
 
+Test(traffic, peer_that_returns_with_a_report_follows_its_host)
+{
+    boot(3);
+    services_ignore_partitions(all);
+    struct service *web = settled_service(START(.node = 1));
+    for (uint16_t weight = 2; weight <= 3; weight++) {
+        cluster_isolate(c, 1);
+        cluster_run_for(c, SETTLE_MS);
+        cluster_heal(c);
+        for (int second = 0; second < 10; second++) {
+            service_set_weight(web, 1, (uint16_t)(weight + second));
+            cluster_run_for(c, 1000);
+        }
+    }
+    cluster_run_for(c, MINUTE_MS);
+    services_readdress(all, 1);
+    expect_after(MINUTE_MS, web, CHOICE_GOOD);
+}
+
 Test(traffic, isolated_node_keeps_its_list)
 {
     boot(3);
