@@ -271,8 +271,15 @@ void job_add_place(struct job *job, const struct job_place *found)
     };
 }
 
-static void place_renew(struct place *place, const struct job_place *found)
+/* A job that waits at the node keeps its position in the queue, unless it would miss a worker. */
+static void place_renew(struct jobs *jobs, const struct job *job, struct place *place,
+                        const struct job_place *found)
 {
+    if (place->state == PLACE_ASKED) {
+        if (!found->has_new_worker || span_equal(found->query, letter_text(place->query)))
+            return;
+        job_tell(jobs, job, place->tag, (struct note){.kind = NOTE_GONE});
+    }
     place->state = PLACE_NEW;
     if (found->query.len == 0)
         return;
@@ -299,8 +306,8 @@ void asked_found(struct jobs *jobs, uint64_t number, const struct job_place *pla
         struct place *place = job->is_loyal ? NULL : place_find(job, places[i].tag);
         if (place == NULL)
             job_add_place(job, &places[i]);
-        else if (place->state != PLACE_ASKED)
-            place_renew(place, &places[i]);
+        else
+            place_renew(jobs, job, place, &places[i]);
     }
     job_step(jobs, job);
 }

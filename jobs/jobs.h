@@ -106,6 +106,7 @@ struct job_place {
     /* In spite of `query`, the job may wait at all nodes at once, for the first free worker. Must
      * be the same for all places of a job. */
     bool is_shared;
+    bool has_new_worker; /* `query` replaces the one with which the job waits at that node */
 };
 /* Answers JOB_LOOK, immediately or later, with the nodes that have suitable peers, best first. Set
  * `is_moving` if a suitable peer's node has stopped: the peer may soon reconnect to another

@@ -153,7 +153,7 @@ static void route_offer(struct api *api, struct model_route *route)
                         view_hash(&api->view, polled_id(&route->poll.workers[choice->order[0]])));
     for (size_t i = 0; i < choice->count; i++) {
         uint64_t node = route->poll.workers[choice->order[i]].node;
-        size_t at = 0;
+        size_t at = 0, offered_count = route->offered_count;
         while (at < count && places[at].tag != node)
             at++;
         if (at < count)
@@ -161,7 +161,8 @@ static void route_offer(struct api *api, struct model_route *route)
         buffer_init_in(&query, room, sizeof room);
         route_put_place(api, route, choice, i, &query);
         queries[count] = letter_of_text(buffer_span(&query));
-        places[count] = (struct job_place){node, letter_text(queries[count]), .is_shared = true};
+        places[count] = (struct job_place){node, letter_text(queries[count]), .is_shared = true,
+                                           .has_new_worker = route->offered_count > offered_count};
         count++;
     }
     work_found(api, route->job, places, count, route->is_moving);

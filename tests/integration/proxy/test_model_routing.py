@@ -879,6 +879,19 @@ def test_later_turns_stay_on_their_machine_while_it_is_available(machines: Machi
     assert waited_s > 1
 
 
+def test_later_turn_moves_to_a_free_worker_of_the_same_node(machines: Machines) -> None:
+    servers = {peer: machines.add(1, peer, Server("fox"), "--jobs", "1") for peer in ("a", "b")}
+    home = peer_of(machines.nodes[0], chat("a"))
+    (away,) = set(servers) - {home}
+    machines.hold(0, {}, f"/to/{home}/x")
+    wait_until(lambda: servers[home].waiting == 1, 5, "its worker is full")
+    turn = machines.hold(0, chat(*"abc"))
+    wait_until(lambda: servers[away].waiting == 1, 10, "the turn has moved")
+    for server in servers.values():
+        server.release.set()
+    assert turn.result().headers["Aurora-Peer"] == away
+
+
 def test_stored_responses_are_found_from_every_node(machines: Machines) -> None:
     servers = {f"pc{at}": machines.add(at, f"pc{at}", Server("fox")) for at in (0, 1)}
     path = "/at/gpu/v1/responses"
