@@ -63,7 +63,10 @@ struct daemon {
     struct loop_timer control_timer; /* retries daemon_open_control, or checks on a test run */
     struct loop_signal signals[3];
     struct loop_timer interfaces_timer;
-    bool restarts; /* the node starts again once it has left */
+    /* For each HTTP listener, the machine's first address in its subnet when the node started. */
+    struct addr http_primary[HTTP_LISTENERS_MAX];
+    unsigned http_replaced_count; /* consecutive checks that have found a new address for HTTP */
+    bool restarts;                /* the node starts again once it has left */
     bool has_saved_members;
     bool is_leaving;
     bool has_passed_test; /* the test run has joined the cluster */
@@ -77,7 +80,8 @@ bool daemon_start_core(struct daemon *);
  * false, sets `error` and changes nothing. */
 bool daemon_reload(struct daemon *, char error[ERROR_MAX_BYTES]);
 
-/* In daemon_restart.c: restarts the node when an interface in its options gets a new address. */
+/* In daemon_restart.c: restarts the node when an interface that it listens on gets a new address.
+ */
 void daemon_follow_interfaces(struct daemon *);
 /* Saves the ID of the machine on which the service's identity was created. */
 void daemon_record_machine(const struct daemon *, bool is_new_identity);

@@ -18,11 +18,27 @@
 
 #define INTERFACES_CHECK_MS 1000
 #define MACHINE_ID_BYTES    32
+/* An operator who changes the machine's address by hand gets this many checks to finish. */
+#define HTTP_SETTLE_CHECKS 4
 
 /* --- Interfaces --- */
 
-/* Returns the interface on which the node should now listen, or NULL. */
-static const char *interface_changed(const struct daemon *daemon)
+/* Returns true if DHCP has replaced the address of an HTTP listener. An address that the machine
+ * had all along is no replacement: the lost one was then a floating address, which may return. */
+static bool http_address_is_replaced(const struct daemon *daemon)
+{
+    for (size_t i = 0; i < daemon->http_options.listener_count; i++) {
+        struct addr addr = daemon->http_options.http[i];
+
+        if (daemon->config->access != ACCESS_OPEN && roaming_successor(daemon->config, &addr) &&
+            net_is_own(&addr) && !addr_is_same_host(&addr, &daemon->http_primary[i]))
+            return true;
+    }
+    return false;
+}
+
+/* Returns the interface or option whose new address the node should now listen on, or NULL. */
+static const char *interface_changed(struct daemon *daemon)
 {
     const struct node_config *config = daemon->config;
     struct gossip_status status;
@@ -35,6 +51,10 @@ static const char *interface_changed(const struct daemon *daemon)
     for (size_t i = 0; i < config->interface_count; i++)
         if (interfaces_has_changed(&config->interfaces[i]))
             return config->interfaces[i].name;
+    daemon->http_replaced_count =
+        http_address_is_replaced(daemon) ? daemon->http_replaced_count + 1 : 0;
+    if (daemon->http_replaced_count >= HTTP_SETTLE_CHECKS)
+        return "--http";
     if (config->absent_family != ADDR_NONE && status.members_alive == 1 &&
         own_address_list(NULL, config->absent_family, &addr, 1) == 1 && net_is_own(&addr))
         return "[::]";
@@ -77,9 +97,20 @@ static void interfaces_on_timer(void *context)
 void daemon_follow_interfaces(struct daemon *daemon)
 {
     const struct node_config *config = daemon->config;
+    bool may_change = config->interface_count > 0 || config->absent_family != ADDR_NONE;
 
+    for (size_t i = 0; i < daemon->http_options.listener_count; i++) {
+        const struct addr *addr = &daemon->http_options.http[i];
+        struct addr primary;
+
+        if (net_is_wildcard(addr) || net_is_loopback(addr))
+            continue;
+        may_change = true;
+        if (own_address_beside(addr, &primary))
+            daemon->http_primary[i] = primary;
+    }
     loop_timer_init(&daemon->interfaces_timer, daemon->loop, interfaces_on_timer, daemon);
-    if ((config->interface_count > 0 || config->absent_family != ADDR_NONE) && !config->is_test_run)
+    if (may_change && !config->is_test_run)
         loop_timer_start(&daemon->interfaces_timer, INTERFACES_CHECK_MS);
 }
 

@@ -155,8 +155,8 @@ static void follow_bind(struct roaming *roaming, size_t socket)
         addr_equal(&wanted, bound) || !driver_rebind(roaming->driver, socket, &wanted))
         return;
     log_say(LOG_LEVEL_WARNING, "bind.moved",
-            "this host's address has changed, and gossip now uses the new one; restart the node to "
-            "move its other ports, and set --bind to 0.0.0.0 to avoid this",
+            "this host's address has changed, and gossip now uses the new one; set --bind to "
+            "0.0.0.0 to avoid this",
             log_addr("addr", &wanted));
 }
 

@@ -8,7 +8,7 @@ import socket
 import pytest
 
 from dialogue import Program
-from harness import NODE, aurora, ended, run, wait_until
+from harness import NODE, aurora, ended, run, secret_file, wait_until
 from own_network import own_network  # noqa: F401
 
 pytestmark = [pytest.mark.extended("needs root"), pytest.mark.usefixtures("own_network")]
@@ -55,6 +55,30 @@ def test_listeners_follow_an_interface_that_appears_late_and_changes(start):
     assert "web-1" in aurora("--node", "10.8.0.1:4780", "peers")
     assert node.ends(signal.SIGTERM) == 0
     assert sum("interface.changed" in line for line in node.lines) == 2
+
+
+def test_literal_http_address_follows_dhcp_unless_it_is_open_or_floating(start, tmp_path):
+    keys = secret_file(tmp_path / "keys", aurora("key", "new"))
+
+    def serve(host, port, access):
+        return start("--data", tmp_path / str(port), "--key-file", keys, "--bind", "127.0.0.1:0",
+                     "--http", f"127.0.0.1:{port},{host}:{port}", "--access", access)  # fmt: skip
+
+    plug_in("10.9.0.1/24")
+    ip("address add 10.8.0.1/24 dev wg0", "address add 10.8.0.100/24 dev wg0")
+    restarts = {
+        serve("10.9.0.1", 4780, "write"): 2,
+        serve("10.9.0.1", 4781, "open"): 0,
+        serve("10.8.0.100", 4782, "write"): 0,
+    }
+    ip("address delete 10.8.0.100/24 dev wg0")
+    for old, new in ("10.9.0.1", "10.9.0.77"), ("10.9.0.77", "10.9.0.1"):
+        ip(f"address delete {old}/24 dev wg0", f"address add {new}/24 dev wg0")
+        wait_listens(new, 4780)
+        aurora("--node", f"{new}:4780", "status", "--wait")
+    for node, count in restarts.items():
+        assert node.ends(signal.SIGTERM) == 0
+        assert sum("interface.changed" in line for line in node.lines) == count
 
 
 @pytest.mark.parametrize("bind", ["wg0", "[::]"])
