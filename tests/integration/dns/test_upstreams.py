@@ -136,6 +136,42 @@ def test_no_request_fails_while_the_node_restarts(town: Proxies) -> None:
         wait_both(name)
 
 
+@contextlib.contextmanager
+def node_down(town: Proxies) -> Iterator[None]:
+    for peer in PEERS:
+        town.node.wait_saved(peer)
+    town.node.kill()
+    try:
+        yield
+    finally:  # the other tests share this node
+        town.node.start().wait_converged()
+
+
+def test_haproxy_keeps_its_servers_during_a_long_outage(town: Proxies) -> None:
+    """Shortens the default holds from 30 seconds. A second HAProxy, which lacks the manual's holds
+    and has longer defaults than the first, shows when they have run out."""
+    without_holds = re.sub(r" *hold (timeout|other) .*\n", "", PRINTED["haproxy"])
+    for port, printed, hold in (8011, PRINTED["haproxy"], "1s"), (8012, without_holds, "4s"):
+        defaults = f"\n hold timeout {hold}\n hold other {hold}\n timeout retry 200ms\n"
+        printed = printed.replace("\n", defaults, 1)
+        text = HAPROXY.format(folder=town.folder, printed=printed, many="")
+        town.start("haproxy", "-db", "-f", town.write(text.replace(":8001", f":{port}")))
+    wait_until(lambda: through(8011) == through(8012) == set(PEERS), 20, "both find the peers")
+    with node_down(town):
+        wait_until(lambda: not through(8012) & set(PEERS), 30, "the default holds have run out")
+        assert through(8011) == set(PEERS)
+
+
+def test_nginx_may_start_before_the_node(tmp_path: pathlib.Path, town: Proxies) -> None:
+    printed = PRINTED["nginx-upstream"].replace("8004", "8006")
+    config = town.write(f"user root; {NGINX.format(folder=tmp_path, printed=printed)}")
+    log = town.write("")
+    with node_down(town):
+        town.start(town.programs["nginx"], "-e", log, "-g", f"error_log {log};", "-c", config)
+        wait_until(lambda: "could not be resolved" in log.read_text(), 15, "its query has failed")
+    wait_until(lambda: through(8006) == set(PEERS), 8, "nginx has repeated the query")
+
+
 def test_nginx_has_room_for_800_peers(tmp_path: pathlib.Path, town: Proxies) -> None:
     """Nothing listens at these peers, so nginx tries and logs each server that it knows."""
     ports = range(20000, 20800)
