@@ -289,8 +289,7 @@ const struct command command_members = {
         "  left         the node was shut down cleanly\n"
         "If the cause of a failure is known, it is printed below the table.\n"
         "\n"
-        "The RELEASE column is empty for nodes of version 0.1.0. If two nodes have the same name,\n"
-        "use the ID to tell them apart, for example in `aurora forget`.",
+        "If two nodes have the same name, use the ID to tell them apart, as in `aurora forget`.",
     .options = "",
     .flags = "all ",
     .run = members_run,

@@ -18,8 +18,8 @@ PLAIN = rf'{LEVEL},\s*{NAME},\s*(?:(?:NULL|"[a-z-]+"),\s*)?({STRING})?'
 # A call that chooses between two events, and possibly between two levels and messages.
 EITHER = (rf"{LEVEL}(?:\s*:\s*{LEVEL})?,[^,;]*\?\s*{NAME}\s*:\s*{NAME},"
           rf'[^,;"]*({STRING})(?:\s*:\s*({STRING}))?')
-# Events whose message is composed at run time, has several wordings, or is unclear without the
-# fields that follow it.
+# Events whose message is composed at run time, has several wordings, names a release, or is unclear
+# without the fields that follow it.
 MEANINGS = {
     "alone": "no seed has responded; the node is running standalone and will keep retrying",
     "bind.failed": "the node cannot listen on one of its addresses; the message gives the cause",
@@ -28,6 +28,10 @@ MEANINGS = {
     "bind.moved": "the host no longer has a configured address, so the node uses its "
                   "[new address](NETWORKING.md#roaming-and-dhcp)",
     "certificate.out_of_time": "the TLS certificate has expired or is not valid yet",
+    "cluster.incompatible": "some members run [incompatible releases](OPERATIONS.md#older-releases)"
+                            "; install the same release on all nodes",
+    "service.too_large": "a static service's large metadata exceeds the cluster's quota, or a "
+                         "member has an [older release](OPERATIONS.md#older-releases)",
     "config.warning": "an option or environment variable is probably a mistake, but the node can "
                       "still start",
     "control.failed": "the node cannot open a control socket, which commands such as "
