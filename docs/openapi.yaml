@@ -957,7 +957,7 @@ paths:
         "401": {$ref: "#/components/responses/TokenNeeded"}
         "404": {$ref: "#/components/responses/NotFound"}
         default:
-          description: "501: the node's release is older than 1.4.0; 502: its report is too large or invalid; 503: it is unreachable; 504: no response within 4 s"
+          description: "501: the node's release is too old; 502: its report is too large or invalid; 503: it is unreachable; 504: no response within 4 s"
           content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}
   /v1/accept:
     post:
@@ -1563,7 +1563,7 @@ components:
       in: query
       description: >-
         Up to 8 metadata filters, sent as meta[KEY]=VALUE or meta.KEY=VALUE. Write strings without quotes, and other
-        values as JSON. Nodes older than 1.5.0 support only the second form.
+        values as JSON.
       style: deepObject
       explode: true
       schema: {type: object, additionalProperties: {type: string}}
@@ -1649,7 +1649,7 @@ components:
       description: peer_version is not greater than the current version
       content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}
     TooLarge:
-      description: The body exceeds 64 KiB, a message 1 MiB, the metadata 8 KiB (512 bytes while a node runs 1.5 or older), or the rest of the record its limit
+      description: The body exceeds 64 KiB, a message 1 MiB, the metadata 8 KiB (less with older releases; see OPERATIONS.md), or the rest of the record its limit
       content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}
     WrongType:
       description: The request's content type is not JSON
@@ -1965,7 +1965,7 @@ components:
         epoch: {type: integer}
         incarnation: {type: integer}
         rtt_ms: {type: number, nullable: true}
-        release: {type: string, nullable: true, description: "The member's Aurora version, or null for 0.1.0"}
+        release: {type: string, nullable: true, description: "The member's Aurora version, or null if it reports none"}
         protocol: {type: integer, description: The highest protocol version that the member supports}
         protocol_oldest: {type: integer, description:
             "The oldest protocol version that can read everything the member sends"}
@@ -1980,8 +1980,7 @@ components:
           nullable: true
           enum: [failing, null]
           description: >-
-            `failing` while the member reports that it cannot write to its disk. Nodes older than 1.3.0 do not
-            report this.
+            `failing` while the member reports that it cannot write to its disk.
     Home:
       type: object
       required: [name, epoch, version, count, state, behind_by]

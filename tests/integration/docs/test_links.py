@@ -90,3 +90,11 @@ def test_pages_named_by_programs_and_alerts_exist():
 def test_index_lists_every_page():
     listed = set(links(ROOT / "docs" / "README.md")) | {"README.md"}
     assert {page.name for page in (ROOT / "docs").glob("*.md")} - listed == set()
+
+
+def test_only_the_operations_page_names_older_releases():
+    """The protocol's specification and the benchmarks have to name them too."""
+    release = re.compile(r"(?:[Rr]eleases?|older than| version|runs|before) [01]\.[1-5](?:\.0)?\b")
+    for page in [ROOT / "README.md", *ROOT.glob("docs/*.*")]:
+        if not page.name.startswith(("OPERATIONS", "PROTOCOL", "PERFORMANCE")):
+            assert not release.findall(page.read_text(encoding="utf-8")), page.name
