@@ -12,7 +12,7 @@ from typing import Any, Iterable, Iterator, Mapping, NamedTuple
 Sources = Mapping[str, str]  # the text of each file, by its path
 
 # These markers choose the command or process that runs a test, and do not affect what it checks.
-SCHEDULING_MARKERS = ("extended", "uses_addons", "xdist_group")
+SCHEDULING_MARKERS = ("extended", "release_check", "uses_addons", "xdist_group")
 
 
 class Definition(NamedTuple):
