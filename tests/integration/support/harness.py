@@ -45,7 +45,7 @@ def wait_until(condition, timeout_s, what):
         if time.monotonic() - started > timeout_s:
             raise TimedOut(f"not within {timeout_s} s: {what}; last error: {last_error}")
         # Polling takes CPU time from other tests, so poll less often the longer it takes.
-        time.sleep(min(0.15, 0.005 + (time.monotonic() - started) / 20))
+        time.sleep(min(0.15, 0.005 + (time.monotonic() - started) / 10))
 
 
 def free_port():

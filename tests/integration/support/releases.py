@@ -60,7 +60,7 @@ def build(release: Release, kept: pathlib.Path, is_optimised: bool) -> None:
     with tempfile.TemporaryDirectory(prefix="aurora-release-") as name:
         folder = pathlib.Path(name)
         unpack(release, folder)
-        quick = ["OPTIMISE=-O0", "HARDEN="]  # saves build time, because other tests are waiting
+        quick = ["OPTIMISE=-O0 -pipe", "HARDEN=", "WARNINGS="]  # because other tests are waiting
         flags = [f"-j{os.cpu_count()}"] if is_optimised else quick
         words = ["make", *flags, "BUILD=build", f"build/{kept.name}"]
         why = f"Release {release.version} cannot be built:"

@@ -12,12 +12,15 @@
 enum { MANY = 100000, SHOWN = 1000 };
 
 static struct archetype_order order;
-static struct view_archetype all[MANY];
+/* As a static array, LeakSanitizer would scan these 15 MB after every test of the program. */
+static struct view_archetype *all;
 static char names[MANY][8];
 
 /* Gives each archetype a name. The names are in alphabetical order. */
 static void begin(void)
 {
+    all = calloc(MANY, sizeof *all);
+    cr_assert_not_null(all);
     for (size_t i = 0; i < MANY; i++) {
         snprintf(names[i], sizeof names[i], "a%05zu", i);
         all[i].name = span_of_text(names[i]);
@@ -27,6 +30,7 @@ static void begin(void)
 static void end(void)
 {
     archetype_order_free(&order);
+    free(all);
 }
 
 TestSuite(archetype_order, .init = begin, .fini = end);
