@@ -189,14 +189,16 @@ $(CASES): private OPTIMISE += -fno-sanitize=undefined
 IN_BUILD := AURORA_BUILD=$(call quoted,$(abspath $(BUILD)))
 RUN      := $(IN_BUILD) tests/run
 
-# Between them, `test` and `test-all` run every test once (tests/README.md).
+# Between them, `test`, `test-all` and `release-check` run every test (tests/README.md).
 test: all $(UNIT) $(SCENARIO)
 	$(Q)$(RUN) --only quick tests/integration $(SCENARIO) $(UNIT)
 test-all: all static $(UNIT) $(SCENARIO) $(BUILD)/tests/bench/asker
 	$(Q)$(RUN) --only extended $(if $(RETRY),--retry) tests/integration $(SCENARIO) $(UNIT)
 # Criterion itself leaks memory if tests with time limits run at once, which sanitizers report.
+# The largest program then runs as two halves, so that it does not end long after the others.
+HALVED := $(filter-out %_node,$(UNIT)) $(foreach p,[a-i] [!a-i],'$(BUILD)/tests/test_node::$(p)*')
 unit: $(UNIT)
-	$(Q)$(RUN) $(if $(SANITIZE),--jobs 1) $(UNIT)
+	$(Q)$(RUN) $(if $(SANITIZE),--jobs 1 $(HALVED),$(UNIT))
 scenario: $(SCENARIO)
 	$(Q)$(RUN) $(SCENARIO)
 integration: all static $(BUILD)/tests/bench/asker
@@ -209,8 +211,8 @@ test-systemd: all static # needs root
 	    $(addprefix tests/integration/packaging/,test_systemd.py test_debian.py)
 compatibility: all # needs root
 	$(Q)$(IN_BUILD) tests/compatibility/run
-release-check: # needs root
-	+$(Q).ci/run release
+release-check: # needs root; STEPS="NAME..."
+	$(Q).ci/release $(STEPS)
 build-tests: $(UNIT) $(SCENARIO)
 
 asan:     SET = address
@@ -257,13 +259,13 @@ format: packages
 
 run: all
 	$(Q)exec env BUILD=$(BUILD) ONCE=$(ONCE) setpriv --pdeathsig TERM tools/demo.sh
-sim-mutants: all $(BUILD)/tests/test_sim
+sim-mutants: $(BUILD)/aurora-sim $(BUILD)/tests/test_sim
 	$(Q)COMPILE=$(call quoted,$(COMPILE) -ffp-contract=off -D_POSIX_C_SOURCE=200809L) \
 	    LINKING=$(call quoted,$(LINKING)) LIBRARIES=$(call quoted,$(LIBRARIES)) \
 	    tests/mutants/run $(BUILD) $(ONLY)
 guards: packages # needs root; ONLY=WORD
 	+$(Q)tests/mutants/guards $(BUILD)-guards $(ONLY)
-sim: all
+sim: $(BUILD)/aurora-sim
 	$(Q)tests/sim/run $(BUILD)/aurora-sim
 sim-grid: all # takes hours; continues where it was interrupted
 	$(Q)tests/sim/grid --program $(BUILD)/aurora-sim
@@ -336,9 +338,9 @@ help:
 	@echo 'web             build the package for browsers and Node.js in $(BUILD)/web/'
 	@echo 'clean           delete the build directories $(BUILD)/ and $(BUILD)-*/'
 	@echo 'test            run the C tests, the scenarios, and the quick tests with real nodes'
-	@echo 'test-all        run all the tests that `test` leaves out; needs root and many packages'
+	@echo 'test-all        run most tests that `test` leaves out; needs root and many packages'
 	@echo 'unit, scenario, integration    run all tests of that kind'
-	@echo 'release-check   run the checks that are too slow for .ci/run (over an hour)'
+	@echo 'release-check   run the checks that are too slow for .ci/run (STEPS="NAME...")'
 	@echo 'test-agents     run the tests that use real coding agents'
 	@echo 'test-no-addons  run the registry, DNS and health tests on a node without add-ons'
 	@echo 'test-systemd    install by each method, and boot each 50 times with systemd'

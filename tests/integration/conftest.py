@@ -30,6 +30,9 @@ def pytest_configure(config):
     config.addinivalue_line(
         "markers", "extended(reason, minutes=0): runs in `make test-all`, and not in `make test`"
     )
+    config.addinivalue_line(
+        "markers", "release_check(reason): an extended test that only `make release-check` runs"
+    )
     config.addinivalue_line("markers", "uses_addons: left out by tests/addons/run")
     if hasattr(config, "workerinput"):
         os.setsid()

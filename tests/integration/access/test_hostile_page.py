@@ -176,7 +176,9 @@ def browsing(browser, url, profile):
             os.killpg(process.pid, signal.SIGKILL)
 
 
-@pytest.mark.parametrize("browser", [chromium, firefox])
+@pytest.mark.parametrize(
+    "browser", [chromium, pytest.param(firefox, marks=pytest.mark.release_check("starts Firefox"))]
+)
 def test_a_page_of_another_site_has_no_effect(
     own_network, cluster, tmp_path, browser  # noqa: F811
 ):

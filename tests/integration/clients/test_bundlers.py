@@ -34,6 +34,7 @@ def is_registered(node, peer_id):
 
 
 @pytest.mark.parametrize("bundler", ["esbuild", "vite", "webpack"])
+@pytest.mark.release_check("runs three bundlers")
 def test_a_page_that_is_built(node, project, tmp_path, bundler):
     built = harness.ended("node", "build.mjs", bundler, tmp_path, cwd=project,
                           timeout=BUILD_TIMEOUT_S)  # fmt: skip

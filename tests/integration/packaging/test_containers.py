@@ -444,6 +444,7 @@ def kubectl(machine):
     return lambda *words, **options: machine.do("kubectl", *words, **options)
 
 
+@pytest.mark.release_check("runs the Kubernetes control plane")
 def test_an_api_server_accepts_the_manifests_under_the_restricted_policy(machine, kubectl):
     kubectl("label", "namespace", "default", "pod-security.kubernetes.io/warn=restricted")
     run_documented(machine, "Kubernetes")
@@ -458,6 +459,7 @@ def test_an_api_server_accepts_the_manifests_under_the_restricted_policy(machine
     assert "unknown field" in kubectl("apply", "-f", "-", input=mistyped, status=1)
 
 
+@pytest.mark.release_check("runs the Kubernetes control plane")
 def test_the_scheduler_spreads_pods_over_hosts_and_zones(machine, kubectl):
     """The hosts are Node objects without a kubelet. Each case has its own hosts and namespace."""
     template = manifest_of("StatefulSet")["spec"]["template"]

@@ -109,11 +109,13 @@ def older(file, folder):
     return folder / f"older-{file.name}"
 
 
+@pytest.mark.release_check("runs lintian")
 def test_lintian_finds_no_error(packages):
     said = run("lintian", "--allow-root", "--fail-on", "error", *packages.values())
     assert "E: " not in said
 
 
+@pytest.mark.release_check("runs lintian")
 def test_the_simulator_is_a_package_of_its_own_with_plans_to_begin_with(packages):
     (file,) = (BUILD / "deb").glob("aurora-sim_*.deb")
     assert "E: " not in run("lintian", "--allow-root", "--fail-on", "error", file)
@@ -123,6 +125,7 @@ def test_the_simulator_is_a_package_of_its_own_with_plans_to_begin_with(packages
     assert len(packages) == 2, "no node needs it"
 
 
+@pytest.mark.release_check("bootstraps a Debian system")
 def test_the_service_may_do_little(packages, system):
     system.install(*packages.values())
     run("systemd-analyze", f"--root={system.folder}", "--man=no", "verify", UNIT)
@@ -142,6 +145,7 @@ def bare_root(tmp_path):
     return folder
 
 
+@pytest.mark.release_check("bootstraps a Debian system")
 def test_a_machine_without_aurora_gets_it_from_the_package(packages, bare, tmp_path):
     with connected_hosts(tmp_path, 2) as (first, second):
         second.has_systemd = False
@@ -151,6 +155,7 @@ def test_a_machine_without_aurora_gets_it_from_the_package(packages, bare, tmp_p
         wait_until(lambda: first.do("aurora", "members").count("alive") == 2, 10, "both are there")
 
 
+@pytest.mark.release_check("bootstraps a Debian system")
 def test_upgraded_removed_and_purged(packages, system, tmp_path):
     system.run("dpkg", "--purge", "aurora-node", "aurora")
     system.install(*(older(file, tmp_path) for file in packages.values()))
@@ -171,6 +176,7 @@ def test_upgraded_removed_and_purged(packages, system, tmp_path):
     assert not data.exists() and not system.path("/etc/aurora").exists()
 
 
+@pytest.mark.release_check("bootstraps a Debian system")
 def test_man_pages_and_completions_are_where_their_programs_look(packages, system):
     system.install(*packages.values())
     share = system.path("/usr/share")
@@ -182,6 +188,7 @@ def test_man_pages_and_completions_are_where_their_programs_look(packages, syste
 
 
 @pytest.mark.skipif(not (BUILD / "static").exists(), reason="made by `make static`")
+@pytest.mark.release_check("bootstraps a Debian system")
 def test_without_packages_a_script_makes_the_same_service(packages, system):
     """Must be the last test with `system`: the files that it installs take precedence over those
     of the packages."""

@@ -24,7 +24,10 @@ from own_network import own_network  # noqa: F401 (a fixture)
 from running import Running
 from tiny_model import write_model
 
-pytestmark = pytest.mark.extended("needs programs from conda-forge")
+pytestmark = [
+    pytest.mark.extended("needs programs from conda-forge"),
+    pytest.mark.release_check("installs and runs Ollama"),
+]
 
 SOURCES = pathlib.Path(__file__).resolve().parent / "models"
 WORDS = {"the", "quick", "brown", "fox"}

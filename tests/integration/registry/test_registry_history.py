@@ -28,7 +28,11 @@ def test_acknowledged_writes_and_live_leases_survive_partitions_and_crashes():
     run_history("--faults", "replace,isolate-15,one-way,kill,kill-all")
 
 
-@pytest.mark.parametrize("old", [RELEASES[4], RELEASES[-1]], ids=lambda release: release.version)
+@pytest.mark.parametrize(
+    "old",
+    [pytest.param(RELEASES[4], marks=pytest.mark.release_check("takes minutes")), RELEASES[-1]],
+    ids=lambda release: release.version,
+)
 def test_nodes_agree_and_lose_nothing_during_a_rolling_upgrade_and_rollback(old):
     """1.4.0 is the last release that does not confirm writes. Later ones get stricter checks."""
     program(old)  # builds it, or skips the test

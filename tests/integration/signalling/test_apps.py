@@ -12,7 +12,10 @@ import apps
 import harness
 import own_network
 
-pytestmark = pytest.mark.extended("needs a browser", minutes=4)
+pytestmark = [
+    pytest.mark.extended("needs a browser", minutes=4),
+    pytest.mark.release_check("bundles and runs six applications"),
+]
 
 
 @pytest.fixture(scope="module")

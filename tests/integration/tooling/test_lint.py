@@ -14,6 +14,7 @@ import harness
 LINT = pathlib.Path(__file__).resolve().parents[2] / "lint" / "run"
 pytestmark = [
     pytest.mark.extended("needs the linters"),
+    pytest.mark.release_check("starts the linters many times"),
     pytest.mark.skipif(
         not all(map(shutil.which, ("clang-tidy", "mypy", "npm", "git"))),
         reason="needs the packages of make lint",
