@@ -408,6 +408,15 @@ void gossip_command(struct gossip *g, struct gossip_time now,
     }
 }
 
+bool gossip_ticket(struct gossip *g, struct gossip_time now, const struct ticket *ticket,
+                   struct ticket_message *message)
+{
+    time_pass(g, now);
+    bool has_response = ticket_handle(g, ticket, message);
+    effects_run(g);
+    return has_response;
+}
+
 void gossip_letter_answer(struct gossip *g, struct gossip_time now, uint64_t number, bool is_taken)
 {
     time_pass(g, now);

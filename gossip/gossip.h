@@ -22,6 +22,7 @@
 #include "gossip/health/grade.h"
 #include "gossip/health/placement.h"
 #include "gossip/lease/permit.h"
+#include "gossip/lease/ticket.h"
 #include "gossip/records/loss.h"
 #include "gossip/records/view_digest.h"
 #include "gossip/wire/blob.h"
@@ -106,6 +107,10 @@ uint64_t gossip_deadline_ms(const struct gossip *);
  * many. */
 void gossip_command(struct gossip *, struct gossip_time now, struct gossip_command *const *,
                     size_t count);
+/* Carries out the request of a ticket's holder, and replaces it with the response. Returns false if
+ * there is none. The commands that result from it get replies with the request number 0. */
+bool gossip_ticket(struct gossip *, struct gossip_time now, const struct ticket *,
+                   struct ticket_message *);
 /* The host must call this for each GOSSIP_EVENT_LETTER. `is_taken` means that the receiver is
  * connected to this node and has accepted the letter. Otherwise, the letter is offered again under
  * a different number until it times out, unless GOSSIP_LETTER_FINAL is added to `number`. Its

@@ -7,9 +7,13 @@
 #include "gossip/lease/adopt.h"
 #include "gossip/lease/lease.h"
 #include "gossip/membership/health.h"
+#include "gossip/membership/link.h"
 #include "gossip/membership/members.h"
+#include "gossip/membership/suspicion.h"
+#include "gossip/membership/versions.h"
 #include "gossip/records/conflict.h"
 #include "gossip/wire/health_data.h"
+#include "gossip/wire/ticket_message.h"
 
 #define TAKEOVER_VERSION    8   /* the first protocol version whose nodes take back their checks */
 #define TAKEOVER_NODES_MAX  16  /* nodes that try a check that no node runs */
@@ -261,6 +265,46 @@ static bool hears_client(const struct gossip *g, struct check *check, const stru
     return true;
 }
 
+/* --- When only the client can renew the lease --- */
+
+/* Returns the node at which the peer has registered, or NULL if that is forgotten. */
+static const struct member *origin_member(const struct gossip *g, const struct record *record)
+{
+    for (size_t i = 0; i < g->members->count; i++)
+        if (placement_origin(g->members->tags[i]) == record->peer.placement.origin)
+            return g->members->ring[i];
+    return NULL;
+}
+
+/* Returns true if the member's process is known to have ended, as opposed to being cut off. */
+static bool has_exited(const struct member *member)
+{
+    const struct suspicion *suspicion = member_suspicion(member);
+    for (size_t i = 0; suspicion != NULL && i < suspicion->count; i++)
+        if (suspicion->held[i].is_refused)
+            return true;
+    return member->state == MEMBER_LEFT || link_is_refused(member->link);
+}
+
+/* A supervisor that is alive returns to its own node, or else sends its ticket. But whatever cuts
+ * off that node's gossip may block the ticket too. So its silence counts only if the node has
+ * exited, the ticket has arrived since, or the service has been away as well. */
+static bool must_await_client(const struct gossip *g, const struct check *check,
+                              const struct checked_peer *it, bool is_heard, unsigned result)
+{
+    if (it->health.check == CHECK_OWN && it->record.home == g->tag)
+        return it->record.peer.is_supervised && check->interrupted_ms != LONG_AGO;
+    if (!it->record.peer.uses_ticket || !versions_all_read(g, TICKETS_VERSION))
+        return false;
+    const struct member *origin = origin_member(g, &it->record);
+    if (origin != NULL && origin->state < MEMBER_DEAD)
+        return false;
+    /* A first trial has too little time to connect for its silence to count. */
+    bool is_away = result == SEEN_CLOSED || (result == SEEN_SILENT && check->failures > 0);
+    return check->awaits_client || is_away || origin == NULL || has_exited(origin) ||
+           (is_heard && peer_lease(g, it->peer)->heartbeat_ms > origin->since_ms);
+}
+
 /* --- What a result means --- */
 
 static void check_renew(struct gossip *g, struct check *check, const struct checked_peer *it)
@@ -341,11 +385,11 @@ uint64_t check_on_result(struct gossip *g, struct check *check, struct checked_p
     uint64_t next_ms = it->record.peer.ttl_s * UINT64_C(1000) / RENEW_DIVISOR;
     if (next_ms > health_check_interval_ms(&it->health))
         next_ms = health_check_interval_ms(&it->health);
-    if (hears_client(g, check, it) && check->role == ROLE_REPLACED)
+    bool is_heard = hears_client(g, check, it);
+    if (is_heard && check->role == ROLE_REPLACED)
         check->role = ROLE_CHECKING;
     bool is_replaced = check->role != ROLE_REPLACED && has_successor(g, check, it, run);
-    check->awaits_client = it->record.peer.is_supervised && it->health.check == CHECK_OWN &&
-                           check->interrupted_ms != LONG_AGO;
+    check->awaits_client = must_await_client(g, check, it, is_heard, run->result);
     enum check_outcome outcome = is_replaced ? CHECK_SUCCESSOR : check_outcome_of(run->result);
     unsigned result = is_replaced ? SEEN_REPLACED : run->result;
     if (check->failures == 0 && !health_is_failed_check(it->health.sight))

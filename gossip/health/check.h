@@ -34,8 +34,8 @@ struct check {
     enum check_role role;
     uint8_t failures, successes; /* consecutive results, up to HEALTH_THRESHOLD_MAX */
     uint32_t failed_trials;
-    /* A supervised peer is back at its own node after an interruption, but its client is not. Its
-     * check then renews nothing, because it may be reaching any program. */
+    /* The peer's supervisor would be heard if it were alive. The check then renews nothing, because
+     * it may be reaching any program. */
     bool awaits_client;
     struct checked_address *address;
     int64_t started_ms;     /* when the latest run began */

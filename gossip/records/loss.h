@@ -10,6 +10,8 @@
 
 #define LOSS_STOPPED "stopped"
 
+#define LOSS_TOKEN_ENDED "was removed: its access token has expired or was revoked"
+
 bool loss_is_failure(struct span exit);
 /* Returns true if the removal is an outage for each service that has no other peer to use. */
 bool loss_is_unplanned(const struct record *last, enum peer_down_reason,

@@ -164,6 +164,7 @@ struct peer_description {
     uint16_t registered_weight; /* only if `is_weight_set` */
     bool is_weight_set;         /* `weight` is an operator's, and not that of the registration */
     bool is_supervised;         /* its client, such as `aurora run`, announces each planned stop */
+    bool uses_ticket;           /* and reaches other nodes than its own (gossip/lease/ticket.h) */
     uint32_t ttl_s;
     /* True if the peer's id is a key ("ed25519:" and 64 hex digits). Such a peer signs its own
      * description, and the fields below are set. */
@@ -184,7 +185,7 @@ static inline size_t peer_description_large_bytes(const struct peer_description 
     return peer->metadata.len > PEER_METADATA_SMALL_BYTES ? peer->metadata.len : 0;
 }
 
-enum record_flag { RECORD_WEIGHT_SET = 1, RECORD_SUPERVISED = 2 };
+enum record_flag { RECORD_WEIGHT_SET = 1, RECORD_SUPERVISED = 2, RECORD_USES_TICKET = 4 };
 
 /* Encoded as:
  * [4, home, epoch, version, peer_id, [archetype...], address, port, metadata, ttl_s, seq,

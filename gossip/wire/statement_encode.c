@@ -163,7 +163,8 @@ static void put_record(struct wire_writer *writer, const struct record *record)
 {
     struct placement at = record->peer.placement;
     unsigned flags = (record->peer.is_weight_set ? RECORD_WEIGHT_SET : 0U) |
-                     (record->peer.is_supervised ? RECORD_SUPERVISED : 0U);
+                     (record->peer.is_supervised ? RECORD_SUPERVISED : 0U) |
+                     (record->peer.uses_ticket ? RECORD_USES_TICKET : 0U);
     bool has_management = flags != 0 || record->machine != 0;
     wire_put_array(writer, 15U + (record->peer.weight > 0) + (at.origin != 0) + has_management +
                                record->tail_count);

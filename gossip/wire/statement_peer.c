@@ -118,8 +118,8 @@ bool peer_description_is_same(const struct peer_description *a, const struct pee
 {
     if (a->archetype_count != b->archetype_count || a->port != b->port || a->ttl_s != b->ttl_s ||
         peer_description_weight(a) != peer_description_weight(b) ||
-        a->is_supervised != b->is_supervised || a->is_signed != b->is_signed ||
-        (a->is_signed && a->peer_version != b->peer_version))
+        a->is_supervised != b->is_supervised || a->uses_ticket != b->uses_ticket ||
+        a->is_signed != b->is_signed || (a->is_signed && a->peer_version != b->peer_version))
         return false;
     for (size_t i = 0; i < text_count(a); i++)
         if (!span_equal(a->texts[i], b->texts[i]))

@@ -296,12 +296,13 @@ static void read_management(struct body *body, struct record *record)
     if (body->unknown == 0 || cursor_array(&next) != 4 || !read_reason(&next, &reason))
         return;
     uint64_t flags = cursor_uint(&next), weight = cursor_uint(&next), machine = cursor_uint(&next);
-    if (next.is_bad || flags > (RECORD_WEIGHT_SET | RECORD_SUPERVISED) ||
+    if (next.is_bad || flags > (RECORD_WEIGHT_SET | RECORD_SUPERVISED | RECORD_USES_TICKET) ||
         weight > PEER_WEIGHT_MAX || (flags == 0 && machine == 0))
         return;
     record->weight_reason = reason;
     record->peer.is_weight_set = (flags & RECORD_WEIGHT_SET) != 0;
     record->peer.is_supervised = (flags & RECORD_SUPERVISED) != 0;
+    record->peer.uses_ticket = (flags & RECORD_USES_TICKET) != 0;
     record->peer.registered_weight = (uint16_t)weight;
     record->machine = machine;
     body->cursor = next;

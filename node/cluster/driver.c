@@ -206,7 +206,7 @@ static void receive_batch(struct driver *driver, size_t count, struct gossip_tim
     for (size_t i = 0; i < count; i++) {
         const struct udp_packet *packet = &driver->udp->in[i];
 
-        if (driver->filter != NULL && driver->is_synced &&
+        if (driver->filter != NULL &&
             driver->filter(driver->filter_context, driver->gossip, driver->udp, packet))
             continue;
         enum gossip_drop reason =

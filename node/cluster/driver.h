@@ -62,7 +62,7 @@ void driver_register(struct driver *, const struct gossip_registration *);
  * must not call the driver. */
 void driver_on_record(struct driver *, void (*hear)(void *context, const struct blob *record),
                       void *context);
-/* Sets a function that is offered each datagram once the node has synced. If it returns true, the
+/* Sets a function that is offered each datagram. If it returns true, the
  * core does not get the datagram. */
 typedef bool driver_filter(void *context, struct gossip *, struct udp *, const struct udp_packet *);
 void driver_set_filter(struct driver *, driver_filter *, void *context);

@@ -10,7 +10,7 @@
 #include "node/http/http_conn.h"
 #include "node/registry/lists/watcher.h"
 #include "node/registry/peers/delayed_removal.h"
-#include "node/registry/peers/removal_ticket.h"
+#include "node/registry/peers/lease_ticket.h"
 
 static const struct span nothing = {NULL, 0};
 static const struct json_object no_message = {.count = 0};
@@ -55,7 +55,8 @@ static void put_supervision(struct connect *connect, struct json_writer *json)
     if (peer == NULL)
         return;
     writer_put_bool(json, "unhealthy", peer->is_unhealthy);
-    removal_ticket_put(api, json, peer->record, connect->heartbeat.token_hash);
+    lease_ticket_put(api, json, peer->record, connect->heartbeat.token_hash,
+                     connect->conn.hold.claims);
 }
 
 static struct span answer_text(struct connect *connect, const struct connect_request *asked)
@@ -332,8 +333,7 @@ static void schedule_removal(struct connect *connect)
 
     removal.is_farewell = true;
     if (is_expelled)
-        removal.change.reason =
-            span_of_text("was removed: its access token has expired or was revoked");
+        removal.change.reason = span_of_text(LOSS_TOKEN_ENDED);
     else if (is_cut && !ends_with_page(connect))
         removal.change.reason =
             span_of_text("lost its connection: its program was killed or has crashed");

@@ -54,6 +54,8 @@ static void take_registration(struct connect *connect, struct http_exchange *exc
     connect->asked_terms.ttl_s = body->registration.peer.ttl_s;
     body->registration.peer.is_supervised =
         connect->asked_terms.ends_with_connection && connect->asked_terms.ends_at_once;
+    body->registration.peer.uses_ticket =
+        body->registration.peer.is_supervised && connect->asked_terms.uses_ticket;
     body->registration.conn_set = connect->conn.api->http.thread + 1;
     if (own.len == 0)
         connect_list(connect, body->registration.peer.peer_id);
@@ -83,7 +85,8 @@ static void ask_register(struct connect *connect, struct http_exchange *exchange
     struct api *api = connect->conn.api;
     struct registration_body body;
     char room[TOKEN_MAX_BYTES + 2]; /* the token in quotes */
-    struct span shown, protect, with_page, with_connection, at_once, confirms, listens, agent;
+    struct span shown, protect, with_page, with_connection, at_once, confirms, listens, agent,
+        ticket;
 
     if (!api_is_ready(api, exchange) || !wait_read(connect, exchange, message) ||
         !connect_text(connect, exchange, message, "lease_token", &shown, room, sizeof room) ||
@@ -91,6 +94,7 @@ static void ask_register(struct connect *connect, struct http_exchange *exchange
         !connect_value(connect, exchange, message, "ends_with_page", &with_page) ||
         !connect_value(connect, exchange, message, "ends_with_connection", &with_connection) ||
         !connect_value(connect, exchange, message, "ends_at_once", &at_once) ||
+        !connect_value(connect, exchange, message, "uses_ticket", &ticket) ||
         !connect_value(connect, exchange, message, "confirms", &confirms) ||
         !connect_value(connect, exchange, message, "listens", &listens) ||
         !connect_value(connect, exchange, message, "agent", &agent))
@@ -99,6 +103,7 @@ static void ask_register(struct connect *connect, struct http_exchange *exchange
         .ends_with_page = is_true(with_page),
         .ends_with_connection = is_true(with_connection),
         .ends_at_once = is_true(at_once),
+        .uses_ticket = is_true(ticket),
         .confirms = is_true(confirms),
         .is_deaf = span_equal(listens, span_of_text("false")),
         .is_agent = is_true(agent),

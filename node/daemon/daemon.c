@@ -20,7 +20,7 @@
 #include "node/daemon/listeners.h"
 #include "node/daemon/notify.h"
 #include "node/registry/access/invitations.h"
-#include "node/registry/peers/removal_ticket.h"
+#include "node/registry/peers/lease_ticket.h"
 #include "node/storage/ports.h"
 #include "node/system/clock.h"
 #include "node/system/heap.h"
@@ -299,7 +299,7 @@ static bool daemon_start(struct daemon *daemon)
                      daemon->http_options.api.tag, daemon->http_options.api.stun,
                      daemon->http_options.api.stun_count);
     secrets_follow(&daemon->secrets, daemon->driver);
-    driver_set_filter(daemon->driver, removal_ticket_receive, daemon->secrets.access);
+    driver_set_filter(daemon->driver, lease_ticket_receive, daemon->secrets.access);
     orders_start(&daemon->orders, daemon->loop, daemon->driver, daemon->secrets.access,
                  daemon->store);
     if (daemon->config->is_test_run)

@@ -86,6 +86,8 @@ static void service_register(struct service *service)
     registration.peer.placement.is_local = registration.peer.placement.is_chosen = is_local;
     registration.peer.placement.is_pinned = !placement_is_shared(&machine, &health.at);
     registration.conn_set = registration.peer.is_supervised = options->is_supervised;
+    registration.has_token = registration.has_shown = registration.peer.uses_ticket =
+        options->uses_ticket;
     result_carry_over(&service->listings[options->node], &health);
     registration.seen = health_write(&health, seen);
     if (world->trace.file != NULL)
@@ -104,8 +106,33 @@ static void service_ping(struct service *service, bool is_farewell)
                     &(struct gossip_command){.kind = GOSSIP_TELL_HOME,
                                              .to_home = {.kind = COMMAND_HEARTBEAT,
                                                          .peer_id = span_of_text(service->id),
+                                                         .has_token = true,
                                                          .conn_set = 1,
                                                          .is_farewell = is_farewell}});
+}
+
+/* Sends the ticket to the next node that the host reaches, and again if that has a challenge. */
+static void service_send_ticket(struct service *service)
+{
+    struct services *services = service->services;
+    struct world *world = services->world;
+    size_t own = service->options.node;
+    struct ticket ticket = {.peer_id = span_of_text(service->id), .issuer = world->nodes[own].tag};
+    struct ticket_message message = {.kind = TICKET_CHALLENGE};
+
+    for (size_t i = 0; i < services->nodes && message.kind == TICKET_CHALLENGE; i++) {
+        size_t node = (world->now_us / BOUND_SECOND_US + i) % services->nodes;
+
+        if (node == own || network_is_cut(&world->network, own, node) ||
+            network_is_cut(&world->network, node, own))
+            continue;
+        while (message.kind == TICKET_CHALLENGE && world_is_present(world, node)) {
+            message.kind = TICKET_ALIVE;
+            (void)gossip_ticket(world->nodes[node].core, world_time(world, node), &ticket,
+                                &message);
+            cluster_drain(services->cluster, node);
+        }
+    }
 }
 
 void service_set_weight(struct service *service, size_t node, uint16_t weight)
@@ -114,6 +141,7 @@ void service_set_weight(struct service *service, size_t node, uint16_t weight)
                                      .kind = GOSSIP_TELL_HOME,
                                      .to_home = {.kind = COMMAND_REPORT,
                                                  .peer_id = span_of_text(service->id),
+                                                 .has_token = true,
                                                  .change.weight = weight}};
 
     service_client_command(service->services, node, &command);
@@ -195,6 +223,9 @@ void service_client_step(struct service *service)
         }
         return;
     }
+    if (service->options.uses_ticket && service->registered_us != 0 &&
+        now_us % BOUND_SECOND_US < SERVICES_STEP_US)
+        service_send_ticket(service);
     if (service->request != 0 || now_us < service->due_us)
         return;
     if (is_connected && node_accepts_commands(service)) {

@@ -47,6 +47,7 @@ struct service_options {
     /* The client keeps a connection and registers again when it breaks, as `aurora run` does. Other
      * clients register once, and leave the rest to the check. */
     bool is_supervised;
+    bool uses_ticket;       /* it also sends a lease ticket to the other nodes */
     bool is_late;           /* registers at once, but stays stopped until service_set_state */
     bool is_unregistered;   /* never registers */
     struct service *server; /* makes this a second ID of that service's process */

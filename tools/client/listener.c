@@ -62,6 +62,7 @@ struct listener {
     int rank; /* from match_rank; 0 if none was found */
     uid_t user;
     struct in6_addr address;
+    uint64_t inode_sum; /* of all sockets on the port */
 };
 
 /* If `wanted` is NULL, any address matches. Stops at the first socket that does not listen: the
@@ -69,18 +70,22 @@ struct listener {
 static void table_search(const char *path, const struct in6_addr *wanted, unsigned port,
                          struct listener *best)
 {
-    char line[256], digits[33], port_text[5], state[3], owner[11];
+    char line[256], digits[33], port_text[5], state[3], owner[11], inode[21];
     FILE *table = fopen(path, "re");
     while (table != NULL && fgets(line, sizeof line, table) != NULL) {
-        if (sscanf(line, "%*s %32[0-9A-F]:%4s %*s %2s %*s %*s %*s %10s", digits, port_text, state,
-                   owner) != 4)
+        if (sscanf(line, "%*s %32[0-9A-F]:%4s %*s %2s %*s %*s %*s %10s %*s %20s", digits, port_text,
+                   state, owner, inode) != 5)
             continue;
         if (strtoul(state, NULL, 16) != TCP_LISTEN)
             break;
         struct in6_addr bound = table_address(digits);
         int rank = wanted != NULL ? match_rank(&bound, wanted) : 1;
-        if (strtoul(port_text, NULL, 16) == port && rank > best->rank)
-            *best = (struct listener){rank, (uid_t)strtoul(owner, NULL, 10), bound};
+        if (strtoul(port_text, NULL, 16) != port)
+            continue;
+        best->inode_sum += strtoull(inode, NULL, 10);
+        if (rank > best->rank)
+            *best =
+                (struct listener){rank, (uid_t)strtoul(owner, NULL, 10), bound, best->inode_sum};
     }
     if (table != NULL)
         fclose(table);
@@ -100,11 +105,22 @@ bool listener_user(const char *address, unsigned port, uid_t *user)
     return best.rank > 0;
 }
 
-bool listener_find(unsigned port, char address[INET6_ADDRSTRLEN])
+static struct listener port_search(unsigned port)
 {
     struct listener found = {0};
     table_search("/proc/net/tcp", NULL, port, &found);
     table_search("/proc/net/tcp6", NULL, port, &found);
+    return found;
+}
+
+uint64_t listener_fingerprint(unsigned port)
+{
+    return port_search(port).inode_sum;
+}
+
+bool listener_find(unsigned port, char address[INET6_ADDRSTRLEN])
+{
+    struct listener found = port_search(port);
     if (IN6_IS_ADDR_V4MAPPED(&found.address))
         inet_ntop(AF_INET, found.address.s6_addr + 12, address, INET6_ADDRSTRLEN);
     else

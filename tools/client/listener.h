@@ -15,5 +15,8 @@
 bool listener_user(const char *address, unsigned port, uid_t *user);
 /* Finds an address, possibly a wildcard, at which this TCP port is open. */
 bool listener_find(unsigned port, char address[INET6_ADDRSTRLEN]);
+/* Returns a number that changes when a socket opens or closes this TCP port, or 0 if it is closed.
+ */
+uint64_t listener_fingerprint(unsigned port);
 /* Returns true for a numeric loopback or wildcard address. */
 bool listener_is_loopback(const char *address);

@@ -1,16 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 /* run.c - aurora run: runs a command as a registered service
  *
- * A second thread talks to the nodes, so that a slow node never delays a signal. */
+ * Other threads talk to the nodes, so that a slow node never delays a signal. */
 #include <pthread.h>
 #include <string.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "tools/client/port_probe.h"
 #include "tools/client/stop.h"
 #include "tools/client/write.h"
+#include "tools/commands/run_heartbeat.h"
 #include "tools/commands/run_peer.h"
 #include "tools/commands/run_process.h"
+#include "tools/commands/run_ready.h"
 
 /* How long to wait for the peer's removal after the command has exited: long enough to give up on a
  * frozen node and try the next. */
@@ -112,7 +115,7 @@ static const char *exit_describe(int status)
 
     /* A batch job may finish, but a server that exits by itself is lost whatever its status. */
     if (status == 0 && peer.port == 0 && peer.check.command == NULL)
-        return "stopped";
+        return RUN_STOPPED;
     if (!WIFSIGNALED(status))
         snprintf(text, sizeof text, "exited with status %d", WEXITSTATUS(status));
     else if (sigabbrev_np(WTERMSIG(status)) != NULL)
@@ -128,7 +131,7 @@ static bool service_run(struct process *process, long delay_ms)
     siginfo_t first = supervise(process, -1, NULL);
 
     peer.has_exited = process->has_exited;
-    peer.session.exit = first.si_signo != 0 ? "stopped" : exit_describe(process->status);
+    peer.session.exit = first.si_signo != 0 ? RUN_STOPPED : exit_describe(process->status);
     stop_request();
     long until_ms = client_now_ms() + peer.request.client.timeout_ms;
     siginfo_t second = {0};
@@ -159,9 +162,14 @@ static enum exit_status run_run(const struct request *request)
     if (!write_read_delay(request, &delay_ms) || !stop_signals_read(request, &process) ||
         !run_peer_init(&peer, request))
         return EXIT_USAGE;
-    if (!process_start(&process, request->command_line))
+    if (!process_start(&process, request->command_line)) {
+        port_probe_apply(&peer.request.client.nodes);
+        run_ready_on_exit(&peer, exit_describe(process.status));
         process_exit(&process);
-    if (!stop_catch() || pthread_create(&thread, NULL, peer_thread, NULL) != 0) {
+    }
+    peer.command = process.pid;
+    if (!stop_catch() || pthread_create(&thread, NULL, run_heartbeat_thread, &peer) != 0 ||
+        pthread_create(&thread, NULL, peer_thread, NULL) != 0) {
         output_say("cannot start a thread to register the peer");
         process.status = W_EXITCODE(EXIT_REFUSED, 0);
         process_exit(&process);
@@ -169,7 +177,8 @@ static enum exit_status run_run(const struct request *request)
     bool was_stopped = service_run(&process, delay_ms);
     long until_ms = client_now_ms() + EXIT_WAIT_MS;
     process_clean_up(&process, was_stopped);
-    while (peer.was_registered && !is_removed && client_now_ms() < until_ms)
+    bool must_report = peer.was_registered || strcmp(peer.session.exit, RUN_STOPPED) != 0;
+    while (must_report && !is_removed && client_now_ms() < until_ms)
         process_wait(&process, until_ms);
     process_exit(&process);
 }
@@ -186,6 +195,10 @@ const struct command command_run = {
         "  --check-command COMMAND\n"
         "                   a shell command to use instead of --check. It passes with status 0;\n"
         "                   otherwise, its output is shown as the reason. Status 99 deregisters\n"
+        "  --start-timeout TIME\n"
+        "                   report an outage if the check has not passed by then (default: 60s)\n"
+        "  --port-wait TIME how long to distrust a program that already has the port (default: "
+        "15s)\n"
         "\n"
         "All options of `aurora register` work too. --ttl defaults to 15s, and --wait to all.\n"
         "\n"
@@ -200,7 +213,8 @@ const struct command command_run = {
         "\n"
         "example: aurora run --archetype web --port 8080 --check /health -- ./server",
     .options =
-        "id drain-delay stop-signal local-port check-command " CHECK_OPTIONS REGISTRATION_OPTIONS,
+        "id drain-delay stop-signal local-port check-command start-timeout port-wait " CHECK_OPTIONS
+            REGISTRATION_OPTIONS,
     .flags = CHECK_FLAGS,
     .run = run_run,
 };

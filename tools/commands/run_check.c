@@ -87,8 +87,7 @@ static void run_check_set_reason(struct run_check *check, struct span output)
     check->reason[len] = '\0';
 }
 
-/* Returns true if this result changes the health. */
-static bool run_check_count(struct run_check *check, bool has_passed)
+bool run_check_count(struct run_check *check, bool has_passed)
 {
     check->opposite_count = has_passed == check->is_healthy ? 0 : check->opposite_count + 1;
     if (check->opposite_count < (has_passed ? check->success_threshold : check->failure_threshold))

@@ -26,15 +26,19 @@ static struct token_warning {
 } warnings[WARNINGS_MAX];
 static uint64_t announced_s;
 
+/* Only its lifetime and its name, "USER on HOST", identify such a token (grant_for_commands). */
+bool token_expiry_is_automatic(const struct claims *claims)
+{
+    return claims->ends_s - claims->made_s == 2 * DAY_S && strstr(claims->name, " on ") != NULL;
+}
+
 static bool token_needs_warning(const struct claims *claims, enum token_use use, uint64_t now_s)
 {
     uint64_t lifetime_s = claims->ends_s - claims->made_s, left_s = claims->ends_s - now_s;
 
     if (claims->ends_s <= now_s || left_s > lifetime_s / 4 || left_s > WARNING_MOST_S)
         return false;
-    /* Commands replace the local node's token by themselves. Only its lifetime and its name, "USER
-     * on HOST", identify it (grant_for_commands). */
-    if (lifetime_s == 2 * DAY_S && strstr(claims->name, " on ") != NULL)
+    if (token_expiry_is_automatic(claims))
         return false;
     /* Short-lived tokens, such as those of a website's visitors, are meant to expire in use. */
     return use == TOKEN_OF_SERVICE || lifetime_s > LISTED_SHORT_S;

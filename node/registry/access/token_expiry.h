@@ -15,6 +15,8 @@ enum token_use {
     TOKEN_OF_SERVICE,    /* a connection whose peer is removed when the token expires */
 };
 
+/* Returns true for a token from the local node, which commands replace by themselves. */
+bool token_expiry_is_automatic(const struct claims *);
 void token_expiry_note(const struct claims *, enum token_use, uint64_t now_s);
 /* Returns the earliest expiry time of the tokens with a warning, or 0 if there is none. */
 uint64_t token_expiry_next_s(uint64_t now_s);

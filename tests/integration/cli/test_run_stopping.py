@@ -1,20 +1,18 @@
 # SPDX-License-Identifier: Apache-2.0
-"""How a service under `aurora run` ends: stop signals, removal tickets and access tokens."""
+"""How a service under `aurora run` ends: stop signals, lease tickets and access tokens."""
 
-import asyncio
 import contextlib
-import json
 import os
 import signal
 import socket
 import subprocess
 
 import pytest
-import websockets
 
 from harness import aurora, free_port, secret_file, wait_until
 from running import Running
 from test_run import IDLE, TIMEOUT_S, listed, pid_in, run_alone, wait_listed
+from test_run_checks import Check, record, wait_health
 
 pytestmark = pytest.mark.extended("needs nginx and HAProxy")
 
@@ -104,48 +102,50 @@ def test_peer_is_removed_while_its_only_node_is_down(keyed, fault):
         assert other.status()["services_down"] == 0
 
 
-def test_ticket_ends_only_the_registration_that_it_was_issued_for(keyed):
+@pytest.mark.parametrize("ending", ["revoke", "expire", "kill", "status 99"])
+def test_command_check_outlasts_its_only_node(keyed, tmp_path, ending):
+    keyed.options += ["--access", "write"]
     own, other = keyed.start(2)
-    host, port = other.gossip.split(":")
+    tokens, check = ["--node", other.http, "--data", other.data, "token"], Check(tmp_path, "true")
+    token = aurora(*tokens, "new", "--can=register", "--for", "15s" if ending == "expire" else "1h")
+    with Running([own], "--access-token", token, *check.words, "--ttl=9m", *IDLE) as running:
+        running.wait_line("is registered", of="err")
+        own.stop()
+        check.set("echo disk full; false")
+        assert "disk full" in wait_health(other, "unhealthy")["health_reason"]
+        check.set("true")
+        assert wait_health(other, "healthy")["status"] != "orphaned"
+        if ending == "revoke":
+            aurora(*tokens, "revoke", token)
+        elif ending == "kill":
+            running.process.kill()
+        elif ending == "status 99":
+            check.set("exit 99")
+        wait_health(other, None)
+        assert other.status()["services_down"] == (ending != "status 99")
 
-    async def test(udp):
-        async def register(connection, peer_id, number):
-            await connection.send(json.dumps({
-                "type": "register", "peer_id": peer_id, "port": number, "wait": "all",
-                "ends_with_connection": True, "ends_at_once": True}))
-            removal = json.loads(await connection.recv())["removal"]
-            assert removal["nodes"] == [other.gossip]
-            wait_until(lambda: other.peers().get(peer_id, {}).get("port") == number, 10, "listed")
-            return removal["ticket"].encode()
 
-        def redeem(ticket):
-            def has_receipt():
-                udp.send(ticket + b" stopped")
-                with contextlib.suppress(TimeoutError):
-                    return udp.recv(999) == ticket[:16]
+def test_supervisor_runs_a_check_that_no_node_can_take_over(keyed, tmp_path):
+    own, other = keyed.start(2)
+    port, page = free_port(), tmp_path / "page"
+    page.touch()
+    with Running([own], "run", "--id=p", f"--port={port}", "--check=/page", "--check-interval=1",
+                 "busybox", "httpd", "-f", "-p", f"127.0.0.1:{port}", "-h", str(tmp_path)):
+        wait_health(other, "healthy")
+        own.stop()
+        page.unlink()
+        assert "404" in wait_health(other, "unhealthy")["health_reason"]
+        page.touch()
+        assert wait_health(other, "healthy")["status"] != "orphaned"
+        own.replace(own.program)
+        wait_until(lambda: not record(other).get("check_paused"), TIMEOUT_S, "the node checks it")
 
-            wait_until(has_receipt, TIMEOUT_S, "the receipt")
 
-        url = f"ws://{own.http}/v1/connect"
-        async with websockets.connect(url) as first, websockets.connect(url) as second:
-            outdated, marker = await register(first, "p", 1), await register(second, "q", 1)
-            ticket = await register(first, "p", 2)
-            damaged = [ticket[:at] + (b"B" if ticket[at] == ord("A") else b"A") + ticket[at + 1:]
-                       for at in range(len(ticket))]
-            truncated = [ticket[:at] for at in range(len(ticket))]
-            for wrong in [outdated, ticket * 9, *damaged, *truncated]:
-                udp.send(wrong + b" stopped")
-            for ending in b"", b" ", b" \n", b" \xff", b" " + b"x" * 101:
-                udp.send(ticket + ending)
-            redeem(marker)
-            assert list(other.peers()) == ["p"]
-            redeem(ticket)
-            assert not other.peers()
-
-    with socket.socket(type=socket.SOCK_DGRAM) as udp:
-        udp.connect((host, int(port)))
-        udp.settimeout(0.1)
-        asyncio.run(test(udp))
+def test_ticket_without_a_response_is_reported(keyed):
+    own, other = keyed.start(2)
+    other.freeze()
+    with Running([own], "run", "--wait=none", "--ttl=9m", *IDLE) as running:
+        running.wait_line("gossip ports", of="err")
 
 
 def test_expiring_token_is_announced_and_replaced_without_a_gap(keyed, tmp_path):

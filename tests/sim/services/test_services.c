@@ -61,8 +61,11 @@ Test(traffic, default_service_survives_its_node)
         boot(3);
         services_ignore_partitions(all);
         struct service *web = settled_service(START(.node = 1, .is_supervised = true));
+        struct service *ticketed =
+            settled_service(START(.node = 1, .is_supervised = true, .uses_ticket = true));
         faults[i](c, 1);
         expect_after(MINUTE_MS, web, CHOICE_GOOD);
+        expect_after(0, ticketed, CHOICE_GOOD);
         cluster_heal_all(c);
         cluster_start_all(c);
         expect_after(MINUTE_MS, web, CHOICE_GOOD);
@@ -443,6 +446,42 @@ Test(traffic, returning_node_revives_no_peer_that_the_cluster_has_removed)
         cluster_start(c, 1);
         expect_after(SETTLE_MS, old, CHOICE_NEVER);
         cr_assert_eq(cluster_peer_ups(c, 0, service_id(old)), 1);
+    }
+}
+
+Test(traffic, ticket_keeps_a_peer_whose_check_cannot_move)
+{
+    boot(3);
+    struct service *web = settled_service(START(.node = 1, .binding = BIND_SECOND_NETWORK,
+                                                .is_supervised = true, .uses_ticket = true));
+    cluster_crash(c, 1);
+    expect_after(MINUTE_MS, web, CHOICE_GOOD);
+    cluster_start(c, 1);
+    expect_after(SETTLE_MS, web, CHOICE_GOOD);
+    cr_assert_eq(cluster_peer_home(c, 0, service_id(web)), 1);
+    cr_assert_eq(cluster_peer_downs(c, 0, service_id(web)), 0);
+}
+
+Test(traffic, takeover_does_not_keep_a_peer_whose_ticket_has_stopped)
+{
+    static const struct {
+        void (*fault)(struct cluster *, size_t);
+        uint64_t alive_ms, closed_ms;
+    } cases[] = {{cluster_crash, 0, 0},
+                 {cluster_leave, 0, 0},
+                 {cluster_pause, SETTLE_MS, 0},
+                 {cluster_pause, 0, 12000}};
+
+    for (size_t i = 0; i < sizeof(cases) / sizeof(*cases); i++) {
+        boot(3);
+        struct service *old = settled_service(
+            START(.node = 1, .port = 80, .is_supervised = true, .uses_ticket = true));
+        cases[i].fault(c, 1);
+        cluster_run_for(c, cases[i].alive_ms);
+        service_end(old);
+        cluster_run_for(c, cases[i].closed_ms);
+        START(.node = 1, .port = 80, .is_unregistered = true);
+        expect_after(MINUTE_MS / 2, old, CHOICE_NEVER);
     }
 }
 

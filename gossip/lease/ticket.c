@@ -1,0 +1,116 @@
+// SPDX-License-Identifier: Apache-2.0
+/* ticket.c - lets a supervisor renew, report on and remove its peer without its own node */
+#include "gossip/lease/ticket.h"
+
+#include <string.h>
+
+#include "crypto/hash.h"
+#include "gossip/lease/adopt.h"
+#include "gossip/lease/forward.h"
+#include "gossip/lease/lease.h"
+#include "gossip/membership/members.h"
+#include "gossip/records/conflict.h"
+#include "gossip/records/loss.h"
+#include "gossip/records/sync.h"
+#include "gossip/wire/peer_health.h"
+
+/* A challenge is valid in its own period and the next one, so for longer than a round trip. */
+#define CHALLENGE_PERIOD_MS 1000
+
+/* A captured request is useless at another node, two periods later, or once the reported health has
+ * changed. Only the client can put a challenge into a request, so it need not be secret. */
+static uint64_t ticket_challenge(const struct gossip *g, const struct reports *reports)
+{
+    uint8_t key[HASH_SHORT_KEY_BYTES], stamp[NUMBER_BYTES];
+    number_to_bytes(g->tag, key);
+    number_to_bytes(g->epoch, key + NUMBER_BYTES);
+    number_to_bytes(reports->stamps[REPORT_STATE], stamp);
+    return hash_short(stamp, sizeof stamp, key) + g->now.mono_ms / CHALLENGE_PERIOD_MS;
+}
+
+static void ticket_command(struct gossip *g, const struct ticket *ticket, uint64_t kind,
+                           enum health_state state, const char *reason)
+{
+    struct gossip_command command = {
+        .kind = GOSSIP_TELL_HOME,
+        .to_home = {.kind = kind,
+                    .peer_id = ticket->peer_id,
+                    .has_token = true,
+                    .change = {.state = state, .reason = span_of_text(reason)}}};
+    memcpy(command.to_home.token_hash, ticket->token_hash, sizeof ticket->token_hash);
+    forward_enter(g, &command);
+}
+
+/* A heartbeat would adopt the peer too, but leave it orphaned for a moment. */
+static void ticket_adopt_paused(struct gossip *g, struct peer *peer, struct record record,
+                                struct health health)
+{
+    uint8_t data[OBSERVED_MAX_BYTES], tail[STATEMENT_MAX_BYTES];
+    health.by = record.home = g->tag;
+    health.check = CHECK_PAUSED_ALIVE;
+    record.seq = conflict_adoption_seq(record.seq);
+    statement_observe(&record, health_write(&health, data), tail, sizeof tail);
+    (void)adopt_with(g, peer, &record);
+}
+
+static enum ticket_kind ticket_renew(struct gossip *g, const struct ticket *ticket,
+                                     struct peer *peer, const struct record *record,
+                                     struct ticket_message *message)
+{
+    const struct log *log = entry_log(g, peer_winner(g, peer));
+    bool is_orphan = log->home_state.is == HOME_GONE && !member_is_live(g, log->member);
+    struct health health;
+    (void)health_read(record, &health);
+    bool has_check = health.at.family != ADDR_NONE;
+    bool can_move = g->config.takes_over_checks && health_check_can_move(record, &health);
+    /* A check that can move is left to a takeover, which shows that other hosts reach the peer. */
+    if (is_orphan ? can_move : record->home == ticket->issuer)
+        return TICKET_UNUSED;
+    struct reports reports = conflict_reports(g, peer);
+    uint64_t challenge = ticket_challenge(g, &reports);
+    if (challenge - message->challenge > 1) {
+        message->challenge = challenge;
+        return TICKET_CHALLENGE;
+    }
+    if (ticket->is_void) {
+        ticket_command(g, ticket, COMMAND_DEREGISTER, HEALTH_UNKNOWN, LOSS_TOKEN_ENDED);
+        return TICKET_GONE;
+    }
+    if (is_orphan && has_check)
+        ticket_adopt_paused(g, peer, *record, health);
+    else
+        ticket_command(g, ticket, COMMAND_HEARTBEAT, HEALTH_UNKNOWN, "");
+    enum health_state state = message->kind == TICKET_HEALTHY ? HEALTH_HEALTHY : HEALTH_UNHEALTHY;
+    if (message->kind != TICKET_ALIVE && reports.values.state != state && !reports.values.is_kept)
+        ticket_command(g, ticket, COMMAND_REPORT, state, message->text);
+    return has_check && (is_orphan || health_is_paused(&health)) ? TICKET_UNCHECKED
+                                                                 : TICKET_RENEWED;
+}
+
+static enum ticket_kind ticket_apply(struct gossip *g, const struct ticket *ticket,
+                                     struct ticket_message *message)
+{
+    struct peer *peer = registry_peer(g, ticket->peer_id);
+    struct record record;
+    if (peer == NULL || peer_winner(g, peer) == NULL || !entry_is_record(peer_winner(g, peer)))
+        return TICKET_GONE;
+    statement_record_of(peer_winner(g, peer)->blob, &record);
+    if (!record.has_token || lease_token_check(&record, ticket->token_hash, true) != RESULT_OK)
+        return TICKET_GONE;
+    if (message->kind != TICKET_EXIT)
+        return ticket_renew(g, ticket, peer, &record, message);
+    /* An exit needs no challenge, because it cannot end a later registration. The client repeats it
+     * until the peer is gone. */
+    if (record.registered_at_ms <= ticket->registered_at_ms)
+        ticket_command(g, ticket, COMMAND_DEREGISTER, HEALTH_UNKNOWN, message->text);
+    return TICKET_UNUSED;
+}
+
+bool ticket_handle(struct gossip *g, const struct ticket *ticket, struct ticket_message *message)
+{
+    if (message->kind > TICKET_EXIT || lease_admit(g, &(struct gossip_command){0}) != RESULT_OK)
+        return false;
+    message->kind = ticket_apply(g, ticket, message);
+    message->text[0] = '\0';
+    return message->kind != TICKET_GONE || sync_is_complete(g);
+}

@@ -1,0 +1,324 @@
+// SPDX-License-Identifier: Apache-2.0
+/* run_ready.c - waits until the server of `aurora run` works, and reports a start that fails */
+#include "tools/commands/run_ready.h"
+
+#include <arpa/inet.h>
+#include <netdb.h>
+#include <sys/timerfd.h>
+#include <unistd.h>
+
+#include "tools/client/admin.h"
+#include "tools/client/json_text.h"
+#include "tools/client/listener.h"
+#include "tools/client/websocket.h"
+
+#define CHECK_AGAIN_S           1 /* between the passes that --check-successes requires */
+#define START_TIMEOUT_DEFAULT_S 60
+#define PORT_WAIT_DEFAULT_S     15
+#define START_WAIT_MAX_S        86400
+#define OUTAGE_AGAIN_MS         60000 /* the service may lose its other peers later */
+#define OUTAGE_REQUEST_MS       1000  /* per node, because the exit waits for it */
+
+bool run_ready_init(struct run_peer *peer)
+{
+    const struct request *request = &peer->request;
+    json_auto_t *registration = json_text_read(peer->registration, 0);
+    long timeout_s = START_TIMEOUT_DEFAULT_S;
+
+    peer->port = peer->server_port =
+        (long)json_integer_value(json_object_get(registration, "port"));
+    peer->port_wait_s = PORT_WAIT_DEFAULT_S;
+    if (!request_number(request, "check-port", 1, 65535, &peer->port) ||
+        !request_number(request, "local-port", 1, 65535, &peer->port) ||
+        !request_number(request, "local-port", 1, 65535, &peer->server_port) ||
+        !request_seconds(request, "start-timeout", 1, START_WAIT_MAX_S, &timeout_s) ||
+        !request_seconds(request, "port-wait", 0, START_WAIT_MAX_S, &peer->port_wait_s))
+        return false;
+    peer->started_ms = client_now_ms();
+    peer->outage_ms = peer->started_ms + timeout_s * 1000;
+    peer->timer = timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC);
+    if (request->command_line == NULL || peer->port == 0)
+        return true;
+    peer->listeners = listener_fingerprint((unsigned)peer->server_port);
+    peer->was_port_open = peer->port == peer->server_port
+                              ? peer->listeners != 0
+                              : listener_fingerprint((unsigned)peer->port) != 0;
+    return true;
+}
+
+/* --- A port that is in use ---
+ *
+ * A server that will fail to bind looks like a command that only accompanies the port's owner,
+ * until it exits. So only waiting tells them apart. */
+
+/* Release 1.5.0 required a command, so `sleep infinity` and `tail -f` stand in for one. */
+static bool is_placeholder(pid_t command)
+{
+    auto_free char *path = memory_format("/proc/%d/comm", command);
+    char name[16];
+    FILE *file = fopen(path, "re");
+
+    if (file == NULL)
+        return false;
+    bool has_name = fgets(name, sizeof name, file) != NULL;
+    fclose(file);
+    return has_name && (strcmp(name, "sleep\n") == 0 || strcmp(name, "tail\n") == 0);
+}
+
+bool run_ready_port_is_taken(struct run_peer *peer)
+{
+    long waited_ms = client_now_ms() - peer->started_ms;
+
+    if (peer->listeners == 0 || waited_ms >= peer->port_wait_s * 1000 ||
+        is_placeholder(peer->command) ||
+        listener_fingerprint((unsigned)peer->server_port) != peer->listeners)
+        return false;
+    if (waited_ms >= 1000 && !peer->has_warned_of_port) {
+        output_say(
+            "port %ld belongs to another program, so %s waits up to %ld s for the command to "
+            "open it; if that program is the server, set --port-wait 0",
+            peer->server_port, peer->id, peer->port_wait_s);
+        peer->has_warned_of_port = true;
+    }
+    return true;
+}
+
+/* --- A failed start --- */
+
+static void outage_report(const struct run_peer *peer, const char *cause)
+{
+    struct client client = {.nodes = peer->request.client.nodes, .timeout_ms = OUTAGE_REQUEST_MS};
+    size_t len = strnlen(cause, HEALTH_REASON_MAX_BYTES);
+
+    while ((cause[len] & 0xc0) == 0x80) /* do not cut a UTF-8 character */
+        len--;
+    json_auto_t *exit = json_stringn(cause, len);
+    if (exit == NULL)
+        return;
+    auto_free char *quoted = memory_own(json_dumps(exit, JSON_ENCODE_ANY));
+    auto_free char *body = memory_format("{\"exit\":%s,%s", quoted, peer->registration + 1);
+    struct client_said said = {0};
+    for (size_t i = 0; i < client.nodes.count && said.http != 200; i++) {
+        client_ask(&client, client.nodes.urls[i], "POST", "/v1/losses", body, &said);
+        free(said.text);
+        if (said.http == 401 && admin_renew_token(ADMIN_STREAM)) {
+            client_ask(&client, client.nodes.urls[i], "POST", "/v1/losses", body, &said);
+            free(said.text);
+        }
+    }
+}
+
+void run_ready_on_failure(struct run_peer *peer, const char *reason, bool is_fault)
+{
+    const char *check = request_option(&peer->request, "check");
+    long now_ms = client_now_ms();
+    bool is_outage = is_fault && now_ms >= peer->outage_ms;
+
+    if (!is_outage && (peer->has_warned || now_ms < peer->started_ms + READY_WARN_MS))
+        return;
+    peer->has_warned = true;
+    if (check != NULL)
+        output_say("%s is not registered yet, because --check %s fails at %s", peer->id, check,
+                   reason);
+    else
+        output_say("%s is not registered yet, because --check-command fails: %s", peer->id, reason);
+    if (is_outage) {
+        auto_free char *cause = memory_format("has never passed its check: %s", reason);
+
+        outage_report(peer, cause);
+        peer->outage_ms = now_ms + OUTAGE_AGAIN_MS;
+    }
+}
+
+void run_ready_on_exit(const struct run_peer *peer, const char *exit)
+{
+    if (exit == NULL || strcmp(exit, RUN_STOPPED) == 0)
+        return;
+    auto_free char *cause = memory_format("%s before it was ready", exit);
+    outage_report(peer, cause);
+}
+
+/* --- The check --- */
+
+static size_t body_discard(char *bytes, size_t size, size_t count, void *context)
+{
+    (void)bytes;
+    (void)context;
+    return size * count;
+}
+
+static char *endpoint_format(const char *host, long port)
+{
+    bool needs_brackets = strchr(host, ':') != NULL && host[0] != '[';
+
+    return memory_format(needs_brackets ? "[%s]:%ld" : "%s:%ld", host, port);
+}
+
+/* Returns the Host header that the node will send. By default, that names the IP address from which
+ * the peer has registered, which is --address only behind a NAT. */
+static char *check_host_header(const char *name, const char *address, const char *host, long port)
+{
+    bool is_ip = address != NULL && (strchr(address, ':') != NULL ||
+                                     inet_pton(AF_INET, address, &(struct in_addr){0}) == 1);
+    auto_free char *source =
+        endpoint_format(is_ip && !listener_is_loopback(host) ? address : host, port);
+
+    return memory_format("Host: %s", name != NULL ? name : source);
+}
+
+bool run_ready_check_at(const struct run_peer *peer, const char *host, char reason[REASON_SIZE])
+{
+    json_auto_t *registration = json_text_read(peer->registration, 0);
+    const json_t *check = json_object_get(registration, "check");
+    const char *path = json_text_of(check, "path"), *name = json_text_of(check, "host");
+    const char *address = json_text_of(registration, "address");
+    /* The URL sets only the TLS server name, which a server may insist on. */
+    auto_free char *listed = endpoint_format(address != NULL ? address : host, peer->port);
+    auto_free char *url =
+        memory_format("http%s://%s%s", json_is_true(json_object_get(check, "https")) ? "s" : "",
+                      name != NULL ? name : listed, path != NULL ? path : "");
+    auto_free char *target = endpoint_format(host, peer->port);
+    auto_free char *route = memory_format("::%s", target);
+    struct curl_slist *routes = memory_own(curl_slist_append(NULL, route));
+    auto_free char *header = check_host_header(name, address, host, peer->port);
+    struct curl_slist *headers = memory_own(curl_slist_append(NULL, header));
+    CURL *curl = memory_own(curl_easy_init());
+    long status = 0;
+
+    curl_easy_setopt(curl, CURLOPT_URL, url);
+    curl_easy_setopt(curl, CURLOPT_CONNECT_TO, routes);
+    curl_easy_setopt(curl, CURLOPT_HTTPHEADER, headers);
+    curl_easy_setopt(curl, CURLOPT_CONNECT_ONLY, (long)(path == NULL));
+    curl_easy_setopt(curl, CURLOPT_PROXY, "");
+    curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);
+    curl_easy_setopt(curl, CURLOPT_TIMEOUT, peer->check.timeout_s);
+    curl_easy_setopt(curl, CURLOPT_PATH_AS_IS, 1L);
+    curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, body_discard);
+    if (json_is_false(json_object_get(check, "verify"))) {
+        curl_easy_setopt(curl, CURLOPT_SSL_VERIFYPEER, 0L);
+        curl_easy_setopt(curl, CURLOPT_SSL_VERIFYHOST, 0L);
+    } else if (getenv("SSL_CERT_FILE") != NULL) { /* as in the node; libcurl ignores it */
+        curl_easy_setopt(curl, CURLOPT_CAINFO, getenv("SSL_CERT_FILE"));
+    }
+    CURLcode code = curl_easy_perform(curl);
+    curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &status);
+    curl_easy_cleanup(curl);
+    curl_slist_free_all(routes);
+    curl_slist_free_all(headers);
+    if (status != 0)
+        snprintf(reason, REASON_SIZE, "%s, port %ld: HTTP status %ld", host, peer->port, status);
+    else
+        snprintf(reason, REASON_SIZE, "%s, port %ld: %s", host, peer->port,
+                 curl_easy_strerror(code));
+    return path == NULL ? code == CURLE_OK : status / 100 == 2;
+}
+
+static bool check_passes_at(struct run_peer *peer, const char *host, char reason[REASON_SIZE])
+{
+    if (!run_ready_check_at(peer, host, reason))
+        return false;
+    free(peer->checked_host);
+    peer->checked_host = memory_own(strdup(host));
+    return true;
+}
+
+/* Returns false for loopback, and for a router's address. */
+static bool is_own_address(const char *ip)
+{
+    struct addrinfo *found;
+
+    if (listener_is_loopback(ip) ||
+        getaddrinfo(ip, NULL, &(struct addrinfo){.ai_flags = AI_NUMERICHOST}, &found) != 0)
+        return false;
+    int fd = socket(found->ai_family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+    bool is_own = fd >= 0 && bind(fd, found->ai_addr, found->ai_addrlen) == 0;
+    if (fd >= 0)
+        close(fd);
+    freeaddrinfo(found);
+    return is_own;
+}
+
+/* Adds `ip` to the registration if the check passes there, but not at `host`. */
+static bool check_passes_instead(struct run_peer *peer, const char *host, const char *ip)
+{
+    char reason[REASON_SIZE];
+
+    if (!check_passes_at(peer, ip, reason))
+        return false;
+    if (check_passes_at(peer, host, reason)) /* the server has only just started */
+        return true;
+    auto_free char *old = peer->registration;
+    peer->registration = memory_format("{\"address\":\"%s\",%s", ip, old + 1);
+    return true;
+}
+
+/* A server may listen at only one address of its machine. Tries those that the node advertises, and
+ * then the one at which the port has been opened. */
+static bool check_passes_elsewhere(struct run_peer *peer, const char *host)
+{
+    char opened[INET6_ADDRSTRLEN];
+
+    if (peer->advertised == NULL) {
+        struct client_said said = {0};
+
+        client_ask(&peer->request.client, peer->session.url, "GET", "/v1/status", NULL, &said);
+        json_auto_t *status = json_text_read(said.text, 0);
+        peer->advertised = json_incref(json_object_get(status, "gossip"));
+        free(said.text);
+        if (peer->advertised == NULL)
+            peer->advertised = json_array();
+    }
+    for (size_t i = 0; i < json_array_size(peer->advertised); i++) {
+        const char *text = json_string_value(json_array_get(peer->advertised, i));
+        const char *colon = text != NULL ? strrchr(text, ':') : NULL;
+
+        if (colon == NULL)
+            continue;
+        size_t bracket = text[0] == '[';
+        auto_free char *ip =
+            memory_own(strndup(text + bracket, (size_t)(colon - text) - 2 * bracket));
+        if (is_own_address(ip) && check_passes_instead(peer, host, ip))
+            return true;
+    }
+    return !peer->was_port_open && listener_find((unsigned)peer->port, opened) &&
+           strcmp(opened, "0.0.0.0") != 0 && strcmp(opened, "::") != 0 &&
+           strcmp(opened, host) != 0 && check_passes_instead(peer, host, opened);
+}
+
+/* Checks the address from which we connect to the node, as the node will. Behind a port mapping,
+ * the server's port is open only at --address. */
+static bool check_passes(struct run_peer *peer)
+{
+    json_auto_t *registration = json_text_read(peer->registration, 0);
+    char reason[REASON_SIZE];
+    const char *address = json_text_of(registration, "address");
+    struct sockaddr_storage own;
+    socklen_t own_len = sizeof own;
+    char host[NI_MAXHOST] = "localhost";
+
+    if (json_object_get(registration, "check") == NULL)
+        return true;
+    if (run_ready_port_is_taken(peer))
+        return false;
+    if (getsockname(websocket_fd(peer->session.websocket), (struct sockaddr *)&own, &own_len) == 0)
+        getnameinfo((struct sockaddr *)&own, own_len, host, sizeof host, NULL, 0, NI_NUMERICHOST);
+    if (check_passes_at(peer, host, reason) ||
+        (address != NULL ? check_passes_at(peer, address, reason)
+                         : listener_is_loopback(host) && check_passes_elsewhere(peer, host)))
+        return true;
+    run_ready_on_failure(peer, reason, true);
+    return false;
+}
+
+bool run_ready_poll(struct run_peer *peer)
+{
+    struct itimerspec next = {.it_value.tv_nsec = READY_EVERY_MS * 1000000L};
+
+    peer->passes = check_passes(peer) ? peer->passes + 1 : 0;
+    if (peer->passes >= peer->check.success_threshold)
+        return true;
+    if (peer->passes > 0)
+        next.it_value = (struct timespec){.tv_sec = CHECK_AGAIN_S};
+    timerfd_settime(peer->timer, 0, &next, NULL);
+    return false;
+}

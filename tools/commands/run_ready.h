@@ -1,0 +1,28 @@
+// SPDX-License-Identifier: Apache-2.0
+/* run_ready.h - waits until the server of `aurora run` works, and reports a start that fails
+ *
+ * The node runs the check too, but a registered peer that fails it still appears in unfiltered
+ * lists, and in DNS while it is the only one. It would also stay unhealthy for a whole interval. */
+#pragma once
+
+#include "tools/commands/run_state.h"
+
+#define READY_EVERY_MS 100
+#define READY_WARN_MS  10000
+#define REASON_SIZE    (HEALTH_REASON_MAX_BYTES + 1)
+
+/* Call this before the command starts. Prints an error and returns false if an option is invalid.
+ */
+bool run_ready_init(struct run_peer *);
+/* Returns true while a check would reach the program that had the port before the command. */
+bool run_ready_port_is_taken(struct run_peer *);
+/* Runs --check at this host. If it fails, sets the reason. */
+bool run_ready_check_at(const struct run_peer *, const char *host, char reason[REASON_SIZE]);
+/* Runs --check, if any. Returns true if the peer can be registered, and otherwise sets its timer.
+ */
+bool run_ready_poll(struct run_peer *);
+/* Call this while the check fails before the first registration. Warns, and later reports an outage
+ * if `is_fault`. */
+void run_ready_on_failure(struct run_peer *, const char *reason, bool is_fault);
+/* Reports to a node that the command has ended without a registration, unless that was planned. */
+void run_ready_on_exit(const struct run_peer *, const char *exit);
