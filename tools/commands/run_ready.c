@@ -14,7 +14,7 @@
 
 #define CHECK_AGAIN_S           1 /* between the passes that --check-successes requires */
 #define START_TIMEOUT_DEFAULT_S 60
-#define PORT_WAIT_DEFAULT_S     15
+#define PORT_WAIT_DEFAULT_S     10
 #define START_WAIT_MAX_S        86400
 #define OUTAGE_AGAIN_MS         60000 /* the service may lose its other peers later */
 #define OUTAGE_REQUEST_MS       1000  /* per node, because the exit waits for it */
