@@ -151,6 +151,7 @@ static void peer_show(struct gossip *g, struct entry *winner, bool is_update, ui
     uint64_t digest[2];
     winner->is_shown = true;
     g->registry->visible_count++;
+    g->registry->large_shown += statement_is_large(blob_span(winner->blob));
     view_digest_of_entry(g, winner, digest);
     view_digest_add(g->registry->view_digest, digest);
     entry_report(g, is_update ? GOSSIP_EVENT_PEER_UPDATE : GOSSIP_EVENT_PEER_UP, winner, digest,
@@ -209,6 +210,7 @@ static void peer_reelect(struct gossip *g, struct peer *peer, const struct entry
         if (was_shown) {
             view_digest_of_entry(g, before, digest);
             peer_hide(g, peer, digest);
+            g->registry->large_shown -= statement_is_large(blob_span(before->blob));
         }
         if (is_shown)
             peer_show(g, winner, was_shown, runs_ms);

@@ -68,6 +68,18 @@ static void send_nothing(struct gossip *g, struct member *to, const struct wire_
     outbox_send(g, to, PRIORITY_SET, &message);
 }
 
+/* Returns the version of the last large record that directly follows `after`, or else `after`. */
+static uint64_t large_records_end(const struct log *log, uint64_t after)
+{
+    for (size_t i = entries_after(log, after); i < log->slot_count; i++) {
+        const struct entry *entry = slot_entry(log, i);
+        if (entry != NULL && !statement_is_large(blob_span(entry->blob)))
+            break;
+        after = slot_version(log, i);
+    }
+    return after;
+}
+
 /* Sends as many operations after version *after as fit into one packet. Returns false if there are
  * no more. */
 static bool send_range(struct gossip *g, struct member *to, const struct log *log,
@@ -78,7 +90,15 @@ static bool send_range(struct gossip *g, struct member *to, const struct log *lo
     struct wire_writer list = {scratch, 0, sizeof scratch, false};
     uint32_t count = 0;
     bool is_last = false;
-    uint64_t through = entries_read_range(log, *after, room, &list, &count, &is_last);
+    uint64_t from = *after;
+    /* An older member's pull would stop at a large record. If the home node is gone, that stays in
+     * the log even after its peer has been replaced, so send the other operations one by one. */
+    if (log->large_bytes > 0 && log->home_state.is == HOME_GONE &&
+        to->life->protocol_version < LARGE_RECORDS_VERSION) {
+        from = large_records_end(log, from);
+        room = 0;
+    }
+    uint64_t through = entries_read_range(log, from, room, &list, &count, &is_last);
     assert(through >= *after && (is_last || through > *after));
     struct wire_message message = {
         .type = WIRE_RANGE,

@@ -159,6 +159,11 @@ void sync_check_first(struct gossip *g)
         sync_end_first(g);
 }
 
+bool sync_holds_back(const struct gossip *g, const struct member *member)
+{
+    return g->registry->large_shown > 0 && member->life->protocol_version < LARGE_RECORDS_VERSION;
+}
+
 /* --- Convergence --- */
 
 uint64_t sync_version_needed(const struct gossip *g, uint64_t *by)
@@ -197,6 +202,8 @@ static bool lacks_leases_of(const struct gossip *g, const struct member *member)
     bool is_waiting = !g->sync->is_complete && !g->sync->was_whole && join_is_starting(g);
     if (member->life->whole_at == 0 || !(is_waiting || member_is_live(g, member)))
         return false;
+    if (member->life->whole_at == WHOLE_LATER && sync_holds_back(g, member))
+        return false; /* its peers are orphans for as long as it waits for us */
     const struct log *log = member_logs(member);
     bool is_here = log != NULL && !log_is_ended(log) && log->applied >= member->life->whole_at;
     return !is_here && !has_old_records(g, member);

@@ -5,6 +5,7 @@ import json
 import os
 import re
 import subprocess
+import time
 
 import pytest
 from aurora_p2p import AuroraP2PClient, Identity
@@ -117,27 +118,39 @@ def test_it_survives_new_keys_crashes_and_adoption(cluster):
     wait_listed([other, late], wanted)
 
 
+def expect_held_back(older):
+    """A node whose first sync is stuck gives up after 5 s."""
+    began = time.monotonic()
+
+    def has_waited():
+        assert not older.status()["converged"] and older.get("/v1/peers/large").status_code == 503
+        assert not older.get("/ready").ok
+        return time.monotonic() > began + 7
+
+    wait_until(has_waited, 30, "the time after which it would give up")
+
+
+@pytest.mark.parametrize("is_orphan", [False, True])
 @pytest.mark.parametrize("release", OLDER, ids=lambda release: release.version)
-def test_older_node_converges_only_without_it(cluster, release):
-    home = cluster.start(1)[0]
-    register(home, "large")
+def test_older_node_serves_only_without_it(cluster, release, is_orphan):
+    other, home = cluster.start(2)
+    wanted = {"first": {}, "large": LARGE, "last": {}}
+    for peer_id, metadata in wanted.items():
+        register(home, peer_id, metadata)
+    wait_listed([other], wanted)
+    if is_orphan:
+        home.stop()
     cluster.program = program(release)
-    older = cluster.add("older")
-
-    def has_given_up():
-        assert not older.status()["converged"]
-        return older.register("small").ok
-
-    wait_until(has_given_up, 30, "the end of its first sync")
-    assert not older.status()["converged"] and home.said("cluster.incompatible")
+    older = cluster.add("older", seeds=[other])
+    expect_held_back(older)
+    assert other.said("cluster.incompatible") and "512" in other.status()["outdated"]["text"]
     assert older.said("node.too_old") or release.version == "0.1.0"
-    refused = register(home, "second")
+    refused = register(other, "second")
     assert refused.status_code == 413 and "upgrade" in refused.json()["error"]
-    assert register(home, "large", port=2).ok
-    wait_listed([home], {"large": LARGE, "small": {}})
-    assert register(home, "large", {}).ok
+    assert register(other, "large", port=2).ok
+    assert register(other, "large", {}).ok
     older.wait_converged(30)
-    wait_listed([older], {"large": {}, "small": {}})
+    wait_listed([older], {**wanted, "large": {}})
 
 
 def test_static_service_waits_for_the_upgrade(cluster):
@@ -162,15 +175,29 @@ def test_it_survives_a_rollback_of_its_home(cluster, crashes):
     (home.kill if crashes else home.stop)()
     home.program = program(RELEASES[5])
     home.start([other])
-    wait_until(lambda: "small" in home.peers(), 30, "its small peer")
-    assert not home.status()["converged"] and list(home.peers()) == ["small"]
+    wait_until(lambda: home.said("node.too_old"), 30, "its error")
+    cluster.add("late", seeds=[other]).wait_converged()
+    assert not home.status()["synced"]
     wait_until(lambda: other.heartbeat("adopted").ok, 10, "a heartbeat")
     wait_listed([other], wanted)
     home.replace(NODE).wait_converged()
     wait_listed([other, home], wanted)
 
 
-def test_first_release_keeps_the_small_peers(node):
+def test_rollback_completes_once_it_is_removed(cluster):
+    other, home = cluster.start(2)
+    assert register(home, "large").ok and register(home, "small", {}).ok
+    home.stop()
+    home.program = program(RELEASES[5])
+    home.start([other])
+    wait_until(lambda: home.said("node.too_old"), 30, "its error")
+    assert other.session.delete(other.url("/v1/peers/large"), timeout=10).ok
+    home.wait_converged()
+    wait_listed([other, home], {"small": {}})
+
+
+@pytest.mark.parametrize("release", [RELEASES[0], RELEASES[5]], ids=lambda release: release.version)
+def test_single_node_keeps_the_small_peers_in_a_rollback(node, release):
     wait_until(lambda: register(node, "large").ok, 10, "the registration")
     node.register("small")
-    wait_listed([node.replace(program(RELEASES[0]))], {"small": {}})
+    wait_listed([node.replace(program(release))], {"small": {}})
