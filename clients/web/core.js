@@ -8,7 +8,6 @@ import { invalid } from './error.js';
 
 const DOMAIN = 'aurora-v1:peer\0';
 const KIND = 8;
-const BODY_MAX_BYTES = 1000;
 
 /* Describes what nodes accept in each field, for error messages. */
 const RULES = {
@@ -105,7 +104,8 @@ export function encode(peer) {
   const { peerId, address, port, archetypes, metadata, ttlSeconds, peerVersion } = peer;
   const body = Uint8Array.from(packed([KIND, peerId, address, port, [...new Set(archetypes)],
                                        metadata ?? '', ttlSeconds, peerVersion ?? 0]));
-  if (body.length > BODY_MAX_BYTES) throw invalid('metadata', 'makes the record too large');
+  const exempt = Math.max(0, encoder.encode(metadata ?? '').length - 512);
+  if (body.length - exempt > 1000) throw invalid('metadata', 'makes the record too large');
   return { signed: Uint8Array.from([...encoder.encode(DOMAIN), ...body]), body };
 }
 

@@ -179,10 +179,13 @@ static inline uint16_t peer_description_weight(const struct peer_description *pe
     return peer->is_weight_set ? peer->registered_weight : peer->weight;
 }
 
-/* Returns the size of the metadata if it makes the record large, and otherwise 0. */
+/* Returns the bytes of metadata beyond the small size. Only these are exempt from
+ * STATEMENT_MAX_BYTES, so that a record never stops fitting because its metadata has shrunk. */
 static inline size_t peer_description_large_bytes(const struct peer_description *peer)
 {
-    return peer->metadata.len > PEER_METADATA_SMALL_BYTES ? peer->metadata.len : 0;
+    return peer->metadata.len > PEER_METADATA_SMALL_BYTES
+               ? peer->metadata.len - PEER_METADATA_SMALL_BYTES
+               : 0;
 }
 
 enum record_flag { RECORD_WEIGHT_SET = 1, RECORD_SUPERVISED = 2, RECORD_USES_TICKET = 4 };

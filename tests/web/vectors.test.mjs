@@ -64,6 +64,12 @@ test('what a node refuses is refused, and the field is named', () => {
 });
 
 const ORDINARY = { peerId: 'p', address: 'h', port: 1, ttlSeconds: 60 };
+
+test('a peer can sign 8 KiB of metadata', () => {
+  const metadata = JSON.stringify({ m: 'x'.repeat(8184) });
+  assert(core.encode({ ...ORDINARY, archetypes: [], metadata }).body.length > 8192);
+});
+
 const WRONG = [
   ['peer_id', { peerId: 7 }], ['peer_id', { peerId: undefined }], ['peer_id', { peerId: '\ud800' }],
   ['peer_id', { peerId: 'a\0b' }], ['address', { address: null }],

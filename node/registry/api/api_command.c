@@ -197,7 +197,7 @@ static const struct refusal refusals[RESULTS] = {
     [RESULT_INVALID] = {400, 0, "malformed"},
     [RESULT_TOO_LARGE] = {413, 0,
                           "the registration exceeds 1,000 bytes in total; shorten its metadata, "
-                          "archetypes or address"},
+                          "archetypes or address (only the first 512 bytes of metadata count)"},
     [RESULT_QUOTA_HOME] = {429, 30,
                            "quota: this node has reached its peer limit; any remaining capacity is "
                            "reserved for addresses with few peers"},

@@ -98,8 +98,9 @@ static const char *check(struct names *names, struct span value, size_t depth)
     struct span text;
 
     assert(value.len > 0);
-    if (depth > PEER_METADATA_DEPTH_MAX)
-        return "is nested too deeply";
+    static_assert(PEER_METADATA_DEPTH_MAX == 256, "the message states the limit");
+    if (depth >= PEER_METADATA_DEPTH_MAX && (value.data[0] == '{' || value.data[0] == '['))
+        return "is nested more than 256 levels deep";
     switch (value.data[0]) {
     case '{': return object_check(names, value, depth);
     case '[': return array_check(names, value, depth);

@@ -93,7 +93,8 @@ static bool refuse_text(struct registration_body *body)
     enum body_field field = json_scan_fault_key(body->text, &key) ? field_of(key) : BODY_FIELDS;
     return refuse(body, 400,
                   "%s: invalid JSON or UTF-8 at byte %zu, or nested more than %d levels deep",
-                  field == BODY_FIELDS ? "body" : field_name(field), fault_at, JSON_DEPTH_MAX);
+                  field == BODY_FIELDS ? "body" : field_name(field), fault_at,
+                  field == BODY_METADATA ? PEER_METADATA_DEPTH_MAX : JSON_DEPTH_MAX);
 }
 
 /* Returns true if an unknown member's name looks like that of a health check or a report, as in

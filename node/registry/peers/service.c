@@ -286,8 +286,10 @@ static bool service_finish(const struct service_reader *reader)
     for (size_t i = 0; i < peer.archetype_count; i++)
         bytes += peer.archetypes[i].len + 2;
     return bytes <= DESCRIPTION_MAX_BYTES ||
-           refuse(reader->error, "its id, host, archetypes and metadata exceed %d bytes in total",
-                  DESCRIPTION_MAX_BYTES);
+           refuse(reader->error,
+                  "its id, host, archetypes and metadata exceed %d bytes in total (only the first "
+                  "%d of metadata count)",
+                  DESCRIPTION_MAX_BYTES, PEER_METADATA_SMALL_BYTES);
 }
 
 bool service_read(struct service *service, const char *text, char error[SERVICE_ERROR_BYTES])

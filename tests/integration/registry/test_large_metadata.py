@@ -44,12 +44,11 @@ def test_every_route_writes_it(cluster):
     home = cluster.add("home", ["--service", f"web 127.0.0.1:1 id=static check=none {words}"])
     other = cluster.add("other")
     cluster.wait_all_alive()
-    assert register(home, "legacy", archetypes=[f"{n}" * 64 for n in range(9)]).ok
+    assert register(home, "legacy", archetypes=[f"{n}" * 64 for n in range(4)]).ok
     assert register(home, "v1", route="/v1/peers").ok
     assert register(home, "moved", {}).ok and register(other, "moved").ok
     assert other.post("/v1/peers/legacy/health", {"maintenance": False, "weight": 2}).ok
     assert register(home, "long", {**LARGE, "pad": LARGE["pad"] + "x"}).status_code == 413
-    assert register(home, "deep", {"a": json.loads("[" * 300 + "]" * 300)}).status_code == 400
     options = ["--node", home.url(""), "--metadata", compact(LARGE)]
     aurora("register", "command", *options)
     command = [BUILD / "aurora", "run", "--id=run", "--port=1", *options, "--"]
@@ -60,6 +59,26 @@ def test_every_route_writes_it(cluster):
         signed.start_heartbeat()
         names = ["static", "legacy", "v1", "moved", "command", "run", signed.peer_id]
         wait_listed([home, other], dict.fromkeys(names, LARGE))
+
+
+def test_less_metadata_always_fits(node):
+    node.wait_converged()
+    for count in (4, 6, 9):
+        archetypes = [f"{n}" * 64 for n in range(count)]
+        fits = [
+            register(node, "p", {"a": "x" * (size - 8)}, archetypes=archetypes).ok
+            for size in (8192, 513, 512, 500, 100)
+        ]
+        assert fits == sorted(fits) and fits[-1]
+
+
+def test_depth_error_states_the_limit(node):
+    node.wait_converged()
+    for levels in (256, 257, 2000):
+        arrays = "[" * (levels - 1) + "]" * (levels - 1)
+        body = '{"peer_id":"p","port":1,"metadata":{"a":%s}}' % arrays
+        response = node.session.post(node.url("/register"), body, timeout=5)
+        assert response.ok if levels == 256 else "256 levels" in response.json()["error"]
 
 
 def test_every_route_reads_it(cluster):
