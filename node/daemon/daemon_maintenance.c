@@ -8,6 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/input.h"
 #include "node/daemon/daemon_parts.h"
 #include "node/registry/access/grant.h"
 #include "node/system/file.h"
@@ -35,14 +36,17 @@ static void maintenance_follow(void *context)
 
 void daemon_maintenance_load(struct daemon *daemon)
 {
-    char *reason = daemon->maintenance.reason;
+    char *reason = daemon->maintenance.reason, text[2 * HEALTH_REASON_MAX_BYTES] = "";
 
     loop_timer_init(&daemon->maintenance_timer, daemon->loop, maintenance_follow, daemon);
-    if (daemon->store == NULL || (file_read(store_directory(daemon->store), MAINTENANCE_NAME,
-                                            reason, HEALTH_REASON_MAX_BYTES) < 0 &&
-                                  errno == ENOENT))
+    if (daemon->store == NULL ||
+        (file_read(store_directory(daemon->store), MAINTENANCE_NAME, text, sizeof text - 1) < 0 &&
+         errno == ENOENT))
         return;
     daemon->maintenance.is_on = true;
+    struct span trimmed = input_trim(span_of_text(text));
+    snprintf(reason, sizeof daemon->maintenance.reason, "%.*s", (int)trimmed.len,
+             (const char *)trimmed.data);
     reason[strcspn(reason, "\r\n")] = '\0';
     if (!health_reason_is_fine(span_of_text(reason)))
         reason[0] = '\0';

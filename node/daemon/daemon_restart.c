@@ -7,6 +7,7 @@
 #include <limits.h>
 #include <unistd.h>
 
+#include "base/input.h"
 #include "base/service_names.h"
 #include "node/daemon/config/interfaces.h"
 #include "node/daemon/daemon_parts.h"
@@ -128,7 +129,10 @@ static bool machine_marks_read(const struct node_config *config, struct machine_
     *own = *saved = (struct machine_mark){0};
     if (strcmp(config->data, SERVICE_DATA) != 0)
         return false;
-    (void)file_read(AT_FDCWD, SERVICE_DATA "/machine-id", saved, sizeof *saved);
+    char text[sizeof *saved] = "";
+    (void)file_read(AT_FDCWD, SERVICE_DATA "/machine-id", text, sizeof text - 1);
+    struct span trimmed = input_trim(span_of_text(text));
+    memcpy(saved, trimmed.data, trimmed.len);
     (void)gethostname(own->host_name, HOST_NAME_MAX);
     return file_read(AT_FDCWD, "/etc/machine-id", own->id, sizeof own->id) == MACHINE_ID_BYTES;
 }

@@ -9,6 +9,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "base/input.h"
 #include "tools/client/control.h"
 #include "tools/client/json_text.h"
 #include "tools/client/local.h"
@@ -52,8 +53,14 @@ static const char *token_file_read(const char *path, char token[CLIENT_KEY_BYTES
     FILE *file = fopen(path, "re");
     if (file == NULL)
         return strerror(errno);
-    bool has_token = fscanf(file, " %4095[!-~]", token) == 1;
+    char text[2 * CLIENT_KEY_BYTES] = "";
+    struct input_lines lines = {.rest = span_of(text, fread(text, 1, sizeof text - 1, file))};
+    struct span line;
     fclose(file);
+    if (input_is_utf16(lines.rest))
+        return "it is UTF-16; save it as UTF-8";
+    bool has_token = input_lines_next(&lines, &line) &&
+                     sscanf((const char *)line.data, "%4095[!-~]", token) == 1;
     return has_token ? NULL : "it contains none";
 }
 

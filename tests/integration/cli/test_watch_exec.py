@@ -181,12 +181,12 @@ def test_token_file_is_followed_and_outlasts_a_refusal(cluster, tmp_path):
         return aurora("--node", node.http, "--data", node.data, *words)
 
     def grant():
-        file.write_text(admin("token", "new", "--can", "read"))
+        file.write_text(admin("token", "new", "--can", "read"), encoding="utf-8-sig")
 
     grant()
     with Running([node], "--access-token-file", str(file), "watch", "--exec", "cat") as running:
         wait_list(running, [])
-        admin("token", "revoke", file.read_text())
+        admin("token", "revoke", file.read_text(encoding="utf-8-sig"))
         running.wait_line("HTTP 401", of="err")
         grant()
         admin("register", "a")

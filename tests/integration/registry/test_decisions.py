@@ -93,6 +93,13 @@ def test_damaged_file_keeps_the_machine_in_maintenance(cluster, content):
     wait_until(lambda: node.get("/v1/members").json()["members"][0]["maintenance"], 5, "it is on")
 
 
+def test_edited_file_keeps_its_reason(node):
+    node.kill()
+    (node.data / "maintenance").write_text("\r\nnew disk \r\n", encoding="utf-8-sig")
+    node.start()
+    wait_until(lambda: 'reason="new disk"' in node.log(), 5, "the reason")
+
+
 def test_only_unplanned_ends_of_run_are_outages(cluster):
     home, other = cluster.start(2)
     for name in "stopped", "crashed", "killed":
