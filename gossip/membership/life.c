@@ -76,7 +76,8 @@ struct life *life_read(struct blob *statement)
         .address_count = alive.address_count,
         .protocol_version = alive.protocol_version,
         .oldest = alive.oldest > 0 ? alive.oldest : 1,
-        .whole_at = alive.whole_at,
+        .whole_at =
+            alive.whole_at == WHOLE_LATER ? WHOLE_LATER : alive.whole_at & ~WHOLE_NEVER_IF_OLDER,
         .relay = alive.relay,
         .is_in_maintenance = alive.is_in_maintenance,
         .maintenance_reason = alive.maintenance_reason,

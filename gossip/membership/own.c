@@ -36,7 +36,8 @@ static struct life *own_sign(struct gossip *g, uint64_t incarnation, uint64_t ol
         .protocol_version = g->config.protocol_version,
         .oldest = oldest,
         .release = span_of_text(g->config.release),
-        .whole_at = g->members->own_whole_at,
+        .whole_at =
+            g->members->own_whole_at | (oldest == LARGE_RECORDS_VERSION ? WHOLE_NEVER_IF_OLDER : 0),
         .relay = g->config.relay,
         .disk = g->members->own_disk,
         .is_open = g->config.is_open,

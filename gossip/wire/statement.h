@@ -69,6 +69,9 @@ static inline uint64_t seq_stamp(uint64_t seq)
 
 /* Value of alive.whole_at while a restarted home node is still re-issuing its leases. */
 #define WHOLE_LATER STATEMENT_NUMBER_MAX
+/* A bit of alive.whole_at that version 9 ignores. An older member that lacks large records waits
+ * for this log version, and so denies no peer even if its first sync has ended. */
+#define WHOLE_NEVER_IF_OLDER (UINT64_C(1) << 62)
 
 /* Whether a node can save its data. The numbers are part of its ALIVE. */
 enum disk_state {

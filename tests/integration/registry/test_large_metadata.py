@@ -172,6 +172,16 @@ def test_older_node_serves_only_without_it(cluster, release, is_orphan):
     wait_listed([older], {**wanted, "large": {}})
 
 
+def test_older_seed_does_not_make_it_serve(cluster):
+    register(cluster.start(1)[0], "large")
+    cluster.program = program(RELEASES[5])
+    seed = cluster.add("seed")
+    wait_until(lambda: seed.said("node.too_old"), 10, "its error")
+    older = cluster.add("older", seeds=[seed])
+    wait_until(lambda: older.status()["synced"], 30, "the end of its first sync")
+    assert older.get("/v1/peers/large").status_code == 503
+
+
 def test_static_service_waits_for_the_upgrade(cluster):
     cluster.program = program(RELEASES[5])
     older = cluster.add("older")
