@@ -55,6 +55,7 @@ struct journal {
     struct journal_progress progress;
     bool must_shorten, must_stop, is_rewrite_ready;
     uint64_t stop_by_ms;
+    bool is_corked; /* used only by the owner */
 };
 
 /* --- Reading --- */
@@ -386,7 +387,8 @@ static void write_queued(struct journal *journal, uint64_t *tried)
         put_back(journal, &kept);
         pause_after_failure(journal, began_ms);
     }
-    loop_wake_send(&journal->wake);
+    if (journal->must_sync || !is_done) /* nobody waits for unsynced records */
+        loop_wake_send(&journal->wake);
 }
 
 static void *journal_run(void *context)
@@ -510,8 +512,16 @@ static uint64_t journal_queue(struct journal *journal, struct span payload, bool
         *(is_offer ? &journal->last_offer : &journal->last_kept) = number;
     }
     pthread_mutex_unlock(&journal->mutex);
-    journal_changed(journal);
+    if (!journal->is_corked)
+        journal_changed(journal);
     return number;
+}
+
+void journal_cork(struct journal *journal, bool is_corked)
+{
+    if (journal->is_corked && !is_corked)
+        journal_changed(journal);
+    journal->is_corked = is_corked;
 }
 
 uint64_t journal_add(struct journal *journal, struct span payload)

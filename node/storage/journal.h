@@ -57,7 +57,7 @@ void journal_unmap(struct span file);
 
 /* Opens the journal for writing. Logs what journal_load has skipped, and has the file rewritten if
  * it contains damage or bare lines. The file is created when the first record is written. Wakes the
- * loop whenever records have reached the disk or could not be written. */
+ * loop whenever records have been synced or could not be written. */
 struct journal *journal_open(const struct journal_type *, int dir, const struct journal_report *,
                              const void *context, struct loop *);
 /* Keeps writing the remaining records for up to `wait_ms`, then closes the file. NULL is allowed.
@@ -72,6 +72,9 @@ uint64_t journal_add_unsynced(struct journal *, struct span payload);
 /* Like journal_add, but if writing fails, this and all other queued offers are dropped for good, so
  * that the owner can refuse what they stand for. Returns 0 from then on until journal_resume. */
 uint64_t journal_offer(struct journal *, struct span payload);
+/* While the journal is corked, new records do not wake its thread, which would otherwise write and
+ * sync the first record of a batch separately. */
+void journal_cork(struct journal *, bool is_corked);
 
 struct journal_progress {
     uint64_t written; /* all records up to this number have reached the disk */
@@ -80,7 +83,7 @@ struct journal_progress {
     bool has_dropped;
 };
 struct journal_progress journal_progress(struct journal *);
-/* Sets a wake-up on the owner's loop that is sent whenever the progress changes. */
+/* Sets a wake-up on the owner's loop that is sent after each sync or failure. */
 void journal_report_to(struct journal *, struct loop_wake *);
 /* Confirms that the owner has seen has_dropped, so that the journal takes offers again. */
 void journal_resume(struct journal *);

@@ -120,6 +120,7 @@ static void flush(void *context)
     bool has_copies = file->type == &file_types[FILE_OF_ORPHANS];
     uint64_t lost = 0, repeated;
 
+    journal_cork(file->journal, file->waiting.len > 0);
     if (file->waiting.len > 0 && (has_copies || !file->has_checkpoint))
         checkpoint_write(file);
     for (size_t at = 0; at < file->waiting.len; file->added_count++) {
@@ -139,6 +140,7 @@ static void flush(void *context)
                 "the disk is full or too slow to save all deletions or orphans; if all nodes "
                 "restart now, deleted peers may return, or orphans be lost",
                 log_text("file", file->type->name), log_number("statements", lost));
+    journal_cork(file->journal, false);
     if (!has_copies) /* otherwise, wait for the current number of peers */
         compact_if_due(file);
 }
