@@ -42,6 +42,8 @@ struct machine_maintenance {
     char reason[HEALTH_REASON_MAX_BYTES + 1];
     /* The addresses of the machine's interfaces. Unused ones are ADDR_NONE. */
     struct addr addresses[MACHINE_ADDRESSES_MAX];
+    /* For each one that is on a container bridge, the length of its network's prefix, or else 0. */
+    uint8_t bridge_bits[MACHINE_ADDRESSES_MAX];
 };
 
 /* Call gossip_config_defaults first to set all fields that have a default. */

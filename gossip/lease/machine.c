@@ -32,6 +32,26 @@ static bool is_on_machine_of(const struct location *at, const struct life *node)
            ip_is_among(at->checked, node->addresses, node->address_count);
 }
 
+static bool ip_is_in_network(const struct addr *addr, const struct addr *network, unsigned bits)
+{
+    for (unsigned i = 0; i < bits; i++)
+        if (((addr->ip[i / 8] ^ network->ip[i / 8]) & 0x80 >> i % 8) != 0)
+            return false;
+    return bits > 0 && addr->family == network->family;
+}
+
+/* A bridge at which the node advertises itself also leads to other nodes' peers. */
+static bool is_on_own_bridge(const struct gossip *g, const struct location *at)
+{
+    const struct machine_maintenance *own = &g->config.maintenance;
+    for (size_t i = 0; i < MACHINE_ADDRESSES_MAX; i++)
+        if ((ip_is_in_network(&at->listed, &own->addresses[i], own->bridge_bits[i]) ||
+             ip_is_in_network(&at->checked, &own->addresses[i], own->bridge_bits[i])) &&
+            !ip_is_among(own->addresses[i], g->config.addresses, g->config.address_count))
+            return true;
+    return false;
+}
+
 /* Other machines may have these addresses too, so they count only for peers that registered here.
  */
 static bool is_on_own_interface(const struct gossip *g, const struct location *at)
@@ -39,7 +59,7 @@ static bool is_on_own_interface(const struct gossip *g, const struct location *a
     const struct addr *own = g->config.maintenance.addresses;
     return span_equal(at->name, span_of_text("localhost")) || addr_is_loopback(&at->listed) ||
            addr_is_loopback(&at->checked) || ip_is_among(at->listed, own, MACHINE_ADDRESSES_MAX) ||
-           ip_is_among(at->checked, own, MACHINE_ADDRESSES_MAX);
+           ip_is_among(at->checked, own, MACHINE_ADDRESSES_MAX) || is_on_own_bridge(g, at);
 }
 
 static const struct life *life_in_maintenance(const struct member *member)

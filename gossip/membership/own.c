@@ -113,7 +113,8 @@ void own_say_maintenance(struct gossip *g, const struct machine_maintenance *mai
     bool is_same = known->is_on == maintenance->is_on &&
                    span_equal(span_of_text(known->reason), span_of_text(maintenance->reason));
     for (size_t i = 0; i < MACHINE_ADDRESSES_MAX; i++)
-        is_same = is_same && addr_equal(&known->addresses[i], &maintenance->addresses[i]);
+        is_same = is_same && addr_equal(&known->addresses[i], &maintenance->addresses[i]) &&
+                  known->bridge_bits[i] == maintenance->bridge_bits[i];
     *known = *maintenance;
     if (!is_same && !g->is_leaving && !g->is_stopped)
         own_renew(g, life->incarnation + 1, life->oldest);

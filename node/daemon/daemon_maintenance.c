@@ -28,6 +28,7 @@ static void maintenance_follow(void *context)
         size_t count = own_address_list(NULL, ADDR_IPV4, addrs, MACHINE_ADDRESSES_MAX);
 
         (void)own_address_list(NULL, ADDR_IPV6, addrs + count, MACHINE_ADDRESSES_MAX - count);
+        own_address_find_bridges(addrs, daemon->maintenance.bridge_bits, MACHINE_ADDRESSES_MAX);
         loop_timer_start(&daemon->maintenance_timer, INTERFACES_MS);
     }
     if (daemon->driver != NULL)

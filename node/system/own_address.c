@@ -8,6 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/span.h"
 #include "node/system/net.h"
 
 /* Such an address is only valid together with an interface, which `struct addr` cannot hold. */
@@ -107,6 +108,84 @@ bool own_address_beside(const struct addr *other, struct addr *out)
     }
     freeifaddrs(all);
     return is_found;
+}
+
+/* Returns the payload of a netlink attribute, which is empty if there is none. */
+static struct span attribute_find(struct span all, unsigned type)
+{
+    struct rtattr head;
+
+    for (size_t at = 0; at + sizeof head <= all.len; at += RTA_ALIGN(head.rta_len)) {
+        memcpy(&head, all.data + at, sizeof head);
+        if (head.rta_len < sizeof head || at + head.rta_len > all.len)
+            break;
+        if ((head.rta_type & (unsigned)NLA_TYPE_MASK) == type)
+            return span_of(all.data + at + sizeof head, head.rta_len - sizeof head);
+    }
+    return span_of("", 0);
+}
+
+static bool interface_has_kind(struct span attributes, const char *kind)
+{
+    return span_equal(attribute_find(attribute_find(attributes, IFLA_LINKINFO), IFLA_INFO_KIND),
+                      span_of(kind, strlen(kind) + 1));
+}
+
+/* Returns true if the interface has ports, and all of them lead to containers or virtual machines.
+ * /sys/class/net would be simpler to read, but it may show another network namespace. */
+static bool interface_is_local_bridge(uint32_t index)
+{
+    struct {
+        struct nlmsghdr header;
+        struct ifinfomsg link;
+        struct rtattr filter;
+        uint32_t master;
+    } request = {.header = {sizeof request, RTM_GETLINK, NLM_F_REQUEST | NLM_F_DUMP, 0, 0},
+                 .filter = {RTA_LENGTH(sizeof index), IFLA_MASTER},
+                 .master = index};
+    const size_t head_bytes = sizeof request.header + sizeof request.link;
+    int fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC | SOCK_NONBLOCK, NETLINK_ROUTE);
+    size_t ports = 0, local_ports = 0;
+    struct nlmsghdr header;
+    uint8_t reply[16384];
+
+    if (fd < 0)
+        return false;
+    ssize_t len = send(fd, &request, sizeof request, 0);
+    while (len > 0 && (len = recv(fd, reply, sizeof reply, 0)) > 0) {
+        for (size_t at = 0; at + head_bytes <= (size_t)len; at += NLMSG_ALIGN(header.nlmsg_len)) {
+            memcpy(&header, reply + at, sizeof header);
+            if (header.nlmsg_len < head_bytes || at + header.nlmsg_len > (size_t)len)
+                break;
+            struct span port = span_of(reply + at + head_bytes, header.nlmsg_len - head_bytes);
+            ports++;
+            local_ports += interface_has_kind(port, "veth") || interface_has_kind(port, "tun");
+        }
+    }
+    close(fd);
+    return ports > 0 && local_ports == ports;
+}
+
+void own_address_find_bridges(const struct addr *addrs, uint8_t *bits, size_t count)
+{
+    struct ifaddrs *all;
+
+    memset(bits, 0, count);
+    if (getifaddrs(&all) != 0)
+        return;
+    for (const struct ifaddrs *at = all; at != NULL; at = at->ifa_next) {
+        if (at->ifa_addr == NULL || at->ifa_netmask == NULL)
+            continue;
+        struct addr addr = net_from_system(at->ifa_addr), mask = net_from_system(at->ifa_netmask);
+        int length = 0;
+        for (size_t i = 0; i < sizeof mask.ip; i++)
+            length += __builtin_popcount(mask.ip[i]);
+        for (size_t i = 0; i < count; i++)
+            if (addr_equal(&addr, &addrs[i]) &&
+                interface_is_local_bridge(if_nametoindex(at->ifa_name)))
+                bits[i] = (uint8_t)length;
+    }
+    freeifaddrs(all);
 }
 
 int own_address_watch(void)

@@ -24,6 +24,9 @@ size_t own_address_list(const char *interface, uint8_t family, struct addr *out,
 /* Finds an address of this machine whose subnet contains `other`. Returns false if there is none.
  */
 bool own_address_beside(const struct addr *other, struct addr *out);
+/* For each address, sets `bits` to the length of its prefix if it is on a bridge that leads to no
+ * physical network, such as Docker's, and otherwise to 0. */
+void own_address_find_bridges(const struct addr *, uint8_t *bits, size_t count);
 
 /* Opens a socket on which the kernel reports changes of IPv4 routes. Returns -1 on failure. */
 int own_address_watch(void);

@@ -26,6 +26,17 @@ static enum exit_status health_report_send(const struct request *request, json_t
     return write_change_peer(request, "POST", "/health", body, done);
 }
 
+/* The IDs that `aurora run` generates end with a hyphen and 12 hexadecimal digits. */
+static void generated_id_warn(const char *id)
+{
+    const char *digits = strrchr(id, '-');
+
+    if (digits != NULL && strlen(digits + 1) == 12 && strspn(digits + 1, "0123456789abcdef") == 12)
+        output_say(
+            "warning: this ID seems to be generated, so the maintenance ends when the service "
+            "restarts. To keep it, use `aurora run --id`, or `aurora maintenance --machine on`");
+}
+
 static enum exit_status health_run(const struct request *request)
 {
     const char *state = request->words[1];
@@ -144,6 +155,8 @@ static enum exit_status maintenance_run(const struct request *request)
             ? machine_set(request, is_on)
             : health_report_send(request, json_pack("{sb}", "maintenance", is_on),
                                  is_on ? "is in maintenance" : "is no longer in maintenance");
+    if (is_on && !is_machine && status == EXIT_DONE)
+        generated_id_warn(request->words[0]);
     if (!is_on && status == EXIT_NOT_FOUND)
         output_say("a stopped peer keeps its maintenance; start it, and run this command again");
     if (drains && (status == EXIT_DONE || status == EXIT_DIFFERENT))

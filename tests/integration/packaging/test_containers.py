@@ -323,6 +323,10 @@ def test_services_on_a_bridge_are_reached_from_another_host(machine, podman):
                    "httpd", "-f")
             wait_until(lambda: f"--{name}" in machine.attempt("podman", "logs", name).stderr, 30,
                        "the warning names the fix")
+        for state, count in ("on", 4), ("off", 0):
+            machine.do(cli, "--data=/run/h1", "maintenance", "--machine", state)
+            wait_until(lambda: machine.do("curl", "-s", "10.0.0.2:4780/v1/peers")
+                       .count('"maintenance":true') == count, 30, "all containers follow")
         machine.do(cli, "--data=/run/h1", "leave")
         wait_until(lambda: machine.do("curl", "-s", "10.0.0.2:4780/v1/peers").count('"home":"h2"')
                    == 2, 30, "the other node checks both published ports")
