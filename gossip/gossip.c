@@ -24,6 +24,7 @@
 #include "gossip/letters/sending.h"
 #include "gossip/membership/gateway.h"
 #include "gossip/membership/own.h"
+#include "gossip/membership/recall.h"
 #include "gossip/records/announce.h"
 #include "gossip/records/deletes.h"
 #include "gossip/records/gap.h"
@@ -178,6 +179,7 @@ void gossip_free(struct gossip *g)
     registry_free(g);
     spread_free(g);
     probes_free(g);
+    recall_free(g);
     members_free(g);
     accusers_free(g->accusers);
     head_free(g);
@@ -252,7 +254,10 @@ static void fire(struct gossip *g, struct timer *timer)
         break;
     case TIMER_REFUTE: refute_on_timer(g); break;
     case TIMER_CUT_OFF: isolation_on_timer(g); break;
-    case TIMER_OLD_MEMBERS: rejoin_on_timer(g); break;
+    case TIMER_OLD_MEMBERS:
+        recall_on_timer(g);
+        rejoin_on_timer(g);
+        break;
     case TIMER_RECONNECT: reconnect_on_timer(g); break;
     case TIMER_GATEWAY: gateway_on_timer(g); break;
     case TIMER_JOIN: join_on_timer(g); break;

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* restore.c - restores what a node saved before it restarted */
+#include "base/mem.h"
 #include "gossip/core/signing.h"
 #include "gossip/lease/copies.h"
 #include "gossip/lease/reissue.h"
@@ -9,8 +10,8 @@
 #include "gossip/records/registry.h"
 #include "gossip/state.h"
 
-/* Takes a member's addresses from its saved ALIVE, to rejoin the cluster through them. Nothing else
- * is restored, because joining fetches the current member list. */
+/* Takes a member's addresses from its saved ALIVE, to rejoin the cluster through them. Joining
+ * fetches the current member list, so the ALIVE is only kept in case that lacks it (recall.c). */
 bool gossip_restore_member(struct gossip *g, struct span alive_statement)
 {
     struct alive alive;
@@ -19,9 +20,13 @@ bool gossip_restore_member(struct gossip *g, struct span alive_statement)
     struct blob *blob = signing_verify(g, alive_statement, STATEMENT_ALIVE, &alive.id);
     if (blob == NULL)
         return false;
-    blob_release(blob);
-    if (node_tag(&alive.id) == g->tag)
+    if (node_tag(&alive.id) == g->tag) {
+        blob_release(blob);
         return true;
+    }
+    g->join->saved_alives =
+        mem_resize(g->join->saved_alives, (g->join->saved_count + 1) * sizeof(struct blob *));
+    g->join->saved_alives[g->join->saved_count] = blob;
     g->join->saved[g->join->saved_count++ % SEEDS_MAX] =
         (struct saved_member){node_tag(&alive.id), alive.epoch, alive.addresses[0]};
     join_add(g, alive.addresses, alive.address_count);

@@ -46,7 +46,8 @@ struct join {
     size_t extra_count;
     size_t saved_count;                   /* number of members that were known before a restart */
     struct saved_member saved[SEEDS_MAX]; /* the last of them */
-    bool is_own_seed;                     /* one of our JOINs has come back to us */
+    struct blob **saved_alives; /* of all of them; NULL once recall.c has found the missing ones */
+    bool is_own_seed;           /* one of our JOINs has come back to us */
     bool is_alone;  /* true after telling the host program that no other node was found */
     bool is_joined; /* true if a seed has answered, or join_begin_known() was called */
     bool has_moved; /* true from a change of our network until any member answers */

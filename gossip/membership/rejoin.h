@@ -8,8 +8,11 @@
 
 struct gossip;
 struct member;
+struct saved_member;
 
 void rejoin_on_timer(struct gossip *);
+/* Returns true if the member, or one that has replaced it at its address, is known. */
+bool rejoin_knows_saved(const struct gossip *, const struct saved_member *);
 /* Sends a JOIN to every seed, and to the other addresses of the members there. Returns the number
  * of seeds that were asked. */
 size_t rejoin_ask_seeds(struct gossip *);
@@ -20,10 +23,10 @@ bool rejoin_awaits(struct gossip *, struct member **next);
 /* Returns true if this node may have started during a partition: it has not met a saved member, or
  * has seeds but is alone. This lasts only for the minimum time that a deletion is remembered. */
 bool rejoin_lacks_members(struct gossip *);
-/* How long to wait for a saved member's peers. It may be gone for good. */
+/* How long a restarted node that is alone waits for a saved member. All may be gone for good. */
 #define REJOIN_PEERS_WAIT_MS 60000
-/* Returns true if members that this node has not met may have peers: no seed has responded, or the
- * whole cluster has just restarted, and a saved member is not back yet. */
+/* Returns true if this node is alone, although it has seeds or has just had members. Once it has
+ * met one, the saved records (copies.h) stand in for those that are not back. */
 bool rejoin_awaits_peers(const struct gossip *);
 /* Returns true if the member announces the address of a seed, or has answered there. */
 bool rejoin_is_seed(const struct gossip *, const struct member *);

@@ -2,6 +2,7 @@
 /* test_restore.c - what a restarted node restores from its saved statements */
 #include <criterion/criterion.h>
 
+#include "gossip/membership/recall.h"
 #include "gossip/membership/rejoin.h"
 #include "tests/gossip/cast.h"
 
@@ -67,16 +68,36 @@ static void restore_member(struct cast *cast, size_t index, uint64_t epoch)
     blob_release(alive);
 }
 
-Test(restore, missing_member_is_awaited_only_soon_after_a_restart_of_the_whole_cluster)
+Test(restore, saved_members_are_awaited_only_while_the_node_is_alone)
+{
+    struct cast *cast = cast_new(NULL, 1, 0);
+    restore_member(cast, 0, CAST_EPOCH);
+    recall_on_timer(cast->core);
+    cr_assert(rejoin_awaits_peers(cast->core));
+    cast->now.mono_ms += REJOIN_PEERS_WAIT_MS;
+    cast->core->now = cast->now;
+    cr_assert_not(rejoin_awaits_peers(cast->core));
+}
+
+/* Member 0 is back, and was in `saved_epoch` before. No node knows member 2. */
+static size_t missing_count_after_restart(uint64_t saved_epoch)
 {
     struct cast *cast = cast_new(NULL, 3, 2);
-    restore_member(cast, 0, CAST_EPOCH - 1);
-    cr_assert_not(rejoin_awaits_peers(cast->core));
+    restore_member(cast, 0, saved_epoch);
     restore_member(cast, 2, CAST_EPOCH);
-    cr_assert(rejoin_awaits_peers(cast->core));
-    cast->core->now.mono_ms += REJOIN_PEERS_WAIT_MS;
     cr_assert_not(rejoin_awaits_peers(cast->core));
-    cast->core->now.mono_ms -= REJOIN_PEERS_WAIT_MS;
-    restore_member(cast, 1, CAST_EPOCH);
-    cr_assert_not(rejoin_awaits_peers(cast->core), "this member has kept running");
+    cast->now.mono_ms += OLD_MEMBER_PROBE_MS;
+    cast->core->now = cast->now;
+    recall_on_timer(cast->core);
+    return cast->core->members->counts[MEMBER_UNREACHABLE];
+}
+
+Test(restore, member_that_stays_down_after_a_restart_of_all_is_listed)
+{
+    cr_assert_eq(missing_count_after_restart(CAST_EPOCH - 1), 1);
+}
+
+Test(restore, member_that_a_running_node_has_forgotten_stays_forgotten)
+{
+    cr_assert_eq(missing_count_after_restart(CAST_EPOCH), 0);
 }
