@@ -1206,6 +1206,46 @@ paths:
                   services: {type: array, items: {$ref: "#/components/schemas/Service"}}
                   count: {type: integer, description: "The total number of services, including omitted ones"}
         "503": {$ref: "#/components/responses/NotNow"}
+  /v1/losses:
+    post:
+      operationId: reportFailedStart
+      tags: [v1]
+      summary: Report a peer that has failed to start
+      description: Registers nothing. Has no effect if the ID is listed, or within 10 seconds of the service's last report.
+      x-right: register
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              allOf:
+                - {$ref: "#/components/schemas/Registration"}
+                - {type: object, required: [exit], properties: {exit: {type: string, maxLength: 100}}}
+      responses:
+        "200":
+          description: The number of lost peers that the service now has
+          content:
+            application/json:
+              schema: {type: object, required: [lost], properties: {lost: {type: integer}}}
+        "400": {$ref: "#/components/responses/Malformed"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "503": {$ref: "#/components/responses/NotNow"}
+  /v1/losses/{archetype}:
+    delete:
+      operationId: clearLosses
+      tags: [v1]
+      summary: Clear a service's lost peers on all nodes
+      x-right: register
+      parameters: [{name: archetype, in: path, required: true, schema: {type: string}}]
+      responses:
+        "200":
+          description: The number of lost peers that the service had
+          content:
+            application/json:
+              schema: {type: object, required: [cleared], properties: {cleared: {type: integer}}}
+        "400": {$ref: "#/components/responses/Malformed"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "503": {$ref: "#/components/responses/NotNow"}
   /v1/history:
     get:
       operationId: getHistory
@@ -2028,14 +2068,17 @@ components:
         unknown: {type: integer, description: Peers without a check result or health report}
         failing: {type: integer, description: Unhealthy peers that are not in maintenance}
         maintenance: {type: integer}
-        outage:
-          type: object
-          description: Present for an hour after the service has lost its last peer without a planned stop
-          required: [since, peer_id]
-          properties:
-            cause: {type: string}
-            since: {$ref: "#/components/schemas/Time"}
-            peer_id: {$ref: "#/components/schemas/PeerId"}
+        lost: {type: integer, description: "Peers that ended without a planned stop, and have not been replaced"}
+        last_loss: {$ref: "#/components/schemas/Loss"}
+        outage: {$ref: "#/components/schemas/Loss"}
+    Loss:
+      type: object
+      description: The latest loss. It is also the `outage` if the service has no peer outside maintenance.
+      required: [since, peer_id]
+      properties:
+        cause: {type: string}
+        since: {$ref: "#/components/schemas/Time"}
+        peer_id: {$ref: "#/components/schemas/PeerId"}
     Status:
       type: object
       required: [name, id, cluster, converged, view, peers, members, homes]
@@ -2093,6 +2136,7 @@ components:
         view: {type: string}
         peers: {type: integer}
         peers_unhealthy: {type: integer, description: "The number of unhealthy peers, including those in maintenance"}
+        services_with_losses: {type: integer}
         services_down: {type: integer, description: The number of services whose status in /v1/services is `down`}
         members: {type: integer}
         members_alive: {type: integer}

@@ -23,6 +23,18 @@ static void note_end(struct gossip *g, uint64_t node, uint64_t request, bool is_
                                              .result = is_delivered ? RESULT_OK : RESULT_LOST});
 }
 
+/* Takes over the body's letter. A member whose stream is full does not get it. */
+static void note_send_to_all(struct gossip *g, const struct body *body)
+{
+    for (size_t i = 0; i < g->members->count; i++) {
+        struct member *member = g->members->ring[i];
+        if (member_is_live(g, member) && member->life->protocol_version >= REPORTS_VERSION &&
+            stream_send(g, member, body))
+            letter_retain(body->letter);
+    }
+    tell_host(g, g->tag, body->letter);
+}
+
 void host_note_send(struct gossip *g, uint64_t request, const struct gossip_note *note)
 {
     struct member *member = members_find(g, note->node);
@@ -34,6 +46,10 @@ void host_note_send(struct gossip *g, uint64_t request, const struct gossip_note
         .head_len = 1,
         .head = {BODY_NOTE},
     };
+    if (note->node == GOSSIP_NOTE_ALL) {
+        note_send_to_all(g, &body);
+        return;
+    }
     if (member != NULL && stream_send(g, member, &body))
         return;
     letter_release(body.letter);

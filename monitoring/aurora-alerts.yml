@@ -32,7 +32,16 @@ groups:
         annotations:
           summary: "Service {{ $labels.archetype }} has no healthy peer"
           runbook_url: docs/MONITORING.md#service-down
-      # In a crash loop, each restart ends the outage before the alert above fires.
+      - alert: AuroraInstancesLost
+        expr: >
+          ceil(quantile by (job, archetype) (0.5, aurora_service_lost_peers)) > 0
+          unless avg by (job, archetype) (aurora_service_down) >= 0.5
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "Service {{ $labels.archetype }} has lost {{ $value }} instance(s)"
+          runbook_url: docs/MONITORING.md#service-down
+      # In a crash loop, each restart ends the outage before the alerts above fire.
       - alert: AuroraServiceFlapping
         expr: quantile by (job, archetype) (0.5, resets(aurora_service_down[10m])) >= 2
         labels: {severity: warning}
@@ -60,9 +69,11 @@ groups:
         annotations:
           summary: "Node {{ $labels.instance }} cannot reach a member that other nodes can reach"
           runbook_url: docs/MONITORING.md#node-down
+      # A node that is isolated or syncing responds with 503 by design, and has its own alert.
       - alert: AuroraRegistrationsRefused
         expr: >
           sum by (instance, status) (rate(aurora_http_responses_total{status=~"429|503"}[3m])) > 0.1
+          unless on (instance) min_over_time(aurora_converged[4m]) == 0
         for: 4m
         labels: {severity: warning}
         annotations:

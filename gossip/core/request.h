@@ -137,6 +137,9 @@ struct gossip_publication {
 
 /* Number of queues for notes to one node. */
 #define GOSSIP_NOTE_QUEUES (STREAM_LANES - 1)
+/* Addresses a note to this node, and to all live members of protocol version 9 or later. */
+#define GOSSIP_NOTE_ALL UINT64_MAX
+
 /* A message from this node's host program to that of another node. The core does not interpret
  * it. */
 struct gossip_note {

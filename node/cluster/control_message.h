@@ -9,7 +9,7 @@
 #include "node/cluster/bridge/bridge.h"
 
 enum control_message_kind {
-    NOTE_DEPARTURES = 236,     /* removals that the recipient may have missed (departures.h) */
+    NOTE_DEPARTURES = 236,     /* removals that the recipient may have missed (loss_sync.h) */
     NOTE_TOKEN_EXPIRING = 237, /* the ID of an access token in use (token_expiry.h) */
     NOTE_HEALTH_STAMPED = 241, /* like NOTE_HEALTH, for nodes of protocol version 8 */
     NOTE_HEALTH = 242,         /* asks a peer's home node to record a report (health_reports.c) */

@@ -463,6 +463,7 @@ void api_v1_status_write(struct api *api)
     writer_put_number(&json, "peers", view_peer_count(&api->view));
     writer_put_number(&json, "peers_unhealthy", api->view.unhealthy_count);
     writer_put_number(&json, "services_down", service_health_down_count(&api->view));
+    writer_put_number(&json, "services_with_losses", api->view.services.losses_by_name.count);
     writer_put_number(&json, "members", api->view.member_count);
     writer_put_number(&json, "members_alive", api->view.status.members_alive);
     put_homes(api, &json);

@@ -229,6 +229,13 @@ static void put_services(struct buffer *out, const struct view *view)
         label_value_put(out, rows[i].name);
         metrics_put(out, "\"} %d\n", rows[i].status == SERVICE_DOWN);
     }
+    head_put(out, "service_lost_peers", "gauge",
+             "Peers that ended without a planned stop, and have not been replaced");
+    for (size_t i = 0; i < count; i++) {
+        buffer_add_text(out, "aurora_service_lost_peers{archetype=\"");
+        label_value_put(out, rows[i].name);
+        metrics_put(out, "\"} %zu\n", rows[i].losses != NULL ? rows[i].losses->count : 0);
+    }
     gauge_put(out, "services_omitted",
               "Archetypes that have no series because of the limit on series",
               service_health_total(view) - count);

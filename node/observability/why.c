@@ -13,7 +13,7 @@
 #include "node/observability/deaths.h"
 #include "node/observability/why_peer.h"
 #include "node/registry/api/api.h"
-#include "node/registry/api/departures.h"
+#include "node/registry/api/losses.h"
 #include "node/storage/limits.h"
 #include "node/system/closed_port.h"
 #include "node/system/time_text.h"
@@ -298,9 +298,8 @@ void why_record(struct api *api, enum trouble trouble, const struct gossip_event
     struct why *why = api->why;
     const struct view *view = &api->view;
 
-    departure_sync_on_event(&why->departure_sync, why->departures, &api->view,
-                            api->http.thread == HTTP_FIRST_THREAD ? api->options.bridge : NULL,
-                            event);
+    loss_sync_on_event(&why->loss_sync, why->departures, &api->view,
+                       api->http.thread == HTTP_FIRST_THREAD ? api->options.bridge : NULL, event);
     switch (event->kind) {
     case GOSSIP_EVENT_PEER_UP:
         why_peer(why, event, (struct words){"peer.up", "became visible"});
@@ -309,7 +308,7 @@ void why_record(struct api *api, enum trouble trouble, const struct gossip_event
     case GOSSIP_EVENT_PEER_DOWN:
         why_peer(why, event, (struct words){"peer.down", NULL});
         if (event->peer.record != NULL)
-            departures_add(why->departures, view, event);
+            losses_on_removal(why->departures, &api->view, event);
         break;
     case GOSSIP_EVENT_MEMBER: why_member(api, event); break;
     case GOSSIP_EVENT_LOG: why_log(why, view, event); break;
@@ -324,9 +323,8 @@ void why_record(struct api *api, enum trouble trouble, const struct gossip_event
         if (trouble != why->trouble && trouble != TROUBLE_ALONE)
             why_own(why, view, event, trouble_event(trouble), trouble_text(trouble));
         why->trouble = trouble;
+        losses_on_status(why->departures, &api->view, event);
         departures_on_time(why->departures);
-        if (event->status->synced && !view->status.synced)
-            departures_restore_outages(why->departures, &api->view, (int64_t)event->mono_ms);
         break;
     case GOSSIP_EVENT_NARROW:
         why_keep(why, event,
@@ -487,7 +485,7 @@ void why_put_last(const struct why *why, const struct view *view, struct span pe
     writer_object_close(json);
 }
 
-/* If the peer is gone and its "peer.down" event is no longer in the ring buffer, writes that event
+/* If the peer is gone and its "peer.down" event is not in the ring buffer, writes that event
  * from the saved departures (departures.h). Returns the number of events written. */
 static size_t departure_put(const struct why *why, const struct view *view, struct span peer_id,
                             struct json_writer *json)
@@ -496,7 +494,8 @@ static size_t departure_put(const struct why *why, const struct view *view, stru
     char time[TIME_TEXT_ISO_BYTES];
     struct record record;
 
-    if (departure == NULL || view_peer_find(view, peer_id) != NULL || down_of(why, peer_id) != NULL)
+    if (departure == NULL || view_peer_find(view, peer_id) != NULL ||
+        (down_of(why, peer_id) != NULL && !losses_is_failed_start(departure->loss)))
         return 0;
     statement_record_of(departure->loss.record, &record);
     writer_object_open(json);

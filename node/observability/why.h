@@ -13,8 +13,8 @@
 #include "gossip/gossip.h"
 #include "node/cluster/view/view.h"
 #include "node/observability/trouble.h"
-#include "node/registry/api/departure_sync.h"
 #include "node/registry/api/limits.h"
+#include "node/registry/api/loss_sync.h"
 
 /* The gossip core may report a dead member as alive, and correct this a moment later
  * (why_is_tentative). This is how many other events may come between the two. */
@@ -28,7 +28,7 @@ struct why {
     uint64_t count;         /* total number of events ever recorded */
     enum trouble trouble;   /* this node's problem as of the last status event */
     struct departures *departures;
-    struct departure_sync departure_sync;
+    struct loss_sync loss_sync;
     int64_t started_ms; /* when this node started (monotonic clock) */
 };
 

@@ -54,6 +54,10 @@ async def health(record: Recorder, cluster: Cluster) -> None:
                               ("empty report", {})):  # fmt: skip
         await record.http(node, f"POST /v1/peers/web/health, {situation}", json=report)
     await record.http(node, "POST /v1/peers/nobody/health", json={"maintenance": True})
+    failed = {"peer_id": "db-1", "port": 80, "archetypes": ["db"], "exit": "exited with status 1"}
+    await record.http(node, "POST /v1/losses", json=failed)
+    await record.http(node, "GET /v1/services, with a loss")
+    await record.http(node, "DELETE /v1/losses/db")
 
 
 async def history(record: Recorder, cluster: Cluster) -> None:

@@ -132,6 +132,25 @@ static void events_sort(json_t *events)
     }
 }
 
+/* The current health and weight come last. Removes the updates that have led to them, because
+ * those have the same text. */
+static void events_drop_repeats(json_t *events)
+{
+    json_auto_t *states = json_object();
+
+    for (size_t i = json_array_size(events); i-- > 0;) {
+        const char *name = json_text_of(json_array_get(events, i), "event");
+        const char *text = json_text_of(json_array_get(events, i), "text");
+
+        if (name == NULL || text == NULL)
+            continue;
+        if (strcmp(name, "peer.update") != 0)
+            json_object_set_new(states, text, json_true());
+        else if (json_object_del(states, text) == 0)
+            json_array_remove(events, i);
+    }
+}
+
 static enum exit_status run_why(const struct request *request)
 {
     /* Add new columns at the end, since scripts rely on their positions. */
@@ -143,6 +162,7 @@ static enum exit_status run_why(const struct request *request)
     json_auto_t *answer = NULL;
     enum exit_status status = request_ask(request, "GET", path, NULL, &answer);
     json_t *events = json_object_get(answer, "events");
+    events_drop_repeats(events);
     events_sort(events);
     if (answer != NULL)
         output_table(events, columns, sizeof columns / sizeof *columns);

@@ -136,7 +136,8 @@ export class Cluster {
       this.status = status;
       this.members = heard(members, status.cut_off, status.trouble_since);
       this.#noteLaunch(status, this.usage);
-      if (!status.peers_unhealthy && !status.services_down) this.unhealthy = null;
+      if (!status.peers_unhealthy && !status.services_down && !status.services_with_losses)
+        this.unhealthy = null;
       this.failure = null;
       this.#failures = 0;
       this.#lookSlowly();
@@ -180,7 +181,8 @@ export class Cluster {
       this.usage = await askMore('v1/usage');
       this.#noteLaunch(this.status, this.usage);
     });
-    const { peers_unhealthy: unhealthy, services_down: down, view } = this.status;
+    const { peers_unhealthy: unhealthy, view } = this.status;
+    const down = this.status.services_down + (this.status.services_with_losses ?? 0);
     /* A list of few peers is cheap, so it follows every change in the registry. */
     this.#refresh('unhealthy', `${unhealthy} ${down} ${unhealthy < 20 ? view : ''}`, async () => {
       this.unhealthy = unhealthy || down ? await askUnhealthy() : null;

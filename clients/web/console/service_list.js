@@ -4,8 +4,9 @@ import { ask } from './cluster.js';
 import { make } from '../pages/dom.js';
 import { card, muted, table } from './parts.js';
 import { archetypeLinks } from './peers.js';
-import { peerName, phrase, shown } from './phrase.js';
-import { count, moment, timeOf } from '../pages/words.js';
+import { shown } from './phrase.js';
+import { lossText } from './services.js';
+import { count } from '../pages/words.js';
 
 /** @typedef {import('./services.js').Service} Service */
 
@@ -15,13 +16,12 @@ const STATUS_CLASSES = {
 };
 
 /** @param {Service} service @returns {Element} */
-function serviceRow({ name, status, healthy, unknown, failing, maintenance, outage }) {
-  const note = !outage ? []
-    : phrase`Lost its last peer, ${peerName(outage.peer_id)}, at ${moment(timeOf(outage.since))}`;
+function serviceRow({ name, status, healthy, unknown, failing, maintenance, lost, last_loss }) {
+  const note = last_loss ? lossText(last_loss) : [];
   return make('tr', { 'data-key': name },
               make('th', { scope: 'row' }, ...archetypeLinks([name])),
               make('td', { class: STATUS_CLASSES[status] }, status),
-              ...[healthy, unknown, failing, maintenance].map((peers) => (
+              ...[healthy, unknown, failing, maintenance, lost].map((peers) => (
                 make('td', { class: 'number' }, peers ? peers.toLocaleString('en') : muted('0')))),
               make('td', {}, ...shown(note)));
 }
@@ -34,7 +34,8 @@ export const servicesView = {
   draw(_cluster, _id, _query, { services, count: total }) {
     const part = services.length < total ? `${services.length.toLocaleString('en')} of ` : '';
     const rows = total === 0 ? make('p', { class: 'empty' }, 'No peer has an archetype yet.')
-      : table(['Service', 'Status', '#Healthy', '#Unknown', '#Failing', '#Maintenance', 'Outage'],
+      : table(['Service', 'Status', '#Healthy', '#Unknown', '#Failing', '#Maintenance', '#Lost',
+               'Last loss'],
               services.map(serviceRow));
     return { title: 'Services', nodes: [make('h1', { class: 'plain' }, 'Services'),
       card('Services by archetype', [muted(`${part}${count(total, 'service')}`)], rows,

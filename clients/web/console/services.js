@@ -9,8 +9,9 @@ import { count, moment, timeOf } from '../pages/words.js';
 
 /** @typedef {import('./verdict.js').Finding} Finding */
 /** @typedef {import('./phrase.js').Phrase} Phrase */
+/** @typedef {{since: string, peer_id: string, cause?: string}} Loss */
 /** @typedef {{name: string, status: string, healthy: number, unknown: number, failing: number,
- *   maintenance: number, outage?: {since: string, peer_id: string, cause?: string}}} Service of
+ *   maintenance: number, lost?: number, last_loss?: Loss, outage?: Loss}} Service of
  *   GET /v1/services */
 /** @typedef {{peers: any[], services: Service[]}} Unhealthy `peers` are the unhealthy ones,
  * including those in maintenance. There may be more than the page has loaded. */
@@ -26,6 +27,18 @@ function sizeOf({ healthy, unknown, failing, maintenance }) {
   return healthy + unknown + failing + maintenance;
 }
 
+/** Returns the latest loss, unless failing peers are the more urgent problem.
+ * @param {Service} service @returns {Loss|undefined} */
+function lossOf({ failing, outage, last_loss }) {
+  return failing ? undefined : outage ?? last_loss;
+}
+
+/** @param {Loss} loss @returns {Phrase} */
+export function lossText({ peer_id: id, since, cause }) {
+  return phrase`${peerName(id)} was lost at ${moment(timeOf(since))}.${
+    cause ? phrase` Cause: ${nameOf(cause)}.` : ''}`;
+}
+
 /** Returns the problems, the worst first. A service gets its own only if it has a peer that no
  * worse or smaller service accounts for, so a tag such as `prod` does not displace a real service.
  * @param {Unhealthy} unhealthy @returns {Problem[]} */
@@ -35,8 +48,8 @@ function problemsOf({ peers, services }) {
   for (const peer of peers)
     for (const name of peer.archetypes) peersByName.get(name)?.push(peer);
   /** @type {(service: Service) => any[]} */
-  const causesOf = ({ name, outage, failing }) => (outage ? [outage]
-    : peersByName.get(name)?.filter((peer) => !failing || !peer.maintenance) ?? []);
+  const causesOf = (service) => (lossOf(service) ? [lossOf(service)]
+    : peersByName.get(service.name)?.filter((peer) => !service.failing || !peer.maintenance) ?? []);
   /** @type {(problem: Problem) => number} A peer usually lists its service before its tags. */
   const position = ({ service, peers: [first] }) => first?.archetypes?.indexOf(service.name) ?? 0;
   /** @type {Problem[]} */
@@ -71,11 +84,9 @@ function unhealthyText({ peer_id: id, health_reason: reason }) {
 }
 
 /** @param {Problem} problem @returns {Phrase} */
-function causeOfProblem({ service: { outage, failing, maintenance }, peers: [first] }) {
-  if (outage)
-    return phrase`The last peer, ${peerName(outage.peer_id)}, was removed at ${
-      moment(timeOf(outage.since))}.${
-      outage.cause ? phrase` Cause: ${nameOf(outage.cause)}.` : ''}`;
+function causeOfProblem({ service, peers: [first] }) {
+  const { failing, maintenance } = service;
+  if (lossOf(service)) return lossText(first);
   if (!failing) return phrase`All peers are in maintenance, and receive no traffic.`;
   if (!first)
     return phrase`${count(failing, 'peer is', 'peers are')} unhealthy or on a dead node.`;
@@ -87,7 +98,8 @@ function causeOfProblem({ service: { outage, failing, maintenance }, peers: [fir
 }
 
 /** @param {Problem} problem @param {string} node @returns {Finding['advice']} */
-function adviceForProblem({ service: { status, outage }, peers: [first] }, node) {
+function adviceForProblem({ service, peers: [first] }, node) {
+  const { name, status } = service;
   if (!first) return { title: 'Check the services', command: `${node} services` };
   if (status === 'maintenance' && first.maintenance_machine)
     return { title: 'End the maintenance', command: 'sudo aurora maintenance --machine off',
@@ -95,7 +107,8 @@ function adviceForProblem({ service: { status, outage }, peers: [first] }, node)
   if (status === 'maintenance')
     return { title: 'End the maintenance', text: phrase`When the peer is ready again, run:`,
              command: `${node} maintenance ${quoted(first.peer_id)} off` };
-  const note = outage ? phrase`Once the service works, its peers must register again.`
+  const note = lossOf(service)
+    ? phrase`Start a new instance, or run ${nameOf(`aurora services --clear ${quoted(name)}`)}.`
     : status === 'down' ? undefined : phrase`In the meantime, traffic goes to the healthy peers.`;
   return { title: 'Check the service', text: phrase`Show the history of the unhealthy peer:`,
            command: `${node} why ${quoted(first.peer_id)}`, note };
@@ -107,10 +120,12 @@ function problemFinding(problem, node) {
   const isDegraded = service.status === 'degraded';
   const named = [service, ...related.filter(({ status }) => !isDegraded && status !== 'degraded')];
   const others = related.filter((one) => !named.includes(one));
+  const { failing, lost = 0 } = service;
+  const harm = [failing && count(failing, 'unhealthy peer'), lost && count(lost, 'lost peer')];
   return {
     kind: service.status === 'down' ? 'bad' : 'warn',
     title: phrase`${serviceLinks(named)} ${named.length > 1 ? 'have' : 'has'} ${isDegraded
-      ? phrase`${count(service.failing, 'unhealthy peer')} out of ${sizeOf(service)}`
+      ? phrase`${harm.filter(Boolean).join(' and ')} out of ${sizeOf(service) + lost}`
       : 'no healthy peers'}.`,
     text: phrase`${causeOfProblem(problem)}${
       others.length ? phrase` This also affects ${serviceLinks(others)}.` : ''}`,
@@ -124,8 +139,9 @@ function problemFinding(problem, node) {
 export function failingServices({ status, unhealthy }) {
   const advice = { title: 'Check the services',
                    text: phrase`${nameOf('List the services', '#services')}.` };
+  const hasProblems = status.peers_unhealthy || status.services_down || status.services_with_losses;
   if (!unhealthy)
-    return !status.peers_unhealthy && !status.services_down ? [] : [{
+    return !hasProblems ? [] : [{
       kind: 'warn', text: phrase`Loading the details.`, advice,
       title: phrase`Some peers or services are unhealthy or in maintenance.` }];
   const node = `aurora --node ${quoted(status.http)}`;

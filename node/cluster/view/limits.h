@@ -27,14 +27,16 @@
 
 /* --- Health of services --- */
 
-/* How long a service without peers is listed as an outage. Long enough for an alert to reach
+/* How long a peer counts as lost. Long enough for an alert to reach
  * somebody, yet a service that was retired without deregistering does not stay red for long. */
 #define OUTAGE_KEEP_MS 3600000
-/* Each outage retains a record. When there are more, the oldest is forgotten. */
+/* Each lost peer retains a record. When there are more, the oldest is forgotten. */
 #define OUTAGES_MAX 1000
+/* A service counts no more than this, and its last peer, so that it cannot displace the others. */
+#define SERVICE_LOSSES_MAX 100
 /* Services in GET /v1/services and /v1/archetypes, each written in one step of an HTTP thread. */
 #define SERVICE_ROWS_MAX 1000
-/* Services in /metrics. Clients choose archetypes freely, and each one costs Prometheus five series
+/* Services in /metrics. Clients choose archetypes freely, and each one costs Prometheus six series
  * per node. */
 #define SERVICE_METRICS_MAX 200
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* service_health.c - the health of each service: its peers by health, and recent outages */
+/* service_health.c - the health of each service: its peers by health, and those that it has lost */
 #include "node/cluster/view/service_health.h"
 
 #include <assert.h>
@@ -26,85 +26,99 @@ void service_health_init(struct service_health *services)
     services->shares.item_bytes = sizeof(struct home_share);
     for (size_t i = 0; i < SERVICE_UP; i++)
         TAILQ_INIT(&services->by_status[i]);
-    TAILQ_INIT(&services->outages);
-}
-
-/* --- Outages --- */
-
-static void outage_free(struct view *view, struct outage *outage)
-{
-    TAILQ_REMOVE(&view->services.outages, outage, by_age);
-    table_remove(&view->services.outages_by_name, view_hash(view, outage->name), outage);
-    peer_loss_release(outage->loss);
-    mem_free(outage);
-}
-
-static struct outage *outage_find(const struct view *view, struct span name, uint64_t hash)
-{
-    struct outage *outage;
-
-    TABLE_FOREACH(outage, &view->services.outages_by_name, hash)
-        if (span_equal(outage->name, name))
-            break;
-    return outage;
-}
-
-static void outage_end(struct view *view, struct span name, uint64_t hash)
-{
-    struct outage *outage = outage_find(view, name, hash);
-
-    if (outage != NULL)
-        outage_free(view, outage);
-}
-
-static void outage_begin(struct view *view, struct peer_loss loss, struct span name,
-                         int64_t since_ms)
-{
-    struct outage *outage = mem_alloc(sizeof *outage);
-
-    if (view->services.outages_by_name.count == OUTAGES_MAX)
-        outage_free(view, TAILQ_FIRST(&view->services.outages));
-    *outage = (struct outage){.loss = peer_loss_retain(loss), .name = name, .since_ms = since_ms};
-    TAILQ_INSERT_TAIL(&view->services.outages, outage, by_age);
-    table_add(&view->services.outages_by_name, view_hash(view, name), outage);
-}
-
-void service_health_on_removal(struct view *view, struct peer_loss loss, int64_t removed_ms,
-                               bool is_replay)
-{
-    struct record record;
-
-    statement_record_of(loss.record, &record);
-    bool is_lost = loss_is_unplanned(&record, loss.reason, loss.failure);
-    for (size_t i = 0; i < record.peer.archetype_count; i++) {
-        struct span name = record.peer.archetypes[i];
-        const struct view_archetype *rest = view_archetype_find(view, name);
-        bool is_last = rest == NULL || rest->counts[PEERS_MAINTENANCE] == rest->peers.count;
-
-        if (is_replay && rest != NULL) /* its peers may be newer than the removal */
-            continue;
-        outage_end(view, name, view_hash(view, name));
-        if (is_lost && is_last && !is_unlisted(&name, 1))
-            outage_begin(view, loss, name, removed_ms);
-    }
-}
-
-void service_health_on_time(struct view *view, int64_t now_ms)
-{
-    struct outage *next;
-
-    for (struct outage *oldest = TAILQ_FIRST(&view->services.outages);
-         oldest != NULL && oldest->since_ms + OUTAGE_KEEP_MS <= now_ms; oldest = next) {
-        next = TAILQ_NEXT(oldest, by_age);
-        outage_free(view, oldest);
-    }
+    TAILQ_INIT(&services->losses);
 }
 
 void service_health_free(struct view *view)
 {
-    service_health_on_time(view, INT64_MAX);
-    table_free(&view->services.outages_by_name);
+    table_free(&view->services.losses_by_name);
     cells_free(&view->services.shares);
+}
+
+/* --- Lost peers --- */
+
+struct service_losses *service_health_losses(const struct view *view, struct span name)
+{
+    uint64_t hash = view_hash(view, name);
+    struct service_losses *losses;
+
+    TABLE_FOREACH(losses, &view->services.losses_by_name, hash)
+        if (span_equal(losses->name, name))
+            break;
+    return losses;
+}
+
+static void lost_peer_add(struct view *view, struct span name, struct lost_peer peer)
+{
+    struct service_losses *losses = service_health_losses(view, name);
+
+    if (losses == NULL) {
+        losses = mem_alloc(sizeof *losses + name.len);
+        losses->name = span_of(memcpy(losses + 1, name.data, name.len), name.len);
+        TAILQ_INSERT_HEAD(&view->services.losses, losses, by_age);
+        table_add(&view->services.losses_by_name, view_hash(view, name), losses);
+    }
+    size_t at = losses->count++;
+    losses->peers = mem_resize(losses->peers, losses->count * sizeof peer);
+    for (; at > 0 && losses->peers[at - 1].wall_ms > peer.wall_ms; at--)
+        losses->peers[at] = losses->peers[at - 1];
+    losses->peers[at] = peer;
+}
+
+static void lost_peer_remove(struct view *view, struct span name, struct lost_peer peer)
+{
+    struct service_losses *losses = service_health_losses(view, name);
+    size_t at = 0;
+
+    assert(losses != NULL);
+    while (losses->peers[at].loss.record != peer.loss.record)
+        at++;
+    losses->count--;
+    memmove(losses->peers + at, losses->peers + at + 1, (losses->count - at) * sizeof peer);
+    if (losses->count > 0)
+        return;
+    TAILQ_REMOVE(&view->services.losses, losses, by_age);
+    table_remove(&view->services.losses_by_name, view_hash(view, name), losses);
+    mem_free(losses->peers);
+    mem_free(losses);
+}
+
+void service_health_count_loss(struct view *view, struct lost_peer peer, unsigned bits,
+                               bool is_added)
+{
+    struct record record;
+
+    statement_record_of(peer.loss.record, &record);
+    for (size_t i = 0; i < record.peer.archetype_count; i++)
+        if ((bits >> i & 1) != 0)
+            (is_added ? lost_peer_add : lost_peer_remove)(view, record.peer.archetypes[i], peer);
+}
+
+size_t service_health_active_count(const struct view *view, struct span name)
+{
+    const struct view_archetype *service = view_archetype_find(view, name);
+
+    return service != NULL ? service->peers.count - service->counts[PEERS_MAINTENANCE] : 0;
+}
+
+bool service_health_has_failures(const struct view *view)
+{
+    return !TAILQ_EMPTY(&view->services.losses) || view->services.down_count > 0 ||
+           !TAILQ_EMPTY(&view->services.by_status[SERVICE_DEGRADED]);
+}
+
+bool service_health_take_spare(struct view *view, const struct record *record)
+{
+    struct view_archetype *service = view_archetype_find(view, record->peer.archetypes[0]);
+    const struct view_peer *peer = view_peer_find(view, record->peer.peer_id);
+
+    /* The last peer has no replacement, whatever has arrived earlier. */
+    if (service == NULL || service->spares == 0 || service->peers.count == 1 || peer == NULL ||
+        service_health_classes_of(record).of[view_home_of(view, peer)->orphan_class] !=
+            PEERS_FAILING)
+        return false;
+    service->spares--;
+    return true;
 }
 
 /* --- Counts --- */
@@ -162,6 +176,9 @@ static void class_count(struct view *view, struct view_archetype *archetype, enu
 
     enum service_status before = archetype_status(archetype);
     archetype->counts[class] += (uint32_t)change;
+    /* An update subtracts a peer and then adds it, so only the second step shows a recovery. */
+    if (change > 0 && archetype->spares > archetype->counts[PEERS_FAILING])
+        archetype->spares = archetype->counts[PEERS_FAILING];
     enum service_status after = archetype_status(archetype);
     if (before == after)
         return;
@@ -180,8 +197,6 @@ void service_health_count(struct view *view, struct view_archetype *archetype,
 
     if (is_unlisted(&archetype->name, 1))
         return;
-    if (change > 0 && classes.of[PEERS_HEALTHY] != PEERS_MAINTENANCE)
-        outage_end(view, archetype->name, archetype->hash);
     class_count(view, archetype, classes.of[home->orphan_class], change);
     if (classes.of[PEERS_HEALTHY] == classes.of[PEERS_FAILING])
         return;
@@ -210,26 +225,43 @@ void service_health_on_home(struct view *view, struct view_home *home, int64_t n
 
         if (share == NULL)
             continue;
-        class_count(view, share->archetype, share->classes.of[home->orphan_class], share->count);
         class_count(view, share->archetype, share->classes.of[before], -share->count);
+        class_count(view, share->archetype, share->classes.of[home->orphan_class], share->count);
     }
 }
 
 /* --- The list --- */
 
+static struct service_row row_of_losses(const struct view *view,
+                                        const struct service_losses *losses)
+{
+    static const uint32_t no_peers[PEER_CLASSES];
+    const struct view_archetype *rest = view_archetype_find(view, losses->name);
+    const uint32_t *counts = rest != NULL ? rest->counts : no_peers;
+    bool has_good_peer = counts[PEERS_HEALTHY] + counts[PEERS_UNKNOWN] > 0;
+
+    return (struct service_row){losses->name, has_good_peer ? SERVICE_DEGRADED : SERVICE_DOWN,
+                                counts, losses};
+}
+
 size_t service_health_total(const struct view *view)
 {
     size_t total = view->archetypes.count;
-    const struct outage *outage;
+    const struct service_losses *losses;
 
-    TAILQ_FOREACH(outage, &view->services.outages, by_age)
-        total += view_archetype_find(view, outage->name) == NULL;
+    TAILQ_FOREACH(losses, &view->services.losses, by_age)
+        total += view_archetype_find(view, losses->name) == NULL;
     return total;
 }
 
 size_t service_health_down_count(const struct view *view)
 {
-    return view->services.down_count + view->services.outages_by_name.count;
+    size_t count = view->services.down_count;
+    const struct service_losses *losses;
+
+    TAILQ_FOREACH(losses, &view->services.losses, by_age)
+        count += service_health_active_count(view, losses->name) == 0;
+    return count;
 }
 
 static int row_compare(const void *one, const void *other)
@@ -240,37 +272,34 @@ static int row_compare(const void *one, const void *other)
                                   : span_compare(a->name, b->name);
 }
 
-/* Appends the services that have peers and this status. Returns the new count. */
+/* Appends the services that have this status. Returns the new count. */
 static size_t rows_append(const struct view *view, enum service_status status,
                           struct service_row *out, size_t count, size_t max)
 {
     for (const struct view_archetype *each = TAILQ_FIRST(&view->services.by_status[status]);
          each != NULL && count < max; each = TAILQ_NEXT(each, same_status))
-        if (outage_find(view, each->name, each->hash) == NULL)
+        if (service_health_losses(view, each->name) == NULL)
             out[count++] = (struct service_row){each->name, status, each->counts, NULL};
+    for (const struct service_losses *each = TAILQ_FIRST(&view->services.losses);
+         each != NULL && count < max; each = TAILQ_NEXT(each, by_age)) {
+        out[count] = row_of_losses(view, each);
+        count += out[count].status == status;
+    }
     return count;
 }
 
 size_t service_health_list(const struct view *view, struct service_row *out, size_t max)
 {
-    static const uint32_t no_peers[PEER_CLASSES];
     const struct view_archetype *largest[SERVICE_ROWS_MAX];
 
     assert(max <= SERVICE_ROWS_MAX);
     size_t count = rows_append(view, SERVICE_DOWN, out, 0, max);
-    /* Newest first, so that old outages cannot hide a new one. */
-    for (const struct outage *outage = TAILQ_LAST(&view->services.outages, outage_queue);
-         outage != NULL && count < max; outage = TAILQ_PREV(outage, outage_queue, by_age)) {
-        const struct view_archetype *rest = view_archetype_find(view, outage->name);
-
-        out[count++] = (struct service_row){outage->name, SERVICE_DOWN,
-                                            rest != NULL ? rest->counts : no_peers, outage};
-    }
     count = rows_append(view, SERVICE_DEGRADED, out, count, max);
     count = rows_append(view, SERVICE_MAINTENANCE, out, count, max);
     size_t largest_count = archetype_order_largest(&view->archetypes, largest, max);
     for (size_t i = 0; i < largest_count && count < max; i++)
-        if (archetype_status(largest[i]) == SERVICE_UP)
+        if (archetype_status(largest[i]) == SERVICE_UP &&
+            service_health_losses(view, largest[i]->name) == NULL)
             out[count++] =
                 (struct service_row){largest[i]->name, SERVICE_UP, largest[i]->counts, NULL};
     qsort(out, count, sizeof *out, row_compare);

@@ -1,12 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-/* service_health.h - the health of each service: its peers by health, and recent outages
+/* service_health.h - the health of each service: its peers by health, and those that it has lost
  *
  * A service is an archetype. The view updates the counts with each change of a peer, and links the
  * services that have a problem, so listing them visits neither all peers nor all archetypes.
  *
- * An archetype disappears with its last peer. If the loss of the last one that was not in
- * maintenance was unplanned (loss.h), the service is remembered as an outage, until it has such a
- * peer again or for OUTAGE_KEEP_MS. Each node derives this from the removals that it has seen. */
+ * An archetype disappears with its last peer, but stays a service while it has lost peers.
+ * node/registry/api/losses.h decides which those are. */
 #pragma once
 
 #include <stddef.h>
@@ -27,24 +26,29 @@ enum peer_class { PEERS_HEALTHY, PEERS_UNKNOWN, PEERS_FAILING, PEERS_MAINTENANCE
 /* Services are listed in this order. Peers of unknown health count as good, since most peers have
  * no check. */
 enum service_status {
-    SERVICE_DOWN,        /* no good peer: some are failing, or the service is an outage */
-    SERVICE_DEGRADED,    /* both good and failing peers */
+    SERVICE_DOWN,        /* no good peer: some are failing or lost */
+    SERVICE_DEGRADED,    /* good peers, and failing or lost ones */
     SERVICE_MAINTENANCE, /* all peers are in maintenance */
     SERVICE_UP,
 };
 
-struct outage {
-    TAILQ_ENTRY(outage) by_age;
-    struct peer_loss loss; /* of the service's last peer */
-    struct span name;      /* points into that peer's record */
-    int64_t since_ms;      /* when that peer was removed (monotonic clock) */
+struct lost_peer {
+    struct peer_loss loss; /* borrowed from the peer's departure */
+    uint64_t wall_ms;
+};
+
+struct service_losses {
+    TAILQ_ENTRY(service_losses) by_age;
+    struct span name;        /* stored after this struct */
+    struct lost_peer *peers; /* oldest first */
+    size_t count;            /* at least 1 */
 };
 
 struct service_health {
     TAILQ_HEAD(, view_archetype) by_status[SERVICE_UP]; /* services that are up are not linked */
     size_t down_count;                                  /* length of by_status[SERVICE_DOWN] */
-    TAILQ_HEAD(outage_queue, outage) outages;           /* oldest first */
-    struct table outages_by_name;
+    TAILQ_HEAD(, service_losses) losses; /* newest first, so that old ones cannot hide a new one */
+    struct table losses_by_name;
     struct cells shares; /* pool of the items of view_home.shares */
 };
 
@@ -52,8 +56,8 @@ struct service_health {
 struct service_row {
     struct span name;
     enum service_status status;
-    const uint32_t *counts;      /* indexed by enum peer_class */
-    const struct outage *outage; /* NULL if the service has peers that are not in maintenance */
+    const uint32_t *counts;              /* indexed by enum peer_class */
+    const struct service_losses *losses; /* NULL if there are none */
 };
 
 void service_health_init(struct service_health *);
@@ -71,11 +75,16 @@ void service_health_count(struct view *, struct view_archetype *, struct view_ho
                           struct peer_classes, int change);
 /* Updates the counts if a home node has gone, stays dead or has returned. */
 void service_health_on_home(struct view *, struct view_home *, int64_t now_ms);
-/* Decides for each archetype of a removed peer, if it has no other peers, whether that is an
- * outage. Calls must be in the order of `removed_ms`, and may be repeated. */
-void service_health_on_removal(struct view *, struct peer_loss, int64_t removed_ms, bool is_replay);
-/* Forgets the outages that are older than OUTAGE_KEEP_MS. */
-void service_health_on_time(struct view *, int64_t now_ms);
+/* Adds a lost peer to those of its archetypes whose bits are set, or removes it from them. */
+void service_health_count_loss(struct view *, struct lost_peer, unsigned bits, bool is_added);
+/* Returns NULL if the service has no lost peers. */
+struct service_losses *service_health_losses(const struct view *, struct span name);
+/* Returns the number of peers that are not in maintenance. */
+size_t service_health_active_count(const struct view *, struct span name);
+/* Returns true if any service has a failing or lost peer. */
+bool service_health_has_failures(const struct view *);
+/* Returns true if this listed peer is failing, and a new one has already taken its place. */
+bool service_health_take_spare(struct view *, const struct record *);
 
 /* These return the number of all services, and of those that are down. Both include outages. */
 size_t service_health_total(const struct view *);

@@ -393,8 +393,6 @@ void view_apply_peer(struct view *view, const struct gossip_event *event,
         peer_remove(view, hash, known);
     if (event->kind != GOSSIP_EVENT_PEER_DOWN)
         peer_add(view, hash, event, record, false, event->peer.digest);
-    else
-        service_health_on_removal(view, peer_loss_of(event), (int64_t)event->mono_ms, false);
     digest_follow(view, event->peer.view_digest);
 }
 
@@ -520,7 +518,6 @@ void view_apply(struct view *view, const struct gossip_event *event)
         digest_follow(view, event->status->view_digest);
         for (size_t i = 0; i < view->home_count; i++)
             service_health_on_home(view, view->homes[i], (int64_t)event->mono_ms);
-        service_health_on_time(view, (int64_t)event->mono_ms);
         break;
     default: break; /* other events do not affect the view */
     }

@@ -57,6 +57,7 @@ struct view_archetype {
     uint64_t digest[2]; /* digest of the archetype's peers, see gossip/records/view_digest.h */
     struct peer_order peers;
     uint32_t counts[PEER_CLASSES]; /* number of peers by health */
+    uint32_t spares;               /* number of failing peers whose replacement has arrived */
     /* Number of peers by view.category_of. The first index is true for those that have this
      * archetype only as a derived one (own_archetypes.h). */
     uint32_t categories[2][VIEW_CATEGORIES];
@@ -145,7 +146,8 @@ struct view {
     struct view_member **members; /* sorted by tag */
     size_t member_count, member_capacity;
     size_t older_count; /* number of members that may not read this release's protocol version */
-    uint64_t alive_sum; /* checksum of the tags and epochs of the members that are alive */
+    size_t networked_count; /* number of other members whose address is not loopback */
+    uint64_t alive_sum;     /* checksum of the tags and epochs of the members that are alive */
     struct fragments fragments;
     int64_t wall_ahead_ms;       /* wall-clock time minus monotonic time */
     struct gossip_status status; /* from the latest status event; all zeros before the first */

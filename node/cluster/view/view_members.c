@@ -261,6 +261,9 @@ static void member_totals_change(struct view *view, const struct view_member *me
         view->alive_sum += (uint64_t)change * (member->tag + member->epoch);
     if (member != NULL && !view_member_reads(member, PROTOCOL_VERSION))
         view->older_count += (size_t)change;
+    if (member != NULL && !member->is_self && member->addr.family != ADDR_NONE &&
+        !addr_is_loopback(&member->addr))
+        view->networked_count += (size_t)change;
 }
 
 void view_on_member(struct view *view, const struct gossip_event *event)

@@ -19,6 +19,7 @@
 #include "node/registry/access/token_expiry.h"
 #include "node/registry/api/api_answer.h"
 #include "node/registry/api/api_command.h"
+#include "node/registry/api/losses.h"
 #include "node/registry/lists/search.h"
 #include "node/registry/lists/watch.h"
 #include "node/registry/peers/checks.h"
@@ -244,6 +245,8 @@ void api_on_event(struct api *api, const struct gossip_event *event)
         event->peer.record != NULL) {
         statement_record_of(event->peer.record, &decoded);
         record = &decoded;
+        if (event->kind != GOSSIP_EVENT_PEER_DOWN)
+            losses_on_record(api->departures, &api->view, record);
     }
     why_record(api, trouble_now(api), event);
     history_note(api, event, record);

@@ -125,7 +125,7 @@ struct api {
      * while later. */
     uint64_t listed_ms;
     struct api_problems problems;
-    const struct departures *departures; /* peers that have gone; owned by why.c */
+    struct departures *departures; /* peers that have gone; owned by why.c */
 
     const struct addon *addons[ADDONS_MAX + 1]; /* the started ones, followed by NULL */
     size_t addon_count;

@@ -2,6 +2,7 @@
 /* departures.c - remembers why peers went and what they had registered, also across restarts */
 #include "node/registry/api/departures.h"
 
+#include <assert.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -21,13 +22,15 @@
 #include "node/system/unlisted.h"
 
 #define HOUR_MS 3600000
-/* Maximum size of a line: three numbers, the record in base64 or hex, and the rest in base64. */
+/* Maximum size of a line: five numbers, the record in base64 or hex, and the rest in base64. */
 #define LINE_MAX_BYTES                                                    \
     (64 + BASE64_SIZE(NODE_NAME_MAX_BYTES) + HEX_SIZE(RECORD_MAX_BYTES) + \
      BASE64_SIZE(HEALTH_REASON_MAX_BYTES))
 
+static_assert(PEER_ARCHETYPES_MAX <= 16, "departure.lost has a bit for each archetype");
+
 static const size_t tier_max[DEPARTURE_TIERS] = {DEPARTURES_COMMON_MAX, DEPARTURES_RARE_MAX,
-                                                 ENDED_PEERS_MAX};
+                                                 OUTAGES_MAX, ENDED_PEERS_MAX};
 
 struct departure_list {
     TAILQ_HEAD(departure_queue, departure) all; /* oldest first */
@@ -43,6 +46,7 @@ struct departure_file {
 
 struct departures {
     uint8_t hash_key[HASH_SHORT_KEY_BYTES];
+    struct view *view;  /* NULL on the journal's thread */
     struct table by_id; /* each peer's latest departure */
     struct departure_list lists[DEPARTURE_TIERS];
     struct departure_file file, rated_file;
@@ -58,9 +62,12 @@ static struct departures *new_with_key(const uint8_t hash_key[HASH_SHORT_KEY_BYT
     return departures;
 }
 
-struct departures *departures_new(const struct view *view)
+struct departures *departures_new(struct view *view)
 {
-    return new_with_key(view->hash_key);
+    struct departures *departures = new_with_key(view->hash_key);
+
+    departures->view = view;
+    return departures;
 }
 
 /* --- In memory --- */
@@ -75,7 +82,7 @@ static struct span id_of(const struct departure *departure)
     return statement_peer_id_of(blob_span(departure->loss.record));
 }
 
-static struct departure *departure_of(const struct departures *departures, struct span peer_id)
+struct departure *departures_find(const struct departures *departures, struct span peer_id)
 {
     uint64_t hash = text_hash(departures, peer_id);
     struct departure *departure;
@@ -84,11 +91,6 @@ static struct departure *departure_of(const struct departures *departures, struc
         if (span_equal(id_of(departure), peer_id))
             break;
     return departure;
-}
-
-const struct departure *departures_find(const struct departures *departures, struct span peer_id)
-{
-    return departure_of(departures, peer_id);
 }
 
 static bool departure_has_archetype(const struct departure *departure, struct span name)
@@ -114,7 +116,7 @@ bool departures_have_archetype(const struct departures *departures, const struct
 {
     const struct departure *departure;
 
-    for (size_t i = 0; i <= DEPARTURE_RARE; i++)
+    for (size_t i = 0; i <= DEPARTURE_LOST; i++)
         TAILQ_FOREACH(departure, &departures->lists[i].all, in_list)
             if (departure_has_archetype(departure, name)) {
                 const struct view_peer *peer = view_peer_find(view, id_of(departure));
@@ -133,12 +135,12 @@ static int departure_compare(const void *one, const void *other)
     return (a->wall_ms > b->wall_ms) - (a->wall_ms < b->wall_ms);
 }
 
-const struct departure **departures_recent(const struct departures *departures,
-                                           uint64_t now_wall_ms, size_t *count)
+struct departure **departures_recent(const struct departures *departures, uint64_t now_wall_ms,
+                                     size_t *count)
 {
     size_t most =
         departures->lists[DEPARTURE_COMMON].count + departures->lists[DEPARTURE_RARE].count;
-    const struct departure **recent = mem_alloc((most + 1) * sizeof(struct departure *)), *each;
+    struct departure **recent = mem_alloc((most + 1) * sizeof(struct departure *)), *each;
 
     *count = 0;
     for (size_t i = DEPARTURE_RARE + 1; i-- > 0;)
@@ -149,24 +151,29 @@ const struct departure **departures_recent(const struct departures *departures,
     return recent;
 }
 
-void departures_restore_outages(const struct departures *departures, struct view *view,
-                                int64_t now_ms)
+struct departure *departures_first_lost(const struct departures *departures)
 {
-    size_t count;
-    const struct departure **recent =
-        departures_recent(departures, view_wall_ms(view, now_ms), &count);
-
-    for (size_t i = 0; i < count; i++) {
-        int64_t removed_ms = (int64_t)recent[i]->wall_ms - view->wall_ahead_ms;
-
-        /* The wall clock may have been set back since the departure was saved. */
-        service_health_on_removal(view, recent[i]->loss, removed_ms < now_ms ? removed_ms : now_ms,
-                                  true);
-    }
-    mem_free(recent);
+    return TAILQ_FIRST(&departures->lists[DEPARTURE_LOST].all);
 }
 
-static void departure_forget(struct departures *departures, struct departure *departure)
+/* Adds a peer's latest departure to the indexes by ID and by service, or removes it. */
+static void departure_index(struct departures *departures, struct departure *departure,
+                            bool is_added)
+{
+    if (!departure->is_latest)
+        return;
+    uint64_t hash = text_hash(departures, id_of(departure));
+    if (is_added)
+        table_add(&departures->by_id, hash, departure);
+    else
+        table_remove(&departures->by_id, hash, departure);
+    if (departures->view != NULL && departure_open_losses(departure) != 0)
+        service_health_count_loss(departures->view,
+                                  (struct lost_peer){departure->loss, departure->wall_ms},
+                                  departure_open_losses(departure), is_added);
+}
+
+static void departure_unlink(struct departures *departures, struct departure *departure)
 {
     struct departure_list *list = &departures->lists[departure->tier];
 
@@ -175,15 +182,23 @@ static void departure_forget(struct departures *departures, struct departure *de
     TAILQ_REMOVE(&list->all, departure, in_list);
     list->count--;
     list->record_bytes -= departure->loss.record->len;
-    if (departure->is_latest)
-        table_remove(&departures->by_id, text_hash(departures, id_of(departure)), departure);
+    departure_index(departures, departure, false);
+}
+
+void departure_free(struct departure *departure)
+{
     peer_loss_release(departure->loss);
     mem_free(departure);
 }
 
-/* Creates an entry for a peer's departure. The caller fills in the time and the record. */
-static struct departure *departure_new(struct departures *departures, const struct record *record,
-                                       enum peer_down_reason reason, struct span home)
+static void departure_forget(struct departures *departures, struct departure *departure)
+{
+    departure_unlink(departures, departure);
+    departure_free(departure);
+}
+
+struct departure *departure_new(struct departures *departures, const struct record *record,
+                                enum peer_down_reason reason, struct span home)
 {
     const struct peer_description *peer = &record->peer;
     struct departure *departure = mem_alloc(sizeof *departure + home.len);
@@ -212,7 +227,7 @@ static bool has_archetypes_of(const struct departure *departure, const struct de
  * has other archetypes, or else any later use of a worker's ID would open its jobs to models. */
 static void departure_supersede(struct departures *departures, struct departure *departure)
 {
-    struct departure *previous = departure_of(departures, id_of(departure));
+    struct departure *previous = departures_find(departures, id_of(departure));
 
     /* The journal is in the order of time only within each list. */
     departure->is_latest = previous == NULL || !departure->is_restored ||
@@ -220,13 +235,14 @@ static void departure_supersede(struct departures *departures, struct departure 
                            departure->wall_ms >= previous->wall_ms;
     if (previous == NULL || !departure->is_latest)
         return;
-    table_remove(&departures->by_id, text_hash(departures, id_of(previous)), previous);
+    departure_index(departures, previous, false);
     previous->is_latest = false;
     if (has_archetypes_of(departure, previous))
         departure_forget(departures, previous);
 }
 
-static void departure_insert(struct departures *departures, struct departure *departure)
+static void departure_insert(struct departures *departures, struct departure *departure,
+                             bool is_saved)
 {
     struct departure_list *list = &departures->lists[departure->tier];
 
@@ -235,9 +251,8 @@ static void departure_insert(struct departures *departures, struct departure *de
         departure_forget(departures, TAILQ_FIRST(&list->all));
     TAILQ_INSERT_TAIL(&list->all, departure, in_list);
     list->count++;
-    if (departure->is_latest)
-        table_add(&departures->by_id, text_hash(departures, id_of(departure)), departure);
-    if (list->unsaved == NULL && !departure->is_restored)
+    departure_index(departures, departure, true);
+    if (list->unsaved == NULL && !is_saved)
         list->unsaved = departure;
 }
 
@@ -249,15 +264,41 @@ static enum departure_tier departure_classify(const struct departures *departure
     const struct departure *earlier;
     size_t count = 0, same_count = 0;
 
+    if (departure_open_losses(departure) != 0)
+        return DEPARTURE_LOST;
     TAILQ_FOREACH_REVERSE(earlier, &departures->lists[DEPARTURE_RARE].all, departure_queue,
                           in_list) {
-        if (earlier->wall_ms / HOUR_MS != departure->wall_ms / HOUR_MS)
+        bool is_same_hour = earlier->wall_ms / HOUR_MS == departure->wall_ms / HOUR_MS;
+
+        /* A loss joins the list when it ends, so its time may be in the hour before. */
+        if (!is_same_hour && earlier->lost == 0 && departure->lost == 0)
             break;
+        if (!is_same_hour)
+            continue;
         same_count += earlier->kind == departure->kind;
         if (++count == DEPARTURES_RARE_PER_HOUR || same_count == DEPARTURES_RARE_PER_KIND)
             return DEPARTURE_COMMON;
     }
     return DEPARTURE_RARE;
+}
+
+void departures_keep(struct departures *departures, struct departure *departure)
+{
+    departure_supersede(departures, departure);
+    departure->tier = departure_classify(departures, departure);
+    departure_insert(departures, departure, false);
+}
+
+void departures_mark(struct departures *departures, struct departure *departure, uint16_t lost,
+                     uint16_t ended)
+{
+    if (departure->lost == lost && departure->ended == ended)
+        return;
+    departure_unlink(departures, departure);
+    departure->lost = lost;
+    departure->ended = ended;
+    departure->tier = departure_classify(departures, departure);
+    departure_insert(departures, departure, !departure->is_latest);
 }
 
 /* Keeps a peer's last record if it has a reputation, and a lease token or a signature. */
@@ -272,8 +313,7 @@ static void rated_add(struct departures *departures, struct blob *statement, boo
 
     departure->tier = DEPARTURE_RATED;
     departure->loss.record = blob_retain(statement);
-    departure->is_restored = is_restored;
-    departure_insert(departures, departure);
+    departure_insert(departures, departure, is_restored);
 }
 
 /* Returns true if the new registration comes from the owner of the old record. For a signed peer,
@@ -302,9 +342,10 @@ struct reputation departures_reputation(const struct departures *departures,
                                                 : (struct reputation){0};
 }
 
-/* --- Payloads: "IS_RARE WALL_MS REASON HOME RECORD [FAILURE]", from HOME on in base64 --- */
+/* --- Payloads: "IS_RARE WALL_MS REASON HOME RECORD [FAILURE [LOST ENDED]]", texts in base64 --- */
 
-static struct span line_of(const struct departure *departure, char line[LINE_MAX_BYTES])
+static struct span line_of(const struct departure *departure, uint16_t ended,
+                           char line[LINE_MAX_BYTES])
 {
     if (departure->tier == DEPARTURE_RATED) { /* only the record, in hexadecimal */
         hex_encode(departure->loss.record->bytes, departure->loss.record->len, line,
@@ -312,7 +353,7 @@ static struct span line_of(const struct departure *departure, char line[LINE_MAX
         return span_of_text(line);
     }
     size_t len = (size_t)snprintf(line, LINE_MAX_BYTES, "%d %" PRIu64 " %d ",
-                                  departure->tier == DEPARTURE_RARE, departure->wall_ms,
+                                  departure->tier != DEPARTURE_COMMON, departure->wall_ms,
                                   (int)departure->loss.reason);
 
     len += base64_encode(BASE64_STANDARD, departure->home, departure->home_bytes, line + len,
@@ -325,6 +366,10 @@ static struct span line_of(const struct departure *departure, char line[LINE_MAX
         len += base64_encode(BASE64_STANDARD, departure->loss.failure->bytes,
                              departure->loss.failure->len, line + len, LINE_MAX_BYTES - len);
     }
+    if (departure->lost != 0 && (departure->is_latest || departure->tier != DEPARTURE_LOST))
+        len += (size_t)snprintf(line + len, LINE_MAX_BYTES - len, "%s %d %d",
+                                departure->loss.failure == NULL ? " " : "", departure->lost,
+                                departure->ended | ended);
     return span_of(line, len);
 }
 
@@ -337,11 +382,10 @@ static bool take_base64(struct span *rest, uint8_t *room, size_t capacity, struc
                          &bytes->len);
 }
 
-/* Returns NULL if the payload makes no sense, or has a reason from a later release. */
-static struct departure *departure_parse(struct departures *departures, struct span line)
+struct departure *departure_parse(struct departures *departures, struct span line)
 {
     uint8_t home_room[NODE_NAME_MAX_BYTES], record_room[RECORD_MAX_BYTES];
-    uint64_t rare, wall_ms, reason;
+    uint64_t rare, wall_ms, reason, lost, ended;
     struct span home, bytes;
     struct record record;
 
@@ -359,6 +403,11 @@ static struct departure *departure_parse(struct departures *departures, struct s
     if (line.len > 0 && take_base64(&line, record_room, sizeof record_room, &bytes) &&
         loss_is_failure(bytes) && health_reason_is_fine(bytes))
         departure->loss.failure = blob_new(bytes);
+    if (digits_read(take_until(&line, ' '), UINT16_MAX, &lost) &&
+        digits_read(take_until(&line, ' '), UINT16_MAX, &ended)) {
+        departure->lost = (uint16_t)lost;
+        departure->ended = (uint16_t)ended;
+    }
     departure->wall_ms = wall_ms;
     departure->tier = rare == 1 ? DEPARTURE_RARE : DEPARTURE_COMMON;
     return departure;
@@ -371,8 +420,10 @@ static bool departure_read(void *departures, const struct journal_record *saved)
     if (departure == NULL)
         return false;
     departure->is_restored = true;
+    if ((departure->lost & ~departure->ended) != 0)
+        departure->tier = DEPARTURE_LOST;
     departure_supersede(departures, departure);
-    departure_insert(departures, departure);
+    departure_insert(departures, departure, true);
     return true;
 }
 
@@ -393,46 +444,12 @@ static bool rated_read(void *departures, const struct journal_record *saved)
     return true;
 }
 
-void departure_encode(struct buffer *out, const struct departure *departure)
+void departure_encode(struct buffer *out, const struct departure *departure, uint16_t ended)
 {
     char line[LINE_MAX_BYTES];
 
-    buffer_add_span(out, line_of(departure, line));
-}
-
-/* For one registration, its client's word is final, and any cause is better than none. */
-static bool departure_is_news(const struct departure *told, const struct departure *known)
-{
-    uint64_t registered_ms = statement_order_of(blob_span(told->loss.record)).registered_at_ms;
-    struct record record;
-
-    statement_record_of(known->loss.record, &record);
-    if (registered_ms != record.registered_at_ms)
-        return registered_ms > record.registered_at_ms;
-    return known->loss.reason != PEER_DOWN_DEREGISTERED &&
-           (told->loss.reason == PEER_DOWN_DEREGISTERED || told->wall_ms > known->wall_ms ||
-            !loss_is_unplanned(&record, known->loss.reason, NULL));
-}
-
-void departures_merge(struct departures *departures, const struct view *view, struct span line,
-                      uint64_t sent_ms, uint64_t wall_ms)
-{
-    struct departure *told = departure_parse(departures, line);
-
-    if (told == NULL)
-        return;
-    const struct departure *known = departure_of(departures, id_of(told));
-    uint64_t age_ms = sent_ms > told->wall_ms ? sent_ms - told->wall_ms : 0;
-    told->wall_ms = wall_ms > age_ms ? wall_ms - age_ms : 0;
-    if (view_peer_find(view, id_of(told)) != NULL ||
-        (known != NULL && !departure_is_news(told, known))) {
-        peer_loss_release(told->loss);
-        mem_free(told);
-        return;
-    }
-    departure_supersede(departures, told);
-    told->tier = departure_classify(departures, told);
-    departure_insert(departures, told);
+    buffer_add_text(out, "\n");
+    buffer_add_span(out, line_of(departure, ended, line));
 }
 
 /* --- The journals --- */
@@ -459,7 +476,7 @@ static void departures_compact(const struct journal_type *type, journal_taker ta
     (void)journal_parse(type, file, take, kept);
     for (size_t i = 0; i < DEPARTURE_TIERS; i++)
         TAILQ_FOREACH(departure, &kept->lists[i].all, in_list)
-            journal_record_put(out, line_of(departure, line));
+            journal_record_put(out, line_of(departure, 0, line));
     departures_free(kept, 0);
 }
 
@@ -481,7 +498,7 @@ static size_t departure_list_save(struct departure_list *list, struct departure_
     size_t count = 0;
 
     for (; file->journal != NULL && list->unsaved != NULL && count < count_max; count++) {
-        (void)journal_add(file->journal, line_of(list->unsaved, line));
+        (void)journal_add(file->journal, line_of(list->unsaved, 0, line));
         list->unsaved = TAILQ_NEXT(list->unsaved, in_list);
     }
     file->line_count += count;
@@ -490,7 +507,7 @@ static size_t departure_list_save(struct departure_list *list, struct departure_
 
 static void departures_save(struct departures *departures, size_t count_max)
 {
-    for (size_t i = DEPARTURE_RARE + 1; i-- > 0;) /* the rare ones first */
+    for (size_t i = DEPARTURE_LOST + 1; i-- > 0;) /* the lost and the rare ones first */
         count_max -= departure_list_save(&departures->lists[i], &departures->file, count_max);
 }
 
@@ -530,8 +547,8 @@ void departures_open(struct departures *departures, const struct store *store, s
     rated_save(departures);
 }
 
-void departures_add(struct departures *departures, const struct view *view,
-                    const struct gossip_event *event)
+struct departure *departures_add(struct departures *departures, const struct view *view,
+                                 const struct gossip_event *event)
 {
     char room[NUMBER_HEX_SIZE];
     struct record record;
@@ -540,15 +557,14 @@ void departures_add(struct departures *departures, const struct view *view,
     rated_save(departures);
     statement_record_of(event->peer.record, &record);
     if (is_unlisted(record.peer.archetypes, record.peer.archetype_count))
-        return;
+        return NULL;
     struct departure *departure = departure_new(departures, &record, event->peer.reason,
                                                 view_node_name(view, event->peer.home, room));
 
     departure->loss = peer_loss_retain(peer_loss_of(event));
     departure->wall_ms = view_wall_ms(view, (int64_t)event->mono_ms);
-    departure_supersede(departures, departure);
-    departure->tier = departure_classify(departures, departure);
-    departure_insert(departures, departure);
+    departures_keep(departures, departure);
+    return departure;
 }
 
 void departures_on_time(struct departures *departures)

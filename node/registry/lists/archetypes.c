@@ -27,24 +27,32 @@ void api_v1_archetypes(struct api *api, const struct api_call *call)
                                            .is_cut = shown < api->view.archetypes.count});
 }
 
+static void last_loss_put(struct json_writer *json, const char *key,
+                          const struct service_losses *losses)
+{
+    const struct lost_peer *last = &losses->peers[losses->count - 1];
+    char time[TIME_TEXT_ISO_BYTES], cause[HEALTH_TEXT_BYTES];
+
+    writer_put_object(json, key);
+    writer_put_string(json, "since", time_text_iso(last->wall_ms * 1000, time));
+    writer_put_text(json, "peer_id", statement_peer_id_of(blob_span(last->loss.record)));
+    writer_put_string(json, "cause", down_reason_text(last->loss, cause));
+    writer_object_close(json);
+}
+
 static void service_put(const struct view *view, const struct service_row *row,
                         struct json_writer *json)
 {
-    char time[TIME_TEXT_ISO_BYTES], cause[HEALTH_TEXT_BYTES];
-
     writer_object_open(json);
     writer_put_text(json, "name", row->name);
     writer_put_string(json, "status", service_health_status_name(row->status));
     for (enum peer_class each = 0; each < PEER_CLASSES; each++)
         writer_put_number(json, service_health_class_name(each), row->counts[each]);
-    if (row->outage != NULL) {
-        writer_put_object(json, "outage");
-        writer_put_string(json, "since",
-                          time_text_iso(view_wall_ms(view, row->outage->since_ms) * 1000, time));
-        writer_put_text(json, "peer_id", statement_peer_id_of(blob_span(row->outage->loss.record)));
-        writer_put_string(json, "cause", down_reason_text(row->outage->loss, cause));
-        writer_object_close(json);
-    }
+    writer_put_number(json, "lost", row->losses != NULL ? row->losses->count : 0);
+    if (row->losses != NULL)
+        last_loss_put(json, "last_loss", row->losses);
+    if (row->losses != NULL && service_health_active_count(view, row->name) == 0)
+        last_loss_put(json, "outage", row->losses);
     writer_object_close(json);
 }
 

@@ -53,7 +53,8 @@ static struct machine this_machine(const struct api *api)
  * address does not depend on which machines are running. */
 static bool has_other_machine(const struct api *api)
 {
-    for (size_t i = 0; i < api->view.member_count; i++)
+    /* On a network, nearly every member is on another machine, so this ends at once. */
+    for (size_t i = 0; api->view.networked_count > 0 && i < api->view.member_count; i++)
         if (choice_is_other_machine(api->view.members[i]))
             return true;
     return api->view.member_count <= 1 && api->options.has_remote_seed;

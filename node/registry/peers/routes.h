@@ -15,3 +15,6 @@ void api_v1_peer(struct api *, const struct api_call *);
 void api_v1_delete(struct api *, const struct api_call *);
 void api_v1_report_health(struct api *, const struct api_call *);
 void api_v1_heartbeat(struct api *, const struct api_call *);
+
+void api_v1_report_loss(struct api *, const struct api_call *);
+void api_v1_clear_losses(struct api *, const struct api_call *);

@@ -8,7 +8,7 @@ import signal
 
 import pytest
 
-from harness import aurora, wait_until
+from harness import BUILD, aurora, ended, secret_file, wait_until
 from running import Running
 
 
@@ -120,6 +120,38 @@ def test_only_unplanned_ends_of_run_are_outages(cluster):
         assert [event["reason"] for event in events if event.get("failed")] == ["left"]
 
 
+def test_failed_start_is_a_loss_at_every_node_until_it_is_cleared(cluster, tmp_path):
+    cluster.options += ["--key-file", secret_file(tmp_path / "keys", aurora("key", "new")),
+                        "--access=write", "--http-threads=2"]  # fmt: skip
+    nodes = home, other = cluster.start(2)
+    web, db = (aurora("--data", home.data, "token", "new", f"--can=register:{name}").strip()
+               for name in ("web", "db"))  # fmt: skip
+
+    def send(token, method="POST", path="", **changes):
+        body = {"peer_id": "web-1", "archetypes": ["web"], "port": 80, "exit": "crashed", **changes}
+        return home.session.request(method, home.url(f"/v1/losses{path}"), json=body, timeout=5,
+                                    headers={"X-Api-Key": token}).status_code  # fmt: skip
+
+    assert [send(None), send(db), send(web, exit="stopped"), send(web)] == [401, 403, 400, 200]
+    assert [send(token, "DELETE", "/web") for token in (None, db)] == [401, 403]
+    for node in nodes:
+        wait_until(lambda one=node: one.status()["services_down"] == 1, 15, "the outage")
+        assert node.metric("aurora_service_lost_peers") == 1 and not node.peers()
+        for words in ["services"], ["why", "web-1"]:
+            assert "crashed" in aurora("--node", node.http, *words)
+    aurora("--data", other.data, "services", "--clear", "web")
+    wait_until(lambda: not any(map(services, nodes)), 15, "it is cleared")
+
+
+def test_maintenance_of_a_generated_id_warns_and_is_explained_once(cluster):
+    (node,) = cluster.start(1)
+    for peer_id, warns in ("web-1", False), ("web-3f9c1a7be204", True):
+        node.register(peer_id)
+        done = ended(BUILD / "aurora", "--node", node.http, "maintenance", peer_id, "on")
+        assert done.returncode == 0 and ("--id" in done.stderr) == warns
+    assert aurora("--node", node.http, "why", "web-1").count("in maintenance") == 1
+
+
 @pytest.mark.extended("waits for real timers")
 def test_dead_node_fails_its_checked_services_but_not_maintenance(cluster):
     home, other, _ = cluster.start(3)
@@ -142,7 +174,7 @@ def test_node_that_was_down_learns_which_outages_began_and_ended(cluster):
 
     def lists(node, name):
         # Each new connection may reach another thread.
-        return all(aurora("--node", node.http, "services").split()[11::9] == [name]
+        return all(aurora("--node", node.http, "services").split()[12::10] == [name]
                    for _ in range(4))  # fmt: skip
 
     end("repaired", "crashed")

@@ -208,6 +208,13 @@ test('outages_with_the_same_last_peer_are_one_problem', () => {
   assert.deepEqual(findings(cluster).map(({ kind }) => kind), ['bad', 'bad']);
 });
 
+test('lost_peers_are_reported_with_their_count_and_cause', () => {
+  const loss = { since: TIME, peer_id: 'web-0', cause: 'crashed' };
+  const web = service('web', 'degraded', { healthy: 1, lost: 2, last_loss: loss });
+  assert.deepEqual(titles(clusterFailing([web])), ['web has 2 lost peers out of 3.']);
+  assert.match(textOf(clusterFailing([web])), /^web-0 .* crashed/);
+});
+
 test('a_service_is_reported_even_if_its_peers_were_not_loaded', () => {
   const cluster = clusterFailing([service('db', 'down', { failing: 2 })]);
   assert.deepEqual(namesInTitles(cluster), [['db']]);

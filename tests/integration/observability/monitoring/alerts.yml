@@ -14,7 +14,16 @@ tests:
       - {series: 'aurora_service_down{job="aurora",instance="c",archetype="web"}', values: '1x5'}
       - {series: 'aurora_service_down{job="aurora",instance="a",archetype="blip"}', values: '0 0 1 0 0 0'}
       - {series: 'aurora_service_down{job="aurora",instance="a",archetype="loop"}', values: '0 1 0 1 0 1'}
+      - {series: 'aurora_service_lost_peers{job="aurora",instance="a",archetype="payments"}', values: '0 0 2 2 2 0'}
+      - {series: 'aurora_service_lost_peers{job="aurora",instance="a",archetype="web"}', values: '0 0 2 2 2 0'}
     alert_rule_test:
+      - eval_time: 3m
+        alertname: AuroraInstancesLost
+        exp_alerts:
+          - exp_labels: {severity: warning, job: aurora, archetype: web}
+            exp_annotations:
+              summary: Service web has lost 2 instance(s)
+              runbook_url: docs/MONITORING.md#service-down
       - eval_time: 5m
         alertname: AuroraServiceFlapping
         exp_alerts:
@@ -87,6 +96,8 @@ tests:
       - {series: 'aurora_http_responses_total{instance="a",status="429"}', values: '0+60x20'}
       - {series: 'aurora_http_responses_total{instance="b",status="429"}', values: '3x20'}
       - {series: 'aurora_http_responses_total{instance="c",status="503"}', values: '0x9 900x20'}
+      - {series: 'aurora_http_responses_total{instance="isolated",status="503"}', values: '0+60x20'}
+      - {series: 'aurora_converged{instance="isolated"}', values: '0x20'}
       - {series: 'aurora_members{instance="a",state="unreachable"}', values: '0x5 1x15'}
       - {series: 'aurora_drops_total{instance="a",reason="unknown_key"}', values: '0x5 1+6x8 49x30'}
       - {series: 'aurora_drops_total{instance="b",reason="unknown_key"}', values: '0x8 40x30'}

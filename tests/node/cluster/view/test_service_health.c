@@ -15,7 +15,8 @@ static const struct health passing = {.sight = 200}, unchecked = {0}, failing = 
                            failing_jobs = {.sight = SEEN_FAILING},
                            paused = {.sight = 503, .report.is_in_maintenance = true};
 
-/* Adds or updates a peer of another node. `archetypes` are separated by spaces. */
+/* Adds or updates a peer of another node. `archetypes` are separated by spaces. IDs with the
+ * same first letter have the same port. */
 static void peer_set(const char *id, const char *archetypes, struct health health)
 {
     uint8_t room[OBSERVED_MAX_BYTES], tail[OBSERVED_MAX_BYTES + OBSERVED_HEADER_BYTES];
@@ -24,8 +25,10 @@ static void peer_set(const char *id, const char *archetypes, struct health healt
         .epoch = STAGE_EPOCH,
         .version = ++stage->version,
         .seq = stage->version,
+        .registered_at_ms = stage->wall_ms + stage->version,
         .peer = {.peer_id = span_of_text(id),
                  .address = span_of_text("192.0.2.7"),
+                 .port = (uint8_t)id[0],
                  .metadata = span_of_text("{}"),
                  .ttl_s = 300},
     };
@@ -94,7 +97,6 @@ static bool is_outage(const char *name)
 struct model {
     unsigned archetypes[MODEL_PEERS], kinds[MODEL_PEERS];
     bool is_home_gone;
-    bool is_lost[MODEL_SERVICES]; /* its last peer outside maintenance expired while failing */
 };
 
 static void model_change(struct model *model, struct prng *prng)
@@ -104,25 +106,15 @@ static void model_change(struct model *model, struct prng *prng)
     size_t peer = prng_below(prng, MODEL_PEERS);
     const char id[] = {(char)('p' + peer), '\0'};
     unsigned before = model->archetypes[peer];
-    bool is_lost = false;
 
     if (before != 0 && prng_below(prng, 4) > 0) {
-        bool expires = prng_below(prng, 2) == 0;
-
-        stage_peer_gone(stage, id, expires ? PEER_DOWN_EXPIRED : PEER_DOWN_DEREGISTERED);
-        is_lost = expires && model->kinds[peer] == 2;
+        stage_peer_gone(stage, id, PEER_DOWN_DEREGISTERED);
         model->archetypes[peer] = 0;
     } else {
         model->archetypes[peer] = 1 + (unsigned)prng_below(prng, 7);
         model->kinds[peer] = (unsigned)prng_below(prng, 4);
         peer_set(id, lists[model->archetypes[peer]], kinds[model->kinds[peer]]);
     }
-    unsigned in_service = 0, removed = model->archetypes[peer] == 0 ? before : 0;
-    for (size_t i = 0; i < MODEL_PEERS; i++)
-        in_service |= model->kinds[i] != 3 ? model->archetypes[i] : 0;
-    for (size_t i = 0; i < MODEL_SERVICES; i++)
-        if ((removed | in_service) >> i & 1)
-            model->is_lost[i] = is_lost && (in_service >> i & 1) == 0;
 }
 
 /* Compares one service with the model. Returns true if it is down. */
@@ -139,17 +131,16 @@ static bool model_check(const struct model *model, size_t index, const json_t *s
         counts[0] = 0;
     }
     unsigned good = counts[0] + counts[1], all = good + counts[2] + counts[3];
-    if (all == 0 && !model->is_lost[index]) {
+    if (all == 0) {
         cr_assert_null(service);
         return false;
     }
-    bool is_down = model->is_lost[index] || (good == 0 && counts[2] > 0);
+    bool is_down = good == 0 && counts[2] > 0;
     const char *status = counts[2] > 0 ? "degraded" : good > 0 ? "up" : "maintenance";
     snprintf(expected, sizeof expected,
              "{\"status\":\"%s\",\"healthy\":%u,\"unknown\":%u,\"failing\":%u,\"maintenance\":%u}",
              is_down ? "down" : status, counts[0], counts[1], counts[2], counts[3]);
     cr_assert(json_has(service, expected), "expected %s", expected);
-    cr_assert_eq(json_object_get(service, "outage") != NULL, model->is_lost[index]);
     return is_down;
 }
 
@@ -191,7 +182,7 @@ Test(service_health, limits_omit_healthy_services_first)
     cr_assert(json_has(json_array_get(services, 1), "{\"name\":\"z-lost\"}"));
 
     const char *metrics = answer_to("GET", "/metrics", NULL);
-    cr_assert_eq(count_of(metrics, "\naurora_service_"), (size_t)5 * SERVICE_METRICS_MAX);
+    cr_assert_eq(count_of(metrics, "\naurora_service_"), (size_t)6 * SERVICE_METRICS_MAX);
     cr_assert(says(metrics, "\naurora_service_down{archetype=\"z-lost\"} 1\n"));
     snprintf(omitted, sizeof omitted, "\naurora_services_omitted %d\n",
              SERVICE_ROWS_MAX + 2 - SERVICE_METRICS_MAX);
@@ -224,6 +215,98 @@ Test(service_health, an_orphan_is_not_healthy_and_its_loss_is_an_outage)
     home_set(HOME_GONE);
     stage_peer_gone(stage, "p", PEER_DOWN_ORPHAN_GRACE);
     cr_assert(is_outage("web"));
+}
+
+static bool web_is(const char *status, unsigned lost)
+{
+    char fields[64];
+
+    snprintf(fields, sizeof fields, "{\"status\":\"%s\",\"lost\":%u}", status, lost);
+    return web_has(fields);
+}
+
+Test(service_health, lost_count_follows_random_starts_stops_losses_and_restarts)
+{
+    unsigned first = 0, next = 0, lost = 0; /* the running peers have the numbers in between */
+    struct prng prng;
+    char id[16];
+
+    prng_seed(&prng, (uint8_t[32]){8});
+    for (unsigned step = 0; step < 200; step++) {
+        bool starts = prng_below(&prng, 8) >= next - first;
+        unsigned number = starts ? next++ : first++;
+
+        snprintf(id, sizeof id, "%c%u", 'a' + number % 11, number);
+        if (starts) {
+            peer_set(id, "web", passing);
+            lost -= lost > 0;
+        } else {
+            bool is_lost = prng_below(&prng, 4) > 0;
+
+            stage_peer_gone(stage, id, is_lost ? PEER_DOWN_ORPHAN_GRACE : PEER_DOWN_DEREGISTERED);
+            lost += is_lost;
+        }
+        if (step % 50 == 49) {
+            restarts_cleanly(5000, HTTP_FIRST_THREAD);
+            first = next;
+        }
+        cr_assert_eq(is_outage("web"), lost > 0 && first == next, "step %u", step);
+        if (first < next)
+            cr_assert(web_is(lost > 0 ? "degraded" : "up", lost), "step %u", step);
+    }
+}
+
+Test(service_health, a_peer_that_returns_or_changes_replaces_no_other)
+{
+    peer_set("a", "web prod", passing);
+    peer_set("b", "web prod", passing);
+    peer_visit("c", "web prod", failing, PEER_DOWN_EXPIRED);
+    stage_peer_gone(stage, "b", PEER_DOWN_ORPHAN_GRACE);
+    peer_set("a", "web prod", unchecked);
+    cr_assert(web_is("degraded", 2));
+    cr_assert_null(service_health_losses(&stage->api.view, span_of_text("prod")));
+    peer_set("c", "web prod", passing);
+    cr_assert(web_is("degraded", 1));
+}
+
+Test(service_health, a_replacement_may_arrive_before_the_removal)
+{
+    peer_set("a1", "web", passing);
+    peer_set("b", "web", failing);
+    peer_set("c", "web", passing);
+    stage_peer_gone(stage, "b", PEER_DOWN_EXPIRED);
+    cr_assert(web_is("up", 0), "c has arrived while b was failing");
+    stage_peer_gone(stage, "c", PEER_DOWN_ORPHAN_GRACE);
+    peer_set("a2", "web", passing);
+    cr_assert(web_is("degraded", 1), "a2 replaces a1, and not c");
+    stage_peer_gone(stage, "a1", PEER_DOWN_ORPHAN_GRACE);
+    cr_assert(web_is("degraded", 1));
+}
+
+Test(service_health, a_peer_that_recovers_has_not_been_replaced)
+{
+    peer_set("a", "web", failing);
+    peer_set("b", "web", passing);
+    peer_set("a", "web", passing);
+    peer_visit("a", "web", failing, PEER_DOWN_EXPIRED);
+    cr_assert(web_is("degraded", 1));
+}
+
+Test(service_health, a_crash_loop_counts_once_and_is_rarely_broadcast)
+{
+    char body[128];
+
+    for (unsigned i = 0; i < 8; i++) {
+        snprintf(body, sizeof body,
+                 "{\"peer_id\":\"p%u\",\"port\":8%u,\"archetypes\":[\"web\"],\"exit\":\"crashed\"}",
+                 i, i);
+        cr_assert(json_has(ask_json("POST", "/v1/losses", body), "{\"lost\":1}"));
+        stage_wait(stage, 4000);
+    }
+    restarts_cleanly(5000, HTTP_FIRST_THREAD);
+    cr_assert(web_is("down", 1) && says(answer_to("GET", "/v1/services", NULL), "\"p6\""));
+    peer_set("a", "web", passing);
+    cr_assert(web_is("up", 0));
 }
 
 Test(service_health, an_outage_survives_a_restart_and_ends_on_time)
