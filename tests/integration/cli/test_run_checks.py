@@ -241,6 +241,18 @@ def test_program_that_has_the_port_is_not_taken_for_the_server(node, check):
                 running.wait_line("is registered", of="err")
 
 
+@pytest.mark.parametrize("words, cause", [
+    (["--check=tcp", "false"], "status 1"),
+    (["--check=tcp", "/no/such/program"], "status 127"),
+    (["--check=tcp", "--start-timeout=1"], "never passed"),
+    ([f"--check-command=echo no disk {'é' * 99}; false", "--start-timeout=1"], "no disk"),
+], ids=["crash", "missing", "check", "command"])
+def test_failed_start_is_an_outage(node, words, cause):
+    with Running([node], "run", "--id=p", "--archetype=web", f"--port={free_port()}", *words):
+        wait_until(lambda: node.status()["services_down"] == 1, TIMEOUT_S, "the outage")
+        assert cause in aurora("--node", node.http, "why", "p") and not listed(node)
+
+
 def recipe(heading, name):
     """Saves the section's script in the current directory. Returns its commands."""
     section = PAGE.read_text().split(f"\n## {heading}")[1]
