@@ -46,7 +46,7 @@ def runner() -> Any:
 
 @pytest.mark.skipif(os.geteuid() != 0, reason="needs root")
 def test_only_a_lasting_difference_without_an_entry_fails(
-    runner: Any, monkeypatch: pytest.MonkeyPatch
+    runner: Any, monkeypatch: pytest.MonkeyPatch, tmp_path: pathlib.Path
 ) -> None:
     def prepare(_suite: object, _selection: object, tree: pathlib.Path) -> None:
         (tree / "tests").mkdir(parents=True)
@@ -57,13 +57,14 @@ def test_only_a_lasting_difference_without_an_entry_fails(
                  "test_old.py::test_not_selected"]  # fmt: skip
     selection = runner["Selection"](["tests/test_old.py"])
     arguments = argparse.Namespace(all=False, options=[])
-    outcomes, totals = runner["run_suite"](runner["suites"]()[0], selection, permitted, arguments)
+    outcomes = runner["run_suite"](runner["suites"]()[0], selection, permitted, tmp_path, arguments)
+    runner["retry"](tmp_path, outcomes, is_whole=False)
     assert sorted(runner["summarize"]("old", outcomes, permitted)) == [
         "failed: old tests/test_old.py::test_differs_too",
         "flaky: old tests/test_old.py::test_flaky",
         "no longer differs: old test_old.py::test_is_isolated",
     ]
-    assert ": 1 passed, 1 failed, 1 flaky, 1 permitted, 0 skipped" in totals
+    assert runner["totals"](outcomes) == "1 passed, 1 failed, 1 flaky, 1 permitted, 0 skipped"
 
 
 def test_correction_changes_only_its_own_assertion(runner: Any) -> None:
