@@ -135,6 +135,8 @@ void run_ready_on_exit(const struct run_peer *peer, const char *exit)
     if (exit == NULL || strcmp(exit, RUN_STOPPED) == 0)
         return;
     auto_free char *cause = memory_format("%s before it was ready", exit);
+    if (peer->check.command != NULL || request_option(&peer->request, "check") != NULL)
+        output_say("%s %s", peer->id, cause);
     outage_report(peer, cause);
 }
 
