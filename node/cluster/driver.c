@@ -207,7 +207,7 @@ static void receive_batch(struct driver *driver, size_t count, struct gossip_tim
         const struct udp_packet *packet = &driver->udp->in[i];
 
         if (driver->filter != NULL &&
-            driver->filter(driver->filter_context, driver->gossip, driver->udp, packet))
+            driver->filter(driver->filter_context, driver->gossip, now, driver->udp, packet))
             continue;
         enum gossip_drop reason =
             gossip_receive(driver->gossip, now, &packet->addr, packet->bytes, packet->len);

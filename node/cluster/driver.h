@@ -64,7 +64,8 @@ void driver_on_record(struct driver *, void (*hear)(void *context, const struct 
                       void *context);
 /* Sets a function that is offered each datagram. If it returns true, the
  * core does not get the datagram. */
-typedef bool driver_filter(void *context, struct gossip *, struct udp *, const struct udp_packet *);
+typedef bool driver_filter(void *context, struct gossip *, struct gossip_time now, struct udp *,
+                           const struct udp_packet *);
 void driver_set_filter(struct driver *, driver_filter *, void *context);
 /* Returns true if this node knows the peer. Sets *is_ours if this node holds the peer's lease. */
 bool driver_has_peer(const struct driver *, struct span peer_id, bool *is_ours);

@@ -116,8 +116,8 @@ static size_t lease_ticket_open(struct access *access, struct span text,
     return is_valid ? len - TICKET_HEAD_BYTES : 0;
 }
 
-bool lease_ticket_receive(void *access, struct gossip *gossip, struct udp *udp,
-                          const struct udp_packet *packet)
+bool lease_ticket_receive(void *access, struct gossip *gossip, struct gossip_time now,
+                          struct udp *udp, const struct udp_packet *packet)
 {
     const uint8_t *space = packet->len > 0 && packet->bytes[0] == TICKET_MARK
                                ? memchr(packet->bytes, ' ', packet->len)
@@ -133,7 +133,6 @@ bool lease_ticket_receive(void *access, struct gossip *gossip, struct udp *udp,
     if (id_len == 0 ||
         !ticket_message_open(key, span_of(space + 1, packet->len - text.len - 2), &message))
         return false;
-    struct gossip_time now = driver_now();
     struct ticket ticket = {.peer_id = span_of(content.peer_id, id_len),
                             .issuer = number_from_bytes(content.issuer),
                             .registered_at_ms = number_from_bytes(content.registered_at_ms),

@@ -91,14 +91,15 @@ Test(lease_ticket, edited_datagram_is_rejected)
         id[last] = 'p';
         const struct udp_packet issued = ticket_issue(home, id);
 
-        cr_assert(lease_ticket_receive(api.options.access, other->core, &udp, &issued));
+        cr_assert(lease_ticket_receive(api.options.access, other->core, other->now, &udp, &issued));
         for (int i = 0; i < EDITS_PER_ID; i++) {
             struct udp_packet packet = issued;
 
             packet_edit(&packet);
             bool is_valid =
                 span_equal(span_of(packet.bytes, packet.len), span_of(issued.bytes, issued.len));
-            if (lease_ticket_receive(api.options.access, other->core, &udp, &packet) != is_valid)
+            if (lease_ticket_receive(api.options.access, other->core, other->now, &udp, &packet) !=
+                is_valid)
                 cr_assert_fail("seed %d: %.*s", SEED, (int)packet.len, packet.bytes);
         }
     }
