@@ -4,12 +4,13 @@
 
 #include <assert.h>
 
-#include "base/mem.h"
+#include "base/large_block.h"
 #include "gossip/core/core.h"
 #include "gossip/core/letter.h"
 #include "gossip/wire/blob.h"
 
 #define EVENTS_FIRST_CAPACITY 64
+#define EVENTS_KEPT_CAPACITY  8192 /* a larger queue is freed when its burst is over */
 
 /* The queue grows instead of dropping events, because after a lost event the host program's view
  * would stay wrong forever. It can't grow without limit, because pulls pause when it is half full
@@ -20,7 +21,7 @@ static void events_grow(struct event_queue *queue)
     struct gossip_event *ring = mem_alloc(capacity * sizeof *ring);
     for (size_t i = 0; i < queue->count; i++)
         ring[i] = queue->ring[(queue->first + i) % queue->capacity];
-    mem_free(queue->ring);
+    large_block_free(queue->ring);
     queue->ring = ring;
     queue->first = 0;
     queue->capacity = capacity;
@@ -62,6 +63,10 @@ bool gossip_next_event(struct gossip *g, struct gossip_event *out)
     /* When the queue is empty, start again at the first slot. This way, the same few slots stay in
      * the CPU cache. */
     queue->first = queue->count == 0 ? 0 : (queue->first + 1) % queue->capacity;
+    if (queue->count == 0 && queue->capacity > EVENTS_KEPT_CAPACITY) {
+        large_block_free(queue->ring);
+        *queue = (struct event_queue){0};
+    }
     return true;
 }
 
