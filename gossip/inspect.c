@@ -173,11 +173,11 @@ void gossip_begin_known(struct gossip *g, struct gossip_time now, struct blob *c
     struct members *members = g->members;
     assert(now.mono_ms == g->now.mono_ms && members->count == 1 && "right after gossip_new");
     members_reserve(members, count);
+    refs_free(&members->by_mark);
     for (size_t i = 0; i < count; i++) {
         struct life *life = life_read(alives[i]);
         assert(life != NULL && (i == 0 || life->tag > members->tags[i - 1]) && "in order");
         members->tags[i] = life->tag;
-        members->marks[i] = life->marks;
         members->ring[i] = life->tag == g->tag ? members->self : cells_new(&members->cells);
         if (life->tag == g->tag) {
             members->own_index = i;
@@ -221,8 +221,8 @@ static size_t dossier_bytes(const struct dossier *dossier)
 static void weigh_members(const struct gossip *g, struct gossip_memory *out)
 {
     const struct members *members = g->members;
-    size_t bytes = members->capacity *
-                   (sizeof *members->ring + sizeof *members->tags + sizeof *members->marks);
+    size_t bytes = members->capacity * (sizeof *members->ring + sizeof *members->tags) +
+                   refs_bytes(&members->by_mark) + refs_bytes(&members->forgotten.by_tag);
     for (size_t i = 0; i < members->count; i++) {
         const struct member *member = members->ring[i];
         bytes += sizeof *member + sizeof *member->life + blob_bytes(member->life->statement) +

@@ -144,22 +144,27 @@ static void repeat_ask(struct gossip *g, struct repeat *repeat)
     timer_set(&g->timers, &repeat->timer, TIMER_REPEAT, g->now.mono_ms + CONFIRM_TIMEOUT_MS / 4);
 }
 
-/* Returns false if the member may have a write that it cannot report. One that has been gone for
+/* Returns true if a member may have a write that it cannot report. One that has been gone for
  * longer than a deregistration is remembered does not count, or a single dead machine would turn
  * all repetitions into writes for a day. */
+static bool is_any_member_missing(struct gossip *g)
+{
+    return g->members->counts[MEMBER_SUSPECT] > 0 || rejoin_lacks_members(g) ||
+           members_failed_ms(g->members) >=
+               (int64_t)g->now.mono_ms - (int64_t)g->config.delete_keep_min_ms;
+}
+
+/* Returns false if the member is too slow to be asked. */
 static bool member_await(const struct gossip *g, struct repeat *repeat, const struct member *member)
 {
-    if (member == g->members->self || member->state == MEMBER_LEFT || member->is_dismissed)
-        return true;
     if (!member_is_live(g, member))
-        return (int64_t)g->now.mono_ms - member->since_ms > (int64_t)g->config.delete_keep_min_ms;
+        return true;
     uint64_t end_ms = g->now.mono_ms + confirm_timeout_ms(g, member);
-    if (member->life->protocol_version >= CONFIRM_VERSION &&
-        repeat->awaited_count < LOOKUP_MEMBERS_MAX)
+    if (member->life->protocol_version >= CONFIRM_VERSION)
         repeat->awaited[repeat->awaited_count++] = member->life->tag;
     if (end_ms > repeat->end_ms)
         repeat->end_ms = end_ms;
-    return member->state == MEMBER_ALIVE && !member->is_lagging;
+    return !member->is_lagging;
 }
 
 /* Asks the peer's home node and those that follow it on the ring, which in a large cluster are a
@@ -172,14 +177,12 @@ static void repeat_start(struct gossip *g, struct repeat *repeat)
     size_t first = members_index(members, entry_log(g, peer_winner(g, peer))->home);
     repeat->request = prng_next(&g->prng) | UINT64_C(1) << 63; /* unlike those of confirm.c */
     repeat->digest = state_digest(g, peer);
-    bool can_ask = state_is_settled(g, repeat->peer_id, repeat->digest) && !rejoin_lacks_members(g);
+    bool can_ask =
+        state_is_settled(g, repeat->peer_id, repeat->digest) && !is_any_member_missing(g);
     LIST_INSERT_HEAD(&g->forwards->repeats, repeat, next);
     table_add(&g->forwards->repeats_by_request, repeat->request, repeat);
-    /* Beyond those that are asked, only a member that is suspected or has failed matters. */
-    bool is_calm =
-        members_n(members) + members->counts[MEMBER_DEAD] == members->counts[MEMBER_ALIVE];
-    size_t enough = is_calm ? LOOKUP_MEMBERS_MAX : SIZE_MAX;
-    for (size_t i = 0; i < members->count && can_ask && repeat->awaited_count < enough; i++)
+    for (size_t i = 0; i < members->count && can_ask && repeat->awaited_count < LOOKUP_MEMBERS_MAX;
+         i++)
         can_ask = member_await(g, repeat, members->ring[(first + i) % members->count]);
     if (!can_ask) {
         repeat->awaited_count = repeat->end_ms = 0;

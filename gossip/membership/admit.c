@@ -49,10 +49,10 @@ static void admit_name(struct gossip *g, struct member *member)
 static void admit_newcomer(struct gossip *g, const struct member *newcomer)
 {
     struct addr addr = life_address(newcomer->life, &g->config);
-    for (size_t i = 0; i < g->members->count; i++) {
-        if (!marks_share_address(&g->members->marks[i], &newcomer->life->marks))
-            continue;
-        struct member *member = g->members->ring[i];
+    uint32_t mark = newcomer->life->marks[addr.family == ADDR_IPV4 ? MARK_IPV4 : MARK_IPV6];
+    struct mark_cursor at = {0};
+    struct member *member;
+    while ((member = members_next_marked(g->members, mark, &at)) != NULL) {
         struct addr listed = life_address(member->life, &g->config);
         if (member == newcomer || !member_is_live(g, member) || !addr_equal(&listed, &addr) ||
             member->life->epoch > newcomer->life->epoch)

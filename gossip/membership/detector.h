@@ -40,6 +40,9 @@ struct detector {
     /* Tag of the relay that last made another member reachable, or 0. relay.c tries it first,
      * because it can probably reach others, too. */
     uint64_t last_relay;
+    /* The earliest times to search again (members_next_search_ms): for that relay, for unreachable
+     * members to probe, and for signs of a partition. */
+    uint64_t relay_search_ms, unreachable_search_ms, partition_search_ms;
     /* Tag of the member that last sent us any packet, and tag of the member that last answered a
      * PING. 0 if there is none. */
     uint64_t heard, answered;

@@ -6,6 +6,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/refs.h"
+
 #define FORGOTTEN_MAX 1024
 
 struct forgotten {
@@ -13,8 +15,10 @@ struct forgotten {
         uint64_t tag, epoch, incarnation;
     } * lives; /* ring buffer of at least FORGOTTEN_MAX entries, allocated on first use */
     size_t count, capacity;
+    struct refs by_tag; /* positions in `lives`, counted from 1, except those with the tag 0 */
 };
 
+void forgotten_free(struct forgotten *);
 void forgotten_reserve(struct forgotten *, size_t capacity);
 void forgotten_add(struct forgotten *, struct forgotten_life);
 /* Returns the last incarnation that we remember of a forgotten member, or NULL. */

@@ -46,7 +46,7 @@ void gateway_on_change(struct gossip *g)
 {
     struct detector *d = g->detector;
     if (!timer_is_set(&d->gateway) && (d->last_relay != 0 || gateway_seed(g) != NULL))
-        timer_set(&g->timers, &d->gateway, TIMER_GATEWAY, g->now.mono_ms + 1);
+        timer_set(&g->timers, &d->gateway, TIMER_GATEWAY, members_next_search_ms(g) + 1);
 }
 
 /* A restarted gateway cannot introduce itself in its answer to a PING from an unverified address,

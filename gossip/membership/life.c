@@ -32,30 +32,10 @@ static uint64_t life_digest(const struct life *life, enum member_class class)
     return hash_short(bytes, sizeof bytes, key);
 }
 
-static uint16_t mark_of_address(const struct addr *addr)
+static uint32_t mark_of(const void *bytes, size_t len, uint16_t port)
 {
-    static const uint8_t no_secret[HASH_SHORT_KEY_BYTES];
-    uint8_t bytes[sizeof addr->ip + 2];
-    memcpy(bytes, addr->ip, sizeof addr->ip);
-    bytes[sizeof addr->ip] = (uint8_t)(addr->port >> 8);
-    bytes[sizeof addr->ip + 1] = (uint8_t)addr->port;
-    uint16_t mark = (uint16_t)hash_short(bytes, sizeof bytes, no_secret);
-    return (uint16_t)(mark + (mark == 0));
-}
-
-static struct marks marks_of(const struct alive *alive)
-{
-    static const uint8_t no_secret[HASH_SHORT_KEY_BYTES];
-    struct marks marks = {.name =
-                              (uint32_t)hash_short(alive->name.data, alive->name.len, no_secret)};
-    for (size_t i = 0; i < alive->address_count; i++) {
-        const struct addr *addr = &alive->addresses[i];
-        uint16_t *mark = addr->family == ADDR_IPV4 ? &marks.ipv4 : &marks.ipv6;
-        /* Only the first address of each family counts, as in life_address(). */
-        if (*mark == 0)
-            *mark = mark_of_address(addr);
-    }
-    return marks;
+    const uint8_t key[HASH_SHORT_KEY_BYTES] = {(uint8_t)(port >> 8), (uint8_t)port};
+    return (uint32_t)hash_short(bytes, len, key) | UINT32_C(1) << 31;
 }
 
 struct life *life_read(struct blob *statement)
@@ -83,8 +63,14 @@ struct life *life_read(struct blob *statement)
         .maintenance_reason = alive.maintenance_reason,
         .name = alive.name,
         .zone = alive.zone,
-        .marks = marks_of(&alive),
+        .marks[MARK_NAME] = mark_of(alive.name.data, alive.name.len, 0),
     };
+    /* Backwards, because the first address of each family counts, as in life_address(). */
+    for (size_t i = alive.address_count; i-- > 0;) {
+        const struct addr *addr = &alive.addresses[i];
+        life->marks[addr->family == ADDR_IPV4 ? MARK_IPV4 : MARK_IPV6] =
+            mark_of(addr->ip, sizeof addr->ip, addr->port);
+    }
     memcpy(life->addresses, alive.addresses, sizeof life->addresses);
     for (enum member_class class = CLASS_ALIVE; class < MEMBER_CLASSES; class ++)
         life->digests[class] = life_digest(life, class);

@@ -19,12 +19,9 @@ enum member_class { CLASS_ALIVE = 0, CLASS_DEAD, CLASS_LEFT, MEMBER_CLASSES };
 
 struct gossip_config;
 
-/* Short hashes of a member's name and addresses, to find conflicts quickly. Only members with equal
- * hashes must be compared in full with a new member. */
-struct marks {
-    uint32_t name;
-    uint16_t ipv4, ipv6; /* hash of the first address of each family; 0 if there is none */
-};
+/* A mark is a hash of a member's name, or of its first address in a family, or 0 if there is none.
+ * Only members with an equal mark can conflict with a new member. */
+enum mark_kind { MARK_NAME, MARK_IPV4, MARK_IPV6, MARK_KINDS };
 
 /* A parsed ALIVE statement. It is freed together with the statement, so a reference to the
  * statement keeps both alive. Nothing in it depends on the node that parsed it, so all nodes in a
@@ -45,7 +42,7 @@ struct life {
     struct span zone;
     bool is_in_maintenance;
     struct span maintenance_reason;
-    struct marks marks;
+    uint32_t marks[MARK_KINDS];
     /* This incarnation's share of the member table's digest: one value each for ALIVE, DEAD and
      * LEFT. */
     uint64_t digests[MEMBER_CLASSES];
@@ -61,13 +58,6 @@ struct life *life_read(struct blob *statement);
 /* Compares this epoch and incarnation with those in the given ALIVE. Returns -1 if they are lower,
  * 0 if they are equal, and 1 if they are higher. */
 int life_compare(uint64_t epoch, uint64_t incarnation, const struct life *);
-
-/* Returns true if the members may have an address in common. Compares only hashes, so the caller
- * must compare the addresses themselves. */
-static inline bool marks_share_address(const struct marks *a, const struct marks *b)
-{
-    return (a->ipv4 != 0 && a->ipv4 == b->ipv4) || (a->ipv6 != 0 && a->ipv6 == b->ipv6);
-}
 
 /* Returns the address at which a node with the addresses in `own` can reach the member. */
 struct addr life_address(const struct life *, const struct gossip_config *own);

@@ -13,8 +13,9 @@
 #define MEMBERS_FIRST_CAPACITY 8
 /* How many random picks to try per requested member. If all of them fail, members_pick() walks the
  * ring instead. */
-#define PICK_TRIES 8
-#define INDEX_STEP 4 /* first step when searching for a tag; 4 tags are half a cache line */
+#define PICK_TRIES          8
+#define INDEX_STEP          4 /* first step when searching for a tag; 4 tags are half a cache line */
+#define SEARCH_MEMBERS_A_MS 500 /* see members_next_search_ms */
 
 enum member_class member_class_of(enum member_state state)
 {
@@ -96,6 +97,66 @@ struct member *members_find(const struct gossip *g, uint64_t tag)
         return NULL;
     members->found_tag = tag;
     return members->found = members->ring[index];
+}
+
+/* The index refers to a member by the first 31 bits of its tag. Pointers would take four times the
+ * memory, which the simulator needs for each pair of nodes. */
+static uint32_t tag_prefix(uint64_t tag)
+{
+    return (uint32_t)(tag >> 32) | 1;
+}
+
+static void marks_change(struct members *members, const struct life *life,
+                         void (*change)(struct refs *, uint64_t hash, uint32_t reference))
+{
+    for (size_t kind = 0; kind < MARK_KINDS; kind++)
+        if (life->marks[kind] != 0)
+            change(&members->by_mark, life->marks[kind], tag_prefix(life->tag));
+}
+
+/* Keeps the index up to date, if it exists. Either ALIVE may be NULL. */
+static void marks_replace(struct members *members, const struct life *old, const struct life *life)
+{
+    if (members->by_mark.count > 0 && life != NULL)
+        marks_change(members, life, refs_add);
+    if (members->by_mark.count > 0 && old != NULL)
+        marks_change(members, old, refs_remove);
+}
+
+struct member *members_next_marked(struct members *members, uint32_t mark, struct mark_cursor *at)
+{
+    if (members->by_mark.count == 0)
+        for (size_t i = 0; i < members->count; i++)
+            marks_change(members, members->ring[i]->life, refs_add);
+    while (at->index == members->count || tag_prefix(members->tags[at->index]) != at->prefix) {
+        at->prefix = refs_next(&members->by_mark, mark, &at->slot);
+        if (at->prefix == 0)
+            return NULL;
+        at->index = members_index(members, (uint64_t)(at->prefix - 1) << 32);
+    }
+    return members->ring[at->index++];
+}
+
+static bool member_has_failed(const struct member *member)
+{
+    return (member->state == MEMBER_UNREACHABLE || member->state == MEMBER_DEAD) &&
+           !member->is_dismissed;
+}
+
+int64_t members_failed_ms(struct members *members)
+{
+    if (members->failed_ms != INT64_MAX)
+        return members->failed_ms;
+    members->failed_ms = INT64_MIN;
+    for (size_t i = 0; i < members->count; i++)
+        if (member_has_failed(members->ring[i]) && members->ring[i]->since_ms > members->failed_ms)
+            members->failed_ms = members->ring[i]->since_ms;
+    return members->failed_ms;
+}
+
+uint64_t members_next_search_ms(const struct gossip *g)
+{
+    return g->now.mono_ms + g->members->count / SEARCH_MEMBERS_A_MS;
 }
 
 size_t members_n(const struct members *members)
@@ -223,6 +284,8 @@ void member_tally(const struct gossip *g, struct member *member, int by)
     } else if (member->life->is_in_maintenance) {
         LIST_REMOVE(member, dossier->in_maintenance);
     }
+    if (member_has_failed(member) && member->since_ms >= members->failed_ms)
+        members->failed_ms = by > 0 ? member->since_ms : INT64_MAX;
     members->has_returned |= member->life->whole_at > 0;
     versions_tally(g, member, by);
     members->digest += (uint64_t)by * member_digest(member);
@@ -237,9 +300,9 @@ void member_set_state(struct gossip *g, struct member *member, enum member_state
     member_tally(g, member, -1);
     member->state = (uint8_t)state;
     member->is_dismissed &= state >= MEMBER_UNREACHABLE;
-    member_tally(g, member, 1);
     if (is_new || since_ms < member->since_ms)
         member->since_ms = since_ms;
+    member_tally(g, member, 1);
     if (!is_new)
         return;
     if ((state == MEMBER_UNREACHABLE || state == MEMBER_DEAD) && !link_is_refused(member->link) &&
@@ -270,23 +333,25 @@ static bool is_namesake(const struct member *a, const struct member *b)
  * members have answered. */
 static void member_seek_namesakes(struct members *members, struct member *member)
 {
-    for (size_t i = 0; i < members->count; i++)
-        if (members->marks[i].name == member->life->marks.name &&
-            is_namesake(members->ring[i], member))
-            members->ring[i]->is_namesake = member->is_namesake = true;
+    struct mark_cursor at = {0};
+    struct member *other;
+    while ((other = members_next_marked(members, member->life->marks[MARK_NAME], &at)) != NULL)
+        if (is_namesake(other, member))
+            other->is_namesake = member->is_namesake = true;
 }
 
 void member_answered(struct gossip *g, struct member *member)
 {
-    const struct members *members = g->members;
+    struct members *members = g->members;
+    struct mark_cursor at = {0};
+    const struct member *other;
     bool is_conflict = false;
     if (!member->is_namesake)
         return;
     member->is_namesake = false;
-    for (size_t i = 0; i < members->count && !is_conflict; i++) {
-        const struct member *other = members->ring[i];
+    while (!is_conflict &&
+           (other = members_next_marked(members, member->life->marks[MARK_NAME], &at)) != NULL)
         is_conflict = (other == members->self || !other->is_namesake) && is_namesake(other, member);
-    }
     if (!is_conflict)
         return;
     drop_count(g, DROP_CONFLICT);
@@ -305,7 +370,6 @@ void members_reserve(struct members *members, size_t capacity)
     members->capacity = capacity;
     members->ring = mem_resize(members->ring, capacity * sizeof *members->ring);
     members->tags = mem_resize(members->tags, capacity * sizeof *members->tags);
-    members->marks = mem_resize(members->marks, capacity * sizeof *members->marks);
 }
 
 static void ring_put(struct members *members, size_t index, struct member *member)
@@ -315,10 +379,9 @@ static void ring_put(struct members *members, size_t index, struct member *membe
         members_reserve(members, members->count == 0 ? MEMBERS_FIRST_CAPACITY : 2 * members->count);
     memmove(members->ring + index + 1, members->ring + index, after * sizeof *members->ring);
     memmove(members->tags + index + 1, members->tags + index, after * sizeof *members->tags);
-    memmove(members->marks + index + 1, members->marks + index, after * sizeof *members->marks);
     members->ring[index] = member;
     members->tags[index] = member->life->tag;
-    members->marks[index] = member->life->marks;
+    marks_replace(members, NULL, member->life);
     members->count++;
     members->own_index += members->self != NULL && index <= members->own_index;
 }
@@ -376,7 +439,7 @@ bool member_renew(struct gossip *g, struct member *member, struct life *life)
     member->is_replaced = false;
     member_tally(g, member, -1);
     member->life = life;
-    g->members->marks[members_index(g->members, life->tag)] = life->marks;
+    marks_replace(g->members, old, life);
     member_tally(g, member, 1);
     if (old->is_in_maintenance || life->is_in_maintenance)
         notice_leave(g, (struct notice){.kind = NOTICE_MACHINE});
@@ -463,7 +526,7 @@ void members_forget(struct gossip *g, struct member *member, bool is_dismissed)
     size_t index = members_index(members, member->life->tag), after = members->count - index - 1;
     memmove(members->ring + index, members->ring + index + 1, after * sizeof *members->ring);
     memmove(members->tags + index, members->tags + index + 1, after * sizeof *members->tags);
-    memmove(members->marks + index, members->marks + index + 1, after * sizeof *members->marks);
+    marks_replace(members, member->life, NULL);
     members->count--;
     members->own_index -= index < members->own_index;
     members->found = NULL;
@@ -486,6 +549,7 @@ void members_init(struct gossip *g, struct life *own)
     g->members->cells.item_bytes = sizeof(struct member);
     g->members->links.item_bytes = sizeof(struct link);
     g->members->versions.all_read = g->members->versions.active_read = g->config.protocol_version;
+    g->members->failed_ms = INT64_MIN;
     members_insert(g, own);
     g->members->self->knows_our_life = true;
 }
@@ -496,8 +560,8 @@ void members_free(struct gossip *g)
         member_release(g, g->members->ring[i]);
     mem_free(g->members->ring);
     mem_free(g->members->tags);
-    mem_free(g->members->marks);
-    mem_free(g->members->forgotten.lives);
+    refs_free(&g->members->by_mark);
+    forgotten_free(&g->members->forgotten);
     cells_free(&g->members->cells);
     cells_free(&g->members->links);
 }

@@ -12,6 +12,7 @@
 #include <sys/queue.h>
 
 #include "base/cells.h"
+#include "base/refs.h"
 #include "gossip/core/event.h"
 #include "gossip/membership/forgotten.h"
 #include "gossip/membership/life.h"
@@ -100,9 +101,8 @@ struct members {
     int64_t lost_ms;
     struct link typical; /* round-trip times of all answers, used for links without samples */
 
-    /* Short hashes of names and addresses, in the order of the ring, to find conflicts with a new
-     * member. */
-    struct marks *marks;
+    struct refs by_mark; /* for members_next_marked; empty until its first call */
+    int64_t failed_ms;   /* result of members_failed_ms, or INT64_MAX if it must be computed */
     size_t capacity;
     struct cells cells; /* memory pool for struct member */
     struct cells links; /* memory pool for struct link */
@@ -132,6 +132,18 @@ void members_free(struct gossip *);
 struct member *members_find(const struct gossip *, uint64_t tag);
 /* Returns the index of the first member whose tag is >= `tag`, or `count` if there is none. */
 size_t members_index(const struct members *, uint64_t tag);
+struct mark_cursor {
+    size_t slot, index;
+    uint32_t prefix;
+};
+/* Iterates over the members with this mark (life.h), and possibly a few others. Start with a zeroed
+ * cursor. Returns NULL at the end. */
+struct member *members_next_marked(struct members *, uint32_t mark, struct mark_cursor *);
+/* Returns when the last of the DEAD and UNREACHABLE members failed, or INT64_MIN. */
+int64_t members_failed_ms(struct members *);
+/* Returns the earliest time to repeat a search through all members. A burst of events then spends
+ * about 1% of the time on it, whatever the size of the cluster. */
+uint64_t members_next_search_ms(const struct gossip *);
 /* Returns the number of members from which the quorum is computed: all that are neither DEAD nor
  * LEFT, including this node and UNREACHABLE ones. */
 size_t members_n(const struct members *);

@@ -132,7 +132,10 @@ static void reconnect_probe_more(struct gossip *g)
 {
     const struct members *members = g->members;
     size_t n = members->count, start = prng_below(&g->prng, (uint32_t)n);
-    size_t left = members->counts[MEMBER_UNREACHABLE] > 0 ? ASKED_MORE : 0;
+    size_t left = ASKED_MORE;
+    if (members->counts[MEMBER_UNREACHABLE] == 0 ||
+        g->now.mono_ms < g->detector->unreachable_search_ms)
+        return;
     for (size_t i = 0; i < n && left > 0; i++) {
         struct member *member = members->ring[(start + i) % n];
         if (member->state != MEMBER_UNREACHABLE || member_probed_ms(member) == g->now.mono_ms)
@@ -140,6 +143,8 @@ static void reconnect_probe_more(struct gossip *g)
         reconnect_probe_once(g, member);
         left -= member_probed_ms(member) == g->now.mono_ms;
     }
+    if (left > 0) /* all of them have just been probed */
+        g->detector->unreachable_search_ms = members_next_search_ms(g);
 }
 
 /* Schedules probes after a member's state has changed. When a member dies, this node may have to

@@ -67,7 +67,10 @@ static bool is_trouble_shared(const struct gossip *g)
 
 void refute_on_return(struct gossip *g)
 {
-    if (has_just_healed(g) || !are_many_members_down(g))
+    if (has_just_healed(g) || g->now.mono_ms < g->detector->partition_search_ms)
+        return;
+    g->detector->partition_search_ms = members_next_search_ms(g);
+    if (!are_many_members_down(g))
         return;
     g->damping->healed_ms = g->now.mono_ms;
     join_settle_again(g);

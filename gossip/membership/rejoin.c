@@ -142,7 +142,8 @@ bool rejoin_awaits(struct gossip *g, struct member **next)
 static bool lacks_saved_member(const struct gossip *g)
 {
     for (size_t i = 0; i < g->join->saved_count && i < SEEDS_MAX; i++)
-        if (saved_or_successor(g, &g->join->saved[i]) == NULL)
+        if (members_find(g, g->join->saved[i].tag) == NULL &&
+            saved_or_successor(g, &g->join->saved[i]) == NULL)
             return true;
     return false;
 }

@@ -118,8 +118,10 @@ void relay_search(struct gossip *g, struct member *member)
 void relay_remember(struct gossip *g, const struct addr *relay)
 {
     const struct member *last = members_find(g, g->detector->last_relay);
-    if (is_direct(last) && addr_equal(&last->link->addr, relay))
+    if ((is_direct(last) && addr_equal(&last->link->addr, relay)) ||
+        g->now.mono_ms < g->detector->relay_search_ms)
         return;
+    g->detector->relay_search_ms = members_next_search_ms(g);
     for (size_t i = 0; i < g->members->count; i++) {
         const struct member *member = g->members->ring[i];
         if (is_direct(member) && addr_equal(&member->link->addr, relay))

@@ -3,7 +3,6 @@
  * the table */
 #include <criterion/criterion.h>
 
-#include "base/mem.h"
 #include "gossip/membership/forgotten.h"
 
 Test(forgotten, the_last_life_counts_however_they_were_forgotten)
@@ -19,7 +18,7 @@ Test(forgotten, the_last_life_counts_however_they_were_forgotten)
     forgotten_recall(&forgotten, 1);
     cr_assert_null(forgotten_last(&forgotten, 1));
     cr_assert_not_null(forgotten_last(&forgotten, 2));
-    mem_free(forgotten.lives);
+    forgotten_free(&forgotten);
 }
 
 Test(forgotten, the_oldest_makes_room)
@@ -30,5 +29,5 @@ Test(forgotten, the_oldest_makes_room)
     cr_assert_null(forgotten_last(&forgotten, 1));
     cr_assert_not_null(forgotten_last(&forgotten, 2));
     cr_assert_not_null(forgotten_last(&forgotten, FORGOTTEN_MAX + 1));
-    mem_free(forgotten.lives);
+    forgotten_free(&forgotten);
 }

@@ -33,6 +33,37 @@ Test(members, our_own_place_on_the_ring_moves_with_those_before_it)
     }
 }
 
+Test(members, index_of_marks_follows_the_table)
+{
+    struct cast *cast = cast_new(NULL, 20, 20);
+    struct members *members = cast->core->members;
+    for (size_t i = 0; i < 20; i++) {
+        cast_give_alive(cast, i, CAST_EPOCH, 2);
+        struct member *member = cast_member(cast, i);
+        uint32_t mark = member->life->marks[i % 2 == 0 ? MARK_NAME : MARK_IPV4];
+        struct mark_cursor at = {0};
+        cr_assert_eq(members_next_marked(members, mark, &at), member);
+        cr_assert_null(members_next_marked(members, mark, &at));
+        members_forget(cast->core, member, false);
+    }
+    cr_assert_eq(members->by_mark.count, 2, "our own name and address");
+}
+
+Test(members, last_failure_excludes_members_that_returned_or_left)
+{
+    struct cast *cast = cast_new(NULL, 4, 4);
+    struct members *members = cast->core->members;
+    for (size_t i = 0; i < 3; i++)
+        member_set_state(cast->core, cast_member(cast, i), MEMBER_DEAD, 30 - 10 * (int64_t)i);
+    cr_assert_eq(members_failed_ms(members), 30);
+    cast_set_state(cast, 0, MEMBER_ALIVE);
+    cr_assert_eq(members_failed_ms(members), 20);
+    cast_set_state(cast, 1, MEMBER_LEFT);
+    cr_assert_eq(members_failed_ms(members), 10);
+    members_dismiss(cast->core, cast_member(cast, 2));
+    cr_assert_eq(members_failed_ms(members), INT64_MIN);
+}
+
 Test(members, the_quorum_counts_all_but_the_dead_and_the_gone)
 {
     struct cast *cast = cast_new(NULL, 4, 4);
