@@ -3,8 +3,6 @@
 #include "node/storage/journal_record.h"
 
 #include <assert.h>
-#include <inttypes.h>
-#include <stdio.h>
 #include <string.h>
 
 #include "crypto/hash.h"
@@ -17,11 +15,10 @@
 #define TYPE_RECORD     ' '
 #define TYPE_GAP        '-'
 
-/* ESCAPE and escape_codes[i] stand for escaped_bytes[i]. In JSON, line breaks occur only as white
+/* ESCAPE and escape_codes[byte] stand for that byte. In JSON, line breaks occur only as white
  * space, and their escapes are white space too, so 1.3.0 reads the same JSON value. */
 #define ESCAPE '\r'
-static const char escaped_bytes[] = {'\n', ESCAPE, JOURNAL_MARK};
-static const char escape_codes[] = {' ', '\t', '^'};
+static const char escape_codes[256] = {['\n'] = ' ', [ESCAPE] = '\t', [JOURNAL_MARK] = '^'};
 
 static uint64_t checksum_of(const void *bytes, size_t len)
 {
@@ -32,17 +29,23 @@ static uint64_t checksum_of(const void *bytes, size_t len)
 
 /* --- Writing --- */
 
+static void hex_number_put(char *digits, size_t count, uint64_t number)
+{
+    for (; count > 0; number >>= 4)
+        digits[--count] = "0123456789abcdef"[number & 15];
+}
+
 /* A gap's checksum covers the digits of its length, because its content does not matter. */
 static void header_write(char *header, char type, size_t len)
 {
-    char text[JOURNAL_HEADER_BYTES + 1];
-
     assert(len <= UINT32_MAX);
-    snprintf(text, sizeof text, "%c%08" PRIx32 "%c", JOURNAL_MARK, (uint32_t)len, type);
-    uint64_t checksum = type == TYPE_GAP ? checksum_of(text + LENGTH_AT, LENGTH_DIGITS)
+    header[0] = JOURNAL_MARK;
+    hex_number_put(header + LENGTH_AT, LENGTH_DIGITS, len);
+    header[TYPE_AT] = type;
+    uint64_t checksum = type == TYPE_GAP ? checksum_of(header + LENGTH_AT, LENGTH_DIGITS)
                                          : checksum_of(header + JOURNAL_HEADER_BYTES, len);
-    snprintf(text + CHECKSUM_AT, sizeof text - CHECKSUM_AT, "%016" PRIx64 "\n", checksum);
-    memcpy(header, text, JOURNAL_HEADER_BYTES);
+    hex_number_put(header + CHECKSUM_AT, CHECKSUM_DIGITS, checksum);
+    header[JOURNAL_HEADER_BYTES - 1] = '\n';
 }
 
 static void put_escaped(struct buffer *out, struct span payload)
@@ -50,13 +53,12 @@ static void put_escaped(struct buffer *out, struct span payload)
     size_t plain_at = 0;
 
     for (size_t at = 0; at < payload.len; at++) {
-        const char *special = payload.data[at] > JOURNAL_MARK
-                                  ? NULL
-                                  : memchr(escaped_bytes, payload.data[at], sizeof escaped_bytes);
-        if (special == NULL)
+        char code = escape_codes[payload.data[at]];
+
+        if (code == 0)
             continue;
         buffer_add(out, payload.data + plain_at, at - plain_at);
-        buffer_add(out, (char[]){ESCAPE, escape_codes[special - escaped_bytes]}, 2);
+        buffer_add(out, (char[]){ESCAPE, code}, 2);
         plain_at = at + 1;
     }
     if (plain_at < payload.len)
@@ -129,15 +131,14 @@ static struct span unescape(struct buffer *room, struct span stored)
     if (find_byte(stored, 0, stored.len, ESCAPE) == stored.len)
         return stored;
     buffer_clear(room);
-    for (size_t at = 0; at < stored.len; at++) {
-        const char *code = stored.data[at] == ESCAPE && at + 1 < stored.len
-                               ? memchr(escape_codes, stored.data[++at], sizeof escape_codes)
-                               : NULL;
-
-        buffer_add(room,
-                   code != NULL ? &escaped_bytes[code - escape_codes]
-                                : (const void *)(stored.data + at),
-                   1);
+    for (size_t at = 0, end; at < stored.len; at = end + 2) {
+        end = find_byte(stored, at, stored.len - 1, ESCAPE);
+        buffer_add(room, stored.data + at, end + 1 - at);
+        if (end + 1 == stored.len)
+            break;
+        char code = (char)stored.data[end + 1];
+        const char *known = code != 0 ? memchr(escape_codes, code, sizeof escape_codes) : NULL;
+        room->data[room->len - 1] = (char)(known != NULL ? known - escape_codes : code);
     }
     return buffer_span(room);
 }

@@ -16,6 +16,8 @@
 
 /* The file is compacted after this many new records at the earliest. */
 #define COMPACT_COUNT_MIN 1024
+/* A burst goes to the journal in pieces of this size, which stay in the CPU's cache. */
+#define WAITING_MAX_BYTES (120u << 10)
 
 struct statement_file {
     const struct journal_type *type;
@@ -114,25 +116,19 @@ static void checkpoint_write(struct statement_file *file)
     file->added_count++;
 }
 
-static void flush(void *context)
+static void waiting_write(struct statement_file *file,
+                          uint64_t (*add)(struct journal *, struct span))
 {
-    struct statement_file *file = context;
-    bool has_copies = file->type == &file_types[FILE_OF_ORPHANS];
     uint64_t lost = 0, repeated;
 
-    journal_cork(file->journal, file->waiting.len > 0);
-    if (file->waiting.len > 0 && (has_copies || !file->has_checkpoint))
-        checkpoint_write(file);
     for (size_t at = 0; at < file->waiting.len; file->added_count++) {
         size_t len = (size_t)number_from_bytes(buffer_span(&file->waiting).data + at);
 
-        file->mark =
-            journal_add(file->journal, span_of(file->waiting.data + at + NUMBER_BYTES, len));
+        file->mark = add(file->journal, span_of(file->waiting.data + at + NUMBER_BYTES, len));
         lost += file->mark == 0;
         at += NUMBER_BYTES + len;
     }
-    buffer_free(&file->waiting);
-    buffer_init(&file->waiting, SIZE_MAX);
+    buffer_clear(&file->waiting);
     if (lost > 0)
         file->mark = UINT64_MAX;
     if (lost > 0 && log_limit_pass(&file->losses, clock_mono_ms(), &repeated))
@@ -140,13 +136,28 @@ static void flush(void *context)
                 "the disk is full or too slow to save all deletions or orphans; if all nodes "
                 "restart now, deleted peers may return, or orphans be lost",
                 log_text("file", file->type->name), log_number("statements", lost));
+}
+
+static void flush(void *context)
+{
+    struct statement_file *file = context;
+    bool has_copies = file->type == &file_types[FILE_OF_ORPHANS];
+
+    journal_cork(file->journal, file->waiting.len > 0);
+    if (file->waiting.len > 0 && (has_copies || !file->has_checkpoint))
+        checkpoint_write(file);
+    waiting_write(file, journal_add);
     journal_cork(file->journal, false);
+    buffer_free(&file->waiting);
     if (!has_copies) /* otherwise, wait for the current number of peers */
         compact_if_due(file);
 }
 
 static void payload_add(struct statement_file *file, uint64_t until_wall_ms, struct span content)
 {
+    if (file->waiting.len > WAITING_MAX_BYTES && file->has_checkpoint &&
+        file->type == &file_types[FILE_OF_ORPHANS])
+        waiting_write(file, journal_add_unsynced); /* they are synced with this payload */
     uint8_t *front =
         (uint8_t *)buffer_extend(&file->waiting, NUMBER_BYTES + STATEMENT_HEADER_BYTES);
     uint8_t *payload = front + NUMBER_BYTES;

@@ -173,6 +173,23 @@ Test(statement_file, copies_keep_the_time_of_their_run_until_a_later_one_converg
     cr_assert_eq(restored_count, 0);
 }
 
+Test(statement_file, burst_of_copies_is_saved_whole_and_in_order)
+{
+    char id[16];
+
+    kind = FILE_OF_ORPHANS;
+    restart("one");
+    add("ended", 0);
+    statement_file_checkpoint(file, false, 1);
+    for (int i = 0; i < 3000; i++) {
+        snprintf(id, sizeof id, "p%d", i);
+        add(id, 0);
+    }
+    statement_file_end(file, span_of_text("ended"));
+    restart("one");
+    cr_assert_eq(restored_count, 3000);
+}
+
 Test(statement_file, start_removes_old_records)
 {
     for (int i = 0; i < 100; i++)
