@@ -271,12 +271,9 @@ static bool answer_node(const struct dns_sources *sources, struct dns_writer *wr
 {
     const struct view *view = sources->view;
     bool is_there = false;
+    const struct view_member *member;
 
-    for (size_t i = 0; i < view->member_count; i++) {
-        const struct view_member *member = view->members[i];
-
-        if (member->state >= MEMBER_DEAD || !span_equal(member->dns_name, sources->name.canonical))
-            continue;
+    TABLE_FOREACH(member, &view->names->nodes, view_hash(view, sources->name.canonical)) {
         add_member(writer, &member->alive);
         is_there = true;
     }

@@ -15,53 +15,6 @@ static bool is_below(struct span name, struct span above)
            ascii_equal_nocase(span_of(name.data + at, above.len), above);
 }
 
-/* Returns true if a name in this index ends with `above`. The index contains only names that differ
- * from their canonical form, such as "Web"; the callers search the others separately. */
-static bool has_spelling_below(const struct spellings *spellings, struct span above)
-{
-    const struct spelling_group *group;
-    size_t at = 0;
-
-    while ((group = spellings_next(spellings, &at)) != NULL)
-        if (is_below(group->canonical, above))
-            return true;
-    return false;
-}
-
-static bool has_archetype_below(const struct view *view, struct span above)
-{
-    const struct view_archetype *archetype;
-    size_t at = 0;
-
-    if (!spellings_may_end_with(view_archetype_names(view), above))
-        return false;
-    while ((archetype = view_archetype_next(view, &at)) != NULL)
-        if (is_below(archetype->name, above))
-            return true;
-    return has_spelling_below(view_archetype_names(view), above);
-}
-
-static bool has_peer_below(const struct view *view, struct span above)
-{
-    struct peer_order_place place = {0, 0};
-    const struct view_peer *peer;
-
-    if (!spellings_may_end_with(view_peer_names(view), above))
-        return false;
-    while ((peer = peer_order_next(&view->peers, &place)) != NULL)
-        if (!peer->is_unlisted && is_below(view_peer_id(peer), above))
-            return true;
-    return has_spelling_below(view_peer_names(view), above);
-}
-
-static bool has_node_below(const struct view *view, struct span above)
-{
-    for (size_t i = 0; i < view->member_count; i++)
-        if (view->members[i]->state < MEMBER_DEAD && is_below(view->members[i]->dns_name, above))
-            return true;
-    return false;
-}
-
 /* A zone's name may contain dots, but a name such as "_tcp.eu.west.zone" is read as the archetype
  * "_tcp.eu" in the zone "west". Joins the two again. */
 static bool has_zone_below(const struct view *view, const struct dns_name *name)
@@ -76,14 +29,8 @@ static bool has_zone_below(const struct view *view, const struct dns_name *name)
     struct span above = span_of(room, len + name->canonical_zone.len);
     if (above.len > 5 && (memcmp(room, "_tcp.", 5) == 0 || memcmp(room, "_udp.", 5) == 0))
         above = span_of(room + 5, above.len - 5);
-    for (size_t i = 0; i < view->member_count; i++) {
-        struct span zone = view->members[i]->dns_zone;
-
-        if (view->members[i]->state < MEMBER_DEAD &&
-            (span_equal(zone, above) || is_below(zone, above)))
-            return true;
-    }
-    return false;
+    return name_counts_has(&view->names->zones, view->hash_key, above) ||
+           name_counts_has_suffix(&view->names->zone_suffixes, view->hash_key, above);
 }
 
 /* Returns true for "reputation" and "80.reputation", which are above every archetype's names. */
@@ -151,11 +98,14 @@ bool dns_has_below(const struct view *view, const struct dns_name *name)
     case DNS_ARCHETYPE:
         return is_reputation_branch(name->canonical) || is_nearest_branch(name) ||
                is_second_branch(view, name->canonical) ||
-               has_archetype_below(view, name->canonical);
+               name_counts_has_suffix(&view->names->archetypes.suffixes, view->hash_key,
+                                      name->canonical);
     case DNS_PEER:
         return (name->is_encoded && span_equal(name->canonical, span_of_text("id"))) ||
-               has_peer_below(view, name->canonical);
-    case DNS_NODE: return has_node_below(view, name->canonical);
+               name_counts_has_suffix(&view->names->peers.suffixes, view->hash_key,
+                                      name->canonical);
+    case DNS_NODE:
+        return name_counts_has_suffix(&view->names->node_suffixes, view->hash_key, name->canonical);
     default: return false;
     }
 }

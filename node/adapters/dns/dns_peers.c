@@ -25,10 +25,7 @@ bool dns_zone_is_known(const struct view *view, struct span zone)
 {
     if (zone.len == 0) /* an overlong zone name maps to an empty one (dns_name_map) */
         return false;
-    for (size_t i = 0; i < view->member_count; i++)
-        if (view->members[i]->state < MEMBER_DEAD && span_equal(view->members[i]->dns_zone, zone))
-            return true;
-    return false;
+    return name_counts_has(&view->names->zones, view->hash_key, zone);
 }
 
 /* --- Addresses --- */

@@ -5,36 +5,13 @@
 #include <assert.h>
 #include <string.h>
 
-#include "base/ascii.h"
 #include "base/mem.h"
 #include "node/cluster/view/canonical_name.h"
+#include "node/cluster/view/name_counts.h"
 
 static uint64_t hash_of_name(const struct spellings *all, struct span name)
 {
     return hash_short(name.data, name.len, all->key);
-}
-
-static size_t suffix_index(const struct spellings *all, struct span suffix)
-{
-    uint8_t lower[CANONICAL_NAME_MAX_BYTES];
-    size_t len = suffix.len < sizeof lower ? suffix.len : sizeof lower;
-
-    for (size_t i = 0; i < len; i++)
-        lower[i] = ascii_lower(suffix.data[i]);
-    return hash_of_name(all, span_of(lower, len)) % SPELLINGS_SUFFIX_COUNTERS;
-}
-
-static void suffixes_count(struct spellings *all, struct span name, int change)
-{
-    for (size_t at = 1; at < name.len; at++)
-        if (name.data[at - 1] == '.')
-            all->suffixes[suffix_index(all, span_of(name.data + at, name.len - at))] +=
-                (uint32_t)change;
-}
-
-bool spellings_may_end_with(const struct spellings *all, struct span suffix)
-{
-    return all->suffixes[suffix_index(all, suffix)] != 0;
 }
 
 void spellings_init(struct spellings *all, const uint8_t key[HASH_SHORT_KEY_BYTES])
@@ -48,6 +25,7 @@ void spellings_free(struct spellings *all)
     assert(all->names.count == 0 && all->groups.count == 0);
     table_free(&all->names);
     table_free(&all->groups);
+    table_free(&all->suffixes);
 }
 
 static struct spelling *spelling_find(const struct spellings *all, struct span name)
@@ -75,17 +53,6 @@ const struct spelling_group *spellings_find(const struct spellings *all, struct 
     return group_find(all, canonical);
 }
 
-const struct spelling_group *spellings_next(const struct spellings *all, size_t *at)
-{
-    while (*at < all->groups.capacity) {
-        const struct spelling_group *group = all->groups.slots[(*at)++].item;
-
-        if (group != NULL)
-            return group;
-    }
-    return NULL;
-}
-
 static void spelling_join(struct spellings *all, struct spelling *spelling, struct span canonical)
 {
     struct spelling_group *group = group_find(all, canonical);
@@ -96,7 +63,7 @@ static void spelling_join(struct spellings *all, struct spelling *spelling, stru
         group->canonical = span_of(group + 1, canonical.len);
         TAILQ_INIT(&group->spellings);
         table_add(&all->groups, hash_of_name(all, canonical), group);
-        suffixes_count(all, canonical, 1);
+        name_counts_change_suffixes(&all->suffixes, all->key, canonical, 1);
     }
     TAILQ_INSERT_TAIL(&group->spellings, spelling, next);
     spelling->group = group;
@@ -114,7 +81,7 @@ static void spelling_leave(struct spellings *all, struct spelling *spelling)
     if (!TAILQ_EMPTY(&group->spellings))
         return;
     table_remove(&all->groups, hash_of_name(all, group->canonical), group);
-    suffixes_count(all, group->canonical, -1);
+    name_counts_change_suffixes(&all->suffixes, all->key, group->canonical, -1);
     mem_free(group);
 }
 
@@ -130,7 +97,7 @@ const struct spelling *spellings_add(struct spellings *all, struct span name)
     bool is_ascii = name_is_ascii(name);
     struct span canonical = name;
 
-    suffixes_count(all, name, 1);
+    name_counts_change_suffixes(&all->suffixes, all->key, name, 1);
     if (is_ascii)
         canonical = span_of(room, canonical_name(name, room));
     if (is_ascii && span_equal(canonical, name))
@@ -150,7 +117,7 @@ void spellings_remove(struct spellings *all, struct span name)
 {
     struct spelling *spelling = all->names.count == 0 ? NULL : spelling_find(all, name);
 
-    suffixes_count(all, name, -1);
+    name_counts_change_suffixes(&all->suffixes, all->key, name, -1);
     if (spelling == NULL)
         return;
     spelling_leave(all, spelling);

@@ -18,9 +18,6 @@
 #include "base/table.h"
 #include "crypto/hash.h"
 
-/* Number of counters for spellings_may_end_with, which take 64 KiB. */
-#define SPELLINGS_SUFFIX_COUNTERS 16384
-
 struct spelling_group;
 
 struct spelling {
@@ -40,8 +37,7 @@ struct spellings {
     struct table names;  /* struct spelling, indexed by name */
     struct table groups; /* struct spelling_group, indexed by canonical form */
     TAILQ_HEAD(, spelling) waiting;
-    /* A counting Bloom filter of what follows each dot, in all names and their canonical forms. */
-    uint32_t suffixes[SPELLINGS_SUFFIX_COUNTERS];
+    struct table suffixes; /* of all names and their canonical forms (name_counts.h) */
 };
 
 /* Creates an empty index. The key must outlive it. */
@@ -57,8 +53,3 @@ bool spellings_map(struct spellings *, const struct spelling **mapped);
 /* Returns all names with this canonical form, apart from the canonical name itself, or NULL if
  * there are none. */
 const struct spelling_group *spellings_find(const struct spellings *, struct span canonical);
-/* Returns false if no name or canonical form ends with a dot and this suffix, in any ASCII case.
- * True may be wrong, so the caller must then search the names. */
-bool spellings_may_end_with(const struct spellings *, struct span suffix);
-/* Returns the next group, in no particular order, or NULL at the end. Start with *at = 0. */
-const struct spelling_group *spellings_next(const struct spellings *, size_t *at);

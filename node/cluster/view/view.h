@@ -145,9 +145,10 @@ struct view {
     uint64_t absent_digest[2];    /* digest of the homes that have peers and are not present */
     struct view_member **members; /* sorted by tag */
     size_t member_count, member_capacity;
-    size_t older_count; /* number of members that may not read this release's protocol version */
-    size_t networked_count; /* number of other members whose address is not loopback */
+    /* For each protocol version, the number of members that may not read it. */
+    size_t older_counts[PROTOCOL_VERSION + 1];
     uint64_t alive_sum;     /* checksum of the tags and epochs of the members that are alive */
+    size_t networked_count; /* number of other members whose address is not loopback */
     struct fragments fragments;
     int64_t wall_ahead_ms;       /* wall-clock time minus monotonic time */
     struct gossip_status status; /* from the latest status event; all zeros before the first */

@@ -10,6 +10,7 @@
 #include "crypto/number.h"
 #include "gossip/records/view_digest.h"
 #include "gossip/wire/reports.h"
+#include "node/cluster/view/view_names.h"
 
 /* Inserts an item into a sorted array. Moving the rest is cheap enough, because these arrays change
  * only when nodes join or leave, not with every peer. */
@@ -259,8 +260,9 @@ static void member_totals_change(struct view *view, const struct view_member *me
 {
     if (member != NULL && member->state == MEMBER_ALIVE)
         view->alive_sum += (uint64_t)change * (member->tag + member->epoch);
-    if (member != NULL && !view_member_reads(member, PROTOCOL_VERSION))
-        view->older_count += (size_t)change;
+    for (unsigned version = PROTOCOL_VERSION; member != NULL && !view_member_reads(member, version);
+         version--)
+        view->older_counts[version] += (size_t)change;
     if (member != NULL && !member->is_self && member->addr.family != ADDR_NONE &&
         !addr_is_loopback(&member->addr))
         view->networked_count += (size_t)change;
@@ -269,7 +271,9 @@ static void member_totals_change(struct view *view, const struct view_member *me
 void view_on_member(struct view *view, const struct gossip_event *event)
 {
     member_totals_change(view, view_member_find(view, event->member.tag), -1);
+    view_names_change_member(view, view_member_find(view, event->member.tag), -1);
     member_update(view, event);
+    view_names_change_member(view, view_member_find(view, event->member.tag), 1);
     member_totals_change(view, view_member_find(view, event->member.tag), 1);
 }
 

@@ -1,17 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
-/* view_names.c - finds archetypes and peers by their canonical names, for DNS */
+/* view_names.c - finds archetypes, peers, nodes and zones by their canonical names, for DNS */
 #include "node/cluster/view/view_names.h"
 
 #include <assert.h>
 
 #include "base/mem.h"
 
-const struct spellings *view_archetype_names(const struct view *view)
+static const struct spellings *view_archetype_names(const struct view *view)
 {
     return view->names == NULL ? NULL : &view->names->archetypes;
 }
 
-const struct spellings *view_peer_names(const struct view *view)
+static const struct spellings *view_peer_names(const struct view *view)
 {
     return view->names == NULL ? NULL : &view->names->peers;
 }
@@ -22,6 +22,8 @@ void view_names_begin(struct view *view)
     view->names = mem_alloc(sizeof *view->names);
     spellings_init(&view->names->archetypes, view->hash_key);
     spellings_init(&view->names->peers, view->hash_key);
+    for (size_t i = 0; i < view->member_count; i++)
+        view_names_change_member(view, view->members[i], 1);
 }
 
 void view_names_free(struct view *view)
@@ -30,6 +32,12 @@ void view_names_free(struct view *view)
         return;
     spellings_free(&view->names->archetypes);
     spellings_free(&view->names->peers);
+    for (size_t i = 0; i < view->member_count; i++)
+        view_names_change_member(view, view->members[i], -1);
+    table_free(&view->names->nodes);
+    table_free(&view->names->node_suffixes);
+    table_free(&view->names->zones);
+    table_free(&view->names->zone_suffixes);
     mem_free(view->names);
     view->names = NULL;
 }
@@ -86,6 +94,22 @@ void view_names_remove_peer(struct view *view, struct span peer_id)
 {
     if (view->names != NULL)
         spellings_remove(&view->names->peers, peer_id);
+}
+
+void view_names_change_member(struct view *view, struct view_member *member, int change)
+{
+    if (view->names == NULL || member == NULL || member->state >= MEMBER_DEAD ||
+        member->statement == NULL)
+        return;
+    if (change > 0)
+        table_add(&view->names->nodes, view_hash(view, member->dns_name), member);
+    else
+        table_remove(&view->names->nodes, view_hash(view, member->dns_name), member);
+    name_counts_change_suffixes(&view->names->node_suffixes, view->hash_key, member->dns_name,
+                                change);
+    name_counts_change(&view->names->zones, view->hash_key, member->dns_zone, change);
+    name_counts_change_suffixes(&view->names->zone_suffixes, view->hash_key, member->dns_zone,
+                                change);
 }
 
 /* Returns the first name in the index `all` with this canonical form, or NULL. `all` may be

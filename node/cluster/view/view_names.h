@@ -1,15 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
-/* view_names.h - finds archetypes and peers by their canonical names, for DNS
+/* view_names.h - finds archetypes, peers, nodes and zones by their canonical names, for DNS
  *
  * Only the DNS thread's view has this index. HTTP threads look up exact names, so they avoid the
  * cost of maintaining it. */
 #pragma once
 
+#include "node/cluster/view/name_counts.h"
 #include "node/cluster/view/spellings.h"
 #include "node/cluster/view/view.h"
 
 struct view_names {
     struct spellings archetypes, peers;
+    /* These tables cover the members that are neither dead nor have left. */
+    struct table nodes; /* struct view_member, indexed by the hash of its dns_name */
+    struct table node_suffixes, zones, zone_suffixes; /* see name_counts.h */
 };
 
 /* Creates the index. Call this before adding peers to the view. view_free frees the index. */
@@ -24,10 +28,9 @@ void view_names_add_archetype(struct view *, struct view_archetype *);
 void view_names_remove_archetype(struct view *, struct span name);
 void view_names_add_peer(struct view *, struct span peer_id);
 void view_names_remove_peer(struct view *, struct span peer_id);
+/* Adds a member (`change` is 1), or removes it (-1). */
+void view_names_change_member(struct view *, struct view_member *, int change);
 
-/* Returns the index of archetype names, or NULL if this view has none. */
-const struct spellings *view_archetype_names(const struct view *);
-const struct spellings *view_peer_names(const struct view *);
 /* Writes up to `most` archetypes with this canonical name to `out`, and returns how many exist.
  * They are all in the same part (VIEW_PARTS), so one view_stamp is enough to tell whether a cached
  * answer about them is still valid. */

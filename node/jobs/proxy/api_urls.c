@@ -108,7 +108,8 @@ static bool url_keep_body(struct api *api, struct http_exchange *exchange)
 {
     char text[160];
 
-    for (size_t i = 0; i < api->view.member_count; i++) {
+    for (size_t i = 0;
+         api->view.older_counts[JOB_CONTENT_VERSION] > 0 && i < api->view.member_count; i++) {
         const struct view_member *member = api->view.members[i];
         if (member->state >= MEMBER_DEAD || view_member_reads(member, JOB_CONTENT_VERSION))
             continue;

@@ -535,7 +535,7 @@ bool node_lacks_groups(const struct api *api, uint64_t tag)
 
     if (tag != 0)
         return member != NULL && view_member_is_old(member);
-    for (size_t i = 0; view->older_count > 0 && i < view->member_count; i++)
+    for (size_t i = 0; view->older_counts[STREAMS_VERSION] > 0 && i < view->member_count; i++)
         if (view_member_is_old(view->members[i]))
             return true;
     return false;

@@ -38,10 +38,7 @@ static inline void messages_due(struct api *api, uint64_t at_ms)
 
 static inline bool members_all_read(const struct api *api, unsigned protocol_version)
 {
-    for (size_t i = 0; api->view.older_count > 0 && i < api->view.member_count; i++)
-        if (!view_member_reads(api->view.members[i], protocol_version))
-            return false;
-    return true;
+    return api->view.older_counts[protocol_version] == 0;
 }
 
 /* --- messages.c --- */

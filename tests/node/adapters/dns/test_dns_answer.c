@@ -202,6 +202,34 @@ Test(dns_answer, does_not_deny_what_has_names_below_it)
     TOLD("x.node.aurora.", A, "NXDOMAIN");
 }
 
+Test(dns_answer, name_exists_until_the_last_one_below_it_is_gone)
+{
+    registered("a.1.2.3.4.5.6.7.8.9", "\"web\"", "192.0.2.7", 9000);
+    registered("b.9", "\"web\"", "192.0.2.7", 9000);
+    TOLD("1.2.3.4.5.6.7.8.9.peer.aurora.", A, "");
+    TOLD("2.3.4.5.6.7.8.9.peer.aurora.", A, "");
+    TOLD("x.3.4.5.6.7.8.9.peer.aurora.", A, "NXDOMAIN");
+    stage_peer_gone(stage, "a.1.2.3.4.5.6.7.8.9", PEER_DOWN_DEREGISTERED);
+    TOLD("8.9.peer.aurora.", A, "NXDOMAIN");
+    TOLD("9.peer.aurora.", A, "");
+}
+
+Test(dns_answer, nodes_and_zones_follow_renames_and_deaths)
+{
+    static const char *const names[] = {"x.example.node.aurora.", "example.node.aurora.",
+                                        "eu.west.zone.aurora.", "west.zone.aurora."};
+
+    has_member(STAGE_OTHER, "x.example", "eu.west");
+    TOLD("n2.node.aurora.", A, "NXDOMAIN");
+    TOLD("here.zone.aurora.", A, "");
+    for (size_t i = 0; i < 4; i++)
+        TOLD(names[i], AAAA, "");
+    stage_event(stage, (struct gossip_event){.kind = GOSSIP_EVENT_MEMBER,
+                                             .member = {.tag = STAGE_OTHER, .state = MEMBER_DEAD}});
+    for (size_t i = 0; i < 4; i++)
+        TOLD(names[i], AAAA, "NXDOMAIN");
+}
+
 /* Both positive and negative answers may be cached for one second. For negative ones, the SOA
  * record's TTL and last field both limit this (RFC 2308). */
 Test(dns_answer, may_be_kept_for_a_second_and_so_may_a_no)
