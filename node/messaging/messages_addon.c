@@ -47,9 +47,10 @@ static void messages_addon_on_event(struct api *api, const struct gossip_event *
 {
     if (addon_is_off(api, &messages_addon))
         messages_refuse_letter(api, event);
-    /* The hook on_time does not run while no clients are connected. */
+    /* The hook on_time does not run while no clients are connected. It visits all recipients, so
+     * one call in the next turn serves a whole burst of these events. */
     else if (event->kind == GOSSIP_EVENT_STATUS)
-        messages_on_time(api);
+        messages_of(api)->due_ms = 0;
     else if (record != NULL)
         messages_on_update(api, event, record);
     else if (event->kind == GOSSIP_EVENT_LETTER && !connect_on_letter(api, event))

@@ -16,6 +16,9 @@
 /* A queue with fewer free slots counts as full. This keeps one slot free: if an HTTP thread is
  * suspended while removing an event, the event no longer counts but still occupies its slot. */
 #define EVENTS_SPARE 2
+/* Changes to members and peers take longest to apply, and every request of a loop iteration may
+ * find the queue full of them again. So after the first sync, they fill it only this far. */
+#define EVENTS_CHANGES_MAX 192
 /* Space for strings in each recycled command. Few commands need more. */
 #define COMMAND_TEXT_BYTES 512
 
@@ -461,6 +464,19 @@ static void end_push(struct bridge_end *end, struct event_box *box, bool is_ligh
     load_add(&end->pushed, is_light);
 }
 
+static void events_max_follow(struct bridge *bridge, const struct gossip_event *event)
+{
+    size_t before = atomic_load(&bridge->events_max);
+    bool is_synced = before != BRIDGE_EVENTS_MAX ||
+                     (event->kind == GOSSIP_EVENT_STATUS && event->status->synced);
+    bool is_change = event->kind <= GOSSIP_EVENT_PEER_DOWN || event->kind == GOSSIP_EVENT_HOME ||
+                     event->kind == GOSSIP_EVENT_CHECK;
+    size_t after = is_change ? EVENTS_CHANGES_MAX : BRIDGE_EVENTS_SYNCED_MAX;
+
+    if (is_synced && after != before)
+        atomic_store(&bridge->events_max, after);
+}
+
 void bridge_push_event(struct bridge *bridge, const struct gossip_event *event)
 {
     struct event_box *box = spares_take(&bridge->boxes, sizeof *box);
@@ -469,8 +485,7 @@ void bridge_push_event(struct bridge *bridge, const struct gossip_event *event)
     /* Inspect the event before pushing it, because another thread may free it immediately
      * afterwards. */
     bool is_light = event_is_light(event);
-    if (event->kind == GOSSIP_EVENT_STATUS && event->status->synced)
-        atomic_store(&bridge->events_max, BRIDGE_EVENTS_SYNCED_MAX);
+    events_max_follow(bridge, event);
     box->event = *event;
     box->bridge = bridge;
     atomic_init(&box->is_taken, false);

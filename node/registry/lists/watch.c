@@ -165,9 +165,11 @@ void watch_data_end(struct json_writer *json, size_t at)
 
     writer_object_close(json);
     writer_end(json);
-    for (size_t i = at; i < out->len; i++)
-        if (out->data[i] == '\n' || out->data[i] == '\r')
-            out->data[i] = ' ';
+    const char *end = out->data + out->len;
+    for (const char *mark = "\n\r"; *mark != '\0'; mark++)
+        for (char *next = out->data + at;
+             (next = memchr(next, *mark, (size_t)(end - next))) != NULL;)
+            *next = ' ';
     buffer_add(out, "\n\n", 2);
 }
 

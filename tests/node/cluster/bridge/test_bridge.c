@@ -144,7 +144,11 @@ Test(bridge, few_events_can_precede_a_request_after_the_first_sync)
     bridge_push_event(bridge,
                       &(struct gossip_event){.kind = GOSSIP_EVENT_STATUS, .status = status});
     while (bridge_has_room(bridge))
+        bridge_push_event(bridge, &(struct gossip_event){.kind = GOSSIP_EVENT_PEER_DOWN});
+    cr_assert_lt(bridge_event_count(bridge_end_of(bridge, 0)), 200);
+    do
         bridge_push_event(bridge, &event);
+    while (bridge_has_room(bridge));
     cr_assert_lt(bridge_event_count(bridge_end_of(bridge, 0)), BRIDGE_EVENTS_SYNCED_MAX);
     cr_assert(bridge_is_pressed(bridge));
     bridge_free(bridge);
