@@ -116,24 +116,35 @@ static void comparison_begin(struct serving_watch *watch)
     buffer_init(&watch->after, SIZE_MAX / 2);
 }
 
-/* Takes the client's version of the peer out of `before`. Its record is NULL if there is none. */
+/* Compares the ID at this offset in `before` with the peer's. The end counts as higher. */
+static int comparison_order(const struct serving_watch *watch, size_t at,
+                            const struct view_peer *peer)
+{
+    const struct sent_peer *sent = sent_peer_at(&watch->before, at);
+
+    if (sent == NULL || sent->record == peer->record)
+        return sent == NULL;
+    return span_compare(statement_peer_id_of(blob_span(sent->record)), view_peer_id(peer));
+}
+
+/* Takes the client's version of the peer out of `before`. Its record is NULL if there is none.
+ * Skips removed peers in doubling steps, because after a mass failure, that can be all of them. */
 static struct sent_peer comparison_take(struct serving_watch *watch, const struct view_peer *peer)
 {
-    struct sent_peer *sent, taken = {0};
+    struct sent_peer taken = {0};
+    int order;
 
-    while (taken.record == NULL && (sent = sent_peer_at(&watch->before, watch->at)) != NULL) {
-        int order =
-            sent->record == peer->record
-                ? 0
-                : span_compare(statement_peer_id_of(blob_span(sent->record)), view_peer_id(peer));
-
-        if (order > 0)
-            break;
-        if (order == 0) {
-            taken = *sent;
-            sent->record = NULL;
-        }
-        watch->at += sizeof *sent;
+    while ((order = comparison_order(watch, watch->at, peer)) < 0) {
+        for (size_t step = sizeof taken; comparison_order(watch, watch->at + step, peer) < 0;
+             step *= 2)
+            watch->at += step;
+        watch->at += sizeof taken;
+    }
+    struct sent_peer *sent = sent_peer_at(&watch->before, watch->at);
+    if (order == 0 && sent != NULL) {
+        taken = *sent;
+        sent->record = NULL;
+        watch->at += sizeof taken;
     }
     return taken;
 }
