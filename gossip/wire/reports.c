@@ -210,21 +210,22 @@ void reports_write(struct wire_writer *writer, const struct reports *reports)
     wire_put_text(writer, reports->values.weight_reason);
 }
 
-struct reports reports_read(struct cursor cursor)
+bool reports_read(struct cursor *cursor, struct reports *out)
 {
     struct reports reports = {0};
-    bool has_stamps = stamps_read(&cursor, REPORT_FIELDS + 5, &reports);
-    uint64_t state = cursor_uint(&cursor);
+    bool has_stamps = stamps_read(cursor, REPORT_FIELDS + 5, &reports);
+    uint64_t state = cursor_uint(cursor);
     reports.values.is_kept = state == HEALTH_KEPT;
     reports.values.state = state >= HEALTH_KEPT ? HEALTH_UNHEALTHY : (enum health_state)state;
-    reports.values.is_in_maintenance = cursor_uint(&cursor) != 0;
-    reports.values.reason = cursor_text(&cursor);
-    uint64_t weight = cursor_uint(&cursor);
+    reports.values.is_in_maintenance = cursor_uint(cursor) != 0;
+    reports.values.reason = cursor_text(cursor);
+    uint64_t weight = cursor_uint(cursor);
     reports.values.weight = (uint16_t)weight;
-    reports.values.weight_reason = cursor_text(&cursor);
-    return has_stamps && !cursor.is_bad && weight <= PEER_WEIGHT_MAX &&
-                   health_reason_is_fine(reports.values.weight_reason) &&
-                   health_reason_is_fine(reports.values.reason)
-               ? reports
-               : (struct reports){0};
+    reports.values.weight_reason = cursor_text(cursor);
+    if (!has_stamps || cursor->is_bad || weight > PEER_WEIGHT_MAX ||
+        !health_reason_is_fine(reports.values.weight_reason) ||
+        !health_reason_is_fine(reports.values.reason))
+        return false;
+    *out = reports;
+    return true;
 }

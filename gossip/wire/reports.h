@@ -82,5 +82,5 @@ bool reports_put(struct record *, const struct reports *, uint64_t since_ms,
 
 /* In a deletion: [stamp..., state, maintenance, reason, weight, weight_reason]. */
 void reports_write(struct wire_writer *, const struct reports *);
-/* Returns zeros if the next element is anything else. */
-struct reports reports_read(struct cursor);
+/* Returns false, and leaves `out` unchanged, if the next element is anything else. */
+bool reports_read(struct cursor *, struct reports *out);

@@ -359,13 +359,9 @@ bool statement_read_deletion(struct span bytes, struct deletion *deletion)
     deletion->ttl_s = (uint32_t)body_number(&body, PEER_TTL_MIN_S, PEER_TTL_MAX_S);
     deletion->reason = body_number(&body, DELETE_EXPIRED, STATEMENT_NUMBER_MAX);
     deletion->is_signed = body_peer_version(&body, &deletion->peer_version);
-    if (body.unknown > 0)
-        deletion->reports = reports_read(body.cursor);
-    if (body.unknown > 1) {
-        struct cursor next = body.cursor;
-        cursor_skip(&next);
+    struct cursor next = body.cursor;
+    if (body.unknown > 0 && reports_read(&next, &deletion->reports) && body.unknown > 1)
         (void)read_reason(&next, &deletion->exit);
-    }
     return body_close(&body);
 }
 
