@@ -3,6 +3,7 @@
 #include "tools/commands/run_ready.h"
 
 #include <arpa/inet.h>
+#include <limits.h>
 #include <netdb.h>
 #include <sys/timerfd.h>
 #include <unistd.h>
@@ -112,8 +113,10 @@ void run_ready_on_failure(struct run_peer *peer, const char *reason, bool is_fau
 {
     const char *check = request_option(&peer->request, "check");
     long now_ms = client_now_ms();
-    bool is_outage = is_fault && now_ms >= peer->outage_ms;
 
+    if (!is_fault) /* the server has started, in another role */
+        peer->outage_ms = LONG_MAX;
+    bool is_outage = now_ms >= peer->outage_ms;
     if (!is_outage && (peer->has_warned || now_ms < peer->started_ms + READY_WARN_MS))
         return;
     peer->has_warned = true;

@@ -22,7 +22,7 @@ bool run_ready_check_at(const struct run_peer *, const char *host, char reason[R
  */
 bool run_ready_poll(struct run_peer *);
 /* Call this while the check fails before the first registration. Warns, and later reports an outage
- * if `is_fault`. */
+ * if `is_fault` has always been true. */
 void run_ready_on_failure(struct run_peer *, const char *reason, bool is_fault);
 /* Reports to a node that the command has ended without a registration, unless that was planned. */
 void run_ready_on_exit(const struct run_peer *, const char *exit);

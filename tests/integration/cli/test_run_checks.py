@@ -253,6 +253,15 @@ def test_failed_start_is_an_outage(node, words, cause):
         assert cause in aurora("--node", node.http, "why", "p") and not listed(node)
 
 
+def test_standby_that_fails_later_is_no_failed_start(node, tmp_path):
+    check = Check(tmp_path, "exit 99")
+    with Running([node], *check.words, "--start-timeout=1"):
+        check.wait_runs(2)
+        check.set("exit 1")
+        check.wait_runs(3)
+        assert node.status()["services_down"] == 0
+
+
 def recipe(heading, name):
     """Saves the section's script in the current directory. Returns its commands."""
     section = PAGE.read_text().split(f"\n## {heading}")[1]
