@@ -8,6 +8,7 @@
 #include "base/digits.h"
 #include "base/json_scan.h"
 #include "tools/client/memory.h"
+#include "tools/client/output.h"
 
 /* jq's parser has a stack of 256 entries. An array takes one, and an object takes two, so the list
  * and the peer leave this many. */
@@ -54,8 +55,15 @@ static void input_put_members(FILE *out, struct span peer, bool with_last_seen)
     if (!json_scan_members_begin(&members, peer))
         return;
     while (json_scan_members_next(&members, &member)) {
-        struct span value = is_too_deep(member.value) ? span_of_text("{}") : member.value;
+        bool is_left_out = is_too_deep(member.value);
+        struct span value = is_left_out ? span_of_text("{}") : member.value;
 
+        if (is_left_out && with_last_seen) { /* only this form reaches the command */
+            struct span id = json_scan_member(peer, "peer_id");
+
+            output_say("--exec: the metadata of %.*s is nested too deeply for jq; passing {}",
+                       (int)id.len, (const char *)id.data);
+        }
         if (!with_last_seen && json_scan_equals(member.key, span_of_text("last_seen")))
             continue;
         fprintf(out, "%s%.*s:%.*s", comma, (int)member.key.len, (const char *)member.key.data,

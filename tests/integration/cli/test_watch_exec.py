@@ -42,6 +42,14 @@ def test_changes_during_a_run_cause_one_more_run_with_the_sorted_list(node, tmp_
         assert running.stop() == 0
 
 
+def test_metadata_that_jq_cannot_read_is_left_out_with_a_warning(node):
+    assert node.register("deep", metadata={"list": json.loads("[" * 253 + "]" * 253)}).ok
+    with Running([node], "watch", "--exec", "cat") as running:
+        wait_list(running, ["deep"])
+        assert json.loads(running.out[0])[0]["metadata"] == {}
+        running.wait_line('"deep"', "nested too deeply", of="err")
+
+
 def test_failed_run_is_retried_without_a_change(node, tmp_path):
     node.register("a")
     with Running([node], "watch", "--exec", f"cat; ! mkdir {tmp_path}/once") as running:
