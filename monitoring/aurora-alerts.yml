@@ -41,12 +41,23 @@ groups:
         annotations:
           summary: "Service {{ $labels.archetype }} has lost {{ $value }} instance(s)"
           runbook_url: docs/MONITORING.md#service-down
-      # In a crash loop, each restart ends the outage before the alerts above fire.
-      - alert: AuroraServiceFlapping
-        expr: quantile by (job, archetype) (0.5, resets(aurora_service_down[10m])) >= 2
+      - alert: AuroraInstancesFailing
+        expr: >
+          ceil(quantile by (job, archetype) (0.5, aurora_service_peers{health="failing"})) > 0
+          unless avg by (job, archetype) (aurora_service_down) >= 0.5
+        for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "Service {{ $labels.archetype }} keeps going down"
+          summary: "Service {{ $labels.archetype }} has {{ $value }} failing instance(s)"
+          runbook_url: docs/MONITORING.md#service-down
+      # In a crash loop, each restart ends the outage before the alerts above fire.
+      - alert: AuroraServiceFlapping
+        expr: >
+          quantile by (job, archetype) (0.5, resets(aurora_service_down[10m])) >= 2
+          or quantile by (job, archetype) (0.5, changes(aurora_service_losses_total[10m])) >= 3
+        labels: {severity: warning}
+        annotations:
+          summary: "Service {{ $labels.archetype }} keeps failing"
           runbook_url: docs/MONITORING.md#service-down
       - alert: AuroraNotConverged
         expr: aurora_converged == 0

@@ -208,6 +208,14 @@ static void info_put(struct buffer *out, const struct api *api)
     buffer_add_text(out, "\"} 1\n");
 }
 
+static void service_value_put(struct buffer *out, const char *metric, const struct service_row *row,
+                              uint64_t value)
+{
+    metrics_put(out, "aurora_service_%s{archetype=\"", metric);
+    label_value_put(out, row->name);
+    metrics_put(out, "\"} %" PRIu64 "\n", value);
+}
+
 static void put_services(struct buffer *out, const struct view *view)
 {
     struct service_row rows[SERVICE_METRICS_MAX];
@@ -224,18 +232,18 @@ static void put_services(struct buffer *out, const struct view *view)
     }
     head_put(out, "service_down", "gauge",
              "1 if failures have left the archetype without a healthy peer");
-    for (size_t i = 0; i < count; i++) {
-        buffer_add_text(out, "aurora_service_down{archetype=\"");
-        label_value_put(out, rows[i].name);
-        metrics_put(out, "\"} %d\n", rows[i].status == SERVICE_DOWN);
-    }
+    for (size_t i = 0; i < count; i++)
+        service_value_put(out, "down", &rows[i], rows[i].status == SERVICE_DOWN);
     head_put(out, "service_lost_peers", "gauge",
              "Peers that ended without a planned stop, and have not been replaced");
-    for (size_t i = 0; i < count; i++) {
-        buffer_add_text(out, "aurora_service_lost_peers{archetype=\"");
-        label_value_put(out, rows[i].name);
-        metrics_put(out, "\"} %zu\n", rows[i].losses != NULL ? rows[i].losses->count : 0);
-    }
+    for (size_t i = 0; i < count; i++)
+        service_value_put(out, "lost_peers", &rows[i],
+                          rows[i].losses != NULL ? rows[i].losses->count : 0);
+    head_put(out, "service_losses_total", "counter",
+             "Listed peers that ended without a planned stop, by their first archetype");
+    for (size_t i = 0; i < count; i++)
+        service_value_put(out, "losses_total", &rows[i],
+                          service_health_loss_total(view, rows[i].name));
     gauge_put(out, "services_omitted",
               "Archetypes that have no series because of the limit on series",
               service_health_total(view) - count);

@@ -36,8 +36,8 @@
 #define SERVICE_LOSSES_MAX 100
 /* Services in GET /v1/services and /v1/archetypes, each written in one step of an HTTP thread. */
 #define SERVICE_ROWS_MAX 1000
-/* Services in /metrics. Clients choose archetypes freely, and each one costs Prometheus six series
- * per node. */
+/* Services in /metrics. Clients choose archetypes freely, and each one costs Prometheus seven
+ * series per node. */
 #define SERVICE_METRICS_MAX 200
 
 /* Number of results of view.category_of. Each costs 8 bytes per archetype. */

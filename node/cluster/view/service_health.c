@@ -12,6 +12,8 @@
 
 /* By this long after a node's death, others have taken over the checks that pass. */
 #define ORPHAN_FAILING_MS 4000
+/* Beyond this many services, all counters start again at 0. Prometheus allows for that. */
+#define LOSS_TOTALS_MAX 16384
 
 /* The peers of one home node and archetype that change their class together. Isolation changes all
  * home nodes at once, and decoding their records would stall lookups. */
@@ -29,8 +31,16 @@ void service_health_init(struct service_health *services)
     TAILQ_INIT(&services->losses);
 }
 
+static void loss_totals_reset(struct table *totals)
+{
+    for (size_t i = 0; i < totals->capacity; i++)
+        mem_free(totals->slots[i].item);
+    table_free(totals);
+}
+
 void service_health_free(struct view *view)
 {
+    loss_totals_reset(&view->services.loss_totals);
     table_free(&view->services.losses_by_name);
     cells_free(&view->services.shares);
 }
@@ -92,6 +102,28 @@ void service_health_count_loss(struct view *view, struct lost_peer peer, unsigne
     for (size_t i = 0; i < record.peer.archetype_count; i++)
         if ((bits >> i & 1) != 0)
             (is_added ? lost_peer_add : lost_peer_remove)(view, record.peer.archetypes[i], peer);
+}
+
+void service_health_add_to_loss_total(struct view *view, struct span name)
+{
+    struct table *totals = &view->services.loss_totals;
+    uint64_t *total = table_next(totals, view_hash(view, name), &(size_t){0});
+
+    if (total == NULL) {
+        if (totals->count == LOSS_TOTALS_MAX)
+            loss_totals_reset(totals);
+        total = mem_alloc(sizeof *total);
+        table_add(totals, view_hash(view, name), total);
+    }
+    ++*total;
+}
+
+uint64_t service_health_loss_total(const struct view *view, struct span name)
+{
+    const uint64_t *total =
+        table_next(&view->services.loss_totals, view_hash(view, name), &(size_t){0});
+
+    return total != NULL ? *total : 0;
 }
 
 size_t service_health_active_count(const struct view *view, struct span name)

@@ -49,7 +49,8 @@ struct service_health {
     size_t down_count;                                  /* length of by_status[SERVICE_DOWN] */
     TAILQ_HEAD(, service_losses) losses; /* newest first, so that old ones cannot hide a new one */
     struct table losses_by_name;
-    struct cells shares; /* pool of the items of view_home.shares */
+    struct table loss_totals; /* uint64_t, by the hash of the name; these outlast their services */
+    struct cells shares;      /* pool of the items of view_home.shares */
 };
 
 /* One entry of the list of services. It is valid until the view changes. */
@@ -77,6 +78,9 @@ void service_health_count(struct view *, struct view_archetype *, struct view_ho
 void service_health_on_home(struct view *, struct view_home *, int64_t now_ms);
 /* Adds a lost peer to those of its archetypes whose bits are set, or removes it from them. */
 void service_health_count_loss(struct view *, struct lost_peer, unsigned bits, bool is_added);
+/* A counter of all of a service's losses, because a restart can end one between two scrapes. */
+void service_health_add_to_loss_total(struct view *, struct span name);
+uint64_t service_health_loss_total(const struct view *, struct span name);
 /* Returns NULL if the service has no lost peers. */
 struct service_losses *service_health_losses(const struct view *, struct span name);
 /* Returns the number of peers that are not in maintenance. */

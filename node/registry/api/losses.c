@@ -80,6 +80,7 @@ void losses_on_removal(struct departures *departures, struct view *view,
     if (departure == NULL || record.peer.archetype_count == 0 ||
         !loss_is_unplanned(&record, event->peer.reason, event->peer.failure))
         return;
+    service_health_add_to_loss_total(view, record.peer.archetypes[0]);
     uint16_t lost = losses_archetypes_of(view, &record);
     /* An exit is reported at once, but any other removal may come after the replacement. */
     bool is_replaced =

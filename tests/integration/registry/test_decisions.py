@@ -120,6 +120,21 @@ def test_only_unplanned_ends_of_run_are_outages(cluster):
         assert [event["reason"] for event in events if event.get("failed")] == ["left"]
 
 
+def test_crashes_stay_counted_after_the_restart(cluster):
+    nodes = home, other = cluster.start(2)
+    for ending in signal.SIGKILL, signal.SIGTERM, signal.SIGKILL:
+        with Running([home], "run", "--archetype=web", "--id=web-1", "--drain-delay=0",
+                     "sleep", "600") as running:  # fmt: skip
+            wait_record(other, "web-1")
+            os.kill(running.process.pid, ending)
+            wait_until(lambda: not other.peers(), 15, "the peer is gone")
+    home.register("web-1", ["web"])
+    for node in nodes:
+        wait_record(node, "web-1")
+        assert node.metric("aurora_service_lost_peers") == 0
+        assert node.metric("aurora_service_losses_total") == 2
+
+
 def test_failed_start_is_a_loss_at_every_node_until_it_is_cleared(cluster, tmp_path):
     cluster.options += ["--key-file", secret_file(tmp_path / "keys", aurora("key", "new")),
                         "--access=write", "--http-threads=2"]  # fmt: skip

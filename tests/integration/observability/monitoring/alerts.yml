@@ -16,7 +16,20 @@ tests:
       - {series: 'aurora_service_down{job="aurora",instance="a",archetype="loop"}', values: '0 1 0 1 0 1'}
       - {series: 'aurora_service_lost_peers{job="aurora",instance="a",archetype="payments"}', values: '0 0 2 2 2 0'}
       - {series: 'aurora_service_lost_peers{job="aurora",instance="a",archetype="web"}', values: '0 0 2 2 2 0'}
+      # `restarts` is back before each scrape. `web` lost five instances with one host.
+      - {series: 'aurora_service_losses_total{job="aurora",instance="a",archetype="restarts"}', values: '0 1 1 2 2 3'}
+      - {series: 'aurora_service_losses_total{job="aurora",instance="a",archetype="web"}', values: '0 0 4 5 5 5'}
+      - {series: 'aurora_service_peers{job="aurora",instance="a",archetype="web",health="failing"}', values: '0 0 2 2 2 0'}
+      - {series: 'aurora_service_peers{job="aurora",instance="a",archetype="payments",health="failing"}', values: '0 0 1 1 1 0'}
+      - {series: 'aurora_service_peers{job="aurora",instance="a",archetype="blip",health="maintenance"}', values: '1x5'}
     alert_rule_test:
+      - eval_time: 3m
+        alertname: AuroraInstancesFailing
+        exp_alerts:
+          - exp_labels: {severity: warning, job: aurora, archetype: web}
+            exp_annotations:
+              summary: Service web has 2 failing instance(s)
+              runbook_url: docs/MONITORING.md#service-down
       - eval_time: 3m
         alertname: AuroraInstancesLost
         exp_alerts:
@@ -29,7 +42,11 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: aurora, archetype: loop}
             exp_annotations:
-              summary: Service loop keeps going down
+              summary: Service loop keeps failing
+              runbook_url: docs/MONITORING.md#service-down
+          - exp_labels: {severity: warning, job: aurora, archetype: restarts}
+            exp_annotations:
+              summary: Service restarts keeps failing
               runbook_url: docs/MONITORING.md#service-down
       - {eval_time: 2m, alertname: AuroraServiceDown, exp_alerts: []}
       - eval_time: 3m

@@ -182,7 +182,7 @@ Test(service_health, limits_omit_healthy_services_first)
     cr_assert(json_has(json_array_get(services, 1), "{\"name\":\"z-lost\"}"));
 
     const char *metrics = answer_to("GET", "/metrics", NULL);
-    cr_assert_eq(count_of(metrics, "\naurora_service_"), (size_t)6 * SERVICE_METRICS_MAX);
+    cr_assert_eq(count_of(metrics, "\naurora_service_"), (size_t)7 * SERVICE_METRICS_MAX);
     cr_assert(says(metrics, "\naurora_service_down{archetype=\"z-lost\"} 1\n"));
     snprintf(omitted, sizeof omitted, "\naurora_services_omitted %d\n",
              SERVICE_ROWS_MAX + 2 - SERVICE_METRICS_MAX);
