@@ -118,6 +118,8 @@ static_assert(STATEMENT_MAX_BYTES + SPREAD_OVERHEAD_MAX_BYTES <= MESSAGE_MAX_BYT
 /* The same for the total size of large records. It is less than what a node preserves in its
  * snapshot after a rollback (UNREAD_BYTES_MAX). */
 #define LARGE_RECORDS_MAX_BYTES (48u << 20)
+/* This includes superseded copies, which stay in the logs of failed nodes for a TTL. */
+#define LARGE_COPIES_MAX_BYTES (192u << 20)
 /* With three nodes, the two that remain after a failure can take over all peers. */
 #define RECORDS_PER_HOME_MAX 500000
 /* A node that remembers this many deletions rejects unknown peer IDs, because forgetting a deletion

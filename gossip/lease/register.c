@@ -70,7 +70,9 @@ static enum gossip_result large_check(const struct gossip *g, const struct recor
         return RESULT_OK;
     if (known_bytes == 0 && !versions_all_read(g, LARGE_RECORDS_VERSION))
         return RESULT_OLD_MEMBER;
-    bool has_room = g->registry->large_bytes + bytes - known_bytes <= LARGE_RECORDS_MAX_BYTES;
+    bool has_room =
+        g->registry->large_current_bytes + bytes - known_bytes <= LARGE_RECORDS_MAX_BYTES &&
+        g->registry->large_bytes <= LARGE_COPIES_MAX_BYTES;
     return has_room ? RESULT_OK : RESULT_QUOTA_LARGE;
 }
 

@@ -190,6 +190,11 @@ void registry_check_deletion(struct gossip *g, const struct peer *peer)
         notice_conflict(g, peer_winner(g, peer));
 }
 
+static size_t entry_large_bytes(const struct entry *entry)
+{
+    return entry != NULL && statement_is_large(blob_span(entry->blob)) ? entry->blob->len : 0;
+}
+
 /* Determines the winner again after a change. If this makes a difference to clients, sends one
  * event to the host program. `before` is the previous winner, which the caller may have removed
  * from its log but must not have freed. */
@@ -198,6 +203,7 @@ static void peer_reelect(struct gossip *g, struct peer *peer, const struct entry
 {
     peer_elect(g, peer);
     struct entry *winner = peer_winner(g, peer);
+    g->registry->large_current_bytes += entry_large_bytes(winner) - entry_large_bytes(before);
     bool was_shown = before != NULL && before->is_shown;
     bool is_shown = winner != NULL && entry_is_record(winner) && !winner->is_hidden &&
                     !conflict_awaits_deletion(g, winner);
@@ -296,10 +302,8 @@ static void entry_link(struct gossip *g, uint32_t peer_reference, uint32_t refer
     g->registry->records_held++;
     log->unread_count += entry->is_newer;
     g->registry->unread_count += entry->is_newer;
-    if (statement_is_large(blob_span(entry->blob))) {
-        log->large_bytes += entry->blob->len;
-        g->registry->large_bytes += entry->blob->len;
-    }
+    log->large_bytes += (uint32_t)entry_large_bytes(entry);
+    g->registry->large_bytes += entry_large_bytes(entry);
     entry->key = root_key_of(entry_peer_id(entry));
     root_add(&g->registry->pools.entries, &log->root, reference);
     home_state_entry_added(g, log, entry);
@@ -319,10 +323,8 @@ static uint32_t entry_unlink(struct gossip *g, struct peer *peer, struct entry *
         g->registry->records_held--;
         log->unread_count -= entry->is_newer;
         g->registry->unread_count -= entry->is_newer;
-        if (statement_is_large(blob_span(entry->blob))) {
-            log->large_bytes -= entry->blob->len;
-            g->registry->large_bytes -= entry->blob->len;
-        }
+        log->large_bytes -= (uint32_t)entry_large_bytes(entry);
+        g->registry->large_bytes -= entry_large_bytes(entry);
     }
     log->hidden_count -= entry->is_hidden ? 1 : 0;
     entries_remove(log, entry);

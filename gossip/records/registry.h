@@ -37,7 +37,8 @@ struct registry {
     size_t doubted_count; /* number of logs that are behind or differ from their signed HEAD */
     /* Number of records in all logs that only a newer protocol version can read. */
     size_t unread_count;
-    size_t large_bytes;   /* total size of the large records in all logs */
+    /* Total size of the large records in all logs, and of those that are their peer's winner. */
+    size_t large_bytes, large_current_bytes;
     size_t large_shown;   /* number of visible peers with a large record */
     size_t reorder_count; /* number of buffered out-of-order batches in all logs */
     size_t forget_log;    /* index of the log at which to continue the search for old deletes */

@@ -71,7 +71,7 @@ Test(large_records, replicate_over_lossy_slow_and_long_links)
 Test(large_records, full_quota_refuses_only_growth)
 {
     struct cluster *c = scene_of(2, 1);
-    size_t *held = &cluster_core(c, 0)->registry->large_bytes;
+    size_t *held = &cluster_core(c, 0)->registry->large_current_bytes;
 
     cr_assert_eq(cluster_register_as(c, 1, sized(0, LARGE + 1)), RESULT_INVALID);
     cr_assert_eq(cluster_register_as(c, 1, sized(0, LARGE - 1)), RESULT_OK);
@@ -84,4 +84,25 @@ Test(large_records, full_quota_refuses_only_growth)
     cr_assert_eq(cluster_deregister(c, 0, "p0"), RESULT_OK);
     cluster_run_for(c, 10000);
     cr_assert_eq(cluster_register_as(c, 0, sized(1, LARGE)), RESULT_OK);
+}
+
+Test(large_records, adopted_peer_counts_once)
+{
+    struct cluster *c = scene_of(3, 1);
+    struct registry *registry = cluster_core(c, 0)->registry;
+
+    registry->large_current_bytes += LARGE_RECORDS_MAX_BYTES - 5 * LARGE / 2; /* room for two */
+    cr_assert_eq(cluster_register_as(c, 1, sized(0, LARGE)), RESULT_OK);
+    cr_assert(scene_settles(c, 5000));
+    cluster_crash(c, 1);
+    cluster_run_for(c, 20000);
+    cr_assert_eq(cluster_heartbeat(c, 0, "p0"), RESULT_OK);
+    cr_assert_gt(registry->large_bytes, (size_t)2 * LARGE);
+    cr_assert_eq(cluster_register_as(c, 0, sized(1, LARGE)), RESULT_OK);
+    cr_assert_eq(cluster_register_as(c, 0, sized(2, LARGE)), RESULT_QUOTA_LARGE);
+    cr_assert_eq(cluster_deregister(c, 0, "p0"), RESULT_OK);
+    registry->large_bytes += LARGE_COPIES_MAX_BYTES;
+    cr_assert_eq(cluster_register_as(c, 0, sized(2, LARGE)), RESULT_QUOTA_LARGE);
+    registry->large_bytes -= LARGE_COPIES_MAX_BYTES;
+    cr_assert_eq(cluster_register_as(c, 0, sized(2, LARGE)), RESULT_OK);
 }
