@@ -163,7 +163,8 @@ static enum exit_status run_join(const struct request *request)
     if (status == EXIT_DONE && can_look && !is_there &&
         !wait_joined(request, here.urls[0], alive)) {
         output_say("no response from those nodes; check that you specified their gossip addresses "
-                   "(UDP port 4747), and that they have the same key");
+                   "(UDP port 4747), and that they have the same key. If they have refused "
+                   "this node, `aurora status` says why");
         free(said);
         status = EXIT_NO_NODE;
     }
