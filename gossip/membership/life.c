@@ -32,7 +32,7 @@ static uint64_t life_digest(const struct life *life, enum member_class class)
     return hash_short(bytes, sizeof bytes, key);
 }
 
-static uint32_t mark_of(const void *bytes, size_t len, uint16_t port)
+static uint32_t mark_hash(const void *bytes, size_t len, uint16_t port)
 {
     const uint8_t key[HASH_SHORT_KEY_BYTES] = {(uint8_t)(port >> 8), (uint8_t)port};
     return (uint32_t)hash_short(bytes, len, key) | UINT32_C(1) << 31;
@@ -63,13 +63,13 @@ struct life *life_read(struct blob *statement)
         .maintenance_reason = alive.maintenance_reason,
         .name = alive.name,
         .zone = alive.zone,
-        .marks[MARK_NAME] = mark_of(alive.name.data, alive.name.len, 0),
+        .marks[MARK_NAME] = mark_hash(alive.name.data, alive.name.len, 0),
     };
     /* Backwards, because the first address of each family counts, as in life_address(). */
     for (size_t i = alive.address_count; i-- > 0;) {
         const struct addr *addr = &alive.addresses[i];
         life->marks[addr->family == ADDR_IPV4 ? MARK_IPV4 : MARK_IPV6] =
-            mark_of(addr->ip, sizeof addr->ip, addr->port);
+            mark_hash(addr->ip, sizeof addr->ip, addr->port);
     }
     memcpy(life->addresses, alive.addresses, sizeof life->addresses);
     for (enum member_class class = CLASS_ALIVE; class < MEMBER_CLASSES; class ++)

@@ -13,9 +13,9 @@
 #define MEMBERS_FIRST_CAPACITY 8
 /* How many random picks to try per requested member. If all of them fail, members_pick() walks the
  * ring instead. */
-#define PICK_TRIES          8
-#define INDEX_STEP          4 /* first step when searching for a tag; 4 tags are half a cache line */
-#define SEARCH_MEMBERS_A_MS 500 /* see members_next_search_ms */
+#define PICK_TRIES     8
+#define INDEX_STEP     4   /* first step when searching for a tag; 4 tags are half a cache line */
+#define MEMBERS_PER_MS 500 /* see members_next_search_ms */
 
 enum member_class member_class_of(enum member_state state)
 {
@@ -156,7 +156,7 @@ int64_t members_failed_ms(struct members *members)
 
 uint64_t members_next_search_ms(const struct gossip *g)
 {
-    return g->now.mono_ms + g->members->count / SEARCH_MEMBERS_A_MS;
+    return g->now.mono_ms + g->members->count / MEMBERS_PER_MS;
 }
 
 size_t members_n(const struct members *members)

@@ -50,7 +50,7 @@ static void messages_addon_on_event(struct api *api, const struct gossip_event *
     /* The hook on_time does not run while no clients are connected. It visits all recipients, so
      * one call in the next turn serves a whole burst of these events. */
     else if (event->kind == GOSSIP_EVENT_STATUS)
-        messages_of(api)->due_ms = 0;
+        messages_on_time_soon(api);
     else if (record != NULL)
         messages_on_update(api, event, record);
     else if (event->kind == GOSSIP_EVENT_LETTER && !connect_on_letter(api, event))

@@ -158,6 +158,11 @@ static void renew_names(struct api *api)
         }
 }
 
+void messages_on_time_soon(struct api *api)
+{
+    messages_due(api, 0);
+}
+
 void messages_on_time(struct api *api)
 {
     struct messages *messages = messages_of(api);

@@ -200,3 +200,5 @@ void messages_turn(struct api *);
 uint64_t messages_flush(struct api *);
 /* Call this twice a second. Handles timeouts and retries. */
 void messages_on_time(struct api *);
+/* Makes the next messages_turn call it. */
+void messages_on_time_soon(struct api *);
