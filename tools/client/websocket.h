@@ -2,7 +2,10 @@
 /* websocket.h - a WebSocket connection to a node
  *
  * Pings are answered automatically. Only websocket_open() blocks, and Ctrl-C interrupts it
- * (stop.h). */
+ * (stop.h).
+ *
+ * No library does this for the static build: Debian 12 has no static wslay, and its libcurl has no
+ * WebSocket support. */
 #pragma once
 
 #include <stdbool.h>

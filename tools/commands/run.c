@@ -196,7 +196,7 @@ const struct command command_run = {
         "                   a shell command to use instead of --check. It passes with status 0;\n"
         "                   otherwise, its output is shown as the reason. Status 99 deregisters\n"
         "  --start-timeout TIME\n"
-        "                   report an outage if the check has not passed by then (default: 60s)\n"
+        "                   report a loss if the check has not passed by then (default: 60s)\n"
         "  --port-wait TIME how long to ignore a program that already has the port (default: 10s)\n"
         "\n"
         "All options of `aurora register` work too. --ttl defaults to 15s, and --wait to all.\n"
