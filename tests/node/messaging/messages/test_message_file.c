@@ -56,9 +56,11 @@ Test(message_file, new_names_share_the_sync_of_the_next_second)
     peer_appears("mia");
     cr_assert_eq(sync_count, 0U);
     stage_status(stage, true, true);
+    messages_turn(&stage->api);
     while (sync_count == 0)
         sched_yield();
     stage_status(stage, true, true);
+    messages_turn(&stage->api);
     stage_end();
     cr_assert_eq(sync_count, 1U, "a second without new names needs no sync");
 }
