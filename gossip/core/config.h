@@ -106,7 +106,7 @@ struct gossip_config {
     uint32_t join_alone_ms;
     uint32_t forward_timeout_ms;
     /* How many health checks of its own peers the host program runs at a time, or 0 for none, and
-     * how many first and repeated trials of other nodes' checks. */
+     * how many first trials of other nodes' checks, and again how many retries of either. */
     uint32_t check_places, trial_places;
     bool takes_over_checks; /* only for a cluster whose members are trusted */
     uint32_t members_max;

@@ -26,7 +26,8 @@
 #define SEARCH_DELAY_MS   10
 #define SEARCH_PEERS_A_MS 1000
 
-enum { QUEUE_OWN, QUEUE_FIRST_TRIALS, QUEUE_LATER_TRIALS, CHECK_QUEUES };
+/* Checks that have timed out and trials that have failed are retries, and delay only each other. */
+enum { QUEUE_OWN, QUEUE_FIRST_TRIALS, QUEUE_RETRIES, CHECK_QUEUES };
 
 struct scheduled_check {
     struct check_entry entry; /* first, so that a pointer to it also points to this struct */
@@ -37,6 +38,9 @@ struct scheduled_check {
     uint64_t run;        /* number of the latest run */
     uint64_t reclaim_ms; /* the earliest time to take the check back again */
     bool is_overdue;
+    /* In a backlog, a check has as little time to connect as a first trial, so that silent hosts
+     * clear the queue quickly. If it needs more, it has no result yet, and is retried. */
+    bool is_hurried;
 };
 
 struct checker {
@@ -254,6 +258,14 @@ static void successors_search(struct gossip *g)
     }
 }
 
+static size_t scheduled_queue(const struct scheduled_check *scheduled)
+{
+    const struct check *check = &scheduled->check;
+    if (check->role < ROLE_TAKING_OVER)
+        return scheduled->entry.lane == LANE_HUNG ? QUEUE_RETRIES : QUEUE_OWN;
+    return check->failed_trials == 0 || check->successes > 0 ? QUEUE_FIRST_TRIALS : QUEUE_RETRIES;
+}
+
 static void scheduled_on_timer(struct gossip *g, struct scheduled_check *scheduled)
 {
     struct checked_peer it;
@@ -266,11 +278,7 @@ static void scheduled_on_timer(struct gossip *g, struct scheduled_check *schedul
         scheduled_set_overdue(g, scheduled, true);
         check_on_delay(g, check, &it);
     }
-    struct check_schedule *queue =
-        &g->checker
-             ->queues[check->role < ROLE_TAKING_OVER                      ? QUEUE_OWN
-                      : check->failed_trials == 0 || check->successes > 0 ? QUEUE_FIRST_TRIALS
-                                                                          : QUEUE_LATER_TRIALS];
+    struct check_schedule *queue = &g->checker->queues[scheduled_queue(scheduled)];
     if (!g->sync->is_first_done || (scheduled->entry.is_waiting && queue == scheduled->queue))
         return;
     if (scheduled->queue != NULL)
@@ -289,12 +297,14 @@ static void scheduled_start(struct gossip *g, struct scheduled_check *scheduled)
     uint32_t trial_ms = FIRST_CONNECT_MS + 3 * (g->health->answer_us / 1000);
     if (scheduled->check.failed_trials > 0 || trial_ms > TRIAL_CONNECT_MS)
         trial_ms = TRIAL_CONNECT_MS;
+    scheduled->is_hurried = scheduled->is_overdue && scheduled_queue(scheduled) == QUEUE_OWN;
+    uint32_t connect_ms = is_trial || scheduled->is_hurried ? trial_ms : timeout_ms;
     scheduled->run = ++g->checker->runs;
     scheduled->check.started_ms = (int64_t)g->now.mono_ms;
     scheduled_wait(g, scheduled, timeout_ms + OVERDUE_MS);
     event_push(g, (struct gossip_event){.kind = GOSSIP_EVENT_CHECK,
                                         .check = {blob_retain(scheduled->record), scheduled->run,
-                                                  is_trial ? trial_ms : timeout_ms, is_trial}});
+                                                  connect_ms, is_trial}});
 }
 
 void checker_on_timer(struct gossip *g)
@@ -335,8 +345,9 @@ void checker_on_result(struct gossip *g, const struct gossip_check_result *run)
     checker_wake_at(g, g->now.mono_ms);
     bool was_frozen = run->result == SEEN_SILENT && !scheduled->is_overdue &&
                       (int64_t)g->health->stall_ended_ms > scheduled->check.started_ms;
-    bool has_run =
-        !was_frozen && (run->result != SEEN_NOTHING || scheduled->check.role >= ROLE_TAKING_OVER);
+    bool was_cut_short = run->result == SEEN_SILENT && scheduled->is_hurried && !run->has_connected;
+    bool has_run = !was_frozen && !was_cut_short &&
+                   (run->result != SEEN_NOTHING || scheduled->check.role >= ROLE_TAKING_OVER);
     scheduled_set_overdue(g, scheduled, !has_run);
     scheduled->entry.lane = run->result == SEEN_SILENT ? LANE_HUNG : LANE_RESPONSIVE;
     scheduled_wait(g, scheduled,

@@ -15,8 +15,6 @@ enum choice_grade {
     CHOICE_NEVER, /* in maintenance, or another peer has taken its address */
 };
 
-/* The longest time for which a passed check is trusted after its node has stopped. */
-#define RESTART_MAX_MS 10000
 /* How long it is trusted after its node is declared dead, so that other nodes have time to take it
  * over. A longer time would send more traffic to services that died with their node. */
 #define TAKEOVER_WAIT_MS 500

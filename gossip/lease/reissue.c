@@ -295,10 +295,13 @@ static void keep_expiry(struct gossip *g, const struct restored_lease *lease, ui
 }
 
 /* Nobody could check the peer while this node was down, so a lease with a check gets a whole TTL.
- * If it had run out, it loses its result, which is too old to trust. Returns its remaining time. */
-static uint64_t revive_checked(const struct gossip *g, struct record *record, uint64_t runs_ms,
+ * After more than a restart, it loses its result, which is too old to trust. Returns its remaining
+ * time. */
+static uint64_t revive_checked(const struct gossip *g, struct record *record,
+                               const struct restored_lease *lease,
                                uint8_t tail[STATEMENT_MAX_BYTES])
 {
+    uint64_t runs_ms = remaining_ms(g, record, lease);
     const struct peer *peer = registry_peer(g, record->peer.peer_id);
     uint8_t data[OBSERVED_MAX_BYTES];
     struct health health;
@@ -316,7 +319,8 @@ static uint64_t revive_checked(const struct gossip *g, struct record *record, ui
         return runs_ms > 0 ? runs_ms : record->peer.ttl_s * UINT64_C(1000) / RENEW_DIVISOR;
     health.sight = SEEN_NOTHING;
     health.since_ms = HEALTH_RESULT_LOST_MS;
-    if (runs_ms == 0)
+    int64_t age_ms = g->leases->restored->since_ms - lease->renewed_by_ms;
+    if (runs_ms == 0 || age_ms > health_check_interval_ms(&health) + RESTART_MAX_MS)
         statement_observe(record, health_write(&health, data), tail, STATEMENT_MAX_BYTES);
     return record->peer.ttl_s * UINT64_C(1000);
 }
@@ -333,7 +337,7 @@ static void reissue_own(struct gossip *g, struct restored_lease *lease, struct l
                        (peer->is_leased || (!copies_has_lost_reports(g, peer, record) &&
                                             conflict_judge(g, peer, saved) == CONFLICT_END));
     uint8_t tail[STATEMENT_MAX_BYTES];
-    uint64_t runs_ms = revive_checked(g, record, remaining_ms(g, record, lease), tail);
+    uint64_t runs_ms = revive_checked(g, record, lease, tail);
     /* If no node has seen a supervised peer end, it waits for its client as an orphan. Should that
      * not return, the expiry is an outage. */
     if (runs_ms == 0 && record->peer.is_supervised && !health_is_node_managed(record) &&

@@ -72,6 +72,8 @@ static inline bool health_is_paused(const struct health *health)
     return health->check == CHECK_PAUSED || health->check == CHECK_PAUSED_ALIVE;
 }
 
+/* The longest time for which a passed check is trusted after its node has stopped. */
+#define RESTART_MAX_MS 10000
 /* `since_ms` of a peer that has lost its result in a restart or a relocation, and is not new. */
 #define HEALTH_RESULT_LOST_MS 1
 

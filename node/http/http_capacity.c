@@ -26,7 +26,7 @@ struct http_capacity http_capacity_of(uint64_t descriptors, size_t threads)
         left = 1 + descriptors / HTTP_FEW_SHARE;
     if (left > UINT32_MAX)
         left = UINT32_MAX;
-    /* The node's own health checks get half of this, and the two kinds of trials the rest. */
+    /* The node's own health checks get half of this, and first trials and retries the rest. */
     uint32_t health = capacity_share(left, 1, HTTP_CHECKS_MAX - 1 + 2 * (HTTP_TRIALS_MAX - 1));
     uint32_t checks = health / 2 < HTTP_CHECKS_MAX ? health / 2 : HTTP_CHECKS_MAX - 1;
     struct http_capacity capacity = {

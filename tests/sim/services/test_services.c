@@ -93,6 +93,37 @@ Test(traffic, thawed_node_takes_back_peers_whose_reports_have_changed)
         cr_assert_eq(cluster_peer_home(c, 0, service_id(peers[i])), 1);
 }
 
+Test(traffic, returning_node_does_not_trust_an_old_result)
+{
+    boot(3);
+    struct service *dead = START(.node = 1, .binding = BIND_BRIDGE, .ttl_s = 300);
+    struct service *web = settled_service(START(.node = 1, .binding = BIND_BRIDGE, .ttl_s = 300));
+    cluster_crash(c, 1);
+    service_set_state(dead, SERVICE_STOPPED);
+    expect_after(SETTLE_MS, dead, CHOICE_ORPHANED);
+    cluster_start_all(c);
+    for (int step = 0; step < 100; step++) {
+        cluster_run_for(c, 50);
+        cr_assert_neq(service_grade(dead, 0), CHOICE_GOOD, "step %d", step);
+    }
+    expect_after(0, web, CHOICE_GOOD);
+}
+
+/* First while the silent ones are new, and then after they have timed out. */
+Test(traffic, silent_hosts_do_not_delay_other_checks)
+{
+    boot(1);
+    struct service *web = settled_service(START(.ttl_s = 300));
+    for (int i = 0; i < 1000; i++)
+        START(.binding = BIND_REMOTE, .archetype = 1, .ttl_s = 300, .is_late = true);
+    for (int round = 0; round < 3; round++) {
+        service_set_state(web, SERVICE_FAILING);
+        expect_after(8000, web, CHOICE_FAILING);
+        service_set_state(web, SERVICE_WORKING);
+        expect_after(8000, web, CHOICE_GOOD);
+    }
+}
+
 /* After its second isolation, a node is in contact for a while before the others readmit it. */
 Test(traffic, node_on_probation_keeps_its_check)
 {
