@@ -22,6 +22,7 @@ tests:
       - {series: 'aurora_service_peers{job="aurora",instance="a",archetype="web",health="failing"}', values: '0 0 2 2 2 0'}
       - {series: 'aurora_service_peers{job="aurora",instance="a",archetype="payments",health="failing"}', values: '0 0 1 1 1 0'}
       - {series: 'aurora_service_peers{job="aurora",instance="a",archetype="blip",health="maintenance"}', values: '1x5'}
+      - {series: 'aurora_service_peers{job="aurora",instance="a",archetype="errors",health="failing"}', values: '2 0 2 0 2 0'}
     alert_rule_test:
       - eval_time: 3m
         alertname: AuroraInstancesFailing
@@ -43,6 +44,10 @@ tests:
           - exp_labels: {severity: warning, job: aurora, archetype: loop}
             exp_annotations:
               summary: Service loop keeps failing
+              runbook_url: docs/MONITORING.md#service-down
+          - exp_labels: {severity: warning, job: aurora, archetype: errors}
+            exp_annotations:
+              summary: Service errors keeps failing
               runbook_url: docs/MONITORING.md#service-down
           - exp_labels: {severity: warning, job: aurora, archetype: restarts}
             exp_annotations:
