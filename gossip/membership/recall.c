@@ -46,7 +46,7 @@ void recall_on_timer(struct gossip *g)
     const struct join *join = g->join;
     bool is_same_cluster = false, has_survivor = false;
     struct alive alive;
-    if (join->saved_alives == NULL || join_is_recent(g) ||
+    if (join->saved_alives == NULL || join_is_recent(g) || rejoin_awaits_peers(g) ||
         policy_are_many_starting(&g->policy, g->now.mono_ms))
         return;
     for (size_t i = 0; i < join->saved_count; i++) {

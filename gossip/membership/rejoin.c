@@ -163,10 +163,22 @@ bool rejoin_lacks_members(struct gossip *g)
            (lacks_saved_member(g) || lacks_seeds(g));
 }
 
+/* Returns true if a member has kept running through our restart, and so knows all others. */
+static bool has_surviving_member(const struct gossip *g)
+{
+    for (size_t i = 0; i < g->join->saved_count && i < SEEDS_MAX; i++) {
+        const struct member *member = members_find(g, g->join->saved[i].tag);
+        if (member != NULL && member->life->epoch == g->join->saved[i].epoch)
+            return true;
+    }
+    return false;
+}
+
 bool rejoin_awaits_peers(const struct gossip *g)
 {
-    return lacks_seeds(g) || (g->now.mono_ms < g->join->started_ms + REJOIN_PEERS_WAIT_MS &&
-                              g->members->count == 1 && lacks_saved_member(g));
+    uint64_t wait_ms = g->members->count == 1 ? REJOIN_PEERS_WAIT_MS : REJOIN_REST_WAIT_MS;
+    return lacks_seeds(g) || (g->now.mono_ms < g->join->started_ms + wait_ms &&
+                              !has_surviving_member(g) && lacks_saved_member(g));
 }
 
 bool rejoin_is_seed(const struct gossip *g, const struct member *member)

@@ -25,8 +25,11 @@ bool rejoin_awaits(struct gossip *, struct member **next);
 bool rejoin_lacks_members(struct gossip *);
 /* How long a restarted node that is alone waits for a saved member. All may be gone for good. */
 #define REJOIN_PEERS_WAIT_MS 60000
-/* Returns true if this node is alone, although it has seeds or has just had members. Once it has
- * met one, the saved records (copies.h) stand in for those that are not back. */
+/* How long it waits for the rest, once one is back. After that, the saved records (copies.h) stand
+ * in for theirs, although they may lack the last writes. */
+#define REJOIN_REST_WAIT_MS 15000
+/* Returns true if members that this node has not met may have peers: no seed has responded, or the
+ * whole cluster has just restarted, and a saved member is not back yet. */
 bool rejoin_awaits_peers(const struct gossip *);
 /* Returns true if the member announces the address of a seed, or has answered there. */
 bool rejoin_is_seed(const struct gossip *, const struct member *);

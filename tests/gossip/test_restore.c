@@ -68,7 +68,7 @@ static void restore_member(struct cast *cast, size_t index, uint64_t epoch)
     blob_release(alive);
 }
 
-Test(restore, saved_members_are_awaited_only_while_the_node_is_alone)
+Test(restore, node_that_is_alone_awaits_saved_members_for_a_while)
 {
     struct cast *cast = cast_new(NULL, 1, 0);
     restore_member(cast, 0, CAST_EPOCH);
@@ -85,9 +85,10 @@ static size_t missing_count_after_restart(uint64_t saved_epoch)
     struct cast *cast = cast_new(NULL, 3, 2);
     restore_member(cast, 0, saved_epoch);
     restore_member(cast, 2, CAST_EPOCH);
-    cr_assert_not(rejoin_awaits_peers(cast->core));
-    cast->now.mono_ms += OLD_MEMBER_PROBE_MS;
+    cr_assert_eq(rejoin_awaits_peers(cast->core), saved_epoch != CAST_EPOCH);
+    cast->now.mono_ms += REJOIN_REST_WAIT_MS;
     cast->core->now = cast->now;
+    cr_assert_not(rejoin_awaits_peers(cast->core));
     recall_on_timer(cast->core);
     return cast->core->members->counts[MEMBER_UNREACHABLE];
 }

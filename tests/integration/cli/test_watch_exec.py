@@ -90,15 +90,14 @@ def test_node_that_is_cut_off_provides_no_list(cluster):
         wait_list(running, ["a", "b"])
 
 
-def test_no_list_lacks_a_peer_while_the_nodes_return_from_a_crash(cluster):
+def test_no_list_is_passed_until_all_nodes_are_back_from_a_crash(cluster):
     first, second, third = cluster.start(3)
-    names = ["peer-a", "peer-b"]
-    for node, name in zip((second, third), names):
+    for node, name in ((second, "a"), (third, "b")):
         node.register(name)
         node.wait_saved(name)
-        first.wait_saved(name, TIMEOUT_S, file="orphans")
     with Running([first], "watch", "--exec", "cat") as running:
-        wait_list(running, names)
+        wait_list(running, ["a", "b"])
+        del running.out[:]
         for node in (first, second, third):
             node.options += ["--bind", node.gossip, "--http", node.http, "--join-wait", "0.2"]
             node.kill()
@@ -106,12 +105,14 @@ def test_no_list_lacks_a_peer_while_the_nodes_return_from_a_crash(cluster):
         with Running([first], "watch", "--exec", "cat") as late:
             late.wait_line("no complete list", of="err")
             assert not lists(late)
-            second.start([first])
-            wait_list(late, names)  # without waiting for the third node
+        second.start([first])
+        wait_until(lambda: "a" in first.peers(), TIMEOUT_S, "the second node is back")
+        del running.err[:]
+        running.wait_line("no complete list", of="err")
         third.start([first])
-        first.register("peer-c")
-        wait_list(running, [*names, "peer-c"])
-        assert all(ids[:2] == names for ids in lists(running) + lists(late))
+        first.register("c")
+        wait_list(running, ["a", "b", "c"])
+        assert all(ids[:2] == ["a", "b"] for ids in lists(running))
 
 
 @pytest.mark.parametrize("headers", ["X-Aurora-Converged: false",

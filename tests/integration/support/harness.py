@@ -256,9 +256,9 @@ class Node:
             for peer in self.get("/discover", params=query).json().get("peers", [])
         }
 
-    def wait_saved(self, peer_id, timeout_s=5, file="snapshot"):
-        """Waits until this file in the data directory contains the peer. Returns the seconds."""
-        snapshot = self.data / file
+    def wait_saved(self, peer_id, timeout_s=5):
+        """Waits until the snapshot contains the peer's lease. Returns the seconds."""
+        snapshot = self.data / "snapshot"
 
         def saved():
             return snapshot.exists() and peer_id.encode() in snapshot.read_bytes()
