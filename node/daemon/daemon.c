@@ -129,10 +129,33 @@ static int open_http(const struct node_config *config, struct addr *addr)
     return net_open_early(SOCK_STREAM, addr);
 }
 
+/* Addresses with port 0 share the first one's port. If the system has chosen that, it may be in use
+ * at another address, so this starts over. */
+static bool open_http_listeners(const struct node_config *config, struct http_options *http)
+{
+    for (int retries = 16; http->listener_count < config->http_count;) {
+        size_t i = http->listener_count;
+
+        http->http[i] = config->http[i];
+        if (i > 0 && http->http[i].port == 0)
+            http->http[i].port = http->http[0].port;
+        http->listeners[i] = open_http(config, &http->http[i]);
+        if (http->listeners[i] >= 0) {
+            http->listener_count++;
+            continue;
+        }
+        bool is_any_port = config->http[0].port == 0 && config->http[i].port == 0;
+        if (errno != EADDRINUSE || !is_any_port || retries-- == 0)
+            return say_bind_failed("--http", &config->http[i]);
+        while (http->listener_count > 0)
+            close(http->listeners[--http->listener_count]);
+    }
+    return true;
+}
+
 static bool daemon_open_sockets(struct daemon *daemon)
 {
     const struct node_config *config = daemon->config;
-    struct http_options *http = &daemon->http_options;
     struct addr bind[NODE_ADDRESSES_MAX], failed;
 
     memcpy(bind, config->bind, sizeof bind);
@@ -142,16 +165,7 @@ static bool daemon_open_sockets(struct daemon *daemon)
     daemon->udp = mem_alloc(sizeof *daemon->udp);
     if (!udp_open(daemon->udp, bind, config->bind_count, &failed))
         return say_bind_failed("--bind", &failed);
-    for (size_t i = 0; i < config->http_count; i++) {
-        http->http[i] = config->http[i];
-        if (i > 0 && http->http[i].port == 0)
-            http->http[i].port = http->http[0].port;
-        http->listeners[i] = open_http(config, &http->http[i]);
-        if (http->listeners[i] < 0)
-            return say_bind_failed("--http", &config->http[i]);
-        http->listener_count++;
-    }
-    return true;
+    return open_http_listeners(config, &daemon->http_options);
 }
 
 static bool open_stun(struct daemon *daemon)

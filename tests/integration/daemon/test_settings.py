@@ -1,11 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
 """Overridden settings are reported, and `--check` passes only what can start."""
 
+import contextlib
 import json
 import os
 import pathlib
 import pwd
 import signal
+import socket
 import subprocess
 import tempfile
 
@@ -102,6 +104,18 @@ def test_drain_accepts_another_address_of_the_local_node(cluster):
     node = cluster.add("node", ["--http", "127.0.0.1:0", "--http", "127.0.0.2:0"])
     aurora("drain", "--node", node.http.replace("127.0.0.1", "127.0.0.2"), "--data", node.data)
     assert not node.is_running()
+
+
+@pytest.mark.usefixtures("own_network")
+def test_shared_random_port_avoids_those_in_use(cluster):
+    pathlib.Path("/proc/sys/net/ipv4/ip_local_port_range").write_text("40000 40999")
+    with contextlib.ExitStack() as stack:
+        for port in range(40000, 41000, 3):
+            stack.enter_context(socket.create_server(("127.0.0.2", port)))
+        for number in range(12):
+            node = cluster.add(f"n{number}", ["--http", "127.0.0.1:0", "--http", "127.0.0.2:0"], [])
+            assert (int(node.http.split(":")[1]) - 40000) % 3 != 0
+            node.kill()
 
 
 def test_a_node_that_has_lost_its_cluster_does_not_report_agreement(cluster, tmp_path):
