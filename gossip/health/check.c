@@ -202,6 +202,8 @@ bool check_begin(const struct gossip *g, struct check *check, const struct check
     check->interrupted_ms = is_new ? LONG_AGO : now_ms;
     if (!is_resumed || awaits_first_result(it))
         return false;
+    if (it->health.sight == SEEN_NOTHING) /* a lost result is no reason to count passes again */
+        check->successes = it->health.success_threshold;
     int64_t gap_ms = is_down
                          ? arrival_ms(g, it->health.since_ms - health_check_timeout_ms(&it->health))
                      : home->is == HOME_GONE ? home->since_ms - CRASH_NOTICE_MS

@@ -38,9 +38,10 @@ struct scheduled_check {
     uint64_t run;        /* number of the latest run */
     uint64_t reclaim_ms; /* the earliest time to take the check back again */
     bool is_overdue;
-    /* In a backlog, a check has as little time to connect as a first trial, so that silent hosts
-     * clear the queue quickly. If it needs more, it has no result yet, and is retried. */
+    /* In a backlog, a check gets little more time than it took before, so that dead peers clear the
+     * queue quickly. If it needs more, it has no result yet, and is retried with its timeout. */
     bool is_hurried;
+    uint32_t took_ms; /* of the last run that had a response */
 };
 
 struct checker {
@@ -118,15 +119,21 @@ static void scheduled_set_overdue(struct gossip *g, struct scheduled_check *sche
                                                     (uint32_t)scheduled->queue->taken, is}});
 }
 
+/* Has the host program close the check's connection, and ignores its result. */
+static void scheduled_abort(struct gossip *g, struct scheduled_check *scheduled)
+{
+    scheduled->run = 0;
+    event_push(g, (struct gossip_event){.kind = GOSSIP_EVENT_CHECK,
+                                        .check.record = blob_retain(scheduled->record)});
+}
+
 static void scheduled_stop(struct gossip *g, struct scheduled_check *scheduled)
 {
     scheduled_set_overdue(g, scheduled, false);
     if (scheduled->queue != NULL)
         check_schedule_remove(scheduled->queue, &scheduled->entry);
     scheduled->queue = NULL;
-    scheduled->run = 0;
-    event_push(g, (struct gossip_event){.kind = GOSSIP_EVENT_CHECK,
-                                        .check.record = blob_retain(scheduled->record)});
+    scheduled_abort(g, scheduled);
     checker_wake_at(g, g->now.mono_ms + 1); /* its place is free */
 }
 
@@ -278,6 +285,10 @@ static void scheduled_on_timer(struct gossip *g, struct scheduled_check *schedul
         scheduled_set_overdue(g, scheduled, true);
         check_on_delay(g, check, &it);
     }
+    if (scheduled->entry.has_place && scheduled->is_hurried) {
+        scheduled_abort(g, scheduled);
+        scheduled->entry.lane = LANE_HUNG;
+    }
     struct check_schedule *queue = &g->checker->queues[scheduled_queue(scheduled)];
     if (!g->sync->is_first_done || (scheduled->entry.is_waiting && queue == scheduled->queue))
         return;
@@ -297,14 +308,15 @@ static void scheduled_start(struct gossip *g, struct scheduled_check *scheduled)
     uint32_t trial_ms = FIRST_CONNECT_MS + 3 * (g->health->answer_us / 1000);
     if (scheduled->check.failed_trials > 0 || trial_ms > TRIAL_CONNECT_MS)
         trial_ms = TRIAL_CONNECT_MS;
-    scheduled->is_hurried = scheduled->is_overdue && scheduled_queue(scheduled) == QUEUE_OWN;
-    uint32_t connect_ms = is_trial || scheduled->is_hurried ? trial_ms : timeout_ms;
+    uint32_t hurried_ms = trial_ms + 2 * scheduled->took_ms;
+    scheduled->is_hurried =
+        scheduled->is_overdue && scheduled_queue(scheduled) == QUEUE_OWN && hurried_ms < timeout_ms;
     scheduled->run = ++g->checker->runs;
     scheduled->check.started_ms = (int64_t)g->now.mono_ms;
-    scheduled_wait(g, scheduled, timeout_ms + OVERDUE_MS);
+    scheduled_wait(g, scheduled, scheduled->is_hurried ? hurried_ms : timeout_ms + OVERDUE_MS);
     event_push(g, (struct gossip_event){.kind = GOSSIP_EVENT_CHECK,
                                         .check = {blob_retain(scheduled->record), scheduled->run,
-                                                  connect_ms, is_trial}});
+                                                  is_trial ? trial_ms : timeout_ms, is_trial}});
 }
 
 void checker_on_timer(struct gossip *g)
@@ -345,11 +357,12 @@ void checker_on_result(struct gossip *g, const struct gossip_check_result *run)
     checker_wake_at(g, g->now.mono_ms);
     bool was_frozen = run->result == SEEN_SILENT && !scheduled->is_overdue &&
                       (int64_t)g->health->stall_ended_ms > scheduled->check.started_ms;
-    bool was_cut_short = run->result == SEEN_SILENT && scheduled->is_hurried && !run->has_connected;
-    bool has_run = !was_frozen && !was_cut_short &&
-                   (run->result != SEEN_NOTHING || scheduled->check.role >= ROLE_TAKING_OVER);
+    bool has_run =
+        !was_frozen && (run->result != SEEN_NOTHING || scheduled->check.role >= ROLE_TAKING_OVER);
     scheduled_set_overdue(g, scheduled, !has_run);
     scheduled->entry.lane = run->result == SEEN_SILENT ? LANE_HUNG : LANE_RESPONSIVE;
+    if (run->result != SEEN_SILENT)
+        scheduled->took_ms = (uint32_t)((int64_t)g->now.mono_ms - scheduled->check.started_ms);
     scheduled_wait(g, scheduled,
                    has_run ? check_on_result(g, &scheduled->check, &it, run) : RUN_AGAIN_MS);
     (void)scheduled_update(g, run->peer_id, &it);

@@ -317,10 +317,12 @@ static uint64_t revive_checked(const struct gossip *g, struct record *record,
         return 0;
     if (health_is_failed_check(health.sight)) /* its TTL was running out already */
         return runs_ms > 0 ? runs_ms : record->peer.ttl_s * UINT64_C(1000) / RENEW_DIVISOR;
+    int64_t age_ms = g->leases->restored->since_ms - lease->renewed_by_ms;
+    bool is_old = health_state_of(health.sight) == HEALTH_HEALTHY &&
+                  age_ms > health_check_interval_ms(&health) + RESTART_MAX_MS;
     health.sight = SEEN_NOTHING;
     health.since_ms = HEALTH_RESULT_LOST_MS;
-    int64_t age_ms = g->leases->restored->since_ms - lease->renewed_by_ms;
-    if (runs_ms == 0 || age_ms > health_check_interval_ms(&health) + RESTART_MAX_MS)
+    if (runs_ms == 0 || is_old)
         statement_observe(record, health_write(&health, data), tail, STATEMENT_MAX_BYTES);
     return record->peer.ttl_s * UINT64_C(1000);
 }

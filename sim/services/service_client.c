@@ -69,6 +69,7 @@ static void service_register(struct service *service)
                             .since_ms = world_time(world, options->node).wall_ms,
                             .at = listed,
                             .path = span_of_text("/"),
+                            .success_threshold = options->success_threshold,
                             .timeout_s = options->timeout_s};
     char address[IP_TEXT_BYTES], archetype[16];
     uint8_t seen[OBSERVED_MAX_BYTES];

@@ -43,7 +43,7 @@ struct service_options {
     uint16_t port;     /* default: one that no other service has */
     uint8_t archetype; /* below SERVICE_ARCHETYPES */
     uint32_t ttl_s;    /* default: 15 */
-    uint8_t timeout_s;
+    uint8_t timeout_s, success_threshold;
     /* The client keeps a connection and registers again when it breaks, as `aurora run` does. Other
      * clients register once, and leave the rest to the check. */
     bool is_supervised;

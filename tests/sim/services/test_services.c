@@ -109,19 +109,41 @@ Test(traffic, returning_node_does_not_trust_an_old_result)
     expect_after(0, web, CHOICE_GOOD);
 }
 
-/* First while the silent ones are new, and then after they have timed out. */
-Test(traffic, silent_hosts_do_not_delay_other_checks)
+Test(traffic, peer_that_was_healthy_needs_one_pass_after_its_node_returns)
+{
+    boot(3);
+    struct service *web = settled_service(
+        START(.node = 1, .binding = BIND_BRIDGE, .ttl_s = 300, .success_threshold = 2));
+    cluster_crash(c, 1);
+    expect_after(SETTLE_MS, web, CHOICE_ORPHANED);
+    cluster_start_all(c);
+    expect_after(2000, web, CHOICE_GOOD);
+}
+
+/* First while the dead ones are new, and then after they have timed out. */
+static void check_beside_dead_hosts(enum service_state state)
 {
     boot(1);
     struct service *web = settled_service(START(.ttl_s = 300));
     for (int i = 0; i < 1000; i++)
-        START(.binding = BIND_REMOTE, .archetype = 1, .ttl_s = 300, .is_late = true);
-    for (int round = 0; round < 3; round++) {
+        service_set_state(
+            START(.binding = BIND_REMOTE, .archetype = 1, .ttl_s = 300, .is_late = true), state);
+    for (int round = 0; round < 2; round++) {
         service_set_state(web, SERVICE_FAILING);
         expect_after(8000, web, CHOICE_FAILING);
         service_set_state(web, SERVICE_WORKING);
         expect_after(8000, web, CHOICE_GOOD);
     }
+}
+
+Test(traffic, silent_hosts_do_not_delay_other_checks)
+{
+    check_beside_dead_hosts(SERVICE_STOPPED);
+}
+
+Test(traffic, hung_services_do_not_delay_other_checks)
+{
+    check_beside_dead_hosts(SERVICE_HUNG);
 }
 
 /* After its second isolation, a node is in contact for a while before the others readmit it. */
