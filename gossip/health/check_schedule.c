@@ -58,6 +58,7 @@ static void turn_stop_waiting(struct check_schedule *turns, struct check_entry *
 
     TAILQ_REMOVE(&client->waiting, turn, next);
     turn->is_waiting = false;
+    turns->waiting_count--;
     if (TAILQ_EMPTY(&client->waiting))
         TAILQ_REMOVE(&turns->waiting, client, next);
 }
@@ -88,6 +89,7 @@ void check_schedule_wait(struct check_schedule *turns, struct check_entry *turn)
         TAILQ_INSERT_TAIL(&turns->waiting, client, next);
     TAILQ_INSERT_TAIL(&client->waiting, turn, next);
     turn->is_waiting = true;
+    turns->waiting_count++;
 }
 
 void check_schedule_done(struct check_schedule *turns, struct check_entry *turn)

@@ -46,7 +46,7 @@ struct check_schedule {
     const uint8_t *hash_key;
     struct table clients;               /* struct check_client by address */
     TAILQ_HEAD(, check_client) waiting; /* clients with waiting checks, next one first */
-    size_t taken, places;
+    size_t waiting_count, taken, places;
 };
 
 void check_schedule_init(struct check_schedule *, size_t places, const uint8_t *hash_key);

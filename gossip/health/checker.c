@@ -288,6 +288,7 @@ static void scheduled_on_timer(struct gossip *g, struct scheduled_check *schedul
     if (scheduled->entry.has_place && scheduled->is_hurried) {
         scheduled_abort(g, scheduled);
         scheduled->entry.lane = LANE_HUNG;
+        check->failed_trials += check->role >= ROLE_TAKING_OVER;
     }
     struct check_schedule *queue = &g->checker->queues[scheduled_queue(scheduled)];
     if (!g->sync->is_first_done || (scheduled->entry.is_waiting && queue == scheduled->queue))
@@ -299,6 +300,16 @@ static void scheduled_on_timer(struct gossip *g, struct scheduled_check *schedul
     check_schedule_wait(queue, &scheduled->entry);
 }
 
+/* A first trial cannot wait until it is overdue, because its peer gets no traffic meanwhile. */
+static bool scheduled_is_in_backlog(const struct scheduled_check *scheduled)
+{
+    const struct check_schedule *queue = scheduled->queue;
+    if (scheduled->check.role < ROLE_TAKING_OVER)
+        return scheduled->is_overdue && scheduled_queue(scheduled) == QUEUE_OWN;
+    return scheduled->check.failed_trials == 0 &&
+           queue->waiting_count + queue->taken > queue->places / 2;
+}
+
 static void scheduled_start(struct gossip *g, struct scheduled_check *scheduled)
 {
     struct checked_peer it;
@@ -308,9 +319,8 @@ static void scheduled_start(struct gossip *g, struct scheduled_check *scheduled)
     uint32_t trial_ms = FIRST_CONNECT_MS + 3 * (g->health->answer_us / 1000);
     if (scheduled->check.failed_trials > 0 || trial_ms > TRIAL_CONNECT_MS)
         trial_ms = TRIAL_CONNECT_MS;
-    uint32_t hurried_ms = trial_ms + 2 * scheduled->took_ms;
-    scheduled->is_hurried =
-        scheduled->is_overdue && scheduled_queue(scheduled) == QUEUE_OWN && hurried_ms < timeout_ms;
+    uint32_t hurried_ms = (is_trial ? 2 : 1) * trial_ms + 2 * scheduled->took_ms;
+    scheduled->is_hurried = scheduled_is_in_backlog(scheduled) && hurried_ms < timeout_ms;
     scheduled->run = ++g->checker->runs;
     scheduled->check.started_ms = (int64_t)g->now.mono_ms;
     scheduled_wait(g, scheduled, scheduled->is_hurried ? hurried_ms : timeout_ms + OVERDUE_MS);

@@ -146,6 +146,26 @@ Test(traffic, hung_services_do_not_delay_other_checks)
     check_beside_dead_hosts(SERVICE_HUNG);
 }
 
+/* The node crashes before it has noticed, so the others cannot tell which services hang. */
+Test(traffic, hung_services_do_not_delay_a_takeover)
+{
+    enum { SERVICES = 1000, WORKING_EVERY = 50 };
+    struct service *services[SERVICES];
+
+    boot(3);
+    for (size_t i = 0; i < SERVICES; i++)
+        services[i] = START(.node = 1, .ttl_s = 300);
+    cluster_run_for(c, SETTLE_MS);
+    for (size_t i = 0; i < SERVICES; i++)
+        if (i % WORKING_EVERY != 0)
+            service_set_state(services[i], SERVICE_HUNG);
+    cluster_crash(c, 1);
+    cluster_run_for(c, SETTLE_MS);
+    for (size_t i = 0; i < SERVICES; i++)
+        cr_assert_eq(service_grade(services[i], 0) == CHOICE_GOOD, i % WORKING_EVERY == 0);
+    cr_assert(cluster_check(c));
+}
+
 /* After its second isolation, a node is in contact for a while before the others readmit it. */
 Test(traffic, node_on_probation_keeps_its_check)
 {
