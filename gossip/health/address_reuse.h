@@ -15,6 +15,7 @@
 
 struct checked_address {
     struct addr addr;
+    uint64_t clock_ahead_ms; /* the node that reported a failure here is at least this far ahead */
     size_t check_count;
     uint64_t home;     /* the node whose registrations at this address have been judged, or 0 */
     int64_t passed_ms; /* when any check of this address last passed */

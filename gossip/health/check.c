@@ -145,11 +145,23 @@ bool check_is_new(const struct gossip *g, const struct checked_peer *it)
 }
 
 /* Returns the time of a registration on this node's monotonic clock. */
-static int64_t arrival_ms(const struct gossip *g, uint64_t wall_ms)
+static int64_t arrival_ms(const struct gossip *g, const struct checked_address *address,
+                          uint64_t wall_ms)
 {
-    int64_t age_ms = (int64_t)(g->now.wall_ms - wall_ms);
+    int64_t age_ms = (int64_t)(g->now.wall_ms + address->clock_ahead_ms - wall_ms);
     return age_ms < -CRASH_NOTICE_MS ? LONG_AGO /* a clock is wrong */
                                      : (int64_t)g->now.mono_ms - (age_ms > 0 ? age_ms : 0);
+}
+
+/* A result that is older than the registration shows that the peer was there before. Its first pass
+ * dates its arrival, but a failure does not. */
+static int64_t first_arrival_ms(const struct gossip *g, const struct checked_address *address,
+                                const struct checked_peer *it)
+{
+    if (it->health.sight == SEEN_NOTHING || it->health.since_ms >= it->record.registered_at_ms)
+        return arrival_ms(g, address, it->record.registered_at_ms);
+    return health_is_failed_check(it->health.sight) ? LONG_AGO
+                                                    : arrival_ms(g, address, it->health.since_ms);
 }
 
 /* Other IDs that were registered at the checked peer's own node have been judged there, unless the
@@ -167,10 +179,7 @@ void check_on_arrival(const struct gossip *g, struct checked_address *address,
     if (awaits_first_result(it) && (record->home != g->tag || check_is_new(g, it)))
         at_ms = (int64_t)g->now.mono_ms;
     else if (is_foreign && (record->home != g->tag || it->health.sight != SEEN_NOTHING))
-        at_ms = arrival_ms(g, it->health.sight != SEEN_NOTHING &&
-                                      it->health.since_ms < record->registered_at_ms
-                                  ? it->health.since_ms
-                                  : record->registered_at_ms);
+        at_ms = first_arrival_ms(g, address, it);
     address_reuse_on_arrival(address, record, at_ms);
 }
 
@@ -197,6 +206,8 @@ bool check_begin(const struct gossip *g, struct check *check, const struct check
     bool is_down = is_listed_as_down(it) && it->record.home != g->tag && !it->health.is_static;
     bool is_resumed = !is_new && (it->record.home == g->tag || home->is == HOME_GONE || is_down);
     check->address->home = is_down ? 0 : home->is == HOME_GONE ? it->record.home : g->tag;
+    check->address->clock_ahead_ms =
+        is_down && it->health.since_ms > g->now.wall_ms ? it->health.since_ms - g->now.wall_ms : 0;
     check->renewed_ms = lease != NULL ? lease->heartbeat_ms : LONG_AGO;
     check->certain_ms = awaits_first_result(it) ? LONG_AGO : now_ms;
     check->interrupted_ms = is_new ? LONG_AGO : now_ms;
@@ -204,11 +215,11 @@ bool check_begin(const struct gossip *g, struct check *check, const struct check
         return false;
     if (it->health.sight == SEEN_NOTHING) /* a lost result is no reason to count passes again */
         check->successes = it->health.success_threshold;
-    int64_t gap_ms = is_down
-                         ? arrival_ms(g, it->health.since_ms - health_check_timeout_ms(&it->health))
+    uint64_t failed_ms = it->health.since_ms - health_check_timeout_ms(&it->health);
+    int64_t gap_ms = is_down                 ? arrival_ms(g, check->address, failed_ms)
                      : home->is == HOME_GONE ? home->since_ms - CRASH_NOTICE_MS
                                              : check->renewed_ms;
-    int64_t registered_ms = arrival_ms(g, it->record.registered_at_ms);
+    int64_t registered_ms = arrival_ms(g, check->address, it->record.registered_at_ms);
     if (gap_ms != LONG_AGO)
         check->certain_ms = gap_ms > registered_ms ? gap_ms : registered_ms;
     return true;
@@ -237,7 +248,10 @@ static bool has_successor(const struct gossip *g, struct check *check,
     else if (!is_up && (check->interrupted_ms != LONG_AGO || !run->has_connected))
         check_interrupt(g, check,
                         outcome == CHECK_SILENT ? check->started_ms : check->address->passed_ms);
-    if (check->interrupted_ms != LONG_AGO && outcome != CHECK_SILENT && !it->health.is_static &&
+    /* A trial needs a response, as for any takeover. The home node only needs to reach the host. */
+    bool can_judge = check->role == ROLE_CHECKING ? run->has_connected || outcome != CHECK_SILENT
+                                                  : run->has_connected && outcome != CHECK_SILENT;
+    if (check->interrupted_ms != LONG_AGO && can_judge && !it->health.is_static &&
         check->certain_ms != LONG_AGO &&
         address_reuse_detect(check->address, &it->record, check->certain_ms))
         return true;

@@ -370,6 +370,8 @@ void checker_on_result(struct gossip *g, const struct gossip_check_result *run)
     bool has_run =
         !was_frozen && (run->result != SEEN_NOTHING || scheduled->check.role >= ROLE_TAKING_OVER);
     scheduled_set_overdue(g, scheduled, !has_run);
+    if (was_frozen && !run->has_connected)
+        check_interrupt(g, &scheduled->check, scheduled->check.started_ms);
     scheduled->entry.lane = run->result == SEEN_SILENT ? LANE_HUNG : LANE_RESPONSIVE;
     if (run->result != SEEN_SILENT)
         scheduled->took_ms = (uint32_t)((int64_t)g->now.mono_ms - scheduled->check.started_ms);

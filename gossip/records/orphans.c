@@ -48,7 +48,10 @@ static bool orphan_is_held(const struct gossip *g, const struct log *log, const 
     bool is_uninformed = g->health->is_cut_off
                              ? !log_is_over(log)
                              : rejoined_ms != 0 && g->now.mono_ms < rejoined_ms + CATCH_UP_MS;
-    return entry->awaits_trial || (is_uninformed && health_is_node_managed(&record));
+    /* Another member may date the death so far back that the very first pass would drop it. */
+    bool is_first_pass = log->home_state.looked > log->home_state.saved;
+    return entry->awaits_trial ||
+           ((is_uninformed || is_first_pass) && health_is_node_managed(&record));
 }
 
 /* Hides or drops an orphan (a peer whose home node is gone) if it is time to do so. Returns the

@@ -284,6 +284,10 @@ void traffic_limits_step(struct service *service)
             service->listings[i].home == world->nodes[i].tag && listing_home(service, i) == i;
     if (!is_attended && service->registered_us != 0)
         service->interrupted_us = world->now_us;
+    /* Only a check can end the doubt, and a paused node runs none (5). */
+    if (world->nodes[origin].is_paused && (is_in_doubt(service, service->interrupted_us) ||
+                                           is_in_doubt(service, service->resumed_us)))
+        service->resumed_us = world->now_us;
     if (is_registering &&
         (!world_is_present(world, origin) || world->nodes[origin].lives != service->life ||
          network_is_bad_at(&world->network, origin)))

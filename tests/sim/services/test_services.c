@@ -202,6 +202,22 @@ Test(traffic, peer_that_returns_with_a_report_follows_its_host)
     expect_after(MINUTE_MS, web, CHOICE_GOOD);
 }
 
+/* Node 0 declares node 2 dead during a partition, and later tells node 1 how long ago that was. */
+Test(traffic, backdated_death_leaves_time_for_a_takeover)
+{
+    boot(3);
+    struct service *web = settled_service(START(.node = 2));
+    cluster_crash(c, 1);
+    cluster_run_for(c, 8000);
+    cluster_isolate(c, 0);
+    cluster_start(c, 1);
+    cluster_run_for(c, 30000);
+    cluster_crash(c, 2);
+    cluster_run_for(c, 1000);
+    cluster_heal(c);
+    expect_after(MINUTE_MS, web, CHOICE_GOOD);
+}
+
 Test(traffic, isolated_node_keeps_its_list)
 {
     boot(3);
@@ -490,6 +506,54 @@ Test(traffic, second_opinion_does_not_mistake_a_successor)
     cluster_run_for(c, 1000); /* its next check is waiting for the timeout */
     START(.node = 1, .binding = BIND_REMOTE, .port = 80);
     expect_after(MINUTE_MS, old, CHOICE_NEVER);
+}
+
+Test(traffic, second_opinion_sees_a_successor_despite_a_fast_clock)
+{
+    boot(3);
+    cluster_set_clock(c, 1, HOUR_MS);
+    struct service *old = settled_service(START(.node = 1, .binding = BIND_REMOTE, .port = 80));
+    service_end(old);
+    cluster_run_for(c, 1000);
+    START(.node = 1, .binding = BIND_REMOTE, .port = 80);
+    cluster_run_for(c, 300);
+    services_set_route(all, 1, false);
+    expect_after(MINUTE_MS, old, CHOICE_NEVER);
+}
+
+Test(traffic, check_that_times_out_in_a_freeze_is_interrupted)
+{
+    boot(3);
+    struct service *old = settled_service(START(.node = 1, .binding = BIND_REMOTE, .port = 80));
+    service_end(old);
+    cluster_run_for(c, 300);
+    cluster_pause(c, 1);
+    cluster_run_for(c, 1100);
+    cluster_resume(c, 1);
+    START(.node = 1, .binding = BIND_REMOTE, .port = 80);
+    expect_after(MINUTE_MS, old, CHOICE_NEVER);
+}
+
+Test(traffic, hung_successor_replaces_a_peer)
+{
+    boot(1);
+    struct service *old = settled_service(START(.port = 80, .ttl_s = 300));
+    service_end(old);
+    cluster_run_for(c, 6000);
+    service_set_state(START(.port = 80, .archetype = 1), SERVICE_HUNG);
+    expect_after(SETTLE_MS, old, CHOICE_NEVER);
+}
+
+Test(traffic, takeover_after_a_clock_was_set_back_replaces_no_peer)
+{
+    boot(3);
+    struct service *web = settled_service(START(.node = 1, .ttl_s = 300));
+    cluster_set_clock(c, 1, -HOUR_MS);
+    struct service *admin = settled_service(START(.server = web, .archetype = 1, .ttl_s = 300));
+    restart_process(web, 6000);
+    cluster_crash(c, 1);
+    expect_after(SETTLE_MS, admin, CHOICE_GOOD);
+    expect_after(0, web, CHOICE_GOOD);
 }
 
 Test(traffic, reboot_with_a_new_address_leaves_no_second_record)
