@@ -242,15 +242,15 @@ static bool has_successor(const struct gossip *g, struct check *check,
     bool is_standby = check->role == ROLE_TAKING_BACK;
     bool is_up = outcome == CHECK_PASSED || (is_standby && !is_listed_as_down(it));
     bool has_no_route = is_up && outcome == CHECK_SILENT && check->failed_trials > 0;
+    /* A trial needs a response, as for any takeover. The home node only needs to reach the host. */
+    bool can_judge = check->role == ROLE_CHECKING ? run->has_connected || outcome != CHECK_SILENT
+                                                  : run->has_connected && outcome != CHECK_SILENT;
     /* An ID that has passed since, or has gone silent too, belongs to the same server. */
     if (is_standby && is_listed_as_down(it))
         check_interrupt(g, check, LONG_AGO);
     else if (!is_up && (check->interrupted_ms != LONG_AGO || !run->has_connected))
         check_interrupt(g, check,
                         outcome == CHECK_SILENT ? check->started_ms : check->address->passed_ms);
-    /* A trial needs a response, as for any takeover. The home node only needs to reach the host. */
-    bool can_judge = check->role == ROLE_CHECKING ? run->has_connected || outcome != CHECK_SILENT
-                                                  : run->has_connected && outcome != CHECK_SILENT;
     if (check->interrupted_ms != LONG_AGO && can_judge && !it->health.is_static &&
         check->certain_ms != LONG_AGO &&
         address_reuse_detect(check->address, &it->record, check->certain_ms))

@@ -17,6 +17,8 @@
 /* The time to connect for a first trial, plus three round trips, and for a later one. */
 #define FIRST_CONNECT_MS 50
 #define TRIAL_CONNECT_MS 1000
+/* In a backlog, a retry would come late, so first trials get as much time as this rate allows. */
+#define SILENT_TRIALS_A_MS 3
 /* An exiting process closes its sockets one by one, so its port may stay open for a moment. */
 #define AFTER_CLOSE_MS 10
 /* Nodes that consider this one dead take its checks again at once, so it must not insist. */
@@ -270,7 +272,16 @@ static size_t scheduled_queue(const struct scheduled_check *scheduled)
     const struct check *check = &scheduled->check;
     if (check->role < ROLE_TAKING_OVER)
         return scheduled->entry.lane == LANE_HUNG ? QUEUE_RETRIES : QUEUE_OWN;
-    return check->failed_trials == 0 || check->successes > 0 ? QUEUE_FIRST_TRIALS : QUEUE_RETRIES;
+    bool is_first = check->failed_trials == 0 && scheduled->entry.lane != LANE_HUNG;
+    return is_first || check->successes > 0 ? QUEUE_FIRST_TRIALS : QUEUE_RETRIES;
+}
+
+/* A peer that was silent before its node went has had its second opinions already. */
+static enum check_lane first_trial_lane(enum check_role role, const struct health *health)
+{
+    if (health_state_of(health->sight) == HEALTH_HEALTHY)
+        return LANE_RESPONSIVE;
+    return role == ROLE_TAKING_OVER && health->sight == SEEN_SILENT ? LANE_HUNG : LANE_NEW;
 }
 
 static void scheduled_on_timer(struct gossip *g, struct scheduled_check *scheduled)
@@ -290,6 +301,8 @@ static void scheduled_on_timer(struct gossip *g, struct scheduled_check *schedul
         scheduled->entry.lane = LANE_HUNG;
         check->failed_trials += check->role >= ROLE_TAKING_OVER;
     }
+    if (check->role >= ROLE_TAKING_OVER && check->failed_trials == 0)
+        scheduled->entry.lane = first_trial_lane(check->role, &it.health);
     struct check_schedule *queue = &g->checker->queues[scheduled_queue(scheduled)];
     if (!g->sync->is_first_done || (scheduled->entry.is_waiting && queue == scheduled->queue))
         return;
@@ -317,10 +330,13 @@ static void scheduled_start(struct gossip *g, struct scheduled_check *scheduled)
     bool is_trial = scheduled->check.role >= ROLE_TAKING_OVER;
     uint32_t timeout_ms = health_check_timeout_ms(&it.health);
     uint32_t trial_ms = FIRST_CONNECT_MS + 3 * (g->health->answer_us / 1000);
+    bool is_in_backlog = scheduled_is_in_backlog(scheduled);
+    if (is_trial && is_in_backlog && trial_ms < g->config.trial_places / SILENT_TRIALS_A_MS)
+        trial_ms = g->config.trial_places / SILENT_TRIALS_A_MS;
     if (scheduled->check.failed_trials > 0 || trial_ms > TRIAL_CONNECT_MS)
         trial_ms = TRIAL_CONNECT_MS;
     uint32_t hurried_ms = (is_trial ? 2 : 1) * trial_ms + 2 * scheduled->took_ms;
-    scheduled->is_hurried = scheduled_is_in_backlog(scheduled) && hurried_ms < timeout_ms;
+    scheduled->is_hurried = is_in_backlog && hurried_ms < timeout_ms;
     scheduled->run = ++g->checker->runs;
     scheduled->check.started_ms = (int64_t)g->now.mono_ms;
     scheduled_wait(g, scheduled, scheduled->is_hurried ? hurried_ms : timeout_ms + OVERDUE_MS);

@@ -129,9 +129,9 @@
 /* File descriptors reserved for the rest of the node: up to 23 that stay open, 8 for clients of the
  * control socket, and some for short-lived uses, such as files, name lookups and certificates. */
 #define HTTP_OTHERS_DESCRIPTORS 48
-#define HTTP_THREAD_DESCRIPTORS 2   /* for each thread's event loop and its wake-up */
-#define HTTP_CHECKS_MAX         64  /* simultaneous health checks of peers */
-#define HTTP_TRIALS_MAX         256 /* simultaneous first trials of other nodes' checks */
+#define HTTP_THREAD_DESCRIPTORS 2    /* for each thread's event loop and its wake-up */
+#define HTTP_CHECKS_MAX         64   /* simultaneous health checks of peers */
+#define HTTP_TRIALS_MAX         2000 /* simultaneous first trials of other nodes' checks */
 /* Connections to the HTTP servers behind workers on this machine. */
 #define HTTP_UPSTREAMS_MAX 256
 /* Maximum number of TCP connections to other nodes, and separately from them (node/jobs/channels/).
