@@ -156,8 +156,11 @@ static void flush(void *context)
 static void payload_add(struct statement_file *file, uint64_t until_wall_ms, struct span content)
 {
     if (file->waiting.len > WAITING_MAX_BYTES && file->has_checkpoint &&
-        file->type == &file_types[FILE_OF_ORPHANS])
+        file->type == &file_types[FILE_OF_ORPHANS]) {
+        journal_cork(file->journal, true);
         waiting_write(file, journal_add_unsynced); /* they are synced with this payload */
+        journal_cork(file->journal, false);
+    }
     uint8_t *front =
         (uint8_t *)buffer_extend(&file->waiting, NUMBER_BYTES + STATEMENT_HEADER_BYTES);
     uint8_t *payload = front + NUMBER_BYTES;
