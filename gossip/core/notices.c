@@ -4,11 +4,14 @@
 
 #include <assert.h>
 
+#include "base/large_block.h"
 #include "base/mem.h"
 #include "gossip/core/core.h"
 #include "gossip/wire/blob.h"
 
 #define NOTICES_FIRST_CAPACITY 8
+/* A larger queue is freed once it is empty. Losing the network queues a notice for every peer. */
+#define NOTICES_KEPT_CAPACITY 4096
 
 void notice_leave(struct gossip *g, struct notice notice)
 {
@@ -31,6 +34,10 @@ bool notice_next(struct gossip *g, struct notice *out)
     struct notices *notices = &g->notices;
     if (notices->first == notices->count) {
         notices->first = notices->count = 0;
+        if (notices->capacity > NOTICES_KEPT_CAPACITY) {
+            large_block_free(notices->all);
+            *notices = (struct notices){0};
+        }
         return false;
     }
     *out = notices->all[notices->first++];
