@@ -23,7 +23,7 @@ struct heartbeat {
     long sent_ms, miss_count;
     enum ticket_kind response; /* the last one, or 0 */
     long check_ms;             /* the earliest time to run --check in place of a node */
-    bool has_failed;
+    bool has_failed, has_warned_of_removal;
 };
 
 static void heartbeat_send(const struct heartbeat *heartbeat, struct ticket_message request)
@@ -45,6 +45,22 @@ static void heartbeat_send(const struct heartbeat *heartbeat, struct ticket_mess
     run_ticket_send(peer->ticket, heartbeat->sockets, &request);
 }
 
+/* A ticket cannot register the peer again, so somebody must bring its node back. */
+static void heartbeat_warn_of_removal(struct heartbeat *heartbeat)
+{
+    const struct run_peer *peer = heartbeat->peer;
+
+    if (!peer->ticket->is_offline) {
+        heartbeat->has_warned_of_removal = false;
+    } else if (heartbeat->response == TICKET_GONE && peer->check.is_healthy &&
+               !heartbeat->has_warned_of_removal) {
+        output_say(
+            "%s is no longer listed; start a node from --node, so that it can register again",
+            peer->id);
+        heartbeat->has_warned_of_removal = true;
+    }
+}
+
 static void heartbeat_receive(struct heartbeat *heartbeat)
 {
     struct run_peer *peer = heartbeat->peer;
@@ -59,6 +75,7 @@ static void heartbeat_receive(struct heartbeat *heartbeat)
     }
     heartbeat->miss_count = 0;
     heartbeat->response = response.kind;
+    heartbeat_warn_of_removal(heartbeat);
     /* The nodes may disagree, as in a partition, so a response counts for a round through all. */
     if (response.kind == TICKET_RENEWED || response.kind == TICKET_UNCHECKED)
         heartbeat->used_number = heartbeat->number;

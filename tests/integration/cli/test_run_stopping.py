@@ -148,6 +148,18 @@ def test_ticket_without_a_response_is_reported(keyed):
         running.wait_line("gossip ports", of="err")
 
 
+def test_removal_while_the_node_is_down_is_reported(keyed):
+    own, other = keyed.start(2)
+    with Running([own], "run", "--id=p", "--archetype=web", *IDLE) as running:
+        running.wait_line("is registered", of="err")
+        wait_listed(other)
+        own.stop()
+        aurora("--node", other.http, "--data", other.data, "deregister", "p")
+        running.wait_line("no longer listed", of="err")
+        own.replace(own.program)
+        wait_listed(other)
+
+
 def test_expiring_token_is_announced_and_replaced_without_a_gap(keyed, tmp_path):
     node, file = keyed.add("n", ["--access", "write"]).wait_converged(), tmp_path / "token"
     other = keyed.add("other").wait_converged()
