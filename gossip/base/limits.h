@@ -125,7 +125,11 @@ static_assert(STATEMENT_MAX_BYTES + SPREAD_OVERHEAD_MAX_BYTES <= MESSAGE_MAX_BYT
 /* A node that remembers this many deletions rejects unknown peer IDs, because forgetting a deletion
  * early could bring its peer back. It is enough to replace all peers of a full cluster twice. */
 #define DELETIONS_MAX 2000000
-#define REPLAY_WINDOW 64 /* packets this far behind the newest one are dropped */
+/* Records that a lease ticket may revive: about 30,000, and none for longer than a deregistration
+ * that this node has missed is remembered elsewhere. */
+#define EXPIRED_MAX_BYTES (8u << 20)
+#define EXPIRED_KEEP_MS   (24ull * 60 * 60 * 1000)
+#define REPLAY_WINDOW     64 /* packets this far behind the newest one are dropped */
 /* Maximum number of packets in the send queue, about 20 MB. When it is full, the oldest bulk
  * packets are dropped and counted. */
 #define OUTBOX_PACKETS_MAX 16384

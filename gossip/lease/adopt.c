@@ -9,7 +9,7 @@
 
 static bool own_record_read(const struct gossip *g, const struct peer *peer, struct record *own)
 {
-    const struct entry *entry = log_entry_of(g, g->registry->own, peer);
+    const struct entry *entry = peer == NULL ? NULL : log_entry_of(g, g->registry->own, peer);
     return entry != NULL && statement_read_record(blob_span(entry->blob), own);
 }
 

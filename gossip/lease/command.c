@@ -237,6 +237,36 @@ void command_run(struct gossip *g, struct peer *peer, struct command *command,
         lease_heartbeat(g, peer, command, reply);
 }
 
+void command_remove_expired(struct gossip *g, const struct command *command,
+                            struct gossip_reply *reply)
+{
+    struct blob *last = expired_find(g, command->peer_id);
+    struct record record;
+    if (last == NULL)
+        return;
+    statement_record_of(last, &record);
+    reply->record = blob_retain(last);
+    reply->result = permit_check(&command->permit, &record, &reply->archetype);
+    if (reply->result == RESULT_OK && !command->permit.overrides_token)
+        reply->result = lease_token_check(&record, command_token(command), true);
+    if (reply->result != RESULT_OK)
+        return;
+    struct peer *peer = registry_peer(g, command->peer_id);
+    uint64_t known = conflict_known_seq(g, peer);
+    struct deletion deletion = {.peer_id = command->peer_id,
+                                .seq =
+                                    conflict_write_seq(g, known > record.seq ? known : record.seq),
+                                .ttl_s = PEER_TTL_MAX_S,
+                                .reason = DELETE_DEREGISTERED,
+                                .is_signed = record.peer.is_signed,
+                                .peer_version = record.peer.peer_version,
+                                .exit = command->change.reason};
+    if (deletion.exit.len > 0)
+        deletion.reports = conflict_reports(g, peer);
+    lease_delete(g, peer, &deletion);
+    batch_flush(g); /* the operation must be sent before the reply */
+}
+
 /* --- Forwarded commands --- */
 
 /* Returns true if the command was meant for our current epoch. After a restart, we no longer know

@@ -164,7 +164,10 @@ static void forward_end(struct gossip *g, struct forward *forward, struct gossip
 
 static void forward_fail(struct gossip *g, struct forward *forward, enum gossip_result result)
 {
-    forward_end(g, forward, (struct gossip_reply){.result = result, .wall_ms = g->now.wall_ms});
+    struct gossip_reply reply = {.result = result, .wall_ms = g->now.wall_ms};
+    if (result == RESULT_UNKNOWN_PEER && forward->command.kind == COMMAND_DEREGISTER)
+        command_remove_expired(g, &forward->command, &reply);
+    forward_end(g, forward, reply);
 }
 
 /* Handles a command whose peer is unknown here or at its home node. The first time, catches up with

@@ -253,7 +253,7 @@ void lease_heartbeat(struct gossip *g, struct peer *peer, const struct command *
 
 void lease_delete(struct gossip *g, struct peer *peer, struct deletion *deletion)
 {
-    struct lease *lease = peer_lease(g, peer);
+    struct lease *lease = peer == NULL ? NULL : peer_lease(g, peer);
     struct blob *record = lease == NULL ? NULL : blob_retain(lease_record(g, lease));
     deletion->home = g->tag;
     deletion->epoch = g->registry->own->epoch;

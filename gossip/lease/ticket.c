@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "crypto/hash.h"
+#include "gossip/base/ip_text.h"
 #include "gossip/lease/adopt.h"
 #include "gossip/lease/forward.h"
 #include "gossip/lease/lease.h"
@@ -28,6 +29,12 @@ static uint64_t ticket_challenge(const struct gossip *g, const struct reports *r
     return hash_short(stamp, sizeof stamp, key) + g->now.mono_ms / CHALLENGE_PERIOD_MS;
 }
 
+uint64_t ticket_digest(const struct peer_description *peer)
+{
+    uint8_t bytes[STATEMENT_MAX_BYTES + PEER_METADATA_MAX_BYTES], key[HASH_SHORT_KEY_BYTES] = {0};
+    return hash_short(bytes, statement_peer_bytes(peer, bytes, sizeof bytes), key);
+}
+
 static void ticket_command(struct gossip *g, const struct ticket *ticket, uint64_t kind,
                            enum health_state state, const char *reason)
 {
@@ -41,31 +48,39 @@ static void ticket_command(struct gossip *g, const struct ticket *ticket, uint64
     forward_enter(g, &command);
 }
 
-/* A heartbeat would adopt the peer too, but leave it orphaned for a moment. */
-static void ticket_adopt_paused(struct gossip *g, struct peer *peer, struct record record,
-                                struct health health)
+/* A heartbeat would adopt the peer too, but leave it orphaned for a moment. The record keeps its
+ * stamp, so it loses to any write of a client that this node has missed. */
+static void ticket_adopt(struct gossip *g, struct peer *peer, struct record record,
+                         struct health health)
 {
     uint8_t data[OBSERVED_MAX_BYTES], tail[STATEMENT_MAX_BYTES];
+    uint64_t known = conflict_highest_seq(g, peer);
     health.by = record.home = g->tag;
-    health.check = CHECK_PAUSED_ALIVE;
-    record.seq = conflict_adoption_seq(record.seq);
+    health.check = health.at.family != ADDR_NONE ? CHECK_PAUSED_ALIVE : CHECK_OWN;
+    record.seq = conflict_adoption_seq(known > record.seq ? known : record.seq);
     statement_observe(&record, health_write(&health, data), tail, sizeof tail);
     (void)adopt_with(g, peer, &record);
 }
 
 static enum ticket_kind ticket_renew(struct gossip *g, const struct ticket *ticket,
-                                     struct peer *peer, const struct record *record,
+                                     const struct record *record, bool is_expired,
                                      struct ticket_message *message)
 {
-    const struct log *log = entry_log(g, peer_winner(g, peer));
-    bool is_orphan = log->home_state.is == HOME_GONE && !member_is_live(g, log->member);
+    struct peer *peer = registry_peer(g, ticket->peer_id);
+    const struct log *log = is_expired ? NULL : entry_log(g, peer_winner(g, peer));
+    bool is_orphan =
+        is_expired || (log->home_state.is == HOME_GONE && !member_is_live(g, log->member));
     struct health health;
     (void)health_read(record, &health);
     bool has_check = health.at.family != ADDR_NONE;
     bool can_move = g->config.takes_over_checks && health_check_can_move(record, &health);
     /* A check that can move is left to a takeover, which shows that other hosts reach the peer. */
-    if (is_orphan ? can_move : record->home == ticket->issuer)
+    if (is_expired && can_move) {
+        health.sight = SEEN_SILENT;
+        health.since_ms = g->now.wall_ms;
+    } else if (is_orphan ? can_move : record->home == ticket->issuer) {
         return TICKET_UNUSED;
+    }
     struct reports reports = conflict_reports(g, peer);
     uint64_t challenge = ticket_challenge(g, &reports);
     if (challenge - message->challenge > 1) {
@@ -76,10 +91,12 @@ static enum ticket_kind ticket_renew(struct gossip *g, const struct ticket *tick
         ticket_command(g, ticket, COMMAND_DEREGISTER, HEALTH_UNKNOWN, LOSS_TOKEN_ENDED);
         return TICKET_GONE;
     }
-    if (is_orphan && has_check)
-        ticket_adopt_paused(g, peer, *record, health);
+    if (is_expired || (is_orphan && has_check))
+        ticket_adopt(g, peer, *record, health);
     else
         ticket_command(g, ticket, COMMAND_HEARTBEAT, HEALTH_UNKNOWN, "");
+    if (is_expired)
+        reports = conflict_reports(g, registry_peer(g, ticket->peer_id));
     enum health_state state = message->kind == TICKET_HEALTHY ? HEALTH_HEALTHY : HEALTH_UNHEALTHY;
     if (message->kind != TICKET_ALIVE && reports.values.state != state && !reports.values.is_kept)
         ticket_command(g, ticket, COMMAND_REPORT, state, message->text);
@@ -87,18 +104,27 @@ static enum ticket_kind ticket_renew(struct gossip *g, const struct ticket *tick
                                                                  : TICKET_RENEWED;
 }
 
+/* The client may have registered again at its isolated node, so the ticket may be the later one. */
+static bool ticket_may_revive(const struct gossip *g, const struct ticket *ticket,
+                              const struct record *record, enum ticket_kind kind)
+{
+    const struct member *issuer = members_find(g, ticket->issuer);
+    return kind != TICKET_UNHEALTHY && (issuer == NULL || !member_is_live(g, issuer)) &&
+           ticket->registered_at_ms >= record->registered_at_ms &&
+           ticket->digest == ticket_digest(&record->peer);
+}
+
 static enum ticket_kind ticket_apply(struct gossip *g, const struct ticket *ticket,
+                                     const struct blob *blob, bool is_expired,
                                      struct ticket_message *message)
 {
-    struct peer *peer = registry_peer(g, ticket->peer_id);
     struct record record;
-    if (peer == NULL || peer_winner(g, peer) == NULL || !entry_is_record(peer_winner(g, peer)))
-        return TICKET_GONE;
-    statement_record_of(peer_winner(g, peer)->blob, &record);
-    if (!record.has_token || lease_token_check(&record, ticket->token_hash, true) != RESULT_OK)
+    statement_record_of(blob, &record);
+    if (!record.has_token || lease_token_check(&record, ticket->token_hash, true) != RESULT_OK ||
+        (is_expired && !ticket_may_revive(g, ticket, &record, message->kind)))
         return TICKET_GONE;
     if (message->kind != TICKET_EXIT)
-        return ticket_renew(g, ticket, peer, &record, message);
+        return ticket_renew(g, ticket, &record, is_expired, message);
     /* An exit needs no challenge, because it cannot end a later registration. The client repeats it
      * until the peer is gone. */
     if (record.registered_at_ms <= ticket->registered_at_ms)
@@ -110,7 +136,21 @@ bool ticket_handle(struct gossip *g, const struct ticket *ticket, struct ticket_
 {
     if (message->kind > TICKET_EXIT || lease_admit(g, &(struct gossip_command){0}) != RESULT_OK)
         return false;
-    message->kind = ticket_apply(g, ticket, message);
-    message->text[0] = '\0';
+    const struct peer *peer = registry_peer(g, ticket->peer_id);
+    struct blob *blob = expired_find(g, ticket->peer_id);
+    bool is_expired = blob != NULL;
+    if (!is_expired && peer != NULL && entry_is_record(peer_winner(g, peer)))
+        blob = peer_winner(g, peer)->blob;
+    struct ticket_message request = *message;
+    *message = (struct ticket_message){.kind = TICKET_GONE, .number = request.number};
+    if (blob != NULL) {
+        struct span address = peer_contact_of(blob_span(blob_retain(blob))).address;
+        message->kind = ticket_apply(g, ticket, blob, is_expired, &request);
+        message->challenge = request.challenge;
+        if (message->kind != TICKET_GONE && ip_text_parse(address).family != ADDR_NONE &&
+            address.len < sizeof message->text)
+            memcpy(message->text, address.data, address.len);
+        blob_release(blob);
+    }
     return message->kind != TICKET_GONE || sync_is_complete(g);
 }

@@ -4,7 +4,8 @@
  * `aurora run` often reaches the HTTP port of only one node. That node gives it a ticket, with
  * which it sends a datagram per second to the gossip ports of the others in turn. They act on these
  * only while the first node does not hold the lease, so the client need not know whether its node
- * has crashed, is frozen or is isolated. Nodes keep no state for tickets. */
+ * has crashed, is frozen or is isolated. A ticket also revives a peer that has merely expired
+ * (records/expired.h). */
 #pragma once
 
 #include "base/span.h"
@@ -18,9 +19,11 @@ struct ticket {
     struct span peer_id;
     uint64_t issuer; /* the tag of the client's own node */
     uint64_t registered_at_ms;
+    uint64_t digest; /* ticket_digest of the registration */
     uint8_t token_hash[LEASE_TOKEN_HASH_BYTES];
     bool is_void; /* the client's access token has expired or was revoked */
 };
 
+uint64_t ticket_digest(const struct peer_description *);
 /* Carries out a request, and replaces it with the response. Returns false if there is none. */
 bool ticket_handle(struct gossip *, const struct ticket *, struct ticket_message *);

@@ -347,9 +347,11 @@ struct deletion conflict_deregistration(const struct gossip *g, const struct pee
         deletion.reports = reports_to_pass_on(conflict_reports(g, peer));
     if (entry_log(g, winner) != g->registry->own) /* the home node did not respond */
         deletion.ttl_s = PEER_TTL_MAX_S;
-    /* A node that is down may have saved the check, and will run it again however late it is. */
+    /* A node that is down may have saved the check, and will run it again however late it is. One
+     * that is cut off may accept the ticket. */
     if (g->members->counts[MEMBER_ALIVE] < g->members->count &&
-        statement_read_record(blob_span(winner->blob), &record) && health_is_node_managed(&record))
+        statement_read_record(blob_span(winner->blob), &record) &&
+        (health_is_node_managed(&record) || record.peer.uses_ticket))
         deletion.ttl_s = PEER_TTL_MAX_S;
     return deletion;
 }

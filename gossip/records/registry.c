@@ -38,6 +38,7 @@ void registry_init(struct gossip *g)
     g->registry->kept.home = UINT64_MAX;
     g->registry->kept.member = g->members->self;
     registry_log_attach(g->registry, &g->registry->kept);
+    TAILQ_INIT(&g->registry->expired.by_age);
 }
 
 /* --- Peers --- */
@@ -230,6 +231,10 @@ static void peer_reelect(struct gossip *g, struct peer *peer, const struct entry
             registry_notice_peer(g, before, false);
     }
     assert(peer_is_visible(g, peer) == is_shown);
+    if (was_shown && !is_shown && (reason == PEER_DOWN_EXPIRED || reason == PEER_DOWN_ORPHAN_GRACE))
+        expired_keep(g, before->blob);
+    if (winner != NULL)
+        expired_on_winner(g, winner);
     if (winner != before && winner != NULL && peer->is_leased)
         notice_conflict(g, winner);
 }
@@ -507,6 +512,7 @@ void registry_free(struct gossip *g)
     timer_cancel(&g->timers, &registry->floor_timer);
     registry_log_empty(g, &registry->kept);
     mem_free(registry->kept.slots);
+    expired_free(g);
     assert(registry->by_id.count == 0 && registry->records_held == 0);
     refs_free(&registry->by_id);
     blob_pool_free(&registry->statements);

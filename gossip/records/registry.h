@@ -13,6 +13,7 @@
 #include "base/cells.h"
 #include "base/refs.h"
 #include "gossip/records/entries.h"
+#include "gossip/records/expired.h"
 #include "gossip/records/log.h"
 #include "gossip/records/peer_links.h"
 #include "gossip/wire/blob_pool.h"
@@ -32,6 +33,7 @@ struct registry {
     struct log *own;             /* the log for this node's current epoch */
     /* Deletes whose own log is gone (deletes.h). Not in `logs`, and never sent to other nodes. */
     struct log kept;
+    struct expired_records expired;
     size_t records_held; /* number of records in all logs; the cluster quota limits it */
     size_t deletes_held;
     size_t doubted_count; /* number of logs that are behind or differ from their signed HEAD */

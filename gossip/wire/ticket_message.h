@@ -19,7 +19,7 @@ enum ticket_kind {
     TICKET_HEALTHY,
     TICKET_UNHEALTHY, /* the text is the reason */
     TICKET_EXIT,      /* the text is the exit (loss.h) */
-    /* Responses. */
+    /* Responses. Except in the last, the text is the peer's IP address, if it has one. */
     TICKET_CHALLENGE, /* the request must be repeated with this challenge */
     TICKET_UNUSED,    /* the peer does not depend on the ticket now */
     TICKET_RENEWED,

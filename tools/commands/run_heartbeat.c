@@ -7,6 +7,7 @@
 
 #include "tools/client/stop.h"
 #include "tools/commands/run_ready.h"
+#include "tools/setup/own_ip.h"
 
 #define HEARTBEAT_MS 1000
 #define NEXT_NODE_MS 250 /* after a request without a response, until all nodes have had one */
@@ -23,18 +24,27 @@ struct heartbeat {
     long sent_ms, miss_count;
     enum ticket_kind response; /* the last one, or 0 */
     long check_ms;             /* the earliest time to run --check in place of a node */
-    bool has_failed, has_warned_of_removal;
+    bool has_failed;
+    char address[INET6_ADDRSTRLEN]; /* at which the peer is listed */
+    bool was_address_own;           /* this machine had that address at first */
 };
 
-static void heartbeat_send(const struct heartbeat *heartbeat, struct ticket_message request)
+static void heartbeat_send(struct heartbeat *heartbeat, struct ticket_message request)
 {
     const struct run_peer *peer = heartbeat->peer;
     const char *text = "";
+    bool lacks_node = peer->ticket->is_offline || peer->ticket->is_in_use;
 
-    if (peer->check.is_healthy) {
+    /* Only the peer's own node can follow a change of address, and a local check still passes. */
+    if (peer->check.is_healthy && lacks_node && heartbeat->was_address_own &&
+        !own_ip_exists(heartbeat->address)) {
+        request.kind = TICKET_UNHEALTHY;
+        text = "its machine no longer has this address";
+        heartbeat->has_failed = true;
+    } else if (peer->check.is_healthy) {
         /* A healthy report would also end one that somebody else has made. */
         request.kind = heartbeat->has_failed ? TICKET_HEALTHY : TICKET_ALIVE;
-    } else if (peer->check.wants_removal && (peer->ticket->is_offline || peer->ticket->is_in_use)) {
+    } else if (peer->check.wants_removal && lacks_node) {
         request.kind = TICKET_EXIT;
         text = RUN_STOPPED;
     } else {
@@ -45,37 +55,25 @@ static void heartbeat_send(const struct heartbeat *heartbeat, struct ticket_mess
     run_ticket_send(peer->ticket, heartbeat->sockets, &request);
 }
 
-/* A ticket cannot register the peer again, so somebody must bring its node back. */
-static void heartbeat_warn_of_removal(struct heartbeat *heartbeat)
-{
-    const struct run_peer *peer = heartbeat->peer;
-
-    if (!peer->ticket->is_offline) {
-        heartbeat->has_warned_of_removal = false;
-    } else if (heartbeat->response == TICKET_GONE && peer->check.is_healthy &&
-               !heartbeat->has_warned_of_removal) {
-        output_say(
-            "%s is no longer listed; start a node from --node, so that it can register again",
-            peer->id);
-        heartbeat->has_warned_of_removal = true;
-    }
-}
-
 static void heartbeat_receive(struct heartbeat *heartbeat)
 {
     struct run_peer *peer = heartbeat->peer;
     struct ticket_message response;
+    char address[INET6_ADDRSTRLEN];
 
     if (!run_ticket_receive(peer->ticket, heartbeat->sockets, &response) ||
         heartbeat->number - response.number >= TICKET_NODES_MAX)
         return;
+    if (own_ip_parse(response.text, address) && strcmp(address, heartbeat->address) != 0) {
+        memcpy(heartbeat->address, address, sizeof address);
+        heartbeat->was_address_own = own_ip_exists(address);
+    }
     if (response.kind == TICKET_CHALLENGE) {
         heartbeat_send(heartbeat, response);
         return;
     }
     heartbeat->miss_count = 0;
     heartbeat->response = response.kind;
-    heartbeat_warn_of_removal(heartbeat);
     /* The nodes may disagree, as in a partition, so a response counts for a round through all. */
     if (response.kind == TICKET_RENEWED || response.kind == TICKET_UNCHECKED)
         heartbeat->used_number = heartbeat->number;

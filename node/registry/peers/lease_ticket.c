@@ -13,7 +13,7 @@
 
 /* Only the used part of `peer_id` is encrypted and sent. */
 struct ticket_content {
-    uint8_t issuer[NUMBER_BYTES], registered_at_ms[NUMBER_BYTES];
+    uint8_t issuer[NUMBER_BYTES], registered_at_ms[NUMBER_BYTES], digest[NUMBER_BYTES];
     uint8_t token_hash[LEASE_TOKEN_HASH_BYTES];
     /* From the claims of the access token, or zeros if the client needs none. */
     uint8_t ends_s[NUMBER_BYTES], is_lasting;
@@ -23,7 +23,8 @@ struct ticket_content {
 #define TICKET_HEAD_BYTES offsetof(struct ticket_content, peer_id)
 #define TICKET_MAX_BYTES  (HIDDEN_TAG_BYTES + sizeof(struct ticket_content))
 
-/* The list starts at a different member for each peer, which spreads the datagrams. */
+/* The list starts at a different member for each peer, which spreads the datagrams. A second pass
+ * fills it up with dead members, because it may be this host that is cut off. */
 static void lease_ticket_put_nodes(const struct view *view, struct span peer_id,
                                    struct json_writer *json)
 {
@@ -31,10 +32,12 @@ static void lease_ticket_put_nodes(const struct view *view, struct span peer_id,
     char text[NET_TEXT_BYTES];
 
     writer_put_array(json, "nodes");
-    for (size_t i = 0, count = 0; i < view->member_count && count < TICKET_NODES_MAX; i++) {
+    for (size_t i = 0, count = 0; i < 2 * view->member_count && count < TICKET_NODES_MAX; i++) {
         const struct view_member *member = view->members[(first + i) % view->member_count];
+        bool is_due =
+            i < view->member_count ? member->state < MEMBER_DEAD : member->state == MEMBER_DEAD;
 
-        if (member->is_self || member->state >= MEMBER_DEAD || member->addr.family == ADDR_NONE ||
+        if (member->is_self || !is_due || member->addr.family == ADDR_NONE ||
             !view_member_reads(member, TICKETS_VERSION))
             continue;
         writer_string(json, net_text(&member->addr, text));
@@ -72,13 +75,15 @@ void lease_ticket_put(struct api *api, struct json_writer *json, const struct bl
     uint8_t key[HIDDEN_KEY_BYTES], message_key[HMAC_BYTES], sealed[TICKET_MAX_BYTES];
     char text[1 + BASE64_SIZE(TICKET_MAX_BYTES)] = {TICKET_MARK};
     struct ticket_content content = {0};
+    struct record fields;
     size_t len = TICKET_HEAD_BYTES + id.len;
 
     if (!access_hidden_key(api->options.access, 0, key))
         return;
     number_to_bytes(api->options.tag, content.issuer);
-    number_to_bytes(statement_order_of(blob_span(record)).registered_at_ms,
-                    content.registered_at_ms);
+    statement_record_of(record, &fields);
+    number_to_bytes(fields.registered_at_ms, content.registered_at_ms);
+    number_to_bytes(ticket_digest(&fields.peer), content.digest);
     memcpy(content.token_hash, token_hash, sizeof content.token_hash);
     memcpy(content.peer_id, id.data, id.len);
     if (claims != NULL)
@@ -136,6 +141,7 @@ bool lease_ticket_receive(void *access, struct gossip *gossip, struct gossip_tim
     struct ticket ticket = {.peer_id = span_of(content.peer_id, id_len),
                             .issuer = number_from_bytes(content.issuer),
                             .registered_at_ms = number_from_bytes(content.registered_at_ms),
+                            .digest = number_from_bytes(content.digest),
                             .is_void = lease_ticket_is_void(access, &content, now.wall_ms / 1000)};
     memcpy(ticket.token_hash, content.token_hash, sizeof ticket.token_hash);
     if (gossip_ticket(gossip, now, &ticket, &message)) {

@@ -148,14 +148,14 @@ def test_ticket_without_a_response_is_reported(keyed):
         running.wait_line("gossip ports", of="err")
 
 
-def test_removal_while_the_node_is_down_is_reported(keyed):
+def test_removal_while_the_node_is_down_lasts_until_it_returns(keyed):
     own, other = keyed.start(2)
     with Running([own], "run", "--id=p", "--archetype=web", *IDLE) as running:
         running.wait_line("is registered", of="err")
         wait_listed(other)
         own.stop()
         aurora("--node", other.http, "--data", other.data, "deregister", "p")
-        running.wait_line("no longer listed", of="err")
+        assert not listed(other)
         own.replace(own.program)
         wait_listed(other)
 
