@@ -17,6 +17,7 @@
 struct unfinished {
     uint64_t clients; /* clients that are connected or waiting for an answer from the gossip core */
     uint64_t jobs;    /* jobs that connected clients have requested or are working on */
+    uint64_t stay_until_ms;
 };
 
 /* Counts the unfinished clients and jobs. A job whose requester and worker are both connected here
@@ -32,6 +33,7 @@ static struct unfinished unfinished_now(const struct drain *drain)
         .clients = stat_read(api_stat(&stats, connects)) + stat_read(api_stat(&stats, watchers)) +
                    stat_read(api_stat(&stats, waiting)),
         .jobs = given > taken ? given : taken,
+        .stay_until_ms = stat_read(api_stat(&stats, stay_until_ms)),
     };
 }
 
@@ -117,7 +119,8 @@ static void drain_on_time(void *context)
         break;
     case DRAIN_CLIENTS: look_at_clients(drain, is_over); break;
     case DRAIN_LETTERS:
-        if (is_over || letters_left(drain) == 0) {
+        if (is_over ||
+            (letters_left(drain) == 0 && clock_mono_ms() >= unfinished_now(drain).stay_until_ms)) {
             notify_status("Leaving: notifying the other nodes");
             drain->phase = DRAIN_LEAVING;
             driver_leave(drain->driver);

@@ -12,6 +12,11 @@
 #include "node/jobs/job_peers.h"
 #include "node/system/clock.h"
 
+/* How long a stopping node stays a member after a worker has left it. Other nodes send it jobs
+ * until they see the worker elsewhere, and must report those as lost that it has not returned when
+ * it leaves. */
+#define WORKER_MOVE_MS 500
+
 static struct connected_worker *connected_worker_find(const struct work *work, uint64_t number)
 {
     struct connected_worker *worker;
@@ -315,6 +320,8 @@ void connected_worker_remove(struct api *api, struct connected_worker *worker)
     worker->server = (struct worker_server){0};
     if (worker->number == 0)
         return;
+    if (work_of(api)->is_leaving && api->view.member_count > 1)
+        api_stat_now(api, stay_until_ms, api->http.now_ms + WORKER_MOVE_MS);
     connected_worker_resume(worker);
     jobs_worker_lost(work_of(api)->jobs, api->http.now_ms, worker->number);
     job_runs_lose(&work_of(api)->runs, worker->number);

@@ -33,6 +33,7 @@
       "Health checks that have been waiting to start for over a second")
 
 enum api_stat {
+    API_STAT_stay_until_ms, /* no metric: a drain lasts until then; only the first thread sets it */
 #define API_COUNTER_NAME(name, help)       API_STAT_##name,
 #define API_GAUGE_NAME(name, metric, help) API_STAT_##name,
     API_COUNTERS(API_COUNTER_NAME) API_GAUGES(API_GAUGE_NAME)

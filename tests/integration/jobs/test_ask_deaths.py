@@ -8,6 +8,7 @@ import signal
 import sys
 import time
 from concurrent.futures import Future
+from datetime import datetime
 from typing import Any, Callable, Dict, Iterator, List, Tuple
 
 import pytest
@@ -164,3 +165,16 @@ def test_no_job_is_refused_while_its_only_worker_changes_nodes(cluster: Cluster)
             assert requester.ask("a", answered) == answered
             answered += 1
     print(answered, "answered")
+
+
+def test_stopping_node_stays_a_member_while_its_worker_moves(cluster: Cluster) -> None:
+    """A job that crosses the node's departure is lost, which the test above sees only by chance."""
+    nodes = cluster.start(2)
+    with clients_with(port=0, address="127.0.0.1") as make:
+        make(nodes, "bob", archetypes=["a"]).answer(lambda data: data)
+        assert make(nodes[1:], auto_register=False).ask("a", 1, wait=True) == 1
+        assert nodes[0].stop(SOON_S) == 0
+    wait_until(lambda: nodes[1].said("member.left"), SOON_S, "the node has left")
+    lines = nodes[0].said("leaving")[0], nodes[1].said("member.left")[0]
+    began, left = (datetime.fromisoformat(line.split("Z")[0]) for line in lines)
+    assert (left - began).total_seconds() > 0.4
