@@ -21,7 +21,7 @@
 #include "node/daemon/config/limits.h"
 #include "node/daemon/user_group.h"
 #include "node/registry/access/grant.h"
-#include "node/system/clock.h"
+#include "node/registry/access/token_clock.h"
 
 #define SHOWN_MAX_BYTES 100 /* longest part of an invalid value that an error message quotes */
 
@@ -196,7 +196,7 @@ static bool control_request_read(struct control_request *request, struct span li
         return false;
     request->may_reuse = span_equal(json_scan_member(line, "reuse"), span_of_text("true"));
     if (request->command == CONTROL_TOKEN)
-        return grant_read(grant, clock_wall_ms() / 1000, &request->claims, request->error);
+        return grant_read(grant, token_clock_now_s(), &request->claims, request->error);
     if (request->command == CONTROL_DRAIN)
         return drain_read(request, notice, jobs);
     if (request->command == CONTROL_MAINTENANCE)
@@ -240,7 +240,7 @@ void control_grant(struct access *access, const struct claims *claims, struct bu
     writer_begin(&json, answer);
     writer_object_open(&json);
     writer_put_bool(&json, "ok", true);
-    (void)grant_write(access, claims, clock_wall_ms() / 1000, &json);
+    (void)grant_write(access, claims, token_clock_now_s(), &json);
     writer_object_close(&json);
     writer_end(&json);
 }

@@ -12,8 +12,8 @@
 #include "node/daemon/daemon_parts.h"
 #include "node/http/tls.h"
 #include "node/registry/access/grant.h"
+#include "node/registry/access/token_clock.h"
 #include "node/storage/ports.h"
-#include "node/system/clock.h"
 #include "node/system/log.h"
 #include "node/system/net.h"
 
@@ -126,7 +126,7 @@ static void control_token(struct daemon *daemon, const struct control_request *r
         !request->may_reuse
             ? NULL
             : command_tokens_get(&daemon->command_tokens, store_directory(daemon->store), access,
-                                 &request->claims, clock_wall_ms() / 1000);
+                                 &request->claims, token_clock_now_s());
     struct json_writer json;
 
     if (token == NULL) {

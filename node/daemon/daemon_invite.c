@@ -12,7 +12,7 @@
 #include "node/daemon/invite_addresses.h"
 #include "node/registry/access/grant.h"
 #include "node/registry/access/invitations.h"
-#include "node/system/clock.h"
+#include "node/registry/access/token_clock.h"
 #include "node/system/net.h"
 #include "node/system/own_address.h"
 
@@ -128,7 +128,7 @@ void daemon_invite(struct daemon *daemon, const struct control_request *request,
     welcome_write(daemon, &welcome);
     bool is_open =
         !welcome.is_full && invitations_open(daemon->http_options.api.invitations,
-                                             buffer_span(&welcome), clock_wall_ms() / 1000, secret);
+                                             buffer_span(&welcome), token_clock_now_s(), secret);
     key_wipe(text, sizeof text);
     if (!is_open) {
         control_refuse(answer, "too many invitations are open; use one, or wait until one "

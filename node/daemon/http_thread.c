@@ -11,6 +11,7 @@
 #include "base/mem.h"
 #include "node/connect/connect.h"
 #include "node/daemon/app/app.h"
+#include "node/daemon/app/node_report.h"
 #include "node/http/http_server.h"
 #include "node/http/http_socket.h"
 #include "node/observability/metrics.h"
@@ -107,6 +108,7 @@ static bool serve(struct http_thread *http)
     watch_round(&http->api);
     bool is_more = http_server_serve(&http->server);
     uint64_t wait_ms = watch_wait_ms(http->api.watch, http->api.http.now_ms);
+    wait_ms = addon_run(http, node_reports_query_clocks, wait_ms);
     ADDON_FOREACH(at, http->api.addons)
         wait_ms = addon_run(http, (*at)->turn, wait_ms);
     /* Serve the connections again, to send the messages and answers that have just become ready. */

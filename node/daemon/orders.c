@@ -7,6 +7,7 @@
 
 #include "node/daemon/token_files.h"
 #include "node/registry/access/order_peer.h"
+#include "node/registry/access/token_clock.h"
 #include "node/system/clock.h"
 #include "node/system/log.h"
 
@@ -15,11 +16,6 @@
  * was registered together with an order may arrive later, and the log needs it to name who gave the
  * order. */
 #define SOON_MS 200
-
-static uint64_t now_s(void)
-{
-    return clock_wall_ms() / 1000;
-}
 
 /* Schedules a check that all nodes know the administrators' orders. Does nothing if one is already
  * due soon, because restarting the timer on every call could delay the check forever. */
@@ -37,7 +33,7 @@ static void obey_revoke(struct orders *orders, const struct order *order)
 {
     char who[CLAIMS_WHO_SIZE];
 
-    if (!access_revoke(orders->access, order->what, now_s()))
+    if (!access_revoke(orders->access, order->what, token_clock_now_s()))
         return;
     const struct claims claims = access_describe(orders->access, order->what);
     const struct claims by = access_describe(orders->access, order->by);
@@ -95,7 +91,7 @@ static void on_record(void *context, const struct blob *record)
     struct order order;
 
     look_for_rival(orders, record);
-    if (!order_peer_read(record, orders->access, now_s(), &order))
+    if (!order_peer_read(record, orders->access, token_clock_now_s(), &order))
         return;
     if (order.kind == ORDER_REVOKE)
         obey_revoke(orders, &order);
@@ -113,7 +109,7 @@ static void forget_all(struct orders *orders)
         uint64_t tag, epoch;
         const struct order *order = &orders->forgets[i];
 
-        if (order->ends_s > now_s() && order_whom(order, &tag, &epoch) &&
+        if (order->ends_s > token_clock_now_s() && order_whom(order, &tag, &epoch) &&
             !driver_forget(orders->driver, tag, epoch))
             orders->forgets[kept++] = *order;
     }
@@ -139,7 +135,7 @@ static void register_revoked(struct orders *orders, const char *id, const struct
     struct order order = {.kind = ORDER_REVOKE};
     struct order_peer peer;
 
-    if (!claims_id_read(span_of_text(id), &order.ends_s) || order.ends_s <= now_s())
+    if (!claims_id_read(span_of_text(id), &order.ends_s) || order.ends_s <= token_clock_now_s())
         return;
     memcpy(order.what, id, CLAIMS_ID_SIZE);
     if (!order_peer_name(&peer, orders->access, &order) ||

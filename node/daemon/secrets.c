@@ -8,8 +8,8 @@
 
 #include "crypto/key.h"
 #include "node/daemon/token_files.h"
+#include "node/registry/access/token_clock.h"
 #include "node/storage/keyring.h"
-#include "node/system/clock.h"
 #include "node/system/log.h"
 #include "node/system/net.h"
 
@@ -41,7 +41,7 @@ static void keys_take(struct secrets *secrets, const struct seal_keyring *ring)
     channel_keys_set(&secrets->channel_keys, ring);
     /* An open cluster accepts no tokens: its key is public, so anybody could sign one. */
     access_set_keys(secrets->access, secrets->key_file[0] != '\0' ? ring : NULL,
-                    clock_wall_ms() / 1000);
+                    token_clock_now_s());
     if (secrets->driver != NULL)
         driver_set_keyring(secrets->driver, ring);
 }

@@ -34,12 +34,13 @@ static void access_token_put(struct json_writer *json, const char *id, const str
 
 /* Writes the known tokens and the revoked IDs as one sorted list. Both inputs are sorted. A revoked
  * ID without a known token belongs to a short-lived token, or to one issued by an older release. */
-static void access_tokens_put(struct access *access, struct json_writer *json)
+static void access_tokens_put(struct access *access, uint64_t now_s, struct json_writer *json)
 {
     struct access_listed token;
     struct claims claims;
     char id[CLAIMS_ID_SIZE];
     size_t at = 0, revoked_at = 0;
+    uint64_t ends_s;
 
     for (;;) {
         bool is_listed = access_listed(access, at, &token);
@@ -50,9 +51,9 @@ static void access_tokens_put(struct access *access, struct json_writer *json)
             return;
         at += order <= 0;
         revoked_at += order >= 0;
-        if (order > 0)
+        if (order > 0 && claims_id_read(span_of_text(id), &ends_s) && ends_s > now_s)
             access_token_put(json, id, NULL, true, false);
-        else if (listed_read(token.listed.text, &claims))
+        else if (order <= 0 && listed_read(token.listed.text, &claims))
             access_token_put(json, token.listed.id, &claims, token.is_revoked, token.is_lasting);
     }
 }
@@ -64,7 +65,7 @@ void api_v1_tokens(struct api *api, const struct api_call *call)
 
     api_json_begin(api, &json);
     writer_put_array(&json, "tokens");
-    access_tokens_put(api->options.access, &json);
+    access_tokens_put(api->options.access, api_now_s(api), &json);
     writer_array_close(&json);
     api_json_end(&json);
     api_answer_scratch(api, call->exchange, (struct api_answer){.status = 200});

@@ -25,6 +25,10 @@
 /* Members with a lower protocol version ignore queries. */
 #define REPORT_VERSION    7
 #define REPORT_HEAD_BYTES (2 + NUMBER_BYTES)
+/* How many members' clocks to query (token_clock.h). A single one could be the one that is wrong.
+ */
+#define CLOCKS_MIN 2
+#define CLOCKS_MAX 4
 
 enum report_subject {
     /* Query: one byte, which is 1 if the client has a token that may read. Answer: JSON. */
@@ -46,6 +50,9 @@ struct node_reports {
     LIST_HEAD(, report_request) waiting;
     size_t count;
     uint64_t last_number;
+    /* The current round of clock queries, whose request number is clocks_asked_ms. */
+    uint64_t clocks_asked_ms, clocks_due_ms, clocks_latest_ms;
+    size_t clocks_missing;
 };
 
 void node_reports_init(struct api *api)
@@ -140,6 +147,48 @@ static void report_on_query(struct api *api, uint64_t node, uint8_t subject, uin
     buffer_free(&report);
 }
 
+/* --- The members' clocks --- */
+
+uint64_t node_reports_query_clocks(struct api *api)
+{
+    struct node_reports *reports = api->node_reports;
+    const struct view *view = &api->view;
+    uint64_t now_ms = api->http.now_ms, tags[CLOCKS_MAX];
+    size_t count = 0;
+
+    if (now_ms < reports->clocks_due_ms)
+        return reports->clocks_due_ms - now_ms;
+    if (api->http.thread != 0 || access_mode(api->options.access) == ACCESS_OPEN)
+        return UINT64_MAX;
+    for (size_t i = 0; i < view->member_count && count < CLOCKS_MAX; i++) {
+        const struct view_member *member =
+            view->members[(api->options.tag + i) % view->member_count];
+
+        if (!member->is_self && member->state == MEMBER_ALIVE &&
+            view_member_reads(member, REPORT_VERSION))
+            tags[count++] = member->tag;
+    }
+    if (count < CLOCKS_MIN)
+        return UINT64_MAX;
+    reports->clocks_asked_ms = now_ms;
+    reports->clocks_due_ms = now_ms + TOKEN_CLOCK_QUERY_MS;
+    reports->clocks_latest_ms = 0;
+    reports->clocks_missing = count;
+    for (size_t i = 0; i < count; i++)
+        (void)report_note_send(api, tags[i], NOTE_NODE_QUERY, SUBJECT_CLOCK, now_ms,
+                               span_of("", 0));
+    return TOKEN_CLOCK_QUERY_MS;
+}
+
+/* A clock counts as read when the query was sent, so that a late response extends no token. */
+static void clocks_on_response(struct node_reports *reports, uint64_t wall_ms)
+{
+    if (wall_ms > reports->clocks_latest_ms)
+        reports->clocks_latest_ms = wall_ms;
+    if (--reports->clocks_missing == 0)
+        token_clock_set(reports->clocks_asked_ms, reports->clocks_latest_ms);
+}
+
 /* --- Answering the client --- */
 
 static void report_respond(struct api *api, struct http_exchange *exchange, struct span report,
@@ -209,6 +258,8 @@ void node_reports_on_note(struct api *api, uint64_t node, struct span text)
         report_on_query(api, node, text.data[1], number, content);
         return;
     }
+    if (number == api->node_reports->clocks_asked_ms && content.len >= NUMBER_BYTES)
+        clocks_on_response(api->node_reports, number_from_bytes(content.data) / 1000);
     LIST_FOREACH(request, &api->node_reports->waiting, all) {
         if (request->number == number && request->node == node) {
             request_on_answer(api, request, text.data[1], content);

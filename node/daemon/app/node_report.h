@@ -23,6 +23,8 @@ void node_reports_init(struct api *);
 void node_reports_free(struct api *);
 /* Handles a NOTE_NODE_QUERY or NOTE_NODE_ANSWER from another node. */
 void node_reports_on_note(struct api *, uint64_t node, struct span text);
+/* Keeps token_clock.h up to date. Call this in each loop iteration. Returns the longest wait. */
+uint64_t node_reports_query_clocks(struct api *);
 /* Answers requests that have waited too long with 504. */
 void node_reports_on_time(struct api *);
 /* Answers all waiting requests with 503 and this error message. */

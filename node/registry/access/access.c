@@ -340,7 +340,8 @@ bool access_verify_order(struct access *access, struct span text, uint64_t now_s
     size_t len;
 
     return jws_read((const char *)text.data, text.len, payload, &len) &&
-           order_read(span_of(payload, len), access->cluster, order) && order->ends_s > now_s &&
+           order_read(span_of(payload, len), access->cluster, order) &&
+           (order->ends_s > now_s || order->kind == ORDER_REVOKE) &&
            signer_find(access, text, signer);
 }
 
@@ -423,12 +424,14 @@ bool access_revoke(struct access *access, const char *id, uint64_t now_s)
 {
     uint64_t ends_s;
 
-    if (!claims_id_read(span_of_text(id), &ends_s) || ends_s <= now_s)
+    if (!claims_id_read(span_of_text(id), &ends_s))
         return false;
     pthread_mutex_lock(&access->lock);
     bool is_new = !revoked_has(&access->revoked, id);
     if (is_new) {
-        revoked_expire(&access->revoked, now_s);
+        /* IDs stay while there is room: if the clock is ahead, their tokens only seem expired. */
+        if (access->revoked.count == REVOKED_MAX)
+            revoked_expire(&access->revoked, now_s);
         revoked_make_room(access);
         revoked_add(&access->revoked, id);
         access_wake(access);

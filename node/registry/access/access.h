@@ -72,7 +72,7 @@ bool access_is_void(struct access *, const struct claims *);
 
 bool access_order(struct access *, const struct order *, char out[JWS_SIZE]);
 /* Verifies and parses an order: an administrator's command to all nodes (order.h). Returns false if
- * it is not signed with one of the cluster's keys, or has expired. */
+ * it is not signed with one of the cluster's keys, or has expired and is no revocation. */
 bool access_verify_order(struct access *, struct span text, uint64_t now_s, struct order *);
 
 #define ACCESS_PEER_ID_SIZE 104
@@ -95,8 +95,7 @@ bool access_hidden_key(struct access *, size_t key, uint8_t out[HIDDEN_KEY_BYTES
 
 /* --- Revoked tokens, by id --- */
 
-/* Revokes a token. Returns false if it has already expired or been revoked, or if the ID is
- * malformed. */
+/* Revokes a token. Returns false if it has already been revoked, or if the ID is malformed. */
 bool access_revoke(struct access *, const char *id, uint64_t now_s);
 bool access_is_revoked(struct access *, const char *id);
 /* Copies up to `max` IDs of revoked tokens, starting at `index`, in ascending order. Returns the

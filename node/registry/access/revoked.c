@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* revoked.c - IDs of revoked access tokens that have not expired yet */
+/* revoked.c - IDs of revoked access tokens */
 #include "node/registry/access/revoked.h"
 
 #include <assert.h>

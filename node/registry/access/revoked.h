@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* revoked.h - IDs of revoked access tokens that have not expired yet
+/* revoked.h - IDs of revoked access tokens
  *
  * Each ID begins with the token's expiry time, so sorting by ID also sorts by expiry time. */
 #pragma once

@@ -15,6 +15,7 @@
 #include "node/cluster/view/remembered.h"
 #include "node/cluster/view/view.h"
 #include "node/http/http.h"
+#include "node/registry/access/token_clock.h"
 #include "node/registry/api/api_stats.h"
 #include "node/registry/api/caller.h"
 #include "node/registry/api/checked_text.h"
@@ -148,8 +149,8 @@ struct api {
     struct node_reports *node_reports;
 };
 
-/* Returns the current time in seconds since 1970. */
+/* Returns the time by which credentials expire, in seconds since 1970. */
 static inline uint64_t api_now_s(const struct api *api)
 {
-    return api->http.wall_us / 1000000;
+    return token_clock_at_s(api->http.now_ms, api->http.wall_us / 1000);
 }

@@ -89,7 +89,8 @@ Test(access, revoked_ones_are_known_by_their_ids)
     cr_assert_str_eq(ids[0], soon.id, "those that end first come first");
     struct claims third = granted(access, "{\"can\":[\"read\"]}", token);
     cr_assert(access_revoke(access, third.id, NOW_S + 15));
-    cr_assert_eq(access_revoked(access, 0, ids, 3), 2, "whose time is over is forgotten");
+    cr_assert_eq(access_revoked(access, 0, ids, 3), 3);
+    cr_assert(access_is_revoked(access, soon.id), "the clock may be ahead");
     access_free(access);
 }
 
@@ -112,6 +113,8 @@ Test(access, of_too_many_revoked_ones_none_on_the_list_becomes_good_again)
     cr_assert_not(access_is_revoked(access, id));
     const char *said = log_heard();
     cr_assert(strstr(said, "token.unrevoked") != NULL && strstr(said, id) != NULL, "%s", said);
+    cr_assert(access_revoke(access, id, UINT32_MAX));
+    cr_assert_eq(access_revoked(access, 1, ids, 1), 0, "expired IDs make room first");
     access_free(access);
 }
 
