@@ -95,6 +95,7 @@ struct gossip_check_result {
     uint64_t number;
     unsigned result; /* enum health_result; SEEN_NOTHING if the check could not run */
     bool has_connected;
+    uint32_t listener; /* as in struct placement, but as of now */
 };
 
 /* A new choice of gossip/health/placement.h for a peer on this node's machine. */

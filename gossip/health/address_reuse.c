@@ -67,7 +67,8 @@ static void kind_add(struct checked_address *address, struct peer_kind kind)
     if (known == NULL)
         address->kinds[address->next_kind++ % ADDRESS_KINDS_MAX] = kind;
     else if (kind.last_ms > known->last_ms)
-        *known = (struct peer_kind){kind.hash, kind.last_id, known->first_ms, kind.last_ms};
+        *known = (struct peer_kind){kind.hash, kind.last_id, known->first_ms, kind.last_ms,
+                                    kind.listener};
 }
 
 struct checked_address *address_reuse_move(struct address_reuse *reuse,
@@ -87,21 +88,26 @@ void address_reuse_on_arrival(struct checked_address *address, const struct reco
                               int64_t at_ms)
 {
     uint64_t id = fnv64_add(FNV64_START, record->peer.peer_id);
-    kind_add(address, (struct peer_kind){kind_hash(record), id, at_ms, at_ms});
+    kind_add(address, (struct peer_kind){kind_hash(record), id, at_ms, at_ms,
+                                         record->peer.placement.listener});
 }
 
 bool address_reuse_detect(struct checked_address *address, const struct record *record,
                           int64_t since_ms)
 {
     struct peer_kind *own = kind_find(address, kind_hash(record));
+    /* A socket can outlive its process, as under systemd, so a lost connection outweighs it. */
+    uint32_t listener = record->peer.placement.is_connected ? 0 : record->peer.placement.listener;
     bool is_reused = false;
     if (own != NULL && own->last_ms > since_ms) {
-        if (own->last_id != fnv64_add(FNV64_START, record->peer.peer_id))
+        if (own->last_id != fnv64_add(FNV64_START, record->peer.peer_id) &&
+            (listener == 0 || own->listener != listener))
             return true;
         since_ms = own->last_ms; /* a peer is not its own successor */
     }
-    for (size_t i = 0; i < ADDRESS_KINDS_MAX; i++)
-        is_reused |= address->kinds[i].hash != 0 && address->kinds[i].first_ms > since_ms;
+    for (struct peer_kind *it = address->kinds; it < address->kinds + ADDRESS_KINDS_MAX; it++)
+        is_reused |=
+            it->hash != 0 && it->first_ms > since_ms && (listener == 0 || it->listener != listener);
     if (is_reused && own != NULL) /* if this kind returns, it is new to its successor */
         own->hash = 0;
     return is_reused;

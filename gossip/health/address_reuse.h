@@ -4,7 +4,7 @@
  * A check cannot tell which program responds, and one server may have several IDs. A peer's kind is
  * its archetypes and the path of its check. A new kind may be a successor of every peer at the
  * address. A kind that was there before is the same server again, and succeeds only its own kind.
- */
+ * Peers that are known to share a socket do not succeed each other. */
 #pragma once
 
 #include "base/table.h"
@@ -22,6 +22,7 @@ struct checked_address {
     struct peer_kind {
         uint64_t hash, last_id;    /* hashes of the kind, and of its latest peer's ID */
         int64_t first_ms, last_ms; /* when its first and its latest peer arrived */
+        uint32_t listener;         /* the socket of its latest peer, or 0 */
     } kinds[ADDRESS_KINDS_MAX];
     size_t next_kind;
 };

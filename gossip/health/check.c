@@ -245,8 +245,11 @@ static bool has_successor(const struct gossip *g, struct check *check,
     /* A trial needs a response, as for any takeover. The home node only needs to reach the host. */
     bool can_judge = check->role == ROLE_CHECKING ? run->has_connected || outcome != CHECK_SILENT
                                                   : run->has_connected && outcome != CHECK_SILENT;
+    bool is_reopened =
+        check->listener != 0 && run->listener != 0 && run->listener != check->listener;
+    check->listener = run->listener;
     /* An ID that has passed since, or has gone silent too, belongs to the same server. */
-    if (is_standby && is_listed_as_down(it))
+    if (is_reopened || (is_standby && is_listed_as_down(it)))
         check_interrupt(g, check, LONG_AGO);
     else if (!is_up && (check->interrupted_ms != LONG_AGO || !run->has_connected))
         check_interrupt(g, check,
@@ -373,6 +376,10 @@ static void check_publish(struct gossip *g, struct check *check, struct checked_
     check->renewed_ms = peer_lease(g, it->peer)->heartbeat_ms;
     if (has_passed || is_excused || (!counts && state != HEALTH_UNHEALTHY))
         check_renew(g, check, it);
+    if (has_passed && check->interrupted_ms == LONG_AGO && check->listener != 0) {
+        writes |= it->record.peer.placement.listener != check->listener;
+        it->record.peer.placement.listener = check->listener;
+    }
     if (writes)
         check_write(g, it, false);
 }

@@ -34,6 +34,7 @@ struct check {
     enum check_role role;
     uint8_t failures, successes; /* consecutive results, up to HEALTH_THRESHOLD_MAX */
     uint32_t failed_trials;
+    uint32_t listener; /* the socket that the last run has reached, or 0 if unknown */
     /* The peer's supervisor would be heard if it were alive. The check then renews nothing, because
      * it may be reaching any program. */
     bool awaits_client;

@@ -112,8 +112,7 @@ static void issue_fill(const struct gossip *g, const struct peer *peer,
     issue->client = registration->client;
     record->peer.placement.is_connected = registration->conn_set != 0;
     /* The placement is not the client's, so it does not count towards the size limit. */
-    issue->slack_bytes =
-        RECORD_SLACK_BYTES - (record->peer.placement.origin != 0 ? PLACEMENT_BYTES : 0);
+    issue->slack_bytes = RECORD_SLACK_BYTES - PLACEMENT_BYTES(record->peer.placement);
 }
 
 /* A registration that is being processed, with its reply and the new record. */
@@ -237,6 +236,7 @@ static bool entrant_check(struct gossip *g, struct entrant *entrant, size_t othe
         known->peer.placement.is_local == fresh->placement.is_local &&
         known->peer.placement.is_chosen == fresh->placement.is_chosen &&
         known->peer.placement.is_pinned == fresh->placement.is_pinned &&
+        known->peer.placement.listener == fresh->placement.listener &&
         span_equal(statement_observed(known), statement_observed(&entrant->issue.record))) {
         lease_heartbeat(g, peer, &(struct command){0}, reply);
         entrant->is_repeat = !registration->is_automatic;

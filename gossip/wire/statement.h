@@ -141,8 +141,10 @@ struct placement {
     uint32_t is_chosen : 1; /* that node has chosen the address, and may choose again */
     uint32_t is_pinned : 1; /* no other node may run the check */
     uint32_t is_connected : 1; /* the client has registered over a connection that it keeps open */
+    uint32_t
+        listener; /* identifies the socket that a local peer's check reaches, or 0 if unknown */
 };
-#define PLACEMENT_BYTES      5
+#define PLACEMENT_BYTES(at)  ((at).origin == 0 ? 0U : (at).listener == 0 ? 5U : 9U)
 #define PLACEMENT_ORIGIN_MAX 0x7ffffffu
 /* A macro, so that compilers see that the result fits its field. */
 #define placement_origin(tag) ((uint32_t)((tag) % PLACEMENT_ORIGIN_MAX + 1) & PLACEMENT_ORIGIN_MAX)

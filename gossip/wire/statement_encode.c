@@ -189,9 +189,9 @@ static void put_record(struct wire_writer *writer, const struct record *record)
     if (record->peer.weight > 0)
         wire_put_uint(writer, record->peer.weight);
     if (at.origin != 0)
-        wire_put_uint(writer,
-                      1u << 31 | (uint32_t)(at.origin << 4 | at.is_connected << 3 |
-                                            at.is_pinned << 2 | at.is_chosen << 1 | at.is_local));
+        wire_put_uint(writer, (uint64_t)at.listener << 32 | 1u << 31 |
+                                  (uint32_t)(at.origin << 4 | at.is_connected << 3 |
+                                             at.is_pinned << 2 | at.is_chosen << 1 | at.is_local));
     if (has_management) {
         wire_put_array(writer, 4);
         wire_put_text(writer, record->weight_reason);

@@ -274,16 +274,19 @@ static void read_weight(struct body *body, struct peer_description *peer)
     body->unknown--;
 }
 
-/* Reads the placement, if the next element is one: a number with 32 bits, of which the highest is
- * set. */
+/* Reads the placement, if the next element is one: a number in which bit 31 is set. */
 static void read_placement(struct body *body, struct placement *placement)
 {
     struct cursor next = body->cursor;
     uint64_t bits = body->unknown > 0 ? cursor_uint(&next) : 0;
-    if (bits >> 31 != 1 || (bits >> 4 & PLACEMENT_ORIGIN_MAX) == 0)
+    if ((bits >> 31 & 1) == 0 || (bits >> 4 & PLACEMENT_ORIGIN_MAX) == 0)
         return;
-    *placement = (struct placement){bits >> 4 & PLACEMENT_ORIGIN_MAX, (bits & 1) != 0,
-                                    (bits & 2) != 0, (bits & 4) != 0, (bits & 8) != 0};
+    *placement = (struct placement){bits >> 4 & PLACEMENT_ORIGIN_MAX,
+                                    (bits & 1) != 0,
+                                    (bits & 2) != 0,
+                                    (bits & 4) != 0,
+                                    (bits & 8) != 0,
+                                    (uint32_t)(bits >> 32)};
     body->cursor = next;
     body->unknown--;
 }

@@ -45,24 +45,14 @@ static int listening_query(uint8_t protocol, const struct addr *addr, uint16_t f
     return fd;
 }
 
-bool listening_at(uint8_t protocol, const struct addr *addr)
-{
-    int fd = listening_query(protocol, addr, 0);
-    struct nlmsghdr response;
+typedef bool socket_filter(const struct inet_diag_msg *, const struct inet_diag_msg *known);
 
-    if (fd < 0)
-        return false;
-    bool is_found = recv(fd, &response, sizeof response, 0) == (ssize_t)sizeof response &&
-                    response.nlmsg_type == SOCK_DIAG_BY_FAMILY;
-    close(fd);
-    return is_found;
-}
-
-/* Takes the address of a socket with this port, unless that is a wildcard or link-local one. */
-static bool listening_scan(uint8_t protocol, uint8_t family, struct addr *out)
+/* Replaces `*found` with the first socket on the port that passes the filter. Without a filter,
+ * takes the one that would receive traffic for the address. */
+static bool listening_search(uint8_t protocol, const struct addr *addr, socket_filter *filter,
+                             struct inet_diag_msg *found)
 {
-    struct addr addr = {.family = family, .port = out->port};
-    int fd = listening_query(protocol, &addr, NLM_F_DUMP);
+    int fd = listening_query(protocol, addr, filter != NULL ? NLM_F_DUMP : 0);
     struct nlmsghdr response[8192 / sizeof(struct nlmsghdr)];
     bool is_found = false;
     ssize_t len;
@@ -73,13 +63,64 @@ static bool listening_scan(uint8_t protocol, uint8_t family, struct addr *out)
         for (struct nlmsghdr *at = response;
              !is_found && NLMSG_OK(at, len) && at->nlmsg_type == SOCK_DIAG_BY_FAMILY;
              at = NLMSG_NEXT(at, len)) {
-            memcpy(addr.ip, ((struct inet_diag_msg *)NLMSG_DATA(at))->id.idiag_src, sizeof addr.ip);
-            is_found = net_is_loopback(&addr) || addr_is_routable(&addr);
+            is_found = filter == NULL || filter(NLMSG_DATA(at), found);
+            if (is_found)
+                memcpy(found, NLMSG_DATA(at), sizeof *found);
         }
     close(fd);
-    if (is_found)
-        *out = addr;
     return is_found;
+}
+
+bool listening_at(uint8_t protocol, const struct addr *addr)
+{
+    return listening_search(protocol, addr, NULL, &(struct inet_diag_msg){0});
+}
+
+static struct addr bound_address(const struct inet_diag_msg *it)
+{
+    struct addr addr = {.family = it->idiag_family == AF_INET6 ? ADDR_IPV6 : ADDR_IPV4,
+                        .port = ntohs(it->id.idiag_sport)};
+
+    memcpy(addr.ip, it->id.idiag_src, sizeof addr.ip);
+    return addr;
+}
+
+static bool shares_address(const struct inet_diag_msg *it, const struct inet_diag_msg *known)
+{
+    return it->idiag_inode != known->idiag_inode &&
+           memcmp(it->id.idiag_src, known->id.idiag_src, sizeof it->id.idiag_src) == 0;
+}
+
+uint32_t listening_socket(const struct addr *addr, uint32_t known)
+{
+    struct inet_diag_msg found;
+
+    if (!listening_search(IPPROTO_TCP, addr, NULL, &found))
+        return 0;
+    struct addr bound = bound_address(&found);
+    if (found.idiag_inode != known && listening_search(IPPROTO_TCP, &bound, shares_address, &found))
+        return 0;
+    return found.idiag_inode;
+}
+
+/* Rejects wildcard and link-local addresses. */
+static bool has_usable_address(const struct inet_diag_msg *it, const struct inet_diag_msg *known)
+{
+    struct addr addr = bound_address(it);
+
+    (void)known;
+    return net_is_loopback(&addr) || addr_is_routable(&addr);
+}
+
+static bool listening_scan(uint8_t protocol, uint8_t family, struct addr *out)
+{
+    struct addr any = {.family = family, .port = out->port};
+    struct inet_diag_msg found = {0};
+
+    if (!listening_search(protocol, &any, has_usable_address, &found))
+        return false;
+    *out = bound_address(&found);
+    return true;
 }
 
 bool listening_find(uint8_t protocol, struct addr *addr)

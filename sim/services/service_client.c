@@ -86,6 +86,8 @@ static void service_register(struct service *service)
     registration.peer.placement.origin = placement_origin(health.by);
     registration.peer.placement.is_local = registration.peer.placement.is_chosen = is_local;
     registration.peer.placement.is_pinned = !placement_is_shared(&machine, &health.at);
+    service->registered_socket = truth_socket(service, options->node, &health.at);
+    registration.peer.placement.listener = service->registered_socket;
     registration.conn_set = registration.peer.is_supervised = options->is_supervised;
     registration.has_token = registration.has_shown = registration.peer.uses_ticket =
         options->uses_ticket;

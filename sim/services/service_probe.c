@@ -30,6 +30,7 @@ static uint64_t probe_run(struct service_probe *probe, const struct health *heal
     if (probe->result != SEEN_OPEN)
         return probe->result == SEEN_SILENT ? connect_ms * 1000 : round_trip_us;
     probe->responder = truth_listener(services, probe->node, &health->at);
+    probe->socket = truth_socket(probe->service, probe->node, &health->at);
     if (probe->responder->state == SERVICE_HUNG) {
         probe->result = SEEN_SILENT;
         return (uint64_t)health_check_timeout_ms(health) * 1000;
@@ -69,7 +70,8 @@ void service_probe_finish(struct service_probe *probe)
                                      .check = {.peer_id = span_of_text(service->id),
                                                .number = probe->number,
                                                .result = probe->result,
-                                               .has_connected = probe->responder != NULL}};
+                                               .has_connected = probe->responder != NULL,
+                                               .listener = probe->socket}};
 
     if (world->nodes[node].core == NULL)
         return;

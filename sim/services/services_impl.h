@@ -15,6 +15,7 @@ struct service_probe {
     size_t node;
     uint64_t number, started_us;
     unsigned result;
+    uint32_t socket;
     bool is_trial;
     const struct service *responder; /* the process that accepted the connection, or NULL */
 };
@@ -50,13 +51,15 @@ struct service {
     bool has_ended, has_second_id;
     bool is_displaced;   /* its address has changed, and its node has not run since */
     uint64_t changed_us; /* when its state or address last changed */
+    uint32_t socket;     /* changes whenever the process opens its port */
     struct listing *listings;
 
     /* --- Its client --- */
     uint64_t request, life; /* the pending request or 0, and the start count of its node */
     uint64_t due_us;
     bool is_registered;
-    uint64_t registered_us; /* time of the first acknowledgement since it was last lost, or 0 */
+    uint32_t registered_socket; /* truth_socket at its last registration */
+    uint64_t registered_us;     /* time of the first acknowledgement since it was last lost, or 0 */
 
     /* --- What the checker has observed. Each time is 0 until the event has occurred. --- */
     uint64_t passed_us;              /* when the process last passed a check of any of its IDs */
@@ -65,6 +68,7 @@ struct service {
     uint64_t sibling_us;             /* when its process last registered another ID */
     const struct service *successor; /* the last one that has responded to its check, or NULL */
     bool is_fooled;                  /* another process has responded to its check */
+    uint32_t checked_socket;         /* the last one that its own node's check has reached */
     bool has_responded;
     bool was_retired; /* a node has marked it as replaced, or removed it after its end */
     bool is_unsaved;  /* its node has lost data since it started */
@@ -112,6 +116,7 @@ struct services {
     struct known_home *homes;
     size_t home_count, home_capacity;
     uint64_t *cut_us; /* for each pair of nodes, when their link was last cut in either direction */
+    uint32_t socket_count;
     uint16_t address_count;
     bool ignores_partitions;
 };
@@ -125,6 +130,8 @@ struct addr truth_address(const struct service *);
 const struct service *truth_listener(const struct services *, size_t node, const struct addr *);
 /* Returns SEEN_OPEN, SEEN_CLOSED or SEEN_SILENT for a connection from a node's host. */
 unsigned truth_connect(const struct services *, size_t node, const struct addr *);
+/* Returns the socket at the address of a service's check, or 0 if the node cannot see one. */
+uint32_t truth_socket(const struct service *, size_t node, const struct addr *);
 struct machine truth_machine(const struct services *, size_t node);
 
 /* --- contact.c: which nodes could do their work --- */

@@ -189,8 +189,8 @@ static void successor_excuse(struct service *service, const struct service *succ
         service->is_masked = true;
 }
 
-/* --- 5. A new ID that a process adds during or just after an interruption looks like a successor.
- * --- */
+/* --- 5. A new ID that a process adds during or just after an interruption looks like a successor,
+ * unless its node sees that the socket is the same. --- */
 
 static bool is_in_doubt(const struct service *service, uint64_t since_us)
 {
@@ -210,7 +210,9 @@ void traffic_limits_on_registration(const struct service *service)
     for (size_t i = 0; i < services->count; i++) {
         struct service *sibling = services->all[i];
 
-        if (sibling == service || sibling->server != service->server)
+        if (sibling == service || sibling->server != service->server ||
+            (service->registered_socket != 0 && !sibling->options.is_supervised &&
+             sibling->registered_socket == service->registered_socket))
             continue;
         sibling->sibling_us = services->world->now_us;
         if (is_in_doubt(sibling, sibling->interrupted_us) ||
@@ -235,6 +237,13 @@ void traffic_limits_on_result(const struct service_probe *probe)
         service->may_be_replaced |= service->sibling_us > service->server->passed_us ||
                                     service->sibling_us >= probe->started_us;
     }
+    if (probe->socket != 0 && service->checked_socket != 0 &&
+        probe->socket != service->checked_socket) {
+        service->may_be_replaced |= service->sibling_us >= service->server->changed_us;
+        service->interrupted_us = now_us;
+    }
+    if (probe->socket != 0)
+        service->checked_socket = probe->socket;
     service->has_responded |= responder == service->server;
     if (responder == service->server && health_state_of(probe->result) == HEALTH_HEALTHY)
         service->server->passed_us = probe->started_us;

@@ -111,6 +111,15 @@ unsigned truth_connect(const struct services *services, size_t node, const struc
 
 /* --- What a node can find out about its machine --- */
 
+uint32_t truth_socket(const struct service *service, size_t node, const struct addr *addr)
+{
+    const struct service *owner = truth_listener(service->services, node, addr);
+
+    return owner != NULL && node == service->options.node && service->options.binding < BIND_BRIDGE
+               ? owner->socket
+               : 0;
+}
+
 static bool host_source_of(void *context, const struct addr *to, struct addr *source)
 {
     enum service_binding binding = binding_of(to);
@@ -182,6 +191,8 @@ bool service_set_state(struct service *service, enum service_state state)
     *listener = server->index + 1;
     if (state != server->state)
         service_changed(server, names[state]);
+    if (server->state == SERVICE_STOPPED)
+        server->socket = ++services->socket_count;
     server->state = state;
     return true;
 }

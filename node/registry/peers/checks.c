@@ -33,6 +33,7 @@ struct visit {
     struct ssl_st *tls; /* NULL unless the check uses HTTPS */
     bool is_connected, has_asked;
     bool may_keep, is_kept; /* the connection stays open if the check passes */
+    uint32_t listener;      /* as in struct placement */
     uint64_t until_ms;
     unsigned sight; /* result so far (enum health_result) */
     struct check_answer answer;
@@ -51,6 +52,11 @@ static struct record visit_record(const struct visit *visit, struct health *heal
 static struct span visit_peer_id(const struct visit *visit)
 {
     return statement_peer_id_of(blob_span(visit->record));
+}
+
+static bool visit_is_local(const struct visit *visit, struct placement placement)
+{
+    return placement.is_local && placement.origin == placement_origin(visit->api->view.own_tag);
 }
 
 static void visit_close(struct visit *visit)
@@ -78,10 +84,10 @@ static void visit_free(struct visit *visit)
 /* If the core's queue is full, the core runs the check again. */
 static void visit_report(const struct visit *visit)
 {
-    (void)api_tell_core(visit->api,
-                        &(struct gossip_command){.kind = GOSSIP_CHECK_RESULT,
-                                                 .check = {visit_peer_id(visit), visit->number,
-                                                           visit->sight, visit->is_connected}});
+    (void)api_tell_core(visit->api, &(struct gossip_command){
+                                        .kind = GOSSIP_CHECK_RESULT,
+                                        .check = {visit_peer_id(visit), visit->number, visit->sight,
+                                                  visit->is_connected, visit->listener}});
 }
 
 static void visit_end(void *context)
@@ -187,6 +193,8 @@ static bool visit_connected(struct visit *visit)
         return true;
     }
     visit->is_connected = true;
+    if (visit_is_local(visit, record.peer.placement))
+        visit->listener = listening_socket(&health.at, record.peer.placement.listener);
     loop_timer_start(&visit->timeout, visit->until_ms > now_ms ? visit->until_ms - now_ms : 0);
     if (health.path.len == 0) {
         visit->sight = SEEN_OPEN;
@@ -266,9 +274,9 @@ static void visit_bind(struct visit *visit, struct placement placement)
     struct addr loopback = addr_loopback(visit->at.family, visit->at.port);
     struct sockaddr_storage system;
 
-    if (!placement.is_local || placement.origin != placement_origin(visit->api->view.own_tag) ||
-        net_is_loopback(&visit->at) || !listening_at(IPPROTO_TCP, &loopback) ||
-        !listening_at(IPPROTO_TCP, &visit->at) || !net_is_own(&visit->at))
+    if (!visit_is_local(visit, placement) || net_is_loopback(&visit->at) ||
+        !listening_at(IPPROTO_TCP, &loopback) || !listening_at(IPPROTO_TCP, &visit->at) ||
+        !net_is_own(&visit->at))
         return;
     visit->at = loopback;
     loopback.port = 0;

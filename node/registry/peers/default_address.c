@@ -89,6 +89,8 @@ void default_address_place(const struct api *api, struct gossip_registration *re
     if (placement->origin != placement_origin(api->view.own_tag))
         *placement = (struct placement){.origin = placement_origin(api->view.own_tag)};
     placement->is_pinned = !default_address_is_shared(api, &registration->peer, &health.at);
+    if (placement->is_local && placement->listener == 0)
+        placement->listener = listening_socket(&health.at, 0);
 }
 
 /* Without --trust-proxy, the node checks no address that might be a proxy's (peer_record.h). */

@@ -483,6 +483,37 @@ Test(traffic, successor_keeps_no_peer_alive)
     expect_after(MINUTE_MS, old, CHOICE_NEVER);
 }
 
+Test(traffic, successor_between_two_checks_keeps_no_local_peer_alive)
+{
+    for (uint8_t archetype = 0; archetype <= 1; archetype++) {
+        boot(3);
+        struct service *old = settled_service(START(.node = 1, .port = 80, .ttl_s = 300));
+        cluster_run_for(c, 1000);
+        service_end(old);
+        struct service *next = START(.node = 1, .port = 80, .archetype = archetype);
+        expect_after(8000, old, CHOICE_NEVER);
+        expect_after(0, next, CHOICE_GOOD);
+    }
+}
+
+Test(traffic, second_id_after_a_restart_of_its_node_replaces_no_local_peer)
+{
+    for (uint64_t down_ms = 100; down_ms <= 100000; down_ms *= 10) {
+        boot(3);
+        struct service *servers[] = {START(.node = 1), START(.node = 1, .binding = BIND_LOOPBACK),
+                                     settled_service(START(.node = 1))};
+        restart_process(servers[2], 100); /* it no longer has the socket that it registered with */
+        cluster_run_for(c, MINUTE_MS);
+        cluster_crash(c, 1);
+        cluster_run_for(c, down_ms);
+        cluster_start(c, 1);
+        for (uint8_t i = 0; i < 3; i++)
+            START(.server = servers[i], .archetype = i);
+        for (size_t i = 0; i < 3; i++)
+            expect_after(SETTLE_MS, servers[i], CHOICE_GOOD);
+    }
+}
+
 Test(traffic, restart_during_a_takeover_leaves_no_second_record)
 {
     boot(3);

@@ -1,0 +1,76 @@
+# SPDX-License-Identifier: Apache-2.0
+"""On its own machine, a node tells a successor from a second ID by the listening socket."""
+
+import socket
+
+import pytest
+
+from harness import wait_until
+
+pytestmark = pytest.mark.extended("waits for several checks")
+
+
+def listen(port=0, host="127.0.0.1"):
+    family = socket.AF_INET6 if host == "::" else socket.AF_INET
+    return socket.create_server((host, port), family=family, reuse_port=True,
+                                dualstack_ipv6=host == "::")  # fmt: skip
+
+
+def record(node, peer_id):
+    return node.get(f"/v1/peers/{peer_id}").json()
+
+
+def register(node, peer_id, server):
+    body = {"peer_id": peer_id, "port": server.getsockname()[1], "archetypes": [peer_id],
+            "check": {"interval_seconds": 1}}  # fmt: skip
+    assert node.post("/register", body).ok
+    wait_until(lambda: record(node, peer_id)["health"] == "healthy", 10, f"{peer_id} is healthy")
+
+
+def assert_still_renewed(node, peer_id):
+    renewals = set()
+
+    def has_three_renewals():
+        renewals.add(record(node, peer_id)["last_seen"])
+        return len(renewals) >= 3
+
+    wait_until(has_three_renewals, 15, f"checks renew {peer_id}")
+    assert record(node, peer_id)["health"] == "healthy"
+
+
+@pytest.mark.parametrize("host", ["127.0.0.1", "0.0.0.0", "::"])
+def test_successor_that_starts_between_two_checks(cluster, host):
+    node = cluster.add("n0").wait_converged()
+    with listen(host=host) as old:
+        port = old.getsockname()[1]
+        for name in "dead", "restarted":
+            register(node, name, old)
+    with listen(port, host) as new:
+        for name in "restarted", "successor":
+            register(node, name, new)
+        wait_until(lambda: record(node, "dead").get("replaced"), 10, "the dead peer is replaced")
+        assert_still_renewed(node, "restarted")
+
+
+def test_second_id_right_after_a_restart_of_the_node(cluster):
+    node = cluster.add("n0").wait_converged()
+    with listen() as server:
+        register(node, "web", server)
+        assert node.stop() == 0
+        node.start()
+        node.wait_converged()
+        register(node, "admin", server)
+        assert_still_renewed(node, "web")
+
+
+def test_workers_that_share_a_port_do_not_replace_each_other(cluster):
+    node = cluster.add("n0").wait_converged()
+    with listen() as first:
+        register(node, "first", first)
+        # With this many, the kernel almost certainly hands the check to another socket.
+        others = [listen(first.getsockname()[1]) for _ in range(50)]
+        register(node, "other", others[0])
+        assert_still_renewed(node, "first")
+        for other in others:
+            other.close()
+        assert_still_renewed(node, "first")
