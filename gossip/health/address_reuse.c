@@ -78,7 +78,6 @@ struct checked_address *address_reuse_move(struct address_reuse *reuse,
     for (size_t i = 0; i < ADDRESS_KINDS_MAX; i++)
         if (from->kinds[i].hash != 0)
             kind_add(to, from->kinds[i]);
-    to->home = from->home;
     to->passed_ms = from->passed_ms;
     address_reuse_remove(reuse, from);
     return to;

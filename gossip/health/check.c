@@ -247,7 +247,7 @@ static bool has_successor(const struct gossip *g, struct check *check,
                                                   : run->has_connected && outcome != CHECK_SILENT;
     bool is_reopened =
         check->listener != 0 && run->listener != 0 && run->listener != check->listener;
-    check->listener = run->listener;
+    check->listener = run->has_connected ? run->listener : check->listener;
     /* An ID that has passed since, or has gone silent too, belongs to the same server. */
     if (is_reopened || (is_standby && is_listed_as_down(it)))
         check_interrupt(g, check, LONG_AGO);
@@ -264,8 +264,9 @@ static bool has_successor(const struct gossip *g, struct check *check,
         return false;
     check->address->passed_ms = now_ms;
     /* A client that had a connection comes back if it is alive, so wait for it. */
-    if ((check->interrupted_ms < now_ms - DOUBT_MS || has_no_route) &&
-        !it->record.peer.placement.is_connected)
+    bool is_steady =
+        check->interrupted_ms < now_ms - DOUBT_MS && (is_standby || check->successes > 0);
+    if ((is_steady || has_no_route) && !it->record.peer.placement.is_connected)
         check->interrupted_ms = LONG_AGO;
     if (check->interrupted_ms == LONG_AGO)
         check->certain_ms = now_ms;
@@ -394,8 +395,9 @@ static void check_adopt(struct gossip *g, struct check *check, struct checked_pe
     }
     it->health.check = check->role == ROLE_TAKING_BACK ? CHECK_OWN : CHECK_TAKEN_OVER;
     check->renewed_ms = (int64_t)g->now.mono_ms;
-    if (check->role == ROLE_SECOND_OPINION && check->failed_trials == 0 &&
-        !it->record.peer.placement.is_connected)
+    if (check->failed_trials > 0)
+        check_interrupt(g, check, LONG_AGO);
+    else if (check->role == ROLE_SECOND_OPINION && !it->record.peer.placement.is_connected)
         check->interrupted_ms = LONG_AGO; /* it was the other node that was interrupted */
     check->failed_trials = 0;
     check_write(g, it, true);

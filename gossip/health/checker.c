@@ -181,6 +181,9 @@ static void scheduled_change_role(struct gossip *g, struct scheduled_check *sche
 {
     if (scheduled->check.role == ROLE_TAKING_BACK)
         scheduled->reclaim_ms = g->now.mono_ms + RECLAIM_PAUSE_MS;
+    /* A standby lease that prevails has an old result, which failed trials have put in doubt. */
+    if (role < ROLE_TAKING_OVER && scheduled->check.failed_trials > 0)
+        scheduled_retry(g, scheduled, 0);
     if (role < ROLE_TAKING_OVER)
         return;
     if (role == ROLE_TAKING_BACK && g->now.mono_ms < scheduled->reclaim_ms)
@@ -201,6 +204,7 @@ static bool scheduled_follow(struct gossip *g, struct scheduled_check *scheduled
         return health_is_same_check(&before.health, &it->health) &&
                before.health.interval_s == it->health.interval_s;
     check->address = address_reuse_move(&g->checker->reuse, check->address, &it->health.at);
+    check->address->home = g->tag; /* peers that move together are not new to each other */
     check->renewed_ms = (int64_t)g->now.mono_ms;
     scheduled_retry(g, scheduled, 0);
     return true;

@@ -51,6 +51,7 @@ struct service {
     bool has_ended, has_second_id;
     bool is_displaced;   /* its address has changed, and its node has not run since */
     uint64_t changed_us; /* when its state or address last changed */
+    uint64_t closed_us;  /* when the process last closed its port */
     uint32_t socket;     /* changes whenever the process opens its port */
     struct listing *listings;
 

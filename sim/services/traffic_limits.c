@@ -92,6 +92,11 @@ uint64_t traffic_limits_gap_us(const struct service *service, size_t node)
     if (listing->record != NULL && listing->attended_grade > CHOICE_ORPHANED &&
         (home == SIZE_MAX || !contact_is_steady(service->services, node, home)))
         return traffic_limits_stale_us(service, node);
+    /* Without a route, it must wait until another node also finds a running home node gone (1). */
+    if (home != SIZE_MAX && !contact_is_steady(service->services, node, home) &&
+        service->services->hosts[node].unrouted_us + BOUND_STEADY_US >
+            service->services->world->now_us)
+        return traffic_limits_stale_us(service, node);
     return BOUND_GAP_US + (listing->result == SEEN_SILENT ? 2 * check_period_us(service) : 0);
 }
 
@@ -172,6 +177,20 @@ static bool is_familiar(const struct service *successor, const struct service *s
     return false;
 }
 
+/* A lost route that hides both a service and its successor is no evidence against either. */
+static bool is_silent_after_seamless_change(const struct service_probe *probe)
+{
+    const struct service *service = probe->service;
+    struct addr address = truth_address(service);
+    const struct service *successor = truth_listener(service->services, probe->node, &address);
+
+    return probe->result == SEEN_SILENT && service_has_ended(service) &&
+           !service->options.is_supervised &&
+           service->interrupted_us < service->server->changed_us && successor != NULL &&
+           successor->registered_us != 0 &&
+           successor->registered_us <= probe->started_us + SERVICES_STEP_US;
+}
+
 /* Call this when a successor has responded to the check of a service that has ended. */
 static void successor_excuse(struct service *service, const struct service *successor, size_t node)
 {
@@ -233,13 +252,14 @@ void traffic_limits_on_result(const struct service_probe *probe)
                        health_state_of(probe->result) != HEALTH_HEALTHY;
 
     if (!probe->is_trial && (responder == NULL || is_starting)) {
+        service->is_masked |= is_silent_after_seamless_change(probe);
         service->interrupted_us = now_us;
         service->may_be_replaced |= service->sibling_us > service->server->passed_us ||
                                     service->sibling_us >= probe->started_us;
     }
     if (probe->socket != 0 && service->checked_socket != 0 &&
         probe->socket != service->checked_socket) {
-        service->may_be_replaced |= service->sibling_us >= service->server->changed_us;
+        service->may_be_replaced |= service->sibling_us >= service->server->closed_us;
         service->interrupted_us = now_us;
     }
     if (probe->socket != 0)

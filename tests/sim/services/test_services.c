@@ -565,6 +565,21 @@ Test(traffic, check_that_times_out_in_a_freeze_is_interrupted)
     expect_after(MINUTE_MS, old, CHOICE_NEVER);
 }
 
+Test(traffic, first_pass_after_a_freeze_may_have_reached_a_successor)
+{
+    boot(1);
+    struct service *old = settled_service(START(.binding = BIND_BRIDGE, .port = 80, .ttl_s = 300));
+    service_end(old);
+    cluster_run_for(c, 4000);
+    cluster_pause(c, 0);
+    struct service *next = START(.binding = BIND_BRIDGE, .port = 80, .is_unregistered = true);
+    cluster_run_for(c, SETTLE_MS);
+    cluster_resume(c, 0);
+    cluster_run_for(c, 1000);
+    START(.server = next);
+    expect_after(6000, old, CHOICE_NEVER);
+}
+
 Test(traffic, hung_successor_replaces_a_peer)
 {
     boot(1);
