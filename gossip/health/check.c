@@ -287,25 +287,6 @@ static bool hears_client(const struct gossip *g, struct check *check, const stru
 
 /* --- When only the client can renew the lease --- */
 
-/* Returns the node at which the peer has registered, or NULL if that is forgotten. */
-static const struct member *origin_member(const struct gossip *g, const struct record *record)
-{
-    for (size_t i = 0; i < g->members->count; i++)
-        if (placement_origin(g->members->tags[i]) == record->peer.placement.origin)
-            return g->members->ring[i];
-    return NULL;
-}
-
-/* Returns true if the member's process is known to have ended, as opposed to being cut off. */
-static bool has_exited(const struct member *member)
-{
-    const struct suspicion *suspicion = member_suspicion(member);
-    for (size_t i = 0; suspicion != NULL && i < suspicion->count; i++)
-        if (suspicion->held[i].is_refused)
-            return true;
-    return member->state == MEMBER_LEFT || link_is_refused(member->link);
-}
-
 /* A supervisor that is alive returns to its own node, or else sends its ticket. But whatever cuts
  * off that node's gossip may block the ticket too. So its silence counts only if the node has
  * exited, the ticket has arrived since, or the service has been away as well. */
@@ -316,12 +297,18 @@ static bool must_await_client(const struct gossip *g, const struct check *check,
         return it->record.peer.is_supervised && check->interrupted_ms != LONG_AGO;
     if (!it->record.peer.uses_ticket || !versions_all_read(g, TICKETS_VERSION))
         return false;
-    const struct member *origin = origin_member(g, &it->record);
+    const struct member *origin = NULL;
+    for (size_t i = 0; i < g->members->count && origin == NULL; i++)
+        if (placement_origin(g->members->tags[i]) == it->record.peer.placement.origin)
+            origin = g->members->ring[i];
     if (origin != NULL && origin->state < MEMBER_DEAD)
         return false;
+    bool has_exited = origin == NULL || origin->state == MEMBER_LEFT ||
+                      link_is_refused(origin->link) ||
+                      suspicion_has_refusal(member_suspicion(origin));
     /* A first trial has too little time to connect for its silence to count. */
     bool is_away = result == SEEN_CLOSED || (result == SEEN_SILENT && check->failures > 0);
-    return check->awaits_client || is_away || origin == NULL || has_exited(origin) ||
+    return check->awaits_client || is_away || has_exited ||
            (is_heard && peer_lease(g, it->peer)->heartbeat_ms > origin->since_ms);
 }
 

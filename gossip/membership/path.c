@@ -77,11 +77,8 @@ static void path_probe(struct gossip *g, struct member *member, const struct add
  * member has refuted this since. */
 static bool path_is_refused(const struct member *member)
 {
-    const struct suspicion *s = member_suspicion(member);
-    for (size_t i = 0; s != NULL && i < s->count; i++)
-        if (s->held[i].is_refused)
-            return true;
-    return member->link != NULL && member->link->is_refuted;
+    return suspicion_has_refusal(member_suspicion(member)) ||
+           (member->link != NULL && member->link->is_refuted);
 }
 
 void path_on_refutation(struct gossip *g, struct member *member)

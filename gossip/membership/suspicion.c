@@ -95,3 +95,11 @@ void suspicion_clear(struct suspicion *s)
     s->held = NULL;
     s->capacity = 0;
 }
+
+bool suspicion_has_refusal(const struct suspicion *s)
+{
+    for (size_t i = 0; s != NULL && i < s->count; i++)
+        if (s->held[i].is_refused)
+            return true;
+    return false;
+}

@@ -54,3 +54,5 @@ struct accusation_held *suspicion_hold(struct suspicion *, uint64_t accuser, uin
                                        struct blob *, uint64_t now_ms);
 void suspicion_drop(struct suspicion *, struct accusation_held *);
 void suspicion_clear(struct suspicion *);
+/* Returns true if an accuser has found the member's port closed. Accepts NULL. */
+bool suspicion_has_refusal(const struct suspicion *);
