@@ -4,8 +4,8 @@
 
 #include "crypto/hash.h"
 #include "crypto/number.h"
-#include "gossip/lease/adopt.h"
 #include "gossip/lease/lease.h"
+#include "gossip/lease/observe.h"
 #include "gossip/membership/health.h"
 #include "gossip/membership/link.h"
 #include "gossip/membership/members.h"
@@ -324,22 +324,6 @@ static void check_renew(struct gossip *g, struct check *check, const struct chec
     check->renewed_ms = (int64_t)g->now.mono_ms;
 }
 
-/* Signs the record with the changed health. An adoption takes only the next turn, so it cannot
- * override what a client does on another node. If this fails, the next result tries again. */
-static void check_write(struct gossip *g, struct checked_peer *it, bool adopts)
-{
-    uint8_t data[OBSERVED_MAX_BYTES], tail[STATEMENT_MAX_BYTES];
-    struct record record = it->record;
-    it->health.by = record.home = g->tag;
-    statement_observe(&record, health_write(&it->health, data), tail, sizeof tail);
-    if (adopts) {
-        record.seq = conflict_adoption_seq(record.seq);
-        (void)adopt_with(g, it->peer, &record);
-    } else {
-        (void)lease_update(g, peer_lease(g, it->peer), &record);
-    }
-}
-
 /* Counts a result. Returns true if enough consecutive ones agree to change the peer's health. */
 static bool check_count(struct check *check, const struct health *health, bool has_passed)
 {
@@ -368,8 +352,8 @@ static void check_publish(struct gossip *g, struct check *check, struct checked_
         writes |= it->record.peer.placement.listener != check->listener;
         it->record.peer.placement.listener = check->listener;
     }
-    if (writes)
-        check_write(g, it, false);
+    if (writes) /* if this fails, the next result tries again */
+        observe_write(g, it->peer, it->record, it->health, false);
 }
 
 static void check_adopt(struct gossip *g, struct check *check, struct checked_peer *it,
@@ -387,7 +371,9 @@ static void check_adopt(struct gossip *g, struct check *check, struct checked_pe
     else if (check->role == ROLE_SECOND_OPINION && !it->record.peer.placement.is_connected)
         check->interrupted_ms = LONG_AGO; /* it was the other node that was interrupted */
     check->failed_trials = 0;
-    check_write(g, it, true);
+    /* An adoption takes only the next turn, so it cannot override a client's write elsewhere. */
+    it->record.seq = conflict_adoption_seq(it->record.seq);
+    observe_write(g, it->peer, it->record, it->health, true);
 }
 
 uint64_t check_on_result(struct gossip *g, struct check *check, struct checked_peer *it,
@@ -439,5 +425,5 @@ void check_give_up(struct gossip *g, struct checked_peer *it)
         entry_log(g, peer_winner(g, it->peer)) != g->registry->own)
         return;
     it->health.check = CHECK_PAUSED;
-    check_write(g, it, false);
+    observe_write(g, it->peer, it->record, it->health, false);
 }

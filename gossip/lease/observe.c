@@ -49,9 +49,20 @@ void observe_enter(struct gossip *g, const struct gossip_observed *seen)
     observe_at_home(g, peer, seen);
 }
 
-void observe_relocation(struct gossip *g, const struct gossip_relocation *relocation)
+void observe_write(struct gossip *g, struct peer *peer, struct record record, struct health health,
+                   bool adopts)
 {
     uint8_t data[OBSERVED_MAX_BYTES], tail[STATEMENT_MAX_BYTES];
+    health.by = record.home = g->tag;
+    statement_observe(&record, health_write(&health, data), tail, sizeof tail);
+    if (adopts)
+        (void)adopt_with(g, peer, &record);
+    else
+        (void)lease_update(g, peer_lease(g, peer), &record);
+}
+
+void observe_relocation(struct gossip *g, const struct gossip_relocation *relocation)
+{
     struct peer *peer = registry_peer(g, relocation->peer_id);
     struct record record;
     struct health health;
@@ -73,16 +84,11 @@ void observe_relocation(struct gossip *g, const struct gossip_relocation *reloca
         record.registered_at_ms = g->now.wall_ms;
         health.since_ms = HEALTH_RESULT_LOST_MS;
     }
-    health.by = record.home = g->tag;
     health.check = CHECK_OWN;
     record.peer.address = relocation->address;
     record.peer.placement.is_pinned = relocation->is_pinned;
     record.seq = conflict_automatic_seq(g, record.seq);
-    statement_observe(&record, health_write(&health, data), tail, sizeof tail);
-    if (entry_log(g, peer_winner(g, peer)) == g->registry->own)
-        (void)lease_update(g, peer_lease(g, peer), &record);
-    else
-        (void)adopt_with(g, peer, &record);
+    observe_write(g, peer, record, health, entry_log(g, peer_winner(g, peer)) != g->registry->own);
 }
 
 /* --- A client's report --- */

@@ -5,8 +5,11 @@
 #include "gossip/core/request.h"
 
 struct gossip;
+struct health;
 struct peer;
 
+/* Signs the record with this health. Takes or renews the lease only if `adopts` is set. */
+void observe_write(struct gossip *, struct peer *, struct record, struct health, bool adopts);
 /* Handles GOSSIP_RELOCATE. Like any registration that a node makes by itself, this cannot override
  * a client's write. */
 void observe_relocation(struct gossip *, const struct gossip_relocation *);

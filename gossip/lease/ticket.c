@@ -6,9 +6,9 @@
 
 #include "crypto/hash.h"
 #include "gossip/base/ip_text.h"
-#include "gossip/lease/adopt.h"
 #include "gossip/lease/forward.h"
 #include "gossip/lease/lease.h"
+#include "gossip/lease/observe.h"
 #include "gossip/membership/members.h"
 #include "gossip/records/conflict.h"
 #include "gossip/records/loss.h"
@@ -53,13 +53,10 @@ static void ticket_command(struct gossip *g, const struct ticket *ticket, uint64
 static void ticket_adopt(struct gossip *g, struct peer *peer, struct record record,
                          struct health health)
 {
-    uint8_t data[OBSERVED_MAX_BYTES], tail[STATEMENT_MAX_BYTES];
     uint64_t known = conflict_highest_seq(g, peer);
-    health.by = record.home = g->tag;
     health.check = health.at.family != ADDR_NONE ? CHECK_PAUSED_ALIVE : CHECK_OWN;
     record.seq = conflict_adoption_seq(known > record.seq ? known : record.seq);
-    statement_observe(&record, health_write(&health, data), tail, sizeof tail);
-    (void)adopt_with(g, peer, &record);
+    observe_write(g, peer, record, health, true);
 }
 
 static enum ticket_kind ticket_renew(struct gossip *g, const struct ticket *ticket,
