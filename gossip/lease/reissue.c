@@ -294,6 +294,13 @@ static void keep_expiry(struct gossip *g, const struct restored_lease *lease, ui
                                          .kept = {blob_retain(winner->blob), (uint64_t)left_ms}});
 }
 
+static bool has_expiry_witness(const struct gossip *g, const struct record *record,
+                               const struct restored_lease *lease)
+{
+    return rejoin_has_member_kept_running(g, lease_wall_ms(g, lease->renewed_by_ms) +
+                                                 record->peer.ttl_s * UINT64_C(1000));
+}
+
 /* Nobody could check the peer while this node was down, so a lease with a check gets a whole TTL.
  * After more than a restart, it loses its result, which is too old to trust. Returns its remaining
  * time. */
@@ -313,7 +320,7 @@ static uint64_t revive_checked(const struct gossip *g, struct record *record,
     if (runs_ms == 0 && g->sync->is_complete && (peer == NULL || !peer_is_visible(g, peer)) &&
         (record->peer.placement.is_connected ||
          (g->config.takes_over_checks && health_check_can_move(record, &health) &&
-          rejoin_has_member_kept_running(g))))
+          has_expiry_witness(g, record, lease))))
         return 0;
     if (health_is_failed_check(health.sight)) /* its TTL was running out already */
         return runs_ms > 0 ? runs_ms : record->peer.ttl_s * UINT64_C(1000) / RENEW_DIVISOR;
@@ -343,7 +350,7 @@ static void reissue_own(struct gossip *g, struct restored_lease *lease, struct l
     /* If no node has seen a supervised peer end, it waits for its client as an orphan. Should that
      * not return, the expiry is an outage. */
     if (runs_ms == 0 && record->peer.is_supervised && !health_is_node_managed(record) &&
-        !rejoin_has_member_kept_running(g)) {
+        !has_expiry_witness(g, record, lease)) {
         health_data_adopt_orphan(record, g->tag, tail);
         runs_ms = record->peer.ttl_s * UINT64_C(1000) / RENEW_DIVISOR;
     }

@@ -231,12 +231,12 @@ void rejoin_on_timer(struct gossip *g)
     rejoin_seed(g);
 }
 
-bool rejoin_has_member_kept_running(const struct gossip *g)
+bool rejoin_has_member_kept_running(const struct gossip *g, uint64_t wall_ms)
 {
     for (size_t i = 0; i < g->join->saved_count && i < SEEDS_MAX; i++) {
         const struct member *member = members_find(g, g->join->saved[i].tag);
         if (member != NULL && member->state == MEMBER_ALIVE &&
-            member->life->epoch == g->join->saved[i].epoch)
+            member->life->epoch == g->join->saved[i].epoch && member->life->epoch <= wall_ms / 1000)
             return true;
     }
     return false;

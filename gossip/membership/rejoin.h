@@ -5,6 +5,7 @@
 
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 
 struct gossip;
 struct member;
@@ -33,5 +34,6 @@ bool rejoin_lacks_members(struct gossip *);
 bool rejoin_awaits_peers(const struct gossip *);
 /* Returns true if the member announces the address of a seed, or has answered there. */
 bool rejoin_is_seed(const struct gossip *, const struct member *);
-/* Returns true if a saved member has run for the whole time that this node was down. */
-bool rejoin_has_member_kept_running(const struct gossip *);
+/* Returns true if a saved member has run for the whole time that this node was down. It must
+ * have started by `wall_ms`, because this node may have saved it in a run that restored nothing. */
+bool rejoin_has_member_kept_running(const struct gossip *, uint64_t wall_ms);

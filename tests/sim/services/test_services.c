@@ -284,6 +284,23 @@ Test(traffic, first_list_after_a_long_outage_is_complete)
     expect_after(SETTLE_MS, db, CHOICE_GOOD);
 }
 
+/* Node 1 saves the new epoch of node 0 in a run that ends before it has restored its leases. */
+Test(traffic, second_crash_after_a_long_outage_loses_no_service)
+{
+    boot(3);
+    struct service *web = settled_service(START(.node = 1));
+    cluster_crash_all(c);
+    cluster_run_for(c, MINUTE_MS);
+    cluster_start(c, 0);
+    cluster_start(c, 1);
+    cluster_run_for(c, 3000);
+    cluster_crash(c, 1);
+    cluster_start(c, 2);
+    cluster_run_for(c, SETTLE_MS);
+    cluster_start(c, 1);
+    expect_after(SETTLE_MS, web, CHOICE_GOOD);
+}
+
 Test(traffic, restart_with_a_fast_clock_resumes_checks)
 {
     boot(3);
