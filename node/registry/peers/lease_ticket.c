@@ -142,7 +142,8 @@ bool lease_ticket_receive(void *access, struct gossip *gossip, struct gossip_tim
                             .issuer = number_from_bytes(content.issuer),
                             .registered_at_ms = number_from_bytes(content.registered_at_ms),
                             .digest = number_from_bytes(content.digest),
-                            .is_void = lease_ticket_is_void(access, &content, now.wall_ms / 1000)};
+                            .is_void = lease_ticket_is_void(
+                                access, &content, token_clock_at_s(now.mono_ms, now.wall_ms))};
     memcpy(ticket.token_hash, content.token_hash, sizeof ticket.token_hash);
     if (gossip_ticket(gossip, now, &ticket, &message)) {
         struct udp_packet *response = udp_slot(udp);
