@@ -15,6 +15,8 @@ static struct service_options options_draw(const struct storm *storm, struct ran
     if (random_chance(random, 0.6))
         options.binding = (enum service_binding)random_below(random, BINDINGS);
     options.is_supervised = options.binding != BIND_REMOTE && random_chance(random, 0.5);
+    options.uses_ticket =
+        options.is_supervised && options.binding == BIND_ANY && random_chance(random, 0.75);
     if (options.binding == BIND_BRIDGE)
         options.port = CONTAINER_PORT;
     return options;

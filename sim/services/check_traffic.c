@@ -27,6 +27,7 @@ void check_traffic_result(const struct service_probe *probe)
     listing->pass_count = has_passed ? listing->pass_count + 1 : 0;
     listing->has_response = probe->result != SEEN_SILENT && probe->result != SEEN_NOTHING;
     listing->checked_us = probe->service->services->world->now_us;
+    listing->has_failed |= !has_passed;
     if (has_passed)
         listing->failing_us = 0;
     else if (listing->failing_us == 0) /* a listed failure may date from before a restart */

@@ -97,6 +97,10 @@ static void service_register(struct service *service)
         trace_say(&world->trace, world->now_us, options->node,
                   "service %s registers %s supervised=%d process=%s", service->id, archetype,
                   options->is_supervised, service->server->id);
+    service->ticket = (struct ticket){.peer_id = span_of_text(service->id),
+                                      .issuer = health.by,
+                                      .registered_at_ms = world_time(world, options->node).wall_ms,
+                                      .digest = ticket_digest(&registration.peer)};
     traffic_limits_on_registration(service);
     service_request(service, &(struct gossip_command){.kind = GOSSIP_REGISTER,
                                                       .registration = &registration,
@@ -120,7 +124,6 @@ static void service_send_ticket(struct service *service)
     struct services *services = service->services;
     struct world *world = services->world;
     size_t own = service->options.node;
-    struct ticket ticket = {.peer_id = span_of_text(service->id), .issuer = world->nodes[own].tag};
     struct ticket_message message = {.kind = TICKET_CHALLENGE};
 
     for (size_t i = 0; i < services->nodes && message.kind == TICKET_CHALLENGE; i++) {
@@ -131,7 +134,7 @@ static void service_send_ticket(struct service *service)
             continue;
         while (message.kind == TICKET_CHALLENGE && world_is_present(world, node)) {
             message.kind = TICKET_ALIVE;
-            (void)gossip_ticket(world->nodes[node].core, world_time(world, node), &ticket,
+            (void)gossip_ticket(world->nodes[node].core, world_time(world, node), &service->ticket,
                                 &message);
             cluster_drain(services->cluster, node);
         }

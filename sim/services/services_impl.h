@@ -32,6 +32,7 @@ struct listing {
     struct service_probe probe;
     uint32_t pass_count; /* how many of this node's checks have passed in a row */
     bool has_response;   /* the service responded to the last one */
+    bool has_failed;     /* any of them has failed */
     uint64_t failing_us; /* since when they have all failed, or 0 */
     uint64_t checked_us; /* when the last one ended */
     bool is_witness;     /* this node knows the service, and can tell that it works */
@@ -58,6 +59,7 @@ struct service {
     /* --- Its client --- */
     uint64_t request, life; /* the pending request or 0, and the start count of its node */
     uint64_t due_us;
+    struct ticket ticket;
     bool is_registered;
     uint32_t registered_socket; /* truth_socket at its last registration */
     uint64_t registered_us;     /* time of the first acknowledgement since it was last lost, or 0 */

@@ -71,6 +71,20 @@ uint64_t traffic_limits_stale_us(const struct service *service, size_t node)
 /* --- 2. If a live node has lost its route to a service, its failed check counts until a second
  * opinion has passed twice. Only a limited number of nodes try a check. --- */
 
+/* Once a witness has lost sight of a service, only the ticket shows that it is the same one (4). */
+static bool misses_ticket(const struct service *service, size_t witness)
+{
+    const struct services *services = service->services;
+    const struct node *nodes = services->world->nodes;
+    size_t own = service->options.node;
+
+    return service->options.uses_ticket && witness != own &&
+           services->cut_us[witness * services->nodes + own] + BOUND_STEADY_US >
+               services->world->now_us &&
+           (service->listings[witness].has_failed || nodes[witness].lives > 1 ||
+            nodes[own].lives > 1 || nodes[own].core == NULL);
+}
+
 bool traffic_limits_must_help(const struct service *service, size_t witness, size_t node)
 {
     size_t unable_count = 0;
@@ -80,7 +94,8 @@ bool traffic_limits_must_help(const struct service *service, size_t witness, siz
     for (size_t i = 0; witness != service->options.node && i < service->services->nodes; i++)
         unable_count +=
             !service->listings[i].is_witness || !contact_is_steady(service->services, node, i);
-    return unable_count < tries_max && !is_home_partly_reachable(service, witness, node);
+    return unable_count < tries_max && !misses_ticket(service, witness) &&
+           !is_home_partly_reachable(service, witness, node);
 }
 
 uint64_t traffic_limits_gap_us(const struct service *service, size_t node)
