@@ -95,12 +95,12 @@ bool address_reuse_detect(struct checked_address *address, const struct record *
                           int64_t since_ms)
 {
     struct peer_kind *own = kind_find(address, kind_hash(record));
-    /* A socket can outlive its process, as under systemd, so a lost connection outweighs it. */
-    uint32_t listener = record->peer.placement.is_connected ? 0 : record->peer.placement.listener;
+    uint32_t listener = record->peer.placement.listener;
     bool is_reused = false;
     if (own != NULL && own->last_ms > since_ms) {
+        /* systemd may keep a socket for the next start, so a lost connection outweighs it. */
         if (own->last_id != fnv64_add(FNV64_START, record->peer.peer_id) &&
-            (listener == 0 || own->listener != listener))
+            (listener == 0 || own->listener != listener || record->peer.placement.is_connected))
             return true;
         since_ms = own->last_ms; /* a peer is not its own successor */
     }

@@ -245,8 +245,8 @@ static bool has_successor(const struct gossip *g, struct check *check,
     /* A trial needs a response, as for any takeover. The home node only needs to reach the host. */
     bool can_judge = check->role == ROLE_CHECKING ? run->has_connected || outcome != CHECK_SILENT
                                                   : run->has_connected && outcome != CHECK_SILENT;
-    bool is_reopened =
-        check->listener != 0 && run->listener != 0 && run->listener != check->listener;
+    bool is_reopened = check->listener != 0 && run->listener != 0 &&
+                       run->listener != check->listener && !it->record.peer.placement.is_connected;
     check->listener = run->has_connected ? run->listener : check->listener;
     /* An ID that has passed since, or has gone silent too, belongs to the same server. */
     if (is_reopened || (is_standby && is_listed_as_down(it)))
@@ -254,10 +254,10 @@ static bool has_successor(const struct gossip *g, struct check *check,
     else if (!is_up && (check->interrupted_ms != LONG_AGO || !run->has_connected))
         check_interrupt(g, check,
                         outcome == CHECK_SILENT ? check->started_ms : check->address->passed_ms);
-    if (check->interrupted_ms != LONG_AGO && can_judge && !it->health.is_static &&
+    if (check->interrupted_ms != LONG_AGO && !it->health.is_static &&
         check->certain_ms != LONG_AGO &&
         address_reuse_detect(check->address, &it->record, check->certain_ms))
-        return true;
+        return can_judge;
     if (run->has_connected && check->certain_ms == LONG_AGO)
         check->certain_ms = now_ms;
     if (!is_up)

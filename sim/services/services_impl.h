@@ -131,6 +131,8 @@ bool truth_is_working(const struct service *);
 struct addr truth_address(const struct service *);
 /* Returns the process that listens at this address, as seen from a node's host, or NULL. */
 const struct service *truth_listener(const struct services *, size_t node, const struct addr *);
+/* Returns the last process that has had the service's address and port, or NULL. */
+const struct service *truth_port_owner(const struct service *);
 /* Returns SEEN_OPEN, SEEN_CLOSED or SEEN_SILENT for a connection from a node's host. */
 unsigned truth_connect(const struct services *, size_t node, const struct addr *);
 /* Returns the socket at the address of a service's check, or 0 if the node cannot see one. */

@@ -192,17 +192,16 @@ static bool is_familiar(const struct service *successor, const struct service *s
     return false;
 }
 
-/* A lost route that hides both a service and its successor is no evidence against either. */
+/* Silence that hides both a service and its successor is no evidence against either. */
 static bool is_silent_after_seamless_change(const struct service_probe *probe)
 {
     const struct service *service = probe->service;
-    struct addr address = truth_address(service);
-    const struct service *successor = truth_listener(service->services, probe->node, &address);
 
-    return probe->result == SEEN_SILENT && service_has_ended(service) &&
-           !service->options.is_supervised &&
-           service->interrupted_us < service->server->changed_us && successor != NULL &&
-           successor->registered_us != 0 &&
+    if (probe->result != SEEN_SILENT || !service_has_ended(service) ||
+        service->options.is_supervised || service->interrupted_us >= service->server->changed_us)
+        return false;
+    const struct service *successor = truth_port_owner(service);
+    return successor != NULL && successor != service->server && successor->registered_us != 0 &&
            successor->registered_us <= probe->started_us + SERVICES_STEP_US;
 }
 

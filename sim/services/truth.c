@@ -85,6 +85,16 @@ const struct service *truth_listener(const struct services *services, size_t nod
     return bound_process(services, host, BIND_ANY, addr->port);
 }
 
+const struct service *truth_port_owner(const struct service *service)
+{
+    const struct services *services = service->services;
+    const struct service_options *options = &service->options;
+    size_t host = options->binding == BIND_REMOTE ? services->nodes : options->node;
+    const uint64_t *number = map_find(&services->listeners, host, options->binding, options->port);
+
+    return number == NULL || *number == 0 ? NULL : services->all[*number - 1];
+}
+
 static bool host_is_reachable(const struct services *services, size_t node, size_t host)
 {
     const struct world *world = services->world;

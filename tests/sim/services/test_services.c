@@ -508,7 +508,7 @@ Test(traffic, successor_between_two_checks_keeps_no_local_peer_alive)
         cluster_run_for(c, 1000);
         service_end(old);
         struct service *next = START(.node = 1, .port = 80, .archetype = archetype);
-        expect_after(8000, old, CHOICE_NEVER);
+        expect_after(SETTLE_MS, old, CHOICE_NEVER);
         expect_after(0, next, CHOICE_GOOD);
     }
 }
