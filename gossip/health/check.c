@@ -209,7 +209,9 @@ bool check_begin(const struct gossip *g, struct check *check, const struct check
     check->address->clock_ahead_ms =
         is_down && it->health.since_ms > g->now.wall_ms ? it->health.since_ms - g->now.wall_ms : 0;
     check->renewed_ms = lease != NULL ? lease->heartbeat_ms : LONG_AGO;
-    check->certain_ms = awaits_first_result(it) ? LONG_AGO : now_ms;
+    /* The last checker may have missed a recent successor, which its socket will show. */
+    int64_t unknown_ms = !is_new && it->record.peer.placement.listener != 0 ? DOUBT_MS : 0;
+    check->certain_ms = awaits_first_result(it) ? LONG_AGO : now_ms - unknown_ms;
     check->interrupted_ms = is_new ? LONG_AGO : now_ms;
     if (!is_resumed || awaits_first_result(it))
         return false;

@@ -82,9 +82,22 @@ static void removal_verify(struct service *service, size_t node, const struct go
     if (event->peer.reason == PEER_DOWN_ORPHAN_GRACE && it->seen.is_cut_off &&
         truth_is_working(service) && gossip_member_find(it->core, event->peer.home, &home) &&
         home.epoch == event->peer.epoch && home.state < MEMBER_DEAD)
-        traffic_failed(service, node, I48, "was removed by an isolated node");
+        service->listings[node].was_dropped = true;
     if (traffic_limits_may_expire(service, node))
         service->may_be_lost = true;
+}
+
+/* A node reports the end of its isolation only after the first packets have changed its list. */
+static void drops_verify(struct service *service)
+{
+    for (size_t node = 0; node < service->services->nodes; node++) {
+        struct listing *listing = &service->listings[node];
+
+        if (listing->was_dropped &&
+            (listing->record == NULL || service->services->world->nodes[node].seen.is_cut_off))
+            traffic_failed(service, node, I48, "was removed by an isolated node");
+        listing->was_dropped = false;
+    }
 }
 
 void check_traffic_event(struct service *service, size_t node, const struct gossip_event *event)
@@ -229,6 +242,7 @@ void check_traffic_step(struct services *services)
 
         traffic_limits_step(service);
         witnesses_update(service);
+        drops_verify(service);
         /* Each change of the truth gives the nodes new time to notice it. */
         if (service->server->changed_us + SERVICES_STEP_US >= services->world->now_us)
             for (size_t node = 0; node < services->nodes; node++)

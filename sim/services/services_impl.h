@@ -35,6 +35,7 @@ struct listing {
     bool has_failed;     /* any of them has failed */
     uint64_t failing_us; /* since when they have all failed, or 0 */
     uint64_t checked_us; /* when the last one ended */
+    bool was_dropped;    /* since the last step, and while the node seemed isolated */
     bool is_witness;     /* this node knows the service, and can tell that it works */
     bool is_owed;        /* this node is in contact with a witness, so it must choose the service */
     /* For how long the node has wrongly withheld traffic, sent traffic, and listed the service. */
