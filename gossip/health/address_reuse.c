@@ -42,15 +42,16 @@ void address_reuse_remove(struct address_reuse *reuse, struct checked_address *a
     mem_free(address);
 }
 
-/* Never returns 0, which marks an unused place. The order of the archetypes does not matter. */
-static uint64_t kind_hash(const struct record *record)
+/* The hash is never 0, which marks an unused place. The order of the archetypes does not matter. */
+static struct peer_kind kind_of(const struct record *record, int64_t at_ms)
 {
     struct health health;
     (void)health_read(record, &health);
-    uint64_t hash = fnv64_add(FNV64_START, health.path);
+    uint64_t hash = fnv64_add(FNV64_START, health.path), request = fnv64_add(hash, health.host);
     for (size_t i = 0; i < record->peer.archetype_count; i++)
         hash += fnv64_add(FNV64_START, record->peer.archetypes[i]);
-    return hash | 1;
+    uint64_t id = fnv64_add(FNV64_START, record->peer.peer_id);
+    return (struct peer_kind){hash | 1, id, request, at_ms, at_ms, record->peer.placement.listener};
 }
 
 static struct peer_kind *kind_find(struct checked_address *address, uint64_t hash)
@@ -64,11 +65,11 @@ static struct peer_kind *kind_find(struct checked_address *address, uint64_t has
 static void kind_add(struct checked_address *address, struct peer_kind kind)
 {
     struct peer_kind *known = kind_find(address, kind.hash);
+    kind.first_ms = known != NULL ? known->first_ms : kind.first_ms;
     if (known == NULL)
         address->kinds[address->next_kind++ % ADDRESS_KINDS_MAX] = kind;
     else if (kind.last_ms > known->last_ms)
-        *known = (struct peer_kind){kind.hash, kind.last_id, known->first_ms, kind.last_ms,
-                                    kind.listener};
+        *known = kind;
 }
 
 struct checked_address *address_reuse_move(struct address_reuse *reuse,
@@ -86,27 +87,26 @@ struct checked_address *address_reuse_move(struct address_reuse *reuse,
 void address_reuse_on_arrival(struct checked_address *address, const struct record *record,
                               int64_t at_ms)
 {
-    uint64_t id = fnv64_add(FNV64_START, record->peer.peer_id);
-    kind_add(address, (struct peer_kind){kind_hash(record), id, at_ms, at_ms,
-                                         record->peer.placement.listener});
+    kind_add(address, kind_of(record, at_ms));
 }
 
 bool address_reuse_detect(struct checked_address *address, const struct record *record,
-                          int64_t since_ms)
+                          int64_t since_ms, bool needs_same_request)
 {
-    struct peer_kind *own = kind_find(address, kind_hash(record));
-    uint32_t listener = record->peer.placement.listener;
+    struct peer_kind peer = kind_of(record, LONG_AGO), *own = kind_find(address, peer.hash);
     bool is_reused = false;
     if (own != NULL && own->last_ms > since_ms) {
         /* systemd may keep a socket for the next start, so a lost connection outweighs it. */
-        if (own->last_id != fnv64_add(FNV64_START, record->peer.peer_id) &&
-            (listener == 0 || own->listener != listener || record->peer.placement.is_connected))
+        if (own->last_id != peer.last_id && (!needs_same_request || own->request == peer.request) &&
+            (peer.listener == 0 || own->listener != peer.listener ||
+             record->peer.placement.is_connected))
             return true;
         since_ms = own->last_ms; /* a peer is not its own successor */
     }
     for (struct peer_kind *it = address->kinds; it < address->kinds + ADDRESS_KINDS_MAX; it++)
-        is_reused |=
-            it->hash != 0 && it->first_ms > since_ms && (listener == 0 || it->listener != listener);
+        is_reused |= it->hash != 0 && it->first_ms > since_ms &&
+                     (!needs_same_request || it->request == peer.request) &&
+                     (peer.listener == 0 || it->listener != peer.listener);
     if (is_reused && own != NULL) /* if this kind returns, it is new to its successor */
         own->hash = 0;
     return is_reused;

@@ -21,6 +21,7 @@ struct checked_address {
     int64_t passed_ms; /* when any check of this address last passed */
     struct peer_kind {
         uint64_t hash, last_id;    /* hashes of the kind, and of its latest peer's ID */
+        uint64_t request;          /* hash of the path and host that its check asks for */
         int64_t first_ms, last_ms; /* when its first and its latest peer arrived */
         uint32_t listener;         /* the socket of its latest peer, or 0 */
     } kinds[ADDRESS_KINDS_MAX];
@@ -39,5 +40,7 @@ void address_reuse_remove(struct address_reuse *, struct checked_address *);
 struct checked_address *address_reuse_move(struct address_reuse *, struct checked_address *,
                                            const struct addr *);
 void address_reuse_on_arrival(struct checked_address *, const struct record *, int64_t at_ms);
-/* Returns true if a possible successor of this peer has arrived after `since_ms`. */
-bool address_reuse_detect(struct checked_address *, const struct record *, int64_t since_ms);
+/* Returns true if a possible successor of this peer has arrived after `since_ms`. With
+ * `needs_same_request`, only one whose check sends the same request counts. */
+bool address_reuse_detect(struct checked_address *, const struct record *, int64_t since_ms,
+                          bool needs_same_request);

@@ -195,6 +195,7 @@ void check_interrupt(const struct gossip *g, struct check *check, int64_t shared
     if (check->interrupted_ms == LONG_AGO && shared_ms > check->certain_ms)
         check->certain_ms = shared_ms;
     check->interrupted_ms = (int64_t)g->now.mono_ms;
+    check->is_only_reopened = false;
 }
 
 bool check_begin(const struct gossip *g, struct check *check, const struct checked_peer *it)
@@ -250,15 +251,18 @@ static bool has_successor(const struct gossip *g, struct check *check,
     bool is_reopened = check->listener != 0 && run->listener != 0 &&
                        run->listener != check->listener && !it->record.peer.placement.is_connected;
     check->listener = run->has_connected ? run->listener : check->listener;
+    bool was_continuous = check->interrupted_ms == LONG_AGO || check->is_only_reopened;
     /* An ID that has passed since, or has gone silent too, belongs to the same server. */
     if (is_reopened || (is_standby && is_listed_as_down(it)))
         check_interrupt(g, check, LONG_AGO);
     else if (!is_up && (check->interrupted_ms != LONG_AGO || !run->has_connected))
         check_interrupt(g, check,
                         outcome == CHECK_SILENT ? check->started_ms : check->address->passed_ms);
+    check->is_only_reopened |= is_reopened && was_continuous;
     if (check->interrupted_ms != LONG_AGO && !it->health.is_static &&
         check->certain_ms != LONG_AGO &&
-        address_reuse_detect(check->address, &it->record, check->certain_ms))
+        address_reuse_detect(check->address, &it->record, check->certain_ms,
+                             check->is_only_reopened))
         return can_judge;
     if (run->has_connected && check->certain_ms == LONG_AGO)
         check->certain_ms = now_ms;

@@ -38,6 +38,7 @@ struct check {
     /* The peer's supervisor would be heard if it were alive. The check then renews nothing, because
      * it may be reaching any program. */
     bool awaits_client;
+    bool is_only_reopened; /* nothing but a new socket has interrupted the check */
     struct checked_address *address;
     int64_t started_ms;     /* when the latest run began */
     int64_t certain_ms;     /* until when the address was certainly this peer's, or LONG_AGO */

@@ -252,9 +252,13 @@ void checker_on_peer(struct gossip *g, const struct blob *record, bool is_new)
 {
     struct checked_peer noticed, current;
     bool has_check = checked_read(record, &noticed);
-    if (has_check || scheduled_find(g, noticed.record.peer.peer_id) != NULL)
-        (void)scheduled_update(g, noticed.record.peer.peer_id, &current);
-    if (has_check && is_new)
+    bool was_scheduled = scheduled_find(g, noticed.record.peer.peer_id) != NULL;
+    const struct scheduled_check *scheduled =
+        has_check || was_scheduled ? scheduled_update(g, noticed.record.peer.peer_id, &current)
+                                   : NULL;
+    /* After a restart, a node lists its peers before it has any checks at their addresses. */
+    bool is_back = !was_scheduled && scheduled != NULL && scheduled->check.role == ROLE_TAKING_BACK;
+    if (has_check && (is_new || is_back))
         arrival_note(g, &noticed);
 }
 

@@ -20,11 +20,11 @@ def record(node, peer_id):
     return node.get(f"/v1/peers/{peer_id}").json()
 
 
-def register(node, peer_id, server):
+def register(node, peer_id, server, **check):
     body = {"peer_id": peer_id, "port": server.getsockname()[1], "archetypes": [peer_id],
-            "check": {"interval_seconds": 1}}  # fmt: skip
+            "check": {"interval_seconds": 1, **check}}  # fmt: skip
     assert node.post("/register", body).ok
-    wait_until(lambda: record(node, peer_id)["health"] == "healthy", 10, f"{peer_id} is healthy")
+    wait_until(lambda: record(node, peer_id)["health"] != "unknown", 10, f"{peer_id} is checked")
 
 
 def assert_still_renewed(node, peer_id):
@@ -50,6 +50,16 @@ def test_successor_that_starts_between_two_checks(cluster, host):
             register(node, name, new)
         wait_until(lambda: record(node, "dead").get("replaced"), 10, "the dead peer is replaced")
         assert_still_renewed(node, "restarted")
+
+
+def test_server_that_restarts_with_an_additional_page_keeps_its_id(cluster):
+    node = cluster.add("n0").wait_converged()
+    with listen() as old:
+        register(node, "web", old)
+        new = listen(old.getsockname()[1])  # so that no check finds the port closed
+    with new:
+        register(node, "admin", new, path="/admin", timeout_seconds=1)
+        assert_still_renewed(node, "web")
 
 
 def test_second_id_right_after_a_restart_of_the_node(cluster):

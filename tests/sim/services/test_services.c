@@ -490,6 +490,27 @@ Test(traffic, permanent_id_outlives_the_id_of_each_start)
     expect_after(0, first, CHOICE_NEVER);
 }
 
+Test(traffic, permanent_id_outlives_a_restart_of_both_its_server_and_its_node)
+{
+    for (size_t nodes = 1; nodes <= 4; nodes++) {
+        for (uint64_t down_ms = 3000; down_ms < MINUTE_MS; down_ms *= 8) {
+            boot(nodes);
+            struct service *metrics = START(.ttl_s = 60);
+            struct service *first =
+                settled_service(START(.server = metrics, .archetype = 1, .ttl_s = 60));
+            cluster_crash(c, 0);
+            cluster_run_for(c, down_ms);
+            service_end(first);
+            restart_process(metrics, 100);
+            cluster_start(c, 0);
+            cluster_run_for(c, 1000);
+            START(.server = metrics, .archetype = 1);
+            expect_after(SETTLE_MS, metrics, CHOICE_GOOD);
+            expect_after(0, first, CHOICE_NEVER);
+        }
+    }
+}
+
 Test(traffic, successor_keeps_no_peer_alive)
 {
     boot(3);
