@@ -32,7 +32,7 @@ static void lease_ticket_put_nodes(const struct view *view, struct span peer_id,
     char text[NET_TEXT_BYTES];
 
     writer_put_array(json, "nodes");
-    for (size_t i = 0, count = 0; i < 2 * view->member_count && count < TICKET_NODES_MAX; i++) {
+    for (size_t i = 0, count = 0; i / 2 < view->member_count && count < TICKET_NODES_MAX; i++) {
         const struct view_member *member = view->members[(first + i) % view->member_count];
         bool is_due =
             i < view->member_count ? member->state < MEMBER_DEAD : member->state == MEMBER_DEAD;
