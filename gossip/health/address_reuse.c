@@ -42,16 +42,15 @@ void address_reuse_remove(struct address_reuse *reuse, struct checked_address *a
     mem_free(address);
 }
 
-/* The hash is never 0, which marks an unused place. The order of the archetypes does not matter. */
-static struct peer_kind kind_of(const struct record *record, int64_t at_ms)
+/* Never returns 0, which marks an unused place. The order of the archetypes does not matter. */
+static uint64_t kind_hash(const struct record *record)
 {
     struct health health;
     (void)health_read(record, &health);
-    uint64_t hash = fnv64_add(FNV64_START, health.path), request = fnv64_add(hash, health.host);
+    uint64_t hash = fnv64_add(FNV64_START, health.path);
     for (size_t i = 0; i < record->peer.archetype_count; i++)
         hash += fnv64_add(FNV64_START, record->peer.archetypes[i]);
-    uint64_t id = fnv64_add(FNV64_START, record->peer.peer_id);
-    return (struct peer_kind){hash | 1, id, request, at_ms, at_ms, record->peer.placement.listener};
+    return hash | 1;
 }
 
 static struct peer_kind *kind_find(struct checked_address *address, uint64_t hash)
@@ -87,26 +86,27 @@ struct checked_address *address_reuse_move(struct address_reuse *reuse,
 void address_reuse_on_arrival(struct checked_address *address, const struct record *record,
                               int64_t at_ms)
 {
-    kind_add(address, kind_of(record, at_ms));
+    uint64_t id = fnv64_add(FNV64_START, record->peer.peer_id);
+    kind_add(address, (struct peer_kind){kind_hash(record), id, at_ms, at_ms,
+                                         record->peer.placement.listener});
 }
 
 bool address_reuse_detect(struct checked_address *address, const struct record *record,
-                          int64_t since_ms, bool needs_same_request)
+                          int64_t since_ms)
 {
-    struct peer_kind peer = kind_of(record, LONG_AGO), *own = kind_find(address, peer.hash);
+    struct peer_kind *own = kind_find(address, kind_hash(record));
+    uint32_t listener = record->peer.placement.listener;
     bool is_reused = false;
     if (own != NULL && own->last_ms > since_ms) {
         /* systemd may keep a socket for the next start, so a lost connection outweighs it. */
-        if (own->last_id != peer.last_id && (!needs_same_request || own->request == peer.request) &&
-            (peer.listener == 0 || own->listener != peer.listener ||
-             record->peer.placement.is_connected))
+        if (own->last_id != fnv64_add(FNV64_START, record->peer.peer_id) &&
+            (listener == 0 || own->listener != listener || record->peer.placement.is_connected))
             return true;
         since_ms = own->last_ms; /* a peer is not its own successor */
     }
     for (struct peer_kind *it = address->kinds; it < address->kinds + ADDRESS_KINDS_MAX; it++)
-        is_reused |= it->hash != 0 && it->first_ms > since_ms &&
-                     (!needs_same_request || it->request == peer.request) &&
-                     (peer.listener == 0 || it->listener != peer.listener);
+        is_reused |=
+            it->hash != 0 && it->first_ms > since_ms && (listener == 0 || it->listener != listener);
     if (is_reused && own != NULL) /* if this kind returns, it is new to its successor */
         own->hash = 0;
     return is_reused;

@@ -4,7 +4,7 @@
  * A check cannot tell which program responds, and one server may have several IDs. A peer's kind is
  * its archetypes and the path of its check. A new kind may be a successor of every peer at the
  * address. A kind that was there before is the same server again, and succeeds only its own kind.
- * Peers that are known to share a socket do not succeed each other. */
+ * Peers that share a socket do not succeed each other, but a new socket may be a mere restart. */
 #pragma once
 
 #include "base/table.h"
@@ -21,7 +21,6 @@ struct checked_address {
     int64_t passed_ms; /* when any check of this address last passed */
     struct peer_kind {
         uint64_t hash, last_id;    /* hashes of the kind, and of its latest peer's ID */
-        uint64_t request;          /* hash of the path and host that its check asks for */
         int64_t first_ms, last_ms; /* when its first and its latest peer arrived */
         uint32_t listener;         /* the socket of its latest peer, or 0 */
     } kinds[ADDRESS_KINDS_MAX];
@@ -40,7 +39,5 @@ void address_reuse_remove(struct address_reuse *, struct checked_address *);
 struct checked_address *address_reuse_move(struct address_reuse *, struct checked_address *,
                                            const struct addr *);
 void address_reuse_on_arrival(struct checked_address *, const struct record *, int64_t at_ms);
-/* Returns true if a possible successor of this peer has arrived after `since_ms`. With
- * `needs_same_request`, only one whose check sends the same request counts. */
-bool address_reuse_detect(struct checked_address *, const struct record *, int64_t since_ms,
-                          bool needs_same_request);
+/* Returns true if a possible successor of this peer has arrived after `since_ms`. */
+bool address_reuse_detect(struct checked_address *, const struct record *, int64_t since_ms);

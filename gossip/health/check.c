@@ -195,7 +195,6 @@ void check_interrupt(const struct gossip *g, struct check *check, int64_t shared
     if (check->interrupted_ms == LONG_AGO && shared_ms > check->certain_ms)
         check->certain_ms = shared_ms;
     check->interrupted_ms = (int64_t)g->now.mono_ms;
-    check->is_only_reopened = false;
 }
 
 bool check_begin(const struct gossip *g, struct check *check, const struct checked_peer *it)
@@ -248,21 +247,15 @@ static bool has_successor(const struct gossip *g, struct check *check,
     /* A trial needs a response, as for any takeover. The home node only needs to reach the host. */
     bool can_judge = check->role == ROLE_CHECKING ? run->has_connected || outcome != CHECK_SILENT
                                                   : run->has_connected && outcome != CHECK_SILENT;
-    bool is_reopened = check->listener != 0 && run->listener != 0 &&
-                       run->listener != check->listener && !it->record.peer.placement.is_connected;
-    check->listener = run->has_connected ? run->listener : check->listener;
-    bool was_continuous = check->interrupted_ms == LONG_AGO || check->is_only_reopened;
     /* An ID that has passed since, or has gone silent too, belongs to the same server. */
-    if (is_reopened || (is_standby && is_listed_as_down(it)))
+    if (is_standby && is_listed_as_down(it))
         check_interrupt(g, check, LONG_AGO);
     else if (!is_up && (check->interrupted_ms != LONG_AGO || !run->has_connected))
         check_interrupt(g, check,
                         outcome == CHECK_SILENT ? check->started_ms : check->address->passed_ms);
-    check->is_only_reopened |= is_reopened && was_continuous;
     if (check->interrupted_ms != LONG_AGO && !it->health.is_static &&
         check->certain_ms != LONG_AGO &&
-        address_reuse_detect(check->address, &it->record, check->certain_ms,
-                             check->is_only_reopened))
+        address_reuse_detect(check->address, &it->record, check->certain_ms))
         return can_judge;
     if (run->has_connected && check->certain_ms == LONG_AGO)
         check->certain_ms = now_ms;
@@ -341,7 +334,7 @@ static bool check_count(struct check *check, const struct health *health, bool h
 }
 
 static void check_publish(struct gossip *g, struct check *check, struct checked_peer *it,
-                          unsigned result, bool counts)
+                          unsigned result, bool counts, uint32_t listener)
 {
     enum health_state state = health_state_of(it->health.sight);
     bool has_passed = check->successes > 0;
@@ -354,9 +347,9 @@ static void check_publish(struct gossip *g, struct check *check, struct checked_
     check->renewed_ms = peer_lease(g, it->peer)->heartbeat_ms;
     if (has_passed || is_excused || (!counts && state != HEALTH_UNHEALTHY))
         check_renew(g, check, it);
-    if (has_passed && check->interrupted_ms == LONG_AGO && check->listener != 0) {
-        writes |= it->record.peer.placement.listener != check->listener;
-        it->record.peer.placement.listener = check->listener;
+    if (has_passed && check->interrupted_ms == LONG_AGO && listener != 0) {
+        writes |= it->record.peer.placement.listener != listener;
+        it->record.peer.placement.listener = listener;
     }
     if (writes) /* if this fails, the next result tries again */
         observe_write(g, it->peer, it->record, it->health, false);
@@ -401,7 +394,7 @@ uint64_t check_on_result(struct gossip *g, struct check *check, struct checked_p
             (uint64_t)check->started_ms - next_ms + it->record.peer.ttl_s * UINT64_C(1000);
     bool counts = check_count(check, &it->health, outcome == CHECK_PASSED) || is_replaced;
     switch (transitions[check->role][outcome]) {
-    case PUBLISH: check_publish(g, check, it, result, counts); break;
+    case PUBLISH: check_publish(g, check, it, result, counts, run->listener); break;
     case ADOPT: check_adopt(g, check, it, result, counts); break;
     case CONFIRM:
         if (counts && check->successes >= 2)

@@ -34,11 +34,9 @@ struct check {
     enum check_role role;
     uint8_t failures, successes; /* consecutive results, up to HEALTH_THRESHOLD_MAX */
     uint32_t failed_trials;
-    uint32_t listener; /* the socket that the last run has reached, or 0 if unknown */
     /* The peer's supervisor would be heard if it were alive. The check then renews nothing, because
      * it may be reaching any program. */
     bool awaits_client;
-    bool is_only_reopened; /* nothing but a new socket has interrupted the check */
     struct checked_address *address;
     int64_t started_ms;     /* when the latest run began */
     int64_t certain_ms;     /* until when the address was certainly this peer's, or LONG_AGO */

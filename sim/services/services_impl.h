@@ -53,7 +53,6 @@ struct service {
     bool has_ended, has_second_id;
     bool is_displaced;   /* its address has changed, and its node has not run since */
     uint64_t changed_us; /* when its state or address last changed */
-    uint64_t closed_us;  /* when the process last closed its port */
     uint32_t socket;     /* changes whenever the process opens its port */
     struct listing *listings;
 
@@ -72,7 +71,6 @@ struct service {
     uint64_t sibling_us;             /* when its process last registered another ID */
     const struct service *successor; /* the last one that has responded to its check, or NULL */
     bool is_fooled;                  /* another process has responded to its check */
-    uint32_t checked_socket;         /* the last one that its own node's check has reached */
     bool has_responded;
     bool was_retired; /* a node has marked it as replaced, or removed it after its end */
     bool is_unsaved;  /* its node has lost data since it started */

@@ -271,13 +271,6 @@ void traffic_limits_on_result(const struct service_probe *probe)
         service->may_be_replaced |= service->sibling_us > service->server->passed_us ||
                                     service->sibling_us >= probe->started_us;
     }
-    if (probe->socket != 0 && service->checked_socket != 0 &&
-        probe->socket != service->checked_socket) {
-        service->may_be_replaced |= service->sibling_us >= service->server->closed_us;
-        service->interrupted_us = now_us;
-    }
-    if (probe->socket != 0)
-        service->checked_socket = probe->socket;
     service->has_responded |= responder == service->server;
     if (responder == service->server && health_state_of(probe->result) == HEALTH_HEALTHY)
         service->server->passed_us = probe->started_us;

@@ -203,8 +203,6 @@ bool service_set_state(struct service *service, enum service_state state)
         service_changed(server, names[state]);
     if (server->state == SERVICE_STOPPED)
         server->socket = ++services->socket_count;
-    else if (state == SERVICE_STOPPED)
-        server->closed_us = services->world->now_us;
     server->state = state;
     return true;
 }

@@ -20,11 +20,11 @@ def record(node, peer_id):
     return node.get(f"/v1/peers/{peer_id}").json()
 
 
-def register(node, peer_id, server, **check):
+def register(node, peer_id, server):
     body = {"peer_id": peer_id, "port": server.getsockname()[1], "archetypes": [peer_id],
-            "check": {"interval_seconds": 1, **check}}  # fmt: skip
+            "check": {"interval_seconds": 1}}  # fmt: skip
     assert node.post("/register", body).ok
-    wait_until(lambda: record(node, peer_id)["health"] != "unknown", 10, f"{peer_id} is checked")
+    wait_until(lambda: record(node, peer_id)["health"] == "healthy", 10, f"{peer_id} is healthy")
 
 
 def assert_still_renewed(node, peer_id):
@@ -38,33 +38,35 @@ def assert_still_renewed(node, peer_id):
     assert record(node, peer_id)["health"] == "healthy"
 
 
-@pytest.mark.parametrize("host", ["127.0.0.1", "0.0.0.0", "::"])
-def test_successor_that_starts_between_two_checks(cluster, host):
+def test_only_ids_of_the_new_socket_survive_an_outage(cluster):
     node = cluster.add("n0").wait_converged()
-    with listen(host=host) as old:
+    with listen() as old:
         port = old.getsockname()[1]
         for name in "dead", "restarted":
             register(node, name, old)
-    with listen(port, host) as new:
+    for name in "dead", "restarted":
+        wait_until(lambda: record(node, name)["health"] == "unhealthy", 10, f"{name} has failed")
+    with listen(port) as new:
         for name in "restarted", "successor":
             register(node, name, new)
         wait_until(lambda: record(node, "dead").get("replaced"), 10, "the dead peer is replaced")
         assert_still_renewed(node, "restarted")
 
 
-def test_server_that_restarts_with_an_additional_page_keeps_its_id(cluster):
+def test_server_that_restarts_between_two_checks_may_add_an_id(cluster):
     node = cluster.add("n0").wait_converged()
     with listen() as old:
         register(node, "web", old)
         new = listen(old.getsockname()[1])  # so that no check finds the port closed
     with new:
-        register(node, "admin", new, path="/admin", timeout_seconds=1)
+        register(node, "admin", new)
         assert_still_renewed(node, "web")
 
 
-def test_second_id_right_after_a_restart_of_the_node(cluster):
+@pytest.mark.parametrize("host", ["127.0.0.1", "0.0.0.0", "::"])
+def test_second_id_right_after_a_restart_of_the_node(cluster, host):
     node = cluster.add("n0").wait_converged()
-    with listen() as server:
+    with listen(host=host) as server:
         register(node, "web", server)
         assert node.stop() == 0
         node.start()

@@ -521,19 +521,6 @@ Test(traffic, successor_keeps_no_peer_alive)
     expect_after(MINUTE_MS, old, CHOICE_NEVER);
 }
 
-Test(traffic, successor_between_two_checks_keeps_no_local_peer_alive)
-{
-    for (uint8_t archetype = 0; archetype <= 1; archetype++) {
-        boot(3);
-        struct service *old = settled_service(START(.node = 1, .port = 80, .ttl_s = 300));
-        cluster_run_for(c, 1000);
-        service_end(old);
-        struct service *next = START(.node = 1, .port = 80, .archetype = archetype);
-        expect_after(SETTLE_MS, old, CHOICE_NEVER);
-        expect_after(0, next, CHOICE_GOOD);
-    }
-}
-
 Test(traffic, second_id_after_a_restart_of_its_node_replaces_no_local_peer)
 {
     for (uint64_t down_ms = 100; down_ms <= 100000; down_ms *= 10) {
