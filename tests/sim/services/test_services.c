@@ -470,7 +470,7 @@ Test(traffic, only_a_node_with_a_route_takes_over)
 Test(traffic, clock_that_is_set_back_replaces_no_peer)
 {
     boot(1);
-    struct service *web = settled_service(START(.node = 0));
+    struct service *web = settled_service(START(.binding = BIND_BRIDGE)); /* no known socket */
     settled_service(START(.server = web, .archetype = 1));
     cluster_set_clock(c, 0, -MINUTE_MS);
     cluster_run_for(c, 6000);
