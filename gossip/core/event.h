@@ -81,7 +81,7 @@ enum gossip_event_kind {
     /* A visible peer's home node is gone, so its saved copy is needed only for `keep_ms`. If that
      * is 0, the home node is back. */
     GOSSIP_EVENT_ORPHAN,
-    /* This node has a lease whose record is not the winner. The host program must save it. */
+    /* The host program must save this lease and expiry, which no event about a shown peer has. */
     GOSSIP_EVENT_STANDBY,
     GOSSIP_EVENT_BARRIER, /* the host program must call gossip_barrier_done */
     /* The host program must close its connection for a peer's health check, if it has one, run the

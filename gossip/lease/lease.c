@@ -139,16 +139,39 @@ struct peer *lease_begin(struct gossip *g, struct issue *issue)
     return peer;
 }
 
+static void save_expiry(struct gossip *g, const struct lease *lease, uint64_t expires_in_ms)
+{
+    event_push(g, (struct gossip_event){.kind = GOSSIP_EVENT_STANDBY,
+                                        .heartbeat = {.record = blob_retain(lease_record(g, lease)),
+                                                      .expires_in_ms = expires_in_ms}});
+}
+
+/* Returns the rest of the grace period of the orphan that the record adopts, or at most 0. */
+static int64_t adopted_grace_ms(const struct gossip *g, const struct peer *peer,
+                                const struct record *record)
+{
+    if (peer == NULL || !peer_is_visible(g, peer))
+        return 0;
+    const struct entry *winner = peer_winner(g, peer);
+    const struct log *log = entry_log(g, winner);
+    if (log->home == g->tag || log->home_state.is != HOME_GONE ||
+        record->seq <= entry_order(winner).seq)
+        return 0;
+    return home_state_grace_end(g, log, record->peer.ttl_s) - (int64_t)g->now.mono_ms;
+}
+
 struct peer *lease_issue(struct gossip *g, const struct record *record, uint64_t runs_ms,
                          int64_t heartbeat_ms)
 {
     struct issue issue = {.record = *record, .runs_ms = runs_ms, .heartbeat_ms = heartbeat_ms};
     uint8_t adopted[STATEMENT_MAX_BYTES], merged[STATEMENT_MAX_BYTES], marked[STATEMENT_MAX_BYTES];
     struct reports reports = reports_of_record(record);
+    struct peer *peer = registry_peer(g, record->peer.peer_id);
+    int64_t grace_ms = adopted_grace_ms(g, peer, record);
     if (record->home != g->tag)
         health_data_adopt(&issue.record, g->tag, NULL, adopted);
     struct record unmerged = issue.record;
-    (void)conflict_merge_reports(g, registry_peer(g, record->peer.peer_id), &reports);
+    (void)conflict_merge_reports(g, peer, &reports);
     (void)health_data_put_reports(&issue.record, &reports, g->now.wall_ms, 0, merged);
     (void)machine_apply(g, &issue.record, g->now.wall_ms, marked);
     lease_sign(g, &(struct issue *){&issue}, 1);
@@ -156,7 +179,12 @@ struct peer *lease_issue(struct gossip *g, const struct record *record, uint64_t
         issue.record = unmerged;
         lease_sign(g, &(struct issue *){&issue}, 1);
     }
-    return lease_begin(g, &issue);
+    peer = lease_begin(g, &issue);
+    /* If this lease ends first, the orphan is listed again. But nodes save only the record that
+     * they show, so after a restart, the lease has to stand in for it. */
+    if (peer != NULL && grace_ms > (int64_t)runs_ms)
+        save_expiry(g, peer_lease(g, peer), (uint64_t)grace_ms);
+    return peer;
 }
 
 bool lease_update(struct gossip *g, struct lease *lease, const struct record *record)
@@ -193,10 +221,7 @@ void lease_operation_made(struct gossip *g)
 
 void lease_report_standby(struct gossip *g, const struct lease *lease)
 {
-    event_push(g, (struct gossip_event){
-                      .kind = GOSSIP_EVENT_STANDBY,
-                      .heartbeat = {.record = blob_retain(lease_record(g, lease)),
-                                    .expires_in_ms = peer_expires_in_ms(g, lease->peer)}});
+    save_expiry(g, lease, peer_expires_in_ms(g, lease->peer));
 }
 
 const struct lease *lease_at(const struct gossip *g, size_t index)

@@ -191,6 +191,37 @@ Test(disks, standby_lease_does_not_displace_the_record_of_a_lost_adopter)
     }
 }
 
+Test(disks, heartbeat_at_a_lost_adopter_counts_after_any_restarts)
+{
+    for (int variant = 0; variant < 8; variant++) {
+        struct cluster *c = boot_with_peer(3);
+
+        cluster_crash(c, HOME);
+        cluster_run_for(c, 2000);
+        cr_assert_eq(cluster_heartbeat(c, 0, "p"), RESULT_OK);
+        cluster_start(c, HOME);
+        cluster_run_for(c, 15000);
+        cr_assert_eq(cluster_heartbeat(c, 0, "p"), RESULT_OK);
+        uint64_t ends_ms = cluster_now_us(c) / 1000 + TTL_MS;
+        cluster_crash(c, 0);
+        cluster_run_for(c, START_MS);
+        if (variant & 1) {
+            cluster_leave(c, HOME);
+            cluster_run_for(c, 4000);
+            cluster_start(c, HOME);
+            cluster_run_for(c, 4000);
+        }
+        if (variant & 2)
+            restart_only(c, NODES(1, 2));
+        if (variant & 4)
+            restart_only(c, NODES(1, 2));
+        cluster_run_for(c, ends_ms - 2000 - cluster_now_us(c) / 1000);
+        cr_expect(is_listed(c), "variant %d", variant);
+        cluster_run_for(c, TTL_MS / 3);
+        cr_expect(is_gone(c), "variant %d", variant);
+    }
+}
+
 Test(disks, home_node_that_starts_late_keeps_its_peer_and_its_expiry)
 {
     struct cluster *c = boot_with_peer(3);
