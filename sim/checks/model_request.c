@@ -98,11 +98,14 @@ static bool has_expired_everywhere(const struct world *world, const struct model
 static void registration_add(const struct world *world, struct model_peer *peer,
                              struct write_set earlier)
 {
-    const struct model_write *write = &peer->writes[peer->write_count];
+    struct model_write *write = &peer->writes[peer->write_count];
 
     write_set_add(&peer->registrations, write_set_of(peer->write_count));
     field_set(peer, FIELD_REGISTRATION, write->request.port, earlier);
+    bool is_same = write->is_unchanged;
     field_set(peer, FIELD_HEALTH, HEALTH_UNKNOWN, earlier);
+    if (peer->replicas[write->request.node].listed[FIELD_KEPT]) /* the listed health stays */
+        write->is_unchanged = is_same;
     for (enum field field = FIELD_KEPT; field < FIELDS; field++)
         if (field == FIELD_KEPT && has_expired_everywhere(world, peer))
             field_set(peer, field, false, earlier);
