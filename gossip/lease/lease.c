@@ -256,6 +256,19 @@ static enum gossip_result lease_allows(const struct gossip *g, const struct leas
     return lease_token_check(&record, command_token(command), is_needed);
 }
 
+/* A carried-over renewal ends with another node's last connection (conflict.h, rule 4), so it must
+ * become an ordinary lease once it has a connection of its own. */
+static void take_first_turn(struct gossip *g, struct lease *lease)
+{
+    uint64_t seq = statement_order_of(blob_span(lease_record(g, lease))).seq;
+    struct record record;
+    if (seq != conflict_standby_seq(seq))
+        return;
+    statement_record_of(lease_record(g, lease), &record);
+    record.seq = conflict_adoption_seq(seq);
+    (void)lease_update(g, lease, &record);
+}
+
 void lease_heartbeat(struct gossip *g, struct peer *peer, const struct command *command,
                      struct gossip_reply *reply)
 {
@@ -263,6 +276,8 @@ void lease_heartbeat(struct gossip *g, struct peer *peer, const struct command *
     assert(lease != NULL && reply->record == NULL);
     reply->wall_ms = g->now.wall_ms;
     reply->result = lease->has_token ? lease_allows(g, lease, command, false) : RESULT_OK;
+    if (reply->result == RESULT_OK && command->conn_set != 0)
+        take_first_turn(g, lease);
     reply->record = blob_retain(lease_record(g, lease));
     if (reply->result != RESULT_OK)
         return;
