@@ -319,10 +319,12 @@ bool server_watch_recheck(struct server_watch *watch, bool is_inference)
 
 bool server_watch_await(struct server_watch *watch)
 {
-    bool has_waited = false;
-    while (is_reading_list(watch, AWAIT_MS)) {
+    bool has_waited = false, is_late = false;
+    while (!is_late && is_reading_list(watch, PATIENT_MS)) {
         if (has_waited)
             curl_multi_wait(watch->multi, NULL, 0, STEP_MS, NULL);
+        /* Read once more after the deadline: the list may have arrived while we had no CPU. */
+        is_late = !is_reading_list(watch, AWAIT_MS);
         (void)server_watch_step(watch);
         has_waited = true;
     }

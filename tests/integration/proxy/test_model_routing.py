@@ -10,6 +10,7 @@ import contextlib
 import gzip
 import http.client
 import json
+import signal
 import subprocess
 import threading
 import time
@@ -32,6 +33,8 @@ CHAT = "/at/gpu/v1/chat/completions"
 
 class Server(Models):
     """Holds back its responses to requests that have "hold", until `release` is set."""
+
+    request_queue_size = 64  # a burst overflows the default of 5, which delays a list by 1 s
 
     def __init__(self, *models: str) -> None:
         super().__init__(*models)
@@ -527,6 +530,26 @@ def test_a_burst_after_a_swap_does_not_reach_the_replacement(machines: Machines)
         server.models = (f"model{turn + 1}",)
         burst = [machines.hold(at % 2, {"model": f"model{turn}"}) for at in range(16)]
         assert {each.result().status_code for each in burst} <= {404, 503}, turn
+
+
+def test_a_stalled_worker_reads_the_list_before_the_response(machines: Machines) -> None:
+    server, answered = Server("fox"), []
+    server.closes = True
+    server.close_request = lambda connection: answered.append(connection.close())
+    machines.add(0, "first", server, "--inference-only")
+    server.models, server.holds_list = ("owl",), True
+    request = machines.hold(0, {"model": "fox"})
+    wait_until(lambda: server.waiting and len(server.seen) > len(answered) + 1, 5, "both are held")
+    worker = machines.workers["first"].process
+    worker.send_signal(signal.SIGSTOP)
+    try:
+        server.release.set()
+        late = time.monotonic() + 0.2  # AWAIT_MS in server_watch.c
+        wait_until(lambda: len(answered) >= len(server.seen), 5, "both are answered")
+        wait_until(lambda: time.monotonic() > late, 5, "the list is overdue")
+    finally:
+        worker.send_signal(signal.SIGCONT)
+    assert request.result().status_code in (404, 503)
 
 
 @pytest.mark.parametrize("status", [429, 500, 502, 503, 504])
