@@ -168,11 +168,12 @@ struct peer_classes service_health_classes_of(const struct record *record)
         return (struct peer_classes){{PEERS_MAINTENANCE, PEERS_MAINTENANCE, PEERS_MAINTENANCE}};
     uint8_t attended = (uint8_t)classes[health_overall(&health)];
     uint8_t unattended = attended == PEERS_HEALTHY ? PEERS_UNKNOWN : attended;
-    return (struct peer_classes){{
-        [PEERS_HEALTHY] = health.check == CHECK_PAUSED ? unattended : attended,
-        [PEERS_UNKNOWN] = unattended,
-        [PEERS_FAILING] = health.at.family != ADDR_NONE ? PEERS_FAILING : unattended,
-    }};
+    uint8_t abandoned = health.at.family != ADDR_NONE ? PEERS_FAILING : unattended;
+    /* A node that only stores the record knows nothing about the peer. */
+    if (health.check == CHECK_PAUSED)
+        return (struct peer_classes){{abandoned, abandoned, abandoned}};
+    return (struct peer_classes){
+        {[PEERS_HEALTHY] = attended, [PEERS_UNKNOWN] = unattended, [PEERS_FAILING] = abandoned}};
 }
 
 /* Neither a node's orderly stop nor our own isolation says anything about its services. */

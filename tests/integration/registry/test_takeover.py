@@ -362,6 +362,33 @@ def test_registration_at_another_node_keeps_the_result(keyed, serve):
     wait_for(other, ["web"], home=other.name, health="healthy", check_pending=None)
 
 
+@pytest.mark.parametrize("event", ["restart", "report"])
+def test_service_of_a_dead_node_stays_down_until_it_is_heard_from(keyed, serve, event):
+    home, *others = keyed.plan(3)
+    keyed.launch(*keyed.nodes)
+    keyed.wait_all_alive()
+    register(home, serve("127.0.0.1"), "web")
+
+    def statuses():
+        return [one["status"] for node in others
+                for one in node.get("/v1/services").json()["services"]]  # fmt: skip
+
+    for node in others:
+        wait_for(node, ["web"], health="healthy")
+    home.kill()
+    wait_until(lambda: statuses() == ["down"] * 2, 30, "the service is down")
+    if event == "restart":
+        assert [node.stop() for node in others] == [0, 0]
+        keyed.launch(*others)
+    else:
+        assert others[0].post("/v1/peers/web/health", {"weight": 5}).ok
+    for node in others:
+        wait_for(node, ["web"], check_paused=True)
+    assert statuses() == ["down"] * 2
+    assert others[0].heartbeat("web").ok
+    wait_until(lambda: statuses() == ["up"] * 2, 30, "the service is up")
+
+
 def test_check_that_an_adoption_has_paused_is_resumed(keyed, serve):
     server = serve()
     home, passive, other = keyed.plan(3)
