@@ -6,6 +6,7 @@
 #include "crypto/number.h"
 #include "gossip/lease/lease.h"
 #include "gossip/lease/observe.h"
+#include "gossip/lease/origin.h"
 #include "gossip/membership/health.h"
 #include "gossip/membership/link.h"
 #include "gossip/membership/members.h"
@@ -101,7 +102,6 @@ enum check_role check_role_of(const struct gossip *g, const struct checked_peer 
     const struct log *log = entry_log(g, peer_winner(g, it->peer));
     const struct health *health = &it->health;
     bool may_move = g->config.takes_over_checks && health_check_can_move(&it->record, health);
-    bool is_origin = may_move && it->record.peer.placement.origin == placement_origin(g->tag);
     bool is_unattended = log->home_state.is == HOME_GONE || health_is_paused(health);
     *delay_ms = 0;
     if (g->is_leaving || (log->home == g->tag && log != g->registry->own)) /* soon to be restored */
@@ -110,7 +110,8 @@ enum check_role check_role_of(const struct gossip *g, const struct checked_peer 
         return health->sight == SEEN_REPLACED ? ROLE_REPLACED : ROLE_CHECKING;
     if (health->sight == SEEN_REPLACED)
         return ROLE_NONE;
-    if (health->check != CHECK_OWN && (is_origin || has_accepted(g, it))) {
+    if (health->check != CHECK_OWN &&
+        ((may_move && origin_is_self(g, &it->record.peer)) || has_accepted(g, it))) {
         /* A node that has just restored the lease knows better whether there is a successor. */
         *delay_ms = health->sight == SEEN_NOTHING ? TURN_MS : 0;
         return ROLE_TAKING_BACK;
@@ -296,10 +297,7 @@ static bool must_await_client(const struct gossip *g, const struct check *check,
         return it->record.peer.is_supervised && check->interrupted_ms != LONG_AGO;
     if (!it->record.peer.uses_ticket || !versions_all_read(g, TICKETS_VERSION))
         return false;
-    const struct member *origin = NULL;
-    for (size_t i = 0; i < g->members->count && origin == NULL; i++)
-        if (placement_origin(g->members->tags[i]) == it->record.peer.placement.origin)
-            origin = g->members->ring[i];
+    const struct member *origin = origin_find(g, &it->record.peer);
     if (origin != NULL && origin->state < MEMBER_DEAD)
         return false;
     bool has_exited = origin == NULL || origin->state == MEMBER_LEFT ||

@@ -4,6 +4,7 @@
 
 #include "gossip/lease/holder.h"
 #include "gossip/lease/lease.h"
+#include "gossip/lease/origin.h"
 #include "gossip/records/conflict.h"
 #include "gossip/wire/health_data.h"
 
@@ -16,6 +17,8 @@ static bool own_record_read(const struct gossip *g, const struct peer *peer, str
 void adopt_vouch(const struct gossip *g, const struct peer *peer, struct record *record)
 {
     struct record own;
+    if (origin_is_self(g, &record->peer))
+        record->peer.placement.origin = placement_origin(g->tag);
     health_data_vouch(record, g->tag, own_record_read(g, peer, &own) ? &own : NULL);
 }
 

@@ -13,5 +13,6 @@ struct peer;
 bool adopt_peer(struct gossip *, struct peer *, enum gossip_result *why);
 /* Adopts the peer with this changed copy of its record. */
 enum gossip_result adopt_with(struct gossip *, struct peer *, const struct record *);
-/* Calls health_data_vouch with this node's record of the peer. */
+/* Makes this node the origin of a peer that it inherits (origin.h), and calls health_data_vouch
+ * with this node's record of the peer. */
 void adopt_vouch(const struct gossip *, const struct peer *, struct record *);

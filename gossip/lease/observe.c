@@ -75,18 +75,23 @@ void observe_relocation(struct gossip *g, const struct gossip_relocation *reloca
     if (health_data_lacks_placement(&record, g->tag))
         record.peer.placement =
             (struct placement){.origin = placement_origin(g->tag), .is_local = true};
-    if (!record.peer.placement.is_local || record.seq != relocation->seq ||
+    /* If only another member says that the peer is local, the limits of a takeover apply. */
+    bool may_check = record.peer.placement.is_local || health.at.family == ADDR_NONE ||
+                     (g->config.takes_over_checks && !relocation->is_pinned);
+    bool stays_paused =
+        health_is_paused(&health) && !span_equal(record.peer.address, relocation->address);
+    if (!(may_check || stays_paused) || record.seq != relocation->seq ||
         health.sight == SEEN_REPLACED)
         return;
-    if (!addr_equal(&health.at, &relocation->target)) { /* the peer is new at that address */
-        health.at = relocation->target;
+    if (may_check && !addr_equal(&health.at, &relocation->target)) {
+        health.at = relocation->target; /* the peer is new at that address */
         health.sight = SEEN_NOTHING;
         record.registered_at_ms = g->now.wall_ms;
         health.since_ms = HEALTH_RESULT_LOST_MS;
     }
-    health.check = CHECK_OWN;
+    health.check = may_check ? CHECK_OWN : health.check;
     record.peer.address = relocation->address;
-    record.peer.placement.is_pinned = relocation->is_pinned;
+    record.peer.placement.is_pinned = relocation->is_pinned || !may_check;
     record.seq = conflict_automatic_seq(g, record.seq);
     observe_write(g, peer, record, health, entry_log(g, peer_winner(g, peer)) != g->registry->own);
 }

@@ -165,7 +165,7 @@ void service_client_relocate(struct service *service)
     if (listing->record == NULL || !node_accepts_commands(service))
         return;
     statement_record_of(listing->record, &record);
-    if (!health_read(&record, &health) || !record.peer.placement.is_local ||
+    if (!health_read(&record, &health) || !record.peer.placement.is_chosen ||
         record.peer.placement.origin != placement_origin(service->services->world->nodes[node].tag))
         return;
     struct addr listed = listing->address, target = health.at;

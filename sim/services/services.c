@@ -125,7 +125,7 @@ struct services *services_new(struct cluster *cluster)
                                   .cut_us = memory_new(nodes * nodes, sizeof(uint64_t))};
     for (size_t i = 0; i < nodes; i++) {
         services->hosts[i] = (struct service_host){.services = services, .node = i};
-        services_readdress(services, i);
+        services->hosts[i].address = address_of_node(i);
     }
     world->guest = &services->guest;
     world->config.check_places = NODE_CHECK_PLACES;

@@ -369,7 +369,7 @@ void checks_on_event(struct api *api, const struct gossip_event *event, const st
     case GOSSIP_EVENT_CHECK: checks_on_request(api, event); break;
     case GOSSIP_EVENT_BACKLOG: checks_on_backlog(api, event); break;
     case GOSSIP_EVENT_HEARTBEAT: peer_record_on_heartbeat(api, event->heartbeat.record); break;
-    case GOSSIP_EVENT_STATUS: default_address_follow(api, &api->checks->followed); break;
+    case GOSSIP_EVENT_STATUS: default_address_follow(api, &api->checks->follower); break;
     default: break;
     }
 }
@@ -412,7 +412,8 @@ void checks_free(struct api *api)
     for (size_t i = 0; i < checks->by_id.capacity; i++)
         while (checks->by_id.slots[i].item != NULL)
             visit_free(checks->by_id.slots[i].item);
-    blob_release(checks->followed);
+    blob_release(checks->follower.last_leased);
+    blob_release(checks->follower.last_adopted);
     health_reports_free(&checks->reports);
     static_services_free(&checks->services);
     check_tls_settings_free(checks->tls[false]);

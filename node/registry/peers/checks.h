@@ -15,12 +15,18 @@
 
 struct api;
 
+/* How far default_address_follow has got. */
+struct address_follower {
+    struct blob *last_leased, *last_adopted; /* the last record of each pass, or NULL */
+    struct addr advertised; /* this node's address when the pass for adopted peers began */
+};
+
 struct checks {
     struct loop *loop;         /* NULL if another thread runs the checks */
     struct table by_id;        /* struct visit by peer ID */
     size_t kept_count;         /* connections that are kept open between checks */
     struct ssl_ctx_st *tls[2]; /* settings of HTTPS checks, by skips_verify; NULL until needed */
-    struct blob *followed;     /* the last record that default_address_follow has looked at */
+    struct address_follower follower;
     struct health_reports reports;
     struct static_services services;
 };

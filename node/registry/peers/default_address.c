@@ -11,10 +11,11 @@
 #include "node/system/listening.h"
 #include "node/system/own_address.h"
 
-/* The work of one default_address_follow, in peers that it skips, and the cost of one that is
- * registered here. Either takes about a millisecond. */
-#define FOLLOW_BUDGET     32768
-#define FOLLOW_LEASE_COST 1024
+/* The work of one follow_step, which takes about a millisecond, in peers that it skips. A peer
+ * costs more if its record must be read, or if it is registered here. */
+#define FOLLOW_BUDGET      32768
+#define FOLLOW_RECORD_COST 8
+#define FOLLOW_LEASE_COST  1024
 
 static bool machine_source_of(void *context, const struct addr *to, struct addr *source)
 {
@@ -184,8 +185,8 @@ void default_address_update(struct api *api, const struct record *record)
     struct health health;
 
     (void)health_read(record, &health);
-    bool is_local =
-        peer.placement.is_local && peer.placement.origin == placement_origin(api->view.own_tag);
+    bool is_local = (peer.placement.is_local || peer.placement.is_chosen) &&
+                    peer.placement.origin == placement_origin(api->view.own_tag);
     if (!(is_local || health_data_lacks_placement(record, api->view.own_tag)) ||
         !address_parse(&peer, &before) || !has_other_machine(api) ||
         !(is_local ||
@@ -208,24 +209,41 @@ void default_address_update(struct api *api, const struct record *record)
                      .relocation = {peer.peer_id, record->seq, peer.address, target, is_pinned}});
 }
 
-void default_address_follow(struct api *api, struct blob **last)
+/* Continues a pass over the peers that have a lease here, or else over all others. */
+static void follow_step(struct api *api, struct blob **last, bool has_lease)
 {
     const struct view_peer *peer = NULL;
     struct record record;
-
-    if (!view_is_complete(&api->view) || !has_other_machine(api))
-        return;
     struct peer_order_place place = peer_order_after(
         &api->view.peers, *last != NULL ? statement_peer_id_of(blob_span(*last)) : span_of("", 0));
+
     for (size_t work = 0; work < FOLLOW_BUDGET; work++) {
         if ((peer = peer_order_next(&api->view.peers, &place)) == NULL)
             break;
-        if (peer->lease == 0)
+        if ((peer->lease != 0) != has_lease)
             continue;
         statement_record_of(peer->record, &record);
         default_address_update(api, &record);
-        work += FOLLOW_LEASE_COST;
+        work += has_lease || record.peer.placement.origin == placement_origin(api->view.own_tag)
+                    ? FOLLOW_LEASE_COST
+                    : FOLLOW_RECORD_COST;
     }
     blob_release(*last);
     *last = peer != NULL ? blob_retain(peer->record) : NULL;
+}
+
+void default_address_follow(struct api *api, struct address_follower *follower)
+{
+    if (!view_is_complete(&api->view) || !has_other_machine(api))
+        return;
+    follow_step(api, &follower->last_leased, true);
+    /* Other nodes may have adopted peers of this machine. Finding those takes reading all records,
+     * so do it only once for each address of this node. */
+    const struct addr *advertised = this_machine(api).advertised;
+    if (follower->last_adopted == NULL) {
+        if (addr_equal(&follower->advertised, advertised))
+            return;
+        follower->advertised = *advertised;
+    }
+    follow_step(api, &follower->last_adopted, false);
 }

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "node/registry/api/api.h"
+#include "node/registry/peers/checks.h"
 #include "node/registry/peers/registration_body.h"
 
 /* In a cluster of several machines, chooses the address of a peer that registers over loopback
@@ -11,8 +12,8 @@
 void default_address_choose(const struct api *, struct registration_body *);
 /* Chooses again for a peer of this machine, and tells the gossip core if the result differs. */
 void default_address_update(struct api *, const struct record *);
-/* Does that for the next few peers after `*last`, and replaces it. Call this every second. */
-void default_address_follow(struct api *, struct blob **last);
+/* Does that for the next few peers. Call this every second. */
+void default_address_follow(struct api *, struct address_follower *);
 /* Returns true if other nodes can run the check: its target means the same on every host, and the
  * peer is not listed at another IP address. */
 bool default_address_is_shared(const struct api *, const struct peer_description *,

@@ -5,6 +5,7 @@ with the address HERE and no default route, and the other node on a machine of i
 import contextlib
 import json
 import re
+import shutil
 import socket
 import subprocess
 import sys
@@ -12,13 +13,14 @@ import sys
 import pytest
 from aurora_p2p import AuroraP2PClient, Identity
 
-from harness import BUILD, Cluster, ended, free_port, run, wait_until
+from harness import BUILD, Cluster, aurora, ended, free_port, run, secret_file, wait_until
 from own_network import own_network  # noqa: F401  (fixture)
 from releases import RELEASES, program
 
 pytestmark = pytest.mark.extended("needs root")
 
 HERE, THERE, ROUTER = "10.0.0.2", "10.0.0.1", "198.51.100.1"
+RENUMBERED = "10.0.0.52"
 
 
 @pytest.fixture
@@ -138,6 +140,47 @@ def test_chosen_address_follows_the_service(nodes, more):
     for host, address in ("127.0.0.1",) * 2, ("10.0.0.52",) * 2, ("0.0.0.0", HERE):
         with service(host, port=port):
             wait_until(lambda: listed() == (address, "healthy" if more else "unknown"), 20, host)
+
+
+@pytest.mark.parametrize("event", ["replaced", "forgotten", "replaced_without_key", "adopted"])
+def test_address_follows_the_machine_after_its_node_was_away(lan, tmp_path, event):
+    cluster, add_other = lan
+    has_key = event != "replaced_without_key"
+    keys = secret_file(tmp_path / "keys", aurora("key", "new"))
+    cluster.options += ["--key-file", keys] if has_key else []
+    there = add_other()
+    here = cluster.add("here", ["--bind", f"0.0.0.0:{free_port()}"])
+    cluster.wait_all_alive()
+    with service("0.0.0.0") as plain, service("0.0.0.0") as checked:
+        def listed(field):
+            return [there.get(f"/v1/peers/p{port}").json().get(field) for port in (plain, checked)]
+
+        register(here, plain)
+        register(here, checked, check={"interval_seconds": 1})
+        wait_until(lambda: listed("health") == ["unknown", "healthy"], 10, "the first check")
+        assert here.stop() == 0
+        if event == "adopted":
+            assert there.heartbeat(f"p{plain}").ok
+        else:
+            shutil.rmtree(here.data)
+        if event == "forgotten":
+            token = aurora("token", "new", "--data", there.data, "--can", "admin")
+            aurora("--node", there.url(""), "forget", "here", AURORA_API_KEY=token)
+        here.start([there])
+
+        def holds(field, wanted):
+            for port in [plain] if has_key else [plain, checked]:
+                here.heartbeat(f"p{port}")
+            return listed(field) == wanted
+
+        homes = ["there" if event == "adopted" else "here", "here"]
+        wait_until(lambda: holds("status", ["live"] * 2) and holds("home", homes), 20, "the homes")
+        run("ip", "-batch", "-", input=f"address del {HERE}/24 dev lan\n"
+            f"address add {RENUMBERED}/24 dev lan\n")  # fmt: skip
+        there.session.close()  # its connection has the old address
+        wait_until(lambda: holds("address", [RENUMBERED] * 2), 30, "the new address")
+        wait_until(lambda: holds("health", ["unknown", "healthy"]), 10, "the check")
+        assert listed("check_paused") == [None, None if has_key else True]
 
 
 def test_check_that_release_1_5_has_accepted_moves_to_the_listed_address(nodes):

@@ -407,6 +407,48 @@ Test(traffic, service_follows_the_address_of_its_host)
     expect_after(SETTLE_MS, web, CHOICE_GOOD);
 }
 
+Test(traffic, node_with_an_empty_disk_follows_the_services_of_its_host)
+{
+    const enum disk disks[] = {DISK_NONE, DISK_KEY_ONLY};
+
+    for (size_t i = 0; i < sizeof(disks) / sizeof(*disks); i++) {
+        boot(3);
+        struct service *web = settled_service(START(.node = 1));
+        cluster_crash(c, 1);
+        cluster_run_for(c, SETTLE_MS);
+        cluster_restart(c, 1, disks[i]);
+        expect_after(SETTLE_MS, web, CHOICE_GOOD);
+        services_readdress(all, 1);
+        expect_after(MINUTE_MS, web, CHOICE_GOOD);
+    }
+}
+
+/* Only another member says that the peer is local, and that member may lie. */
+Test(traffic, inherited_check_does_not_move_to_loopback)
+{
+    struct gossip_peer_info info;
+    struct record record;
+    struct health health;
+
+    boot(3);
+    struct service *web = settled_service(START(.node = 1));
+    struct span id = span_of_text(service_id(web));
+    cluster_crash(c, 1);
+    cluster_restart(c, 1, DISK_NONE);
+    expect_after(SETTLE_MS, web, CHOICE_GOOD);
+    cr_assert(gossip_peer_find(cluster_core(c, 1), id, &info));
+    statement_record_of(info.record, &record);
+    cr_assert(record.peer.placement.origin == placement_origin(cluster_tag(c, 1)));
+    struct gossip_command *command =
+        &(struct gossip_command){.kind = GOSSIP_RELOCATE,
+                                 .relocation = {id, record.seq, span_of_text("127.0.0.1"),
+                                                addr_loopback(ADDR_IPV4, record.peer.port), true}};
+    gossip_command(cluster_core(c, 1), world_time(cluster_world(c), 1), &command, 1);
+    cr_assert(gossip_peer_find(cluster_core(c, 1), id, &info));
+    statement_record_of(info.record, &record);
+    cr_assert(health_read(&record, &health) && !addr_is_loopback(&health.at));
+}
+
 Test(traffic, service_that_a_heartbeat_has_brought_home_still_follows_its_address)
 {
     boot(2);
