@@ -192,17 +192,19 @@ static bool is_familiar(const struct service *successor, const struct service *s
     return false;
 }
 
-/* Silence that hides both a service and its successor is no evidence against either. */
-static bool is_silent_after_seamless_change(const struct service_probe *probe)
+/* A failure of both a service and its successor is no evidence against either. That takes silence,
+ * or a successor that has already passed its check. */
+static bool fails_after_seamless_change(const struct service_probe *probe)
 {
     const struct service *service = probe->service;
 
-    if (probe->result != SEEN_SILENT || !service_has_ended(service) ||
-        service->options.is_supervised || service->interrupted_us >= service->server->changed_us)
+    if (!service_has_ended(service) || service->options.is_supervised ||
+        service->interrupted_us >= service->server->changed_us)
         return false;
     const struct service *successor = truth_port_owner(service);
     return successor != NULL && successor != service->server && successor->registered_us != 0 &&
-           successor->registered_us <= probe->started_us + SERVICES_STEP_US;
+           successor->registered_us <= probe->started_us + SERVICES_STEP_US &&
+           (probe->result == SEEN_SILENT || successor->passed_us != 0);
 }
 
 /* Call this when a successor has responded to the check of a service that has ended. */
@@ -266,7 +268,7 @@ void traffic_limits_on_result(const struct service_probe *probe)
                        health_state_of(probe->result) != HEALTH_HEALTHY;
 
     if (!probe->is_trial && (responder == NULL || is_starting)) {
-        service->is_masked |= is_silent_after_seamless_change(probe);
+        service->is_masked |= fails_after_seamless_change(probe);
         service->interrupted_us = now_us;
         service->may_be_replaced |= service->sibling_us > service->server->passed_us ||
                                     service->sibling_us >= probe->started_us;
@@ -295,7 +297,8 @@ void traffic_limits_on_publication(struct service *service, size_t node,
     else if (service->was_retired && service_has_ended(service) &&
              listing_home(service, node) != node)
         service->is_masked = true;
-    if (service->registered_us == 0 || listing_home(service, node) == node)
+    bool resumes = service->listings[node].is_paused && !health_is_paused(health);
+    if (service->registered_us == 0 || (listing_home(service, node) == node && !resumes))
         return;
     service->resumed_us = world->now_us;
     /* Other nodes know only roughly when the home node stopped checking (5). */
