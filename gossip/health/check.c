@@ -401,6 +401,7 @@ uint64_t check_on_result(struct gossip *g, struct check *check, struct checked_p
             return TURN_MS;
         break;
     case RETRY:
+        observe_standby_failure(g, it->peer, &it->health);
         if (++check->failed_trials == 1) /* the first trial has only a short time to connect */
             return TURN_MS;
         break;

@@ -61,6 +61,21 @@ void observe_write(struct gossip *g, struct peer *peer, struct record record, st
         (void)lease_update(g, peer_lease(g, peer), &record);
 }
 
+void observe_standby_failure(struct gossip *g, struct peer *peer, const struct health *listed)
+{
+    struct record own;
+    struct health health;
+    if (!peer->is_leased || !health_is_failed_check(listed->sight))
+        return;
+    statement_record_of(lease_record(g, peer_lease(g, peer)), &own);
+    if (!health_read(&own, &health) || health_state_of(health.sight) == HEALTH_UNHEALTHY ||
+        !health_is_same_check(&health, listed))
+        return;
+    health.sight = listed->sight;
+    health.since_ms = listed->since_ms;
+    observe_write(g, peer, own, health, false);
+}
+
 void observe_relocation(struct gossip *g, const struct gossip_relocation *relocation)
 {
     struct peer *peer = registry_peer(g, relocation->peer_id);

@@ -109,6 +109,24 @@ Test(traffic, returning_node_does_not_trust_an_old_result)
     expect_after(0, web, CHOICE_GOOD);
 }
 
+/* The returning node's standby lease outlasts that of the node which has seen the failure. */
+Test(traffic, end_of_a_takeover_does_not_bring_back_an_old_result)
+{
+    boot(3);
+    struct service *dead = settled_service(START(.node = 1, .binding = BIND_REMOTE, .ttl_s = 30));
+    cluster_leave(c, 1);
+    cluster_run_for(c, 1000);
+    service_end(dead);
+    cluster_run_for(c, 4000);
+    cluster_start(c, 1);
+    expect_after(5000, dead, CHOICE_FAILING);
+    for (int step = 0; step < MINUTE_MS / 50; step++) {
+        cluster_run_for(c, 50);
+        cr_assert_geq(service_grade(dead, 0), CHOICE_FAILING, "step %d", step);
+    }
+    expect_after(0, dead, CHOICE_NEVER);
+}
+
 Test(traffic, peer_that_was_healthy_needs_one_pass_after_its_node_returns)
 {
     boot(3);
