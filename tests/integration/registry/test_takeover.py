@@ -389,6 +389,21 @@ def test_service_of_a_dead_node_stays_down_until_it_is_heard_from(keyed, serve, 
     wait_until(lambda: statuses() == ["up"] * 2, 30, "the service is up")
 
 
+def test_restored_peer_without_a_check_expires_without_an_outage(keyed):
+    home, other = keyed.plan(2)
+    other.options += ["--join-wait", "0.1"]
+    keyed.launch(home, other)
+    keyed.wait_all_alive()
+    assert home.register("plain", ttl_seconds=15).ok
+    wait_for(other, ["plain"], home=home.name)
+    assert other.stop() == 0
+    home.kill()
+    keyed.launch(other)
+    wait_for(other, ["plain"], home=other.name)
+    wait_removed(other, "plain")
+    assert other.get("/v1/services").json()["services"] == []
+
+
 def test_check_that_an_adoption_has_paused_is_resumed(keyed, serve):
     server = serve()
     home, passive, other = keyed.plan(3)
