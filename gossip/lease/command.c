@@ -234,7 +234,7 @@ void command_run(struct gossip *g, struct peer *peer, struct command *command,
     else if (command->is_farewell)
         lease_farewell(g, peer, command, reply);
     else
-        lease_heartbeat(g, peer, command, reply);
+        observe_heartbeat(g, peer, command, reply);
 }
 
 void command_remove_expired(struct gossip *g, const struct command *command,

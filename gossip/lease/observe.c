@@ -61,6 +61,21 @@ void observe_write(struct gossip *g, struct peer *peer, struct record record, st
         (void)lease_update(g, peer_lease(g, peer), &record);
 }
 
+void observe_heartbeat(struct gossip *g, struct peer *peer, const struct command *command,
+                       struct gossip_reply *reply)
+{
+    struct record record;
+    struct health health;
+    lease_heartbeat(g, peer, command, reply);
+    if (reply->result != RESULT_OK || reply->record != peer_winner(g, peer)->blob)
+        return;
+    statement_record_of(reply->record, &record);
+    if (!health_read(&record, &health) || health.check != CHECK_PAUSED)
+        return;
+    health.check = CHECK_PAUSED_ALIVE;
+    observe_write(g, peer, record, health, false);
+}
+
 void observe_standby_failure(struct gossip *g, struct peer *peer, const struct health *listed)
 {
     struct record own;

@@ -118,6 +118,18 @@ static void service_ping(struct service *service, bool is_farewell)
                                                          .is_farewell = is_farewell}});
 }
 
+/* Once no node has run its check, `aurora run` does, and verifies the listed address too. */
+static enum ticket_kind service_own_verdict(const struct service *service, size_t node)
+{
+    struct addr address = truth_address(service);
+
+    if (!service->checks_itself)
+        return TICKET_ALIVE;
+    return truth_is_working(service) && addr_equal(&address, &service->listings[node].address)
+               ? TICKET_HEALTHY
+               : TICKET_UNHEALTHY;
+}
+
 /* Sends the ticket to the next node that the host reaches, and again if that has a challenge. */
 static void service_send_ticket(struct service *service)
 {
@@ -133,12 +145,31 @@ static void service_send_ticket(struct service *service)
             network_is_cut(&world->network, node, own))
             continue;
         while (message.kind == TICKET_CHALLENGE && world_is_present(world, node)) {
-            message.kind = TICKET_ALIVE;
+            message.kind = service_own_verdict(service, node);
             (void)gossip_ticket(world->nodes[node].core, world_time(world, node), &service->ticket,
                                 &message);
             cluster_drain(services->cluster, node);
         }
     }
+    service->checks_itself |= message.kind == TICKET_UNCHECKED;
+}
+
+/* Reports over the connection once the node checks the service again. */
+static void service_withdraw_verdict(struct service *service)
+{
+    size_t node = service->options.node;
+
+    if (!service->checks_itself || listing_home(service, node) != node)
+        return;
+    service->checks_itself = false;
+    service_client_command(
+        service->services, node,
+        &(struct gossip_command){.request = world_request(service->services->world),
+                                 .kind = GOSSIP_TELL_HOME,
+                                 .to_home = {.kind = COMMAND_REPORT,
+                                             .peer_id = span_of_text(service->id),
+                                             .has_token = true,
+                                             .change.state = HEALTH_HEALTHY}});
 }
 
 void service_set_weight(struct service *service, size_t node, uint16_t weight)
@@ -235,6 +266,7 @@ void service_client_step(struct service *service)
     if (service->request != 0 || now_us < service->due_us)
         return;
     if (is_connected && node_accepts_commands(service)) {
+        service_withdraw_verdict(service);
         service->due_us = now_us + service->options.ttl_s * BOUND_SECOND_US / PINGS_PER_TTL;
         service_ping(service, false);
     } else if (!service->is_registered && !service->options.is_unregistered) {

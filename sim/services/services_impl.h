@@ -60,6 +60,7 @@ struct service {
     uint64_t request, life; /* the pending request or 0, and the start count of its node */
     uint64_t due_us;
     struct ticket ticket;
+    bool checks_itself; /* a node has responded that the check is paused */
     bool is_registered;
     uint32_t registered_socket; /* truth_socket at its last registration */
     uint64_t registered_us;     /* time of the first acknowledgement since it was last lost, or 0 */

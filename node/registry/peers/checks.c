@@ -14,7 +14,6 @@
 #include "node/registry/peers/check_answer.h"
 #include "node/registry/peers/check_tls.h"
 #include "node/registry/peers/default_address.h"
-#include "node/registry/peers/peer_record.h"
 #include "node/system/clock.h"
 #include "node/system/counters.h"
 #include "node/system/listening.h"
@@ -368,7 +367,6 @@ void checks_on_event(struct api *api, const struct gossip_event *event, const st
     switch (event->kind) {
     case GOSSIP_EVENT_CHECK: checks_on_request(api, event); break;
     case GOSSIP_EVENT_BACKLOG: checks_on_backlog(api, event); break;
-    case GOSSIP_EVENT_HEARTBEAT: peer_record_on_heartbeat(api, event->heartbeat.record); break;
     case GOSSIP_EVENT_STATUS: default_address_follow(api, &api->checks->follower); break;
     default: break;
     }

@@ -158,18 +158,3 @@ bool peer_record_observe(struct api *api, const struct record *record, struct he
     return !span_equal(command.seen.text, statement_observed(record)) &&
            api_tell_core(api, &command);
 }
-
-void peer_record_on_heartbeat(struct api *api, const struct blob *blob)
-{
-    const struct view_peer *peer =
-        blob != NULL ? view_peer_find(&api->view, statement_peer_id_of(blob_span(blob))) : NULL;
-    struct record record;
-    struct health health;
-
-    if (peer == NULL || !peer->is_unconfirmed || peer->record != blob)
-        return;
-    statement_record_of(peer->record, &record);
-    (void)health_read(&record, &health);
-    health.check = CHECK_PAUSED_ALIVE;
-    (void)peer_record_observe(api, &record, &health, NULL);
-}

@@ -44,5 +44,3 @@ bool peer_record_change(struct api *, struct record_change *);
  * Returns false if it changes nothing, or if the core's queue is full. */
 bool peer_record_observe(struct api *, const struct record *, struct health *,
                          const struct gossip_write *write);
-/* Records that a peer with a paused check is alive. Call this for GOSSIP_EVENT_HEARTBEAT. */
-void peer_record_on_heartbeat(struct api *, const struct blob *record);
