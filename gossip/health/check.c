@@ -25,6 +25,8 @@
 #define DOUBT_MS 10000
 /* A node may have crashed this long before the time that the others estimate for it. */
 #define CRASH_NOTICE_MS 2000
+/* How soon to repeat a check whose pass did not count, because its client had not been heard. */
+#define CLAIM_WAIT_MS 1000
 
 enum check_outcome {
     CHECK_PASSED,
@@ -287,6 +289,12 @@ static bool hears_client(const struct gossip *g, struct check *check, const stru
 
 /* --- When only the client can renew the lease --- */
 
+/* A first trial has too little time to connect for its silence to count. */
+static bool is_away(const struct check *check, unsigned result)
+{
+    return result == SEEN_CLOSED || (result == SEEN_SILENT && check->failures > 0);
+}
+
 /* A supervisor that is alive returns to its own node, or else sends its ticket. But whatever cuts
  * off that node's gossip may block the ticket too. So its silence counts only if the node has
  * exited, the ticket has arrived since, or the service has been away as well. */
@@ -303,10 +311,32 @@ static bool must_await_client(const struct gossip *g, const struct check *check,
     bool has_exited = origin == NULL || origin->state == MEMBER_LEFT ||
                       link_is_refused(origin->link) ||
                       suspicion_has_refusal(member_suspicion(origin));
-    /* A first trial has too little time to connect for its silence to count. */
-    bool is_away = result == SEEN_CLOSED || (result == SEEN_SILENT && check->failures > 0);
-    return check->awaits_client || is_away || has_exited ||
+    return check->awaits_client || is_away(check, result) || has_exited ||
            (is_heard && peer_lease(g, it->peer)->heartbeat_ms > origin->since_ms);
+}
+
+/* Returns true if the service has been away, or has a new socket, and a client that would be heard
+ * has been silent since. Whatever responds is then probably another program. */
+static bool is_unclaimed(const struct gossip *g, struct check *check, const struct checked_peer *it,
+                         bool is_heard, const struct gossip_check_result *run)
+{
+    const struct placement *placement = &it->record.peer.placement;
+    const struct lease *lease = peer_lease(g, it->peer);
+    is_heard &= check->renewed_ms != LONG_AGO; /* or else it is a restored lease's old heartbeat */
+    if (is_heard || (lease != NULL && lease->conn_sets != NULL) ||
+        it->health.check == CHECK_PAUSED_ALIVE)
+        check->claim = CLAIM_MADE;
+    bool must_reconnect = check->claim == CLAIM_NONE && placement->is_connected &&
+                          placement->origin == placement_origin(g->tag);
+    bool has_new_socket =
+        placement->listener != 0 && run->listener != 0 && run->listener != placement->listener;
+    bool was_away =
+        !run->has_connected && (check->role == ROLE_CHECKING || is_away(check, run->result));
+    if (must_reconnect ? has_new_socket || was_away : check->awaits_client && was_away)
+        check->claim = CLAIM_NEEDED;
+    /* A node takes back a check that passes elsewhere, because only it can see the socket. */
+    return check->claim == CLAIM_NEEDED && check_outcome_of(run->result) == CHECK_PASSED &&
+           (check->role != ROLE_TAKING_BACK || is_listed_as_down(it));
 }
 
 /* --- What a result means --- */
@@ -385,8 +415,9 @@ uint64_t check_on_result(struct gossip *g, struct check *check, struct checked_p
         check->role = ROLE_CHECKING;
     bool is_replaced = check->role != ROLE_REPLACED && has_successor(g, check, it, run);
     check->awaits_client = must_await_client(g, check, it, is_heard, run->result);
-    enum check_outcome outcome = is_replaced ? CHECK_SUCCESSOR : check_outcome_of(run->result);
-    unsigned result = is_replaced ? SEEN_REPLACED : run->result;
+    bool is_ignored = is_unclaimed(g, check, it, is_heard, run);
+    unsigned result = is_replaced ? SEEN_REPLACED : is_ignored ? SEEN_CLOSED : run->result;
+    enum check_outcome outcome = is_replaced ? CHECK_SUCCESSOR : check_outcome_of(result);
     if (check->failures == 0 && !health_is_failed_check(it->health.sight))
         check->expires_ms =
             (uint64_t)check->started_ms - next_ms + it->record.peer.ttl_s * UINT64_C(1000);
@@ -406,7 +437,7 @@ uint64_t check_on_result(struct gossip *g, struct check *check, struct checked_p
             return TURN_MS;
         break;
     }
-    return next_ms;
+    return is_ignored && next_ms > CLAIM_WAIT_MS ? CLAIM_WAIT_MS : next_ms;
 }
 
 void check_on_delay(struct gossip *g, struct check *check, const struct checked_peer *it)

@@ -37,6 +37,8 @@ struct check {
     /* The peer's supervisor would be heard if it were alive. The check then renews nothing, because
      * it may be reaching any program. */
     bool awaits_client;
+    /* Whether the client has been heard, or must be heard before a pass counts again. */
+    enum { CLAIM_NONE, CLAIM_MADE, CLAIM_NEEDED } claim;
     struct checked_address *address;
     int64_t started_ms;     /* when the latest run began */
     int64_t certain_ms;     /* until when the address was certainly this peer's, or LONG_AGO */

@@ -59,6 +59,18 @@ static void ticket_adopt(struct gossip *g, struct peer *peer, struct record reco
     observe_write(g, peer, record, health, true);
 }
 
+/* Returns true once an orphan's last result is too old to count, even during a restart (grade.c).
+ * Nodes whose trials have failed may be waiting for a sign that its client is alive. */
+static bool takeover_has_failed(const struct gossip *g, const struct peer *peer,
+                                const struct health *health)
+{
+    const struct entry *winner = peer_winner(g, peer);
+    int64_t gone_ms = (int64_t)g->now.mono_ms - entry_log(g, winner)->home_state.since_ms;
+    return !winner->awaits_trial &&
+           (gone_ms > RESTART_MAX_MS ||
+            gone_ms > health_check_interval_ms(health) + health_check_timeout_ms(health));
+}
+
 static enum ticket_kind ticket_renew(struct gossip *g, const struct ticket *ticket,
                                      const struct record *record, bool is_expired,
                                      struct ticket_message *message)
@@ -72,7 +84,7 @@ static enum ticket_kind ticket_renew(struct gossip *g, const struct ticket *tick
     bool has_check = health.at.family != ADDR_NONE;
     bool can_move = g->config.takes_over_checks && health_check_can_move(record, &health);
     /* A check that can move is left to a takeover, which shows that other hosts reach the peer. */
-    if (is_expired && can_move) {
+    if (can_move && (is_expired || (is_orphan && takeover_has_failed(g, peer, &health)))) {
         health.sight = SEEN_SILENT;
         health.since_ms = g->now.wall_ms;
     } else if (is_orphan ? can_move : record->home == ticket->issuer) {

@@ -71,18 +71,21 @@ uint64_t traffic_limits_stale_us(const struct service *service, size_t node)
 /* --- 2. If a live node has lost its route to a service, its failed check counts until a second
  * opinion has passed twice. Only a limited number of nodes try a check. --- */
 
-/* Once a witness has lost sight of a service, only the ticket shows that it is the same one (4). */
+/* Once a node has lost sight of a service, only the ticket shows that it is the same one (4). */
 static bool misses_ticket(const struct service *service, size_t witness)
 {
     const struct services *services = service->services;
     const struct node *nodes = services->world->nodes;
     size_t own = service->options.node;
+    bool has_failed = false;
 
+    for (size_t i = 0; service->options.uses_ticket && i < services->nodes; i++)
+        has_failed |= i != own && service->listings[i].has_failed;
     return service->options.uses_ticket && witness != own &&
            services->cut_us[witness * services->nodes + own] + BOUND_STEADY_US >
                services->world->now_us &&
-           (service->listings[witness].has_failed || nodes[witness].lives > 1 ||
-            nodes[own].lives > 1 || nodes[own].core == NULL);
+           (has_failed || nodes[witness].lives > 1 || nodes[own].lives > 1 ||
+            nodes[own].core == NULL);
 }
 
 bool traffic_limits_must_help(const struct service *service, size_t witness, size_t node)

@@ -753,6 +753,51 @@ Test(traffic, takeover_does_not_keep_a_peer_whose_ticket_has_stopped)
     }
 }
 
+Test(traffic, other_program_gets_no_traffic_of_a_supervised_peer_that_was_away)
+{
+    for (unsigned variant = 0; variant < 8; variant++) {
+        bool was_taken_over = variant & 1, has_node = variant & 2, is_remote = variant & 4;
+        struct service_options options = {.node = 1,
+                                          .binding = is_remote ? BIND_REMOTE : BIND_ANY,
+                                          .port = 80,
+                                          .ttl_s = 30,
+                                          .is_supervised = true,
+                                          .uses_ticket = true};
+
+        boot(3);
+        struct service *old = settled_service(service_start(all, &options));
+        cluster_crash(c, 1);
+        cluster_run_for(c, was_taken_over ? SETTLE_MS : 0);
+        service_end(old);
+        cluster_run_for(c, 8000);
+        if (has_node)
+            cluster_start(c, 1);
+        cluster_run_for(c, is_remote ? 3000 : 0); /* only a local socket needs no failed check */
+        options.is_unregistered = true;
+        service_start(all, &options);
+        for (int step = 0; step < MINUTE_MS / 200; step++) {
+            cluster_run_for(c, 200);
+            cr_assert_neq(service_grade(old, 0), CHOICE_GOOD, "variant %u, step %d", variant, step);
+        }
+        expect_after(0, old, CHOICE_NEVER);
+    }
+}
+
+/* In the larger cluster, most of the nodes that get the ticket do not try the check. */
+Test(traffic, supervised_peer_that_was_away_returns_with_its_ticket)
+{
+    for (unsigned variant = 0; variant < 4; variant++) {
+        boot(variant & 2 ? 40 : 3);
+        struct service *web = settled_service(
+            START(.node = 1, .ttl_s = 300, .is_supervised = true, .uses_ticket = true));
+        cluster_crash(c, 1);
+        cluster_run_for(c, variant & 1 ? SETTLE_MS : 0);
+        restart_process(web, 8000);
+        expect_after(7000, web, CHOICE_GOOD);
+        expect_after(MINUTE_MS, web, CHOICE_GOOD);
+    }
+}
+
 Test(traffic, supervised_peer_expires_if_its_client_does_not_return)
 {
     for (size_t nodes = 1; nodes <= 3; nodes += 2) {
