@@ -29,7 +29,9 @@ def delete(node, **body):
 
 
 def services(node):
-    return {one["name"]: one for one in node.get("/v1/services").json()["services"]}
+    response = node.get("/v1/services")
+    response.raise_for_status()  # wait_until tries again while the node is starting
+    return {one["name"]: one for one in response.json()["services"]}
 
 
 def test_decisions_outlast_an_exit_but_not_a_deregistration(cluster):
