@@ -13,6 +13,7 @@
 #include "gossip/records/log.h"
 #include "gossip/records/operation.h"
 #include "gossip/records/sync.h"
+#include "gossip/wire/peer_health.h"
 
 /* A node that waits to refute its death sends PINGs at least this often. */
 #define RETURNING_MS 3000
@@ -119,6 +120,19 @@ static void timer_restart(struct gossip *g, struct log *log)
         home_state_log_settle(g, log);
 }
 
+/* A node that returns takes its checks back, and such a record can arrive before the news that the
+ * node is alive. It must not hide a listed peer, so orphans.c holds it for a trial. */
+static bool may_take_check_back(const struct gossip *g, const struct log *log, struct entry *entry)
+{
+    const struct entry *other;
+    struct record record;
+    PEER_FOREACH(other, g, entry_peer(g, entry))
+        if (other->is_shown)
+            return !log_is_ended(log) && statement_read_record(blob_span(entry->blob), &record) &&
+                   health_is_node_managed(&record);
+    return false;
+}
+
 void home_state_entry_added(struct gossip *g, struct log *log, struct entry *entry)
 {
     struct home_state *state = &log->home_state;
@@ -137,7 +151,7 @@ void home_state_entry_added(struct gossip *g, struct log *log, struct entry *ent
         state->late_ms = (int64_t)g->now.mono_ms;
     }
     int64_t due = home_state_grace_end(g, log, ttl_s) + home_state_delay_ms(log, entry);
-    if (due <= (int64_t)g->now.mono_ms) {
+    if (due <= (int64_t)g->now.mono_ms && !may_take_check_back(g, log, entry)) {
         entry->is_hidden = true;
         log->hidden_count++;
         due = home_state_ttl_end(log, ttl_s);
