@@ -199,6 +199,11 @@ static bool scheduled_follow(struct gossip *g, struct scheduled_check *scheduled
     struct check *check = &scheduled->check;
     struct checked_peer before;
     (void)checked_read(scheduled->record, &before);
+    /* A registration has overtaken the last result, and the peer gets no traffic without one. */
+    if (check->role == ROLE_CHECKING && it->health.sight == SEEN_NOTHING &&
+        before.health.sight != SEEN_NOTHING && !scheduled->entry.is_waiting &&
+        !scheduled->entry.has_place)
+        scheduled_wait(g, scheduled, 0);
     if (addr_equal(&before.health.at, &it->health.at) || it->record.home != g->tag ||
         check_is_new(g, it))
         return health_is_same_check(&before.health, &it->health) &&
