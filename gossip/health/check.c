@@ -315,8 +315,8 @@ static bool must_await_client(const struct gossip *g, const struct check *check,
            (is_heard && peer_lease(g, it->peer)->heartbeat_ms > origin->since_ms);
 }
 
-/* Returns true if the service has been away, or has a new socket, and a client that would be heard
- * has been silent since. Whatever responds is then probably another program. */
+/* Returns true if the service has been away, or has a new socket, and a supervisor that would be
+ * heard has been silent since. Whatever responds is then probably another program. */
 static bool is_unclaimed(const struct gossip *g, struct check *check, const struct checked_peer *it,
                          bool is_heard, const struct gossip_check_result *run)
 {
@@ -326,7 +326,7 @@ static bool is_unclaimed(const struct gossip *g, struct check *check, const stru
     if (is_heard || (lease != NULL && lease->conn_sets != NULL) ||
         it->health.check == CHECK_PAUSED_ALIVE)
         check->claim = CLAIM_MADE;
-    bool must_reconnect = check->claim == CLAIM_NONE && placement->is_connected &&
+    bool must_reconnect = check->claim == CLAIM_NONE && it->record.peer.is_supervised &&
                           placement->origin == placement_origin(g->tag);
     bool has_new_socket =
         placement->listener != 0 && run->listener != 0 && run->listener != placement->listener;

@@ -201,6 +201,69 @@ Test(traffic, node_on_probation_keeps_its_check)
     expect_after(MINUTE_MS, web, CHOICE_GOOD);
 }
 
+/* Node 0 gets the returning node's record through node 2, while it still considers that node dead.
+ */
+Test(traffic, taking_a_check_back_does_not_hide_the_peer)
+{
+    for (uint64_t away_ms = SETTLE_MS; away_ms < SETTLE_MS + 10000; away_ms += 1000) {
+        boot(3);
+        struct service *web = settled_service(START(.node = 1, .binding = BIND_REMOTE));
+        for (int outage = 0; outage < 2; outage++) {
+            cluster_isolate(c, 1);
+            cluster_run_for(c, away_ms);
+            cluster_heal(c);
+            cluster_cut(c, NODES(0), NODES(1));
+            cluster_run_for(c, SETTLE_MS);
+            cluster_heal(c);
+        }
+        expect_after(MINUTE_MS, web, CHOICE_GOOD);
+        cr_assert_eq(cluster_peer_downs(c, 0, service_id(web)), 0);
+        cr_assert_eq(cluster_peer_downs(c, 2, service_id(web)), 0);
+    }
+}
+
+/* Repeats a service's registration at node 0, without its last result. */
+static void register_again(const struct service *service, bool keeps_connection)
+{
+    uint8_t seen[OBSERVED_MAX_BYTES];
+    struct gossip_peer_info info;
+    struct record record;
+    struct health health;
+
+    cr_assert(gossip_peer_find(cluster_core(c, 0), span_of_text(service_id(service)), &info));
+    struct blob *copy = blob_new(blob_span(info.record));
+    statement_record_of(copy, &record);
+    cr_assert(health_read(&record, &health));
+    health.sight = SEEN_NOTHING;
+    struct gossip_registration again = {
+        .peer = record.peer, .seen = health_write(&health, seen), .conn_set = keeps_connection};
+    cr_assert_eq(cluster_register_as(c, 0, &again), RESULT_OK);
+    blob_release(copy);
+}
+
+/* The host program takes the last result from its own copy of the record, which may be behind. */
+Test(traffic, registration_that_misses_the_last_result_is_checked_at_once)
+{
+    boot(1);
+    struct service *web = START(.node = 0);
+    expect_after(1000, web, CHOICE_GOOD);
+    register_again(web, false);
+    expect_after(100, web, CHOICE_GOOD);
+}
+
+Test(traffic, client_that_is_no_supervisor_need_not_reconnect)
+{
+    boot(1);
+    struct service *web = settled_service(START(.ttl_s = 30));
+    register_again(web, true);
+    cluster_run_for(c, SETTLE_MS);
+    cluster_crash(c, 0);
+    cluster_start(c, 0);
+    expect_after(SETTLE_MS, web, CHOICE_GOOD);
+    restart_process(web, 6000);
+    expect_after(MINUTE_MS, web, CHOICE_GOOD);
+}
+
 Test(traffic, peer_that_returns_with_a_report_follows_its_host)
 {
     boot(3);
