@@ -39,7 +39,7 @@ HARDEN   :=
 OPTIMISE := -O1 -g1 -fno-omit-frame-pointer -fsanitize=$(SANITIZE) -fno-sanitize-recover=all
 endif
 # The portable core may use only POSIX. All other code may also use Linux and GNU extensions.
-PORTABLE := base/% crypto/% gossip/% jobs/% sim/%
+PORTABLE := base/% crypto/% gossip/% addons/jobs/scheduler/% sim/%
 DEFINES = $(if $(filter $(PORTABLE),$<),-D_POSIX_C_SOURCE=200809L,-D_GNU_SOURCE)
 # The simulator must give identical results with all compilers. So forbid fused multiply-add, which
 # rounds once instead of twice and which only some compilers use.
@@ -53,14 +53,22 @@ LINKING = $(CC) $(OPTIMISE) $(CFLAGS) $(LINK) $(LDFLAGS)
 Q   := $(if $(V),,@)
 say = $(if $(V),,@printf '  %-6s %s\n' $(1) $(patsubst $(BUILD)/%,%,$@))
 
-# Each of these folders is compiled into one static library, including its subfolders, but without
-# main.c. So the daemon and the simulator run exactly the same code from gossip/.
+# Each area is compiled into one static library, including its subfolders, but without main.c. So
+# the daemon and the simulator run exactly the same code from gossip/.
 AREAS   := base http crypto gossip jobs sim node tools
+# An area is the folder of that name, and the parts of add-ons that belong to the same programs. One
+# library for all add-ons would not work, as the node and the command use some of the same names.
+PARTS_http  := http
+PARTS_jobs  := scheduler
+PARTS_node  := node
+PARTS_tools := client proxy commands
+folders  = $(1) $(PARTS_$(1):%=addons/*/%)
+below    = $(foreach f,$(1),$(wildcard $(f)/$(2) $(f)/*/$(2) $(f)/*/*/$(2)))
 objects  = $(patsubst %.c,$(BUILD)/%.o,$(1))
-sources  = $(filter-out $(1)/main.c,$(wildcard $(1)/*.c $(1)/*/*.c $(1)/*/*/*.c))
+sources  = $(filter-out $(1)/main.c,$(call below,$(call folders,$(1)),*.c))
 archives = $(foreach a,$(1),$(if $(call sources,$(a)),$(BUILD)/libaurora-$(a).a))
 
-# The static libraries to link into each folder's programs and tests.
+# The static libraries to link into each area's programs and tests.
 USES_base   := crypto base
 USES_http   := http crypto base
 USES_crypto := crypto base
@@ -106,7 +114,7 @@ $(BUILD)/%.o: %.c $(BUILD)/flags | packages
 	$(Q)mkdir -p $(@D) && $(COMPILE) $(EXACT) $(DEFINES) -MMD -MP -c -o $@ $<
 
 # meaning.c embeds the word vectors for the search, which meanings.py generates, and their licences.
-$(BUILD)/node/search/meaning.o: node/search/meanings.bin NOTICE
+$(BUILD)/addons/search/node/meaning.o: addons/search/node/meanings.bin NOTICE
 
 # The commit shown by --version, with "-dirty" if tracked files have been modified. Empty outside a
 # git checkout; --git-dir keeps git from searching parent directories for one. --no-optional-locks
@@ -236,12 +244,10 @@ cover: packages
 	$(Q)gcov -n -r $(patsubst %.c,$(BUILD)-cover/%.o,$(foreach a,$(AREAS),$(call sources,$(a)))) | \
 	    awk -F"'" '/^File/ {f=$$2} /^Lines/ && f {printf "%-28s %s\n", f, $$0; f = ""}'
 # A node without the add-ons. Its objects are named one by one, so that linking fails if any of them
-# needs an add-on. tests/tidy reads ADDONS, too.
-ADDONS := jobs/ node/jobs/ node/messaging/ node/adapters/mcp/ node/adapters/signalling/ node/search/
-ADDONS += http/addons/
+# needs an add-on.
 NO_ADDONS := $(BUILD)/node-without-addons
 $(NO_ADDONS): $(call objects,node/main.c version.c node/pages_data.c tests/addons/empty_table.c \
-    $(filter-out $(ADDONS:=%) %/addon_table.c,$(call sources,node) $(call sources,http))) \
+    $(filter-out addons/% %/addon_table.c,$(call sources,node) $(call sources,http))) \
     $(call archives,gossip crypto base)
 	$(call say,LINK)
 	$(Q)$(LINKING) -o $@ $^ $(LIBRARIES)

@@ -17,8 +17,11 @@ import sys
 
 TABLE = "tests/modules.txt"
 KNOT_MAX = 4
+# The area of the Makefile that each part of an add-on, addons/NAME/PART/, is compiled into.
+PART_AREAS = {"scheduler": "jobs", "http": "http", "node": "node", "client": "tools",
+              "proxy": "tools", "commands": "tools"}  # fmt: skip
 PAGE = "docs/ARCHITECTURE.md"
-SHOWN = re.compile(r"^\| `((?:gossip|jobs|node|sim|tools)/(?:\w+/)*)` \|", re.M)
+SHOWN = re.compile(r"^\| `((?:addons|gossip|node|sim|tools)/(?:\w+/)*)` \|", re.M)
 INCLUDE = re.compile(r'^\s*#\s*include\s*"([^"]+)"', re.M)
 
 
@@ -32,6 +35,12 @@ def read_table() -> dict[str, list[str]]:
                 folder, names = line.split(":")
                 modules[folder] = names.split()
     return modules
+
+
+def area_of(path: str) -> str:
+    """Returns a file's top-level folder, or for an add-on's file, the area that its part is in."""
+    folders = path.split("/")
+    return PART_AREAS.get(folders[2], "addons") if folders[0] == "addons" else folders[0]
 
 
 def sources_of(folder: str) -> list[str]:
@@ -72,9 +81,14 @@ def symbols(build: str, path: str) -> tuple[set[str], set[str]]:
 def calls(build: str, sources: list[str]) -> list[tuple[str, str, str]]:
     """Returns (caller, callee, name) for each symbol that one object uses from another."""
     objects = {path: symbols(build, path) for path in sources if path.endswith(".c")}
-    home = {name: path for path, (defined, _) in objects.items() for name in defined}
-    return [(path, home[name], name) for path, (_, needed) in objects.items()
-            for name in sorted(needed) if name in home]  # fmt: skip
+    homes: dict[str, list[str]] = {}
+    for path, (defined, _) in objects.items():
+        for name in defined:
+            homes.setdefault(name, []).append(path)
+    # The node and the command are never linked together, and may define the same name.
+    return [(path, home, name) for path, (_, needed) in objects.items()
+            for name in sorted(needed) for home in homes.get(name, [])
+            if {area_of(path), area_of(home)} != {"node", "tools"}]  # fmt: skip
 
 
 def includes(sources: list[str]) -> list[tuple[str, str, str]]:

@@ -14,6 +14,8 @@ import re
 import subprocess
 import sys
 
+from modules import area_of
+
 PROGRAMS = (("base", "http", "crypto", "gossip", "node"), ("base", "crypto", "gossip", "sim"),
             ("base", "http", "crypto", "tools"))
 FUNCTION = re.compile(r"^static [\w \*]*?(\w+)\((?=[^;{]*\)\n\{)", re.M)
@@ -28,8 +30,8 @@ def functions(path: str) -> list[tuple[str, int]]:
 
 def check(folders: list[str]) -> list[str]:
     areas = sorted({area for program in PROGRAMS for area in program})
-    listed = subprocess.run(["find", *areas, "-name", "*.c"], capture_output=True, text=True,
-                            check=True).stdout  # fmt: skip
+    listed = subprocess.run(["find", *areas, "addons", "-name", "*.c"], capture_output=True,
+                            text=True, check=True).stdout  # fmt: skip
     places: dict[str, list[tuple[str, int]]] = collections.defaultdict(list)
     for path in sorted(listed.split()):
         for name, line in functions(path):
@@ -38,7 +40,7 @@ def check(folders: list[str]) -> list[str]:
     for name, found in sorted(places.items()):
         for path, line in found:
             others = [other for other, _ in found if other != path
-                      and any({path.split("/")[0], other.split("/")[0]} <= set(program)
+                      and any({area_of(path), area_of(other)} <= set(program)
                               for program in PROGRAMS)]  # fmt: skip
             if others and (not folders or path.startswith(tuple(folders))):
                 findings.append(f"{path}:{line}: {name} is also in {others[0]}")

@@ -10,8 +10,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "addons/jobs/scheduler/jobs.h"
 #include "gossip/gossip.h"
-#include "jobs/jobs.h"
 #include "sim/world/disk.h"
 
 struct world;

@@ -5,7 +5,7 @@
  * The text of each job is its request number, and so is its result. */
 #include "sim/cluster/workshop.h"
 
-#include "jobs/jobs.h"
+#include "addons/jobs/scheduler/jobs.h"
 #include "sim/base/memory.h"
 #include "sim/checks/checks.h"
 

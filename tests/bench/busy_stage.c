@@ -7,11 +7,11 @@
 #include <string.h>
 #include <time.h>
 
+#include "addons/jobs/node/work.h"
+#include "addons/mcp/node/mcp.h"
+#include "addons/messaging/node/addons.h"
+#include "addons/messaging/node/messages/messages.h"
 #include "gossip/core/letter.h"
-#include "node/adapters/mcp/mcp.h"
-#include "node/jobs/work.h"
-#include "node/messaging/addons.h"
-#include "node/messaging/messages/messages.h"
 #include "node/registry/api/api_command.h"
 #include "node/system/background.h"
 #include "node/system/clock.h"

@@ -51,7 +51,7 @@ def text_of(name):
 
 @functools.cache
 def stop_words():
-    source = (pathlib.Path(__file__).parents[2] / "node/search/words.c").read_text()
+    source = (pathlib.Path(__file__).parents[2] / "addons/search/node/words.c").read_text()
     return set(re.findall(r'"(\w+)"', re.search(r"empty_words\[\] = {(.*?)}", source, re.S)[1]))
 
 

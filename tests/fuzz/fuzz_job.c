@@ -3,8 +3,8 @@
  * from clients
  *
  * Anything that parses must round-trip unchanged through any of these formats. */
+#include "addons/jobs/node/job_json.h"
 #include "base/json_scan.h"
-#include "node/jobs/job_json.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/support/guard.h"
 

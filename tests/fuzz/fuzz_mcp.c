@@ -7,9 +7,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "addons/jobs/node/work.h"
+#include "addons/mcp/node/mcp.h"
 #include "base/json_scan.h"
-#include "node/adapters/mcp/mcp.h"
-#include "node/jobs/work.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/node/http_stage.h"
 

@@ -7,10 +7,10 @@
 #include <fcntl.h>
 #include <unistd.h>
 
+#include "addons/messaging/node/messages/message_record.h"
+#include "addons/messaging/node/messages/message_store.h"
 #include "crypto/key.h"
 #include "node/cluster/view/view.h"
-#include "node/messaging/messages/message_record.h"
-#include "node/messaging/messages/message_store.h"
 #include "node/storage/journal_record.h"
 #include "node/system/file.h"
 #include "node/system/log.h"

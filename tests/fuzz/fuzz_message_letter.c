@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 /* fuzz_message_letter.c - batches of messages and notes about them, from other nodes: whatever is
  * decoded must be encoded to the same bytes */
-#include "node/messaging/messages/message_head.h"
-#include "node/messaging/messages/message_note.h"
+#include "addons/messaging/node/messages/message_head.h"
+#include "addons/messaging/node/messages/message_note.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/support/guard.h"
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* fuzz_model_request.c - requests to model servers: any body, form, path or query can be read */
-#include "node/jobs/proxy/body_decode.h"
-#include "node/jobs/proxy/model_request.h"
+#include "addons/jobs/node/proxy/body_decode.h"
+#include "addons/jobs/node/proxy/model_request.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/support/guard.h"
 

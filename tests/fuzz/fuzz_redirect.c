@@ -4,8 +4,8 @@
  * The input is a byte of flags, the request's Host, a line feed, and the Location. With a token, an
  * accepted Location must stay below the worker's prefix, if resolved as in RFC 3986, section 5.2.
  */
+#include "addons/jobs/node/proxy/url_redirect.h"
 #include "node/http/http_query.h"
-#include "node/jobs/proxy/url_redirect.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/support/guard.h"
 

@@ -3,8 +3,8 @@
  * how a response is split into pieces
  *
  * The first byte sets the size of the pieces, and whether the request was HEAD. */
-#include "http/http_forward.h"
-#include "http/http_header.h"
+#include "addons/jobs/http/http_forward.h"
+#include "addons/jobs/http/http_header.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/support/guard.h"
 

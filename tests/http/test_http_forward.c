@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 /* test_http_forward.c - the proxy's rules for requests, responses and lost connections */
-#include "http/http_forward.h"
+#include "addons/jobs/http/http_forward.h"
 
 #include <criterion/criterion.h>
 #include <stdio.h>
 
-#include "http/http_header.h"
+#include "addons/jobs/http/http_header.h"
 
 #define TEXT(text)                                \
     {                                             \

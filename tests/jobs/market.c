@@ -5,8 +5,8 @@
 #include <criterion/criterion.h>
 #include <string.h>
 
+#include "addons/jobs/scheduler/limits.h"
 #include "base/mem.h"
-#include "jobs/limits.h"
 
 /* Size that simulated workers report for each part of an answer, whatever its real size. */
 #define PART_BYTES 50000

@@ -2,7 +2,7 @@
 /* market.h - simulated nodes with workers and clients, to test the distribution of jobs */
 #pragma once
 
-#include "jobs/jobs.h"
+#include "addons/jobs/scheduler/jobs.h"
 
 #define MARKET_NODES   4
 #define MARKET_WORKERS 64

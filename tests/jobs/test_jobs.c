@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 /* test_jobs.c - every job finds a worker, and its client gets exactly one result */
-#include "jobs/jobs.h"
+#include "addons/jobs/scheduler/jobs.h"
 
+#include "addons/jobs/scheduler/limits.h"
 #include "base/prng.h"
-#include "jobs/limits.h"
 #include "market.h"
 
 #include <criterion/criterion.h>

@@ -3,8 +3,8 @@
  * once */
 #include <criterion/criterion.h>
 
+#include "addons/jobs/scheduler/limits.h"
 #include "base/prng.h"
-#include "jobs/limits.h"
 #include "market.h"
 
 #define PATIENCE_MS 30000

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* test_note.c - a malformed job message from another node is rejected */
-#include "jobs/note.h"
+#include "addons/jobs/scheduler/note.h"
 
 #include <criterion/criterion.h>
 

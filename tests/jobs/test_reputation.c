@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 /* test_reputation.c - a worker's reputation depends on its last jobs, but each requester's
  * influence is limited */
-#include "jobs/reputation.h"
+#include "addons/jobs/scheduler/reputation.h"
 
 #include <criterion/criterion.h>
 
-#include "jobs/limits.h"
+#include "addons/jobs/scheduler/limits.h"
 
 #define HOUR_MS (3600 * 1000ll)
 

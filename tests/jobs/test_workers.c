@@ -4,8 +4,8 @@
 #include <criterion/criterion.h>
 #include <string.h>
 
-#include "jobs/jobs.h"
-#include "jobs/limits.h"
+#include "addons/jobs/scheduler/jobs.h"
+#include "addons/jobs/scheduler/limits.h"
 
 #define WORKERS 1000
 #define NODE    7

@@ -7,10 +7,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "addons/messaging/node/messages/messages.h"
 #include "base/mem.h"
 #include "gossip/core/letter.h"
 #include "gossip/records/view_digest.h"
-#include "node/messaging/messages/messages.h"
 #include "node/observability/past.h"
 #include "node/observability/why.h"
 #include "node/registry/access/invitations.h"

@@ -6,12 +6,12 @@
  * STAGE_OWN. Peers can also belong to node "n2" with the tag STAGE_OTHER. */
 #pragma once
 
-#include "node/adapters/signalling/limits.h"
+#include "addons/jobs/node/limits.h"
+#include "addons/messaging/node/groups/limits.h"
+#include "addons/messaging/node/messages/limits.h"
+#include "addons/signalling/node/limits.h"
 #include "node/daemon/app/app.h"
 #include "node/http/http_conn.h"
-#include "node/jobs/limits.h"
-#include "node/messaging/groups/limits.h"
-#include "node/messaging/messages/limits.h"
 #include "node/registry/lists/watcher.h"
 
 #define STAGE_OWN      0x1111111111111111u

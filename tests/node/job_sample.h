@@ -2,8 +2,8 @@
 /* job_sample.h - random jobs and answers for tests */
 #pragma once
 
+#include "addons/jobs/node/job_content.h"
 #include "base/prng.h"
-#include "node/jobs/job_content.h"
 
 #define JOB_SAMPLE_MAX_BYTES 5000 /* maximum length of a body */
 

@@ -4,6 +4,7 @@ finds what the promises do not cover."""
 
 from __future__ import annotations
 
+import pathlib
 import re
 from typing import Callable, Dict, List
 
@@ -28,11 +29,17 @@ ONLY_ERRORS = {
 }
 
 
+def sources(root: pathlib.Path) -> List[str]:
+    """Returns the paths of a working tree's source files that may have tables."""
+    return [str(path.relative_to(root)) for top in ("node", "addons")
+            for path in (root / top).rglob("*.[ch]")]  # fmt: skip
+
+
 def take(paths: List[str], read: Callable[[str], str]) -> Tables:
     """`paths` lists a release's source files, and `read` returns the text of one."""
 
     def source(ending: str) -> str:  # the folders above differ between releases
-        pattern = f"node/.*{ending}"
+        pattern = rf"(addons/\w+/)?node\b.*{ending}"
         return "".join(read(path) for path in sorted(paths) if re.fullmatch(pattern, path))
 
     requests = REQUEST.findall(source(r"/connect_\w+\.c"))

@@ -10,7 +10,8 @@ import re
 
 from c_source import ROOT, code_of
 
-FOLDERS = ["base", "crypto", "gossip", "http", "jobs", "node", "tools/client"]
+FOLDERS = ["base", "crypto", "gossip", "http", "addons/*/http", "addons/*/scheduler", "node",
+           "addons/*/node", "tools/client", "addons/*/client"]
 SIZES = [(1 << 20, "MiB"), (1000000, "MB"), (1 << 10, "KiB"), (1, "bytes")]
 DURATIONS_S = [(86400, "day"), (3600, "hour"), (60, "minute"), (1, "second")]
 
@@ -18,7 +19,7 @@ DURATIONS_S = [(86400, "day"), (3600, "hour"), (60, "minute"), (1, "second")]
 def definitions() -> dict[str, str]:
     # The headers come last, so that they take precedence over a private constant of the same name.
     sources = [path for pattern in ("*.c", "*.h") for folder in FOLDERS
-               for path in sorted((ROOT / folder).rglob(pattern))]
+               for path in sorted(ROOT.glob(f"{folder}/**/{pattern}"))]
     return dict(pair for path in sources
                 for pair in re.findall(r"(?m)^#define (\w+) +(.+)", code_of(path)))
 

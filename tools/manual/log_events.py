@@ -58,7 +58,7 @@ MEANINGS = {
 
 def events() -> Iterator[tuple[str, str, str]]:
     """Yields the level, name and message of each place that logs an event."""
-    for path in sorted(ROOT.glob("node/**/*.c")):
+    for path in sorted([*ROOT.glob("node/**/*.c"), *ROOT.glob("addons/*/node/**/*.c")]):
         code = code_of(path)
         subject = "a member " if path.name == "member_event.c" else ""
         for level, name, text in re.findall(PLAIN, code):

@@ -46,7 +46,7 @@ def metrics() -> Iterator[tuple[str, str, str]]:
         yield name, kind, text_of(text)
     for name, kind, text in re.findall(rf'head_put\(out,\s*"(\w+)",\s*"(\w+)",\s*({STRING})', code):
         yield name, kind, text_of(text)
-    for addon in (ROOT / "node").rglob("*_addon.c"):
+    for addon in (ROOT / "addons").rglob("*_addon.c"):
         row = rf'\{{\s*METRIC_[\w#]+,\s*"(\w+)",\s*"(\w+)",\s*({STRING})'
         for name, kind, text in re.findall(row, code_of(addon)):
             yield name, kind, text_of(text)

@@ -68,7 +68,8 @@ def test_help_is_safe():
 
 
 def test_messages_are_safe():
-    sources = [*ROOT.glob("tools/**/*.c"), *ROOT.glob("node/**/*.[ch]")]
+    sources = [*ROOT.glob("tools/**/*.c"), *ROOT.glob("node/**/*.[ch]"),
+               *ROOT.glob("addons/**/*.[ch]")]  # fmt: skip
     texts = [messages_in(path.read_text(encoding="utf-8")) for path in sources]
     assert any("--access write" in text for text in texts)
     assert [fault for text in texts for fault in faults(text)] == []

@@ -28,7 +28,7 @@ def plain(path):
 
 def routes():
     """Returns the right that each route needs: {"GET /v1/peers/{}": "read", ...}."""
-    tables = [ROOT / "node/daemon/app/routes.h", *(ROOT / "node").rglob("*_addon.c")]
+    tables = [ROOT / "node/daemon/app/routes.h", *(ROOT / "addons").rglob("*_addon.c")]
     text = "".join(path.read_text(encoding="utf-8") for path in tables)
     right = re.compile(r"NEEDS_([A-Z]+)")
     return {

@@ -47,7 +47,7 @@ def test_all_that_was_released_is_still_there(promised: shape.Offer, offered: sh
 
 
 def test_every_current_route_message_and_tool_works_on_real_nodes(offered: shape.Offer) -> None:
-    paths = [str(path.relative_to(ROOT)) for path in (ROOT / "node").rglob("*.[ch]")]
+    paths = tables.sources(ROOT)
     current = tables.take(paths, lambda path: (ROOT / path).read_text(encoding="utf-8"))
     assert tables.uncovered(current, offered) == [], "add a scenario in tests/promises"
 

@@ -6,11 +6,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "addons/jobs/node/work.h"
+#include "addons/jobs/scheduler/note.h"
 #include "gossip/core/letter.h"
-#include "jobs/note.h"
 #include "node/cluster/control_message.h"
 #include "node/connect/connect.h"
-#include "node/jobs/work.h"
 #include "tests/node/asking.h"
 
 #define ENDING_AT                                                                    \

@@ -4,10 +4,10 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "addons/jobs/node/work.h"
+#include "addons/jobs/scheduler/limits.h"
 #include "base/mem.h"
-#include "jobs/limits.h"
 #include "node/connect/connect.h"
-#include "node/jobs/work.h"
 #include "tests/node/asking.h"
 
 /* A worker or client moves from `stage`, which is stopping, to `next`. The other end of its job is

@@ -4,8 +4,8 @@
 #include <criterion/criterion.h>
 #include <string.h>
 
+#include "addons/jobs/node/work.h"
 #include "node/connect/connect.h"
-#include "node/jobs/work.h"
 #include "node/observability/ready.h"
 #include "tests/node/asking.h"
 

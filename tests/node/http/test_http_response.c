@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* test_http_response.c - responses of other servers, in pieces of any size */
-#include "http/http_response.h"
+#include "addons/jobs/http/http_response.h"
 
 #include <criterion/criterion.h>
 #include <string.h>

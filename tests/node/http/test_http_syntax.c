@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "http/http_response.h"
+#include "addons/jobs/http/http_response.h"
 #include "node/http/http_parse.h"
 #include "node/http/limits.h"
 #include "tests/support/guard.h"

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* test_job_content.c - the binary encoding of jobs and answers between nodes, including damaged
  * input */
-#include "node/jobs/job_content.h"
+#include "addons/jobs/node/job_content.h"
 
 #include <criterion/criterion.h>
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* test_job_http.c - converting HTTP requests to jobs, and answers to HTTP responses */
-#include "node/jobs/job_http.h"
+#include "addons/jobs/node/job_http.h"
 
 #include <criterion/criterion.h>
 #include <stdlib.h>

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* test_job_json.c - jobs and answers as JSON: the body survives the conversion in both
  * directions */
-#include "node/jobs/job_json.h"
+#include "addons/jobs/node/job_json.h"
 
 #include <criterion/criterion.h>
 #include <stdlib.h>

@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "jobs/note.h"
-#include "node/jobs/work.h"
+#include "addons/jobs/node/work.h"
+#include "addons/jobs/scheduler/note.h"
 #include "node/system/background.h"
 #include "tests/node/asking.h"
 

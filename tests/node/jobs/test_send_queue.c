@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 /* test_send_queue.c - large jobs neither overflow the link to a node nor delay other jobs */
-#include "node/jobs/send_queue.h"
+#include "addons/jobs/node/send_queue.h"
 
 #include <criterion/criterion.h>
 #include <string.h>
 
+#include "addons/jobs/node/work.h"
 #include "gossip/core/letter.h"
-#include "node/jobs/work.h"
 #include "tests/node/asking.h"
 
 #define LARGE_BYTES NOTE_CORE_WINDOW_BYTES

@@ -4,9 +4,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "jobs/limits.h"
+#include "addons/jobs/node/work.h"
+#include "addons/jobs/scheduler/limits.h"
 #include "node/connect/connect.h"
-#include "node/jobs/work.h"
 #include "node/registry/peers/checks.h"
 #include "node/system/loop.h"
 #include "tests/node/asking.h"

@@ -10,11 +10,11 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "addons/jobs/node/job_content.h"
+#include "addons/jobs/node/work.h"
+#include "addons/jobs/scheduler/note.h"
 #include "base/prng.h"
-#include "jobs/note.h"
 #include "node/connect/connect.h"
-#include "node/jobs/job_content.h"
-#include "node/jobs/work.h"
 #include "tests/node/asking.h"
 
 #define WORLDS  60

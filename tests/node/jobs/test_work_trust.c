@@ -5,10 +5,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "addons/jobs/node/work.h"
+#include "addons/jobs/scheduler/limits.h"
 #include "base/mem.h"
-#include "jobs/limits.h"
 #include "node/connect/connect.h"
-#include "node/jobs/work.h"
 #include "tests/node/asking.h"
 
 TestSuite(work_trust, .init = stage_begin, .fini = stage_end);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* test_large_letters.c - large messages between peers are validated on another thread */
-#include "node/messaging/large_letters.h"
+#include "addons/messaging/node/large_letters.h"
 
 #include <criterion/criterion.h>
 #include <stdlib.h>

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* test_catalogue.c - searching for agents by text, even while peers come and go */
-#include "node/search/catalogue.h"
+#include "addons/search/node/catalogue.h"
 
 #include <criterion/criterion.h>
 #include <stdio.h>

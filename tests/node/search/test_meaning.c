@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 /* test_meaning.c - compares texts by their meaning */
-#include "node/search/meaning.h"
+#include "addons/search/node/meaning.h"
 
 #include <criterion/criterion.h>
 #include <string.h>
 
-#include "node/search/words.h"
+#include "addons/search/node/words.h"
 
 static struct meaning meaning_in(const char *text)
 {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* test_words.c - which words are treated as equal, and which are ignored */
-#include "node/search/words.h"
+#include "addons/search/node/words.h"
 
 #include <criterion/criterion.h>
 #include <stdio.h>

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* test_payload.c - jobs and answers arrive unchanged, whatever bytes they contain */
-#include "tools/client/payload.h"
+#include "addons/jobs/client/payload.h"
 
 #include <criterion/criterion.h>
 #include <stdlib.h>

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* test_lending.c - `aurora serve --http` passes its connections to the node, if both are on the
  * same machine */
-#include "tools/proxy/lending.h"
+#include "addons/jobs/proxy/lending.h"
 
 #include <criterion/criterion.h>
 #include <string.h>

@@ -6,8 +6,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "node/adapters/mcp/mcp.h"
-#include "node/jobs/work.h"
+#include "addons/jobs/node/work.h"
+#include "addons/mcp/node/mcp.h"
 #include "tests/node/asking.h"
 
 static const char *mcp_query = ""; /* appended to the path of each request */

@@ -2,7 +2,7 @@
 /* test_inbox.c - read_messages loses nothing, and its results fit every client */
 #include <stdlib.h>
 
-#include "node/adapters/mcp/excerpt.h"
+#include "addons/mcp/node/excerpt.h"
 #include "tests/node/adapters/mcp/calling.h"
 #include "tests/node/answering.h"
 

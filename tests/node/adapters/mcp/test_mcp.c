@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* test_mcp.c - the tools for agents, and what web pages and clients without rights cannot do */
-#include "node/adapters/mcp/mcp.h"
+#include "addons/mcp/node/mcp.h"
 
 #include <criterion/criterion.h>
 #include <stdio.h>

@@ -7,8 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "node/adapters/mcp/mcp.h"
-#include "node/jobs/work.h"
+#include "addons/jobs/node/work.h"
+#include "addons/mcp/node/mcp.h"
 #include "tests/node/answering.h"
 
 #define WORLDS 60

@@ -6,9 +6,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "addons/signalling/node/signal_client.h"
 #include "base/base64.h"
 #include "gossip/core/letter.h"
-#include "node/adapters/signalling/signal_client.h"
 #include "node/registry/api/api_command.h"
 #include "tests/node/asking.h"
 

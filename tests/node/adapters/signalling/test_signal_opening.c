@@ -6,8 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "addons/signalling/node/signal_client.h"
 #include "gossip/core/letter.h"
-#include "node/adapters/signalling/signal_client.h"
 #include "node/system/background.h"
 #include "tests/node/asking.h"
 

@@ -4,10 +4,10 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "addons/signalling/node/signal_client.h"
 #include "base/base64.h"
 #include "crypto/hash.h"
 #include "gossip/core/letter.h"
-#include "node/adapters/signalling/signal_client.h"
 #include "tests/node/asking.h"
 
 #define SUBSCRIBE "{\"type\":\"subscribe\",\"topics\":[\"r\"]}"

@@ -3,7 +3,7 @@
 #include <criterion/criterion.h>
 #include <stdio.h>
 
-#include "node/adapters/signalling/signal_task.h"
+#include "addons/signalling/node/signal_task.h"
 #include "tests/node/asking.h"
 
 #define LARGE_BYTES (HTTP_BODY_MAX_BYTES * 3)

@@ -3,7 +3,7 @@
  *
  * Two nodes are connected by real sockets. The test plays the gossip core, which also carries
  * notes. It can hold them back, as a slow network would. */
-#include "node/jobs/channels/channels.h"
+#include "addons/jobs/node/channels/channels.h"
 
 #include <criterion/criterion.h>
 #include <errno.h>
@@ -11,11 +11,11 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "addons/jobs/node/channels/limits.h"
+#include "addons/jobs/scheduler/note.h"
 #include "base/prng.h"
 #include "gossip/core/letter.h"
-#include "jobs/note.h"
 #include "node/cluster/channel_keys.h"
-#include "node/jobs/channels/limits.h"
 #include "node/system/net.h"
 #include "tests/node/http_stage.h"
 

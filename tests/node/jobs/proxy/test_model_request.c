@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* test_model_request.c - which model and conversation are read from a request */
-#include "node/jobs/proxy/model_request.h"
+#include "addons/jobs/node/proxy/model_request.h"
 
 #include <criterion/criterion.h>
 #include <jansson.h>

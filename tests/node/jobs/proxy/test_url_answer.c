@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* test_url_answer.c - whatever a worker sends, the client gets exactly one valid response */
-#include "node/jobs/proxy/url_answer.h"
+#include "addons/jobs/node/proxy/url_answer.h"
 
 #include <criterion/criterion.h>
 #include <stdio.h>

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 /* test_url_headers.c - which request headers are forwarded to a worker, and in what form */
-#include "node/jobs/proxy/url_headers.h"
+#include "addons/jobs/node/proxy/url_headers.h"
 
 #include <criterion/criterion.h>
 #include <stdio.h>
 #include <strings.h>
 
-#include "node/jobs/job_content.h"
+#include "addons/jobs/node/job_content.h"
 #include "tests/node/answering.h"
 
 #define SEEDS     3000

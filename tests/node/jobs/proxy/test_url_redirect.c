@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* test_url_redirect.c - where a worker may redirect its requester */
-#include "node/jobs/proxy/url_redirect.h"
+#include "addons/jobs/node/proxy/url_redirect.h"
 
 #include <criterion/criterion.h>
 #include <stdio.h>

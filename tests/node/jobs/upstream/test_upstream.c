@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* test_upstream.c - a node sends requests over connections that a worker has passed to it */
-#include "node/jobs/upstream/upstream.h"
+#include "addons/jobs/node/upstream/upstream.h"
 
 #include <criterion/criterion.h>
 #include <stdio.h>
@@ -9,8 +9,8 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include "addons/jobs/node/work.h"
 #include "node/connect/connect.h"
-#include "node/jobs/work.h"
 #include "node/system/net.h"
 #include "tests/node/asking.h"
 

@@ -4,9 +4,9 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "addons/messaging/node/addons.h"
 #include "gossip/core/letter.h"
 #include "node/connect/connect.h"
-#include "node/messaging/addons.h"
 #include "tests/node/asking.h"
 
 TestSuite(groups, .init = stage_begin, .fini = stage_end);

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 /* test_message_clock.c - setting the clock neither expires nor reorders queued messages */
-#include "node/messaging/messages/message_clock.h"
+#include "addons/messaging/node/messages/message_clock.h"
 
 #include <criterion/criterion.h>
 
+#include "addons/messaging/node/messages/message_store.h"
 #include "node/cluster/view/view.h"
-#include "node/messaging/messages/message_store.h"
 #include "node/system/loop.h"
 #include "tests/support/folder.h"
 

@@ -5,7 +5,7 @@
 #include <stdatomic.h>
 #include <sys/stat.h>
 
-#include "node/messaging/messages/messages.h"
+#include "addons/messaging/node/messages/messages.h"
 #include "tests/node/asking.h"
 #include "tests/node/libc_hooks.h"
 #include "tests/support/folder.h"

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 /* test_message_head.c - the header of messages between nodes, compared with the example in
  * PROTOCOL.md */
-#include "node/messaging/messages/message_head.h"
+#include "addons/messaging/node/messages/message_head.h"
 
 #include <criterion/criterion.h>
 #include <string.h>
 
-#include "node/messaging/messages/message_note.h"
+#include "addons/messaging/node/messages/message_note.h"
 #include "tests/support/guard.h"
 
 Test(message_head, its_bytes_are_those_of_the_protocol)

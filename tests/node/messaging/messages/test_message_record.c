@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* test_message_record.c - a message's data comes back from its record byte for byte */
-#include "node/messaging/messages/message_record.h"
+#include "addons/messaging/node/messages/message_record.h"
 
 #include <criterion/criterion.h>
 

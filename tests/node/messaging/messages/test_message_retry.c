@@ -2,7 +2,7 @@
 /* test_message_retry.c - the encoding of a message's number of attempts */
 #include <criterion/criterion.h>
 
-#include "node/messaging/messages/message_retry.h"
+#include "addons/messaging/node/messages/message_retry.h"
 
 Test(message_retry, only_large_counts_need_the_wide_form)
 {

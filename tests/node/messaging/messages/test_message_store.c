@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* test_message_store.c - waiting messages survive a crash at any moment, and finished ones do not
  * return */
-#include "node/messaging/messages/message_store.h"
+#include "addons/messaging/node/messages/message_store.h"
 
 #include <criterion/criterion.h>
 #include <fcntl.h>

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* test_messages.c - when and how waiting messages are sent, and what their senders are told */
-#include "node/messaging/messages/messages.h"
+#include "addons/messaging/node/messages/messages.h"
 
 #include <criterion/criterion.h>
 #include <stdio.h>

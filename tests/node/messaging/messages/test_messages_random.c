@@ -11,7 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "node/messaging/messages/messages.h"
+#include "addons/messaging/node/messages/messages.h"
 #include "tests/node/answering.h"
 
 #define WORLDS  120

@@ -7,9 +7,9 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "addons/jobs/node/work.h"
+#include "addons/messaging/node/groups/local_groups.h"
 #include "node/daemon/app/routes.h"
-#include "node/jobs/work.h"
-#include "node/messaging/groups/local_groups.h"
 #include "node/registry/access/grant.h"
 #include "tests/node/asking.h"
 

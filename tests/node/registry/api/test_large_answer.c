@@ -7,8 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "node/adapters/mcp/mcp.h"
-#include "node/jobs/work.h"
+#include "addons/jobs/node/work.h"
+#include "addons/mcp/node/mcp.h"
 #include "tests/node/asking.h"
 
 #define LARGE_BYTES (HTTP_BODY_MAX_BYTES * 3)

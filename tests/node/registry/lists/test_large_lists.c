@@ -3,11 +3,11 @@
 #include <criterion/criterion.h>
 #include <stdio.h>
 
+#include "addons/jobs/node/job_nodes.h"
+#include "addons/jobs/node/model_jobs.h"
+#include "addons/jobs/node/proxy/url_pool.h"
+#include "addons/search/node/limits.h"
 #include "node/cluster/view/health.h"
-#include "node/jobs/job_nodes.h"
-#include "node/jobs/model_jobs.h"
-#include "node/jobs/proxy/url_pool.h"
-#include "node/search/limits.h"
 #include "tests/node/adapters/mcp/calling.h"
 
 TestSuite(large_lists, .init = stage_begin, .fini = stage_end, .timeout = 120);
