@@ -165,11 +165,13 @@ $(BUILD)/flags: FORCE | packages
 	    printf '%s\n' $(FLAGS) > $@; }
 FORCE:
 
-# All test_x.c in tests/<area> and its subfolders are linked into one program, tests/test_<area>,
-# together with the helpers: all other sources in tests/<area> and tests/support. Each fuzzer is a
-# program of its own, whose main function libFuzzer provides.
-named    = $(wildcard tests/$(1)/$(2)_*.c tests/$(1)/*/$(2)_*.c tests/$(1)/*/*/$(2)_*.c)
-besides  = $(filter-out tests/$(1)/$(2)_%,$(wildcard tests/$(1)/*.c tests/support/*.c $(LENT_$(1))))
+# tests/ has the same folders as the source. All test_x.c of an area are linked into one program,
+# tests/test_<area>, together with the helpers: the other sources directly in the area's folders and
+# in tests/support. Each fuzzer is a program of its own, whose main function libFuzzer provides.
+tested   = $(addprefix tests/,$(call folders,$(1)))
+named    = $(call below,$(call tested,$(1)),$(2)_*.c)
+besides  = $(filter-out $(call named,$(1),$(2)),\
+    $(wildcard $(addsuffix /*.c,$(call tested,$(1)) tests/support) $(LENT_$(1))))
 helpers  = $(call objects,$(call besides,$(1),$(2))) $(call archives,$(USES_$(1)))
 UNIT     := $(AREAS:%=$(BUILD)/tests/test_%)
 SCENARIO := $(BUILD)/tests/test_scenario

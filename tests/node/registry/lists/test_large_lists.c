@@ -8,7 +8,7 @@
 #include "addons/jobs/node/proxy/url_pool.h"
 #include "addons/search/node/limits.h"
 #include "node/cluster/view/health.h"
-#include "tests/node/adapters/mcp/calling.h"
+#include "tests/addons/mcp/node/calling.h"
 
 TestSuite(large_lists, .init = stage_begin, .fini = stage_end, .timeout = 120);
 

@@ -5,8 +5,8 @@
 
 #include <criterion/criterion.h>
 
+#include "tests/addons/jobs/node/job_sample.h"
 #include "tests/node/answering.h"
-#include "tests/node/job_sample.h"
 #include "tests/support/guard.h"
 
 #define SEEDS 3000

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* job_sample.c - random jobs and answers for tests */
-#include "tests/node/job_sample.h"
+#include "tests/addons/jobs/node/job_sample.h"
 
 #include <stdio.h>
 

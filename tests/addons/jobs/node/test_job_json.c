@@ -7,8 +7,8 @@
 #include <stdlib.h>
 
 #include "node/http/limits.h"
+#include "tests/addons/jobs/node/job_sample.h"
 #include "tests/node/answering.h"
-#include "tests/node/job_sample.h"
 #include "tests/support/guard.h"
 
 #define SEEDS 5000

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "addons/mcp/node/excerpt.h"
-#include "tests/node/adapters/mcp/calling.h"
+#include "tests/addons/mcp/node/calling.h"
 #include "tests/node/answering.h"
 
 static void begin_as_coding_agent(void)

@@ -8,7 +8,7 @@
 
 #include "base/json_scan.h"
 #include "base/mem.h"
-#include "tests/node/adapters/mcp/calling.h"
+#include "tests/addons/mcp/node/calling.h"
 
 TestSuite(mcp, .init = stage_begin, .fini = stage_end);
 

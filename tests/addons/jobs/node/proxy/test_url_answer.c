@@ -8,8 +8,8 @@
 #include <strings.h>
 
 #include "node/http/http_stats.h"
+#include "tests/addons/jobs/node/job_sample.h"
 #include "tests/node/answering.h"
-#include "tests/node/job_sample.h"
 
 #define SEEDS 3000
 #define GET   "GET / HTTP/1.1\r\nHost: n1\r\n\r\n"
