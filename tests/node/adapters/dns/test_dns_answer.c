@@ -622,3 +622,25 @@ Test(dns_answer, filters_by_a_second_archetype)
     registered("d", "\"replica.db\"", "192.0.2.4", 5432);
     TOLD("replica.db.aurora.", A, "192.0.2.4");
 }
+
+static void weighted(unsigned weight)
+{
+    char body[256];
+
+    snprintf(body, sizeof body,
+             "{\"peer_id\":\"a\",\"archetypes\":[\"web\"],\"address\":\"192.0.2.7\",\"port\":80,"
+             "\"weight\":%u}",
+             weight);
+    cr_assert(answers("POST", "/register", body, 200, "\"a\""));
+}
+
+/* Weights are multiplied by 256, or by less if the largest would not fit into 16 bits. */
+Test(dns_answer, srv_weights_are_scaled_again_after_a_change)
+{
+    weighted(1);
+    TOLD("_web._tcp.aurora", SRV, "0 1 80 a.peer.aurora.");
+    weighted(2);
+    TOLD("_web._tcp.aurora", SRV, "0 512 80 a.peer.aurora.");
+    weighted(1000);
+    TOLD("_web._tcp.aurora", SRV, "0 65000 80 a.peer.aurora.");
+}

@@ -159,3 +159,17 @@ Test(serving, watch_agrees_with_the_list_despite_changes_between_its_steps)
     stage_disconnect(conn);
     cr_assert_eq(stage->api.watch->serving_count, 0);
 }
+
+Test(serving, watch_updates_a_peer_that_becomes_orphaned_and_returns)
+{
+    stage_peer(stage, STAGE_OTHER, "a", "web", "{}");
+    struct http_conn *conn = watch_web();
+    cr_assert_not(says(answer_heard(conn), "\"orphaned\""));
+    for (int is_gone = 1; is_gone >= 0; is_gone--) {
+        stage_home(stage, STAGE_OTHER, is_gone ? HOME_GONE : HOME_PRESENT, STAGE_WALL_MS);
+        stage_wait(stage, 20);
+        const char *events = answer_heard(conn);
+        cr_assert_eq(count_of(events, "event: update"), 1, "%s", events);
+        cr_assert_eq(says(events, "\"orphaned\""), is_gone, "%s", events);
+    }
+}

@@ -106,3 +106,31 @@ Test(traefik, capitals_do_not_make_routers_slower)
 
     cr_assert_lt(routers_cost("ORDERS"), 5 * lower + CLOCKS_PER_SEC / 50);
 }
+
+static void peer_checked_with_https(uint16_t check_port)
+{
+    const struct health health = {.by = STAGE_OTHER,
+                                  .sight = 200,
+                                  .at = {ADDR_IPV4, {192, 0, 2, 7}, check_port},
+                                  .path = span_of_text("/health"),
+                                  .uses_tls = true};
+    uint8_t room[OBSERVED_MAX_BYTES];
+
+    stage_peer_as(stage, STAGE_OTHER,
+                  &(struct gossip_registration){.peer = {.peer_id = span_of_text("a"),
+                                                         .archetypes = {span_of_text("web")},
+                                                         .archetype_count = 1,
+                                                         .address = span_of_text("192.0.2.7"),
+                                                         .port = 8080,
+                                                         .metadata = span_of_text("{}"),
+                                                         .ttl_s = 300},
+                                                .seen = health_write(&health, room)});
+}
+
+Test(traefik, https_check_sets_the_scheme_only_for_its_own_port)
+{
+    peer_checked_with_https(8080);
+    cr_assert(answers("GET", "/v1/traefik/web", NULL, 200, "\"https://192.0.2.7:8080\""));
+    peer_checked_with_https(9443);
+    cr_assert(answers("GET", "/v1/traefik/web", NULL, 200, "\"http://192.0.2.7:8080\""));
+}

@@ -829,3 +829,24 @@ Test(watch, a_stream_that_ends_ends_between_two_events)
     cr_assert(http_conn_is_done(conn));
     buffer_free(&heard);
 }
+
+static void peer_with_operators_weight(uint16_t weight)
+{
+    stage_peer_as(stage, STAGE_OTHER,
+                  &(struct gossip_registration){.peer = {.peer_id = span_of_text("a"),
+                                                         .address = span_of_text("192.0.2.7"),
+                                                         .ttl_s = 300,
+                                                         .weight = weight,
+                                                         .is_weight_set = true}});
+}
+
+Test(watch, operators_weight_is_an_update)
+{
+    peer_with_operators_weight(5);
+    struct http_conn *conn = watch("");
+    peer_with_operators_weight(5);
+    cr_assert_not(says(hear(conn), "event: update"));
+    peer_with_operators_weight(7);
+    const char *events = hear(conn);
+    cr_assert(says(events, "event: update") && says(events, "\"weight\":7"), "%s", events);
+}
