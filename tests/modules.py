@@ -152,7 +152,7 @@ def in_order(modules: dict[str, list[str]], folder: str) -> list[str]:
 def check_page(modules: dict[str, list[str]]) -> list[str]:
     """Checks that docs/ARCHITECTURE.md lists the same modules in the same order."""
     with open(PAGE, encoding="utf-8") as file:
-        shown = SHOWN.findall(file.read())
+        shown = SHOWN.findall(file.read().partition("\n## Modules\n")[2])
     wanted = [path for folder in modules if "/" not in folder for path in in_order(modules, folder)]
     return [] if shown == wanted else [f"{PAGE}:1: shows other modules than {TABLE}: it has "
                                        f"{' '.join(shown)}, not {' '.join(wanted)}"]  # fmt: skip
