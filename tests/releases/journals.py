@@ -19,6 +19,7 @@ from harness import Node, aurora, wait_until
 FILES = ("messages", "past", "departures", "ended", "tokens", "revoked")
 FILES_SINCE_1_4 = ("command-tokens",)
 FILES_SINCE_1_5 = ("deletions", "orphans")
+FILES_SINCE_1_6 = ("maintenance",)  # only the systemd service writes `machine-id`
 TOKEN_LIFETIME_S = 400 * 86400
 JSON = "application/json"
 
@@ -142,6 +143,24 @@ def orphans(node: Node, home: Node) -> Dict[str, Any]:
     wait_until(are_saved, 60, "the orphans are saved")
     node.session.delete(node.url(peer_path(deleted)), timeout=5).raise_for_status()
     return {"kept": kept, "deleted": deleted}
+
+
+def operations(node: Node, neighbour: Node) -> Dict[str, Any]:
+    """Adds what 1.6.0 was the first to save: large records, copies of the records of a node that is
+    still running, an operator's decisions, and a lost peer."""
+    large = {"pad": "x" * 8000, "k": "ü"}
+    copies = {"copy": {"k": "v"}, "large copy": large}
+    node.register("large", ["large"], ttl_seconds=86400, metadata=large).raise_for_status()
+    for peer_id, metadata in copies.items():
+        neighbour.register(peer_id, ["copied"], ttl_seconds=86400, metadata=metadata,
+                           address="192.0.2.8").raise_for_status()  # fmt: skip
+    wait_until(lambda: copies.keys() <= node.peers().keys(), 10, "the copies have arrived")
+    aurora("--data", node.data, "weight", "a day", "5", "--reason", "canary")
+    aurora("--data", node.data, "maintenance", "metadata", "on", "--reason", "new disk")
+    aurora("--data", node.data, "maintenance", "--machine", "on", "--reason", "kernel update")
+    loss = {"peer_id": "crashed", "port": 1, "archetypes": ["lossy"], "exit": "status 3"}
+    node.post("/v1/losses", loss).raise_for_status()
+    return {"copies": sorted(copies), "weighted": "a day", "in_maintenance": "metadata"}
 
 
 def fill(node: Node) -> Dict[str, Any]:

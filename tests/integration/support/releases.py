@@ -30,6 +30,7 @@ RELEASES = [
     Release("1.3.0", "1f08ed76d61a94f418e48bbfee4187bf6fb2dce4"),
     Release("1.4.0", "8d0583deddc50022a8ea4af1a232993f7ddc0189"),
     Release("1.5.0", "a78d46cfd5606939c9ae4534d509031233a560e4"),
+    Release("1.6.0", "42b943778439c80263d46adbb04a33d1d72b1d81"),
 ]
 TODAY = Release("today", "")
 

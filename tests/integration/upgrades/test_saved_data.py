@@ -79,13 +79,24 @@ def node(cluster: Cluster, release: pathlib.Path, said: Said, set_clock: pathlib
     return made
 
 
+def copies_in(said: Said) -> List[str]:
+    """Returns the peers of another node that was still running when the release was stopped."""
+    return list(said.get("journals", {}).get("operations", {}).get("copies", []))
+
+
+def is_orphan(peer: Said, said: Said) -> bool:
+    return peer["status"] == "orphaned" or peer["peer_id"] in copies_in(said)
+
+
 def difference(node: Node, said: Said) -> str:
     """Returns the first difference between the node's peers and those of the old release, or ""."""
     found = {peer["peer_id"]: peer for peer in node.get("/v1/peers").json()["peers"]}
     for peer in said["peers"]:
         for field, value in peer.items():
             now = found.get(peer["peer_id"], {}).get(field)
-            if field == "home" and peer["status"] == "orphaned":
+            if field == "status" and peer["peer_id"] in copies_in(said):
+                value = "orphaned"  # their home node is no longer there
+            if field == "home" and is_orphan(peer, said):
                 value = node.name  # a node restores an orphan by taking a standby lease
             if now != value:
                 return f"{peer['peer_id']}: {field} was {value!r} and is {now!r}"
@@ -111,7 +122,7 @@ def test_every_peer_and_the_node_are_who_they_were(node: Node, said: Said) -> No
 
 def test_each_lease_goes_on_and_its_token_still_counts(node: Node, said: Said) -> None:
     start(node, said)
-    for peer in (each for each in said["peers"] if each["status"] == "live"):
+    for peer in (each for each in said["peers"] if not is_orphan(each, said)):
         path = f"/v1/peers/{urllib.parse.quote(peer['peer_id'], safe='')}/heartbeat"
         token = said["tokens"].get(peer["peer_id"])
         if token is not None:
@@ -252,10 +263,10 @@ with_orphans = pytest.mark.parametrize("release", WITH_ORPHANS, ids=lambda path:
 def test_orphans_stay_listed_and_can_be_adopted(node: Node, said: Said) -> None:
     for saved in two_starts(node, said):
         listed = node.get("/v1/peers?status=orphaned").json()["peers"]
-        assert {peer["peer_id"] for peer in listed} == set(saved["orphans"]["kept"])
+        assert {peer["peer_id"] for peer in listed} == {*saved["orphans"]["kept"], *copies_in(said)}
     start(node, said)
     assert "journal." not in node.log(), "no record was damaged or unknown"
-    for peer_id in said["journals"]["orphans"]["kept"]:
+    for peer_id in said["journals"]["orphans"]["kept"] + copies_in(said):
         assert node.heartbeat(peer_id).status_code == 200
     orphaned = "/v1/peers?status=orphaned"
     wait_until(lambda: node.get(orphaned).json()["peers"] == [], 10, "all are live again")
@@ -267,9 +278,33 @@ def test_deregistered_orphan_stays_gone(node: Node, said: Said) -> None:
         assert node.wait_converged().heartbeat(saved["orphans"]["deleted"]).status_code == 404
 
 
-@with_orphans
+@pytest.mark.parametrize("release", [RELEASES / "1.5.0"], ids=lambda path: path.name)
 def test_deregistered_orphan_returns_without_the_file_of_deletions(node: Node, said: Said) -> None:
-    """Shows that the previous test depends on that file."""
+    """Shows that the previous test depends on that file. Later releases also end the record in
+    `orphans`."""
     (node.data / "deletions").unlink()
     node.start()
     wait_until(lambda: said["journals"]["orphans"]["deleted"] in node.peers(), 10, "it is back")
+
+
+# --- What 1.6.0 added ---
+
+WITH_DECISIONS = sorted(path.parent for path in RELEASES.glob("*/maintenance"))
+with_decisions = pytest.mark.parametrize("release", WITH_DECISIONS, ids=lambda path: path.name)
+
+
+@with_decisions
+def test_maintenance_and_weights_are_restored(node: Node, said: Said) -> None:
+    for saved in two_starts(node, said):
+        weighted = node.get(peer_path(saved["operations"]["weighted"])).json()
+        assert weighted["weight"] == 5 and weighted["weight_reason"].endswith("canary")
+        paused = node.get(peer_path(saved["operations"]["in_maintenance"])).json()
+        assert paused["maintenance"] and "new disk" in paused["health_reason"]
+        [own] = [each for each in node.get("/v1/members").json()["members"] if each["self"]]
+        assert own["maintenance_reason"] == "kernel update"
+
+
+@with_decisions
+def test_lost_peer_is_still_counted(node: Node, said: Said) -> None:
+    for _ in two_starts(node, said):
+        assert 'aurora_service_lost_peers{archetype="lossy"} 1\n' in node.get("/metrics").text
