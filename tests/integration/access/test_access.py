@@ -320,26 +320,25 @@ def test_a_node_says_when_it_is_open_to_all(cluster):
 
 
 def test_nodes_of_the_release_before_understand_revocations_and_mind_no_list(start, cluster):
-    """Release 1.1.0 knows revocations, but no token list. A node can be downgraded to it and
-    upgraded again with the same data."""
+    """Release 1.1.0 knows revocations, but no token list."""
     old = program(RELEASES[1])
     cluster.options += ["--log-format", "text"]
-    first, second = start("all", 2)
+    [first] = start("all")
     tokens = [token_of(first, "read", more=("--name", f"t{number}")) for number in range(3)]
     aurora("token", "revoke", tokens[0], "--data", first.data)
-    wait_until(lambda: listed(second).keys() == {"t0", "t1", "t2"}, 5, "both list all")
-    second.replace(old)
+    cluster.program = old
+    second = cluster.add("n1")
 
     def refuses(node, *which):
         return [ask(node, "GET", "/discover", token) == 401 for token in tokens] == [*which]
 
-    wait_until(lambda: refuses(second, True, False, False), 10, "it has kept what was revoked")
+    wait_until(lambda: refuses(second, True, False, False), 10, "it learns what was revoked")
     aurora("token", "revoke", tokens[1], "--data", second.data)
     wait_until(lambda: refuses(first, True, True, False), 5, "the new one hears it of the old one")
     aurora("token", "revoke", tokens[2], "--data", first.data)
     wait_until(lambda: refuses(second, True, True, True), 5, "and the old one of the new one")
     assert not [line for line in second.log().splitlines() if " warning " in line]
     second.replace(NODE)
-    wait_until(lambda: listed(second).keys() == {"t0", "t1", "t2"}, 10, "it lists them again")
+    wait_until(lambda: listed(second).keys() == {"t0", "t1", "t2"}, 10, "it lists them")
     assert all(token["revoked"] for token in listed(second).values())
     assert refuses(second, True, True, True)

@@ -222,7 +222,7 @@ def comes_and_goes(node, name):
 
 
 def test_a_rollback_and_a_second_upgrade_lose_nothing(cluster):
-    old = program(next(each for each in RELEASES if each.version == "1.3.0"))
+    old = program(RELEASES[-1])
     node = start(cluster)
     bodies = [b'{"n":\n1}\n', b"[\n" + FORGED + b"\n]", DEEPEST]
     ids = [queue(node, "kai", body) for body in bodies]

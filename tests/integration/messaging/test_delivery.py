@@ -11,7 +11,7 @@ import pytest
 import requests
 
 from harness import AURORA, aurora, ended, wait_until
-from releases import RELEASES, TODAY, program
+from releases import RELEASES, program, rolling_steps
 from test_access import ask, id_of, shown, start, token_of  # noqa: F401  (start is a fixture)
 from test_connect import connect
 from test_waiting_messages import state, was_here_and_left
@@ -415,7 +415,7 @@ def test_rolling_upgrade_and_rollback_lose_no_message(cluster, old):
     """In each step, every node sends messages, some stay unread, and the recipient moves."""
     cluster.program = program(old)
     nodes = cluster.start(3)
-    steps = [(node, release) for release in (TODAY, old) for node in nodes]
+    steps = [(node, release) for release in rolling_steps(old) for node in nodes]
     sent, received = {}, set()
     for step, (node, release) in enumerate(steps):
         home = nodes[2 * step % 3]

@@ -143,8 +143,6 @@ def test_release_1_5_keeps_its_copy_of_a_message_that_has_failed_ten_times(clust
     for _ in range(10):
         reject(home, message, delay=0)
     assert peek(home, 10) == [(message, 10)]
-    home.replace(old).wait_converged()
-    wait_until(lambda: peek(home), 20, "it survives a rollback")
     wait_state(origin, message, "delivered")
 
 

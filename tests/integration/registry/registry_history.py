@@ -3,7 +3,7 @@
 """Runs clients against real nodes under faults, and compares the registry with what they were told.
 
     registry_history.py --passes 5               # all faults; about 4 minutes per pass
-    registry_history.py --upgrade-from 1.5.0     # a rolling upgrade to this build, and a rollback
+    registry_history.py --upgrade-from 1.6.0     # a rolling upgrade to this build, and a rollback
     registry_history.py --system consul          # the same clients and faults against Consul
     registry_history.py --check history.jsonl    # checks the history of an earlier run again
 
@@ -201,7 +201,9 @@ class Trial:
         """Yields each fault of one pass, with its node."""
         steps = [None]
         if self.options.upgrade_from:
-            steps = itertools.product(("upgrade", "rollback"), self.nodes)
+            is_previous = self.options.upgrade_from == RELEASES[-1].version
+            kinds = ("upgrade", "rollback") if is_previous else ("upgrade",)
+            steps = itertools.product(kinds, self.nodes)
         for step in steps:
             if step is not None:
                 yield step

@@ -390,7 +390,7 @@ def test_rollback_keeps_orphans_and_deletions(cluster):
     assert home.stop() == 0
     wait_until(lambda: (node.data / "orphans").exists()
                and (node.data / "orphans").read_bytes().count(b"orphan") > 1, 15, "it is an orphan")
-    for program in (releases.program(releases.RELEASES[5]), node.program):
+    for program in (releases.program(releases.RELEASES[-1]), node.program):
         assert node.stop() == 0
         (node.data / "snapshot").write_bytes(snapshot)
         node.program = program

@@ -14,7 +14,7 @@ import pytest
 
 from clients import NEWS_MAX_S, Client, at_work
 from harness import BUILD, NODE, Cluster, Node, TimedOut, aurora, ended, secret_file, wait_until
-from releases import RELEASES, TODAY, Release, program
+from releases import RELEASES, TODAY, Release, program, rolling_steps
 from test_asking import ask, serving
 from test_connect import connect
 
@@ -71,7 +71,7 @@ def all_is_right(cluster: Cluster, clients: Sequence[Client], where: str) -> Non
 def test_nodes_are_replaced_one_by_one_and_nothing_is_lost(
     cluster: Cluster, tmp_path: pathlib.Path, old: Release
 ) -> None:
-    """Upgrades all nodes, downgrades all, and upgrades one again."""
+    """Upgrades all nodes. For the previous release, also rolls back and upgrades one again."""
     key = secret_file(tmp_path / "key", "5e" * 32 + "\n")
     cluster.options += ["--key-file", key, "--log-format", "json"]
     cluster.program = program(old)
@@ -80,7 +80,9 @@ def test_nodes_are_replaced_one_by_one_and_nothing_is_lost(
     with at_work(clients):
         pass
     all_is_right(cluster, clients, f"{old.version} everywhere")
-    steps = [(node, release) for release in (TODAY, old) for node in nodes] + [(nodes[0], TODAY)]
+    steps = [(node, release) for release in rolling_steps(old) for node in nodes]
+    if old == RELEASES[-1]:
+        steps.append((nodes[0], TODAY))
     for node, release in steps:
         with at_work(clients):
             node.replace(program(release))
