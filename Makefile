@@ -271,8 +271,10 @@ sim-mutants: $(BUILD)/aurora-sim $(BUILD)/tests/test_sim
 	$(Q)COMPILE=$(call quoted,$(COMPILE) -ffp-contract=off -D_POSIX_C_SOURCE=200809L) \
 	    LINKING=$(call quoted,$(LINKING)) LIBRARIES=$(call quoted,$(LIBRARIES)) \
 	    tests/mutants/run $(BUILD) $(ONLY)
+mutants: packages # ONLY=WORD
+	+$(Q)tests/mutants/guards --faults $(BUILD) $(ONLY)
 guards: packages # needs root; ONLY=WORD
-	+$(Q)tests/mutants/guards $(BUILD)-guards $(ONLY)
+	+$(Q)CFLAGS=-O0 tests/mutants/guards $(BUILD)-guards $(ONLY)
 sim: $(BUILD)/aurora-sim
 	$(Q)tests/sim/run $(BUILD)/aurora-sim
 sim-grid: all # takes hours; continues where it was interrupted
@@ -360,6 +362,7 @@ help:
 	@echo 'sanitize        run the unit tests with sanitizers (or only asan or ubsan)'
 	@echo 'fuzz            run each fuzzer (SECONDS=60)'
 	@echo 'cover           measure test coverage'
+	@echo 'mutants         check that the tests detect bugs injected into the node and the command'
 	@echo 'guards          check that the threat model tests fail without their protections'
 	@echo 'sim             run randomised simulations with fixed and fresh seeds'
 	@echo 'sim-mutants     check that the simulator detects deliberately injected bugs'
@@ -382,7 +385,7 @@ help:
 .PHONY: all FORCE test test-all release-check unit scenario integration build-tests \
     asan ubsan sanitize clang fuzz test-agents fuzz-build web cover tidy lint format run sim \
     sim-determinism sim-grid sim-mutants build-sanitized test-systemd test-no-addons compatibility \
-    guards screenshots reference bench bench-quick bench-page figures bench-programs \
+    guards mutants screenshots reference bench bench-quick bench-page figures bench-programs \
     bench-packages deb static packages clean help
 .SECONDARY:
 -include $(shell find $(BUILD) -name '*.d' -type f 2>/dev/null)
