@@ -13,6 +13,7 @@
     IT(storm) \
     IT(writes) \
     IT(operators) \
+    IT(restarts) \
     IT(services) \
     IT(converge) \
     IT(detect) \
