@@ -10,6 +10,7 @@
 #include "gossip/membership/link.h"
 #include "gossip/membership/members.h"
 #include "gossip/membership/outbox.h"
+#include "gossip/records/conflict.h"
 #include "gossip/records/gap.h"
 #include "gossip/records/logs.h"
 #include "gossip/records/registry.h"
@@ -322,8 +323,11 @@ void confirm_reply(struct gossip *g, struct gossip_reply reply)
         event_reply(g, reply);
         return;
     }
-    const struct entry *winner = peer_winner(g, peer);
-    const struct log *log = entry_log(g, winner);
+    /* A write here may have lost to a concurrent one, whose record does not have it yet. */
+    const struct entry *write = peer->is_leased && conflict_winner_lacks_reports(g, peer)
+                                    ? log_entry_of(g, g->registry->own, peer)
+                                    : peer_winner(g, peer);
+    const struct log *log = entry_log(g, write);
     struct round *round = TAILQ_LAST(&g->confirms->rounds, rounds);
     if (round == NULL || round->request != 0 || round->home != log->home ||
         round->epoch != log->epoch || round->wait != reply.wait) {
@@ -334,11 +338,11 @@ void confirm_reply(struct gossip *g, struct gossip_reply reply)
                                 .wait = reply.wait};
         TAILQ_INSERT_TAIL(&g->confirms->rounds, round, next);
     }
-    uint64_t version = entry_version(winner);
+    uint64_t version = entry_version(write);
     round->first_version = version < round->first_version ? version : round->first_version;
     round->version = version > round->version ? version : round->version;
-    round->has_record |= !winner->is_delete;
-    round->has_deletion |= winner->is_delete;
+    round->has_record |= !write->is_delete;
+    round->has_deletion |= write->is_delete;
     round->replies = mem_resize(round->replies, (round->reply_count + 1) * sizeof reply);
     round->replies[round->reply_count++] = reply;
 }

@@ -41,7 +41,8 @@ struct confirms {
 void confirm_init(struct gossip *);
 void confirm_free(struct gossip *);
 /* Sends the reply to the host program once the write is confirmed as `reply.wait` requires. What is
- * confirmed is the current winner of the peer in `reply.record`. */
+ * confirmed is the winner of the peer in `reply.record`, or our lease if the winner lacks its
+ * reports. */
 void confirm_reply(struct gossip *, struct gossip_reply);
 /* Handles GOSSIP_CONFIRM. */
 void confirm_peer(struct gossip *, const struct gossip_command *);

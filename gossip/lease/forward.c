@@ -220,15 +220,17 @@ static void forward_end_here(struct gossip *g, struct forward *forward)
     forward_drop(g, forward);
 }
 
-/* Returns true if this node still shows the record that the peer's home node has replaced. */
+/* Returns true if this node still shows a record without the home node's write. Nodes save only
+ * what they show, so a report must be in the winner, even if the peer has just moved. */
 static bool is_still_shown(const struct gossip *g, const struct forward *forward)
 {
     const struct command *command = &forward->command;
+    const struct peer *peer = registry_peer(g, command->peer_id);
     if (command->kind == COMMAND_REPORT) {
         const struct log *log = logs_find(g, command->target, command->target_epoch);
-        return (log == NULL ? 0 : log->applied) < forward->settled_seq;
+        return (log == NULL ? 0 : log->applied) < forward->settled_seq ||
+               (forward->settled_seq != 0 && conflict_winner_lacks_reports(g, peer));
     }
-    const struct peer *peer = registry_peer(g, command->peer_id);
     return peer != NULL && peer_is_visible(g, peer) &&
            entry_order(peer_winner(g, peer)).seq <= forward->settled_seq;
 }

@@ -139,7 +139,7 @@ static bool report_apply(const struct gossip *g, const struct peer *peer,
     uint64_t seq = command->seq != 0 ? command->seq : conflict_write_seq(g, known);
     struct reports reports = conflict_reports(g, peer);
     struct reports change = reports_of_change(&command->change, seq_stamp(seq));
-    if (!reports_merge(&reports, &change))
+    if (!reports_merge(&reports, &change) && !conflict_winner_lacks_reports(g, peer))
         return false;
     if (!health_data_put_reports(record, &reports, g->now.wall_ms, RECORD_SLACK_BYTES, tail) ||
         !conflict_stamps_reports(g))

@@ -175,15 +175,20 @@ bool conflict_merge_reports(const struct gossip *g, const struct peer *peer,
                             struct reports *reports)
 {
     const struct entry *entry;
+    struct reports newest = *reports;
     bool has_newer = false;
-    if (!conflict_stamps_reports(g)) {
-        *reports = (struct reports){.values = reports->values};
-    } else if (peer != NULL) {
+    if (peer != NULL) {
         PEER_FOREACH(entry, g, peer) {
             struct reports other = entry_reports(entry);
-            has_newer |= reports_merge(reports, &other);
+            has_newer |= reports_merge(&newest, &other);
         }
     }
+    if (!conflict_stamps_reports(g)) {
+        newest.values = reports->values;
+        newest.stamps[REPORT_STATE] = newest.record_stamp = 0;
+        has_newer = false;
+    }
+    *reports = newest;
     return has_newer;
 }
 
@@ -201,6 +206,13 @@ bool conflict_has_newer_reports(const struct gossip *g, const struct peer *peer,
 {
     struct reports reports = reports_of_record(record);
     return conflict_merge_reports(g, peer, &reports);
+}
+
+bool conflict_winner_lacks_reports(const struct gossip *g, const struct peer *peer)
+{
+    struct record winner;
+    return peer != NULL && statement_read_record(blob_span(peer_winner(g, peer)->blob), &winner) &&
+           conflict_has_newer_reports(g, peer, &winner);
 }
 
 struct span conflict_exit(const struct gossip *g, const struct peer *peer)

@@ -62,12 +62,14 @@ bool conflict_is_rolled_back(uint64_t record_seq, uint64_t deletion_seq);
 /* Returns false while an older member suspends the rule. */
 bool conflict_stamps_reports(const struct gossip *);
 /* Takes each field that is newer in any operation on the peer, and returns true if there was one.
- * While the rule is suspended, removes the stamps instead, because older nodes do not update them.
- */
+ * While the rule is suspended, takes only their stamps: older nodes change values without them,
+ * and an earlier operation must not outrank such a value once the suspension ends. */
 bool conflict_merge_reports(const struct gossip *, const struct peer *, struct reports *);
 /* Returns the newest of each field. The reason points into one of the operations. */
 struct reports conflict_reports(const struct gossip *, const struct peer *);
 bool conflict_has_newer_reports(const struct gossip *, const struct peer *, const struct record *);
+/* Returns true if the winner is a record whose home node has yet to take a newer report. */
+bool conflict_winner_lacks_reports(const struct gossip *, const struct peer *);
 
 /* Returns the exit of the latest deregistration, or an empty span. */
 struct span conflict_exit(const struct gossip *, const struct peer *);

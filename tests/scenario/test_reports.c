@@ -195,6 +195,35 @@ Test(reports, delayed_change_spares_a_later_one)
     expect_peer(c, 1, HEALTH_UNKNOWN, false);
 }
 
+/* The former home node's deletion has the stamp with which the maintenance began. */
+Test(reports, maintenance_that_ends_beside_an_older_member_stays_ended)
+{
+    struct gossip_config config = {0};
+
+    gossip_config_defaults(&config);
+    config.protocol_version = REPORTS_VERSION - 1;
+    struct cluster *c = scene_new(&(struct cluster_options){.config = &config});
+    for (size_t i = 0; i < 3; i++)
+        cluster_set_later(c, i, true);
+    cluster_boot(c);
+    write_port(c, 0, 1);
+    report(c, 0, maintain);
+    write_port(c, 1, 2);
+    cluster_client_start(c, "p", 5000, (size_t[]){1}, 1, false);
+    for (int is_upgraded = 0; is_upgraded < 2; is_upgraded++) {
+        cluster_run_for(c, 10000);
+        cluster_crash(c, 2);
+        cluster_set_later(c, 2, is_upgraded);
+        cluster_start(c, 2);
+        cluster_run_for(c, 10000);
+        if (!is_upgraded)
+            report(c, 1, resume);
+    }
+    write_port(c, 1, 3);
+    cluster_run_for(c, 100);
+    expect_peer(c, 3, HEALTH_UNKNOWN, false);
+}
+
 Test(reports, repetitions_cost_no_signature_on_a_healthy_network)
 {
     for (int is_report = 0; is_report < 2; is_report++) {

@@ -259,7 +259,7 @@ static struct refusal report_refusal(const struct api *api, const struct pending
         return (struct refusal){
             503, 0,
             "the peer's record has no room for this report; shorten the reason, "
-            "or register the peer with less metadata"};
+            "or the peer's address or archetypes, or its metadata to well under 512 bytes"};
     if (result != RESULT_STATIC)
         return refusals[result];
     if (!access_has_keys(api->options.access))
