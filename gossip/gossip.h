@@ -56,10 +56,10 @@ bool gossip_restore_lease(struct gossip *, struct blob *record, uint64_t heartbe
 /* Adds a deletion from a GOSSIP_EVENT_DELETION, which is needed until this wall time. Its signature
  * is not verified. Returns false if the statement is invalid. */
 bool gossip_restore_deletion(struct gossip *, struct span statement, uint64_t until_wall_ms);
-/* Adds another node's record that was visible when this node stopped. If the cluster turns out to
- * have lost it, this node lists it as an orphan: until `until_wall_ms` if it already was one, and
- * otherwise (0) for a grace period from `stopped_wall_ms`. Call this after restoring the leases.
- * The signature is not verified. Returns false if the record is invalid. */
+/* Adds another node's record that was visible when this node stopped, however long ago. If the
+ * cluster turns out to have lost it, this node restores it (lease/saved_peer.c). `until_wall_ms` is
+ * the end of its grace period if it already was an orphan, and otherwise 0. Call this after
+ * restoring the leases. The signature is not verified. Returns false if the record is invalid. */
 bool gossip_restore_copy(struct gossip *, struct span record, uint64_t until_wall_ms,
                          uint64_t stopped_wall_ms);
 /* Returns true if the next start should wait for this member: it has not left, or it has left peers

@@ -4,6 +4,7 @@
 #include "gossip/core/signing.h"
 #include "gossip/lease/copies.h"
 #include "gossip/lease/reissue.h"
+#include "gossip/lease/saved_peer.h"
 #include "gossip/records/deletes.h"
 #include "gossip/records/logs.h"
 #include "gossip/records/operation.h"
@@ -58,30 +59,36 @@ bool gossip_restore_deletion(struct gossip *g, struct span statement, uint64_t u
     return true;
 }
 
+/* Converts a past time to the monotonic clock, so that later changes to the wall clock do not
+ * matter. A clock that has gone backwards counts as no time. */
+static int64_t mono_ms_of(const struct gossip *g, uint64_t wall_ms)
+{
+    return (int64_t)(g->now.mono_ms - (g->now.wall_ms > wall_ms ? g->now.wall_ms - wall_ms : 0));
+}
+
 bool gossip_restore_copy(struct gossip *g, struct span statement, uint64_t until_wall_ms,
                          uint64_t stopped_wall_ms)
 {
-    struct record record;
-    if (!statement_read_record(statement, &record))
+    struct saved_peer saved = {.renewed_by_ms = mono_ms_of(g, stopped_wall_ms)};
+    if (!statement_read_record(statement, &saved.record))
         return false;
-    uint64_t grace_ms = home_state_grace_ms(g, record.peer.ttl_s);
-    if (until_wall_ms == 0)
-        until_wall_ms = stopped_wall_ms + grace_ms;
-    if (until_wall_ms <= g->now.wall_ms || record.home == g->tag || reissue_overrides(g, &record))
-        return true;
+    int64_t ttl_ms = saved.record.peer.ttl_s * INT64_C(1000);
+    int64_t grace_ms = (int64_t)home_state_grace_ms(g, saved.record.peer.ttl_s);
     /* More than a TTL is left only if the wall clock has been set back. */
-    uint64_t left_ms = until_wall_ms - g->now.wall_ms;
-    copies_add(g, statement, left_ms <= record.peer.ttl_s * UINT64_C(1000) ? left_ms : grace_ms);
+    int64_t left_ms = (int64_t)(until_wall_ms - g->now.wall_ms);
+    int64_t until_ms = until_wall_ms != 0 && left_ms <= ttl_ms
+                           ? (int64_t)g->now.mono_ms + left_ms
+                           : mono_ms_of(g, stopped_wall_ms + g->config.unsynced_ms) + grace_ms;
+    saved.heartbeat_ms = until_ms - ttl_ms;
+    if (saved.record.home != g->tag && saved_peer_is_current(g, &saved) &&
+        !reissue_overrides(g, &saved.record))
+        copies_add(g, statement, &saved);
     return true;
 }
 
-/* Converts the heartbeat's time to the monotonic clock, so that later changes to the wall clock do
- * not matter. */
 bool gossip_restore_lease(struct gossip *g, struct blob *record, uint64_t heartbeat_wall_ms)
 {
-    uint64_t wall_ms = g->now.wall_ms;
-    uint64_t age_ms = wall_ms > heartbeat_wall_ms ? wall_ms - heartbeat_wall_ms : 0;
-    return reissue_restore(g, record, (int64_t)(g->now.mono_ms - age_ms));
+    return reissue_restore(g, record, mono_ms_of(g, heartbeat_wall_ms));
 }
 
 bool gossip_lease_at(const struct gossip *g, size_t index, const struct blob **record,

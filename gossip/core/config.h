@@ -66,6 +66,9 @@ struct gossip_config {
     /* Identifies this run of the node. At least 1, and higher than in any earlier run that we know
      * of. */
     uint64_t epoch;
+    /* After a power cut, for how long the host program may have left heartbeats and checkpoints
+     * unsynced. 0 after any other stop. */
+    uint32_t unsynced_ms;
     struct addr seeds[SEEDS_MAX];
     size_t seed_count;
     /* Some seeds are host names, so gossip_set_seeds may supply more addresses at any time. A node

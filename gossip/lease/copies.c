@@ -5,7 +5,7 @@
 #include "base/buffer.h"
 #include "base/large_block.h"
 #include "gossip/core/core.h"
-#include "gossip/lease/lease.h"
+#include "gossip/lease/saved_peer.h"
 #include "gossip/membership/members.h"
 #include "gossip/records/conflict.h"
 #include "gossip/records/sync.h"
@@ -30,7 +30,7 @@ struct copy {
     size_t at; /* offset in `bytes` */
     uint32_t len;
     enum copy_state state;
-    uint64_t until_ms;
+    int64_t heartbeat_ms, stopped_ms; /* see struct saved_peer */
 };
 
 struct copies {
@@ -54,7 +54,7 @@ static uint64_t copy_hash(const struct gossip *g, struct span peer_id)
     return hash_short(peer_id.data, peer_id.len, g->registry->hash_key);
 }
 
-void copies_add(struct gossip *g, struct span record, uint64_t left_ms)
+void copies_add(struct gossip *g, struct span record, const struct saved_peer *saved)
 {
     struct copies *copies = g->leases->copies;
     if (copies == NULL) {
@@ -62,8 +62,8 @@ void copies_add(struct gossip *g, struct span record, uint64_t left_ms)
         buffer_init(&copies->bytes, SIZE_MAX);
         buffer_init(&copies->all, SIZE_MAX);
     }
-    struct copy copy = {copies->bytes.len, (uint32_t)record.len, COPY_PENDING,
-                        g->now.mono_ms + left_ms};
+    struct copy copy = {copies->bytes.len, (uint32_t)record.len, COPY_PENDING, saved->heartbeat_ms,
+                        saved->renewed_by_ms};
     buffer_add_span(&copies->bytes, record);
     buffer_add(&copies->all, &copy, sizeof copy);
     copies->next = ++copies->counts[COPY_PENDING];
@@ -144,64 +144,32 @@ static bool copy_is_lost(const struct gossip *g, const struct peer *peer,
     return entry == NULL || copies_has_lost_reports(g, peer, saved);
 }
 
-/* Returns the time of a heartbeat that would keep the peer for as long as the copy does. */
-static int64_t copy_heartbeat_ms(const struct copy *copy, const struct record *saved)
-{
-    return (int64_t)copy->until_ms - saved->peer.ttl_s * INT64_C(1000);
-}
-
-/* Takes a standby lease on the record, or extends our lease if that has the same content. */
-static enum copy_state copy_sign(struct gossip *g, const struct copy *copy, struct record record,
-                                 const struct lease *lease)
-{
-    uint8_t tail[STATEMENT_MAX_BYTES];
-    uint64_t runs_ms = copy->until_ms - g->now.mono_ms;
-    int64_t heartbeat_ms = copy_heartbeat_ms(copy, &record);
-    struct record own = {0};
-    if (lease != NULL)
-        statement_record_of(lease_record(g, lease), &own);
-    if (own.seq > record.seq || g->leases->count >= g->config.records_per_home_max)
-        return COPY_DONE;
-    record.seq = conflict_standby_seq(record.seq);
-    bool is_extension = lease != NULL && own.seq >= record.seq;
-    if (is_extension) {
-        health_data_adopt(&record, g->tag, &own, tail);
-        record.seq = own.seq;
-        heartbeat_ms = lease->heartbeat_ms;
-        if (runs_ms < peer_expires_in_ms(g, lease->peer))
-            runs_ms = peer_expires_in_ms(g, lease->peer);
-    } else {
-        health_data_adopt_orphan(&record, g->tag, tail);
-    }
-    const struct peer *peer = lease_issue(g, &record, runs_ms, heartbeat_ms);
-    if (peer == NULL)
-        return COPY_DONE;
-    lease_operation_made(g);
-    lease_report_standby(g, peer_lease(g, peer));
-    return is_extension ? COPY_DONE : COPY_SIGNED;
-}
-
 static enum copy_state copy_next_state(struct gossip *g, const struct copy *copy, bool may_sign)
 {
-    struct record saved;
-    if (copy->state == COPY_DONE || g->now.mono_ms >= copy->until_ms ||
+    struct saved_peer saved = {.heartbeat_ms = copy->heartbeat_ms,
+                               .renewed_by_ms = copy->stopped_ms,
+                               .found_ms = (int64_t)g->now.mono_ms};
+    const struct record *record = &saved.record;
+    if (copy->state == COPY_DONE ||
         !statement_read_record(span_of(g->leases->copies->bytes.data + copy->at, copy->len),
-                               &saved))
+                               &saved.record))
         return COPY_DONE;
-    const struct peer *peer = registry_peer(g, saved.peer.peer_id);
+    const struct peer *peer = registry_peer(g, record->peer.peer_id);
     struct lease *lease = peer == NULL ? NULL : peer_lease(g, peer);
-    copies_merge_reports(g, peer, &saved);
-    bool is_lost = copy_is_lost(g, peer, &saved, copy->state != COPY_PENDING);
+    bool is_current = saved_peer_is_current(g, &saved);
+    if (is_current)
+        copies_merge_reports(g, peer, record);
+    bool is_lost = is_current && copy_is_lost(g, peer, record, copy->state != COPY_PENDING);
     /* A newer record, which may lack the copy's reports, can still follow a deletion. */
-    if (copy->state == COPY_PENDING && !is_lost && !peer_is_visible(g, peer) &&
-        !sync_is_complete(g))
-        return COPY_PENDING;
+    if (copy->state == COPY_PENDING && !is_lost)
+        return is_current && !peer_is_visible(g, peer) && !sync_is_complete(g) ? COPY_PENDING
+                                                                               : COPY_DONE;
     if (copy->state == COPY_PENDING)
-        return !is_lost ? COPY_DONE : may_sign ? copy_sign(g, copy, saved, lease) : COPY_PENDING;
+        return !may_sign ? COPY_PENDING : saved_peer_restore(g, &saved) ? COPY_SIGNED : COPY_DONE;
     /* Once a client has renewed the lease, or it has taken the lead, it is an ordinary one. */
-    if (lease == NULL || lease->heartbeat_ms != copy_heartbeat_ms(copy, &saved) ||
+    if (lease == NULL || lease->heartbeat_ms != copy->heartbeat_ms ||
         statement_order_of(blob_span(lease_record(g, lease))).seq !=
-            conflict_standby_seq(saved.seq))
+            conflict_standby_seq(record->seq))
         return COPY_DONE;
     if (is_lost || copy->state == COPY_SIGNED)
         return is_lost ? COPY_SIGNED : COPY_REPLACED;

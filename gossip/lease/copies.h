@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 /* copies.h - after a restart, lists other nodes' records again if the cluster has lost them
  *
- * Every node saves the records that it shows. To a node that restarts, their home nodes have been
- * gone since it stopped, so each saved copy is an orphan for one grace period. Usually the cluster
- * has the record or knows of its end, and the copy is dropped. Otherwise, one node signs it as a
- * standby lease (conflict.h), and withdraws that if the home node turns up after all. */
+ * Every node saves the records that it shows. Usually the cluster has the record or knows of its
+ * end, and the copy is dropped. Otherwise, one node restores it as a standby lease (saved_peer.h),
+ * and withdraws that if the home node turns up after all. */
 #pragma once
 
 #include <stdbool.h>
@@ -15,9 +14,9 @@
 struct gossip;
 struct peer;
 struct record;
+struct saved_peer;
 
-/* Adds a valid record, which may be listed for `left_ms`. */
-void copies_add(struct gossip *, struct span record, uint64_t left_ms);
+void copies_add(struct gossip *, struct span record, const struct saved_peer *);
 void copies_free(struct gossip *);
 /* Call this after the first sync, and for TIMER_COPIES. */
 void copies_step(struct gossip *);

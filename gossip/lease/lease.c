@@ -139,7 +139,7 @@ struct peer *lease_begin(struct gossip *g, struct issue *issue)
     return peer;
 }
 
-static void save_expiry(struct gossip *g, const struct lease *lease, uint64_t expires_in_ms)
+void lease_save_expiry(struct gossip *g, const struct lease *lease, uint64_t expires_in_ms)
 {
     event_push(g, (struct gossip_event){.kind = GOSSIP_EVENT_STANDBY,
                                         .heartbeat = {.record = blob_retain(lease_record(g, lease)),
@@ -183,7 +183,7 @@ struct peer *lease_issue(struct gossip *g, const struct record *record, uint64_t
     /* If this lease ends first, the orphan is listed again. But nodes save only the record that
      * they show, so after a restart, the lease has to stand in for it. */
     if (peer != NULL && grace_ms > (int64_t)runs_ms)
-        save_expiry(g, peer_lease(g, peer), (uint64_t)grace_ms);
+        lease_save_expiry(g, peer_lease(g, peer), (uint64_t)grace_ms);
     return peer;
 }
 
@@ -221,7 +221,7 @@ void lease_operation_made(struct gossip *g)
 
 void lease_report_standby(struct gossip *g, const struct lease *lease)
 {
-    save_expiry(g, lease, peer_expires_in_ms(g, lease->peer));
+    lease_save_expiry(g, lease, peer_expires_in_ms(g, lease->peer));
 }
 
 const struct lease *lease_at(const struct gossip *g, size_t index)

@@ -141,6 +141,8 @@ bool lease_update(struct gossip *, struct lease *, const struct record *);
 /* Returns RESULT_OK, or why this node cannot carry out a client's command now. */
 enum gossip_result lease_admit(const struct gossip *, const struct gossip_command *);
 void lease_operation_made(struct gossip *);
+/* Tells the host program to save the lease as if it had this much time left. */
+void lease_save_expiry(struct gossip *, const struct lease *, uint64_t expires_in_ms);
 /* Tells the host program to save a lease whose record is not the winner. */
 void lease_report_standby(struct gossip *, const struct lease *);
 /* Ends our lease, but no other node's. */

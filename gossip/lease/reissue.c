@@ -12,18 +12,15 @@
 #include "gossip/lease/batch.h"
 #include "gossip/lease/copies.h"
 #include "gossip/lease/holder.h"
-#include "gossip/lease/lease.h"
+#include "gossip/lease/saved_peer.h"
 #include "gossip/membership/members.h"
 #include "gossip/membership/own.h"
-#include "gossip/membership/rejoin.h"
 #include "gossip/records/conflict.h"
 #include "gossip/records/deletes.h"
 #include "gossip/records/head.h"
 #include "gossip/records/operation.h"
 #include "gossip/records/sync.h"
 #include "gossip/records/sync_first.h"
-#include "gossip/wire/health_data.h"
-#include "gossip/wire/peer_health.h"
 
 /* How many leases to sign at a time. Each takes about 30 microseconds. Signing 200,000 in one go
  * would block this node for seconds, and others would suspect it. */
@@ -34,6 +31,8 @@
 /* Maximum number of earlier epochs in a snapshot. There is more than one if the node restarted
  * again before all leases were signed. */
 #define EPOCHS_KNOWN_MAX 8
+/* No lease is restored later than two TTLs and this long after its last saved heartbeat. */
+#define RESTORE_LATEST_MS 120000
 
 struct restored_lease {
     struct blob *record; /* owned */
@@ -41,6 +40,7 @@ struct restored_lease {
     /* For a record that only the cluster had: when it became an orphan. The client may have sent
      * heartbeats until then. Otherwise equal to heartbeat_ms. */
     int64_t renewed_by_ms;
+    uint32_t spent_ms; /* as in struct saved_peer */
 };
 
 /* An earlier epoch of this node, and whether it belonged to the current cluster. */
@@ -201,6 +201,17 @@ static bool was_same_cluster(struct gossip *g, struct span statement, uint64_t e
     return blob != NULL;
 }
 
+/* A record whose epoch began after its last heartbeat has been restored before, and not renewed
+ * since. An epoch is the second in which it began, unless the clock has been set back. */
+static uint32_t spent_ms_of(const struct gossip *g, const struct record *record,
+                            int64_t heartbeat_ms)
+{
+    int64_t spent_ms = (int64_t)((record->epoch + 1) * 1000 - lease_wall_ms(g, heartbeat_ms));
+    bool was_restored = record->registered_at_ms / 1000 < record->epoch && spent_ms > 0 &&
+                        spent_ms < record->peer.ttl_s * INT64_C(2000) + RESTORE_LATEST_MS;
+    return was_restored ? (uint32_t)spent_ms : 0;
+}
+
 bool reissue_restore(struct gossip *g, struct blob *statement, int64_t heartbeat_ms)
 {
     struct record record;
@@ -219,7 +230,8 @@ bool reissue_restore(struct gossip *g, struct blob *statement, int64_t heartbeat
     if (known != NULL)
         restored_remove(g, known);
     restored_add(restored, hash,
-                 (struct restored_lease){blob_retain(statement), heartbeat_ms, heartbeat_ms});
+                 (struct restored_lease){blob_retain(statement), heartbeat_ms, heartbeat_ms,
+                                         spent_ms_of(g, &record, heartbeat_ms)});
     if (g->members->own_whole_at == 0)
         own_say_whole(g, WHOLE_LATER);
     return true;
@@ -241,29 +253,6 @@ bool reissue_overrides(const struct gossip *g, const struct record *record)
     return lease != NULL && statement_order_of(blob_span(lease->record)).seq > record->seq;
 }
 
-/* Returns for how much longer the cluster keeps the peer, if it lists our earlier record. */
-static uint64_t orphan_remaining_ms(const struct gossip *g, const struct record *record)
-{
-    const struct peer *peer = registry_peer(g, record->peer.peer_id);
-    if (peer == NULL || !peer_is_visible(g, peer))
-        return 0;
-    const struct log *log = entry_log(g, peer_winner(g, peer));
-    int64_t left_ms = home_state_ttl_end(log, record->peer.ttl_s) - (int64_t)g->now.mono_ms;
-    return log->home == g->tag && log_is_ended(log) && left_ms > 0 ? (uint64_t)left_ms : 0;
-}
-
-/* Returns the remaining time of the lease, or 0 if it has expired. A wrong wall clock or a full
- * disk makes a lease look expired, so in that case the running nodes have the last word. */
-static uint64_t remaining_ms(const struct gossip *g, const struct record *record,
-                             const struct restored_lease *lease)
-{
-    int64_t ttl_ms = record->peer.ttl_s * INT64_C(1000), now_ms = (int64_t)g->now.mono_ms;
-    if (g->leases->restored->since_ms - lease->heartbeat_ms >= ttl_ms)
-        return orphan_remaining_ms(g, record);
-    int64_t left_ms = lease->renewed_by_ms + ttl_ms - now_ms;
-    return (uint64_t)(left_ms > ttl_ms / RENEW_DIVISOR ? left_ms : ttl_ms / RENEW_DIVISOR);
-}
-
 /* Has the host program remove a lease from its snapshot. Otherwise the lease would return after the
  * next restart, if by then nobody remembers what superseded it. The snapshot has one entry per
  * peer, so this must not be done if the peer has a new lease here. */
@@ -276,7 +265,8 @@ static void report_superseded(struct gossip *g, const struct restored_lease *lea
 }
 
 /* Remembers a lease that expired while this node was down. Other nodes may never have received its
- * record, and may still be renewing older content. */
+ * record, and may still be renewing older content. The clock may be wrong, so the expiry is signed
+ * only if the lease has had its allowance, which the other nodes' copies would otherwise repeat. */
 static void keep_expiry(struct gossip *g, const struct restored_lease *lease, uint32_t ttl_s)
 {
     int64_t expired_ms = lease->heartbeat_ms + ttl_s * INT64_C(1000);
@@ -285,81 +275,18 @@ static void keep_expiry(struct gossip *g, const struct restored_lease *lease, ui
     report_superseded(g, lease);
     if (left_ms <= 0 || !conflict_expiry_of(g, lease->record, &expiry))
         return;
-    expiry.home = g->registry->kept.home; /* never signed as ours, because the clock may be wrong */
+    if (lease->spent_ms > 0 && g->members->count > 1) {
+        expiry.ttl_s = ttl_s;
+        lease_delete(g, registry_peer(g, expiry.peer_id), &expiry);
+        return;
+    }
+    expiry.home = g->registry->kept.home;
     deletes_keep(g, expiry, (uint64_t)left_ms);
     const struct entry *winner = peer_winner(g, registry_peer(g, expiry.peer_id));
     if (winner->is_delete && entry_order(winner).seq == expiry.seq)
         event_push(g,
                    (struct gossip_event){.kind = GOSSIP_EVENT_DELETION,
                                          .kept = {blob_retain(winner->blob), (uint64_t)left_ms}});
-}
-
-static bool has_expiry_witness(const struct gossip *g, const struct record *record,
-                               const struct restored_lease *lease)
-{
-    return rejoin_has_member_kept_running(g, lease_wall_ms(g, lease->renewed_by_ms) +
-                                                 record->peer.ttl_s * UINT64_C(1000));
-}
-
-/* Nobody could check the peer while this node was down, so a lease with a check gets a whole TTL.
- * After more than a restart, it loses its result, which is too old to trust. Returns its remaining
- * time. */
-static uint64_t revive_checked(const struct gossip *g, struct record *record,
-                               const struct restored_lease *lease,
-                               uint8_t tail[STATEMENT_MAX_BYTES])
-{
-    uint64_t runs_ms = remaining_ms(g, record, lease);
-    const struct peer *peer = registry_peer(g, record->peer.peer_id);
-    uint8_t data[OBSERVED_MAX_BYTES];
-    struct health health;
-    if (g->config.check_places == 0 || !health_read(record, &health) ||
-        health.at.family == ADDR_NONE || health_is_paused(&health) || health.sight == SEEN_REPLACED)
-        return runs_ms;
-    /* Running nodes have dropped the peer. That is final if they could try its check, or if its
-     * client would register it again. */
-    if (runs_ms == 0 && g->sync->is_complete && (peer == NULL || !peer_is_visible(g, peer)) &&
-        (record->peer.placement.is_connected ||
-         (g->config.takes_over_checks && health_check_can_move(record, &health) &&
-          has_expiry_witness(g, record, lease))))
-        return 0;
-    if (health_is_failed_check(health.sight)) /* its TTL was running out already */
-        return runs_ms > 0 ? runs_ms : record->peer.ttl_s * UINT64_C(1000) / RENEW_DIVISOR;
-    int64_t age_ms = g->leases->restored->since_ms - lease->renewed_by_ms;
-    bool is_old = health_state_of(health.sight) == HEALTH_HEALTHY &&
-                  age_ms > health_check_interval_ms(&health) + RESTART_MAX_MS;
-    health.sight = SEEN_NOTHING;
-    health.since_ms = HEALTH_RESULT_LOST_MS;
-    if (runs_ms == 0 || is_old)
-        statement_observe(record, health_write(&health, data), tail, STATEMENT_MAX_BYTES);
-    return record->peer.ttl_s * UINT64_C(1000);
-}
-
-/* Signs the lease again if it is still valid. The seq stays the same, because with a higher one,
- * the record would override changes that the client is making on another node. */
-static void reissue_own(struct gossip *g, struct restored_lease *lease, struct losing_lease *saved)
-{
-    struct record *record = &saved->record;
-    registry_drop_outdated(g, record->peer.peer_id, record->seq);
-    const struct peer *peer = registry_peer(g, record->peer.peer_id);
-    copies_merge_reports(g, peer, record);
-    bool is_outdated = conflict_overrides_saved(g, peer, record) &&
-                       (peer->is_leased || (!copies_has_lost_reports(g, peer, record) &&
-                                            conflict_judge(g, peer, saved) == CONFLICT_END));
-    uint8_t tail[STATEMENT_MAX_BYTES];
-    uint64_t runs_ms = revive_checked(g, record, lease, tail);
-    /* If no node has seen a supervised peer end, it waits for its client as an orphan. Should that
-     * not return, the expiry is an outage. */
-    if (runs_ms == 0 && record->peer.is_supervised && !health_is_node_managed(record) &&
-        !has_expiry_witness(g, record, lease)) {
-        health_data_adopt_orphan(record, g->tag, tail);
-        runs_ms = record->peer.ttl_s * UINT64_C(1000) / RENEW_DIVISOR;
-    }
-    if (is_outdated)
-        report_superseded(g, lease);
-    else if (runs_ms > 0)
-        lease_issue(g, record, runs_ms, lease->heartbeat_ms);
-    else
-        keep_expiry(g, lease, record->peer.ttl_s);
 }
 
 static void reissue_deletion(struct gossip *g, struct blob *saved)
@@ -373,11 +300,24 @@ static void reissue_deletion(struct gossip *g, struct blob *saved)
     blob_release(saved);
 }
 
+/* Restores the lease, unless the cluster has an operation that overrides it. */
 static void reissue_one(struct gossip *g, struct restored_lease *lease)
 {
     struct losing_lease saved = {.renewed_wall_ms = lease_wall_ms(g, lease->heartbeat_ms)};
-    statement_record_of(lease->record, &saved.record);
-    reissue_own(g, lease, &saved);
+    struct record *record = &saved.record;
+    statement_record_of(lease->record, record);
+    registry_drop_outdated(g, record->peer.peer_id, record->seq);
+    const struct peer *peer = registry_peer(g, record->peer.peer_id);
+    copies_merge_reports(g, peer, record);
+    bool is_outdated = conflict_overrides_saved(g, peer, record) &&
+                       (peer->is_leased || (!copies_has_lost_reports(g, peer, record) &&
+                                            conflict_judge(g, peer, &saved) == CONFLICT_END));
+    if (is_outdated)
+        report_superseded(g, lease);
+    else if (!saved_peer_restore(
+                 g, &(struct saved_peer){*record, lease->heartbeat_ms, lease->renewed_by_ms,
+                                         g->leases->restored->since_ms, lease->spent_ms}))
+        keep_expiry(g, lease, record->peer.ttl_s);
     restored_remove(g, lease);
 }
 
@@ -498,7 +438,7 @@ void reissue_recover(struct gossip *g, struct peer *peer)
     uint64_t age_ms =
         g->now.wall_ms > order.registered_at_ms ? g->now.wall_ms - order.registered_at_ms : 0;
     struct restored_lease lease = {winner->blob, (int64_t)(g->now.mono_ms - age_ms),
-                                   log->home_state.gone_since_ms};
+                                   log->home_state.gone_since_ms, 0};
     int64_t known_ms = saved != NULL     ? saved->heartbeat_ms
                        : peer->is_leased ? peer_lease(g, peer)->heartbeat_ms
                                          : INT64_MIN;

@@ -241,3 +241,15 @@ bool rejoin_has_member_kept_running(const struct gossip *g, uint64_t wall_ms)
     }
     return false;
 }
+
+bool rejoin_has_member_started_apart(const struct gossip *g, uint64_t ms)
+{
+    for (size_t i = 0; i < g->join->saved_count && i < SEEDS_MAX; i++) {
+        const struct member *member = members_find(g, g->join->saved[i].tag);
+        if (member != NULL && member->state == MEMBER_ALIVE &&
+            (member->life->epoch + ms / 1000 < g->epoch ||
+             member->life->epoch > g->epoch + ms / 1000))
+            return true;
+    }
+    return false;
+}

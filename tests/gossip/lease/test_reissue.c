@@ -101,6 +101,43 @@ Test(reissue, amnesty_does_not_count_as_a_heartbeat)
     cr_assert_eq(lease_at(lone->core, 0)->heartbeat_ms, CAST_MONO_MS - 590000);
 }
 
+/* The last heartbeat came before the record's epoch, so an earlier restart has signed it. */
+Test(reissue, amnesty_is_given_once)
+{
+    struct gossip_config config;
+    cast_config(&config);
+    config.epoch = CAST_WALL_MS / 1000;
+    struct cast *lone = cast_make(&config);
+    cr_assert(restore(lone, earlier_record("a", 600, config.epoch - 5, 5), CAST_WALL_MS - 590000));
+    sync_first(lone);
+    lone_run_for(lone, CAST_WALL_MS + 9999 - lone->now.wall_ms);
+    cr_assert(cast_sees(lone, "a"));
+    lone_run_for(lone, 2);
+    cr_assert_not(cast_sees(lone, "a"));
+}
+
+/* A client may have renewed its lease until a TTL and the unsynced time after the saved heartbeat.
+ */
+Test(reissue, power_cut_ends_no_lease_early)
+{
+    static const uint64_t ages_s[] = {10, 59, 61, 90, 120, 150}, left_s[] = {60, 60, 60, 60, 30, 0};
+    struct gossip_config config;
+    cast_config(&config);
+    config.unsynced_ms = 30000;
+    for (size_t i = 0; i < sizeof ages_s / sizeof *ages_s; i++) {
+        struct cast *lone = cast_make(&config);
+        cr_assert(restore(lone, earlier_record("a", 60, CAST_EPOCH - 1, 5),
+                          CAST_WALL_MS - ages_s[i] * 1000));
+        sync_first(lone);
+        if (left_s[i] > 0) {
+            lone_run_for(lone, CAST_WALL_MS + left_s[i] * 1000 - 1 - lone->now.wall_ms);
+            cr_assert(cast_sees(lone, "a"), "case %zu", i);
+            lone_run_for(lone, 2);
+        }
+        cr_assert_not(cast_sees(lone, "a"), "case %zu", i);
+    }
+}
+
 /* The clock is often corrected just after a machine has started. That must not end any lease. */
 Test(reissue, wall_clock_that_is_set_before_the_first_sync_changes_nothing)
 {
