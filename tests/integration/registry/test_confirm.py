@@ -390,13 +390,14 @@ def test_rollback_keeps_orphans_and_deletions(cluster):
     assert home.stop() == 0
     wait_until(lambda: (node.data / "orphans").exists()
                and (node.data / "orphans").read_bytes().count(b"orphan") > 1, 15, "it is an orphan")
+    assert node.stop() == 0
+    (node.data / "snapshot").write_bytes(snapshot)
     for program in (releases.program(releases.RELEASES[-1]), node.program):
-        assert node.stop() == 0
-        (node.data / "snapshot").write_bytes(snapshot)
         node.program = program
         node.start().wait_converged(20)
         wait_until(lambda: set(node.peers()) - {"probe"} == {"orphan"}, 15, "it is restored")
         assert not node.said("journal.damaged")
+        assert node.stop() == 0
 
 
 # --- The parameter `wait` ---
