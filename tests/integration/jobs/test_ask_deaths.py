@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Whatever process dies, each job has one outcome before its deadline. tests/jobs checks exact
+"""Whatever process dies, each job has one outcome before its deadline. test_jobs.c checks exact
 times."""
 
 from __future__ import annotations

@@ -38,8 +38,8 @@ def compiler_words(output):
 
 
 def test_embedded_files_compile_in_any_folder(tree):
-    make(tree, "build/node/pages_data.o", "build/node/search/meaning.o")
-    embedded = (tree / "build/node/search/meaning.o").read_bytes()
+    make(tree, "build/node/pages_data.o", "build/addons/search/node/meaning.o")
+    embedded = (tree / "build/addons/search/node/meaning.o").read_bytes()
     assert (ROOT / "NOTICE").read_bytes() in embedded
     assert str(tree).encode() not in embedded
 
@@ -47,7 +47,7 @@ def test_embedded_files_compile_in_any_folder(tree):
 def test_embedded_files_link_with_link_time_optimization(tree):
     """One partition for each symbol separates the assembler's labels from the code that uses them,
     as may happen in any large program. .ci/distributions builds all of the programs."""
-    objects = ["build/node/pages_data.o", "build/node/search/meaning.o"]
+    objects = ["build/node/pages_data.o", "build/addons/search/node/meaning.o"]
     make(tree, *objects, "CFLAGS=-flto -fPIC")
     run("gcc", "-flto", "-flto-partition=max", "-shared", "-o", "embedded.so", *objects, cwd=tree)
 
