@@ -9,11 +9,11 @@ extern const struct addon jobs_addon, messages_addon, groups_addon, mcp_addon, s
     signalling_addon;
 
 const struct addon *const addon_table[] = {
-    &jobs_addon,       /* "jobs", with the proxy: node/jobs/addon/ */
-    &groups_addon,     /* "messages": node/messaging/ */
+    &jobs_addon,       /* "jobs", with the proxy: addons/jobs/node/addon/ */
+    &groups_addon,     /* "messages": addons/messaging/ */
     &messages_addon,   /* "messages" */
-    &mcp_addon,        /* "mcp": node/adapters/mcp/ */
-    &search_addon,     /* "search": node/search/ */
-    &signalling_addon, /* "signalling": node/adapters/signalling/ */
+    &mcp_addon,        /* "mcp": addons/mcp/ */
+    &search_addon,     /* "search": addons/search/ */
+    &signalling_addon, /* "signalling": addons/signalling/ */
     NULL,
 };
