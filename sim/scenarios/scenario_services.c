@@ -32,6 +32,8 @@ const struct scenario scenario_services = {
     .starts_itself = true,
     .values = STORM_VALUES,
     .live = services_live,
-    .figures = FIGURES({"converged_ms", grid_most, STORM_CONVERGED_MS, NULL, 0}),
+    .figures = FIGURES({"converged_ms", grid_most, STORM_CONVERGED_MS, NULL, 0},
+                       {"misrouted_s", grid_sum, STORM_MISROUTED_S, NULL, 0},
+                       {"missing_s", grid_sum, STORM_MISSING_S, NULL, 0}),
     .tell = storm_tell_faults,
 };

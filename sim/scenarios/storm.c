@@ -72,6 +72,10 @@ static void tell_measures(struct storm *storm)
     value[STORM_VISIBLE_P50_MS] = count ? percentile(visible, count, 50) : NAN;
     value[STORM_VISIBLE_P99_MS] = count ? percentile_told(visible, count, 99) : NAN;
     value[STORM_VISIBLE_MAX_MS] = count ? percentile(visible, count, 100) : NAN;
+    if (storm->services != NULL) {
+        value[STORM_MISROUTED_S] = services_wrong_traffic(storm->services).misrouted_s;
+        value[STORM_MISSING_S] = services_wrong_traffic(storm->services).missing_s;
+    }
 }
 
 /* --- Boot --- */

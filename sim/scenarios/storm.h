@@ -21,6 +21,8 @@ enum storm_value {
     STORM_VISIBLE_P50_MS,
     STORM_VISIBLE_P99_MS,
     STORM_VISIBLE_MAX_MS,
+    STORM_MISROUTED_S, /* as in struct wrong_traffic */
+    STORM_MISSING_S,
     /* First of the fault counters. A setting's counter is at STORM_FAULTS + setting - SET_CUT. */
     STORM_FAULTS,
     /* First of STORM_SAMPLES slots with the time of each sample for the plots, in seconds. */

@@ -85,6 +85,7 @@ static void services_on_due(struct guest *guest, struct heap_entry *entry)
         life_follow(services, i);
     contact_step(services);
     check_traffic_step(services);
+    wrong_traffic_step(services);
 }
 
 static void services_free(struct guest *guest)

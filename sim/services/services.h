@@ -53,6 +53,12 @@ struct service_options {
     struct service *server; /* makes this a second ID of that service's process */
 };
 
+/* Seconds of wrong choices, summed over all services and nodes. */
+struct wrong_traffic {
+    double misrouted_s; /* a dead peer was listed as good, and another service had its port */
+    double missing_s;   /* a working, registered peer was not chosen */
+};
+
 /* Call this before any node starts. The cluster frees the result. */
 struct services *services_new(struct cluster *);
 
@@ -70,6 +76,7 @@ const char *service_id(const struct service *);
 struct service_options service_options_of(const struct service *);
 /* Returns CHOICE_NEVER if the node does not list the service. */
 enum choice_grade service_grade(const struct service *, size_t node);
+struct wrong_traffic services_wrong_traffic(const struct services *);
 
 /* Cuts the power of a node's host, which ends its services. It is silent until the node starts. */
 void services_kill_host(struct services *, size_t node);

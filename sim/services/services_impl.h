@@ -122,6 +122,7 @@ struct services {
     uint32_t socket_count;
     uint16_t address_count;
     bool ignores_partitions;
+    struct wrong_traffic wrong;
 };
 
 /* --- truth.c: who listens where --- */
@@ -166,6 +167,10 @@ void service_client_relocate(struct service *);
 void service_probe_start(struct service *, size_t node, const struct gossip_event *);
 void service_probe_cancel(struct service *, size_t node);
 void service_probe_finish(struct service_probe *);
+
+/* --- wrong_traffic.c: the seconds of wrong choices --- */
+
+void wrong_traffic_step(struct services *);
 
 /* --- check_traffic.c: invariants I45 to I48 --- */
 
