@@ -398,9 +398,9 @@ static_assert(LETTER_PART_BYTES + LETTER_OVERHEAD_MAX_BYTES <= MESSAGE_MAX_BYTES
 /* Gaps in a member's packet counter show how many of its packets were lost. They are capped at this
  * size, because a larger gap is an outage, which would distort the loss rate. */
 #define DAMPING_STEPS_MAX 4
-/* If a node is declared dead twice within this time, it does not refute again until its packets
- * have been getting through to others for READMIT_HOLD_MS. That must be longer than 20 s, because
- * even unstable links have been seen to work for that long. */
+/* If a node is declared dead three times within this time, it does not refute again until its
+ * packets have been getting through to others for READMIT_HOLD_MS. That must be longer than 20 s,
+ * because even unstable links have been seen to work for that long. */
 #define DEATHS_REMEMBERED_MS (10 * 60 * 1000)
 #define READMIT_HOLD_MS      25000
 /* After a partition heals, it can take this long for all members to learn that the other side had

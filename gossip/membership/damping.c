@@ -220,9 +220,10 @@ void damping_on_death(struct damping *damping, uint64_t now_ms)
     damping->sound_since_ms = 0;
 }
 
+/* Two outages are no flapping yet, and the hold would keep working services out of traffic. */
 static uint64_t probation_ms(const struct damping *damping)
 {
-    if (damping->deaths > 1)
+    if (damping->deaths > 2)
         return READMIT_HOLD_MS;
     return damping->rounds > ROUNDS_DOUBTED ? ROUND_PAUSE_MS + TICK_MS : 0;
 }

@@ -47,7 +47,7 @@ uint64_t bound_detect_us(const struct gossip_config *, size_t members);
 
 /* --- Convergence --- */
 
-/* How long a node may delay its refutation if it is declared dead a second time within ten minutes.
+/* How long a node may delay its refutation if it is declared dead a third time within ten minutes.
  * It first waits until others have heard from it for 25 s. */
 #define BOUND_READMIT_US (27 * BOUND_SECOND_US)
 /* Returns how long nodes may have different views of the peers after all faults have ended

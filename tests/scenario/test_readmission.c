@@ -252,8 +252,8 @@ Test(readmission, a_partition_that_heals_lets_everybody_in_at_once)
             cr_assert_leq(healed_after(few[i], 35000, seed), 15000);
 }
 
-/* The member receives nothing for 20 s, then works for 20 s, and so on. After its first death it
- * may return immediately. Later, it must work for longer before it is accepted again. */
+/* The member receives nothing for 20 s, then works for 20 s, and so on. After its first two deaths
+ * it may return immediately. Later, it must work for longer before it is accepted again. */
 Test(readmission, whoever_fails_again_and_again_stays_away)
 {
     struct cluster *c = booted(MANY, 1, DETECTOR_AURORA);
@@ -262,7 +262,7 @@ Test(readmission, whoever_fails_again_and_again_stays_away)
         cluster_set_node_loss(c, BAD, 0, i % 2 == 0);
         cluster_run_for(c, 20000);
     }
-    cr_assert_eq(turns_median(c, BAD), 3);
+    cr_assert_eq(turns_median(c, BAD), 5);
     cr_assert_eq(dead_at(c, BAD), MANY - 1);
     cr_assert_leq(cluster_wait_everywhere(c, all_alive(), 40000), 40000, "25 s well");
 }

@@ -190,19 +190,19 @@ Test(refute, two_that_are_always_silent_are_excused)
     cr_assert_eq(incarnation(cast), 2);
 }
 
-Test(refute, a_second_death_soon_after_takes_longer)
+Test(refute, a_third_death_soon_after_takes_longer)
 {
     struct cast *cast = cast_heard_or_not(DETECTOR_AURORA, false);
-    for (int deaths = 1; deaths <= 2; deaths++) {
+    for (int deaths = 1; deaths <= 3; deaths++) {
         cast_answer_all(cast, false);
         cast_run(cast, 5000);
         show_death(cast);
         cast_answer_all(cast, true);
         cast_run(cast, 2 * DAMPING_ROUND_MS + 1500);
-        cr_assert_eq(incarnation(cast), 2, "the first at once, the second not yet");
+        cr_assert_eq(incarnation(cast), deaths == 1 ? 2 : 3, "two at once, the third not yet");
     }
     cast_run(cast, READMIT_HOLD_MS);
-    cr_assert_eq(incarnation(cast), 3);
+    cr_assert_eq(incarnation(cast), 4);
 }
 
 /* Lets half of the actors answer. `lossy` actors skip some packet counters, as if packets from them
