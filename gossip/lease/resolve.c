@@ -67,7 +67,7 @@ static void lease_resolve(struct gossip *g, struct lease *lease, bool may_end)
     const struct entry *own = log_entry_of(g, g->registry->own, lease->peer);
     if (own == NULL) /* the epoch was raised, and the lease has yet to be signed again */
         return;
-    if (timer_is_set(&lease->moved) && conflict_standby_has_ended(g, own)) {
+    if (conflict_standby_has_ended(g, own)) {
         lease_close(g, lease, conflict_exit(g, lease->peer));
         return;
     }

@@ -417,7 +417,7 @@ bool conflict_awaits_deletion(const struct gossip *g, const struct entry *winner
     while (entry != NULL &&
            !(entry_order(entry).seq > entry_order(winner).seq && is_deregistration(entry)))
         entry = entry_next_of_peer(g, entry);
-    return entry != NULL;
+    return entry != NULL || (!winner->is_last && conflict_standby_has_ended(g, winner));
 }
 
 /* Returns true if all nodes that list the record will receive the deletion. The log of an ended
@@ -529,19 +529,18 @@ static bool adds_to(const struct gossip *g, const struct peer *peer, const struc
     return health.check != CHECK_TAKEN_OVER;
 }
 
-bool conflict_standby_has_ended(const struct gossip *g, const struct entry *own_record)
+bool conflict_standby_has_ended(const struct gossip *g, const struct entry *standby)
 {
-    struct statement_order order = entry_order(own_record);
+    struct statement_order order = entry_order(standby);
     const struct entry *entry;
     struct record record;
-    statement_record_of(own_record->blob, &record);
-    if (!is_stamped(order.seq) ||
-        (order.seq != conflict_standby_seq(order.seq) && !health_data_is_taken_over(&record)))
-        return false;
-    PEER_FOREACH(entry, g, entry_peer(g, own_record))
+    PEER_FOREACH(entry, g, entry_peer(g, standby))
         if (is_deregistration(entry) && entry_order(entry).seq == end_seq(&order))
-            return true;
-    return false;
+            break;
+    if (entry == NULL || !is_stamped(order.seq))
+        return false;
+    statement_record_of(standby->blob, &record);
+    return order.seq == conflict_standby_seq(order.seq) || health_data_is_taken_over(&record);
 }
 
 enum conflict_verdict conflict_judge(const struct gossip *g, const struct peer *peer,

@@ -50,8 +50,9 @@ bool conflict_is_superseded(const struct gossip *, const struct entry *record);
 bool conflict_overrides_saved(const struct gossip *, const struct peer *, const struct record *);
 /* Returns true if the winner is a deregistration. `peer` may be NULL. */
 bool conflict_is_deregistered(const struct gossip *, const struct peer *);
-/* Returns true if the winner was deregistered at a node that lacked its peer_version. It must not
- * be listed while that deletion has yet to be written again (rule 6). */
+/* Returns true if the winner must not be listed, because its deletion is about to be written: it
+ * was deregistered at a node that lacked its peer_version (rule 6), or is a standby that has ended.
+ */
 bool conflict_awaits_deletion(const struct gossip *, const struct entry *winner);
 /* Returns true if a record counts in milliseconds and was written after a deletion that does not.
  * Its seq is then lower, although it is newer. */
@@ -125,6 +126,6 @@ enum conflict_verdict {
 /* After CONFLICT_REWRITE, `record` may point into the winner. */
 enum conflict_verdict conflict_judge(const struct gossip *, const struct peer *,
                                      struct losing_lease *);
-/* Returns true if our record is a standby of rule 4 or 7 whose peer has closed its last connection.
+/* Returns true if the record is a standby of rule 4 or 7 whose peer has closed its last connection.
  */
-bool conflict_standby_has_ended(const struct gossip *, const struct entry *own_record);
+bool conflict_standby_has_ended(const struct gossip *, const struct entry *standby);
