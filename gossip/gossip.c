@@ -417,7 +417,7 @@ bool gossip_ticket(struct gossip *g, struct gossip_time now, const struct ticket
                    struct ticket_message *message)
 {
     time_pass(g, now);
-    bool has_response = ticket_handle(g, ticket, message);
+    bool has_response = ticket_handle(g, ticket, checker_is_rejected(g, ticket->peer_id), message);
     effects_run(g);
     return has_response;
 }

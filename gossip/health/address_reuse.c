@@ -27,7 +27,8 @@ struct checked_address *address_reuse_add(struct address_reuse *reuse, const str
     struct checked_address *address = address_reuse_find(reuse, addr);
     if (address == NULL) {
         address = mem_alloc(sizeof *address);
-        *address = (struct checked_address){.addr = *addr, .passed_ms = LONG_AGO};
+        *address = (struct checked_address){
+            .addr = *addr, .hash_key = reuse->hash_key, .responded_ms = LONG_AGO};
         table_add(&reuse->addresses, address_hash(reuse, addr), address);
     }
     address->check_count++;
@@ -42,7 +43,12 @@ void address_reuse_remove(struct address_reuse *reuse, struct checked_address *a
     mem_free(address);
 }
 
-/* Never returns 0, which marks an unused place. The order of the archetypes does not matter. */
+static uint64_t id_hash(const struct checked_address *address, const struct record *record)
+{
+    return hash_short(record->peer.peer_id.data, record->peer.peer_id.len, address->hash_key);
+}
+
+/* The result is odd, and 0 marks an unused place. The order of the archetypes does not matter. */
 static uint64_t kind_hash(const struct record *record)
 {
     struct health health;
@@ -69,6 +75,10 @@ static void kind_add(struct checked_address *address, struct peer_kind kind)
         address->kinds[address->next_kind++ % ADDRESS_KINDS_MAX] = kind;
     else if (kind.last_ms > known->last_ms)
         *known = kind;
+    else if (known->gone_ms != NOT_YET && kind.gone_ms == NOT_YET) {
+        known->last_id = kind.last_id;
+        known->gone_ms = NOT_YET;
+    }
 }
 
 struct checked_address *address_reuse_move(struct address_reuse *reuse,
@@ -78,7 +88,7 @@ struct checked_address *address_reuse_move(struct address_reuse *reuse,
     for (size_t i = 0; i < ADDRESS_KINDS_MAX; i++)
         if (from->kinds[i].hash != 0)
             kind_add(to, from->kinds[i]);
-    to->passed_ms = from->passed_ms;
+    to->responded_ms = from->responded_ms;
     address_reuse_remove(reuse, from);
     return to;
 }
@@ -86,9 +96,39 @@ struct checked_address *address_reuse_move(struct address_reuse *reuse,
 void address_reuse_on_arrival(struct checked_address *address, const struct record *record,
                               int64_t at_ms)
 {
-    uint64_t id = fnv64_add(FNV64_START, record->peer.peer_id);
-    kind_add(address, (struct peer_kind){kind_hash(record), id, at_ms, at_ms,
-                                         record->peer.placement.listener});
+    kind_add(address, (struct peer_kind){kind_hash(record), id_hash(address, record), at_ms, at_ms,
+                                         NOT_YET, record->peer.placement.listener});
+}
+
+bool address_reuse_on_departure(struct checked_address *address, const struct record *record,
+                                int64_t at_ms)
+{
+    uint64_t id = id_hash(address, record);
+    bool was_latest = false;
+    for (struct peer_kind *it = address->kinds; it < address->kinds + ADDRESS_KINDS_MAX; it++) {
+        was_latest |= it->last_id == id;
+        it->gone_ms = it->last_id == id ? at_ms : it->gone_ms;
+    }
+    return was_latest;
+}
+
+void address_reuse_on_replacement(struct checked_address *address, const struct record *record)
+{
+    struct peer_kind *own = kind_find(address, kind_hash(record));
+    if (own != NULL && (own->last_id == id_hash(address, record) || own->gone_ms != NOT_YET)) {
+        own->hash++; /* matches no kind, but the peer still keeps its own predecessors out */
+        own->first_ms = LONG_AGO;
+    }
+}
+
+int64_t address_reuse_vacated_ms(const struct checked_address *address, int64_t since_ms)
+{
+    int64_t vacated_ms = LONG_AGO;
+    for (const struct peer_kind *it = address->kinds; it < address->kinds + ADDRESS_KINDS_MAX; it++)
+        if (it->hash != 0 && (it->last_ms > since_ms || since_ms == LONG_AGO) &&
+            it->gone_ms > vacated_ms)
+            vacated_ms = it->gone_ms;
+    return vacated_ms;
 }
 
 bool address_reuse_detect(struct checked_address *address, const struct record *record,
@@ -99,7 +139,7 @@ bool address_reuse_detect(struct checked_address *address, const struct record *
     bool is_reused = false;
     if (own != NULL && own->last_ms > since_ms) {
         /* systemd may keep a socket for the next start, so a lost connection outweighs it. */
-        if (own->last_id != fnv64_add(FNV64_START, record->peer.peer_id) &&
+        if (own->last_id != id_hash(address, record) &&
             (listener == 0 || own->listener != listener || record->peer.placement.is_connected))
             return true;
         since_ms = own->last_ms; /* a peer is not its own successor */
@@ -107,7 +147,5 @@ bool address_reuse_detect(struct checked_address *address, const struct record *
     for (struct peer_kind *it = address->kinds; it < address->kinds + ADDRESS_KINDS_MAX; it++)
         is_reused |=
             it->hash != 0 && it->first_ms > since_ms && (listener == 0 || it->listener != listener);
-    if (is_reused && own != NULL) /* if this kind returns, it is new to its successor */
-        own->hash = 0;
     return is_reused;
 }

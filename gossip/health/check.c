@@ -25,13 +25,14 @@
 #define DOUBT_MS 10000
 /* A node may have crashed this long before the time that the others estimate for it. */
 #define CRASH_NOTICE_MS 2000
-/* How soon to repeat a check whose pass did not count, because its client had not been heard. */
-#define CLAIM_WAIT_MS 1000
+/* A closed port is often a restart, so its check is repeated early, for about a minute. */
+#define REPEAT_MS   1000
+#define REPEATS_MAX 60
 
 enum check_outcome {
     CHECK_PASSED,
     CHECK_FAILED,    /* the service responded with an error */
-    CHECK_REFUSED,   /* or the handshake failed; this node's firewall or CAs may be the cause */
+    CHECK_REFUSED,   /* or 4xx, or no handshake; this node's address or CAs may be the cause */
     CHECK_SILENT,    /* a timeout or no route, which may be this node's fault too */
     CHECK_SUCCESSOR, /* another program has the address */
     CHECK_OUTCOMES
@@ -48,7 +49,6 @@ enum check_action {
 static const enum check_action transitions[][CHECK_OUTCOMES] = {
     /*                       passed   failed   refused  silent   successor */
     [ROLE_CHECKING]       = {PUBLISH, PUBLISH, PUBLISH, PUBLISH, PUBLISH},
-    [ROLE_REPLACED]       = {RETRY,   RETRY,   RETRY,   RETRY,   RETRY},
     [ROLE_TAKING_OVER]    = {ADOPT,   ADOPT,   RETRY,   RETRY,   ADOPT},
     [ROLE_SECOND_OPINION] = {CONFIRM, RETRY,   RETRY,   RETRY,   RETRY},
     [ROLE_TAKING_BACK]    = {ADOPT,   ADOPT,   RETRY,   RETRY,   ADOPT},
@@ -98,6 +98,8 @@ static bool has_accepted(const struct gossip *g, const struct checked_peer *it)
            health_data_can_resume(&it->record, &own);
 }
 
+/* Rule 2: if a peer's node fails, another one checks it, provided that its address means the same
+ * on every host. Otherwise its supervisor does (lease/ticket.h), or the peer is orphaned. */
 enum check_role check_role_of(const struct gossip *g, const struct checked_peer *it,
                               uint64_t *delay_ms)
 {
@@ -109,7 +111,7 @@ enum check_role check_role_of(const struct gossip *g, const struct checked_peer 
     if (g->is_leaving || (log->home == g->tag && log != g->registry->own)) /* soon to be restored */
         return ROLE_NONE;
     if (log == g->registry->own && !is_unattended && (may_move || health->check == CHECK_OWN))
-        return health->sight == SEEN_REPLACED ? ROLE_REPLACED : ROLE_CHECKING;
+        return ROLE_CHECKING;
     if (health->sight == SEEN_REPLACED)
         return ROLE_NONE;
     if (health->check != CHECK_OWN &&
@@ -131,10 +133,7 @@ enum check_role check_role_of(const struct gossip *g, const struct checked_peer 
     return rank < SECOND_OPINIONS_MAX ? ROLE_SECOND_OPINION : ROLE_NONE;
 }
 
-/* --- When a peer has been replaced ---
- *
- * That is if its check was interrupted, and a successor (address_reuse.h) has arrived since the
- * address was last certain to be the peer's. Any word from its client proves the opposite. */
+/* --- When another ID has arrived --- */
 
 static bool awaits_first_result(const struct checked_peer *it)
 {
@@ -186,18 +185,57 @@ void check_on_arrival(const struct gossip *g, struct checked_address *address,
     address_reuse_on_arrival(address, record, at_ms);
 }
 
+/* --- Which program responds --- */
+
+enum evidence {
+    EVIDENCE_AWAY,      /* the port is closed or silent, or no node has run the check */
+    EVIDENCE_UNHEARD,   /* the same or a new socket, and the supervisor is awaited */
+    EVIDENCE_RESPONSE,  /* something responds */
+    EVIDENCE_CLIENT,    /* the client is connected, or has renewed the lease */
+    EVIDENCE_SUCCESSOR, /* a new ID has arrived while the peer was in doubt */
+    EVIDENCE_STEADY,    /* the doubt is over */
+};
+
+/* Rule 5: without evidence to the contrary, whatever passes a peer's check is that peer. IDs that
+ * had arrived by `certain_ms` are no successors. */
+static void identity_change(const struct gossip *g, struct peer_identity *identity,
+                            enum evidence evidence, int64_t certain_ms)
+{
+    enum identity_state state = identity->state;
+    if (certain_ms > identity->certain_ms &&
+        (evidence != EVIDENCE_AWAY || state == IDENTITY_ASSUMED))
+        identity->certain_ms = certain_ms;
+    if (evidence == EVIDENCE_AWAY) {
+        identity->away_ms = (int64_t)g->now.mono_ms;
+        identity->back_ms = NOT_YET;
+    } else if (evidence == EVIDENCE_RESPONSE && identity->back_ms == NOT_YET) {
+        identity->back_ms = (int64_t)g->now.mono_ms;
+    }
+    if (evidence == EVIDENCE_STEADY)
+        identity->state = IDENTITY_ASSUMED;
+    else if (evidence == EVIDENCE_SUCCESSOR)
+        identity->state = IDENTITY_REPLACED;
+    else if (evidence == EVIDENCE_UNHEARD && state != IDENTITY_REPLACED)
+        identity->state = IDENTITY_UNCLAIMED;
+    else if ((evidence == EVIDENCE_AWAY && state == IDENTITY_ASSUMED) ||
+             (evidence == EVIDENCE_CLIENT && state >= IDENTITY_UNCLAIMED))
+        identity->state = IDENTITY_IN_DOUBT;
+}
+
 static bool is_listed_as_down(const struct checked_peer *it)
 {
     return it->health.sight == SEEN_CLOSED || it->health.sight == SEEN_SILENT;
 }
 
+static bool is_supervised_here(const struct gossip *g, const struct checked_peer *it)
+{
+    return it->record.peer.is_supervised &&
+           it->record.peer.placement.origin == placement_origin(g->tag);
+}
+
 void check_interrupt(const struct gossip *g, struct check *check, int64_t shared_ms)
 {
-    if (check->certain_ms == LONG_AGO)
-        return;
-    if (check->interrupted_ms == LONG_AGO && shared_ms > check->certain_ms)
-        check->certain_ms = shared_ms;
-    check->interrupted_ms = (int64_t)g->now.mono_ms;
+    identity_change(g, &check->identity, EVIDENCE_AWAY, shared_ms);
 }
 
 bool check_begin(const struct gossip *g, struct check *check, const struct checked_peer *it)
@@ -205,138 +243,181 @@ bool check_begin(const struct gossip *g, struct check *check, const struct check
     const struct home_state *home = &entry_log(g, peer_winner(g, it->peer))->home_state;
     const struct lease *lease = peer_lease(g, it->peer);
     int64_t now_ms = (int64_t)g->now.mono_ms;
-    bool is_new = check_is_new(g, it);
+    bool is_new = check_is_new(g, it), is_replaced = it->health.sight == SEEN_REPLACED;
     bool is_down = is_listed_as_down(it) && it->record.home != g->tag && !it->health.is_static;
-    bool is_resumed = !is_new && (it->record.home == g->tag || home->is == HOME_GONE || is_down);
+    bool is_resumed = !is_new && !awaits_first_result(it) &&
+                      (it->record.home == g->tag || home->is == HOME_GONE || is_down);
     check->address->home = is_down ? 0 : home->is == HOME_GONE ? it->record.home : g->tag;
     check->address->clock_ahead_ms =
         is_down && it->health.since_ms > g->now.wall_ms ? it->health.since_ms - g->now.wall_ms : 0;
-    check->renewed_ms = lease != NULL ? lease->heartbeat_ms : LONG_AGO;
-    /* The last checker may have missed a recent successor, which its socket will show. */
-    int64_t unknown_ms = !is_new && it->record.peer.placement.listener != 0 ? DOUBT_MS : 0;
-    check->certain_ms = awaits_first_result(it) ? LONG_AGO : now_ms - unknown_ms;
-    check->interrupted_ms = is_new ? LONG_AGO : now_ms;
-    if (!is_resumed || awaits_first_result(it))
-        return false;
-    if (it->health.sight == SEEN_NOTHING) /* a lost result is no reason to count passes again */
+    check->renewed_ms = lease != NULL ? lease->heartbeat_ms : now_ms;
+    check->awaits_client = is_supervised_here(g, it);
+    check->may_renew = !is_replaced;
+    /* A lost result is no reason to count passes again. */
+    if (is_resumed && it->health.sight == SEEN_NOTHING)
         check->successes = it->health.success_threshold;
+    /* The last checker may have missed a recent successor, which its socket will show. */
+    int64_t certain_ms = now_ms - (!is_new && it->record.peer.placement.listener ? DOUBT_MS : 0);
     uint64_t failed_ms = it->health.since_ms - health_check_timeout_ms(&it->health);
     int64_t gap_ms = is_down                 ? arrival_ms(g, check->address, failed_ms)
                      : home->is == HOME_GONE ? home->since_ms - CRASH_NOTICE_MS
-                                             : check->renewed_ms;
+                     : lease != NULL         ? lease->heartbeat_ms
+                                             : LONG_AGO;
     int64_t registered_ms = arrival_ms(g, check->address, it->record.registered_at_ms);
-    if (gap_ms != LONG_AGO)
-        check->certain_ms = gap_ms > registered_ms ? gap_ms : registered_ms;
-    return true;
+    if (is_resumed && gap_ms != LONG_AGO)
+        certain_ms = gap_ms > registered_ms ? gap_ms : registered_ms;
+    /* The successor of a restored peer is unknown, so it may be any other ID. */
+    check->identity = (struct peer_identity){.certain_ms = is_replaced ? LONG_AGO : certain_ms};
+    if (!awaits_first_result(it))
+        identity_change(g, &check->identity, EVIDENCE_STEADY, LONG_AGO);
+    if (!is_new)
+        check_interrupt(g, check, LONG_AGO);
+    return is_resumed;
 }
 
 static enum check_outcome check_outcome_of(unsigned result)
 {
-    return health_state_of(result) == HEALTH_HEALTHY ? CHECK_PASSED
-           : result >= SEEN_STATUS_MIN               ? CHECK_FAILED
-           : result == SEEN_SILENT                   ? CHECK_SILENT
-                                                     : CHECK_REFUSED;
-}
-
-static bool has_successor(const struct gossip *g, struct check *check,
-                          const struct checked_peer *it, const struct gossip_check_result *run)
-{
-    enum check_outcome outcome = check_outcome_of(run->result);
-    int64_t now_ms = (int64_t)g->now.mono_ms;
-    /* While another node runs the check, its results count, because this one may have no route. */
-    bool is_standby = check->role == ROLE_TAKING_BACK;
-    bool is_up = outcome == CHECK_PASSED || (is_standby && !is_listed_as_down(it));
-    bool has_no_route = is_up && outcome == CHECK_SILENT && check->failed_trials > 0;
-    /* A trial needs a response, as for any takeover. The home node only needs to reach the host. */
-    bool can_judge = check->role == ROLE_CHECKING ? run->has_connected || outcome != CHECK_SILENT
-                                                  : run->has_connected && outcome != CHECK_SILENT;
-    /* An ID that has passed since, or has gone silent too, belongs to the same server. */
-    if (is_standby && is_listed_as_down(it))
-        check_interrupt(g, check, LONG_AGO);
-    else if (!is_up && (check->interrupted_ms != LONG_AGO || !run->has_connected))
-        check_interrupt(g, check,
-                        outcome == CHECK_SILENT ? check->started_ms : check->address->passed_ms);
-    if (check->interrupted_ms != LONG_AGO && !it->health.is_static &&
-        check->certain_ms != LONG_AGO &&
-        address_reuse_detect(check->address, &it->record, check->certain_ms))
-        return can_judge;
-    if (run->has_connected && check->certain_ms == LONG_AGO)
-        check->certain_ms = now_ms;
-    if (!is_up)
-        return false;
-    check->address->passed_ms = now_ms;
-    /* A client that had a connection comes back if it is alive, so wait for it. */
-    bool is_steady =
-        check->interrupted_ms < now_ms - DOUBT_MS && (is_standby || check->successes > 0);
-    if ((is_steady || has_no_route) && !it->record.peer.placement.is_connected)
-        check->interrupted_ms = LONG_AGO;
-    if (check->interrupted_ms == LONG_AGO)
-        check->certain_ms = now_ms;
-    return false;
+    return health_state_of(result) == HEALTH_HEALTHY        ? CHECK_PASSED
+           : result >= SEEN_STATUS_MIN && result / 100 != 4 ? CHECK_FAILED
+           : result == SEEN_SILENT                          ? CHECK_SILENT
+                                                            : CHECK_REFUSED;
 }
 
 /* Returns true if the client has renewed the lease since this node last did. */
-static bool hears_client(const struct gossip *g, struct check *check, const struct checked_peer *it)
+static bool hears_client(const struct gossip *g, const struct check *check,
+                         const struct checked_peer *it)
 {
     const struct lease *lease = peer_lease(g, it->peer);
-    if (lease == NULL || health_is_paused(&it->health) || lease->heartbeat_ms <= check->renewed_ms)
-        return false;
-    check->certain_ms = lease->heartbeat_ms;
-    if (check->interrupted_ms < lease->heartbeat_ms && check->failures == 0)
-        check->interrupted_ms = LONG_AGO;
-    return true;
+    return lease != NULL && !health_is_paused(&it->health) &&
+           lease->heartbeat_ms > check->renewed_ms;
 }
 
-/* --- When only the client can renew the lease --- */
-
-/* A first trial has too little time to connect for its silence to count. */
-static bool is_away(const struct check *check, unsigned result)
+static bool has_connection(const struct gossip *g, const struct checked_peer *it)
 {
-    return result == SEEN_CLOSED || (result == SEEN_SILENT && check->failures > 0);
-}
-
-/* A supervisor that is alive returns to its own node, or else sends its ticket. But whatever cuts
- * off that node's gossip may block the ticket too. So its silence counts only if the node has
- * exited, the ticket has arrived since, or the service has been away as well. */
-static bool must_await_client(const struct gossip *g, const struct check *check,
-                              const struct checked_peer *it, bool is_heard, unsigned result)
-{
-    if (it->health.check == CHECK_OWN && it->record.home == g->tag)
-        return it->record.peer.is_supervised && check->interrupted_ms != LONG_AGO;
-    if (!it->record.peer.uses_ticket || !versions_all_read(g, TICKETS_VERSION))
-        return false;
-    const struct member *origin = origin_find(g, &it->record.peer);
-    if (origin != NULL && origin->state < MEMBER_DEAD)
-        return false;
-    bool has_exited = origin == NULL || origin->state == MEMBER_LEFT ||
-                      link_is_refused(origin->link) ||
-                      suspicion_has_refusal(member_suspicion(origin));
-    return check->awaits_client || is_away(check, result) || has_exited ||
-           (is_heard && peer_lease(g, it->peer)->heartbeat_ms > origin->since_ms);
-}
-
-/* Returns true if the service has been away, or has a new socket, and a supervisor that would be
- * heard has been silent since. Whatever responds is then probably another program. */
-static bool is_unclaimed(const struct gossip *g, struct check *check, const struct checked_peer *it,
-                         bool is_heard, const struct gossip_check_result *run)
-{
-    const struct placement *placement = &it->record.peer.placement;
     const struct lease *lease = peer_lease(g, it->peer);
-    is_heard &= check->renewed_ms != LONG_AGO; /* or else it is a restored lease's old heartbeat */
-    if (is_heard || (lease != NULL && lease->conn_sets != NULL) ||
-        it->health.check == CHECK_PAUSED_ALIVE)
-        check->claim = CLAIM_MADE;
-    bool must_reconnect = check->claim == CLAIM_NONE && it->record.peer.is_supervised &&
-                          placement->origin == placement_origin(g->tag);
-    bool has_new_socket =
-        placement->listener != 0 && run->listener != 0 && run->listener != placement->listener;
-    bool was_away =
-        !run->has_connected && (check->role == ROLE_CHECKING || is_away(check, run->result));
-    if (must_reconnect ? has_new_socket || was_away : check->awaits_client && was_away)
-        check->claim = CLAIM_NEEDED;
+    return lease != NULL && lease->conn_sets != NULL;
+}
+
+/* Rule 3: `aurora run` speaks for itself. Only its connection or ticket renews the lease, and once
+ * the service has been away or has a new socket, no pass counts until it is heard. But whatever
+ * cuts off its node's gossip may block the ticket too. So other nodes await the ticket only if that
+ * node has exited, the ticket has arrived since, or the service has been away as well. */
+static void supervisor_follow(const struct gossip *g, struct check *check,
+                              const struct checked_peer *it, const struct gossip_check_result *run)
+{
+    const struct peer_description *peer = &it->record.peer;
+    const struct member *origin = peer->uses_ticket ? origin_find(g, peer) : NULL;
+    bool is_heard = hears_client(g, check, it), is_own = is_supervised_here(g, it);
+    /* A first trial has too little time to connect for its silence to count. */
+    bool is_away =
+        run->result == SEEN_CLOSED || (run->result == SEEN_SILENT && check->failures > 0);
+    bool has_new_socket = is_own && peer->placement.listener != 0 && run->listener != 0 &&
+                          run->listener != peer->placement.listener;
+    if (is_own)
+        check->awaits_client &= !is_heard && !has_connection(g, it);
+    else if (!peer->uses_ticket || !versions_all_read(g, TICKETS_VERSION) ||
+             (origin != NULL && origin->state < MEMBER_DEAD))
+        check->awaits_client = false;
+    else
+        check->awaits_client |=
+            is_away || origin == NULL || origin->state == MEMBER_LEFT ||
+            link_is_refused(origin->link) || suspicion_has_refusal(member_suspicion(origin)) ||
+            (is_heard && peer_lease(g, it->peer)->heartbeat_ms > origin->since_ms);
+    if (check->awaits_client &&
+        (has_new_socket || (!run->has_connected && (is_away || check->role == ROLE_CHECKING))))
+        identity_change(g, &check->identity, EVIDENCE_UNHEARD, LONG_AGO);
+    check->may_renew = !check->awaits_client && !(is_own && it->health.check == CHECK_OWN);
+}
+
+/* Any word from its client shows that the peer still has its address. */
+static void client_follow(const struct gossip *g, struct check *check,
+                          const struct checked_peer *it)
+{
+    bool is_heard = hears_client(g, check, it);
+    int64_t heard_ms = is_heard ? peer_lease(g, it->peer)->heartbeat_ms : LONG_AGO;
+    if (is_heard || has_connection(g, it) || it->health.check == CHECK_PAUSED_ALIVE)
+        identity_change(g, &check->identity, EVIDENCE_CLIENT, heard_ms);
+    if (heard_ms > check->identity.away_ms && check->failures == 0)
+        identity_change(g, &check->identity, EVIDENCE_STEADY, heard_ms);
+}
+
+/* Returns when the doubt ends if the responses continue. The port may have opened only just before
+ * the first of them, so the doubt outlasts that one in any case. */
+static int64_t doubt_end_ms(const struct check *check)
+{
+    const struct peer_identity *identity = &check->identity;
+    int64_t since_ms = identity->away_ms, back_ms = identity->back_ms - DOUBT_MS / 2;
+    if (identity->state == IDENTITY_REPLACED) {
+        since_ms = address_reuse_vacated_ms(check->address, identity->certain_ms);
+        back_ms = identity->back_ms;
+    }
+    return (since_ms > back_ms ? since_ms : back_ms) + DOUBT_MS;
+}
+
+/* Rule 4: a new ID replaces those that were just away from its address, with the exceptions of
+ * address_reuse.h. A replaced peer returns once all newer IDs have gone, and its check has then
+ * passed for DOUBT_MS. If its client had a connection, the doubt lasts until that is back. */
+static void successor_follow(const struct gossip *g, struct check *check,
+                             const struct checked_peer *it, const struct gossip_check_result *run)
+{
+    struct peer_identity *identity = &check->identity;
+    int64_t now_ms = (int64_t)g->now.mono_ms;
+    bool is_silent = run->result == SEEN_SILENT, is_replaced = identity->state == IDENTITY_REPLACED;
+    bool has_response = is_replaced ? check_outcome_of(run->result) == CHECK_PASSED
+                                    : run->has_connected && !is_silent;
+    /* While another node runs the check, its results count, because this one may have no route. */
+    bool is_standby = check->role == ROLE_TAKING_BACK;
+    bool is_up = is_standby ? !is_listed_as_down(it) : has_response;
+    bool has_no_route = is_up && is_silent && check->failed_trials > 0;
+    /* An ID that has responded since, or has gone silent too, belongs to the same server. */
+    if (is_up)
+        identity_change(g, identity, EVIDENCE_RESPONSE, LONG_AGO);
+    else if (is_standby)
+        check_interrupt(g, check, LONG_AGO);
+    else if (identity->state > IDENTITY_ASSUMED || !run->has_connected)
+        check_interrupt(g, check, is_silent ? check->started_ms : check->address->responded_ms);
+    if (identity->state > IDENTITY_ASSUMED && !is_replaced && !it->health.is_static &&
+        address_reuse_detect(check->address, &it->record, identity->certain_ms)) {
+        /* A trial needs a response, as for any takeover. The home node only needs to reach the
+         * host. */
+        if (has_response || (check->role == ROLE_CHECKING && (run->has_connected || !is_silent))) {
+            identity_change(g, identity, EVIDENCE_SUCCESSOR, LONG_AGO);
+            address_reuse_on_replacement(check->address, &it->record);
+        }
+        return;
+    }
+    if (is_up)
+        check->address->responded_ms = now_ms;
+    bool has_client = !it->record.peer.placement.is_connected || has_connection(g, it);
+    bool is_steady = identity->state == IDENTITY_UNSEEN ? run->has_connected
+                     : identity->state == IDENTITY_ASSUMED
+                         ? is_up
+                         : has_client && (has_no_route || now_ms >= doubt_end_ms(check));
+    if (is_steady && identity->state != IDENTITY_UNCLAIMED)
+        identity_change(g, identity, EVIDENCE_STEADY, now_ms);
+}
+
+/* Passes on the evidence of one run, and returns the result as it applies to the peer. */
+static unsigned identity_follow(const struct gossip *g, struct check *check,
+                                const struct checked_peer *it,
+                                const struct gossip_check_result *run)
+{
+    /* The record decides: a verdict may not have been written, or the peer has registered again. */
+    if ((it->health.sight == SEEN_REPLACED) != (check->identity.state == IDENTITY_REPLACED))
+        identity_change(g, &check->identity,
+                        it->health.sight == SEEN_REPLACED ? EVIDENCE_SUCCESSOR : EVIDENCE_CLIENT,
+                        LONG_AGO);
+    client_follow(g, check, it);
+    supervisor_follow(g, check, it, run);
+    successor_follow(g, check, it, run);
+    check->may_renew &= check->identity.state != IDENTITY_REPLACED;
+    if (check->identity.state == IDENTITY_REPLACED)
+        return SEEN_REPLACED;
     /* A node takes back a check that passes elsewhere, because only it can see the socket. */
-    return check->claim == CLAIM_NEEDED && check_outcome_of(run->result) == CHECK_PASSED &&
-           (check->role != ROLE_TAKING_BACK || is_listed_as_down(it));
+    bool is_ignored = check->identity.state == IDENTITY_UNCLAIMED &&
+                      check_outcome_of(run->result) == CHECK_PASSED &&
+                      (check->role != ROLE_TAKING_BACK || is_listed_as_down(it));
+    return is_ignored ? SEEN_CLOSED : run->result;
 }
 
 /* --- What a result means --- */
@@ -344,28 +425,46 @@ static bool is_unclaimed(const struct gossip *g, struct check *check, const stru
 static void check_renew(struct gossip *g, struct check *check, const struct checked_peer *it)
 {
     struct gossip_reply reply = {0};
-    if (check->awaits_client)
+    if (!check->may_renew)
         return;
     lease_heartbeat(g, it->peer, &(struct command){0}, &reply);
     blob_release(reply.record);
     check->renewed_ms = (int64_t)g->now.mono_ms;
 }
 
-/* Counts a result. Returns true if enough consecutive ones agree to change the peer's health. */
-static bool check_count(struct check *check, const struct health *health, bool has_passed)
+/* If one check fails, there is time for two more to renew the lease. */
+uint64_t check_period_ms(const struct checked_peer *it)
 {
-    uint8_t *count = has_passed ? &check->successes : &check->failures;
-    *(has_passed ? &check->failures : &check->successes) = 0;
-    if (*count < HEALTH_THRESHOLD_MAX)
-        ++*count;
-    return *count >= (has_passed ? health->success_threshold : health->failure_threshold);
+    uint64_t most_ms = it->record.peer.ttl_s * UINT64_C(1000) / RENEW_DIVISOR;
+    uint64_t interval_ms = health_check_interval_ms(&it->health);
+    return interval_ms < most_ms ? interval_ms : most_ms;
 }
 
+/* Counts a result. Returns true if enough consecutive ones agree to change the peer's health. An
+ * early run can start or break a series, but does not bring it closer to the threshold. */
+static bool check_count(const struct gossip *g, struct check *check, const struct checked_peer *it,
+                        bool has_passed)
+{
+    uint8_t *count = has_passed ? &check->successes : &check->failures;
+    uint8_t threshold = has_passed ? it->health.success_threshold : it->health.failure_threshold;
+    *(has_passed ? &check->failures : &check->successes) = 0;
+    if (check->role == ROLE_CHECKING && *count > 0 && *count < threshold &&
+        g->now.mono_ms < check->due_ms)
+        return false;
+    check->due_ms = g->now.mono_ms + check_period_ms(it);
+    if (*count < HEALTH_THRESHOLD_MAX)
+        ++*count;
+    return *count >= threshold;
+}
+
+/* Rule 1: a failed check takes a peer out of traffic, and a passed one brings it back. The peer is
+ * removed after a TTL without a passed check or a word from its client. Time in which no node could
+ * check does not count. */
 static void check_publish(struct gossip *g, struct check *check, struct checked_peer *it,
                           unsigned result, bool counts, uint32_t listener)
 {
     enum health_state state = health_state_of(it->health.sight);
-    bool has_passed = check->successes > 0;
+    bool has_passed = check_outcome_of(result) == CHECK_PASSED;
     bool is_known = has_passed ? state == HEALTH_HEALTHY || it->health.sight == SEEN_FAILING
                                : it->health.sight == result;
     bool is_excused = result == SEEN_SILENT && health_is_frozen(g->health, g->now.mono_ms);
@@ -375,7 +474,7 @@ static void check_publish(struct gossip *g, struct check *check, struct checked_
     check->renewed_ms = peer_lease(g, it->peer)->heartbeat_ms;
     if (has_passed || is_excused || (!counts && state != HEALTH_UNHEALTHY))
         check_renew(g, check, it);
-    if (has_passed && check->interrupted_ms == LONG_AGO && listener != 0) {
+    if (has_passed && check->identity.state == IDENTITY_ASSUMED && listener != 0) {
         writes |= it->record.peer.placement.listener != listener;
         it->record.peer.placement.listener = listener;
     }
@@ -396,32 +495,48 @@ static void check_adopt(struct gossip *g, struct check *check, struct checked_pe
     if (check->failed_trials > 0)
         check_interrupt(g, check, LONG_AGO);
     else if (check->role == ROLE_SECOND_OPINION && !it->record.peer.placement.is_connected)
-        check->interrupted_ms = LONG_AGO; /* it was the other node that was interrupted */
+        identity_change(g, &check->identity, EVIDENCE_STEADY, LONG_AGO); /* its node was at fault */
     check->failed_trials = 0;
     /* An adoption takes only the next turn, so it cannot override a client's write elsewhere. */
     it->record.seq = conflict_adoption_seq(it->record.seq);
     observe_write(g, it->peer, it->record, it->health, true);
 }
 
-uint64_t check_on_result(struct gossip *g, struct check *check, struct checked_peer *it,
-                         const struct gossip_check_result *run)
+/* Returns the time until the next run. That is sooner than usual while a closed port keeps the peer
+ * out of traffic, while a pass has yet to take effect, and when the doubt is about to end. */
+static uint64_t check_next_ms(const struct gossip *g, struct check *check,
+                              const struct checked_peer *it, unsigned result, bool is_busy)
 {
-    /* If one check fails, there is time for two more to renew the lease. */
-    uint64_t next_ms = it->record.peer.ttl_s * UINT64_C(1000) / RENEW_DIVISOR;
-    if (next_ms > health_check_interval_ms(&it->health))
-        next_ms = health_check_interval_ms(&it->health);
-    bool is_heard = hears_client(g, check, it);
-    if (is_heard && check->role == ROLE_REPLACED)
-        check->role = ROLE_CHECKING;
-    bool is_replaced = check->role != ROLE_REPLACED && has_successor(g, check, it, run);
-    check->awaits_client = must_await_client(g, check, it, is_heard, run->result);
-    bool is_ignored = is_unclaimed(g, check, it, is_heard, run);
-    unsigned result = is_replaced ? SEEN_REPLACED : is_ignored ? SEEN_CLOSED : run->result;
-    enum check_outcome outcome = is_replaced ? CHECK_SUCCESSOR : check_outcome_of(result);
+    uint64_t next_ms = check->due_ms - g->now.mono_ms;
+    int64_t doubt_ms = doubt_end_ms(check) - (int64_t)g->now.mono_ms;
+    bool has_passed = check_outcome_of(result) == CHECK_PASSED;
+    bool is_out =
+        check->role != ROLE_CHECKING || health_state_of(it->health.sight) != HEALTH_HEALTHY;
+    bool is_held = check->role == ROLE_CHECKING && health_is_failed_check(it->health.sight) &&
+                   check->identity.state != IDENTITY_REPLACED &&
+                   check->successes >= it->health.success_threshold;
+    bool repeats = result == SEEN_CLOSED && is_out && !is_busy && check->repeats < REPEATS_MAX;
+    check->repeats = has_passed ? 0 : check->repeats + repeats;
+    if (repeats || (has_passed && (is_held || check->identity.state == IDENTITY_UNCLAIMED)))
+        return next_ms < REPEAT_MS ? next_ms : REPEAT_MS;
+    if (check->identity.state > IDENTITY_ASSUMED && doubt_ms > 0 && (uint64_t)doubt_ms < next_ms)
+        return (uint64_t)doubt_ms;
+    return next_ms;
+}
+
+uint64_t check_on_result(struct gossip *g, struct check *check, struct checked_peer *it,
+                         const struct gossip_check_result *run, bool is_busy)
+{
+    unsigned result = identity_follow(g, check, it, run);
+    enum check_outcome outcome =
+        result == SEEN_REPLACED ? CHECK_SUCCESSOR : check_outcome_of(result);
+    check->is_rejected = run->result / 100 == 4;
     if (check->failures == 0 && !health_is_failed_check(it->health.sight))
-        check->expires_ms =
-            (uint64_t)check->started_ms - next_ms + it->record.peer.ttl_s * UINT64_C(1000);
-    bool counts = check_count(check, &it->health, outcome == CHECK_PASSED) || is_replaced;
+        check->expires_ms = (uint64_t)check->started_ms - check_period_ms(it) +
+                            it->record.peer.ttl_s * UINT64_C(1000);
+    bool has_passed =
+        check_outcome_of(outcome == CHECK_SUCCESSOR ? run->result : result) == CHECK_PASSED;
+    bool counts = check_count(g, check, it, has_passed) || outcome == CHECK_SUCCESSOR;
     switch (transitions[check->role][outcome]) {
     case PUBLISH: check_publish(g, check, it, result, counts, run->listener); break;
     case ADOPT: check_adopt(g, check, it, result, counts); break;
@@ -437,12 +552,12 @@ uint64_t check_on_result(struct gossip *g, struct check *check, struct checked_p
             return TURN_MS;
         break;
     }
-    return is_ignored && next_ms > CLAIM_WAIT_MS ? CLAIM_WAIT_MS : next_ms;
+    return check_next_ms(g, check, it, run->result, is_busy);
 }
 
 void check_on_delay(struct gossip *g, struct check *check, const struct checked_peer *it)
 {
-    (void)hears_client(g, check, it);
+    client_follow(g, check, it);
     if (check->role == ROLE_CHECKING &&
         (check->successes > 0 || health_state_of(it->health.sight) != HEALTH_UNHEALTHY))
         check_renew(g, check, it);

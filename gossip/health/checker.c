@@ -149,6 +149,14 @@ static void scheduled_free(struct gossip *g, struct scheduled_check *scheduled)
     mem_free(scheduled);
 }
 
+static void search_soon(struct gossip *g)
+{
+    if (g->checker->search_ms == UINT64_MAX)
+        g->checker->search_ms =
+            g->now.mono_ms + SEARCH_DELAY_MS + g->registry->visible_count / SEARCH_PEERS_A_MS;
+    checker_wake_at(g, g->checker->search_ms);
+}
+
 static struct scheduled_check *scheduled_new(struct gossip *g, const struct checked_peer *it,
                                              uint64_t delay_ms)
 {
@@ -159,9 +167,7 @@ static struct scheduled_check *scheduled_new(struct gossip *g, const struct chec
     scheduled->entry.lane =
         health_state_of(it->health.sight) == HEALTH_HEALTHY ? LANE_RESPONSIVE : LANE_NEW;
     if (check_begin(g, &scheduled->check, it)) {
-        if (checker->search_ms == UINT64_MAX)
-            checker->search_ms =
-                g->now.mono_ms + SEARCH_DELAY_MS + g->registry->visible_count / SEARCH_PEERS_A_MS;
+        search_soon(g);
         delay_ms += checker->search_ms > g->now.mono_ms ? checker->search_ms - g->now.mono_ms : 0;
     }
     scheduled_wait(g, scheduled, delay_ms);
@@ -188,7 +194,7 @@ static void scheduled_change_role(struct gossip *g, struct scheduled_check *sche
         return;
     if (role == ROLE_TAKING_BACK && g->now.mono_ms < scheduled->reclaim_ms)
         delay_ms = RECLAIM_PAUSE_MS;
-    check_interrupt(g, &scheduled->check, scheduled->check.address->passed_ms);
+    check_interrupt(g, &scheduled->check, scheduled->check.address->responded_ms);
     scheduled_retry(g, scheduled, delay_ms);
 }
 
@@ -246,11 +252,17 @@ static struct scheduled_check *scheduled_update(struct gossip *g, struct span pe
     return scheduled;
 }
 
-static void arrival_note(struct gossip *g, const struct checked_peer *it)
+/* Runs the checks at this address that are in doubt, because a pass may already have sent their
+ * traffic to the peer that has just arrived. */
+static void doubts_recheck(struct gossip *g, const struct checked_address *address)
 {
-    struct checked_address *address = address_reuse_find(&g->checker->reuse, &it->health.at);
-    if (address != NULL)
-        check_on_arrival(g, address, it);
+    struct scheduled_check *other;
+    for (size_t i = 0; i < ADDRESS_KINDS_MAX; i++)
+        TABLE_FOREACH(other, &g->checker->by_id, address->kinds[i].last_id)
+            if (other->check.role == ROLE_CHECKING &&
+                other->check.identity.state == IDENTITY_IN_DOUBT && !other->entry.is_waiting &&
+                !other->entry.has_place)
+                scheduled_wait(g, other, 0);
 }
 
 void checker_on_peer(struct gossip *g, const struct blob *record, bool is_new)
@@ -258,24 +270,35 @@ void checker_on_peer(struct gossip *g, const struct blob *record, bool is_new)
     struct checked_peer noticed, current;
     bool has_check = checked_read(record, &noticed);
     bool was_scheduled = scheduled_find(g, noticed.record.peer.peer_id) != NULL;
+    if (!has_check && !was_scheduled)
+        return;
     const struct scheduled_check *scheduled =
-        has_check || was_scheduled ? scheduled_update(g, noticed.record.peer.peer_id, &current)
-                                   : NULL;
+        scheduled_update(g, noticed.record.peer.peer_id, &current);
+    struct checked_address *address = address_reuse_find(&g->checker->reuse, &noticed.health.at);
+    if (address == NULL)
+        return;
     /* After a restart, a node lists its peers before it has any checks at their addresses. */
     bool is_back = !was_scheduled && scheduled != NULL && scheduled->check.role == ROLE_TAKING_BACK;
-    if (has_check && (is_new || is_back))
-        arrival_note(g, &noticed);
+    bool is_gone = current.peer == NULL || !peer_is_visible(g, current.peer);
+    if (is_new && noticed.health.sight == SEEN_NOTHING)
+        doubts_recheck(g, address);
+    if (is_new || is_back)
+        check_on_arrival(g, address, &noticed);
+    if (is_gone && address_reuse_on_departure(address, &noticed.record, (int64_t)g->now.mono_ms))
+        search_soon(g);
 }
 
 static void successors_search(struct gossip *g)
 {
+    struct checked_address *address;
     struct checked_peer it;
     g->checker->search_ms = UINT64_MAX;
     for (size_t i = 0; i < g->registry->log_count; i++) {
         for (size_t at = 0; at < g->registry->logs[i]->slot_count; at++) {
             const struct entry *entry = slot_entry(g->registry->logs[i], at);
-            if (entry != NULL && entry->is_shown && checked_read(entry->blob, &it))
-                arrival_note(g, &it);
+            if (entry != NULL && entry->is_shown && checked_read(entry->blob, &it) &&
+                (address = address_reuse_find(&g->checker->reuse, &it.health.at)) != NULL)
+                check_on_arrival(g, address, &it);
         }
     }
 }
@@ -304,7 +327,9 @@ static void scheduled_on_timer(struct gossip *g, struct scheduled_check *schedul
     if (scheduled == NULL || timer_is_set(&scheduled->timer))
         return;
     struct check *check = &scheduled->check;
-    scheduled_wait(g, scheduled, g->sync->is_first_done ? OVERDUE_MS : RUN_AGAIN_MS);
+    /* A check that is overdue only has to renew its lease, and there may be very many of them. */
+    uint64_t wait_ms = scheduled->entry.is_waiting ? check_period_ms(&it) : OVERDUE_MS;
+    scheduled_wait(g, scheduled, g->sync->is_first_done ? wait_ms : RUN_AGAIN_MS);
     if (scheduled->entry.is_waiting || scheduled->entry.has_place) {
         scheduled_set_overdue(g, scheduled, true);
         check_on_delay(g, check, &it);
@@ -377,6 +402,7 @@ void checker_on_timer(struct gossip *g)
         }
         checker_wake_at(g, entry != NULL ? now_ms + 1 : again_ms);
     }
+    checker_wake_at(g, checker->search_ms);
     uint64_t next_ms = timers_next_ms(&checker->timers);
     checker_wake_at(g, next_ms > now_ms ? next_ms : now_ms + 1);
 }
@@ -404,8 +430,10 @@ void checker_on_result(struct gossip *g, const struct gossip_check_result *run)
     scheduled->entry.lane = run->result == SEEN_SILENT ? LANE_HUNG : LANE_RESPONSIVE;
     if (run->result != SEEN_SILENT)
         scheduled->took_ms = (uint32_t)((int64_t)g->now.mono_ms - scheduled->check.started_ms);
+    bool is_busy = scheduled->queue->waiting_count > scheduled->queue->places;
     scheduled_wait(g, scheduled,
-                   has_run ? check_on_result(g, &scheduled->check, &it, run) : RUN_AGAIN_MS);
+                   has_run ? check_on_result(g, &scheduled->check, &it, run, is_busy)
+                           : RUN_AGAIN_MS);
     (void)scheduled_update(g, run->peer_id, &it);
 }
 
@@ -415,9 +443,15 @@ bool checker_is_overdue(const struct gossip *g, const struct peer *peer)
         scheduled_find(g, entry_peer_id(peer_winner(g, peer)));
 
     return scheduled != NULL && scheduled->check.role == ROLE_CHECKING &&
-           !scheduled->check.awaits_client &&
+           scheduled->check.may_renew &&
            (scheduled->is_overdue || scheduled->check.failures == 0 ||
             g->now.mono_ms + OVERDUE_MS < scheduled->check.expires_ms);
+}
+
+bool checker_is_rejected(const struct gossip *g, struct span peer_id)
+{
+    const struct scheduled_check *scheduled = scheduled_find(g, peer_id);
+    return scheduled != NULL && scheduled->check.is_rejected;
 }
 
 void checker_free(struct gossip *g)

@@ -72,7 +72,7 @@ static bool takeover_has_failed(const struct gossip *g, const struct peer *peer,
 }
 
 static enum ticket_kind ticket_renew(struct gossip *g, const struct ticket *ticket,
-                                     const struct record *record, bool is_expired,
+                                     const struct record *record, bool is_expired, bool is_rejected,
                                      struct ticket_message *message)
 {
     struct peer *peer = registry_peer(g, ticket->peer_id);
@@ -82,8 +82,10 @@ static enum ticket_kind ticket_renew(struct gossip *g, const struct ticket *tick
     struct health health;
     (void)health_read(record, &health);
     bool has_check = health.at.family != ADDR_NONE;
-    bool can_move = g->config.takes_over_checks && health_check_can_move(record, &health);
-    /* A check that can move is left to a takeover, which shows that other hosts reach the peer. */
+    bool can_move =
+        g->config.takes_over_checks && health_check_can_move(record, &health) && !is_rejected;
+    /* A check that can move is left to a takeover, which shows that other hosts reach the peer. So
+     * does a status of 4xx, but then only the supervisor can run the check. */
     if (can_move && (is_expired || (is_orphan && takeover_has_failed(g, peer, &health)))) {
         health.sight = SEEN_SILENT;
         health.since_ms = g->now.wall_ms;
@@ -124,7 +126,7 @@ static bool ticket_may_revive(const struct gossip *g, const struct ticket *ticke
 }
 
 static enum ticket_kind ticket_apply(struct gossip *g, const struct ticket *ticket,
-                                     const struct blob *blob, bool is_expired,
+                                     const struct blob *blob, bool is_expired, bool is_rejected,
                                      struct ticket_message *message)
 {
     struct record record;
@@ -133,7 +135,7 @@ static enum ticket_kind ticket_apply(struct gossip *g, const struct ticket *tick
         (is_expired && !ticket_may_revive(g, ticket, &record, message->kind)))
         return TICKET_GONE;
     if (message->kind != TICKET_EXIT)
-        return ticket_renew(g, ticket, &record, is_expired, message);
+        return ticket_renew(g, ticket, &record, is_expired, is_rejected, message);
     /* An exit needs no challenge, because it cannot end a later registration. The client repeats it
      * until the peer is gone. */
     if (record.registered_at_ms <= ticket->registered_at_ms)
@@ -141,7 +143,8 @@ static enum ticket_kind ticket_apply(struct gossip *g, const struct ticket *tick
     return TICKET_UNUSED;
 }
 
-bool ticket_handle(struct gossip *g, const struct ticket *ticket, struct ticket_message *message)
+bool ticket_handle(struct gossip *g, const struct ticket *ticket, bool is_rejected,
+                   struct ticket_message *message)
 {
     if (message->kind > TICKET_EXIT || lease_admit(g, &(struct gossip_command){0}) != RESULT_OK)
         return false;
@@ -154,7 +157,7 @@ bool ticket_handle(struct gossip *g, const struct ticket *ticket, struct ticket_
     *message = (struct ticket_message){.kind = TICKET_GONE, .number = request.number};
     if (blob != NULL) {
         struct span address = peer_contact_of(blob_span(blob_retain(blob))).address;
-        message->kind = ticket_apply(g, ticket, blob, is_expired, &request);
+        message->kind = ticket_apply(g, ticket, blob, is_expired, is_rejected, &request);
         message->challenge = request.challenge;
         if (message->kind != TICKET_GONE && ip_text_parse(address).family != ADDR_NONE &&
             address.len < sizeof message->text)

@@ -85,7 +85,7 @@ bool contact_can_check(const struct service *service, size_t node)
     if (service->options.binding == BIND_REMOTE)
         return has_route;
     return node == host ||
-           (service->options.binding == BIND_ANY && has_route &&
+           (service->options.binding == BIND_ANY && has_route && !service->options.rejects_trials &&
             (services->ignores_partitions ||
              is_long_ago(services, services->cut_us[node * services->nodes + host])));
 }

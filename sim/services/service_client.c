@@ -70,6 +70,8 @@ static void service_register(struct service *service)
                             .at = listed,
                             .path = span_of_text("/"),
                             .success_threshold = options->success_threshold,
+                            .failure_threshold = options->failure_threshold,
+                            .interval_s = options->interval_s,
                             .timeout_s = options->timeout_s};
     char address[IP_TEXT_BYTES], archetype[16];
     uint8_t seen[OBSERVED_MAX_BYTES];
@@ -116,6 +118,14 @@ static void service_ping(struct service *service, bool is_farewell)
                                                          .has_token = true,
                                                          .conn_set = 1,
                                                          .is_farewell = is_farewell}});
+}
+
+void service_close(struct service *service)
+{
+    service_ping(service, false);
+    cluster_run_for(service->services->cluster, SERVICES_STEP_US / 1000);
+    service_end(service);
+    service_ping(service, true);
 }
 
 /* Once no node has run its check, `aurora run` does, and verifies the listed address too. */

@@ -4,7 +4,12 @@
  * Partitions and lost routes affect a check. Packet loss does not, because TCP retransmits. */
 #include "sim/services/services_impl.h"
 
-enum { STATUS_WORKING = 200, STATUS_FAILING = 500, LOCAL_ROUND_TRIP_US = 200 };
+enum {
+    STATUS_WORKING = 200,
+    STATUS_REJECTED = 403,
+    STATUS_FAILING = 500,
+    LOCAL_ROUND_TRIP_US = 200
+};
 
 void service_probe_cancel(struct service *service, size_t node)
 {
@@ -36,6 +41,8 @@ static uint64_t probe_run(struct service_probe *probe, const struct health *heal
         return (uint64_t)health_check_timeout_ms(health) * 1000;
     }
     probe->result = probe->responder->state == SERVICE_WORKING ? STATUS_WORKING : STATUS_FAILING;
+    if (probe->responder->options.rejects_trials && probe->node != probe->responder->options.node)
+        probe->result = STATUS_REJECTED;
     return 2 * round_trip_us;
 }
 
@@ -82,9 +89,15 @@ void service_probe_finish(struct service_probe *probe)
     if (world->trace.file != NULL)
         trace_say(&world->trace, world->now_us, node, "service %s is checked result=%u trial=%d",
                   service->id, probe->result, probe->is_trial);
+    service->check_count++;
     check_traffic_result(probe);
     if (node == service->options.node && probe->responder == NULL)
         service_client_relocate(service);
     if (world->nodes[node].core != NULL)
         service_client_command(service->services, node, &command);
+}
+
+uint64_t service_check_count(const struct service *service)
+{
+    return service->check_count;
 }

@@ -43,7 +43,8 @@ struct service_options {
     uint16_t port;     /* default: one that no other service has */
     uint8_t archetype; /* below SERVICE_ARCHETYPES */
     uint32_t ttl_s;    /* default: 15 */
-    uint8_t timeout_s, success_threshold;
+    uint8_t interval_s, timeout_s, success_threshold, failure_threshold;
+    bool rejects_trials; /* its page allows only its own node, and returns 403 to others */
     /* The client keeps a connection and registers again when it breaks, as `aurora run` does. Other
      * clients register once, and leave the rest to the check. */
     bool is_supervised;
@@ -69,6 +70,10 @@ struct service *service_start(struct services *, const struct service_options *)
 bool service_set_state(struct service *, enum service_state);
 /* Kills the process and its client for good. A second ID ends without its process. */
 void service_end(struct service *);
+/* Stops the process, and lets another one take its port until that one ends. */
+void service_lend_port(struct service *);
+/* Connects to the ID's own node, and a moment later ends it with a farewell, as a library does. */
+void service_close(struct service *);
 /* Sends an operator's change to a running node. */
 void service_set_weight(struct service *, size_t node, uint16_t weight);
 bool service_has_ended(const struct service *);
@@ -76,6 +81,8 @@ const char *service_id(const struct service *);
 struct service_options service_options_of(const struct service *);
 /* Returns CHOICE_NEVER if the node does not list the service. */
 enum choice_grade service_grade(const struct service *, size_t node);
+/* Returns how many checks of the service have finished, at all nodes. */
+uint64_t service_check_count(const struct service *);
 struct wrong_traffic services_wrong_traffic(const struct services *);
 
 /* Cuts the power of a node's host, which ends its services. It is silent until the node starts. */

@@ -71,7 +71,8 @@ struct service {
     uint64_t resumed_us;             /* when a node last adopted or restored it */
     uint64_t sibling_us;             /* when its process last registered another ID */
     const struct service *successor; /* the last one that has responded to its check, or NULL */
-    bool is_fooled;                  /* another process has responded to its check */
+    uint64_t check_count;
+    bool is_fooled; /* another process has responded to its check */
     bool has_responded;
     bool was_retired; /* a node has marked it as replaced, or removed it after its end */
     bool is_unsaved;  /* its node has lost data since it started */

@@ -8,10 +8,16 @@
 /* Returns the longest time from a change of the service until a check has shown it. */
 static uint64_t check_period_us(const struct service *service)
 {
-    uint8_t timeout_s = service->options.timeout_s;
+    const struct service_options *options = &service->options;
+    uint64_t run_us =
+        (options->interval_s > 0 ? options->interval_s * BOUND_SECOND_US
+                                 : BOUND_CHECK_INTERVAL_US) +
+        (options->timeout_s > 0 ? options->timeout_s * BOUND_SECOND_US : BOUND_CHECK_TIMEOUT_US);
+    uint8_t runs = options->failure_threshold > options->success_threshold
+                       ? options->failure_threshold
+                       : options->success_threshold;
 
-    return BOUND_CHECK_INTERVAL_US +
-           (timeout_s > 0 ? timeout_s * BOUND_SECOND_US : BOUND_CHECK_TIMEOUT_US);
+    return run_us * (runs > 1 ? runs : 1);
 }
 
 /* --- 1. A node learns of a change by a check, or by detecting that the checking node is gone. ---

@@ -214,6 +214,16 @@ void service_end(struct service *service)
     service->has_ended = true;
 }
 
+void service_lend_port(struct service *service)
+{
+    const struct service_options *options = &service->options;
+    size_t host = options->binding == BIND_REMOTE ? service->services->nodes : options->node;
+
+    service_set_state(service, SERVICE_STOPPED);
+    *map_put(&service->services->listeners, host, options->binding, options->port) = 0;
+    service->may_be_replaced = true;
+}
+
 bool service_has_ended(const struct service *service)
 {
     return service->has_ended || service->server->has_ended;

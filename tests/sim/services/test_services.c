@@ -184,12 +184,12 @@ Test(traffic, hung_services_do_not_delay_a_takeover)
     cr_assert(cluster_check(c));
 }
 
-/* After its second isolation, a node is in contact for a while before the others readmit it. */
+/* After its third isolation, a node is in contact for a while before the others readmit it. */
 Test(traffic, node_on_probation_keeps_its_check)
 {
     boot(3);
     struct service *web = settled_service(START(.node = 1, .binding = BIND_BRIDGE, .ttl_s = 300));
-    for (uint16_t weight = 2; weight <= 3; weight++) {
+    for (uint16_t weight = 2; weight <= 4; weight++) {
         cluster_isolate(c, 1);
         cluster_run_for(c, SETTLE_MS);
         service_set_weight(web, 0, weight);
@@ -208,7 +208,7 @@ Test(traffic, taking_a_check_back_does_not_hide_the_peer)
     for (uint64_t away_ms = SETTLE_MS; away_ms < SETTLE_MS + 10000; away_ms += 1000) {
         boot(3);
         struct service *web = settled_service(START(.node = 1, .binding = BIND_REMOTE));
-        for (int outage = 0; outage < 2; outage++) {
+        for (int outage = 0; outage < 3; outage++) {
             cluster_isolate(c, 1);
             cluster_run_for(c, away_ms);
             cluster_heal(c);
@@ -269,7 +269,7 @@ Test(traffic, peer_that_returns_with_a_report_follows_its_host)
     boot(3);
     services_ignore_partitions(all);
     struct service *web = settled_service(START(.node = 1));
-    for (uint16_t weight = 2; weight <= 3; weight++) {
+    for (uint16_t weight = 2; weight <= 4; weight++) {
         cluster_isolate(c, 1);
         cluster_run_for(c, SETTLE_MS);
         cluster_heal(c);
