@@ -217,7 +217,5 @@ struct gossip_queues {
 };
 void gossip_queues_now(const struct gossip *, struct gossip_queues *);
 
-/* Returns one of this node's leases, for the host to save on disk. Start with index 0. Returns
- * false after the last one. */
-bool gossip_lease_at(const struct gossip *, size_t index, const struct blob **record,
-                     uint64_t *heartbeat_wall_ms);
+/* Returns the record of one of this node's leases, from index 0, or NULL after the last one. */
+const struct blob *gossip_lease_at(const struct gossip *, size_t index);

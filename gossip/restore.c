@@ -91,17 +91,8 @@ bool gossip_restore_lease(struct gossip *g, struct blob *record, uint64_t heartb
     return reissue_restore(g, record, mono_ms_of(g, heartbeat_wall_ms));
 }
 
-bool gossip_lease_at(const struct gossip *g, size_t index, const struct blob **record,
-                     uint64_t *heartbeat_wall_ms)
+const struct blob *gossip_lease_at(const struct gossip *g, size_t index)
 {
     const struct lease *lease = lease_at(g, index);
-    int64_t heartbeat_ms = 0;
-    if (lease != NULL) {
-        *record = lease_record(g, lease);
-        heartbeat_ms = lease->heartbeat_ms;
-    } else {
-        *record = reissue_at(g, index - g->leases->count, &heartbeat_ms);
-    }
-    *heartbeat_wall_ms = lease_wall_ms(g, heartbeat_ms);
-    return *record != NULL;
+    return lease != NULL ? lease_record(g, lease) : reissue_at(g, index - g->leases->count);
 }

@@ -28,15 +28,6 @@ static uint32_t count_wanted(const struct puller *puller)
     return count;
 }
 
-static uint32_t count_reissues(const struct gossip *g)
-{
-    int64_t heartbeat_ms;
-    uint32_t count = 0;
-    while (reissue_at(g, count, &heartbeat_ms) != NULL)
-        count++;
-    return count;
-}
-
 void gossip_queues_now(const struct gossip *g, struct gossip_queues *out)
 {
     *out = (struct gossip_queues){
@@ -55,7 +46,7 @@ void gossip_queues_now(const struct gossip *g, struct gossip_queues *out)
         .letters = (uint32_t)letters_count(g),
         .bodies = (uint32_t)stream_waiting(g),
         .replies = (uint32_t)(g->leases->waiting_count - g->leases->waiting_first),
-        .reissues = count_reissues(g),
+        .reissues = (uint32_t)reissue_count(g),
         .refutations = g->damping->is_held,
         .health = g->health->doubts,
         .is_paced = outbox_is_paced(g),

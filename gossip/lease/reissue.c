@@ -168,20 +168,14 @@ void reissue_free(struct gossip *g)
     g->leases->restored = NULL;
 }
 
-bool reissue_waits(const struct gossip *g)
+size_t reissue_count(const struct gossip *g)
 {
-    return g->leases->restored != NULL && g->leases->restored->count > 0;
+    return g->leases->restored == NULL ? 0 : g->leases->restored->count;
 }
 
-/* Returns a lease that has yet to be re-signed. It must be written to the next snapshot, or it
- * would be lost if this process crashed. */
-const struct blob *reissue_at(const struct gossip *g, size_t index, int64_t *heartbeat_ms)
+const struct blob *reissue_at(const struct gossip *g, size_t index)
 {
-    const struct restored *restored = g->leases->restored;
-    if (restored == NULL || index >= restored->count)
-        return NULL;
-    *heartbeat_ms = restored->all[index].heartbeat_ms;
-    return restored->all[index].record;
+    return index < reissue_count(g) ? g->leases->restored->all[index].record : NULL;
 }
 
 /* Returns true if this node was in the same cluster in that epoch. It may have been moved here from
@@ -490,6 +484,6 @@ void reissue_epoch_raised(struct gossip *g)
     }
     if (g->leases->count > 0)
         bulk_end(g);
-    if (!reissue_waits(g))
+    if (reissue_count(g) == 0)
         say_whole(g);
 }

@@ -30,15 +30,14 @@ void reissue_recover(struct gossip *, struct peer *);
 void reissue_begin(struct gossip *);
 void reissue_step(struct gossip *);
 void reissue_free(struct gossip *);
-/* Returns true while some restored leases have yet to be re-signed. */
-bool reissue_waits(const struct gossip *);
+/* Returns how many restored leases have yet to be re-signed. */
+size_t reissue_count(const struct gossip *);
 /* Returns true while some of them are not listed in the meantime, or only briefly. */
 bool reissue_lacks_peers(const struct gossip *);
 /* Returns true if all statements in the batch are restored leases, which need no verification. */
 bool reissue_has_saved(const struct gossip *, const struct wire_batch *);
-/* Returns a restored lease that has yet to be re-signed, so that it can be written to a new
- * snapshot. `index` starts at 0. Returns NULL if there are no more. */
-const struct blob *reissue_at(const struct gossip *, size_t index, int64_t *heartbeat_ms);
+/* Returns the record of a lease that has yet to be re-signed, or NULL if there are no more. */
+const struct blob *reissue_at(const struct gossip *, size_t index);
 /* Call this when a client sends a command for this peer. If the peer has a restored lease that has
  * yet to be re-signed, re-signs it now. */
 void reissue_now(struct gossip *, struct span peer_id);

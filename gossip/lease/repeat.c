@@ -52,7 +52,7 @@ static bool state_is_settled(const struct gossip *g, struct span peer_id, uint64
     LIST_FOREACH(other, &g->forwards->repeats, next)
         if (span_equal(other->peer_id, peer_id) && other->digest != digest)
             return false;
-    return g->sync->is_first_done && !reissue_waits(g) && !copies_are_pending(g) &&
+    return g->sync->is_first_done && reissue_count(g) == 0 && !copies_are_pending(g) &&
            !forward_has_write(g, peer_id) && state_digest(g, registry_peer(g, peer_id)) == digest;
 }
 

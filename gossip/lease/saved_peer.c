@@ -75,7 +75,8 @@ static bool has_live_check(const struct gossip *g, const struct health *health)
 }
 
 /* A member that has run since before this node stopped knows whether the peer still exists. If all
- * have restarted since, they have handed that knowledge on, unless they started with this node. */
+ * have restarted since, they have handed that knowledge on, unless they started with this node.
+ * Clocks may differ, so the first node to sync after a common start trusts its copies anyway. */
 bool saved_peer_is_current(const struct gossip *g, const struct saved_peer *saved)
 {
     struct health health;
@@ -83,7 +84,7 @@ bool saved_peer_is_current(const struct gossip *g, const struct saved_peer *save
     return (saved_left_ms(g, saved) > 0 ||
             (has_live_check(g, &health) && can_move(g, &saved->record, &health))) &&
            !rejoin_has_member_kept_running(g, lease_wall_ms(g, saved->renewed_by_ms)) &&
-           !(g->sync->is_complete &&
+           !((g->sync->is_complete || !g->sync->is_first_listed) &&
              rejoin_has_member_started_apart(g, home_state_grace_ms(g, saved->record.peer.ttl_s)));
 }
 

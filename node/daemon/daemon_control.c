@@ -87,7 +87,7 @@ static void control_drain(struct daemon *daemon, const struct control_request *r
     const struct blob *record;
     struct json_writer json;
 
-    for (size_t i = 0; gossip_lease_at(daemon->gossip, i, &record, &(uint64_t){0}); i++)
+    for (size_t i = 0; (record = gossip_lease_at(daemon->gossip, i)) != NULL; i++)
         if (statement_order_of(blob_span(record)).ttl_s < least_s)
             least_s = statement_order_of(blob_span(record)).ttl_s;
     writer_begin(&json, answer);

@@ -105,6 +105,12 @@ static void stopped_clock(struct site *site)
     cluster_run_for(c, draw_ms(site, 0, HOUR_MS / 4));
     cluster_set_clock(c, site->other, -(int64_t)((cluster_now_us(c) - stopped_us) / 1000));
     start_all_but(site, SIZE_MAX);
+    if (draw_half(site)) { /* its network comes up late, and until then it cannot know better */
+        cluster_isolate(c, site->other);
+        cluster_run_for(c, SETTLE_MS);
+        cluster_heal(c);
+        cluster_run_for(c, SETTLE_MS);
+    }
     for (int second = 0; second < SETTLE_MS / 1000; second++) {
         cluster_run_for(c, 1000);
         expect(site, I40, peer_hidden(ids[0]), "has returned after its deregistration");

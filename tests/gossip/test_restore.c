@@ -56,9 +56,7 @@ Test(restore, our_own_statement_is_no_address_to_ask)
 Test(restore, without_leases_there_is_none_to_list)
 {
     struct cast *cast = cast_new(NULL, 1, 0);
-    const struct blob *record;
-    uint64_t wall_ms;
-    cr_assert_not(gossip_lease_at(cast->core, 0, &record, &wall_ms));
+    cr_assert_null(gossip_lease_at(cast->core, 0));
 }
 
 static void restore_member(struct cast *cast, size_t index, uint64_t epoch)

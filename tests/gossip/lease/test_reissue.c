@@ -461,19 +461,12 @@ Test(reissue, bulk_is_pulled_and_not_pushed)
     cr_assert_eq(cluster_peers_visible(cluster, 0), 60U);
 }
 
-/* If the node crashes again before all leases are renewed, a snapshot made in the meantime must
- * contain those that are still waiting. */
-Test(reissue, snapshot_made_too_early_holds_what_still_waits)
+Test(reissue, lease_that_still_waits_is_listed_once)
 {
     struct cast *lone = restarted(60, 1000);
-    const struct blob *record;
-    uint64_t heartbeat_wall_ms;
-    cr_assert(gossip_lease_at(lone->core, 0, &record, &heartbeat_wall_ms));
-    cr_assert_eq(heartbeat_wall_ms, CAST_WALL_MS - 1000);
-    cr_assert_not(gossip_lease_at(lone->core, 1, &record, &heartbeat_wall_ms));
+    cr_assert(gossip_lease_at(lone->core, 0) != NULL && gossip_lease_at(lone->core, 1) == NULL);
     sync_first(lone);
-    cr_assert(gossip_lease_at(lone->core, 0, &record, &heartbeat_wall_ms));
-    cr_assert_not(gossip_lease_at(lone->core, 1, &record, &heartbeat_wall_ms));
+    cr_assert(gossip_lease_at(lone->core, 0) != NULL && gossip_lease_at(lone->core, 1) == NULL);
 }
 
 /* The node restarted alone with a wrong clock. When it rejoins, the cluster remembers a higher
