@@ -14,8 +14,6 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "node/system/net.h"
-
 /* Returns a socket from which to read the response, or -1. With NLM_F_DUMP in `flags`, requests all
  * sockets with this port and address family. */
 static int listening_query(uint8_t protocol, const struct addr *addr, uint16_t flags)
@@ -45,12 +43,12 @@ static int listening_query(uint8_t protocol, const struct addr *addr, uint16_t f
     return fd;
 }
 
-typedef bool socket_filter(const struct inet_diag_msg *, const struct inet_diag_msg *known);
+typedef bool socket_filter(const struct inet_diag_msg *, const void *context);
 
 /* Replaces `*found` with the first socket on the port that passes the filter. Without a filter,
  * takes the one that would receive traffic for the address. */
 static bool listening_search(uint8_t protocol, const struct addr *addr, socket_filter *filter,
-                             struct inet_diag_msg *found)
+                             const void *context, struct inet_diag_msg *found)
 {
     int fd = listening_query(protocol, addr, filter != NULL ? NLM_F_DUMP : 0);
     struct nlmsghdr response[8192 / sizeof(struct nlmsghdr)];
@@ -63,7 +61,7 @@ static bool listening_search(uint8_t protocol, const struct addr *addr, socket_f
         for (struct nlmsghdr *at = response;
              !is_found && NLMSG_OK(at, len) && at->nlmsg_type == SOCK_DIAG_BY_FAMILY;
              at = NLMSG_NEXT(at, len)) {
-            is_found = filter == NULL || filter(NLMSG_DATA(at), found);
+            is_found = filter == NULL || filter(NLMSG_DATA(at), context);
             if (is_found)
                 memcpy(found, NLMSG_DATA(at), sizeof *found);
         }
@@ -73,7 +71,7 @@ static bool listening_search(uint8_t protocol, const struct addr *addr, socket_f
 
 bool listening_at(uint8_t protocol, const struct addr *addr)
 {
-    return listening_search(protocol, addr, NULL, &(struct inet_diag_msg){0});
+    return listening_search(protocol, addr, NULL, NULL, &(struct inet_diag_msg){0});
 }
 
 static struct addr bound_address(const struct inet_diag_msg *it)
@@ -85,8 +83,10 @@ static struct addr bound_address(const struct inet_diag_msg *it)
     return addr;
 }
 
-static bool shares_address(const struct inet_diag_msg *it, const struct inet_diag_msg *known)
+static bool shares_address(const struct inet_diag_msg *it, const void *context)
 {
+    const struct inet_diag_msg *known = context;
+
     return it->idiag_inode != known->idiag_inode &&
            memcmp(it->id.idiag_src, known->id.idiag_src, sizeof it->id.idiag_src) == 0;
 }
@@ -95,45 +95,35 @@ uint32_t listening_socket(const struct addr *addr, uint32_t known)
 {
     struct inet_diag_msg found;
 
-    if (!listening_search(IPPROTO_TCP, addr, NULL, &found))
+    if (!listening_search(IPPROTO_TCP, addr, NULL, NULL, &found))
         return 0;
     struct addr bound = bound_address(&found);
-    if (found.idiag_inode != known && listening_search(IPPROTO_TCP, &bound, shares_address, &found))
+    if (found.idiag_inode != known &&
+        listening_search(IPPROTO_TCP, &bound, shares_address, &found, &found))
         return 0;
     return found.idiag_inode;
 }
 
-/* Rejects wildcard and link-local addresses. */
-static bool has_usable_address(const struct inet_diag_msg *it, const struct inet_diag_msg *known)
-{
-    struct addr addr = bound_address(it);
+struct visitor {
+    socket_visitor *visit;
+    void *context;
+};
 
-    (void)known;
-    return net_is_loopback(&addr) || addr_is_routable(&addr);
+static bool visit_and_continue(const struct inet_diag_msg *it, const void *context)
+{
+    const struct visitor *visitor = context;
+    struct addr bound = bound_address(it);
+
+    visitor->visit(visitor->context, &bound);
+    return false;
 }
 
-static bool listening_scan(uint8_t protocol, uint8_t family, struct addr *out)
-{
-    struct addr any = {.family = family, .port = out->port};
-    struct inet_diag_msg found = {0};
-
-    if (!listening_search(protocol, &any, has_usable_address, &found))
-        return false;
-    *out = bound_address(&found);
-    return true;
-}
-
-bool listening_find(uint8_t protocol, struct addr *addr)
+void listening_each(uint8_t protocol, uint16_t port, socket_visitor *visit, void *context)
 {
     static const uint8_t families[] = {ADDR_IPV4, ADDR_IPV6};
 
-    for (size_t i = 0; i < sizeof families; i++) {
-        struct addr loopback = addr_loopback(families[i], addr->port);
-
-        if (listening_at(protocol, &loopback)) {
-            *addr = loopback;
-            return true;
-        }
-    }
-    return listening_scan(protocol, ADDR_IPV4, addr) || listening_scan(protocol, ADDR_IPV6, addr);
+    for (size_t i = 0; i < sizeof families; i++)
+        (void)listening_search(protocol, &(struct addr){.family = families[i], .port = port},
+                               visit_and_continue, &(struct visitor){visit, context},
+                               &(struct inet_diag_msg){0});
 }

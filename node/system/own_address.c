@@ -188,6 +188,24 @@ void own_address_find_bridges(const struct addr *addrs, uint8_t *bits, size_t co
     freeifaddrs(all);
 }
 
+bool own_address_is_internal(const struct addr *addr)
+{
+    struct ifaddrs *all;
+    bool is_internal = false;
+
+    if (getifaddrs(&all) != 0)
+        return false;
+    for (const struct ifaddrs *at = all; at != NULL; at = at->ifa_next) {
+        struct addr own = at->ifa_addr != NULL ? net_from_system(at->ifa_addr) : (struct addr){0};
+
+        if (addr_is_same_host(&own, addr))
+            is_internal = (at->ifa_flags & IFF_RUNNING) == 0 ||
+                          interface_is_local_bridge(if_nametoindex(at->ifa_name));
+    }
+    freeifaddrs(all);
+    return is_internal;
+}
+
 int own_address_watch(void)
 {
     const struct sockaddr_nl groups = {.nl_family = AF_NETLINK, .nl_groups = RTMGRP_IPV4_ROUTE};

@@ -27,6 +27,9 @@ bool own_address_beside(const struct addr *other, struct addr *out);
 /* For each address, sets `bits` to the length of its prefix if it is on a bridge that leads to no
  * physical network, such as Docker's, and otherwise to 0. */
 void own_address_find_bridges(const struct addr *, uint8_t *bits, size_t count);
+/* Returns true if this machine has the address on such a bridge, or on an interface that is not
+ * connected, as such a bridge is while it has no containers. */
+bool own_address_is_internal(const struct addr *);
 
 /* Opens a socket on which the kernel reports changes of IPv4 routes. Returns -1 on failure. */
 int own_address_watch(void);

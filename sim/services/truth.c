@@ -149,17 +149,15 @@ static bool host_listens_at(void *context, bool is_udp, const struct addr *addr)
             bound_process(host->services, host->node, binding_of(addr), addr->port) != NULL);
 }
 
-static bool host_find_listener(void *context, bool is_udp, struct addr *addr)
+static void host_each_socket(void *context, bool is_udp, uint16_t port, socket_visitor *visit,
+                             void *visit_context)
 {
     for (enum service_binding binding = BIND_LOOPBACK; binding < BIND_BRIDGE; binding++) {
-        struct addr candidate = bound_address(context, binding, addr->port);
+        struct addr candidate = bound_address(context, binding, port);
 
-        if (host_listens_at(context, is_udp, &candidate)) {
-            *addr = candidate;
-            return true;
-        }
+        if (host_listens_at(context, is_udp, &candidate))
+            visit(visit_context, &candidate);
     }
-    return false;
 }
 
 struct machine truth_machine(const struct services *services, size_t node)
@@ -169,7 +167,7 @@ struct machine truth_machine(const struct services *services, size_t node)
                             .context = &services->hosts[node],
                             .source_of = host_source_of,
                             .listens_at = host_listens_at,
-                            .find_listener = host_find_listener};
+                            .each_socket = host_each_socket};
 }
 
 /* --- Faults --- */

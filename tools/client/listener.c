@@ -61,8 +61,9 @@ static int match_rank(const struct in6_addr *bound, const struct in6_addr *wante
 struct listener {
     int rank; /* from match_rank; 0 if none was found */
     uid_t user;
-    struct in6_addr address;
-    uint64_t inode_sum; /* of all sockets on the port */
+    uint64_t inode_sum;    /* of all sockets on the port */
+    socket_visitor *visit; /* gets each of those sockets; may be NULL */
+    void *context;
 };
 
 /* If `wanted` is NULL, any address matches. Stops at the first socket that does not listen: the
@@ -83,9 +84,14 @@ static void table_search(const char *path, const struct in6_addr *wanted, unsign
         if (strtoul(port_text, NULL, 16) != port)
             continue;
         best->inode_sum += strtoull(inode, NULL, 10);
-        if (rank > best->rank)
-            *best =
-                (struct listener){rank, (uid_t)strtoul(owner, NULL, 10), bound, best->inode_sum};
+        if (rank > best->rank) {
+            best->rank = rank;
+            best->user = (uid_t)strtoul(owner, NULL, 10);
+        }
+        struct addr addr = {.family = ADDR_IPV6, .port = (uint16_t)port};
+        memcpy(addr.ip, &bound, sizeof addr.ip);
+        if (best->visit != NULL)
+            best->visit(best->context, &addr);
     }
     if (table != NULL)
         fclose(table);
@@ -105,9 +111,9 @@ bool listener_user(const char *address, unsigned port, uid_t *user)
     return best.rank > 0;
 }
 
-static struct listener port_search(unsigned port)
+static struct listener port_search(unsigned port, socket_visitor *visit, void *context)
 {
-    struct listener found = {0};
+    struct listener found = {.visit = visit, .context = context};
     table_search("/proc/net/tcp", NULL, port, &found);
     table_search("/proc/net/tcp6", NULL, port, &found);
     return found;
@@ -115,15 +121,10 @@ static struct listener port_search(unsigned port)
 
 uint64_t listener_fingerprint(unsigned port)
 {
-    return port_search(port).inode_sum;
+    return port_search(port, NULL, NULL).inode_sum;
 }
 
-bool listener_find(unsigned port, char address[INET6_ADDRSTRLEN])
+void listener_each(uint16_t port, socket_visitor *visit, void *context)
 {
-    struct listener found = port_search(port);
-    if (IN6_IS_ADDR_V4MAPPED(&found.address))
-        inet_ntop(AF_INET, found.address.s6_addr + 12, address, INET6_ADDRSTRLEN);
-    else
-        inet_ntop(AF_INET6, &found.address, address, INET6_ADDRSTRLEN);
-    return found.rank > 0;
+    (void)port_search(port, visit, context);
 }

@@ -9,12 +9,15 @@
 #include <stdbool.h>
 #include <sys/types.h>
 
+#include "gossip/health/placement.h"
+
 /* Sets *user to the owner of the socket that accepts connections to this numeric address. Returns
  * false if there is none, or if /proc is not mounted. The address must belong to this machine,
  * because a socket that listens on all addresses matches any. */
 bool listener_user(const char *address, unsigned port, uid_t *user);
-/* Finds an address, possibly a wildcard, at which this TCP port is open. */
-bool listener_find(unsigned port, char address[INET6_ADDRSTRLEN]);
+/* Calls `visit` with the bound address of each socket that listens on this TCP port, IPv4 first,
+ * and always in IPv6 form. */
+void listener_each(uint16_t port, socket_visitor *visit, void *context);
 /* Returns a number that changes when a socket opens or closes this TCP port, or 0 if it is closed.
  */
 uint64_t listener_fingerprint(unsigned port);

@@ -12,10 +12,12 @@
 #include "tools/client/json_text.h"
 #include "tools/client/listener.h"
 #include "tools/client/websocket.h"
+#include "tools/setup/own_ip.h"
 
 #define CHECK_AGAIN_S           1 /* between the passes that --check-successes requires */
 #define START_TIMEOUT_DEFAULT_S 60
 #define PORT_WAIT_DEFAULT_S     10
+#define ADVERTISED_MAX          2 /* one for IPv4, and one for IPv6 */
 #define START_WAIT_MAX_S        86400
 #define OUTAGE_AGAIN_MS         60000 /* the service may lose its other peers later */
 #define OUTAGE_REQUEST_MS       1000  /* per node, because the exit waits for it */
@@ -227,13 +229,27 @@ static bool check_passes_at(struct run_peer *peer, const char *host, char reason
     return true;
 }
 
-/* Returns false for loopback, and for a router's address. */
-static bool is_own_address(const char *ip)
+/* --- A server that does not respond on loopback (struct machine in placement.h) --- */
+
+static const char *address_format(const struct addr *addr, char ip[INET6_ADDRSTRLEN])
 {
+    return inet_ntop(addr->family == ADDR_IPV6 ? AF_INET6 : AF_INET, addr->ip, ip,
+                     INET6_ADDRSTRLEN);
+}
+
+static bool address_parse(const char *ip, struct addr *addr)
+{
+    *addr = (struct addr){.family = own_ip_is_v6(ip) ? ADDR_IPV6 : ADDR_IPV4};
+    return inet_pton(own_ip_is_v6(ip) ? AF_INET6 : AF_INET, ip, addr->ip) == 1;
+}
+
+static bool machine_has(const struct addr *addr)
+{
+    char ip[INET6_ADDRSTRLEN];
     struct addrinfo *found;
 
-    if (listener_is_loopback(ip) ||
-        getaddrinfo(ip, NULL, &(struct addrinfo){.ai_flags = AI_NUMERICHOST}, &found) != 0)
+    if (getaddrinfo(address_format(addr, ip), NULL, &(struct addrinfo){.ai_flags = AI_NUMERICHOST},
+                    &found) != 0)
         return false;
     int fd = socket(found->ai_family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
     bool is_own = fd >= 0 && bind(fd, found->ai_addr, found->ai_addrlen) == 0;
@@ -243,25 +259,35 @@ static bool is_own_address(const char *ip)
     return is_own;
 }
 
-/* Adds `ip` to the registration if the check passes there, but not at `host`. */
-static bool check_passes_instead(struct run_peer *peer, const char *host, const char *ip)
+static bool machine_default_address(uint8_t family, struct addr *addr)
 {
-    char reason[REASON_SIZE];
+    char ip[INET6_ADDRSTRLEN];
 
-    if (!check_passes_at(peer, ip, reason))
-        return false;
-    if (check_passes_at(peer, host, reason)) /* the server has only just started */
-        return true;
-    auto_free char *old = peer->registration;
-    peer->registration = memory_format("{\"address\":\"%s\",%s", ip, old + 1);
-    return true;
+    return own_ip_default(family == ADDR_IPV6, ip) && address_parse(ip, addr);
 }
 
-/* A server may listen at only one address of its machine. Tries those that the node advertises, and
- * then the one at which the port has been opened. */
-static bool check_passes_elsewhere(struct run_peer *peer, const char *host)
+/* Runs the check, because a port that the firewall forwards to a container has no socket. */
+static bool machine_listens_at(void *context, bool is_udp, const struct addr *addr)
 {
-    char opened[INET6_ADDRSTRLEN];
+    char ip[INET6_ADDRSTRLEN], reason[REASON_SIZE];
+
+    return !is_udp && run_ready_check_at(context, address_format(addr, ip), reason);
+}
+
+/* If the port was open before the command, its sockets may be another program's. */
+static void machine_each_socket(void *context, bool is_udp, uint16_t port, socket_visitor *visit,
+                                void *visit_context)
+{
+    const struct run_peer *peer = context;
+
+    if (!is_udp && !peer->was_port_open)
+        listener_each(port, visit, visit_context);
+}
+
+/* Requests the node's gossip addresses, unless they are known. Returns how many it has written. */
+static size_t advertised_read(struct run_peer *peer, struct addr out[ADVERTISED_MAX])
+{
+    size_t count = 0;
 
     if (peer->advertised == NULL) {
         struct client_said said = {0};
@@ -273,7 +299,7 @@ static bool check_passes_elsewhere(struct run_peer *peer, const char *host)
         if (peer->advertised == NULL)
             peer->advertised = json_array();
     }
-    for (size_t i = 0; i < json_array_size(peer->advertised); i++) {
+    for (size_t i = 0; i < json_array_size(peer->advertised) && count < ADVERTISED_MAX; i++) {
         const char *text = json_string_value(json_array_get(peer->advertised, i));
         const char *colon = text != NULL ? strrchr(text, ':') : NULL;
 
@@ -282,13 +308,36 @@ static bool check_passes_elsewhere(struct run_peer *peer, const char *host)
         size_t bracket = text[0] == '[';
         auto_free char *ip =
             memory_own(strndup(text + bracket, (size_t)(colon - text) - 2 * bracket));
-        if (is_own_address(ip) && check_passes_instead(peer, host, ip))
-            return true;
+        count += address_parse(ip, &out[count]);
     }
-    return !peer->was_port_open && listener_find((unsigned)peer->port, opened) &&
-           strcmp(opened, "0.0.0.0") != 0 && strcmp(opened, "::") != 0 &&
-           strcmp(opened, host) != 0 && check_passes_instead(peer, host, opened);
+    return count;
 }
+
+/* Chooses among the server's addresses as the node does. Adds the result to the registration if the
+ * check passes there, but not at `host`. */
+static bool check_passes_elsewhere(struct run_peer *peer, const char *host)
+{
+    struct addr advertised[ADVERTISED_MAX], chosen = {.port = (uint16_t)peer->port};
+    const struct machine machine = {.advertised = advertised,
+                                    .advertised_count = advertised_read(peer, advertised),
+                                    .context = peer,
+                                    .listens_at = machine_listens_at,
+                                    .each_socket = machine_each_socket,
+                                    .default_address = machine_default_address,
+                                    .has = machine_has};
+    char ip[INET6_ADDRSTRLEN], reason[REASON_SIZE];
+
+    if (!placement_choose_address(&machine, &chosen) ||
+        strcmp(address_format(&chosen, ip), host) == 0 || !check_passes_at(peer, ip, reason))
+        return false;
+    if (check_passes_at(peer, host, reason)) /* the server has only just started */
+        return true;
+    auto_free char *old = peer->registration;
+    peer->registration = memory_format("{\"address\":\"%s\",%s", ip, old + 1);
+    return true;
+}
+
+/* --- Waiting --- */
 
 /* Checks the address from which we connect to the node, as the node will. Behind a port mapping,
  * the server's port is open only at --address. */

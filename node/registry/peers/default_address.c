@@ -29,10 +29,11 @@ static bool machine_listens_at(void *context, bool is_udp, const struct addr *ad
     return listening_at(is_udp ? IPPROTO_UDP : IPPROTO_TCP, addr);
 }
 
-static bool machine_find_listener(void *context, bool is_udp, struct addr *addr)
+static void machine_each_socket(void *context, bool is_udp, uint16_t port, socket_visitor *visit,
+                                void *visit_context)
 {
     (void)context;
-    return listening_find(is_udp ? IPPROTO_UDP : IPPROTO_TCP, addr);
+    listening_each(is_udp ? IPPROTO_UDP : IPPROTO_TCP, port, visit, visit_context);
 }
 
 static struct machine this_machine(const struct api *api)
@@ -46,7 +47,9 @@ static struct machine this_machine(const struct api *api)
                             .advertised_count = alive->address_count,
                             .source_of = machine_source_of,
                             .listens_at = machine_listens_at,
-                            .find_listener = machine_find_listener,
+                            .each_socket = machine_each_socket,
+                            .default_address = own_address_default,
+                            .is_internal = own_address_is_internal,
                             .has = net_is_own};
 }
 
@@ -101,7 +104,7 @@ static void target_choose(const struct api *api, const struct addr *listed, stru
     struct addr chosen = *target;
 
     placement_choose_target(&machine, listed, &chosen);
-    if (api->options.knows_proxies || net_is_own(&chosen))
+    if (api->options.knows_proxies || net_is_loopback(&chosen) || net_is_own(&chosen))
         *target = chosen;
 }
 
@@ -131,6 +134,14 @@ static void address_replace(const struct machine *machine, struct registration_b
     peer->address = span_of_text(net_host_text(listed, body->from));
 }
 
+/* Returns true if only another loopback address than the checked one has the port open, such as
+ * 127.0.1.1, which Debian gives to the host's own name. */
+static bool is_on_other_loopback(const struct addr *listed, const struct addr *target)
+{
+    return net_is_loopback(listed) && listening_at(IPPROTO_TCP, listed) &&
+           !listening_at(IPPROTO_TCP, target);
+}
+
 void default_address_choose(const struct api *api, struct registration_body *body)
 {
     struct gossip_registration *registration = &body->registration;
@@ -154,7 +165,9 @@ void default_address_choose(const struct api *api, struct registration_body *bod
                        (has_check || is_chosen || addr_is_same_host(&listed, &body->source)) &&
                        !placement_is_shared(&machine, &listed);
     is_local = is_local && (!has_check || net_is_own(&body->source));
-    if (is_local && peer->port > 0 && (is_chosen || (has_check && net_is_own(&listed))))
+    if (is_local && peer->port > 0 &&
+        (is_chosen ||
+         (has_check && (net_is_own(&listed) || is_on_other_loopback(&listed, &health.at)))))
         peer->placement = (struct placement){.origin = placement_origin(api->view.own_tag),
                                              .is_local = true,
                                              .is_chosen = is_chosen && !peer->is_signed};
@@ -172,6 +185,7 @@ void default_address_choose(const struct api *api, struct registration_body *bod
         target_choose(api, &listed, &health.at);
     else
         return;
+    body->is_checked_elsewhere &= !addr_is_same_host(&health.at, &listed);
     struct span seen = health_write(&health, room);
     registration->seen = span_of(memcpy(body->seen, seen.data, seen.len), seen.len);
 }

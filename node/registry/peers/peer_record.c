@@ -40,13 +40,15 @@ static bool may_check(const struct api *api, const struct addr *client)
 /* Keeps the last result if the check is the same. A peer that was failing its jobs starts afresh,
  * because it may have been fixed, and so does one that seemed to be replaced. */
 static bool health_register(const struct api *api, const struct current *current,
-                            struct health *health)
+                            const struct placement *placement, struct health *health)
 {
     const struct health *known = &current->health;
     bool is_same = health_is_same_check(known, health) &&
                    (current->is_checked_here || health_check_can_move(&current->record, known));
+    /* A local server may listen at another loopback address than it registers from. */
+    bool is_local = placement->is_local && net_is_loopback(&health->at);
 
-    if (!(is_same && current->is_checked_here) && health->at.family != ADDR_NONE &&
+    if (!(is_same && current->is_checked_here) && health->at.family != ADDR_NONE && !is_local &&
         !may_check(api, &health->at))
         return false;
     if (is_same && known->sight != SEEN_FAILING && known->sight != SEEN_REPLACED) {
@@ -106,7 +108,7 @@ bool peer_record_change(struct api *api, struct record_change *change)
 
     (void)health_of_seen(registration->seen, 0, &health);
     if (change->kind == RECORD_REGISTER) {
-        if (!health_register(api, &current, &health))
+        if (!health_register(api, &current, &registration->peer.placement, &health))
             return false;
         health.reputation = reputation_next(api, &current, registration);
     } else if (change->kind == RECORD_DECLARE) {
