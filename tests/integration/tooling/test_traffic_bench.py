@@ -1,0 +1,69 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Tests how `make bench-traffic` judges lookups, and adds up their errors."""
+
+import pathlib
+import re
+import socket
+import sys
+
+import pytest
+
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "bench"))
+
+from harness import wait_until  # noqa: E402
+from traffic_sampler import dns_query, dns_result  # noqa: E402
+from traffic_score import Error, Known, Lookup, Score, judge  # noqa: E402
+
+pytestmark = pytest.mark.extended("tests our own tools, and not the programs")
+
+AT, OLD = ("10.0.0.2", 80), ("10.0.0.9", 80)
+OWN, OTHER = ["web", "w1"], ["api", "a1"]
+
+
+@pytest.mark.parametrize("offered, response, is_due, is_banned, errors", [
+    ({AT}, OWN, True, False, []),
+    ({AT}, OWN, False, False, []),  # it is draining
+    (set(), OWN, False, False, []),
+    (set(), [], True, False, []),
+    (set(), OTHER, True, False, []),
+    (set(), OWN, True, False, ["missing"]),
+    ({AT}, [], True, False, ["dead"]),
+    ({AT}, OWN, False, True, ["dead"]),
+    ({AT}, OTHER, True, False, ["misrouted"]),
+    ({OLD}, OWN, True, False, ["dead", "missing"]),
+])  # fmt: skip
+def test_lookup_is_compared_with_what_responds(offered, response, is_due, is_banned, errors):
+    known = [Known("w1", "run", AT, is_due, is_banned)]
+    found = judge("web", offered, known, {AT: response, OLD: []})
+    assert found == {Error(error, "run", "w1") for error in errors}
+
+
+def test_lasting_error_is_not_charged_to_later_events_until_it_has_ended() -> None:
+    score, lookup, wrong = Score(), Lookup("a", "dns", "web"), {Error("missing", "run", "w1")}
+    score.event = "first"
+    score.add(lookup, wrong, 1, 0.25)
+    score.mark_lasting(["a"])
+    score.event = "second"
+    for at_s, errors in (2, wrong), (3, None), (4, wrong), (5, set()), (9, wrong):
+        score.add(lookup, errors, at_s, 0.5)
+    assert score.seconds == {("first", "dns", "missing", "run"): 0.25,
+                             ("second", "dns", "failed", ""): 0.5,
+                             ("second", "dns", "missing", "run"): 0.5}  # fmt: skip
+    assert [each.is_lasting for each in score.episodes] == [True, False, False]
+
+
+def test_dns_response_of_a_node_is_read(cluster) -> None:
+    node = cluster.add("n", ["--dns", "127.0.0.1:0"]).wait_converged()
+    port = int(re.search(r" dns=\S+:(\d+)", node.log())[1])
+    wanted = {("192.0.2.1", 80), ("192.0.2.2", 81), ("host.example", 82)}
+    for host, peer_port in wanted:
+        node.register(f"p{peer_port}", ["web"], peer_port, host)
+
+    def look_up(name: str):
+        with socket.socket(type=socket.SOCK_DGRAM) as link:
+            link.settimeout(10)
+            link.sendto(dns_query(name), ("127.0.0.1", port))
+            return dns_result(link.recv(4096))
+
+    wait_until(lambda: look_up("_web._tcp.aurora") == wanted, 10, "the three peers")
+    assert look_up("_api._tcp.aurora") == set() and look_up("_web._tcp.example") is None
