@@ -371,6 +371,7 @@ help:
 	@echo 'simulator       rebuild the WebAssembly for /sim after a change to the core'
 	@echo 'bench           run all benchmarks; run one with bench-reads, bench-writes, bench-size,'
 	@echo '                bench-joining, bench-spreading, bench-detection, bench-cost, and so on'
+	@echo 'bench-traffic   measure wrong answers during ordinary faults, next to Consul (as root)'
 	@echo 'bench-quick     compare Aurora with Consul (about two minutes)'
 	@echo 'bench-page      measure and rewrite all tables of docs/PERFORMANCE.md (half an hour)'
 	@echo 'figures         write the latest measurements into docs/PERFORMANCE.md'

@@ -2133,6 +2133,7 @@ components:
           enum: [ok, failing, none]
           description: Whether the node can write to its disk, or `none` without --data
         slow_disk: {type: boolean, description: Whether saving a change has recently taken a second or more}
+        address_warning: {type: string, nullable: true, description: "Why other machines may not reach this one's services"}
         view: {type: string}
         peers: {type: integer}
         peers_unhealthy: {type: integer, description: "The number of unhealthy peers, including those in maintenance"}

@@ -192,6 +192,9 @@ bool gossip_next_packet(struct gossip *, struct gossip_time now, struct addr *to
 
 uint64_t gossip_tag(const struct gossip *);
 void gossip_status_now(const struct gossip *, struct gossip_status *);
+/* Writes the addresses at which up to `max` members have responded, also if they are down now, and
+ * returns how many. The choice of members is arbitrary, but stable. */
+size_t gossip_member_addresses(const struct gossip *, struct addr *out, size_t max);
 
 struct gossip_peer_info {
     bool visible;

@@ -50,6 +50,17 @@ uint64_t gossip_tag(const struct gossip *g)
     return g->tag;
 }
 
+size_t gossip_member_addresses(const struct gossip *g, struct addr *out, size_t max)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < g->members->count && count < max; i++) {
+        const struct member *member = g->members->ring[i];
+        if (!member->is_dismissed && member->link != NULL && member->link->is_verified)
+            out[count++] = member->link->addr;
+    }
+    return count;
+}
+
 bool gossip_peer_find(const struct gossip *g, struct span peer_id, struct gossip_peer_info *out)
 {
     const struct peer *peer = registry_peer(g, peer_id);

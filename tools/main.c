@@ -89,9 +89,9 @@ static void print_help(bool wants_all)
 {
     puts("aurora - command-line client for Aurora service discovery\n"
          "\n"
-         "  aurora run --archetype web --port 8080 -- ./server  # register a service\n"
-         "  aurora peers --archetype web                        # find it, from any node\n"
-         "  sudo aurora invite --bind 10.0.0.1                  # add another machine\n"
+         "  aurora run --archetype web --port 8080 -- ./server   # register a service\n"
+         "  aurora peers --archetype web                         # find it, from any node\n"
+         "  sudo aurora invite --bind 10.0.0.1 --cluster-network # add another machine\n"
          "\n"
          "usage: aurora [--node URL] [--json] COMMAND [...]");
     for (size_t i = 0; i < COMMAND_COUNT; i++) {

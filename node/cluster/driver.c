@@ -563,6 +563,11 @@ bool driver_has_peer(const struct driver *driver, struct span peer_id, bool *is_
     return true;
 }
 
+size_t driver_member_addresses(const struct driver *driver, struct addr *out, size_t max)
+{
+    return gossip_member_addresses(driver->gossip, out, max);
+}
+
 bool driver_forget(struct driver *driver, uint64_t tag, uint64_t epoch)
 {
     struct gossip_time now = driver_now();

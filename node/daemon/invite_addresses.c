@@ -82,7 +82,9 @@ void invite_addresses_gossip(const struct daemon *daemon, struct places *places)
             advertised_is_open(addr))
             place_add(places, net_host_text(addr, host), bound->port);
     }
-    for (size_t i = 0; i < udp->count; i++)
+    /* A node that joined through another network would take that for the cluster's. */
+    bool is_enough = daemon->config->advertises_cluster_network && places->count > 0;
+    for (size_t i = 0; i < udp->count && !is_enough; i++)
         places_add_bound(places, &udp->addrs[i]);
     places_add_public(places, daemon, 0);
     if (places->count == 0) /* the machine is offline */

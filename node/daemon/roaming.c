@@ -6,6 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "node/cluster/cluster_network.h"
 #include "node/daemon/config/advertise_choice.h"
 #include "node/daemon/config/advertised.h"
 #include "node/system/clock.h"
@@ -15,6 +16,10 @@
 
 /* Polling takes a few system calls, and unlike netlink events it also notices policy routing. */
 #define ROAMING_CHECK_MS 1000
+/* After a start, the address for --advertise cluster-network is only a guess. Services are listed
+ * there until the node notices that a member has responded, so it looks more often at first. */
+#define ROAMING_JOINING_CHECK_MS 50
+#define ROAMING_JOINING_MS       5000
 /* How often to resolve the host name in --advertise. Dynamic DNS names usually last this long. */
 #define ROAMING_RESOLVE_MS 60000
 #define ROAMING_PENDING_MS 3000 /* the same, until it has been resolved once */
@@ -65,6 +70,9 @@ static struct addr local_of(const struct roaming *roaming, size_t socket)
                         ? advertise_choice_automatic(roaming->config, bound.family, &local) > 0
                         : net_is_own(&bound);
 
+    if (is_there && net_is_wildcard(&bound) && roaming->config->advertises_cluster_network &&
+        roaming->source.family == bound.family)
+        local = roaming->source;
     local.port = bound.port;
     return is_there ? local : (struct addr){.family = ADDR_NONE};
 }
@@ -87,13 +95,26 @@ static bool address_behind(const struct roaming *roaming, size_t socket,
     return true;
 }
 
+/* Returns the socket through which this node reaches the members, or else the first one. */
+static size_t socket_of_source(const struct roaming *roaming)
+{
+    const struct udp *udp = roaming->udp;
+    const struct addr *bound = net_of_family(udp->addrs, udp->count, roaming->source.family);
+
+    return bound != NULL ? (size_t)(bound - udp->addrs) : 0;
+}
+
 /* Makes the list for our ALIVE. A loopback address stands in for a family in which the machine has
- * no address yet, so it is left out if the other family has one. */
+ * no address yet, so it is left out if the other family has one. Services are listed at the first
+ * address, so with --advertise cluster-network, the family that reaches the members comes first. */
 static size_t announced_of(const struct roaming *roaming, struct addr out[NODE_ADDRESSES_MAX])
 {
     size_t count = 0, last = 0;
+    size_t first = roaming->config->advertises_cluster_network ? socket_of_source(roaming) : 0;
 
-    for (size_t i = 0; i < roaming->udp->count; i++) {
+    for (size_t k = 0; k < roaming->udp->count; k++) {
+        size_t i = (first + k) % roaming->udp->count;
+
         if (!net_is_wildcard(&roaming->udp->addrs[i]) || !roaming->follows_local[i] ||
             !net_is_loopback(&roaming->advertised[i]))
             out[count++] = roaming->advertised[last = i];
@@ -133,7 +154,7 @@ static void roaming_announce(struct roaming *roaming, bool has_new_network)
         if (!is_known)
             log_say(LOG_LEVEL_INFO, "address.changed", "this node has a new address",
                     log_addr("addr", &now[i]));
-        is_same = is_same && is_known;
+        is_same = is_same && addr_equal(&now[i], &roaming->announced[i]);
     }
     if (is_same && !has_new_network)
         return;
@@ -170,6 +191,34 @@ static void take_named(struct roaming *roaming, size_t socket, const struct addr
     roaming->is_pending = false;
 }
 
+/* Finds the address from which this node reaches the members. A socket that is bound to one address
+ * sends from there, whatever the route. While the only other member restarts, there is no result,
+ * and services must not move meanwhile. */
+static void follow_members(struct roaming *roaming)
+{
+    struct addr members[CLUSTER_NETWORK_MEMBERS_MAX], found = roaming->announced[0];
+    size_t count = driver_member_addresses(roaming->driver, members, CLUSTER_NETWORK_MEMBERS_MAX);
+
+    if (cluster_network_find(members, count, &found)) {
+        roaming->source = found;
+        const struct addr *bound = &roaming->udp->addrs[socket_of_source(roaming)];
+        if (!net_is_wildcard(bound))
+            roaming->source = *bound;
+    } else if (!roaming->config->advertises_cluster_network ||
+               roaming->source.family == ADDR_NONE || !net_is_own(&roaming->source)) {
+        roaming->source.family = ADDR_NONE;
+    }
+}
+
+static uint64_t check_pause_ms(const struct roaming *roaming)
+{
+    bool is_guess = roaming->config->advertises_cluster_network &&
+                    roaming->source.family == ADDR_NONE &&
+                    clock_mono_ms() - roaming->started_ms < ROAMING_JOINING_MS;
+
+    return is_guess ? ROAMING_JOINING_CHECK_MS : ROAMING_CHECK_MS;
+}
+
 /* An address that has disappeared stays announced until there is a new one, because a machine that
  * is offline can tell nobody anyway. */
 static void roaming_on_timer(void *context)
@@ -181,6 +230,7 @@ static void roaming_on_timer(void *context)
     bool was_pending = roaming->is_pending;
     uint64_t pause_ms = was_pending ? ROAMING_PENDING_MS : ROAMING_RESOLVE_MS;
 
+    follow_members(roaming);
     for (size_t i = 0; i < roaming->udp->count; i++) {
         struct addr *advertised = &roaming->advertised[i], found;
 
@@ -201,7 +251,10 @@ static void roaming_on_timer(void *context)
         (void)resolver_ask(roaming->resolver, name, NULL);
     }
     roaming_announce(roaming, has_new_network);
-    loop_timer_start(&roaming->timer, ROAMING_CHECK_MS);
+    size_t socket = socket_of_source(roaming);
+    cluster_network_compare(&roaming->source, &roaming->advertised[socket],
+                            !roaming->follows_local[socket]);
+    loop_timer_start(&roaming->timer, check_pause_ms(roaming));
 }
 
 /* Keeps the advertised address as long as the name still has it, because names with several
@@ -247,11 +300,11 @@ void roaming_start(struct roaming *roaming, struct loop *loop, struct driver *dr
         return;
     roaming->driver = driver;
     roaming->routes = own_address_watch();
-    roaming->resolved_ms = clock_mono_ms();
+    roaming->started_ms = roaming->resolved_ms = clock_mono_ms();
     if (name[0] != '\0' && if_nametoindex(name) == 0)
         roaming->resolver = resolver_new(loop, roaming_on_resolved, roaming);
     loop_timer_init(&roaming->timer, loop, roaming_on_timer, roaming);
-    loop_timer_start(&roaming->timer, ROAMING_CHECK_MS);
+    loop_timer_start(&roaming->timer, check_pause_ms(roaming));
 }
 
 void roaming_stop(struct roaming *roaming)

@@ -5,6 +5,7 @@
  *
  *     --bind       --advertise            announced
  *     wildcard     none                   the machine's current address
+ *     wildcard     cluster-network        the one that reaches the members (cluster_network.h)
  *     any          an interface           that interface's current address
  *     any          a host name            what the name currently resolves to
  *     any          an address             that address
@@ -35,11 +36,12 @@ struct roaming {
      * which is ADDR_NONE while it has none. */
     struct addr advertised[NODE_ADDRESSES_MAX], local[NODE_ADDRESSES_MAX];
     bool follows_local[NODE_ADDRESSES_MAX];
+    struct addr source; /* from which this machine reaches the members, or ADDR_NONE */
     struct addr announced[NODE_ADDRESSES_MAX]; /* the addresses in our ALIVE */
     size_t announced_count;
     struct loop_timer timer;
     struct resolver *resolver; /* NULL unless --advertise is a host name */
-    uint64_t resolved_ms;
+    uint64_t started_ms, resolved_ms;
     bool is_pending; /* --advertise names something that has had no address since the start */
     int routes;      /* from own_address_watch */
 };

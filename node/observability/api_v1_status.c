@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "node/cluster/cluster_network.h"
 #include "node/observability/launch.h"
 #include "node/observability/metrics.h"
 #include "node/observability/ready.h"
@@ -366,6 +367,7 @@ static void put_flags(struct api *api, struct json_writer *json)
     const struct gossip_status *status = &api->view.status;
     enum mixture_kind mixture = view_mixture(&api->view);
     enum unready why = ready_why_not(api);
+    char warning[CLUSTER_NETWORK_WARNING_BYTES];
 
     writer_put_bool(json, "converged", api_is_converged(api));
     writer_put_bool(json, "complete", api_has_all_peers(api));
@@ -382,6 +384,7 @@ static void put_flags(struct api *api, struct json_writer *json)
     writer_put_string(json, "storage", storage_of(api->options.store));
     writer_put_bool(json, "slow_disk",
                     api->options.store != NULL && store_health(api->options.store) == SAVE_PENDING);
+    writer_put_string(json, "address_warning", cluster_network_warning(warning));
 }
 
 /* Returns who can give jobs without any credential, or NULL if nobody can. Members before 1.4.0 do

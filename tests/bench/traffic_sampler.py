@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Queries each running node of traffic_bench.py for each service, and connects to the instances from the
-same machine, to see which ones really respond."""
+"""Queries each running node of traffic_bench.py for each service, and connects to the instances
+from the same machine, to see which ones really respond."""
 
 from __future__ import annotations
 

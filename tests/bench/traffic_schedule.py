@@ -20,7 +20,7 @@ ON_INSTANCES = ["crash", "crash_and_restart", "hang", "deployment", "port_taken_
 ON_MACHINES = ["node_restart", "node_killed", "node_frozen", "node_replaced", "reboot", "isolation",
                "dhcp", "all_nodes_restart", "maintenance", "host_death"]  # fmt: skip
 EVENTS = ON_INSTANCES + ON_MACHINES
-# After an event, the schedule waits until no lookup has been wrong for QUIET_S, within these limits.
+# After each event, the run waits until no lookup has been wrong for QUIET_S, within these limits.
 SETTLE_MIN_S, SETTLE_MAX_S, QUIET_S = 8, 35, 3
 START_MAX_S = 90
 

@@ -31,7 +31,7 @@ static bool is_distracting(const json_t *status, const char *title)
     const json_t *value = json_object_get(status, title);
     if (has_option_name("mixed too_old leaving slow_disk", title))
         return !json_is_true(value);
-    if (has_option_name("trouble unready zone summary outdated", title))
+    if (has_option_name("trouble unready zone summary outdated address_warning", title))
         return !json_is_object(value) && json_string_length(value) == 0;
     return strcmp(title, "view") == 0 || (strcmp(title, "compatible") == 0 && json_is_true(value));
 }
@@ -41,7 +41,8 @@ static void verdict_move_first(struct column *fields, size_t count)
 {
     for (size_t i = 0, moved_count = 0; i < count; i++) {
         struct column field = fields[i];
-        if (!has_option_name("summary trouble unready too_old outdated slow_disk", field.title))
+        if (!has_option_name("summary trouble unready too_old outdated slow_disk address_warning",
+                             field.title))
             continue;
         size_t to = strcmp(field.title, "summary") == 0 ? 0 : moved_count;
         memmove(fields + to + 1, fields + to, (i - to) * sizeof *fields);
@@ -87,6 +88,7 @@ static enum exit_status status_run(const struct request *request)
         {"summary", "summary"},
         {"outdated", "outdated.text"},
         {"slow_disk", "slow_disk"},
+        {"address_warning", "address_warning"},
     };
     static const struct column homes[] = {
         {"HOME", "name"},     {"EPOCH", "epoch"}, {"VERSION", "version"},
@@ -194,6 +196,8 @@ const struct command command_status = {
         "  slow_disk     whether saving a change has recently taken a second or more\n"
         "  too_old       whether this node needs an upgrade to read all the cluster's data\n"
         "  outdated      a member whose older release suspends the consistency guarantees\n"
+        "  address_warning\n"
+        "                why other machines may not reach this one's services, and how to fix it\n"
         "\n"
         "The table lists each home node, which is a node that owns peer or token records, and the\n"
         "state of the local copy of those records:\n"

@@ -151,10 +151,20 @@ static bool name_resolves(const char *value)
     return error == 0;
 }
 
-static bool set_advertise(const struct opening *opening, const char *value)
+static void put_advertise(const struct opening *opening, const char *value)
 {
     auto_free char *line = memory_format("advertise = %s", value);
     const char *present = service_line(opening->report, "advertise");
+    if (present != NULL && strcmp(present, line) == 0)
+        return;
+    if (present != NULL)
+        output_say("replacing `%s` in " SERVICE_CONFIG " with `%s`", present, line);
+    fputs("advertise ", opening->removed);
+    fprintf(opening->added, "%s\n", line);
+}
+
+static bool set_advertise(const struct opening *opening, const char *value)
+{
     size_t len = strspn(value, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
                                "-._:[]");
     char ip[INET6_ADDRSTRLEN];
@@ -167,10 +177,7 @@ static bool set_advertise(const struct opening *opening, const char *value)
     }
     if (!advertised_ip(value, ip) && !name_resolves(value))
         return false;
-    if (present == NULL || strcmp(present, line) != 0) {
-        fputs("advertise ", opening->removed);
-        fprintf(opening->added, "%s\n", line);
-    }
+    put_advertise(opening, value);
     return true;
 }
 
@@ -232,7 +239,7 @@ static bool opening_plan(const struct opening *opening, const char *bind, const 
     return true;
 }
 
-bool expose_apply(const char *bind, const char *advertise)
+bool expose_apply(const char *bind, const char *advertise, bool uses_cluster_network)
 {
     json_auto_t *report = service_read();
     auto_free char *added = NULL, *removed = NULL;
@@ -243,6 +250,8 @@ bool expose_apply(const char *bind, const char *advertise)
                                     memory_own(open_memstream(&removed, &removed_len))};
     fputc(' ', opening.removed);
     bool is_planned = opening_plan(&opening, bind, advertise);
+    if (is_planned && uses_cluster_network)
+        put_advertise(&opening, "cluster-network");
     fclose(opening.added);
     fclose(opening.removed);
     if (!is_planned || added_len == 0)

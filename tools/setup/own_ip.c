@@ -78,6 +78,33 @@ bool own_ip_exists(const char *ip)
     return own_ip_find(own_ip_is_v6(ip) ? AF_INET6 : AF_INET, ip);
 }
 
+static const uint8_t *bytes_of(const struct sockaddr *address)
+{
+    return address->sa_family == AF_INET6
+               ? ((const struct sockaddr_in6 *)address)->sin6_addr.s6_addr
+               : (const uint8_t *)&((const struct sockaddr_in *)address)->sin_addr;
+}
+
+bool own_ip_is_beside(const char *ip, const char *other)
+{
+    int family = own_ip_is_v6(ip) ? AF_INET6 : AF_INET;
+    size_t len = family == AF_INET6 ? sizeof(struct in6_addr) : sizeof(struct in_addr);
+    uint8_t own[sizeof(struct in6_addr)], wanted[sizeof own];
+    struct ifaddrs *all;
+    bool is_beside = false;
+    if (inet_pton(family, ip, own) != 1 || inet_pton(family, other, wanted) != 1 ||
+        getifaddrs(&all) != 0)
+        return false;
+    for (const struct ifaddrs *at = all; at != NULL && !is_beside; at = at->ifa_next) {
+        is_beside = at->ifa_addr != NULL && at->ifa_addr->sa_family == family &&
+                    at->ifa_netmask != NULL && memcmp(bytes_of(at->ifa_addr), own, len) == 0;
+        for (size_t i = 0; i < len && is_beside; i++)
+            is_beside = ((own[i] ^ wanted[i]) & bytes_of(at->ifa_netmask)[i]) == 0;
+    }
+    freeifaddrs(all);
+    return is_beside;
+}
+
 /* Connecting a UDP socket sends nothing, but makes the kernel choose a source address. The targets
  * are reserved for documentation, so that only the default route matches. */
 bool own_ip_default(bool is_v6, char out[INET6_ADDRSTRLEN])

@@ -20,6 +20,8 @@ bool own_ip_is_wildcard(const char *ip);
 bool own_ip_exists(const char *ip);
 /* Finds the address of the default route for IPv6 or IPv4. Returns false if there is none. */
 bool own_ip_default(bool is_v6, char out[INET6_ADDRSTRLEN]);
+/* Returns true if this machine has the address `ip`, and `other` is in its subnet. */
+bool own_ip_is_beside(const char *ip, const char *other);
 
 /* Returns the `bind` lines for a node that listens on all addresses, whatever they will be. */
 const char *own_ip_bind_lines(void);

@@ -5,20 +5,39 @@
 #include <net/if.h>
 #include <stdio.h>
 
+#include "node/daemon/config/advertised.h"
 #include "node/system/net.h"
 #include "node/system/own_address.h"
+
+static bool address_towards_seed(const struct node_config *config, uint8_t family, struct addr *out)
+{
+    struct addr seed;
+
+    for (size_t i = 0; i < config->seed_count; i++)
+        if (resolver_is_literal(&config->seeds[i], &seed) && seed.family == family &&
+            own_address_towards(&seed, out) && !net_is_loopback(out))
+            return true;
+    return false;
+}
+
+/* A cluster's first node has no seed, but `aurora invite --bind` has opened its HTTP port in the
+ * cluster's network. */
+static bool address_of_http(const struct node_config *config, uint8_t family, struct addr *out)
+{
+    *out = *advertised_http(config->http, config->http_count);
+    return out->family == family && !net_is_wildcard(out) && advertised_is_open(out);
+}
 
 size_t advertise_choice_automatic(const struct node_config *config, uint8_t family,
                                   struct addr *out)
 {
-    struct addr seed, own[HOST_ADDRESSES_MAX];
+    struct addr own[HOST_ADDRESSES_MAX];
 
-    if (own_address_default(family, out))
+    if (config->advertises_cluster_network &&
+        (address_towards_seed(config, family, out) || address_of_http(config, family, out)))
         return 1;
-    for (size_t i = 0; i < config->seed_count; i++)
-        if (resolver_is_literal(&config->seeds[i], &seed) && seed.family == family &&
-            own_address_towards(&seed, out) && !net_is_loopback(out))
-            return 1;
+    if (own_address_default(family, out) || address_towards_seed(config, family, out))
+        return 1;
     size_t count = own_address_list(NULL, family, own, HOST_ADDRESSES_MAX);
     if (count > 0)
         *out = own[0];

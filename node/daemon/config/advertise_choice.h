@@ -16,6 +16,7 @@
 bool advertise_choice_make(struct node_config *, char error[ERROR_MAX_BYTES]);
 
 /* Finds this machine's best address of the family now, without blocking: that of the default route,
- * or of the route to a seed, or else the first one. Returns how many addresses were equally good,
- * which is 0 if the machine has none. */
+ * or of the route to a seed, or else the first one. With --advertise cluster-network, a seed and
+ * the HTTP address come first. Returns how many addresses were equally good, which is 0 if the
+ * machine has none. */
 size_t advertise_choice_automatic(const struct node_config *, uint8_t family, struct addr *out);

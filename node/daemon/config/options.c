@@ -80,6 +80,11 @@ SETTER(advertise)
     if (is_first) {
         config->advertise_count = 0;
         config->advertise_name.host[0] = '\0';
+        config->advertises_cluster_network = false;
+    }
+    if (strcmp(value, "cluster-network") == 0) {
+        config->advertises_cluster_network = true;
+        return true;
     }
     if (net_parse(value, 0, &addr))
         return !net_is_wildcard(&addr) &&
@@ -368,12 +373,14 @@ const struct option options[] = {
      "The IP address, interface or host name at which other nodes reach this one, for example "
      "behind NAT. A host name is resolved at startup and then once a minute. `auto` is the address "
      "of --bind. With --bind 0.0.0.0 "
-     "or [::], it is the address of the default route, or else the host's only address.",
+     "or [::], it is the address of the default route, or else the host's only address. "
+     "`cluster-network` is instead the address from which this node reaches the other members, "
+     "for example over a VPN. Services on this host are listed at the same address.",
      .unset = "auto", FIELD(advertise),
      .size = offsetof(struct node_config, advertise_given_count) -
              offsetof(struct node_config, advertise),
      .expected = "an IP address (one per family), interface or host name that others can reach, "
-                 "such as 192.0.2.7:4747 or eth0",
+                 "such as 192.0.2.7:4747 or eth0, or cluster-network",
      .is_list = true, .set = set_advertise},
     {NULL, "http", "ADDR[:PORT]",
      "The address of the HTTP API. Set --access before you open it to a network. Repeat the option "

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "node/cluster/cluster_network.h"
 #include "node/cluster/view/choice.h"
 #include "node/registry/api/api_command.h"
 #include "node/system/listening.h"
@@ -128,6 +129,8 @@ static void address_replace(const struct machine *machine, struct registration_b
         body->address_doubt = "nothing listens on its port there yet";
     else if (!net_is_own(&machine->advertised[0]))
         body->address_doubt = "this machine is behind NAT";
+    for (size_t i = 0; i < machine->advertised_count; i++)
+        body->is_at_advertised |= addr_is_same_host(&chosen, &machine->advertised[i]);
     if (peer->is_signed)
         return;
     *listed = chosen;
@@ -188,6 +191,32 @@ void default_address_choose(const struct api *api, struct registration_body *bod
     body->is_checked_elsewhere &= !addr_is_same_host(&health.at, &listed);
     struct span seen = health_write(&health, room);
     registration->seen = span_of(memcpy(body->seen, seen.data, seen.len), seen.len);
+}
+
+bool default_address_warning(const struct registration_body *body, char out[BODY_WARNING_MAX_BYTES])
+{
+    struct span address = body->registration.peer.address;
+    char text[CLUSTER_NETWORK_WARNING_BYTES];
+
+    if (body->registration.peer.port == 0)
+        return false;
+    if (body->is_at_advertised && cluster_network_warning(text) != NULL)
+        snprintf(out, BODY_WARNING_MAX_BYTES, "address: %s", text);
+    else if (body->address_doubt != NULL)
+        snprintf(
+            out, BODY_WARNING_MAX_BYTES,
+            "address: the peer is listed at %.*s, but %s. Make the service listen on an address "
+            "that other machines can reach before it registers, or specify its address.",
+            (int)address.len, (const char *)address.data, body->address_doubt);
+    else if (body->is_private)
+        snprintf(out, BODY_WARNING_MAX_BYTES,
+                 "address: %.*s is not on the nodes' network, so other machines may not reach it, "
+                 "and no other node takes over its check. For a container, publish the port, and "
+                 "set address and port to the host's (--address, --port).",
+                 (int)address.len, (const char *)address.data);
+    else
+        return false;
+    return true;
 }
 
 void default_address_update(struct api *api, const struct record *record)

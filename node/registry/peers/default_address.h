@@ -10,6 +10,8 @@
  * without one, and points the check of a peer on this machine at its listed address. Sets
  * `address_doubt` and `is_private` if other machines may be unable to connect. */
 void default_address_choose(const struct api *, struct registration_body *);
+/* Returns true, and writes a sentence, if default_address_choose has found such a doubt. */
+bool default_address_warning(const struct registration_body *, char out[BODY_WARNING_MAX_BYTES]);
 /* Chooses again for a peer of this machine, and tells the gossip core if the result differs. */
 void default_address_update(struct api *, const struct record *);
 /* Does that for the next few peers. Call this every second. */

@@ -50,7 +50,8 @@ void api_register_prepare(struct api *api, struct http_exchange *exchange,
 
     default_address_choose(api, body);
     for (enum body_warning warning = 0; warning < BODY_WARNINGS; warning++) {
-        if (!registration_body_warning(body, warning, text))
+        if (warning == WARNING_DEFAULT_ADDRESS ? !default_address_warning(body, text)
+                                               : !registration_body_warning(body, warning, text))
             continue;
         if (all == NULL)
             all = mem_alloc(size);

@@ -371,20 +371,6 @@ bool registration_body_warning(const struct registration_body *body, enum body_w
                  "check: the node checks %s, where this request came from, and not the peer's "
                  "address %.*s. To check another host, declare a static service.",
                  body->from, (int)address.len, (const char *)address.data);
-    } else if (warning == WARNING_DEFAULT_ADDRESS && body->address_doubt != NULL &&
-               body->registration.peer.port > 0) {
-        snprintf(
-            out, BODY_WARNING_MAX_BYTES,
-            "address: the peer is listed at %.*s, but %s. Make the service listen on an address "
-            "that other machines can reach before it registers, or specify its address.",
-            (int)address.len, (const char *)address.data, body->address_doubt);
-    } else if (warning == WARNING_DEFAULT_ADDRESS && body->is_private &&
-               body->registration.peer.port > 0) {
-        snprintf(out, BODY_WARNING_MAX_BYTES,
-                 "address: %.*s is not on the nodes' network, so other machines may not reach it, "
-                 "and no other node takes over its check. For a container, publish the port, and "
-                 "set address and port to the host's (--address, --port).",
-                 (int)address.len, (const char *)address.data);
     } else {
         return false;
     }

@@ -49,6 +49,7 @@ struct registration_body {
     struct addr source;        /* where the request came from, or ADDR_NONE */
     bool has_default_address;  /* the client has given no address, or only a fallback */
     bool is_private;           /* the peer's address may be a different service on each host */
+    bool is_at_advertised;     /* the node has listed the peer at the address that it advertises */
     const char *address_doubt; /* why other machines may not reach the default address, or NULL */
     uint8_t seen[OBSERVED_MAX_BYTES]; /* the health check that the peer asks for, encoded for its
                                          record */
@@ -75,7 +76,7 @@ enum body_warning {
     WARNING_STRAY_FIELD,
     WARNING_CHECK_FIELD,
     WARNING_CHECK_ADDRESS,
-    WARNING_DEFAULT_ADDRESS,
+    WARNING_DEFAULT_ADDRESS, /* written by default_address_warning */
     WARNING_WEIGHT,
     BODY_WARNINGS
 };

@@ -1,0 +1,80 @@
+// SPDX-License-Identifier: Apache-2.0
+/* cluster_network.c - finds this machine's address in the network that its cluster uses, and warns
+ * if the node advertises one in another network */
+#include "node/cluster/cluster_network.h"
+
+#include <assert.h>
+#include <pthread.h>
+#include <stdio.h>
+
+#include "gossip/health/placement.h"
+#include "node/system/net.h"
+#include "node/system/own_address.h"
+
+static pthread_mutex_t warning_mutex = PTHREAD_MUTEX_INITIALIZER;
+static char warning[CLUSTER_NETWORK_WARNING_BYTES];
+
+bool cluster_network_find(const struct addr *members, size_t count, struct addr *addr)
+{
+    struct addr sources[CLUSTER_NETWORK_MEMBERS_MAX], present = *addr;
+    size_t found = 0, most = 0;
+
+    assert(count <= CLUSTER_NETWORK_MEMBERS_MAX);
+    for (size_t i = 0; i < count; i++) {
+        const struct addr *source = &sources[found];
+        size_t votes = 0;
+
+        if (net_is_loopback(&members[i]) || !own_address_towards(&members[i], &sources[found]) ||
+            addr_is_same_host(source, &members[i]))
+            continue;
+        found++;
+        for (size_t k = 0; k < found; k++)
+            votes += addr_is_same_host(&sources[k], source);
+        if (votes > most || (votes == most && addr_is_same_host(source, &present))) {
+            most = votes;
+            *addr = *source;
+        }
+    }
+    return found > 0;
+}
+
+static bool shares_subnet(const struct addr *a, const struct addr *b)
+{
+    struct addr beside_a, beside_b;
+
+    return addr_is_same_host(a, b) ||
+           (own_address_beside(a, &beside_a) && own_address_beside(b, &beside_b) &&
+            addr_is_same_host(&beside_a, &beside_b));
+}
+
+/* The node warns if it advertises an address of this machine in another subnet than the one through
+ * which it reaches the members. If they shared a private network with that address, gossip would
+ * have moved there (path_try_local). Nothing tests a public address, so the operator's choice of
+ * one is trusted. Members in this machine's containers reach all of its addresses. */
+void cluster_network_compare(const struct addr *source, const struct addr *advertised,
+                             bool is_given)
+{
+    char reached[NET_TEXT_BYTES], listed[NET_TEXT_BYTES];
+    bool is_doubtful = source->family == advertised->family &&
+                       (!is_given || placement_is_private(advertised)) &&
+                       !shares_subnet(source, advertised) && net_is_own(advertised) &&
+                       !own_address_is_internal(source);
+
+    pthread_mutex_lock(&warning_mutex);
+    warning[0] = '\0';
+    if (is_doubtful)
+        snprintf(warning, sizeof warning,
+                 "the other members reach this machine at %s, but its services are listed at %s, "
+                 "which they may not reach. Set `advertise = cluster-network` for its node, and "
+                 "restart the node.",
+                 net_host_text(source, reached), net_host_text(advertised, listed));
+    pthread_mutex_unlock(&warning_mutex);
+}
+
+const char *cluster_network_warning(char out[CLUSTER_NETWORK_WARNING_BYTES])
+{
+    pthread_mutex_lock(&warning_mutex);
+    memcpy(out, warning, sizeof warning);
+    pthread_mutex_unlock(&warning_mutex);
+    return out[0] != '\0' ? out : NULL;
+}

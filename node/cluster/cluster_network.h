@@ -1,0 +1,24 @@
+// SPDX-License-Identifier: Apache-2.0
+/* cluster_network.h - finds this machine's address in the network that its cluster uses, and warns
+ * if the node advertises one in another network */
+#pragma once
+
+#include <stddef.h>
+
+#include "gossip/base/addr.h"
+
+/* How many members to consider. Each costs a few system calls per second. */
+#define CLUSTER_NETWORK_MEMBERS_MAX   16
+#define CLUSTER_NETWORK_WARNING_BYTES 300
+
+/* Finds the address from which this machine reaches most of these members. `addr` has the present
+ * choice, which wins a tie. Returns false, and keeps that, if it has no route to another machine.
+ */
+bool cluster_network_find(const struct addr *members, size_t count, struct addr *addr);
+/* Sets or clears the warning. `source` is the result of cluster_network_find, or ADDR_NONE.
+ * `is_given` says that --advertise has chosen the advertised address. */
+void cluster_network_compare(const struct addr *source, const struct addr *advertised,
+                             bool is_given);
+/* Writes the warning and returns `out`, or returns NULL if there is none. Any thread may call
+ * this. */
+const char *cluster_network_warning(char out[CLUSTER_NETWORK_WARNING_BYTES]);

@@ -1,0 +1,124 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Machines whose cluster uses another network than their default route, such as a VPN."""
+
+import json
+import os
+
+import pytest
+
+from harness import aurora, free_port, run, secret_file, wait_until
+from hosts import connected_hosts
+from own_network import own_network  # noqa: F401  (fixture)
+from test_service_addresses import HERE, RENUMBERED, lan, service  # noqa: F401  (fixture)
+
+pytestmark = [
+    pytest.mark.extended("needs root"),
+    pytest.mark.skipif(os.geteuid() != 0, reason="only root can make namespaces"),
+]
+
+HOME = "192.168.1.20"
+FIX = "advertise = cluster-network"
+# A network that no other member is in. All machines have the same address there, as in VirtualBox.
+HOME_NETWORK = ["link add home up type veth peer name router", "link set router up",
+                f"address add {HOME}/24 dev home", "route add default via 192.168.1.1"]  # fmt: skip
+
+
+def ip(*commands: str) -> None:
+    run("ip", "-batch", "-", input="\n".join([*commands, ""]))
+
+
+@pytest.fixture
+def start(lan):  # noqa: F811
+    """Returns a function that starts a first node with these options, and one on the other machine.
+    The first node has no seed, so only its member shows it the cluster's network."""
+    cluster, add_other = lan
+    ip(*HOME_NETWORK)
+
+    def start_both(*options: str):
+        port = free_port()
+        here = cluster.add("here", ["--bind", f"0.0.0.0:{port}", *options])
+        there = add_other(seeds=[f"{HERE}:{port}"])
+        cluster.wait_all_alive()
+        return here, there
+
+    return start_both
+
+
+def register(node, port: int, **more) -> dict:
+    return node.post("/v1/peers", {"peer_id": "web", "port": port, **more}).json()
+
+
+def wait_listed(node, address: str) -> None:
+    wait_until(lambda: node.get("/v1/peers/web").json().get("address") == address, 30, address)
+
+
+def test_services_are_listed_in_the_cluster_network_and_follow_dhcp(start) -> None:
+    here, there = start("--advertise", "cluster-network")
+    with service("0.0.0.0") as port:
+        register(here, port)
+        wait_listed(there, HERE)
+        assert "warning" not in register(here, port) and here.status()["address_warning"] is None
+        ip(f"address del {HERE}/24 dev lan", f"address add {RENUMBERED}/24 dev lan")
+        there.session.close()  # its connection has the old address
+        wait_listed(there, RENUMBERED)
+
+
+@pytest.mark.parametrize("advertise", ["auto", "home"])
+def test_address_in_another_network_stays_but_gets_a_warning(start, advertise: str) -> None:
+    here, there = start("--advertise", advertise)
+    warning, _ = wait_until(lambda: here.status()["address_warning"], 10, "the warning")
+    assert FIX in warning and HERE in warning and HOME in warning
+    assert warning in aurora("--node", here.http, "status")
+    assert there.status()["address_warning"] is None
+    with service("0.0.0.0") as port:
+        peer = register(here, port)
+        assert (peer["address"], peer["warning"]) == (HOME, f"address: {warning}")
+        assert "warning" not in register(here, port, address=HERE)
+    ip("route replace default via 10.0.0.254", "link delete home")
+    wait_until(lambda: here.status()["address_warning"] is None, 10, "the end of the warning")
+
+
+def test_family_that_reaches_the_members_comes_first(lan, tmp_path) -> None:  # noqa: F811
+    cluster, add_other = lan
+    ip(*HOME_NETWORK, "address add fd00::2/64 dev lan nodad")
+    there = add_other()
+    run(*there.prefix, "ip", "address", "add", "fd00::1/64", "dev", "lan", "nodad")
+    cluster.options += ["--key-file", secret_file(tmp_path / "keys", aurora("key", "new"))]
+    far = cluster.add("far", ["--bind", "[fd00::1]:0"], seeds=[], prefix=there.prefix)
+    here = cluster.add("here", ["--bind", "0.0.0.0:0", "--bind", "[::]:0",
+                                "--advertise", "cluster-network"], seeds=[far])  # fmt: skip
+    with service("::") as port:
+        register(here, port)
+        wait_listed(here, "fd00::2")
+
+
+@pytest.mark.release_check("boots two machines")
+def test_invitation_sets_the_cluster_network_on_both_machines(tmp_path) -> None:
+    with connected_hosts(tmp_path, 2) as hosts:
+        first, second = hosts
+        for host in hosts:
+            host.install_like_the_packages()
+            for command in HOME_NETWORK:
+                host.ip(*command.split())
+
+        def config(host) -> str:
+            return (host.folder / "etc/aurora/node.conf").read_text()
+
+        def suggests(options: str) -> bool:
+            return "--cluster-network" in first.sh(f"aurora invite {options} 2>&1")
+
+        assert suggests("--bind 10.0.0.1") and not suggests(f"--bind {HOME}")
+        first.sh("aurora invite --cluster-network --advertise 198.51.100.1", status=1)
+        assert f"\n{FIX}" not in config(first)
+        second.sh(first.sh("aurora invite --bind 10.0.0.1 --cluster-network"))
+        assert not suggests("--bind 10.0.0.1")
+        for host in hosts:
+            assert config(host).splitlines().count(FIX) == 1
+            host.sh(f"aurora run --id {host.name} --port 8080 --check tcp -- "
+                    "busybox httpd -f -p 8080 >log 2>&1 &")  # fmt: skip
+
+        def listed() -> dict[str, str]:
+            peers = json.loads(second.sh("curl -s 127.0.0.1:4780/discover"))["peers"]
+            return {peer["peer_id"]: peer["address"] for peer in peers}
+
+        wait_until(lambda: listed() == {"host1": "10.0.0.1", "host2": "10.0.0.2"}, 20, "the peers")
