@@ -120,8 +120,8 @@ def rows(results: dict[str, list[Result]]) -> Iterator[dict[str, Any]]:
             if set(selection.events) & set(theirs[0].played):
                 yield row(what, selection.mean(ours), selection.mean(theirs), name)
     for name, theirs in rivals.items():
-        counts = [sum(len(result.lasting) for result in each) for each in (ours, theirs)]
-        yield row("errors that outlasted their event, in all runs", *counts, name)
+        own, other = (sum(len(result.lasting) for result in each) for each in (ours, theirs))
+        yield row("errors that outlasted their event, in all runs", own, other, name)
 
 
 def products() -> dict[str, pathlib.Path]:
