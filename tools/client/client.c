@@ -287,6 +287,8 @@ static enum exit_status call_one(const struct client *client, const struct call 
         return status;
     if (status == EXIT_DONE)
         output_say("the response from %s is not valid; is this an Aurora node?", url);
+    else if (said.code == CURLE_OPERATION_TIMEDOUT && said.http != 0)
+        output_say("the response from %s did not arrive completely within --timeout", url);
     else if (!is_answer)
         output_say("cannot reach a node at %s: %s%s", url, client_fault(url, said.code, said.fault),
                    advice(said.code));
