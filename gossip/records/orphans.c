@@ -141,9 +141,29 @@ static void pass_ended(struct gossip *g, struct log *log)
         logs_drop(g, log);
 }
 
+/* Has the next few records of a home node that has returned saved without an expiry time. Events
+ * for all of them at once would take half as much memory as the records. */
+static void return_step(struct gossip *g, struct log *log)
+{
+    size_t at = entries_after(log, log->home_state.looked);
+    for (size_t end = at + STEP_ENTRIES; at < log->slot_count && at < end; at++) {
+        log->home_state.looked = slot_version(log, at);
+        if (slot_entry(log, at) != NULL)
+            orphan_save(g, slot_entry(log, at), 0);
+    }
+    if (at < log->slot_count)
+        home_state_timer_at(g, log, (int64_t)g->now.mono_ms + STEP_MS);
+    else
+        log->home_state.looked = 0;
+}
+
 void orphans_on_timer(struct gossip *g, struct log *log)
 {
-    assert(log->home_state.is == HOME_GONE && log != g->registry->own);
+    assert(log != g->registry->own);
+    if (log->home_state.is != HOME_GONE) {
+        return_step(g, log);
+        return;
+    }
     bool is_done = pass_step(g, log);
     sync_log_changed(g, log); /* the log may have to be excluded from the digest of all logs */
     log_state_report_soon(g, log);
@@ -161,13 +181,11 @@ static void log_returned(struct gossip *g, struct log *log)
 {
     timer_cancel(&g->timers, &log->home_state.timer);
     log->home_state.looked = 0;
-    for (size_t i = 0; i < log->slot_count; i++) {
-        struct entry *entry = slot_entry(log, i);
-        if (entry != NULL && entry->is_hidden)
-            registry_entry_hide(g, entry, false);
-        else if (entry != NULL)
-            orphan_save(g, entry, 0);
-    }
+    if (log->live_count > log->hidden_count)
+        return_step(g, log);
+    for (size_t i = 0; i < log->slot_count; i++)
+        if (slot_entry(log, i) != NULL && slot_entry(log, i)->is_hidden)
+            registry_entry_hide(g, slot_entry(log, i), false);
     assert(log->hidden_count == 0);
     for (size_t i = 0; g->registry->deletes_held > 0 && i < log->slot_count; i++)
         if (slot_entry(log, i) != NULL && !slot_entry(log, i)->is_shown)
