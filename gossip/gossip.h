@@ -25,6 +25,7 @@
 #include "gossip/lease/ticket.h"
 #include "gossip/records/loss.h"
 #include "gossip/records/view_digest.h"
+#include "gossip/saving.h"
 #include "gossip/wire/blob.h"
 #include "gossip/wire/health_data.h"
 #include "gossip/wire/peer_health.h"

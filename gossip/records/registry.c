@@ -147,11 +147,17 @@ static void entry_report(struct gossip *g, enum gossip_event_kind kind, const st
     event_push(g, event);
 }
 
+static size_t entry_copy_bytes(const struct gossip *g, const struct entry *entry)
+{
+    return entry_log(g, entry)->home != g->tag ? entry->blob->len : 0;
+}
+
 static void peer_show(struct gossip *g, struct entry *winner, bool is_update, uint64_t runs_ms)
 {
     uint64_t digest[2];
     winner->is_shown = true;
     g->registry->visible_count++;
+    g->registry->copy_bytes += entry_copy_bytes(g, winner);
     g->registry->large_shown += statement_is_large(blob_span(winner->blob));
     view_digest_of_entry(g, winner, digest);
     view_digest_add(g->registry->view_digest, digest);
@@ -217,6 +223,7 @@ static void peer_reelect(struct gossip *g, struct peer *peer, const struct entry
         if (was_shown) {
             view_digest_of_entry(g, before, digest);
             peer_hide(g, peer, digest);
+            g->registry->copy_bytes -= entry_copy_bytes(g, before);
             g->registry->large_shown -= statement_is_large(blob_span(before->blob));
         }
         if (is_shown)

@@ -6,7 +6,6 @@
 
 #include "base/mem.h"
 #include "node/cluster/accused.h"
-#include "node/cluster/barriers.h"
 #include "node/cluster/limits.h"
 #include "node/cluster/narrate.h"
 #include "node/cluster/saver.h"
@@ -40,7 +39,6 @@ struct driver {
     struct udp *udp;
     struct bridge *bridge;
     struct saver saver;
-    struct barriers barriers;
     struct narrator *narrator;
     struct accused accused;
     struct verifier *verifier;
@@ -95,11 +93,9 @@ static void act_on(struct driver *driver, const struct gossip_event *event)
         if (driver->hear != NULL)
             driver->hear(driver->hear_context, event->peer.record);
         break;
-    case GOSSIP_EVENT_BARRIER: barriers_add(&driver->barriers, &event->barrier); break;
     case GOSSIP_EVENT_STATUS:
         driver->is_synced = event->status->synced;
         follow_size(driver, event->status);
-        barriers_probe(&driver->barriers);
         break;
     case GOSSIP_EVENT_ALONE: driver->is_alone = true; break;
     case GOSSIP_EVENT_JOINED: driver->is_joined = true; break;
@@ -169,6 +165,7 @@ static void drain_events(struct driver *driver)
             bridge_push_event(driver->bridge, &event);
     }
     view_pacer_flush(&driver->pacer);
+    saver_write_ends(&driver->saver);
     bool is_pressed = bridge_is_pressed(driver->bridge);
     if (is_pressed != driver->is_held)
         gossip_hold_pulls(driver->gossip, is_pressed);
@@ -364,7 +361,7 @@ static void on_again(void *context)
     on_commands(driver);
 }
 
-static void on_barriers_done(void *driver)
+static void on_saved(void *driver)
 {
     driver_drain(driver, driver_now());
 }
@@ -379,7 +376,7 @@ static void on_leaving_takes_too_long(void *context)
     end_with(driver, DRIVER_LEFT);
 }
 
-struct driver *driver_new(struct loop *loop, struct gossip *gossip, uint64_t epoch, struct udp *udp,
+struct driver *driver_new(struct loop *loop, struct gossip *gossip, struct udp *udp,
                           struct bridge *bridge, struct store *store)
 {
     struct driver *driver = mem_alloc(sizeof *driver);
@@ -389,8 +386,7 @@ struct driver *driver_new(struct loop *loop, struct gossip *gossip, uint64_t epo
     driver->gossip = gossip;
     driver->udp = udp;
     driver->bridge = bridge;
-    saver_init(&driver->saver, gossip, epoch, store);
-    barriers_init(&driver->barriers, loop, gossip, on_barriers_done, driver);
+    saver_init(&driver->saver, loop, gossip, store, on_saved, driver);
     driver->narrator = narrator_new(driver->saver.self);
     driver->verifier = verifier_new(loop, on_verdicts, driver);
     loop_timer_init(&driver->timer, loop, on_deadline, driver);
@@ -410,10 +406,7 @@ struct driver *driver_new(struct loop *loop, struct gossip *gossip, uint64_t epo
 void driver_use_files(struct driver *driver, struct statement_file *deletions,
                       struct statement_file *orphans, struct buffer former_members)
 {
-    driver->saver.former_members = former_members;
-    driver->saver.deletions = deletions;
-    driver->saver.orphans = orphans;
-    barriers_use(&driver->barriers, driver->saver.store, deletions, orphans);
+    saver_use_files(&driver->saver, deletions, orphans, former_members);
 }
 
 void driver_start(struct driver *driver)
@@ -435,10 +428,7 @@ void driver_free(struct driver *driver)
     loop_wake_stop(&driver->again);
     bridge_detach_gossip(driver->bridge);
     verifier_free(driver->verifier);
-    buffer_free(&driver->saver.former_members);
-    statement_file_close(driver->saver.deletions);
-    statement_file_close(driver->saver.orphans);
-    barriers_free(&driver->barriers);
+    saver_free(&driver->saver);
     gossip_free(driver->gossip);
     narrator_free(driver->narrator);
     accused_free(&driver->accused);

@@ -27,8 +27,8 @@ struct statement_file;
 
 /* Takes ownership of the gossip core, whose epoch is `epoch`; everything else must outlive the
  * driver. `store` may be NULL. The driver stops the loop when it ends. */
-struct driver *driver_new(struct loop *, struct gossip *, uint64_t epoch, struct udp *,
-                          struct bridge *, struct store *);
+struct driver *driver_new(struct loop *, struct gossip *, struct udp *, struct bridge *,
+                          struct store *);
 void driver_free(struct driver *);
 /* Takes ownership of the files in which to save deletions and other nodes' records, and of the tags
  * of the saved members. Call this before driver_start. */

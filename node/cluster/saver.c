@@ -1,21 +1,24 @@
 // SPDX-License-Identifier: Apache-2.0
-/* saver.c - saves what a node needs after a restart, as the gossip core reports it */
+/* saver.c - carries out the decisions of gossip/saving.h in the files of the data directory, and
+ * watches the speed of the disk */
 #include "node/cluster/saver.h"
 
 #include <stdlib.h>
 #include <string.h>
 
+#include "node/cluster/driver.h"
+#include "node/cluster/limits.h"
 #include "node/storage/statement_file.h"
 #include "node/storage/store.h"
-#include "node/system/clock.h"
+#include "node/system/counters.h"
 #include "node/system/log.h"
 
-void saver_init(struct saver *saver, struct gossip *gossip, uint64_t epoch, struct store *store)
-{
-    *saver = (struct saver){
-        .gossip = gossip, .store = store, .self = gossip_tag(gossip), .epoch = epoch};
-    (void)clock_follow(&saver->wall_ahead_ms, clock_mono_ms(), clock_wall_us() / 1000);
-}
+/* The disk is reported as slow if the previous probe is this old, and still incomplete. */
+#define DISK_SLOW_MS 750
+/* Typical size of a deletion in its file. */
+#define DELETION_BYTES 160
+
+/* --- Changes --- */
 
 static void deletion_take_back(void *context, struct span statement, uint64_t until_wall_ms,
                                uint64_t stopped_wall_ms)
@@ -23,7 +26,7 @@ static void deletion_take_back(void *context, struct span statement, uint64_t un
     struct saver *saver = context;
 
     (void)stopped_wall_ms;
-    if (!gossip_restore_deletion(saver->gossip, statement, until_wall_ms))
+    if (!gossip_restore_deletion(saver->saving.gossip, statement, until_wall_ms))
         return;
     struct blob *blob = blob_new(statement);
     statement_file_add(saver->deletions, blob, until_wall_ms);
@@ -47,93 +50,212 @@ static void follow_cluster(struct saver *saver, const struct gossip_event *event
     buffer_init(former, SIZE_MAX);
 }
 
-static void save_member(struct saver *saver, const struct gossip_event *event)
+static void checkpoint_write(struct saver *saver, const struct save_change *change,
+                             const struct gossip_status *status)
 {
-    if (event->member.is_self)
+    if (change->clock_set_ms != 0)
+        log_say(LOG_LEVEL_INFO, "clock.set",
+                "the system clock was changed; leases are not affected",
+                log_text("direction", change->clock_set_ms > 0 ? "forward" : "back"),
+                log_number("ms", (uint64_t)llabs(change->clock_set_ms)));
+    if (saver->store == NULL)
         return;
-    if (!gossip_must_save_member(saver->gossip, event->member.tag))
-        store_member_end(saver->store, event->member.tag);
-    else if (event->member.alive != NULL)
-        store_member(saver->store, event->member.alive);
+    if (!change->is_lazy)
+        store_sync(saver->store, change->clock_set_ms);
+    if (status->peers_visible > 0 || !change->is_lazy)
+        statement_file_checkpoint(saver->orphans, change->is_converged, !change->is_lazy);
+    statement_file_compact_if_due(saver->orphans, change->number);
+    statement_file_compact_if_due(saver->deletions, status->deletions_held * DELETION_BYTES);
 }
 
-/* If the system clock was changed, shifts the times in the store, so that no lease ends early or
- * late after a restart. */
-static void follow_clock(struct saver *saver, const struct gossip_event *event)
+static void change_write(struct saver *saver, const struct save_change *change)
 {
-    int64_t before_ms = saver->wall_ahead_ms;
+    struct store *store = saver->store;
+    struct blob *statement = change->statement;
 
-    if (!clock_follow(&saver->wall_ahead_ms, event->mono_ms, event->wall_ms))
+    switch (change->kind) {
+    case SAVE_LEASE: store_lease(store, statement, change->wall_ms); break;
+    case SAVE_RENEWAL: store_heartbeat(store, statement, change->wall_ms, change->is_lazy); break;
+    case SAVE_STATEMENT:
+        statement_file_add(change->file == SAVE_ORPHANS ? saver->orphans : saver->deletions,
+                           statement, change->wall_ms);
+        break;
+    case SAVE_END:
+        if (change->file == SAVE_SNAPSHOT)
+            store_lease_end(store, statement);
+        else
+            statement_file_end(saver->orphans, statement_peer_id_of(blob_span(statement)));
+        break;
+    case SAVE_MEMBER: store_member(store, statement); break;
+    case SAVE_MEMBER_END: store_member_end(store, change->number); break;
+    case SAVE_EPOCH: store_set_epoch(store, change->number); break;
+    case SAVE_CHECKPOINT:
+    case SAVE_NOTHING: break;
+    }
+}
+
+/* --- Waiting for the disk --- */
+
+static const struct gossip_barrier all_files = {
+    .saves_records = true, .saves_copies = true, .saves_deletions = true, .must_sync = true};
+
+static void progress_read(struct saver *saver)
+{
+    saver->saving.files[SAVE_SNAPSHOT] = store_progress(saver->store);
+    saver->saving.files[SAVE_ORPHANS] = statement_file_progress(saver->orphans);
+    saver->saving.files[SAVE_DELETIONS] = statement_file_progress(saver->deletions);
+}
+
+static void files_hurry(struct saver *saver, const struct gossip_barrier *barrier)
+{
+    if (saver->store == NULL)
         return;
-    int64_t by_ms = saver->wall_ahead_ms - before_ms;
-    log_say(LOG_LEVEL_INFO, "clock.set", "the system clock was changed; leases are not affected",
-            log_text("direction", by_ms > 0 ? "forward" : "back"),
-            log_number("ms", (uint64_t)llabs(by_ms)));
-    store_clock_set(saver->store, by_ms);
+    if (saving_awaits(barrier, SAVE_SNAPSHOT))
+        store_hurry(saver->store, barrier->must_sync);
+    if (saving_awaits(barrier, SAVE_ORPHANS))
+        statement_file_flush(saver->orphans);
+    if (saving_awaits(barrier, SAVE_DELETIONS))
+        statement_file_flush(saver->deletions);
+    progress_read(saver);
 }
 
-static uint64_t event_wall_ms(const struct saver *saver, const struct gossip_event *event)
+static bool ends_write(struct saver *saver)
 {
-    return event->mono_ms + (uint64_t)saver->wall_ahead_ms;
+    struct save_change change;
+    bool has_written = false;
+
+    for (; saving_next_end(&saver->saving, &change); has_written = true) {
+        change_write(saver, &change);
+        blob_release(change.statement);
+    }
+    return has_written;
 }
 
-/* Returns when the client sent its last heartbeat, computed from the lease's remaining time. */
-static uint64_t heartbeat_wall_ms(const struct saver *saver, const struct gossip_event *event,
-                                  const struct blob *record, uint64_t left_ms)
+void saver_write_ends(struct saver *saver)
 {
-    uint64_t ttl_ms = statement_order_of(blob_span(record)).ttl_s * 1000ull;
-
-    return event_wall_ms(saver, event) - (ttl_ms > left_ms ? ttl_ms - left_ms : 0);
+    if (TAILQ_EMPTY(&saver->saving.ends))
+        return;
+    files_hurry(saver, &all_files);
+    if (!ends_write(saver) || saver->store == NULL)
+        return;
+    files_hurry(saver, &all_files);
+    loop_wake_send(&saver->progress); /* for the barriers, even if the ends have changed nothing */
 }
+
+static void barriers_follow(struct saver *saver, const struct gossip_barrier *added)
+{
+    (void)saving_follow_barriers(&saver->saving, added, driver_now());
+    if (!TAILQ_EMPTY(&saver->saving.barriers) && !loop_timer_is_running(&saver->timeout))
+        loop_timer_start(&saver->timeout, DISK_TIMEOUT_MS / 4);
+}
+
+static void on_timeout(void *context)
+{
+    struct saver *saver = context;
+
+    progress_read(saver);
+    barriers_follow(saver, NULL);
+    saver->on_saved(saver->context);
+}
+
+static void on_progress(void *context)
+{
+    struct saver *saver = context;
+
+    saver->saving.is_stuck = false;
+    on_timeout(saver);
+}
+
+static void barrier_add(struct saver *saver, const struct gossip_barrier *barrier)
+{
+    if (saver->store == NULL) {
+        /* Our own clients expect no disk, but another node must not rely on our copy. */
+        gossip_barrier_done(saver->saving.gossip, driver_now(), barrier,
+                            barrier->node == 0 || !barrier->saves_copies);
+        return;
+    }
+    files_hurry(saver, barrier);
+    barriers_follow(saver, barrier);
+}
+
+/* Reports a slow or failing disk to store_set_health. */
+static void disk_probe(struct saver *saver)
+{
+    uint64_t now_ms = driver_now().mono_ms, waited_ms = now_ms - saver->probe.began_ms;
+
+    if (saver->store == NULL || waited_ms < DISK_SLOW_MS)
+        return;
+    if (store_is_failing(saver->store)) { /* the store reports that, and its end, by itself */
+        saver->probe.began_ms = now_ms;
+        return;
+    }
+    progress_read(saver);
+    enum save_state state = saving_state(&saver->saving, &saver->probe);
+    bool was_slow = now_ms < saver->slow_until_ms;
+    if (state == SAVE_PENDING && store_health(saver->store) == SAVE_FAILED)
+        return; /* a failed write is being retried */
+    store_set_health(saver->store, state == SAVE_DONE && was_slow ? SAVE_PENDING : state);
+    if (state != SAVE_PENDING) {
+        files_hurry(saver, &all_files);
+        saver->probe = saving_begin_wait(&saver->saving, all_files, now_ms);
+        return;
+    }
+    counter_add(store_dropped, 1);
+    saver->slow_until_ms = now_ms + DISK_WELL_MS;
+    if (!was_slow)
+        log_say(LOG_LEVEL_WARNING, "store.slow",
+                "the disk of the data directory is slow, which delays writes at this node",
+                log_number("ms", waited_ms));
+}
+
+/* --- Called by the driver --- */
 
 void saver_on_event(struct saver *saver, const struct gossip_event *event)
 {
     if (saver->former_members.len > 0)
         follow_cluster(saver, event);
-    switch (event->kind) {
-    case GOSSIP_EVENT_MEMBER: save_member(saver, event); break;
-    case GOSSIP_EVENT_PEER_UP:
-    case GOSSIP_EVENT_PEER_UPDATE:
-        if (event->peer.home != saver->self)
-            statement_file_add(saver->orphans, event->peer.record, 0);
-        /* Save only leases that this process has signed. Other members may still send older ones,
-         * whose clients have not contacted us since the restart. */
-        else if (event->peer.epoch == saver->epoch)
-            store_lease(
-                saver->store, event->peer.record,
-                heartbeat_wall_ms(saver, event, event->peer.record, event->peer.expires_in_ms));
-        break;
-    case GOSSIP_EVENT_PEER_DOWN:
-        statement_file_end(saver->orphans, statement_peer_id_of(blob_span(event->peer.record)));
-        break;
-    case GOSSIP_EVENT_STANDBY:
-        store_heartbeat(saver->store, event->heartbeat.record,
-                        heartbeat_wall_ms(saver, event, event->heartbeat.record,
-                                          event->heartbeat.expires_in_ms));
-        break;
-    case GOSSIP_EVENT_HEARTBEAT:
-        store_heartbeat(saver->store, event->heartbeat.record, event_wall_ms(saver, event));
-        break;
-    case GOSSIP_EVENT_LEASE_END: store_lease_end(saver->store, event->heartbeat.record); break;
-    case GOSSIP_EVENT_DELETION:
-    case GOSSIP_EVENT_ORPHAN:
-        statement_file_add(event->kind == GOSSIP_EVENT_ORPHAN ? saver->orphans : saver->deletions,
-                           event->kept.statement,
-                           event->kept.keep_ms == 0 ? 0 : event->wall_ms + event->kept.keep_ms);
-        break;
-    case GOSSIP_EVENT_LOG:
-        if (event->log.live_count == 0 && !gossip_must_save_member(saver->gossip, event->log.tag))
-            store_member_end(saver->store, event->log.tag);
-        break;
-    case GOSSIP_EVENT_EPOCH:
-        saver->epoch = event->epoch.epoch;
-        store_set_epoch(saver->store, saver->epoch);
-        break;
-    case GOSSIP_EVENT_STATUS:
-        follow_clock(saver, event);
-        statement_file_checkpoint(saver->orphans, event->status->converged,
-                                  event->status->peers_visible);
-        break;
-    default: break;
+    struct save_change change = saving_on_event(&saver->saving, event);
+    change_write(saver, &change);
+    if (event->kind == GOSSIP_EVENT_BARRIER)
+        barrier_add(saver, &event->barrier);
+    if (change.kind == SAVE_CHECKPOINT) {
+        checkpoint_write(saver, &change, event->status);
+        disk_probe(saver);
     }
+}
+
+void saver_init(struct saver *saver, struct loop *loop, struct gossip *gossip, struct store *store,
+                void (*on_saved)(void *), void *context)
+{
+    *saver = (struct saver){
+        .store = store, .self = gossip_tag(gossip), .on_saved = on_saved, .context = context};
+    saving_init(&saver->saving, gossip);
+    loop_wake_init(&saver->progress, loop, on_progress, saver);
+    loop_timer_init(&saver->timeout, loop, on_timeout, saver);
+}
+
+void saver_use_files(struct saver *saver, struct statement_file *deletions,
+                     struct statement_file *orphans, struct buffer former_members)
+{
+    saver->former_members = former_members;
+    saver->deletions = deletions;
+    saver->orphans = orphans;
+    store_report_to(saver->store, &saver->progress);
+    statement_file_report_to(deletions, &saver->progress);
+    statement_file_report_to(orphans, &saver->progress);
+}
+
+void saver_free(struct saver *saver)
+{
+    if (saver->store != NULL)
+        store_report_to(saver->store, NULL);
+    statement_file_close(saver->deletions);
+    statement_file_close(saver->orphans);
+    for (enum save_file file = 0; file < SAVE_FILES; file++)
+        saver->saving.files[file].synced = UINT64_MAX;
+    (void)ends_write(saver);
+    saving_free(&saver->saving);
+    buffer_free(&saver->former_members);
+    loop_wake_stop(&saver->progress);
+    loop_timer_stop(&saver->timeout);
 }

@@ -42,6 +42,8 @@ static void configure_gossip(struct daemon *daemon, struct gossip_config *out)
     out->keyring = daemon->secrets.keyring;
     key_random(out->seed, sizeof out->seed);
     out->epoch = daemon->epoch;
+    out->unsynced_ms =
+        daemon->store != NULL && store_has_lost_power(daemon->store) ? SAVE_LAZY_MS : 0;
     out->relay = config->relay;
     out->disabled = addons_flags(addon_table, addons_turned_off(config));
     for (size_t i = 0; i < config->http_count && config->access == ACCESS_OPEN; i++)
@@ -93,8 +95,13 @@ static bool restore_lease(struct daemon *daemon, struct gossip *gossip, struct g
                           const struct mirror_entry *entry)
 {
     uint64_t age_ms = now.wall_ms > entry->wall_ms ? now.wall_ms - entry->wall_ms : 0;
+    /* The core needs the expired leases too, because other nodes may restore older content. */
+    bool is_restored = gossip_restore_lease(gossip, entry->blob, entry->wall_ms);
+    bool has_expired = mirror_has_expired(entry->blob, entry->wall_ms, now.wall_ms);
 
-    if (!gossip_restore_lease(gossip, entry->blob, entry->wall_ms))
+    if (has_expired && !is_restored)
+        store_lease_end(daemon->store, entry->blob);
+    if (has_expired || !is_restored)
         return false;
     if (!is_deleted(gossip, entry->blob))
         remembered_add(daemon->http_options.remembered, entry->blob,
@@ -122,17 +129,6 @@ static struct buffer restore(struct daemon *daemon, struct gossip *gossip)
         if (statement_read_alive(entry.bytes, &alive))
             buffer_add(&tags, &(uint64_t){node_tag(&alive.id)}, sizeof(uint64_t));
         mirror_entries_release(&entry, 1);
-    }
-    /* The core needs the expired leases too, because other nodes may restore older content. The
-     * store has dropped their heartbeat times, so pass one that is just over a TTL ago. They stay
-     * saved until the core has replaced them with expiries. */
-    struct blob *expired;
-    for (size_t i = 0; (expired = store_expired_at(daemon->store, i)) != NULL; i++) {
-        uint64_t ttl_ms = statement_order_of(blob_span(expired)).ttl_s * UINT64_C(1000);
-        uint64_t heartbeat_wall_ms = now.wall_ms - ttl_ms - 1000;
-
-        if (gossip_restore_lease(gossip, expired, heartbeat_wall_ms))
-            store_heartbeat(daemon->store, expired, heartbeat_wall_ms);
     }
     daemon->has_saved_members = members > 0;
     if (leases + members > 0)
@@ -216,8 +212,7 @@ bool daemon_start_core(struct daemon *daemon)
     config.maintenance = daemon->maintenance;
     daemon->gossip = gossip = gossip_new(&config, driver_now());
     key_wipe(&config, sizeof config);
-    daemon->driver =
-        driver_new(daemon->loop, gossip, daemon->epoch, daemon->udp, daemon->bridge, daemon->store);
+    daemon->driver = driver_new(daemon->loop, gossip, daemon->udp, daemon->bridge, daemon->store);
     if (!(daemon->store != NULL ? start_http_and_restore(daemon, gossip) : start_http(daemon)))
         return notify_failed("http.no_thread", "cannot start a thread", strerror(errno));
     driver_start(daemon->driver);

@@ -156,13 +156,13 @@ static bool past_take_death(void *past, const struct journal_record *saved)
     return saved->payload.data[0] != '0' + PAST_DEATHS || past_take(past, saved);
 }
 
-static void past_shorten(const void *context, struct span file, struct buffer *out);
+static void past_shorten(const void *context, struct span file, struct journal_rewrite *out);
 
 static const struct journal_type file_type = {
     .name = "past", .unwritten_max_bytes = JOURNAL_UNWRITTEN_SMALL_BYTES, .shorten = past_shorten};
 
 /* Keeps only the records that a restart would keep. Runs on the journal's thread. */
-static void past_shorten(const void *context, struct span file, struct buffer *out)
+static void past_shorten(const void *context, struct span file, struct journal_rewrite *out)
 {
     struct past *kept = past_new();
 
@@ -170,7 +170,7 @@ static void past_shorten(const void *context, struct span file, struct buffer *o
     (void)journal_parse(&file_type, file, past_take, kept);
     for (size_t kind = 0; kind < PAST_KINDS; kind++)
         for (size_t i = 0; i < kept->counts[kind]; i++)
-            journal_record_put(out, span_of(kept->lines[kind][i]->text, kept->lines[kind][i]->len));
+            journal_keep(out, span_of(kept->lines[kind][i]->text, kept->lines[kind][i]->len));
     past_delete(kept);
 }
 

@@ -9,10 +9,12 @@
 #include <string.h>
 #include <sys/file.h>
 #include <sys/stat.h>
+#include <sys/uio.h>
 #include <unistd.h>
 
 #include "node/system/clock.h"
 #include "node/system/counters.h"
+#include "node/system/file.h"
 #include "node/system/log.h"
 
 /* Returns true if the error means that the disk is full or read-only, which may be temporary. */
@@ -99,6 +101,48 @@ void directory_close(struct directory *directory)
     if (directory->fd >= 0)
         close(directory->fd);
     *directory = (struct directory){-1, -1};
+}
+
+/* --- Power cuts ---
+ *
+ * The file `running` has the ID of the kernel's boot, and exists until everything is synced. Writes
+ * that were not synced are safe as long as the kernel's cache has survived, which shows in the same
+ * ID being readable without the disk. */
+
+#define BOOT_ID_BYTES 37
+
+static void boot_id_read(char id[BOOT_ID_BYTES])
+{
+    if (file_read(AT_FDCWD, "/proc/sys/kernel/random/boot_id", id, BOOT_ID_BYTES) != BOOT_ID_BYTES)
+        memset(id, '\n', BOOT_ID_BYTES);
+}
+
+bool directory_has_lost_power(const struct directory *directory)
+{
+    char id[BOOT_ID_BYTES], saved[BOOT_ID_BYTES] = "";
+    int fd = openat(directory->fd, "running", O_RDONLY | O_CLOEXEC);
+
+    if (fd < 0)
+        return false;
+    ssize_t len = preadv2(fd, &(struct iovec){saved, sizeof saved}, 1, 0, RWF_NOWAIT);
+    if (len < 0 && errno != EAGAIN) /* the file system cannot tell */
+        len = read(fd, saved, sizeof saved);
+    close(fd);
+    boot_id_read(id);
+    return len != BOOT_ID_BYTES || memcmp(id, saved, sizeof id) != 0;
+}
+
+bool directory_mark_running(const struct directory *directory)
+{
+    char id[BOOT_ID_BYTES];
+    int fd = openat(directory->fd, "running", O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+
+    if (fd < 0)
+        return false;
+    boot_id_read(id);
+    (void)file_write_all(fd, id, sizeof id); /* without the ID, a crash counts as a power cut */
+    close(fd);
+    return true;
 }
 
 void directory_report_write(bool is_done, bool was_failing)

@@ -19,3 +19,8 @@ bool directory_open(struct directory *, const char *path, char error[ERROR_MAX_B
 void directory_close(struct directory *);
 /* Logs and counts a failed write, whose error is in errno, or logs the recovery. */
 void directory_report_write(bool is_done, bool was_failing);
+/* Returns true if the last node that used the directory may have lost writes that it had not
+ * synced. */
+bool directory_has_lost_power(const struct directory *);
+/* Creates the file `running`, which the next sync of the directory saves. */
+bool directory_mark_running(const struct directory *);

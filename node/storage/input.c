@@ -1,19 +1,37 @@
 // SPDX-License-Identifier: Apache-2.0
-/* input.c - reads the entries of a snapshot file in order */
+/* input.c - loads the snapshot file
+ *
+ * The file of a full node is 70 MB long. It is read through a small buffer, because allocating
+ * memory for the whole file would take longer than processing it. */
 #include "node/storage/input.h"
 
 #include <errno.h>
 #include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/mem.h"
 #include "node/storage/limits.h"
+#include "node/system/huge_pages.h"
+#include "node/system/log.h"
 
 #define ENTRY_BYTES_MAX (SNAPSHOT_BYTES_MAX + SNAPSHOT_FRAME_BYTES)
 /* Twice the longest entry, so that incomplete entries rarely have to be moved to the front. */
 #define BUFFER_BYTES (2 * ENTRY_BYTES_MAX)
+/* Enough for a million leases of maximum size. A larger file cannot be a valid snapshot. */
+#define FILE_MAX_BYTES (2ull << 30)
+
+struct input {
+    int fd;
+    uint8_t *buffer;
+    struct snapshot_reader reader; /* parses the content of `buffer` */
+    size_t bytes;                  /* size of the whole file */
+    size_t taken;                  /* bytes read from the file so far */
+    int error;                     /* errno of a failed read, or 0 */
+};
 
 /* Moves the unread bytes to the front of the buffer, and fills the rest from the file. */
 static void refill(struct input *input)
@@ -37,15 +55,15 @@ static void refill(struct input *input)
     input->reader.rest = span_of(input->buffer, len);
 }
 
-bool input_open(struct input *input, int dir, const char *name, size_t max)
+static bool input_open(struct input *input, int dir)
 {
     struct stat status;
 
-    *input = (struct input){.fd = openat(dir, name, O_RDONLY | O_CLOEXEC)};
+    *input = (struct input){.fd = openat(dir, "snapshot", O_RDONLY | O_CLOEXEC)};
     if (input->fd < 0)
         return false;
     bool is_known = fstat(input->fd, &status) == 0;
-    if (!is_known || !S_ISREG(status.st_mode) || (uintmax_t)status.st_size > max) {
+    if (!is_known || !S_ISREG(status.st_mode) || (uintmax_t)status.st_size > FILE_MAX_BYTES) {
         int error = is_known ? EFBIG : errno;
 
         close(input->fd);
@@ -59,7 +77,8 @@ bool input_open(struct input *input, int dir, const char *name, size_t max)
     return true;
 }
 
-bool input_next(struct input *input, struct snapshot_entry *entry)
+/* Returns false at the end of the file, or at damaged data. */
+static bool input_next(struct input *input, struct snapshot_entry *entry)
 {
     if (input->reader.offset == 0)
         return false; /* not a snapshot */
@@ -71,14 +90,52 @@ bool input_next(struct input *input, struct snapshot_entry *entry)
     return snapshot_next(&input->reader, entry);
 }
 
-bool input_is_good(const struct input *input)
+/* Renames a damaged snapshot to keep it for inspection. The entries before the damage have been
+ * loaded, because they form a valid older state. */
+static void set_aside(int dir, const struct mirror *mirror, size_t good_bytes, size_t bytes)
 {
-    return input->reader.offset > 0 && input->reader.rest.len == 0 &&
-           input->taken == input->bytes && input->error == 0;
+    renameat(dir, "snapshot", dir, "snapshot.damaged");
+    log_say(LOG_LEVEL_WARNING, "store.snapshot_damaged",
+            "the snapshot is damaged, possibly by a crash during a write; the node loaded the "
+            "intact part and set the rest aside",
+            log_text("kept_as", "snapshot.damaged"), log_number("good_bytes", good_bytes),
+            log_number("bytes", bytes), log_number("leases", mirror_lease_count(mirror)));
 }
 
-void input_close(struct input *input)
+static void load_entries(struct input *input, int dir, struct mirror *mirror, struct unread *unread)
 {
-    close(input->fd);
-    mem_free(input->buffer);
+    struct snapshot_entry entry;
+    uint64_t lost = 0;
+
+    while (input_next(input, &entry))
+        lost += !mirror_load(mirror, &entry) && !unread_add(unread, &entry);
+    if (input->error != 0)
+        return;
+    if (input->reader.offset == 0 || input->reader.rest.len > 0 || input->taken != input->bytes)
+        set_aside(dir, mirror, input->reader.offset, input->bytes);
+    uint64_t kept = unread->count;
+    if (kept > 0)
+        log_say(LOG_LEVEL_WARNING, "store.unread",
+                "the snapshot contains entries from a later release; this node cannot read them, "
+                "but preserves them",
+                log_number("entries", kept), log_number("bytes", unread->bytes.len));
+    if (lost > 0)
+        log_say(LOG_LEVEL_WARNING, "store.unread_lost",
+                "the snapshot contains too many entries from a later release; some of them were "
+                "discarded",
+                log_number("entries", lost));
+}
+
+int input_load(int dir, struct mirror *mirror, struct unread *unread)
+{
+    struct input input;
+
+    if (!input_open(&input, dir))
+        return errno == ENOENT ? 0 : errno;
+    void *rest = huge_pages_expect(input.bytes + input.bytes / 4);
+    load_entries(&input, dir, mirror, unread);
+    free(rest);
+    close(input.fd);
+    mem_free(input.buffer);
+    return input.error;
 }

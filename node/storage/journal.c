@@ -6,28 +6,18 @@
 #include <fcntl.h>
 #include <pthread.h>
 #include <string.h>
-#include <sys/mman.h>
-#include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
 
 #include "base/large_block.h"
+#include "node/storage/journal_map.h"
+#include "node/storage/journal_rewrite.h"
 #include "node/storage/journal_squeeze.h"
 #include "node/storage/limits.h"
 #include "node/system/counters.h"
 #include "node/system/file.h"
 #include "node/system/log.h"
 #include "node/system/thread.h"
-
-/* A shorter version of the file's first `source_bytes`. Computing it takes a large file hundreds of
- * milliseconds, so another thread does that while the journal's thread goes on appending. */
-struct rewrite {
-    bool is_running, has_thread;
-    bool is_outdated; /* the file was changed in place in the meantime */
-    pthread_t thread;
-    size_t source_bytes;
-    struct buffer shorter; /* empty if the file could not be read */
-};
 
 struct journal {
     const struct journal_type *type;
@@ -43,19 +33,28 @@ struct journal {
     bool must_sync; /* the records that are being written need a sync */
     bool may_gain;  /* there are new records since room was last made */
     struct log_limit failures;
-    struct rewrite rewrite; /* its thread reads `source_bytes` and fills `shorter` */
+    /* Rewriting a large file takes a while, so another thread does that while records are still
+     * appended. It owns `rewrite` until is_rewrite_ready. */
+    struct journal_rewrite rewrite;
+    bool is_rewriting, has_rewrite_thread;
+    pthread_t rewrite_thread;
 
     pthread_mutex_t mutex; /* protects all fields below; never held during I/O */
     pthread_cond_t changed;
     struct buffer queued; /* unwritten records */
-    struct buffer kept;   /* the same without the offers: what is tried again after a failure */
+    /* The same without the offers: what is tried again after a failure. To save memory, it is only
+     * filled while there is an offer. */
+    struct buffer kept;
+    bool has_offers;
     uint64_t added, written;
     uint64_t last_kept, last_offer;      /* numbers of the latest records of each sort */
     uint64_t last_synced, shorten_after; /* the latest records before a sync, and a rewrite */
     struct journal_progress progress;
-    bool must_shorten, must_stop, is_rewrite_ready;
+    bool must_shorten, is_shortening, must_stop, is_rewrite_ready;
     uint64_t stop_by_ms;
-    bool is_corked; /* used only by the owner */
+    /* Size of the file with the queued records, the owner's estimate of the live data, and how much
+     * more than that the last rewrite has kept. */
+    size_t bytes, live_bytes, excess_bytes;
 };
 
 /* --- Reading --- */
@@ -63,12 +62,13 @@ struct journal {
 struct journal_report journal_parse(const struct journal_type *type, struct span file,
                                     journal_taker take, void *context)
 {
-    struct journal_report report = {0};
+    struct journal_report report = {.bytes = file.len};
     struct journal_reader reader;
     struct journal_record record;
 
     journal_reader_begin(&reader, file, type->lines);
     while (journal_reader_next(&reader, &record)) {
+        journal_map_pass(file.data + record.at);
         report.count += record.kind != JOURNAL_DAMAGE;
         report.bare_count += record.kind == JOURNAL_BARE_LINE;
         if (record.kind != JOURNAL_DAMAGE && take(context, &record))
@@ -83,40 +83,13 @@ struct journal_report journal_parse(const struct journal_type *type, struct span
 struct journal_report journal_load(const struct journal_type *type, int dir, journal_taker take,
                                    void *context)
 {
-    errno = 0;
-    struct span file = file_take(dir, type->name, SIZE_MAX);
-    int error = file.len == 0 && errno != ENOENT ? errno : 0;
+    struct span file = journal_map(dir, type->name, SIZE_MAX, (struct span){0});
+    int error = errno;
     struct journal_report report = journal_parse(type, file, take, context);
 
-    mem_free((void *)(uintptr_t)file.data);
+    journal_unmap(file);
     report.error = error;
     return report;
-}
-
-struct span journal_map(const struct journal_type *type, int dir)
-{
-    int fd = openat(dir, type->name, O_RDONLY | O_CLOEXEC);
-    off_t len = fd < 0 ? 0 : lseek(fd, 0, SEEK_END);
-    void *data = len > 0 ? mmap(NULL, (size_t)len, PROT_READ, MAP_PRIVATE, fd, 0) : MAP_FAILED;
-
-    if (fd >= 0)
-        close(fd);
-#ifdef MADV_POPULATE_READ
-    /* Detects a read error now, because it would later raise SIGBUS. */
-    if (data != MAP_FAILED && madvise(data, (size_t)len, MADV_POPULATE_READ) != 0 &&
-        errno == EFAULT) {
-        munmap(data, (size_t)len);
-        data = MAP_FAILED;
-        errno = EIO;
-    }
-#endif
-    return data == MAP_FAILED ? (struct span){0} : span_of(data, (size_t)len);
-}
-
-void journal_unmap(struct span file)
-{
-    if (file.len > 0)
-        munmap((void *)(uintptr_t)file.data, file.len);
 }
 
 /* --- The file; only on the journal's thread, without the mutex --- */
@@ -154,7 +127,7 @@ static bool append(struct journal *journal, struct span records)
 {
     bool is_new = journal->fd < 0;
 
-    if (records.len == 0)
+    if (records.len == 0 && is_new) /* a file is closed only after it has been synced */
         return true;
     if (is_new)
         journal->fd =
@@ -184,20 +157,8 @@ static bool append(struct journal *journal, struct span records)
 static void *rewrite_run(void *context)
 {
     struct journal *journal = context;
-    struct rewrite *rewrite = &journal->rewrite;
-    struct span file = journal->type->is_mapped
-                           ? journal_map(journal->type, journal->dir)
-                           : file_take(journal->dir, journal->type->name, rewrite->source_bytes);
 
-    if (file.len >= rewrite->source_bytes) {
-        journal_record_put(&rewrite->shorter, span_of("", 0));
-        journal->type->shorten(journal->context, span_of(file.data, rewrite->source_bytes),
-                               &rewrite->shorter);
-    }
-    if (journal->type->is_mapped)
-        journal_unmap(file);
-    else
-        mem_free((void *)(uintptr_t)file.data);
+    journal_rewrite_run(&journal->rewrite, journal->context);
     pthread_mutex_lock(&journal->mutex);
     journal->is_rewrite_ready = true;
     pthread_cond_signal(&journal->changed);
@@ -207,73 +168,38 @@ static void *rewrite_run(void *context)
 
 static void rewrite_begin(struct journal *journal)
 {
-    struct rewrite *rewrite = &journal->rewrite;
-    struct stat about;
-
-    if (!undo_failed_write(journal) || fstatat(journal->dir, journal->type->name, &about, 0) != 0 ||
-        about.st_size <= 0)
-        return;
-    *rewrite = (struct rewrite){.is_running = true, .source_bytes = (size_t)about.st_size};
-    buffer_init(&rewrite->shorter, SIZE_MAX);
-    rewrite->has_thread = rewrite->source_bytes > JOURNAL_QUICK_BYTES &&
-                          thread_start(&rewrite->thread, "aurora-rewrite", rewrite_run, journal);
-    if (!rewrite->has_thread)
+    journal_rewrite_begin(&journal->rewrite, journal->type, journal->dir,
+                          undo_failed_write(journal));
+    journal->is_rewriting = true;
+    journal->has_rewrite_thread =
+        journal->rewrite.source_bytes > JOURNAL_QUICK_BYTES &&
+        thread_start(&journal->rewrite_thread, "aurora-rewrite", rewrite_run, journal);
+    if (!journal->has_rewrite_thread)
         (void)rewrite_run(journal);
 }
 
-/* Adds the records that were appended since rewrite_begin. Returns false unless it has them all. */
-static bool rewrite_catch_up(struct journal *journal)
-{
-    struct rewrite *rewrite = &journal->rewrite;
-    int fd = openat(journal->dir, journal->type->name, O_RDONLY | O_CLOEXEC);
-
-    if (fd < 0)
-        return false;
-    off_t from = (off_t)rewrite->source_bytes;
-    ssize_t len = lseek(fd, 0, SEEK_END) - from;
-    bool is_read = len == 0 || (len > 0 && pread(fd, buffer_extend(&rewrite->shorter, (size_t)len),
-                                                 (size_t)len, from) == len);
-    close(fd);
-    return is_read;
-}
-
-/* Replaces the file with the shorter version, or keeps the old one if that fails. */
 static void rewrite_finish(struct journal *journal)
 {
-    struct rewrite *rewrite = &journal->rewrite;
-    struct buffer *shorter = &rewrite->shorter;
-    const char *name = journal->type->name;
-
-    if (rewrite->has_thread)
-        pthread_join(rewrite->thread, NULL);
-    if (shorter->len > 0 && !rewrite->is_outdated && undo_failed_write(journal)) {
-        if (!rewrite_catch_up(journal) ||
-            !file_replace(journal->dir, name, shorter->data, shorter->len, 0600))
-            log_say(LOG_LEVEL_WARNING, "journal.not_shortened",
-                    "cannot rewrite this file; new records are still appended",
-                    log_text("file", name), log_text("error", strerror(errno)));
+    if (journal->has_rewrite_thread)
+        pthread_join(journal->rewrite_thread, NULL);
+    if (journal_rewrite_finish(&journal->rewrite, undo_failed_write(journal)))
         file_close(journal);
-    }
-    large_block_free(shorter->data);
-    rewrite->is_running = false;
+    journal->is_rewriting = false;
 }
 
 /* Removes outdated records from the file in place, and from `kept`, the records that wait for room.
  * Those count as if they were in the file, because they are what makes others outdated. */
 static bool squeeze_file(struct journal *journal, struct buffer *kept)
 {
-    struct span file = file_take(journal->dir, journal->type->name, SIZE_MAX);
-    struct buffer both, list;
+    struct span both = journal_map(journal->dir, journal->type->name, SIZE_MAX, buffer_span(kept));
+    struct buffer list;
     size_t in_file = 0, needed_bytes = 0, waiting_bytes = 0;
 
-    if (file.len == 0)
+    if (both.len == 0)
         return false;
-    buffer_init(&both, SIZE_MAX);
-    buffer_add_span(&both, file);
-    buffer_add_span(&both, buffer_span(kept));
-    mem_free((void *)(uintptr_t)file.data);
+    struct span file = span_of(both.data, both.len - kept->len);
     buffer_init(&list, SIZE_MAX);
-    journal->type->sift(journal->context, buffer_span(&both), &list);
+    journal->type->sift(journal->context, both, &list);
     const struct journal_part *parts = (const void *)list.data;
     size_t count = list.len / sizeof *parts;
     for (; in_file < count && parts[in_file].end <= file.len; in_file++)
@@ -282,10 +208,8 @@ static bool squeeze_file(struct journal *journal, struct buffer *kept)
      * replace. */
     for (size_t i = in_file; i < count; i++)
         waiting_bytes += parts[i].end - parts[i].at;
-    file = span_of(both.data, file.len);
     bool can_shrink = file.len > needed_bytes + waiting_bytes + JOURNAL_HEADER_BYTES + 1 &&
                       journal_squeeze_gain(file, parts, in_file) >= waiting_bytes;
-    journal->rewrite.is_outdated |= can_shrink;
     bool is_done = !can_shrink || journal_squeeze(journal->fd, file, parts, in_file);
     if (is_done) {
         buffer_clear(kept);
@@ -293,8 +217,8 @@ static bool squeeze_file(struct journal *journal, struct buffer *kept)
             buffer_add(kept, both.data + parts[i].at, parts[i].end - parts[i].at);
     }
     journal->may_gain = false;
-    buffer_free(&list);
-    buffer_free(&both);
+    large_block_free(list.data);
+    journal_unmap(both);
     return can_shrink && is_done;
 }
 
@@ -315,9 +239,9 @@ static bool save(struct journal *journal, struct span queued, struct buffer *kep
     if (append(journal, queued))
         return true;
     int error = errno;
-    bool is_mapped = journal->type->is_mapped && journal->rewrite.is_running; /* must not shrink */
     if ((error == ENOSPC || error == EDQUOT || error == EFBIG) && journal->type->sift != NULL &&
-        journal->may_gain && journal->fd >= 0 && journal->cut_at < 0 && !is_mapped &&
+        journal->may_gain && journal->fd >= 0 && journal->cut_at < 0 &&
+        !journal->is_rewriting && /* it is reading the file */
         squeeze_file(journal, kept)) {
         if (append(journal, has_offers ? queued : buffer_span(kept)))
             return true;
@@ -340,11 +264,11 @@ static void put_back(struct journal *journal, struct buffer *kept)
 {
     journal->progress.has_dropped |= journal->last_offer > journal->written;
     journal->last_offer = 0;
-    buffer_add_span(kept, buffer_span(&journal->kept));
-    buffer_free(&journal->kept);
-    journal->kept = *kept;
-    buffer_clear(&journal->queued);
-    buffer_add_span(&journal->queued, buffer_span(kept));
+    buffer_add_span(kept, buffer_span(journal->has_offers ? &journal->kept : &journal->queued));
+    buffer_free(&journal->queued);
+    buffer_clear(&journal->kept);
+    journal->queued = *kept;
+    journal->has_offers = false;
 }
 
 /* Waits before the next attempt. Making room in a large file takes a while, so the pause grows with
@@ -366,7 +290,8 @@ static void pause_after_failure(struct journal *journal, uint64_t began_ms)
 /* Writes all queued records. `tried` is the last record from journal_add in the previous call. */
 static void write_queued(struct journal *journal, uint64_t *tried)
 {
-    struct buffer queued = journal->queued, kept = journal->kept;
+    struct buffer queued = journal->queued, without_offers = journal->kept;
+    struct buffer *kept = journal->has_offers ? &without_offers : &queued;
     uint64_t last = journal->added, began_ms = steady_ms();
 
     journal->may_gain |= journal->last_kept > *tried;
@@ -374,21 +299,30 @@ static void write_queued(struct journal *journal, uint64_t *tried)
     journal->must_sync = journal->last_synced > journal->written;
     buffer_init(&journal->queued, SIZE_MAX);
     buffer_init(&journal->kept, SIZE_MAX);
+    journal->has_offers = false;
     pthread_mutex_unlock(&journal->mutex);
-    bool is_done = save(journal, buffer_span(&queued), &kept);
-    buffer_free(&queued);
+    bool is_done = save(journal, buffer_span(&queued), kept);
+    buffer_free(kept == &queued ? &without_offers : &queued);
     pthread_mutex_lock(&journal->mutex);
     if (is_done) {
-        buffer_free(&kept);
+        large_block_free(kept->data);
         journal->written = last;
+        journal->progress.synced = journal->must_sync ? last : journal->progress.synced;
         if (!journal->progress.has_dropped)
             journal->progress.written = last;
     } else {
-        put_back(journal, &kept);
+        put_back(journal, kept);
         pause_after_failure(journal, began_ms);
     }
     if (journal->must_sync || !is_done) /* nobody waits for unsynced records */
         loop_wake_send(&journal->wake);
+}
+
+/* What a rewrite has kept beyond the live data counts too, or one would follow the other. */
+static bool has_doubled(const struct journal *journal)
+{
+    return journal->bytes > COMPACTION_SLACK_BYTES &&
+           journal->bytes >= 2 * (journal->live_bytes + journal->excess_bytes);
 }
 
 static void *journal_run(void *context)
@@ -400,13 +334,18 @@ static void *journal_run(void *context)
     for (bool is_last = false; !is_last;) {
         /* Decided before the work, so that there is always one attempt after journal_close. */
         is_last = journal->must_stop && steady_ms() >= journal->stop_by_ms;
-        bool may_shorten = journal->must_shorten && !journal->rewrite.is_running &&
+        bool may_shorten = journal->must_shorten && !journal->is_rewriting &&
                            journal->written >= journal->shorten_after;
         if (journal->is_rewrite_ready) {
             journal->is_rewrite_ready = false;
             pthread_mutex_unlock(&journal->mutex);
             rewrite_finish(journal);
+            size_t kept = journal->rewrite.kept_bytes;
             pthread_mutex_lock(&journal->mutex);
+            journal->bytes = journal->rewrite.bytes + journal->queued.len;
+            journal->excess_bytes = kept > journal->live_bytes ? kept - journal->live_bytes : 0;
+            journal->is_shortening = journal->must_shorten |= has_doubled(journal);
+            journal->shorten_after = journal->added;
             is_last = false; /* the last attempt is for the queued records */
         } else if (journal->written < journal->added && (is_last || !may_shorten)) {
             write_queued(journal, &tried);
@@ -415,14 +354,14 @@ static void *journal_run(void *context)
             pthread_mutex_unlock(&journal->mutex);
             rewrite_begin(journal);
             pthread_mutex_lock(&journal->mutex);
-        } else if (journal->must_stop && !journal->rewrite.is_running) {
+        } else if (journal->must_stop && !journal->is_rewriting) {
             break;
         } else {
             pthread_cond_wait(&journal->changed, &journal->mutex);
         }
     }
     pthread_mutex_unlock(&journal->mutex);
-    if (journal->rewrite.is_running)
+    if (journal->is_rewriting)
         rewrite_finish(journal);
     return NULL;
 }
@@ -471,6 +410,7 @@ struct journal *journal_open(const struct journal_type *type, int dir,
     journal->fd = -1;
     journal->cut_at = -1;
     journal->may_gain = true;
+    journal->bytes = report->bytes;
     buffer_init(&journal->queued, SIZE_MAX);
     buffer_init(&journal->kept, SIZE_MAX);
     pthread_mutex_init(&journal->mutex, NULL);
@@ -495,48 +435,61 @@ static void journal_changed(struct journal *journal)
     pthread_cond_signal(&journal->changed);
 }
 
-static uint64_t journal_queue(struct journal *journal, struct span payload, bool is_offer,
-                              bool must_sync)
+enum urgency { DEFERRED, UNSYNCED, SYNCED, OFFERED };
+
+static uint64_t journal_queue(struct journal *journal, struct span payload, enum urgency urgency)
 {
+    bool is_offer = urgency == OFFERED;
     uint64_t number = 0;
 
     pthread_mutex_lock(&journal->mutex);
     size_t at = journal->queued.len;
     if (at + payload.len <= journal->type->unwritten_max_bytes &&
         !(is_offer && journal->progress.has_dropped)) {
+        if (is_offer && !journal->has_offers)
+            buffer_add_span(&journal->kept, buffer_span(&journal->queued));
+        journal->has_offers |= is_offer;
         journal_record_put(&journal->queued, payload);
-        if (!is_offer)
+        if (!is_offer && journal->has_offers)
             buffer_add(&journal->kept, journal->queued.data + at, journal->queued.len - at);
+        journal->bytes += journal->queued.len - at;
         number = ++journal->added;
-        journal->last_synced = must_sync ? number : journal->last_synced;
+        journal->last_synced = urgency >= SYNCED ? number : journal->last_synced;
         *(is_offer ? &journal->last_offer : &journal->last_kept) = number;
     }
     pthread_mutex_unlock(&journal->mutex);
-    if (!journal->is_corked)
+    if (urgency != DEFERRED || at > JOURNAL_PIECE_BYTES)
         journal_changed(journal);
     return number;
 }
 
-void journal_cork(struct journal *journal, bool is_corked)
-{
-    if (journal->is_corked && !is_corked)
-        journal_changed(journal);
-    journal->is_corked = is_corked;
-}
-
 uint64_t journal_add(struct journal *journal, struct span payload)
 {
-    return journal_queue(journal, payload, false, true);
+    return journal_queue(journal, payload, SYNCED);
 }
 
 uint64_t journal_add_unsynced(struct journal *journal, struct span payload)
 {
-    return journal_queue(journal, payload, false, false);
+    return journal_queue(journal, payload, UNSYNCED);
 }
 
 uint64_t journal_offer(struct journal *journal, struct span payload)
 {
-    return journal_queue(journal, payload, true, true);
+    return journal_queue(journal, payload, OFFERED);
+}
+
+uint64_t journal_defer(struct journal *journal, struct span payload)
+{
+    return journal_queue(journal, payload, DEFERRED);
+}
+
+void journal_flush(struct journal *journal, bool must_sync)
+{
+    pthread_mutex_lock(&journal->mutex);
+    if (must_sync)
+        journal->last_synced = ++journal->added;
+    pthread_mutex_unlock(&journal->mutex);
+    journal_changed(journal);
 }
 
 struct journal_progress journal_progress(struct journal *journal)
@@ -558,10 +511,20 @@ void journal_resume(struct journal *journal)
 void journal_shorten(struct journal *journal)
 {
     pthread_mutex_lock(&journal->mutex);
-    journal->must_shorten = true;
+    journal->must_shorten = journal->is_shortening = true;
     journal->shorten_after = journal->added;
     pthread_mutex_unlock(&journal->mutex);
     journal_changed(journal);
+}
+
+void journal_shorten_if_due(struct journal *journal, size_t live_bytes)
+{
+    pthread_mutex_lock(&journal->mutex);
+    journal->live_bytes = live_bytes;
+    bool is_due = !journal->is_shortening && has_doubled(journal);
+    pthread_mutex_unlock(&journal->mutex);
+    if (is_due)
+        journal_shorten(journal);
 }
 
 void journal_close(struct journal *journal, uint64_t wait_ms)

@@ -15,27 +15,29 @@
 #include "node/system/loop.h"
 
 struct journal;
+struct journal_rewrite;
 
 /* Describes one of the files. The functions run on other threads, possibly at the same time, so
  * they must not use any data that can change. `context` is the one given to journal_open. */
 struct journal_type {
     const char *name;
     enum journal_lines lines;
-    bool is_mapped; /* the file can be larger than the heap, so it is shortened from a mapping */
     size_t unwritten_max_bytes; /* limit on the records that wait for a slow or full disk */
-    /* Writes the records that are still needed to `out`, with journal_record_put. */
-    void (*shorten)(const void *context, struct span file, struct buffer *out);
+    /* Passes the records that are still needed to journal_keep. If NULL, `sift` chooses them. */
+    void (*shorten)(const void *context, struct span file, struct journal_rewrite *out);
     /* Optional, for a file that can fill a disk. Adds a struct journal_part to `parts` for each
      * record that must stay when the disk is full. See journal_squeeze.h. */
     void (*sift)(const void *context, struct span file, struct buffer *parts);
 };
+
+void journal_keep(struct journal_rewrite *, struct span payload);
 
 /* --- Reading --- */
 
 /* What was found in a file. */
 struct journal_report {
     size_t count; /* records and bare lines, whether readable or not */
-    size_t bare_count;
+    size_t bare_count, bytes;
     size_t skipped_count, skipped_bytes, first_skipped_at;
     int error; /* errno if the file exists, but cannot be read */
 };
@@ -48,10 +50,6 @@ struct journal_report journal_parse(const struct journal_type *, struct span fil
 /* Like journal_parse, for the file in the directory `dir`. Any thread may call this. */
 struct journal_report journal_load(const struct journal_type *, int dir, journal_taker,
                                    void *context);
-
-/* Maps the file into memory. Returns an empty span and sets errno if that fails. */
-struct span journal_map(const struct journal_type *, int dir);
-void journal_unmap(struct span file);
 
 /* --- Writing --- */
 
@@ -72,12 +70,13 @@ uint64_t journal_add_unsynced(struct journal *, struct span payload);
 /* Like journal_add, but if writing fails, this and all other queued offers are dropped for good, so
  * that the owner can refuse what they stand for. Returns 0 from then on until journal_resume. */
 uint64_t journal_offer(struct journal *, struct span payload);
-/* While the journal is corked, new records do not wake its thread, which would otherwise write and
- * sync the first record of a batch separately. */
-void journal_cork(struct journal *, bool is_corked);
+/* Like journal_add_unsynced, but the record may wait for journal_flush, to be part of a batch. */
+uint64_t journal_defer(struct journal *, struct span payload);
+void journal_flush(struct journal *, bool must_sync);
 
 struct journal_progress {
     uint64_t written; /* all records up to this number have reached the disk */
+    uint64_t synced;  /* likewise, but including those that needed no sync of their own */
     bool is_failing;  /* the last write has failed, and it is not yet time for the next attempt */
     /* all offers after `written` were dropped; `written` stays the same until journal_resume */
     bool has_dropped;
@@ -89,3 +88,6 @@ void journal_report_to(struct journal *, struct loop_wake *);
 void journal_resume(struct journal *);
 /* Schedules the file to be shortened once the records queued so far are written. */
 void journal_shorten(struct journal *);
+/* Does so if the file has more than twice the size of its live data, of which `live_bytes` is an
+ * estimate. Call this about once a second. */
+void journal_shorten_if_due(struct journal *, size_t live_bytes);

@@ -10,6 +10,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "node/storage/journal_map.h"
 #include "node/storage/journal_record.h"
 #include "node/storage/limits.h"
 #include "node/system/file.h"
@@ -72,18 +73,17 @@ static size_t gap_freed_bytes(size_t at, size_t end)
 /* Copies the parts from `first` up to `last`, exclusive, to the position `at`, and syncs them. */
 static bool parts_copy(const struct squeeze *squeeze, size_t first, size_t last, size_t at)
 {
-    struct buffer copy;
+    const struct journal_part *parts = squeeze->parts;
 
-    buffer_init(&copy, SIZE_MAX);
-    for (const struct journal_part *part = squeeze->parts + first; part < squeeze->parts + last;
-         part++)
-        buffer_add(&copy, squeeze->file.data + part->at, part->end - part->at);
+    for (size_t i = first; i < last; at += parts[i].end - parts[i].at, i++) {
+        journal_map_pass(squeeze->file.data + parts[i].at);
+        if (!write_at(squeeze->fd, at, squeeze->file.data + parts[i].at,
+                      parts[i].end - parts[i].at))
+            return false;
+    }
     /* After a crash, the old bytes that follow must not look like the rest of a bare line. */
-    if (at + copy.len < squeeze->parts[first].at)
-        buffer_add(&copy, (char[]){JOURNAL_MARK}, 1);
-    bool is_done = write_at(squeeze->fd, at, copy.data, copy.len) && fdatasync(squeeze->fd) == 0;
-    buffer_free(&copy);
-    return is_done;
+    return (at == parts[first].at || write_at(squeeze->fd, at, (char[]){JOURNAL_MARK}, 1)) &&
+           fdatasync(squeeze->fd) == 0;
 }
 
 static bool squeeze_run(struct squeeze *squeeze)

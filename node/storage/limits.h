@@ -19,6 +19,13 @@
 #define JOURNAL_CLOSE_MS              1000 /* time for the last records when the node stops */
 #define JOURNAL_RETRY_MS              250  /* shortest pause after a failed write */
 
+/* A file is compacted once it has twice the size of its live data. This much slack keeps small
+ * files from being rewritten all the time. */
+#define COMPACTION_SLACK_BYTES (256u << 10)
+
+/* Many records are written in pieces of this size, which stay in the CPU's cache. */
+#define JOURNAL_PIECE_BYTES (120u << 10)
+
 /* A journal up to this size is shortened within a few milliseconds, so appends may wait for it. */
 #define JOURNAL_QUICK_BYTES (1u << 20)
 

@@ -18,9 +18,6 @@ struct item {
     uint64_t wall_ms;
     uint32_t previous, next; /* slot numbers of the neighbours in the list, or 0 at its ends */
     uint32_t next_dirty;
-    /* TTL of a lease that was restored after a restart and that the gossip core has not confirmed
-     * yet, or 0 */
-    uint32_t restored_ttl_s;
     bool is_lease, is_ended, is_dirty;
     bool is_only_later; /* the only unwritten change is a later wall_ms (last heartbeat) */
 };
@@ -32,7 +29,7 @@ struct mirror {
     uint32_t dirty_first, dirty_last;
     uint32_t walk; /* item that mirror_walk_next returns next, or 0 */
     size_t count, lease_count, bytes;
-    struct blob **expired; /* records that mirror_expire has removed */
+    struct blob **expired; /* records from mirror_find_expired */
     size_t expired_count;
     uint8_t hash_key[HASH_SHORT_KEY_BYTES];
 };
@@ -151,7 +148,6 @@ static void item_set(struct mirror *mirror, struct item *item, struct blob *blob
     item->blob = blob;
     item->wall_ms = wall_ms;
     item->is_ended = false;
-    item->restored_ttl_s = 0;
 }
 
 static void item_remove(struct mirror *mirror, uint32_t at)
@@ -214,7 +210,7 @@ bool mirror_heartbeat(struct mirror *mirror, struct blob *record, uint64_t wall_
     bool is_only_later = lease->blob == record && !lease->is_ended;
 
     item_set(mirror, lease, record, wall_ms);
-    return item_changed(mirror, at, is_only_later);
+    return item_changed(mirror, at, is_only_later) && is_only_later;
 }
 
 static bool mirror_end(struct mirror *mirror, bool is_lease, struct span subject)
@@ -283,9 +279,9 @@ bool mirror_member(struct mirror *mirror, struct blob *alive)
 
 /* --- Reading the file --- */
 
-/* Parses a signed statement (about a lease or a member) from the file. Returns its epoch and, for a
- * lease, its TTL. Returns false if this release cannot read the statement. */
-static bool is_readable(struct span statement, bool is_lease, uint64_t *epoch, uint32_t *ttl_s)
+/* Parses a signed statement (about a lease or a member) from the file. Sets *epoch to its epoch.
+ * Returns false if this release cannot read the statement. */
+static bool is_readable(struct span statement, bool is_lease, uint64_t *epoch)
 {
     struct record record;
     struct alive alive;
@@ -295,7 +291,6 @@ static bool is_readable(struct span statement, bool is_lease, uint64_t *epoch, u
     if (!is_read)
         return false;
     *epoch = is_lease ? record.epoch : alive.epoch;
-    *ttl_s = is_lease ? record.peer.ttl_s : 0;
     return true;
 }
 
@@ -305,19 +300,17 @@ static bool is_readable(struct span statement, bool is_lease, uint64_t *epoch, u
 static bool load_statement(struct mirror *mirror, const struct snapshot_entry *entry, bool is_lease)
 {
     uint64_t epoch, known_epoch = 0;
-    uint32_t ttl_s, known_ttl_s;
 
     if (entry->bytes.len <= STATEMENT_SIGNATURE_BYTES || entry->bytes.len > RECORD_MAX_BYTES ||
-        !is_readable(entry->bytes, is_lease, &epoch, &ttl_s))
+        !is_readable(entry->bytes, is_lease, &epoch))
         return false;
     struct item *item = item_at(mirror, item_of(mirror, entry->bytes, is_lease));
     if (item->blob != NULL)
-        is_readable(blob_span(item->blob), is_lease, &known_epoch, &known_ttl_s);
+        is_readable(blob_span(item->blob), is_lease, &known_epoch);
     if (known_epoch > epoch)
         return true;
     struct blob *blob = blob_new(entry->bytes);
     item_set(mirror, item, blob, entry->wall_ms);
-    item->restored_ttl_s = ttl_s;
     blob_release(blob);
     return true;
 }
@@ -360,22 +353,21 @@ bool mirror_load(struct mirror *mirror, const struct snapshot_entry *entry)
     }
 }
 
-void mirror_expire(struct mirror *mirror, uint64_t wall_ms)
+bool mirror_has_expired(const struct blob *record, uint64_t heartbeat_wall_ms, uint64_t wall_ms)
 {
-    uint32_t next;
+    return heartbeat_wall_ms + statement_order_of(blob_span(record)).ttl_s * 1000ull < wall_ms;
+}
 
-    mirror_forget_expired(mirror);
-    for (uint32_t at = mirror->first; at != 0; at = next) {
+void mirror_find_expired(struct mirror *mirror, uint64_t wall_ms)
+{
+    for (uint32_t at = mirror->first; at != 0; at = item_at(mirror, at)->next) {
         const struct item *item = item_at(mirror, at);
 
-        next = item->next;
-        if (item->restored_ttl_s == 0 || item->is_dirty || wall_ms <= item->wall_ms ||
-            wall_ms - item->wall_ms <= item->restored_ttl_s * 1000ull)
+        if (!item->is_lease || !mirror_has_expired(item->blob, item->wall_ms, wall_ms))
             continue;
         if (mirror->expired == NULL)
             mirror->expired = mem_alloc(mirror->count * sizeof *mirror->expired);
         mirror->expired[mirror->expired_count++] = blob_retain(item->blob);
-        item_remove(mirror, at);
     }
 }
 
@@ -441,19 +433,6 @@ size_t mirror_take(struct mirror *mirror, struct mirror_entry *out, size_t capac
     return count;
 }
 
-void mirror_put_large_last(struct mirror *mirror)
-{
-    for (uint32_t at = mirror->last, previous; at != 0; at = previous) {
-        struct item *item = item_at(mirror, at);
-
-        previous = item->previous;
-        if (statement_is_large(blob_span(item->blob))) {
-            item_unlink(mirror, item);
-            item_append(mirror, item, at);
-        }
-    }
-}
-
 void mirror_walk_begin(struct mirror *mirror)
 {
     mirror->walk = mirror->first;
@@ -481,9 +460,4 @@ size_t mirror_lease_count(const struct mirror *mirror)
 size_t mirror_bytes(const struct mirror *mirror)
 {
     return mirror->bytes + mirror->count * SNAPSHOT_FRAME_BYTES;
-}
-
-bool mirror_is_dirty(const struct mirror *mirror)
-{
-    return mirror->dirty_first != 0;
 }

@@ -26,6 +26,7 @@ void mirror_free(struct mirror *);
  * again, so the time of the client's last heartbeat stays the same. Otherwise, a node that restarts
  * repeatedly would keep the leases of dead clients alive forever. */
 bool mirror_lease(struct mirror *, struct blob *record, uint64_t wall_ms);
+/* Always changes the lease, and returns true if it already had this record. */
 bool mirror_heartbeat(struct mirror *, struct blob *record, uint64_t wall_ms);
 bool mirror_lease_end(struct mirror *, struct blob *record);
 bool mirror_member(struct mirror *, struct blob *alive);
@@ -37,9 +38,9 @@ void mirror_clock_set(struct mirror *, int64_t by_ms);
  * must be loaded in file order. Returns false and changes nothing if this release cannot read the
  * entry. */
 bool mirror_load(struct mirror *, const struct snapshot_entry *);
-/* Removes restored leases that expired while the node was not running. Keeps their records until
- * mirror_forget_expired is called. */
-void mirror_expire(struct mirror *, uint64_t wall_ms);
+bool mirror_has_expired(const struct blob *record, uint64_t heartbeat_wall_ms, uint64_t wall_ms);
+/* Lists the loaded leases that have expired, until mirror_forget_expired is called. */
+void mirror_find_expired(struct mirror *, uint64_t wall_ms);
 /* Returns the record of the expired lease at `index`, or NULL if `index` is past the last one. */
 struct blob *mirror_expired_at(const struct mirror *, size_t index);
 void mirror_forget_expired(struct mirror *);
@@ -65,6 +66,3 @@ size_t mirror_walk_next(struct mirror *, struct mirror_entry *out, size_t capaci
 
 size_t mirror_lease_count(const struct mirror *);
 size_t mirror_bytes(const struct mirror *); /* approximate size of a new snapshot file */
-bool mirror_is_dirty(const struct mirror *);
-/* Makes the next walk return the large records after everything else. */
-void mirror_put_large_last(struct mirror *);

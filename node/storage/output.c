@@ -7,7 +7,6 @@
 #include <unistd.h>
 
 #include "base/mem.h"
-#include "gossip/wire/statement.h"
 #include "node/storage/limits.h"
 #include "node/system/file.h"
 
@@ -26,7 +25,7 @@ bool output_begin(struct output *output, int dir, const char *name)
 
 bool output_append(struct output *output, const struct mirror_entry *entries, size_t count)
 {
-    uint8_t bytes[GATHER_BYTES + 2 * SNAPSHOT_ENTRY_MAX_BYTES];
+    uint8_t bytes[GATHER_BYTES + SNAPSHOT_ENTRY_MAX_BYTES];
     size_t len = 0;
 
     assert(count <= OUTPUT_BATCH_MAX);
@@ -34,16 +33,10 @@ bool output_append(struct output *output, const struct mirror_entry *entries, si
         struct snapshot_entry view = {(uint8_t)entries[i].kind, entries[i].wall_ms,
                                       entries[i].bytes};
 
-        /* Write only kinds that every release can read; see snapshot.h for the reasons. */
+        /* Write only kinds that the previous release can read; see snapshot.h for the reasons. */
         assert(view.kind >= SNAPSHOT_LEASE && view.kind <= SNAPSHOT_HEARTBEAT);
         assert(view.bytes.len > 0 && view.bytes.len <= RECORD_MAX_BYTES);
         len += snapshot_put(bytes + len, &output->chain, &view);
-        if (statement_is_large(view.bytes)) {
-            view = (struct snapshot_entry){SNAPSHOT_LEASE_END, SNAPSHOT_END_FOR_OLDER,
-                                           statement_peer_id_of(view.bytes)};
-            len += snapshot_put(bytes + len, &output->chain, &view);
-            output->has_large_records = true;
-        }
         if (len < GATHER_BYTES && i + 1 < count)
             continue;
         output->bytes += len;

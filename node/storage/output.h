@@ -15,7 +15,6 @@ struct output {
     int fd; /* -1 if no file is open */
     size_t bytes;
     size_t unread_end; /* end of the entries that were kept for later releases (unread.h) */
-    bool has_large_records;
     struct snapshot_chain chain;
 };
 

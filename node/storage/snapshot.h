@@ -9,14 +9,8 @@
  * entry, with the previous checksum in its key, so that nothing after a damaged byte is accepted.
  * Checksums detect accidents, not forgeries; the statements themselves are signed.
  *
- * Every release since 0.1.0 reads this file, and operators may go back to any of them. So never add
- * a new kind of entry, or a statement that 0.1.0 rejects, because 0.1.0 would lose everything after
- * it. (It ignores new elements at the end of a statement.) Store new data in a separate file
- * instead: CONTRIBUTING.md, "Store something new".
- *
- * Large records are the exception. Releases 1.1 to 1.5 skip and keep them, and for 0.1.0 they are
- * moved to the end when the node stops. If a later release breaks the rule too, this one skips the
- * entries that it cannot read, and keeps them (unread.h). */
+ * The previous release must be able to read this file after a rollback: CONTRIBUTING.md, "Store
+ * something new". Entries that this release cannot read are skipped and kept (unread.h). */
 #pragma once
 
 #include <stdbool.h>
@@ -42,8 +36,7 @@ enum snapshot_kind {
     SNAPSHOT_HEARTBEAT,  /* a peer's id, and the time of its client's last heartbeat */
 };
 
-/* Time of the SNAPSHOT_LEASE_END that follows each large record, and that we ignore. Without it, a
- * release that skips the record would restore the peer's previous one. */
+/* Time of a SNAPSHOT_LEASE_END that 1.6.0 wrote after each large record, and that we ignore. */
 #define SNAPSHOT_END_FOR_OLDER UINT64_MAX
 
 struct snapshot_entry {

@@ -37,7 +37,7 @@ struct statement_file *statement_file_open(int dir, enum statement_file_kind, co
 void statement_file_settle(struct statement_file *, statement_restore *restore, void *context);
 /* Writes what is still waiting. NULL is allowed. */
 void statement_file_close(struct statement_file *);
-/* The next four functions save something within STORE_DELAY_MS, and do nothing for NULL. A record
+/* The next four functions save something within SAVE_DELAY_MS, and do nothing for NULL. A record
  * whose `until_wall_ms` is 0 stays until its peer's next statement or end. */
 void statement_file_add(struct statement_file *, const struct blob *statement,
                         uint64_t until_wall_ms);
@@ -46,9 +46,11 @@ void statement_file_end(struct statement_file *, struct span peer_id);
  * old ones until they are confirmed, by a packet that another node has sent with the new ones. */
 void statement_file_set_keys(struct statement_file *, const struct seal_keyring *);
 void statement_file_confirm_keys(struct statement_file *);
-/* Records that the file is up to date now. `peer_count` is the number of visible peers. */
-void statement_file_checkpoint(struct statement_file *, bool is_converged, size_t peer_count);
-/* These functions work like those of the store, except that this file is always synced. */
-uint64_t statement_file_hurry(struct statement_file *);
-enum save_state statement_file_state(struct statement_file *, uint64_t mark);
+/* Records that the file is up to date now, and whether the earlier runs' copies are obsolete. */
+void statement_file_checkpoint(struct statement_file *, bool is_converged, bool must_sync);
+/* Call this about once a second, with an estimate of the size of the statements still needed. */
+void statement_file_compact_if_due(struct statement_file *, size_t live_bytes);
+/* Has the statements so far written and synced at once. */
+void statement_file_flush(struct statement_file *);
+struct save_progress statement_file_progress(struct statement_file *);
 void statement_file_report_to(struct statement_file *, struct loop_wake *);

@@ -14,7 +14,6 @@ struct indexed {
     /* A hash of the peer, cluster and run, with a random key. For the checkpoint that begins a run,
      * the time of the run's last checkpoint. */
     uint64_t value;
-    uint32_t ttl_s; /* only for a record without a time of its own */
     bool is_needed, begins_run;
 };
 
@@ -101,7 +100,6 @@ static bool add_record(void *context, const struct journal_record *record)
         return false;
     replace_peer(index, statement_peer_id_of(content), cluster);
     item->is_needed = until_wall_ms == PAYLOAD_COPY || until_wall_ms > index->now_wall_ms;
-    item->ttl_s = until_wall_ms == PAYLOAD_COPY ? statement_order_of(content).ttl_s : 0;
     return true;
 }
 
@@ -119,12 +117,10 @@ struct journal_report statement_index_scan(const struct journal_type *type, stru
     refs_free(&index.by_hash);
     for (uint32_t at = index.first; at <= index.count; at++) {
         const struct indexed *item = indexed_at(&index, at);
-        bool has_expired = item->ttl_s != 0 && at < index.run &&
-                           stopped_wall_ms + item->ttl_s * UINT64_C(1000) < index.now_wall_ms;
 
         if (item->begins_run)
             stopped_wall_ms = item->value;
-        if (item->is_needed && !has_expired)
+        if (item->is_needed)
             visit(context, item->part, stopped_wall_ms);
     }
     large_block_free(index.all.data);

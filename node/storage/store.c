@@ -7,7 +7,6 @@
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <time.h>
 #include <unistd.h>
@@ -16,24 +15,20 @@
 #include "node/storage/directory.h"
 #include "node/storage/identity.h"
 #include "node/storage/input.h"
+#include "node/storage/limits.h"
 #include "node/storage/output.h"
 #include "node/storage/unread.h"
 #include "node/system/clock.h"
 #include "node/system/counters.h"
 #include "node/system/file.h"
-#include "node/system/huge_pages.h"
-#include "node/system/log.h"
 #include "node/system/loop.h"
 #include "node/system/thread.h"
-
-/* The file is rewritten once its length exceeds twice that of a new file plus this value, which
- * keeps small files from being rewritten all the time. */
-#define SLACK_BYTES (256u << 10)
 
 struct store {
     struct directory directory;
     struct key_pair identity;
     uint64_t epoch;
+    bool has_lost_power;
     struct unread unread; /* entries of later releases; constant once the file has been read */
 
     pthread_mutex_t mutex; /* protects the fields up to the next empty line */
@@ -44,8 +39,11 @@ struct store {
     void *save_context;
     bool is_stopping, is_writing, has_thread;
     bool is_idle; /* the writing thread is waiting for a change */
-    /* Marks from store_hurry: the latest, the latest that needs a sync, and those reached. */
-    uint64_t hurried, sync_wanted, written, synced;
+    /* Numbers of changes: how far the file has got, what must be written and synced at once, and
+     * the latest change that is not lazy. */
+    struct save_progress marks;
+    uint64_t hurried, sync_wanted, needs_sync;
+    bool has_lazy; /* there was a lazy change since the last store_sync */
     struct loop_wake *progress;
 
     atomic_bool is_failing; /* the last attempt to write has failed */
@@ -78,63 +76,6 @@ static bool write_self(struct store *store)
 
 /* --- Opening --- */
 
-/* Renames a damaged snapshot to keep it for inspection. The entries before the damage have been
- * loaded, because they form a valid older state. */
-static void set_aside(struct store *store, size_t good_bytes, size_t bytes)
-{
-    renameat(store->directory.fd, "snapshot", store->directory.fd, "snapshot.damaged");
-    log_say(LOG_LEVEL_WARNING, "store.snapshot_damaged",
-            "the snapshot is damaged, possibly by a crash during a write; the node loaded the "
-            "intact part and set the rest aside",
-            log_text("kept_as", "snapshot.damaged"), log_number("good_bytes", good_bytes),
-            log_number("bytes", bytes), log_number("leases", mirror_lease_count(store->mirror)));
-}
-
-static void load_entries(struct store *store, struct input *input)
-{
-    struct snapshot_entry entry;
-    uint64_t lost = 0;
-
-    while (input_next(input, &entry))
-        lost += !mirror_load(store->mirror, &entry) && !unread_add(&store->unread, &entry);
-    if (input->error != 0)
-        return;
-    if (!input_is_good(input))
-        set_aside(store, input->reader.offset, input->bytes);
-    uint64_t kept = store->unread.count;
-    if (kept > 0)
-        log_say(LOG_LEVEL_WARNING, "store.unread",
-                "the snapshot contains entries from a later release; this node cannot read them, "
-                "but preserves them",
-                log_number("entries", kept), log_number("bytes", store->unread.bytes.len));
-    if (lost > 0)
-        log_say(LOG_LEVEL_WARNING, "store.unread_lost",
-                "the snapshot contains too many entries from a later release; some of them were "
-                "discarded",
-                log_number("entries", lost));
-}
-
-static bool load_snapshot(struct store *store, uint64_t wall_ms, char *error)
-{
-    struct input input;
-    int why = 0;
-
-    if (input_open(&input, store->directory.fd, "snapshot", STORE_SNAPSHOT_MAX_BYTES)) {
-        void *rest = huge_pages_expect(input.bytes + input.bytes / 4);
-        load_entries(store, &input);
-        free(rest);
-        why = input.error;
-        input_close(&input);
-        mirror_expire(store->mirror, wall_ms);
-    } else if (errno != ENOENT) {
-        why = errno;
-    }
-    if (why != 0)
-        snprintf(error, ERROR_MAX_BYTES, "--data: cannot read the file `snapshot`: %s",
-                 strerror(why));
-    return why == 0;
-}
-
 static bool open_contents(struct store *store, uint64_t wall_ms, char *error)
 {
     char why[ERROR_MAX_BYTES];
@@ -143,13 +84,19 @@ static bool open_contents(struct store *store, uint64_t wall_ms, char *error)
         snprintf(error, ERROR_MAX_BYTES, "--data: %.400s", why);
         return false;
     }
+    store->has_lost_power = directory_has_lost_power(&store->directory);
     store->epoch = store->epoch_wanted = identity_next_epoch(store->directory.fd, wall_ms);
     /* Save the identity and the epoch before other nodes learn of them. If that fails, log it and
      * continue, because the writing thread will retry. */
     bool is_saved = write_self(store);
     directory_report_write(is_saved, false);
     atomic_store(&store->is_failing, !is_saved);
-    return load_snapshot(store, wall_ms, error);
+    int failure = input_load(store->directory.fd, store->mirror, &store->unread);
+    if (failure != 0)
+        snprintf(error, ERROR_MAX_BYTES, "--data: cannot read the file `snapshot`: %s",
+                 strerror(failure));
+    mirror_find_expired(store->mirror, wall_ms);
+    return failure == 0;
 }
 
 static void store_free(struct store *store)
@@ -195,6 +142,11 @@ uint64_t store_epoch(const struct store *store)
     return store->epoch;
 }
 
+bool store_has_lost_power(const struct store *store)
+{
+    return store->has_lost_power;
+}
+
 bool store_is_failing(const struct store *store)
 {
     return atomic_load(&store->is_failing);
@@ -238,13 +190,22 @@ static bool begin_change(struct store *store)
 
 /* Unlocks the store after a change. Wakes the writing thread only if it is idle: after the first
  * change, it waits a moment anyway to collect more. */
-static void end_change(struct store *store, bool is_change)
+static void end_change_as(struct store *store, bool is_change, bool is_lazy)
 {
     bool must_wake = is_change && store->is_idle;
 
+    store->marks.queued += is_change;
+    store->has_lazy |= is_lazy;
+    if (is_change && !is_lazy)
+        store->needs_sync = store->marks.queued;
     pthread_mutex_unlock(&store->mutex);
     if (must_wake)
         pthread_cond_signal(&store->changed);
+}
+
+static void end_change(struct store *store, bool is_change)
+{
+    end_change_as(store, is_change, false);
 }
 
 void store_lease(struct store *store, struct blob *record, uint64_t wall_ms)
@@ -253,18 +214,21 @@ void store_lease(struct store *store, struct blob *record, uint64_t wall_ms)
         end_change(store, mirror_lease(store->mirror, record, wall_ms));
 }
 
-void store_heartbeat(struct store *store, struct blob *record, uint64_t wall_ms)
+void store_heartbeat(struct store *store, struct blob *record, uint64_t wall_ms, bool is_lazy)
 {
     if (begin_change(store))
-        end_change(store, mirror_heartbeat(store->mirror, record, wall_ms));
+        end_change_as(store, true, mirror_heartbeat(store->mirror, record, wall_ms) && is_lazy);
 }
 
-void store_clock_set(struct store *store, int64_t by_ms)
+void store_sync(struct store *store, int64_t clock_set_ms)
 {
     if (!begin_change(store))
         return;
-    mirror_clock_set(store->mirror, by_ms);
-    end_change(store, mirror_is_dirty(store->mirror));
+    bool is_change = store->has_lazy || clock_set_ms != 0;
+    store->has_lazy = false;
+    if (clock_set_ms != 0)
+        mirror_clock_set(store->mirror, clock_set_ms);
+    end_change(store, is_change);
 }
 
 void store_lease_end(struct store *store, struct blob *record)
@@ -306,34 +270,34 @@ void store_save_also(struct store *store, store_save *save, void *context)
 
 static bool is_clean(const struct store *store)
 {
-    return !mirror_is_dirty(store->mirror) && !store->is_writing && store->save == NULL &&
-           store->epoch_wanted == store->epoch_written && store->written == store->hurried &&
-           store->synced >= store->sync_wanted;
+    return !store->is_writing && store->save == NULL &&
+           store->epoch_wanted == store->epoch_written &&
+           store->marks.synced == store->marks.queued;
 }
 
 static bool is_hurried(const struct store *store)
 {
-    return store->written < store->hurried || store->synced < store->sync_wanted;
+    return store->marks.written < store->hurried || store->marks.synced < store->sync_wanted;
 }
 
-uint64_t store_hurry(struct store *store, bool must_sync)
+void store_hurry(struct store *store, bool must_sync)
 {
     pthread_mutex_lock(&store->mutex);
-    uint64_t mark = ++store->hurried;
-    store->sync_wanted = must_sync ? mark : store->sync_wanted;
+    store->hurried = store->marks.queued;
+    store->sync_wanted = must_sync ? store->hurried : store->sync_wanted;
+    bool must_wake = is_hurried(store);
     pthread_mutex_unlock(&store->mutex);
-    pthread_cond_signal(&store->changed);
-    return mark;
+    if (must_wake)
+        pthread_cond_signal(&store->changed);
 }
 
-enum save_state store_state(struct store *store, uint64_t mark, bool must_sync)
+struct save_progress store_progress(struct store *store)
 {
     pthread_mutex_lock(&store->mutex);
-    bool is_done = (must_sync ? store->synced : store->written) >= mark;
+    struct save_progress marks = store->marks;
     pthread_mutex_unlock(&store->mutex);
-    if (is_done)
-        return SAVE_DONE;
-    return store_is_failing(store) || !store->has_thread ? SAVE_FAILED : SAVE_PENDING;
+    marks.is_failing = store_is_failing(store) || !store->has_thread;
+    return marks;
 }
 
 void store_report_to(struct store *store, struct loop_wake *progress)
@@ -370,12 +334,14 @@ static bool save_others(struct store *store)
     return false;
 }
 
-/* Call this before taking changes from the mirror. Returns the mark that writing them reaches. */
-static uint64_t mark_now(struct store *store, bool *must_sync)
+/* Call this before taking changes from the mirror. Returns the mark that writing them reaches.
+ * Lazy changes alone need no sync, and count as synced once they are written. */
+static uint64_t mark_now(struct store *store, bool *must_sync, bool *is_lazy)
 {
     pthread_mutex_lock(&store->mutex);
-    uint64_t mark = store->hurried;
-    *must_sync |= store->synced < store->sync_wanted;
+    uint64_t mark = store->marks.queued;
+    *is_lazy = store->needs_sync <= store->marks.synced;
+    *must_sync = !*is_lazy && (*must_sync || store->marks.synced < store->sync_wanted);
     pthread_mutex_unlock(&store->mutex);
     return mark;
 }
@@ -383,11 +349,12 @@ static uint64_t mark_now(struct store *store, bool *must_sync)
 /* Call this with a mark of 0 after a failure. */
 static void mark_reached(struct store *store, uint64_t mark, bool is_synced)
 {
+    struct save_progress *marks = &store->marks;
+
     pthread_mutex_lock(&store->mutex);
-    bool is_awaited = is_hurried(store);
-    store->written = mark > store->written ? mark : store->written;
-    store->synced = is_synced && mark > store->synced ? mark : store->synced;
-    if (is_awaited && store->progress != NULL)
+    marks->written = mark > marks->written ? mark : marks->written;
+    marks->synced = is_synced && mark > marks->synced ? mark : marks->synced;
+    if (store->progress != NULL)
         loop_wake_send(store->progress);
     pthread_mutex_unlock(&store->mutex);
 }
@@ -397,8 +364,8 @@ static void mark_reached(struct store *store, uint64_t mark, bool is_synced)
 static bool write_changes(struct store *store, struct output *next, bool must_sync)
 {
     struct mirror_entry entries[OUTPUT_BATCH_MAX];
-    uint64_t mark = mark_now(store, &must_sync);
-    bool is_done = true;
+    bool is_done = true, is_lazy;
+    uint64_t mark = mark_now(store, &must_sync, &is_lazy);
 
     for (size_t count = OUTPUT_BATCH_MAX; count == OUTPUT_BATCH_MAX;) {
         pthread_mutex_lock(&store->mutex);
@@ -419,7 +386,7 @@ static bool write_changes(struct store *store, struct output *next, bool must_sy
         is_done = fdatasync(store->output.fd) == 0;
     }
     if (is_done)
-        mark_reached(store, mark, must_sync);
+        mark_reached(store, mark, must_sync || is_lazy);
     return is_done;
 }
 
@@ -443,7 +410,7 @@ static bool write_everything(struct store *store, struct output *next)
         mirror_entries_release(entries, count);
         if (!is_done || (is_awaited && !write_changes(store, next, false)))
             return false;
-        if (clock_mono_ms() - flushed_ms > STORE_DELAY_MS) {
+        if (clock_mono_ms() - flushed_ms > SAVE_DELAY_MS) {
             flushed_ms = clock_mono_ms();
             (void)save_others(store); /* if this fails, the next write retries */
             if (!write_changes(store, next, true))
@@ -457,7 +424,7 @@ static bool write_everything(struct store *store, struct output *next)
 static bool rewrite(struct store *store)
 {
     struct output next;
-    uint64_t mark = mark_now(store, &(bool){true});
+    uint64_t mark = store_progress(store).queued;
 
     if (store->must_rewrite)
         output_end(&store->output); /* never append to a file whose end may be damaged */
@@ -485,23 +452,20 @@ static bool store_write(struct store *store)
     pthread_mutex_lock(&store->mutex);
     size_t needed_bytes = mirror_bytes(store->mirror) + store->unread.bytes.len;
     pthread_mutex_unlock(&store->mutex);
-    if (!write_self(store))
+    if (!write_self(store) || (store->must_rewrite && !directory_mark_running(&store->directory)))
         return false;
-    if (store->must_rewrite || store->output.bytes > 2 * needed_bytes + SLACK_BYTES)
+    if (store->must_rewrite || store->output.bytes > 2 * needed_bytes + COMPACTION_SLACK_BYTES)
         return rewrite(store);
     counter_add(store_writes, 1);
     store->must_rewrite = !write_changes(store, NULL, true);
     return !store->must_rewrite;
 }
 
-/* Rewrites the file if necessary, so that large records and the entries of later releases are at
- * its end. Release 0.1.0 may use this directory next, and it stops reading at the first entry that
- * it does not know. */
+/* Rewrites the file if necessary, so that the entries of later releases are at its end. */
 static void put_unread_last(struct store *store)
 {
-    if (store->output.has_large_records ||
-        (store->unread.count > 0 &&
-         (store->must_rewrite || store->output.bytes > store->output.unread_end)))
+    if (store->unread.count > 0 &&
+        (store->must_rewrite || store->output.bytes > store->output.unread_end))
         rewrite(store); /* on failure, the old file remains, which has the same content */
 }
 
@@ -541,7 +505,7 @@ static void *store_run(void *context)
             pthread_cond_wait(&store->changed, &store->mutex);
         store->is_idle = false;
         store->is_writing = true;
-        wait_for(store, is_failing ? STORE_RETRY_MS : STORE_DELAY_MS);
+        wait_for(store, is_failing ? STORE_RETRY_MS : SAVE_DELAY_MS);
         pthread_mutex_unlock(&store->mutex);
 
         bool is_done = save_others(store);
@@ -556,11 +520,11 @@ static void *store_run(void *context)
         /* after a failure, changes that were taken from the mirror still have to be written */
         store->is_writing = is_failing;
     }
-    if (store->output.has_large_records)
-        mirror_put_large_last(store->mirror);
     pthread_mutex_unlock(&store->mutex);
-    if (!is_failing)
-        put_unread_last(store);
+    if (is_failing)
+        return NULL;
+    put_unread_last(store);
+    unlinkat(store->directory.fd, "running", 0);
     return NULL;
 }
 
@@ -579,6 +543,7 @@ bool store_close(struct store *store, uint64_t wait_ms)
     if (store == NULL)
         return true;
     if (store->has_thread) {
+        store_sync(store, 0);
         pthread_mutex_lock(&store->mutex);
         store->is_stopping = true;
         pthread_cond_signal(&store->changed);

@@ -2,6 +2,7 @@
 /* store.h - manages the data directory: identity, epoch, and a snapshot of leases and members
  *
  *  DIR/lock       locked while a node runs, so that no second one uses the directory
+ *  DIR/running    reveals a power cut; see directory.c
  *  DIR/identity   the key pair (mode 0600)
  *  DIR/epoch      epoch of the last start
  *  DIR/snapshot   see snapshot.h; a damaged file is kept as snapshot.damaged
@@ -9,7 +10,7 @@
  *  DIR/orphans    see statement_file.h
  *  DIR/ports.json, DIR/control.sock, and files saved by store_save_also
  *
- * The gossip thread reports changes. The store's own thread writes them within STORE_DELAY_MS, and
+ * The gossip thread reports changes. The store's own thread writes them within SAVE_DELAY_MS, and
  * retries after errors. The two threads share the mirror under a mutex, which is never held during
  * I/O. */
 #pragma once
@@ -19,22 +20,14 @@
 #include <stdint.h>
 
 #include "crypto/key.h"
-#include "gossip/wire/blob.h"
+#include "gossip/gossip.h"
 #include "node/storage/mirror.h"
 #include "node/system/limits.h"
 
-/* How long to collect changes before writing them. The documentation promises that changes are
- * saved within a second. */
-#define STORE_DELAY_MS 100
 #define STORE_RETRY_MS 1000
-/* Enough for a million leases of maximum size. A larger file cannot be a valid snapshot. */
-#define STORE_SNAPSHOT_MAX_BYTES (2ull << 30)
 
 struct loop_wake;
 struct store;
-
-/* Whether changes have reached a file. A higher value is worse. */
-enum save_state { SAVE_DONE = 0, SAVE_PENDING, SAVE_FAILED };
 
 /* Creates and locks the directory, reads or creates the identity, chooses a new epoch, and reads
  * the snapshot. A full or read-only disk is not an error. Returns NULL and sets `error` on
@@ -46,9 +39,11 @@ bool store_close(struct store *, uint64_t wait_ms);
 
 const struct key_pair *store_identity(const struct store *);
 uint64_t store_epoch(const struct store *); /* the epoch of this run */
+/* Returns true if the previous run may have lost its lazy changes. */
+bool store_has_lost_power(const struct store *);
 /* Returns true while changes cannot be written to the disk. Any thread may call this. */
 bool store_is_failing(const struct store *);
-/* How the last probe of all the registry's files went (barriers.h): SAVE_PENDING means that the
+/* How the last probe of all the registry's files went (saver.h): SAVE_PENDING means that the
  * disk is slow. A failing store overrides it. Any thread may call these functions. */
 void store_set_health(struct store *, enum save_state);
 enum save_state store_health(const struct store *);
@@ -67,8 +62,10 @@ bool store_start(struct store *);
  * never wait for the disk, take their own references to the blobs, and do nothing if the store is
  * NULL. */
 void store_lease(struct store *, struct blob *record, uint64_t wall_ms);
-void store_clock_set(struct store *, int64_t by_ms);
-void store_heartbeat(struct store *, struct blob *record, uint64_t wall_ms);
+/* A lazy heartbeat for the record that is already saved causes no sync. */
+void store_heartbeat(struct store *, struct blob *record, uint64_t wall_ms, bool is_lazy);
+/* Has the lazy heartbeats synced, after moving all heartbeats with the system clock. */
+void store_sync(struct store *, int64_t clock_set_ms);
 void store_lease_end(struct store *, struct blob *record);
 void store_member(struct store *, struct blob *alive);
 void store_member_end(struct store *, uint64_t tag);
@@ -78,11 +75,10 @@ void store_set_epoch(struct store *, uint64_t epoch);
 typedef bool store_save(void *context, int dir);
 void store_save_also(struct store *, store_save *, void *context);
 
-/* Has the changes so far written at once, and also synced if `must_sync` is set. Returns a mark for
- * store_state, for which 0 is always done. */
-uint64_t store_hurry(struct store *, bool must_sync);
-enum save_state store_state(struct store *, uint64_t mark, bool must_sync);
-/* Sets the wake-up that is sent when store_state changes, or removes it if NULL. */
+/* Has the changes so far written at once, and also synced if `must_sync` is set. */
+void store_hurry(struct store *, bool must_sync);
+struct save_progress store_progress(struct store *);
+/* Sets the wake-up that is sent when store_progress changes, or removes it if NULL. */
 void store_report_to(struct store *, struct loop_wake *);
 
 /* Returns true if all changes have been written. */

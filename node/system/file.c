@@ -94,16 +94,21 @@ bool file_commit(int dir, int fd, const char *temporary, const char *name)
     return fsync(fd) == 0 && renameat(dir, temporary, dir, name) == 0 && fsync(dir) == 0;
 }
 
+/* Does not reuse a temporary file left by a crash: it may have other permissions, or still be open
+ * in another process. */
+int file_create(int dir, const char *temporary, mode_t mode)
+{
+    unlinkat(dir, temporary, 0);
+    return openat(dir, temporary, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, mode);
+}
+
 bool file_replace(int dir, const char *name, const void *bytes, size_t len, mode_t mode)
 {
     char temporary[NAME_MAX_BYTES];
 
     assert(strlen(name) + sizeof ".tmp" <= sizeof temporary);
     snprintf(temporary, sizeof temporary, "%s.tmp", name);
-    /* Do not reuse a temporary file left by a crash: it may have other permissions, or still be
-     * open in another process. */
-    unlinkat(dir, temporary, 0);
-    int fd = openat(dir, temporary, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, mode);
+    int fd = file_create(dir, temporary, mode);
     if (fd < 0)
         return false;
     bool is_done = file_write_all(fd, bytes, len) && file_commit(dir, fd, temporary, name);

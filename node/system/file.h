@@ -21,6 +21,8 @@ bool file_write_all(int fd, const void *bytes, size_t len);
 /* Replaces the file atomically: writes a temporary file, syncs it, renames it to `name`, and syncs
  * the directory. */
 bool file_replace(int dir, const char *name, const void *bytes, size_t len, mode_t mode);
+/* Performs the first step of file_replace. Returns the descriptor of a new file, or -1. */
+int file_create(int dir, const char *temporary, mode_t mode);
 /* Performs the last steps of file_replace for a temporary file that has already been written: syncs
  * it, renames it, and syncs the directory. */
 bool file_commit(int dir, int fd, const char *temporary, const char *name);

@@ -5,31 +5,43 @@
 
 #include "sim/base/memory.h"
 
-#define PAUSED_RETRY_US 10000 /* how often a barrier checks whether its node has been resumed */
+#define PAUSED_RETRY_US 10000 /* how often the disk checks whether its node has been resumed */
+#define DELAY_US        (SAVE_DELAY_MS * UINT64_C(1000))
 
 /* --- Writing --- */
 
+/* A sync covers all earlier writes to its file. */
+static void sync_schedule(struct disk_queue *queue, size_t at, uint64_t synced_us)
+{
+    for (size_t i = at + 1; i-- > queue->first && queue->changes[i].synced_us > synced_us;)
+        queue->changes[i].synced_us = synced_us;
+}
+
 /* A write cannot overtake the previous one to the same file. */
-static void change_schedule(const struct world *world, const struct drive *drive,
-                            struct disk_queue *queue, size_t at)
+static void change_schedule(const struct drive *drive, struct disk_queue *queue, size_t at,
+                            uint64_t issued_us)
 {
     struct disk_change *change = &queue->changes[at];
 
-    change->written_us = world->now_us + drive->faults.delay_ms * UINT64_C(1000);
+    change->issued_us = issued_us;
+    change->written_us = change->synced_us = UINT64_MAX;
+    if (drive->faults.is_full)
+        return;
+    change->written_us = issued_us + drive->faults.delay_ms * UINT64_C(1000);
     if (at > queue->first && change[-1].written_us > change->written_us)
         change->written_us = change[-1].written_us;
-    change->synced_us = change->written_us + DISK_SYNC_MS * UINT64_C(1000);
-    if (drive->faults.is_full)
-        change->written_us = change->synced_us = UINT64_MAX;
+    if (!change->save.is_lazy)
+        sync_schedule(queue, at, change->written_us + (drive->faults.is_batching ? 0 : DELAY_US));
 }
 
-static void apply_synced(const struct world *world, struct node *node, enum disk_file file)
+static void apply_synced(const struct world *world, struct node *node, enum save_file file)
 {
     struct disk_queue *queue = &node->drive.queues[file];
 
     while (queue->first < queue->count && queue->changes[queue->first].synced_us <= world->now_us) {
-        disk_apply(&node->disk, file, &queue->changes[queue->first]);
-        blob_release(queue->changes[queue->first++].entry.statement);
+        disk_apply(&node->disk, &queue->changes[queue->first]);
+        blob_release(queue->changes[queue->first++].save.statement);
+        queue->synced_count++;
     }
     if (queue->first <= queue->count / 2)
         return;
@@ -38,17 +50,37 @@ static void apply_synced(const struct world *world, struct node *node, enum disk
     queue->first = 0;
 }
 
-static void change_add(const struct world *world, struct node *node, enum disk_file file,
-                       struct disk_change change)
+/* Takes over the caller's reference to the statement. */
+static void change_add(struct world *world, struct node *node, struct save_change save)
 {
-    struct disk_queue *queue = &node->drive.queues[file];
+    struct drive *drive = &node->drive;
+    struct disk_queue *queue = &drive->queues[save.file];
+    struct disk_change change = {.save = save};
 
-    apply_synced(world, node, file);
-    if (change.entry.statement != NULL)
-        blob_retain(change.entry.statement);
+    apply_synced(world, node, save.file);
+    if (save.statement != NULL)
+        change.peer = intern_add(&world->peer_ids, statement_peer_id_of(blob_span(save.statement)));
     queue->changes = memory_grow(queue->changes, &queue->capacity, queue->count, sizeof change);
     queue->changes[queue->count] = change;
-    change_schedule(world, &node->drive, queue, queue->count++);
+    change_schedule(drive, queue, queue->count++,
+                    world->now_us + (drive->faults.is_batching ? DELAY_US : 0));
+    if (!save.is_lazy)
+        queue->needs_sync = queue->synced_count + queue->count - queue->first;
+}
+
+/* Has the file's changes so far written at once, and then synced if they need it. */
+static void queue_hurry(const struct world *world, struct drive *drive, enum save_file file,
+                        bool must_sync)
+{
+    struct disk_queue *queue = &drive->queues[file];
+    size_t at = queue->count;
+
+    while (at > queue->first && queue->changes[at - 1].issued_us > world->now_us)
+        at--;
+    for (; at < queue->count; at++)
+        change_schedule(drive, queue, at, world->now_us);
+    if (must_sync && queue->needs_sync > queue->synced_count)
+        sync_schedule(queue, at - 1, queue->changes[at - 1].written_us);
 }
 
 void drive_set_faults(struct world *world, struct node *node, struct disk_faults faults)
@@ -56,155 +88,130 @@ void drive_set_faults(struct world *world, struct node *node, struct disk_faults
     struct drive *drive = &node->drive;
 
     drive->faults = faults;
-    for (struct disk_queue *queue = drive->queues; queue < drive->queues + DISK_FILES; queue++)
+    for (struct disk_queue *queue = drive->queues; queue < drive->queues + SAVE_FILES; queue++)
         for (size_t i = queue->first; i < queue->count; i++)
             if (queue->changes[i].written_us == UINT64_MAX)
-                change_schedule(world, drive, queue, i);
+                change_schedule(drive, queue, i, world->now_us);
 }
 
-/* --- Barriers --- */
+/* --- Waiting for the disk --- */
 
-/* Returns when the file's changes so far are written, and has them synced then if necessary. */
-static uint64_t queue_hurry(struct disk_queue *queue, bool must_sync)
+/* Tells gossip/saving.h how far the files have got. Returns when that changes next. */
+static uint64_t progress_report(const struct world *world, struct node *node)
 {
-    for (size_t i = queue->first; must_sync && i < queue->count; i++)
-        queue->changes[i].synced_us = queue->changes[i].written_us;
-    return queue->first < queue->count ? queue->changes[queue->count - 1].written_us : 0;
+    uint64_t next_us = UINT64_MAX;
+
+    for (enum save_file file = 0; file < SAVE_FILES; file++) {
+        const struct disk_queue *queue = &node->drive.queues[file];
+        struct save_progress *progress = &node->drive.saving.files[file];
+
+        apply_synced(world, node, file);
+        size_t end = queue->count;
+        for (; end > queue->first && queue->changes[end - 1].written_us > world->now_us; end--)
+            if (queue->changes[end - 1].written_us < next_us)
+                next_us = queue->changes[end - 1].written_us;
+        if (queue->first < queue->count && queue->changes[queue->first].synced_us < next_us)
+            next_us = queue->changes[queue->first].synced_us;
+        uint64_t written = queue->synced_count + end - queue->first;
+        node->drive.saving.is_stuck &= written == progress->written;
+        *progress = (struct save_progress){
+            .queued = written + queue->count - end,
+            .written = written,
+            .synced = queue->needs_sync > queue->synced_count ? queue->synced_count : written,
+            .is_failing =
+                end < queue->count && queue->changes[queue->count - 1].written_us == UINT64_MAX};
+    }
+    return next_us;
 }
 
-static bool barrier_add(struct world *world, struct node *node,
-                        const struct gossip_barrier *barrier)
+static void hurry_all(const struct world *world, struct node *node)
 {
-    const bool is_awaited[DISK_FILES] = {[DISK_LEASES] = barrier->saves_records,
-                                         [DISK_DELETIONS] = barrier->saves_deletions,
-                                         [DISK_COPIES] = barrier->saves_copies};
+    for (enum save_file file = 0; file < SAVE_FILES; file++)
+        queue_hurry(world, &node->drive, file, true);
+}
+
+static bool ends_write(struct world *world, struct node *node)
+{
+    struct save_change end;
+    bool has_written = false;
+
+    if (TAILQ_EMPTY(&node->drive.saving.ends))
+        return false;
+    hurry_all(world, node);
+    (void)progress_report(world, node);
+    for (; saving_next_end(&node->drive.saving, &end); has_written = true)
+        if (end.kind != SAVE_NOTHING)
+            change_add(world, node, end);
+    hurry_all(world, node);
+    return has_written;
+}
+
+void drive_on_drained(struct world *world, struct node *node)
+{
     struct drive *drive = &node->drive;
-    uint64_t due_us = 0, timeout_us = world->now_us + DISK_TIMEOUT_MS * UINT64_C(1000);
+    bool has_written = ends_write(world, node);
 
-    for (enum disk_file file = 0; file < DISK_FILES; file++) {
-        uint64_t at_us =
-            is_awaited[file] ? queue_hurry(&drive->queues[file], barrier->must_sync) : 0;
-
-        due_us = at_us > due_us ? at_us : due_us;
-    }
-    bool is_saved = due_us <= timeout_us;
-    if (due_us <= world->now_us || due_us == UINT64_MAX) {
-        gossip_barrier_done(node->core, world_time(world, node->index), barrier, is_saved);
-        return true;
-    }
-    struct disk_barrier held = {*barrier, is_saved ? due_us : timeout_us, is_saved};
-    drive->barriers =
-        memory_grow(drive->barriers, &drive->barrier_capacity, drive->barrier_count, sizeof held);
-    drive->barriers[drive->barrier_count++] = held;
+    if (TAILQ_EMPTY(&drive->saving.ends) && TAILQ_EMPTY(&drive->saving.barriers))
+        return;
+    uint64_t due_us = has_written ? world->now_us : progress_report(world, node);
+    /* Like the daemon, look for barriers that have timed out a few times in each timeout. */
+    uint64_t latest_us = world->now_us + DISK_TIMEOUT_MS * UINT64_C(1000) / 4;
+    due_us = due_us < latest_us ? due_us : latest_us;
     drive->due.kind = HEAP_DISK;
     if (!drive->due.place)
-        heap_insert(&world->heap, &drive->due, held.due_us);
-    return false;
+        heap_insert(&world->heap, &drive->due, due_us);
+    else if (due_us < heap_due_us(&world->heap, &drive->due))
+        heap_move(&world->heap, &drive->due, due_us);
+}
+
+static bool barriers_follow(struct world *world, struct node *node,
+                            const struct gossip_barrier *added)
+{
+    for (enum save_file file = 0; added != NULL && file < SAVE_FILES; file++)
+        if (saving_awaits(added, file))
+            queue_hurry(world, &node->drive, file, added->must_sync || file != SAVE_SNAPSHOT);
+    (void)progress_report(world, node);
+    return saving_follow_barriers(&node->drive.saving, added, world_time(world, node->index));
 }
 
 bool drive_on_due(struct world *world, struct node *node)
 {
-    struct drive *drive = &node->drive;
-    struct disk_barrier *first = drive->barriers;
-
     if (node->is_paused) {
-        heap_insert(&world->heap, &drive->due, world->now_us + PAUSED_RETRY_US);
+        heap_insert(&world->heap, &node->drive.due, world->now_us + PAUSED_RETRY_US);
         return false;
     }
-    gossip_barrier_done(node->core, world_time(world, node->index), &first->barrier,
-                        first->is_saved);
-    memmove(first, first + 1, --drive->barrier_count * sizeof *first);
-    if (drive->barrier_count > 0)
-        heap_insert(&world->heap, &drive->due,
-                    first->due_us > world->now_us ? first->due_us : world->now_us);
-    return true;
+    bool has_reported = barriers_follow(world, node, NULL);
+    drive_on_drained(world, node);
+    return has_reported;
 }
 
 /* --- Events --- */
 
-static struct disk_change removal_of(struct world *world, const struct blob *statement)
-{
-    return (struct disk_change){
-        .peer = intern_add(&world->peer_ids, statement_peer_id_of(blob_span(statement)))};
-}
-
-static struct disk_change put_of(struct world *world, struct blob *statement, uint64_t wall_ms)
-{
-    struct disk_change change = removal_of(world, statement);
-
-    change.entry = (struct disk_entry){statement, wall_ms};
-    return change;
-}
-
-static void save_lease(struct world *world, struct node *node, enum disk_change_kind kind,
-                       struct blob *record, uint64_t expires_wall_ms)
-{
-    uint64_t ttl_ms = statement_order_of(blob_span(record)).ttl_s * UINT64_C(1000);
-    struct disk_change change = put_of(world, record, expires_wall_ms - ttl_ms);
-
-    change.kind = kind;
-    change_add(world, node, DISK_LEASES, change);
-}
-
-static void save_checkpoint(struct world *world, struct node *node,
-                            const struct gossip_event *event)
-{
-    bool is_converged = event->kind == GOSSIP_EVENT_STATUS && event->status->converged;
-
-    change_add(world, node, DISK_COPIES,
-               (struct disk_change){.kind = is_converged ? DISK_CONVERGED : DISK_CHECKPOINT,
-                                    .entry.wall_ms = event->wall_ms});
-}
-
-static void save_shown(struct world *world, struct node *node, const struct gossip_event *event)
-{
-    if (event->peer.home != node->tag) {
-        save_checkpoint(world, node, event);
-        change_add(world, node, DISK_COPIES, put_of(world, event->peer.record, 0));
-    } else if (event->peer.epoch == node->epoch) {
-        save_lease(world, node, DISK_PUT_SIGNED, event->peer.record,
-                   event->wall_ms + event->peer.expires_in_ms);
-    }
-}
-
-static void follow_clock(struct world *world, struct node *node, const struct gossip_event *event)
-{
-    int64_t by_ms = (int64_t)(event->wall_ms - event->mono_ms) - node->drive.wall_ahead_ms;
-
-    node->drive.wall_ahead_ms += by_ms;
-    if (by_ms != 0)
-        change_add(world, node, DISK_LEASES,
-                   (struct disk_change){.kind = DISK_CLOCK_SET, .entry.wall_ms = (uint64_t)by_ms});
-}
-
+/* The epoch is saved at once (host.c), and the members when the node stops (disk.h). */
 bool drive_on_event(struct world *world, struct node *node, const struct gossip_event *event)
 {
-    follow_clock(world, node, event);
-    switch (event->kind) {
-    case GOSSIP_EVENT_PEER_UP:
-    case GOSSIP_EVENT_PEER_UPDATE: save_shown(world, node, event); break;
-    case GOSSIP_EVENT_PEER_DOWN:
-        change_add(world, node, DISK_COPIES, removal_of(world, event->peer.record));
+    struct save_change change = saving_on_event(&node->drive.saving, event);
+
+    switch (change.kind) {
+    case SAVE_LEASE:
+    case SAVE_RENEWAL:
+    case SAVE_STATEMENT:
+    case SAVE_END:
+        blob_retain(change.statement);
+        change_add(world, node, change);
         break;
-    case GOSSIP_EVENT_STANDBY:
-    case GOSSIP_EVENT_HEARTBEAT:
-        save_lease(world, node, DISK_PUT, event->heartbeat.record,
-                   event->wall_ms + event->heartbeat.expires_in_ms);
+    case SAVE_CHECKPOINT:
+        change_add(world, node, change);
+        change.file = SAVE_SNAPSHOT;
+        if (!change.is_lazy)
+            change_add(world, node, change);
         break;
-    case GOSSIP_EVENT_LEASE_END:
-        change_add(world, node, DISK_LEASES, removal_of(world, event->heartbeat.record));
-        break;
-    case GOSSIP_EVENT_DELETION:
-    case GOSSIP_EVENT_ORPHAN:
-        change_add(world, node, event->kind == GOSSIP_EVENT_ORPHAN ? DISK_COPIES : DISK_DELETIONS,
-                   put_of(world, event->kept.statement,
-                          event->kept.keep_ms == 0 ? 0 : event->wall_ms + event->kept.keep_ms));
-        break;
-    case GOSSIP_EVENT_STATUS: save_checkpoint(world, node, event); break;
-    case GOSSIP_EVENT_BARRIER: return barrier_add(world, node, &event->barrier);
     default: break;
     }
-    return false;
+    if (event->kind != GOSSIP_EVENT_BARRIER)
+        return false;
+    bool has_reported = barriers_follow(world, node, NULL); /* earlier ones may be complete too */
+    return barriers_follow(world, node, &event->barrier) || has_reported;
 }
 
 /* --- Stopping --- */
@@ -214,12 +221,12 @@ void drive_copy(const struct world *world, const struct node *node, struct disk_
     disk_copy(image, &node->disk);
     if (node->core != NULL)
         disk_save_members(image, node->core);
-    for (enum disk_file file = 0; file < DISK_FILES; file++) {
+    for (enum save_file file = 0; file < SAVE_FILES; file++) {
         const struct disk_queue *queue = &node->drive.queues[file];
 
         for (size_t i = queue->first; i < queue->count; i++)
             if (queue->changes[i].written_us <= world->now_us)
-                disk_apply(image, file, &queue->changes[i]);
+                disk_apply(image, &queue->changes[i]);
     }
 }
 
@@ -228,17 +235,27 @@ void drive_stop(struct world *world, struct node *node, bool has_power)
     struct drive *drive = &node->drive;
     size_t lost_count = 0;
 
-    for (enum disk_file file = 0; file < DISK_FILES; file++) {
+    node->disk.has_lost_power = !has_power;
+    if (has_power && node->seen.has_left)
+        hurry_all(world, node);
+    for (enum save_file file = 0; file < SAVE_FILES; file++) {
         struct disk_queue *queue = &drive->queues[file];
 
-        queue_hurry(queue, has_power);
         apply_synced(world, node, file);
-        for (size_t i = queue->first; i < queue->count; i++, lost_count++)
-            blob_release(queue->changes[i].entry.statement);
+        for (size_t i = queue->first; i < queue->count; i++) {
+            const struct disk_change *change = &queue->changes[i];
+            bool is_written = change->written_us <= world->now_us;
+
+            if (is_written && has_power)
+                disk_apply(&node->disk, change);
+            else /* the core must allow for the lazy changes that a power cut loses */
+                lost_count += !(is_written && change->save.is_lazy);
+            blob_release(change->save.statement);
+        }
         free(queue->changes);
     }
     if (drive->due.place)
         heap_remove(&world->heap, &drive->due);
-    free(drive->barriers);
+    saving_free(&drive->saving);
     *drive = (struct drive){.faults = drive->faults, .lost_count = lost_count};
 }

@@ -240,6 +240,7 @@ static bool drain_events(struct world *world, struct node *node)
             has_answered |= world->guest->hear(world->guest, node->index, &event);
         gossip_event_release(&event);
     }
+    drive_on_drained(world, node);
     return has_answered;
 }
 

@@ -39,34 +39,39 @@ static void earlier_clear(struct disk_image *image)
         blob_release(image->earlier[--image->earlier_count].entry.statement);
 }
 
-static void table_put_change(struct disk_table *table, const struct disk_change *change)
+static struct disk_entry *entry_at(struct disk_table *table, size_t peer)
 {
-    struct disk_entry to = change->entry;
+    table->entries = memory_grow(table->entries, &table->count, peer, sizeof *table->entries);
+    return &table->entries[peer];
+}
 
-    table->entries = memory_grow(table->entries, &table->count, change->peer, sizeof to);
-    struct disk_entry *entry = &table->entries[change->peer];
-    if (change->kind == DISK_PUT_SIGNED && entry->statement != NULL &&
+static void checkpoint_apply(struct disk_image *image, const struct save_change *save)
+{
+    struct disk_table *leases = &image->files[SAVE_SNAPSHOT];
+
+    for (size_t i = 0; save->file == SAVE_SNAPSHOT && i < leases->count; i++)
+        leases->entries[i].wall_ms += (uint64_t)save->clock_set_ms;
+    if (save->file != SAVE_ORPHANS)
+        return;
+    image->checkpoint_wall_ms = save->wall_ms;
+    if (save->is_converged)
+        earlier_clear(image);
+}
+
+void disk_apply(struct disk_image *image, const struct disk_change *change)
+{
+    const struct save_change *save = &change->save;
+    struct disk_entry to = {save->kind == SAVE_END ? NULL : save->statement, save->wall_ms};
+
+    if (save->kind == SAVE_CHECKPOINT) {
+        checkpoint_apply(image, save);
+        return;
+    }
+    struct disk_entry *entry = entry_at(&image->files[save->file], change->peer);
+    if (save->kind == SAVE_LEASE && entry->statement != NULL &&
         order_of(entry).seq == order_of(&to).seq)
         to.wall_ms = entry->wall_ms;
     entry_set(entry, to);
-}
-
-void disk_apply(struct disk_image *image, enum disk_file file, const struct disk_change *change)
-{
-    struct disk_table *table = &image->files[file];
-
-    switch (change->kind) {
-    case DISK_PUT:
-    case DISK_PUT_SIGNED: table_put_change(table, change); break;
-    case DISK_CLOCK_SET:
-        for (size_t i = 0; i < table->count; i++)
-            table->entries[i].wall_ms += change->entry.wall_ms;
-        break;
-    case DISK_CHECKPOINT:
-    case DISK_CONVERGED: image->checkpoint_wall_ms = change->entry.wall_ms; break;
-    }
-    if (change->kind == DISK_CONVERGED)
-        earlier_clear(image);
 }
 
 static void members_clear(struct disk_image *image)
@@ -93,13 +98,13 @@ void disk_copy(struct disk_image *to, const struct disk_image *from)
 {
     disk_clear(to);
     to->epoch = from->epoch;
+    to->has_lost_power = from->has_lost_power;
     to->alives = memory_new(from->alive_count, sizeof(*to->alives));
     for (; to->alive_count < from->alive_count; to->alive_count++)
         to->alives[to->alive_count] = blob_retain(from->alives[to->alive_count]);
-    for (enum disk_file file = 0; file < DISK_FILES; file++)
+    for (enum save_file file = 0; file < SAVE_FILES; file++)
         for (size_t i = 0; i < from->files[file].count; i++)
-            disk_apply(to, file,
-                       &(struct disk_change){.peer = i, .entry = from->files[file].entries[i]});
+            entry_set(entry_at(&to->files[file], i), from->files[file].entries[i]);
     to->checkpoint_wall_ms = from->checkpoint_wall_ms;
     for (size_t i = 0; i < from->earlier_count; i++)
         earlier_add(to, from->earlier[i]);
@@ -137,7 +142,7 @@ void disk_tear(struct disk_image *image, struct random *random)
 
     assert(members <= image->alive_count);
     tear_members(image, random, members);
-    for (struct disk_table *table = image->files; table < image->files + DISK_FILES; table++)
+    for (struct disk_table *table = image->files; table < image->files + SAVE_FILES; table++)
         for (size_t i = 0; i < table->count; i++)
             if (table->entries[i].statement != NULL && random_below(random, PARTS) >= kept_parts)
                 entry_set(&table->entries[i], (struct disk_entry){0});
@@ -146,14 +151,14 @@ void disk_tear(struct disk_image *image, struct random *random)
 }
 
 /* Returns true if the entry stays in its table. */
-static bool entry_restore(struct disk_image *image, enum disk_file file,
+static bool entry_restore(struct disk_image *image, enum save_file file,
                           const struct disk_entry *entry, struct gossip *core)
 {
-    if (file == DISK_COPIES) {
+    if (file == SAVE_ORPHANS) {
         earlier_add(image, (struct disk_earlier){*entry, image->checkpoint_wall_ms});
         return false;
     }
-    if (file == DISK_DELETIONS)
+    if (file == SAVE_DELETIONS)
         return gossip_restore_deletion(core, blob_span(entry->statement), entry->wall_ms);
     return gossip_restore_lease(core, entry->statement, entry->wall_ms);
 }
@@ -162,7 +167,7 @@ void disk_restore(struct disk_image *image, struct gossip *core)
 {
     for (size_t i = 0; i < image->alive_count; i++)
         gossip_restore_member(core, blob_span(image->alives[i]));
-    for (enum disk_file file = 0; file < DISK_FILES; file++)
+    for (enum save_file file = 0; file < SAVE_FILES; file++)
         for (size_t i = 0; i < image->files[file].count; i++) {
             struct disk_entry *entry = &image->files[file].entries[i];
 
@@ -177,7 +182,7 @@ void disk_restore(struct disk_image *image, struct gossip *core)
 void disk_clear(struct disk_image *image)
 {
     members_clear(image);
-    for (struct disk_table *table = image->files; table < image->files + DISK_FILES; table++) {
+    for (struct disk_table *table = image->files; table < image->files + SAVE_FILES; table++) {
         for (size_t i = 0; i < table->count; i++)
             blob_release(table->entries[i].statement);
         free(table->entries);

@@ -20,8 +20,6 @@ enum disk {
     DISK_TORN,     /* truncated files: see disk_tear */
 };
 
-enum disk_file { DISK_LEASES, DISK_DELETIONS, DISK_COPIES, DISK_FILES };
-
 struct disk_entry {
     struct blob *statement; /* NULL if the file has nothing about the peer */
     /* A lease's last heartbeat. Otherwise until when it is needed, which is 0 for a copy whose home
@@ -36,7 +34,8 @@ struct disk_image {
     struct disk_table {
         struct disk_entry *entries; /* indexed by the peer's number */
         size_t count;
-    } files[DISK_FILES];
+    } files[SAVE_FILES];
+    bool has_lost_power;
     uint64_t checkpoint_wall_ms; /* when the copies were last known to be current */
     /* The copies of earlier runs, which stay until the node has converged. */
     struct disk_earlier {
@@ -46,47 +45,37 @@ struct disk_image {
     size_t earlier_count, earlier_capacity;
 };
 
-/* One write to a file. */
+/* One write to a file. It holds a reference to its statement. */
 struct disk_change {
-    enum disk_change_kind {
-        DISK_PUT,        /* replaces the peer's entry */
-        DISK_PUT_SIGNED, /* the same, but a lease whose seq is unchanged keeps its heartbeat */
-        DISK_CLOCK_SET,  /* adds `entry.wall_ms` to the times of all heartbeats */
-        DISK_CHECKPOINT,
-        DISK_CONVERGED, /* a checkpoint that also ends the copies of earlier runs */
-    } kind;
+    struct save_change save;
     size_t peer;
-    struct disk_entry entry;
-    uint64_t written_us, synced_us; /* UINT64_MAX while the disk is full */
+    uint64_t issued_us;             /* when the node passes it to the disk */
+    uint64_t written_us, synced_us; /* UINT64_MAX until something else makes that happen */
 };
-
-#define DISK_SYNC_MS 100 /* a write is synced this much later, unless a barrier needs it */
 
 struct disk_faults {
     uint32_t delay_ms; /* time that each write takes */
     bool is_full;
+    /* The node takes all of SAVE_DELAY_MS for each change that no barrier waits for, so that a
+     * crash loses it. Otherwise it writes at once, and takes that time only to sync. */
+    bool is_batching;
 };
 
 /* What a running node has yet to write or sync (host/drive.h). */
 struct drive {
-    struct heap_entry due; /* completes the first barrier */
+    struct heap_entry due; /* when the disk next makes progress that the node waits for */
     struct disk_faults faults;
+    struct saving saving;
     struct disk_queue {
-        struct disk_change *changes; /* oldest first */
+        struct disk_change *changes; /* oldest first; those before `first` are synced */
         size_t first, count, capacity;
-    } queues[DISK_FILES];
-    struct disk_barrier {
-        struct gossip_barrier barrier;
-        uint64_t due_us;
-        bool is_saved;
-    } * barriers;
-    size_t barrier_count, barrier_capacity;
-    int64_t wall_ahead_ms; /* wall-clock time minus monotonic time */
-    size_t lost_count;     /* number of changes that were lost when the node last stopped */
+        /* Numbers of the last change that is synced, and of the last that is not lazy. */
+        uint64_t synced_count, needs_sync;
+    } queues[SAVE_FILES];
+    size_t lost_count; /* number of changes that were lost when the node last stopped */
 };
 
-/* Takes its own reference to the change's statement. */
-void disk_apply(struct disk_image *, enum disk_file, const struct disk_change *);
+void disk_apply(struct disk_image *, const struct disk_change *);
 /* Replaces the image's members. They are read from the core, because following its events would
  * double the memory of a large world. */
 void disk_save_members(struct disk_image *, const struct gossip *);

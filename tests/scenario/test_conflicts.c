@@ -251,7 +251,7 @@ Test(conflicts, expiry_that_wins_only_later_is_saved)
 {
     for (size_t home = 0; home < 2; home++) {
         struct cluster *c = scene_of(3, 1);
-        const struct disk_table *saved = &cluster_world(c)->nodes[2].disk.files[DISK_DELETIONS];
+        const struct disk_table *saved = &cluster_world(c)->nodes[2].disk.files[SAVE_DELETIONS];
 
         cr_assert_eq(cluster_register_ttl(c, home, "p", 30), RESULT_OK);
         cluster_run_for(c, 1000);

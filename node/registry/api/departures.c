@@ -39,17 +39,12 @@ struct departure_list {
     struct departure *unsaved; /* the oldest departure that is not in the journal yet, or NULL */
 };
 
-struct departure_file {
-    struct journal *journal; /* NULL if departures are not saved */
-    size_t line_count;       /* records in the journal */
-};
-
 struct departures {
     uint8_t hash_key[HASH_SHORT_KEY_BYTES];
     struct view *view;  /* NULL on the journal's thread */
     struct table by_id; /* each peer's latest departure */
     struct departure_list lists[DEPARTURE_TIERS];
-    struct departure_file file, rated_file;
+    struct journal *journal, *rated_journal; /* NULL if departures are not saved */
 };
 
 static struct departures *new_with_key(const uint8_t hash_key[HASH_SHORT_KEY_BYTES])
@@ -454,8 +449,8 @@ void departure_encode(struct buffer *out, const struct departure *departure, uin
 
 /* --- The journals --- */
 
-static void departures_shorten(const void *hash_key, struct span file, struct buffer *out);
-static void rated_shorten(const void *hash_key, struct span file, struct buffer *out);
+static void departures_shorten(const void *hash_key, struct span file, struct journal_rewrite *out);
+static void rated_shorten(const void *hash_key, struct span file, struct journal_rewrite *out);
 
 static const struct journal_type file_type = {.name = "departures",
                                               .lines = JOURNAL_LINES_ANYWHERE,
@@ -467,7 +462,7 @@ static const struct journal_type rated_type = {.name = "ended",
 
 /* Keeps only the records that a restart would keep. Runs on the journal's thread. */
 static void departures_compact(const struct journal_type *type, journal_taker take,
-                               const void *hash_key, struct span file, struct buffer *out)
+                               const void *hash_key, struct span file, struct journal_rewrite *out)
 {
     struct departures *kept = new_with_key(hash_key);
     const struct departure *departure;
@@ -476,63 +471,56 @@ static void departures_compact(const struct journal_type *type, journal_taker ta
     (void)journal_parse(type, file, take, kept);
     for (size_t i = 0; i < DEPARTURE_TIERS; i++)
         TAILQ_FOREACH(departure, &kept->lists[i].all, in_list)
-            journal_record_put(out, line_of(departure, 0, line));
+            journal_keep(out, line_of(departure, 0, line));
     departures_free(kept, 0);
 }
 
-static void departures_shorten(const void *hash_key, struct span file, struct buffer *out)
+static void departures_shorten(const void *hash_key, struct span file, struct journal_rewrite *out)
 {
     departures_compact(&file_type, departure_read, hash_key, file, out);
 }
 
-static void rated_shorten(const void *hash_key, struct span file, struct buffer *out)
+static void rated_shorten(const void *hash_key, struct span file, struct journal_rewrite *out)
 {
     departures_compact(&rated_type, rated_read, hash_key, file, out);
 }
 
 /* Passes up to `count_max` unsaved departures to the journal, and returns their number. */
-static size_t departure_list_save(struct departure_list *list, struct departure_file *file,
+static size_t departure_list_save(struct departure_list *list, struct journal *journal,
                                   size_t count_max)
 {
     char line[LINE_MAX_BYTES];
     size_t count = 0;
 
-    for (; file->journal != NULL && list->unsaved != NULL && count < count_max; count++) {
-        (void)journal_add(file->journal, line_of(list->unsaved, 0, line));
+    for (; journal != NULL && list->unsaved != NULL && count < count_max; count++) {
+        (void)journal_add(journal, line_of(list->unsaved, 0, line));
         list->unsaved = TAILQ_NEXT(list->unsaved, in_list);
     }
-    file->line_count += count;
     return count;
 }
 
 static void departures_save(struct departures *departures, size_t count_max)
 {
     for (size_t i = DEPARTURE_LOST + 1; i-- > 0;) /* the lost and the rare ones first */
-        count_max -= departure_list_save(&departures->lists[i], &departures->file, count_max);
+        count_max -= departure_list_save(&departures->lists[i], departures->journal, count_max);
 }
 
 /* Does not wait for departures_on_time, because the store is about to drop its own copy. */
 static void rated_save(struct departures *departures)
 {
-    struct departure_file *file = &departures->rated_file;
+    struct departure_list *list = &departures->lists[DEPARTURE_RATED];
 
-    if (departure_list_save(&departures->lists[DEPARTURE_RATED], file, SIZE_MAX) > 0 &&
-        file->line_count >= 2 * ENDED_PEERS_MAX) {
-        journal_shorten(file->journal);
-        file->line_count = ENDED_PEERS_MAX;
-    }
+    if (departure_list_save(list, departures->rated_journal, SIZE_MAX) > 0)
+        journal_shorten_if_due(departures->rated_journal, HEX_SIZE(list->record_bytes));
 }
 
-static struct departure_file departures_load(struct departures *departures,
-                                             const struct journal_type *type, journal_taker take,
-                                             int dir, struct loop *loop)
+static struct journal *departures_load(struct departures *departures,
+                                       const struct journal_type *type, journal_taker take, int dir,
+                                       struct loop *loop)
 {
     struct journal_report report = journal_load(type, dir, take, departures);
-    struct departure_file file = {.line_count = report.count};
 
-    if (loop != NULL)
-        file.journal = journal_open(type, dir, &report, departures->hash_key, loop);
-    return file;
+    return loop == NULL ? NULL : journal_open(type, dir, &report, departures->hash_key, loop);
 }
 
 void departures_open(struct departures *departures, const struct store *store, struct loop *loop)
@@ -540,8 +528,8 @@ void departures_open(struct departures *departures, const struct store *store, s
     int dir = store_directory(store);
     struct blob *expired;
 
-    departures->file = departures_load(departures, &file_type, departure_read, dir, loop);
-    departures->rated_file = departures_load(departures, &rated_type, rated_read, dir, loop);
+    departures->journal = departures_load(departures, &file_type, departure_read, dir, loop);
+    departures->rated_journal = departures_load(departures, &rated_type, rated_read, dir, loop);
     for (size_t i = 0; (expired = store_expired_at(store, i)) != NULL; i++)
         rated_add(departures, expired, false);
     rated_save(departures);
@@ -569,25 +557,23 @@ struct departure *departures_add(struct departures *departures, const struct vie
 
 void departures_on_time(struct departures *departures)
 {
-    struct departure_file *file = &departures->file;
+    size_t record_bytes = 0;
 
     /* Write nothing while the disk is failing. Unsaved departures wait in memory, in lists of
      * limited length. */
-    if (file->journal == NULL || journal_progress(file->journal).is_failing)
+    if (departures->journal == NULL || journal_progress(departures->journal).is_failing)
         return;
     departures_save(departures, DEPARTURES_SAVED_PER_S);
-    if (file->line_count > DEPARTURES_LINES_MAX) {
-        journal_shorten(file->journal);
-        file->line_count =
-            departures->lists[DEPARTURE_COMMON].count + departures->lists[DEPARTURE_RARE].count;
-    }
+    for (size_t i = 0; i <= DEPARTURE_LOST; i++)
+        record_bytes += departures->lists[i].record_bytes;
+    journal_shorten_if_due(departures->journal, BASE64_SIZE(record_bytes));
 }
 
 void departures_free(struct departures *departures, uint64_t wait_ms)
 {
     departures_save(departures, SIZE_MAX);
-    journal_close(departures->file.journal, wait_ms);
-    journal_close(departures->rated_file.journal, wait_ms);
+    journal_close(departures->journal, wait_ms);
+    journal_close(departures->rated_journal, wait_ms);
     for (size_t i = 0; i < DEPARTURE_TIERS; i++)
         while (!TAILQ_EMPTY(&departures->lists[i].all))
             departure_forget(departures, TAILQ_FIRST(&departures->lists[i].all));

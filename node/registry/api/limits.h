@@ -77,7 +77,6 @@
 #define DEPARTURES_RARE_PER_KIND 32   /* rare departures per hour, reason and first archetype */
 #define DEPARTURES_COMMON_MAX    1024 /* latest departures to keep besides the rare ones */
 #define DEPARTURES_SAVED_PER_S   32   /* departures to save per second, which takes under 1 ms */
-#define DEPARTURES_LINES_MAX     8192 /* lines in the journal before it is shortened */
 /* Size of the records in each list of departures. Only large records can reach it. */
 #define DEPARTURES_MAX_BYTES (4u << 20)
 

@@ -67,7 +67,7 @@ static void scene_begin(struct scene *scene, uint8_t joiners)
     scene->fd = net_open(SOCK_DGRAM, &strangers);
     cr_assert(scene->fd >= 0 && udp_open(&scene->udp, &addr, 1, &failed));
     const struct addr *own = &scene->udp.addrs[0];
-    scene->driver = driver_new(scene->loop, core_sample("node", 0, own, NULL), 1, &scene->udp,
+    scene->driver = driver_new(scene->loop, core_sample("node", 0, own, NULL), &scene->udp,
                                scene->bridge, NULL);
     for (uint8_t i = 1; i <= joiners; i++)
         send_join(scene->fd, &strangers, i, own);

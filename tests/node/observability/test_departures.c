@@ -119,13 +119,14 @@ Test(departures, a_busy_day_does_not_push_out_a_rare_departure)
 
 Test(departures, a_long_file_is_shortened_and_damaged_lines_are_skipped)
 {
-    static char text[1024 + 8 * DEPARTURES_LINES_MAX];
+    enum { LINES = 8192 };
+    static char text[1024 + 8 * LINES];
 
     comes_and_goes("lamp", "light", PEER_DOWN_EXPIRED);
     /* Restart as HTTP thread 1, which never writes the file, so that the test may change it. */
     restarts_cleanly(1, 1);
     size_t len = folder_read("departures", text, sizeof text);
-    for (unsigned i = 0; i < DEPARTURES_LINES_MAX; i++)
+    for (unsigned i = 0; i < LINES; i++)
         len += (size_t)snprintf(text + len, sizeof text - len, i % 2 ? "\n1 2 1" : "\n1 2 99 ");
     folder_put("departures", text, len);
     restarts_cleanly(1, HTTP_FIRST_THREAD);

@@ -31,16 +31,16 @@ static int count_directory_sync(int fd)
 
 static bool copy_record(void *out, const struct journal_record *record)
 {
-    journal_record_put(out, record->payload);
+    journal_keep(out, record->payload);
     return true;
 }
 
-static void copy_all(const void *context, struct span file, struct buffer *out);
+static void copy_all(const void *context, struct span file, struct journal_rewrite *out);
 
 static const struct journal_type type = {
     .name = "file", .unwritten_max_bytes = 4096, .shorten = copy_all};
 
-static void copy_all(const void *context, struct span file, struct buffer *out)
+static void copy_all(const void *context, struct span file, struct journal_rewrite *out)
 {
     (void)context;
     (void)journal_parse(&type, file, copy_record, out);
@@ -190,7 +190,7 @@ static void drop_old(const void *context, struct span file, struct buffer *parts
 }
 
 /* Runs on the journal's thread, so that both records are written together. */
-static void copy_and_queue(const void *context, struct span file, struct buffer *out)
+static void copy_and_queue(const void *context, struct span file, struct journal_rewrite *out)
 {
     static const char large[2000];
 
@@ -252,14 +252,14 @@ Test(journal, a_record_stays_if_removing_it_would_only_leave_a_gap)
 static atomic_bool is_shortening, may_finish;
 
 /* Replaces the whole file with one record, once the test allows it. */
-static void summarize_slowly(const void *context, struct span file, struct buffer *out)
+static void summarize_slowly(const void *context, struct span file, struct journal_rewrite *out)
 {
     (void)context;
     (void)file;
     is_shortening = true;
     while (!may_finish)
         sched_yield();
-    journal_record_put(out, span_of_text("summary"));
+    journal_keep(out, span_of_text("summary"));
 }
 
 static void sift_nothing(const void *context, struct span file, struct buffer *parts)
@@ -295,21 +295,53 @@ Test(journal, records_are_written_while_a_large_file_is_shortened)
     cr_assert_str_eq(reopen(), "summary,a,b,c,");
 }
 
-Test(journal, a_rewrite_is_dropped_if_a_full_disk_has_changed_the_file)
+Test(journal, a_full_disk_does_not_change_a_file_that_is_being_shortened)
 {
-    struct rlimit limit;
-
     begin_slow_rewrite();
-    (void)signal(SIGXFSZ, SIG_IGN);
-    cr_assert_eq(getrlimit(RLIMIT_FSIZE, &limit), 0);
-    limit.rlim_cur = JOURNAL_QUICK_BYTES;
-    cr_assert_eq(setrlimit(RLIMIT_FSIZE, &limit), 0);
-    static char refill[JOURNAL_QUICK_BYTES];
-    wait_written(journal_offer(journal, span_of_text("a")));
-    limit.rlim_cur = limit.rlim_max;
-    cr_assert_eq(setrlimit(RLIMIT_FSIZE, &limit), 0);
-    memset(refill, 'y', sizeof refill);
-    wait_written(journal_add(journal, span_of(refill, sizeof refill)));
+    size_t bytes = folder_size("file");
+    limit_files(bytes);
+    uint64_t number = journal_add(journal, span_of_text("a"));
+    while (!journal_progress(journal).is_failing)
+        sched_yield();
+    cr_assert_eq(folder_size("file"), bytes);
+    limit_files(RLIM_INFINITY);
     may_finish = true;
-    cr_assert_eq(strncmp(reopen(), "a,", 2), 0);
+    wait_written(number);
+    cr_assert_str_eq(reopen(), "summary,a,");
+}
+
+static size_t peak_bytes(void)
+{
+    struct rusage usage;
+
+    cr_assert_eq(getrusage(RUSAGE_SELF, &usage), 0);
+    return (size_t)usage.ru_maxrss * 1024;
+}
+
+static bool count_record(void *context, const struct journal_record *record)
+{
+    (void)context;
+    return record->kind == JOURNAL_RECORD;
+}
+
+Test(journal, a_large_file_is_shortened_and_loaded_in_little_memory)
+{
+    enum { RECORDS = 6000, RECORD_BYTES = 8000 };
+    static const struct journal_type large = {
+        .name = "file", .unwritten_max_bytes = 4 * RECORD_BYTES, .shorten = copy_all};
+    static char text[RECORD_BYTES];
+    struct stat before, after;
+
+    journal = journal_open(&large, folder_at, &(struct journal_report){0}, NULL, loop);
+    for (int i = 0; i < RECORDS; i++)
+        wait_written(journal_add_unsynced(journal, span_of(text, sizeof text)));
+    size_t peak_before = peak_bytes();
+    cr_assert_eq(fstatat(folder_at, "file", &before, 0), 0);
+    journal_shorten(journal);
+    journal_close(journal, PATIENCE_MS);
+    journal = NULL;
+    cr_assert(fstatat(folder_at, "file", &after, 0) == 0 && after.st_ino != before.st_ino);
+    struct journal_report report = journal_load(&large, folder_at, count_record, NULL);
+    cr_assert(report.count == RECORDS && report.skipped_count == 0);
+    cr_assert_lt(peak_bytes() - peak_before, (size_t)RECORDS * RECORD_BYTES / 3);
 }

@@ -142,8 +142,9 @@ Test(statement_file, reloaded_keys_of_another_cluster_count_only_once_confirmed)
 
 Test(statement_file, keeps_one_entry_per_peer)
 {
-    for (int i = 0; i < 2000; i++)
+    for (int i = 0; i < 4000; i++)
         add("p", clock_wall_ms() + HOUR_MS);
+    statement_file_compact_if_due(file, 200);
     statement_file_close(file);
     file = NULL;
     cr_assert_lt(folder_size("deletions"), 300U);
@@ -164,11 +165,10 @@ Test(statement_file, copies_keep_the_time_of_their_run_until_a_later_one_converg
     uint64_t first_ms = stopped_ms;
     cr_assert(restored_count == 1 && first_ms >= began_ms);
     for (int i = 0; i < 2000; i++)
-        statement_file_checkpoint(file, false, 1);
+        statement_file_checkpoint(file, false, false);
     restart("one");
     cr_assert(restored_count == 1 && stopped_ms == first_ms);
-    statement_file_checkpoint(file, true, 1);
-    statement_file_checkpoint(file, true, 1);
+    statement_file_checkpoint(file, true, false);
     restart("one");
     cr_assert_eq(restored_count, 0);
 }
@@ -180,7 +180,7 @@ Test(statement_file, burst_of_copies_is_saved_whole_and_in_order)
     kind = FILE_OF_ORPHANS;
     restart("one");
     add("ended", 0);
-    statement_file_checkpoint(file, false, 1);
+    statement_file_checkpoint(file, false, false);
     for (int i = 0; i < 3000; i++) {
         snprintf(id, sizeof id, "p%d", i);
         add(id, 0);
@@ -190,12 +190,13 @@ Test(statement_file, burst_of_copies_is_saved_whole_and_in_order)
     cr_assert_eq(restored_count, 3000);
 }
 
-Test(statement_file, start_removes_old_records)
+Test(statement_file, old_records_of_an_earlier_run_are_removed)
 {
-    for (int i = 0; i < 100; i++)
+    for (int i = 0; i < 4000; i++)
         add("old", HOUR_MS);
     add("needed", clock_wall_ms() + HOUR_MS);
     restart("one");
+    statement_file_compact_if_due(file, 200);
     restart("one");
     cr_assert(has("needed"));
     cr_assert_lt(folder_size("deletions"), 400U);

@@ -310,7 +310,7 @@ Test(store, a_change_is_on_the_disk_within_a_second)
     cr_assert_eq(system(command), 0);
 }
 
-Test(store, leases_whose_time_has_run_out_are_not_restored)
+Test(store, expired_leases_are_listed_and_keep_their_time)
 {
     struct blob *soon = record_of("short", 1, 10), *late = record_of("long", 2, 600);
 
@@ -320,7 +320,10 @@ Test(store, leases_whose_time_has_run_out_are_not_restored)
     blob_release(soon);
     blob_release(late);
     open_at(WALL_MS + 60000);
-    cr_assert_eq(lease_in("short"), 0);
+    cr_assert(span_equal(statement_peer_id_of(blob_span(store_expired_at(store, 0))),
+                         span_of_text("short")));
+    cr_assert_null(store_expired_at(store, 1));
+    cr_assert_eq(lease_in("short"), WALL_MS);
     cr_assert_eq(lease_in("long"), WALL_MS);
 }
 
@@ -334,7 +337,7 @@ Test(store, a_reissued_lease_keeps_the_time_of_its_last_heartbeat)
     open_store();
     cr_assert_eq(lease_in("a"), WALL_MS);
     cr_assert(store_start(store));
-    store_heartbeat(store, again, WALL_MS + 100000);
+    store_heartbeat(store, again, WALL_MS + 100000, true);
     open_store();
     cr_assert_eq(lease_in("a"), WALL_MS + 100000);
     blob_release(old);
@@ -350,7 +353,7 @@ Test(store, a_heartbeat_costs_the_disk_an_id_and_a_time)
     cr_assert(becomes_clean(1000));
     size_t before = folder_size("snapshot");
     for (uint64_t i = 1; i <= 5; i++) {
-        store_heartbeat(store, record, WALL_MS + i);
+        store_heartbeat(store, record, WALL_MS + i, true);
         cr_assert(becomes_clean(1000));
     }
     cr_assert_eq(folder_size("snapshot") - before,
@@ -370,7 +373,7 @@ Test(store, a_rewritten_snapshot_holds_leases_that_only_had_heartbeats)
     set_leases(records, LEASES);
     for (uint64_t round = 1; round <= ROUNDS; round++) {
         for (size_t i = 0; i < LEASES; i++)
-            store_heartbeat(store, records[i], WALL_MS + round);
+            store_heartbeat(store, records[i], WALL_MS + round, true);
         cr_assert(becomes_clean(5000));
         largest = folder_size("snapshot") > largest ? folder_size("snapshot") : largest;
     }

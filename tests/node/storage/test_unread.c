@@ -109,7 +109,7 @@ static void live(const char *peer_id, uint64_t epoch)
 
         store_lease(store, record, WALL_MS);
         wait_clean(store);
-        store_heartbeat(store, record, WALL_MS + 1);
+        store_heartbeat(store, record, WALL_MS + 1, true);
         wait_clean(store);
         blob_release(record);
     }

@@ -97,7 +97,7 @@ Test(cluster, disks_differ_in_what_they_remember)
     cr_assert_eq(cluster_register(c, 2, "printer"), RESULT_OK);
     cluster_restart(c, 2, DISK_OLD);
     cr_assert_eq(cluster_tag(c, 2), tag);
-    cr_assert_eq(cluster_world(c)->nodes[2].disk.files[DISK_LEASES].count, 0,
+    cr_assert_eq(cluster_world(c)->nodes[2].disk.files[SAVE_SNAPSHOT].count, 0,
                  "it was copied before");
     cr_assert_eq(cluster_world(c)->nodes[2].disk.alive_count, 2);
     cluster_restart(c, 2, DISK_KEY_ONLY);

@@ -327,8 +327,8 @@ Test(faults, a_torn_disk_keeps_some_of_what_it_had_and_the_key)
         cluster_restart(c, 2, DISK_TORN);
         cr_assert_eq(cluster_tag(c, 2), tag);
         size_t lease_count = 0;
-        for (size_t i = 0; i < disk->files[DISK_LEASES].count; i++)
-            lease_count += disk->files[DISK_LEASES].entries[i].statement != NULL;
+        for (size_t i = 0; i < disk->files[SAVE_SNAPSHOT].count; i++)
+            lease_count += disk->files[SAVE_SNAPSHOT].entries[i].statement != NULL;
         cr_assert(disk->alive_count <= 8 && lease_count <= 8);
         members += disk->alive_count;
         leases += lease_count;

@@ -389,7 +389,7 @@ static bool store_take(void *store, const struct journal_record *saved)
 
 /* --- Removing outdated records; on the journal's thread, with a temporary store --- */
 
-static void shorten(const void *view, struct span file, struct buffer *out);
+static void shorten(const void *view, struct span file, struct journal_rewrite *out);
 static void sift(const void *view, struct span file, struct buffer *parts);
 
 static const struct journal_type file_type = {.name = "messages",
@@ -398,7 +398,7 @@ static const struct journal_type file_type = {.name = "messages",
                                               .shorten = shorten,
                                               .sift = sift};
 
-static void shorten(const void *view, struct span file, struct buffer *out)
+static void shorten(const void *view, struct span file, struct journal_rewrite *out)
 {
     struct message_store store;
     const struct receiver *receiver;
@@ -409,14 +409,14 @@ static void shorten(const void *view, struct span file, struct buffer *out)
     (void)journal_parse(&file_type, file, store_take, &store);
     buffer_init(&record, SIZE_MAX);
     if (store.cluster_id != 0)
-        journal_record_put(out, record_of_cluster(&record, &store));
+        journal_keep(out, record_of_cluster(&record, &store));
     TAILQ_FOREACH(message, &store.ended, next)
-        journal_record_put(out, record_of_message(&record, message));
+        journal_keep(out, record_of_message(&record, message));
     TAILQ_FOREACH(receiver, &store.receivers, next) {
         if (receiver->gone_ms != 0)
-            journal_record_put(out, record_of_name(&record, receiver));
+            journal_keep(out, record_of_name(&record, receiver));
         TAILQ_FOREACH(message, &receiver->messages, next)
-            journal_record_put(out, record_of_message(&record, message));
+            journal_keep(out, record_of_message(&record, message));
     }
     buffer_free(&record);
     message_store_close(&store);

@@ -3,6 +3,7 @@
 #include "node/registry/api/departures.h"
 
 #include <criterion/criterion.h>
+#include <stdio.h>
 
 #include "crypto/hex.h"
 #include "node/cluster/view/health.h"
@@ -183,4 +184,25 @@ Test(departures_rated, the_file_does_not_grow_for_ever)
     node_restart(WALL_MS);
     cr_assert_leq(saved_count(), 2U * ENDED_PEERS_MAX);
     cr_assert(jobs_of("old") == 0 && jobs_of("bob") == 12);
+}
+
+Test(departures_rated, large_records_are_compacted_by_their_size)
+{
+    static char metadata[8000];
+    const struct key_pair home = sample_pair(7);
+    const struct sign_scope scope = sample_scope();
+    struct record large = sample_record(&home, "large");
+
+    snprintf(metadata, sizeof metadata, "{\"text\":\"%07900d\"}", 0);
+    large.peer.metadata = span_of_text(metadata);
+    struct blob *record = statement_of_record(&large, &home, &scope);
+    cr_assert_not_null(record);
+    for (int i = 0; i < 300; i++) {
+        record_ends(record);
+        departures_on_time(departures);
+    }
+    blob_release(record);
+    node_restart(WALL_MS);
+    cr_assert_lt(folder_size("departures"), 300000U);
+    cr_assert_not_null(departures_find(departures, span_of_text("large")));
 }

@@ -1,0 +1,87 @@
+// SPDX-License-Identifier: Apache-2.0
+/* journal_map.c - maps a file that may be too large for memory, and unloads what has been read */
+#include "node/storage/journal_map.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+#define WINDOW_BYTES ((size_t)1 << 20)
+
+/* The whole pages of this thread's file, which the kernel loads again when they are next read. */
+static _Thread_local struct {
+    uint8_t *data;
+    size_t len, window;
+} pages;
+
+void journal_map_pass(const uint8_t *at)
+{
+    size_t offset = (uintptr_t)at - (uintptr_t)pages.data;
+
+    if (offset >= pages.len || offset / WINDOW_BYTES == pages.window)
+        return;
+    pages.window = offset / WINDOW_BYTES;
+    (void)madvise(pages.data, pages.len, MADV_DONTNEED);
+}
+
+/* Detects a read error now, because it would later raise SIGBUS. */
+static bool pages_are_readable(void)
+{
+#ifdef MADV_POPULATE_READ
+    for (size_t at = 0; at < pages.len; at += WINDOW_BYTES) {
+        size_t len = pages.len - at < WINDOW_BYTES ? pages.len - at : WINDOW_BYTES;
+
+        journal_map_pass(pages.data + at);
+        if (madvise(pages.data + at, len, MADV_POPULATE_READ) != 0 && errno == EFAULT)
+            return false;
+    }
+#endif
+    return true;
+}
+
+static struct span map_open_file(int fd, size_t len, struct span tail)
+{
+    uint8_t *data = mmap(NULL, len + tail.len, PROT_READ | PROT_WRITE,
+                         MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
+    size_t rest = len % (size_t)getpagesize();
+
+    if (data == MAP_FAILED)
+        return (struct span){0};
+    pages.data = data;
+    pages.len = len - rest;
+    if ((pages.len > 0 &&
+         mmap(data, pages.len, PROT_READ, MAP_PRIVATE | MAP_FIXED, fd, 0) == MAP_FAILED) ||
+        !pages_are_readable() ||
+        pread(fd, data + pages.len, rest, (off_t)pages.len) != (ssize_t)rest) {
+        journal_unmap(span_of(data, len + tail.len));
+        errno = EIO;
+        return (struct span){0};
+    }
+    if (tail.len > 0)
+        memcpy(data + len, tail.data, tail.len);
+    return span_of(data, len + tail.len);
+}
+
+struct span journal_map(int dir, const char *name, size_t max, struct span tail)
+{
+    int fd = openat(dir, name, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+    off_t len = fd < 0 ? -1 : lseek(fd, 0, SEEK_END);
+    struct span file = {0};
+
+    if (len > 0)
+        file = map_open_file(fd, (size_t)len < max ? (size_t)len : max, tail);
+    int error = file.len > 0 || len == 0 || errno == ENOENT ? 0 : errno;
+    if (fd >= 0)
+        close(fd);
+    errno = error;
+    return file;
+}
+
+void journal_unmap(struct span file)
+{
+    pages.len = 0;
+    if (file.len > 0)
+        munmap((void *)(uintptr_t)file.data, file.len);
+}
