@@ -237,13 +237,10 @@ void command_run(struct gossip *g, struct peer *peer, struct command *command,
         observe_heartbeat(g, peer, command, reply);
 }
 
-void command_remove_expired(struct gossip *g, const struct command *command,
-                            struct gossip_reply *reply)
+static void expired_deregister(struct gossip *g, const struct command *command, struct blob *last,
+                               struct gossip_reply *reply)
 {
-    struct blob *last = expired_find(g, command->peer_id);
     struct record record;
-    if (last == NULL)
-        return;
     statement_record_of(last, &record);
     reply->record = blob_retain(last);
     reply->result = permit_check(&command->permit, &record, &reply->archetype);
@@ -261,10 +258,46 @@ void command_remove_expired(struct gossip *g, const struct command *command,
                                 .is_signed = record.peer.is_signed,
                                 .peer_version = record.peer.peer_version,
                                 .exit = command->change.reason};
+    if (!record.peer.uses_ticket) /* its client gets 404, so spare any lease beyond a partition */
+        deletion.seq = conflict_standby_seq(record.seq);
     if (deletion.exit.len > 0)
         deletion.reports = conflict_reports(g, peer);
     lease_delete(g, peer, &deletion);
     batch_flush(g); /* the operation must be sent before the reply */
+}
+
+/* The record keeps its stamp, so it loses to any write of a client that this node has missed. That
+ * makes it safe even while other nodes do not respond. */
+static void expired_revive(struct gossip *g, struct command *command, struct record record,
+                           struct gossip_reply *reply)
+{
+    struct peer *peer = registry_peer(g, command->peer_id);
+    uint64_t known = conflict_highest_seq(g, peer);
+    struct span refused;
+    record.seq = conflict_adoption_seq(known > record.seq ? known : record.seq);
+    if (permit_check(&command->permit, &record, &refused) != RESULT_OK ||
+        adopt_with(g, peer, &record) != RESULT_OK)
+        return;
+    command_run(g, registry_peer(g, command->peer_id), command, reply);
+    batch_flush(g);
+}
+
+/* A heartbeat with `may_revive` lists a peer without a lease token again. A deregistration rules
+ * out any revival, but only a peer with a ticket counts as found. */
+void command_run_expired(struct gossip *g, struct command *command, struct gossip_reply *reply)
+{
+    struct blob *last = expired_find(g, command->peer_id);
+    struct gossip_reply hidden = {0};
+    struct record record;
+    if (last == NULL)
+        return;
+    statement_record_of(blob_retain(last), &record);
+    if (command->kind == COMMAND_DEREGISTER && reply->result == RESULT_UNKNOWN_PEER)
+        expired_deregister(g, command, last, record.peer.uses_ticket ? reply : &hidden);
+    else if (command->may_revive && !record.has_token)
+        expired_revive(g, command, record, reply);
+    blob_release(hidden.record);
+    blob_release(last);
 }
 
 /* --- Forwarded commands --- */

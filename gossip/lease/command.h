@@ -36,5 +36,6 @@ void command_run(struct gossip *, struct peer *, struct command *, struct gossip
 /* Handles a FORWARD message: carries out its command, or relays it to the target. */
 void command_on_message(struct gossip *, struct member *from, const struct wire_message *);
 void command_free(struct gossip *);
-/* Deregisters a peer that a ticket could revive (expired.h). Does nothing for any other. */
-void command_remove_expired(struct gossip *, const struct command *, struct gossip_reply *);
+/* Call this with the reply to a command whose peer was not found. If the peer has expired and is
+ * remembered (expired.h), may deregister or revive it, and change the reply. */
+void command_run_expired(struct gossip *, struct command *, struct gossip_reply *);

@@ -165,8 +165,8 @@ static void forward_end(struct gossip *g, struct forward *forward, struct gossip
 static void forward_fail(struct gossip *g, struct forward *forward, enum gossip_result result)
 {
     struct gossip_reply reply = {.result = result, .wall_ms = g->now.wall_ms};
-    if (result == RESULT_UNKNOWN_PEER && forward->command.kind == COMMAND_DEREGISTER)
-        command_remove_expired(g, &forward->command, &reply);
+    if (result == RESULT_UNKNOWN_PEER || result == RESULT_UNREACHABLE)
+        command_run_expired(g, &forward->command, &reply);
     forward_end(g, forward, reply);
 }
 

@@ -261,12 +261,19 @@ static void report_superseded(struct gossip *g, const struct restored_lease *lea
 /* Remembers a lease that expired while this node was down. Other nodes may never have received its
  * record, and may still be renewing older content. The clock may be wrong, so the expiry is signed
  * only if the lease has had its allowance, which the other nodes' copies would otherwise repeat. */
-static void keep_expiry(struct gossip *g, const struct restored_lease *lease, uint32_t ttl_s)
+static void keep_expiry(struct gossip *g, const struct restored_lease *lease,
+                        const struct record *record)
 {
+    uint32_t ttl_s = record->peer.ttl_s;
     int64_t expired_ms = lease->heartbeat_ms + ttl_s * INT64_C(1000);
     int64_t left_ms = expired_ms + (int64_t)registry_keep_ms(g, ttl_s) - (int64_t)g->now.mono_ms;
     struct deletion expiry;
     report_superseded(g, lease);
+    /* For a day, the other nodes would have told us of a deregistration that we have missed. */
+    const struct peer *peer = registry_peer(g, record->peer.peer_id);
+    if (!record->has_token && (int64_t)g->now.mono_ms - expired_ms < (int64_t)EXPIRED_KEEP_MS &&
+        (peer == NULL || !(peer_is_visible(g, peer) || conflict_is_deregistered(g, peer))))
+        expired_keep(g, lease->record);
     if (left_ms <= 0 || !conflict_expiry_of(g, lease->record, &expiry))
         return;
     if (lease->spent_ms > 0 && g->members->count > 1) {
@@ -311,7 +318,7 @@ static void reissue_one(struct gossip *g, struct restored_lease *lease)
     else if (!saved_peer_restore(
                  g, &(struct saved_peer){*record, lease->heartbeat_ms, lease->renewed_by_ms,
                                          g->leases->restored->since_ms, lease->spent_ms}))
-        keep_expiry(g, lease, record->peer.ttl_s);
+        keep_expiry(g, lease, record);
     restored_remove(g, lease);
 }
 

@@ -1,14 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
-/* expired.c - remembers the last records of expired peers that a lease ticket may revive */
+/* expired.c - remembers the last records of expired peers that their clients may revive */
 #include "gossip/records/expired.h"
 
 #include "base/mem.h"
 #include "gossip/core/core.h"
 #include "gossip/records/conflict.h"
 #include "gossip/records/registry.h"
+#include "gossip/wire/peer_health.h"
 
 struct expired {
     TAILQ_ENTRY(expired) by_age;
+    struct expired_list *list;
     struct blob *record;
     uint64_t hash, until_ms;
 };
@@ -26,8 +28,8 @@ static struct expired *expired_get(const struct registry *registry, struct span 
 static void expired_drop(struct expired_records *all, struct expired *it)
 {
     table_remove(&all->by_id, it->hash, it);
-    TAILQ_REMOVE(&all->by_age, it, by_age);
-    all->bytes -= it->record->len;
+    TAILQ_REMOVE(&it->list->by_age, it, by_age);
+    it->list->bytes -= it->record->len;
     blob_release(it->record);
     mem_free(it);
 }
@@ -37,23 +39,31 @@ void expired_keep(struct gossip *g, const struct blob *blob)
     struct expired_records *all = &g->registry->expired;
     struct record record;
     statement_record_of(blob, &record);
-    if (!record.peer.uses_ticket)
+    bool is_plain = !record.has_token && !record.peer.placement.is_connected &&
+                    !health_is_node_managed(&record);
+    if (!record.peer.uses_ticket && !is_plain)
         return;
+    struct expired_list *list = record.peer.uses_ticket ? &all->with_ticket : &all->plain;
+    if (list->bytes == 0)
+        TAILQ_INIT(&list->by_age);
     struct expired *it = mem_alloc(sizeof *it);
+    it->list = list;
     it->record = blob_new(blob_span(blob)); /* a reference could hold a whole slab of the pool */
     it->hash = hash_short(record.peer.peer_id.data, record.peer.peer_id.len, g->registry->hash_key);
     it->until_ms = g->now.mono_ms + EXPIRED_KEEP_MS;
     table_add(&all->by_id, it->hash, it);
-    TAILQ_INSERT_TAIL(&all->by_age, it, by_age);
-    all->bytes += blob->len;
-    while (all->bytes > EXPIRED_MAX_BYTES || TAILQ_FIRST(&all->by_age)->until_ms <= g->now.mono_ms)
-        expired_drop(all, TAILQ_FIRST(&all->by_age));
+    TAILQ_INSERT_TAIL(&list->by_age, it, by_age);
+    list->bytes += blob->len;
+    while (list->bytes > EXPIRED_MAX_BYTES ||
+           TAILQ_FIRST(&list->by_age)->until_ms <= g->now.mono_ms)
+        expired_drop(all, TAILQ_FIRST(&list->by_age));
 }
 
 void expired_on_winner(struct gossip *g, const struct entry *winner)
 {
     struct expired_records *all = &g->registry->expired;
-    struct expired *it = all->bytes > 0 ? expired_get(g->registry, entry_peer_id(winner)) : NULL;
+    struct expired *it =
+        all->by_id.count > 0 ? expired_get(g->registry, entry_peer_id(winner)) : NULL;
     if (it == NULL)
         return;
     uint64_t stamp = seq_stamp(entry_order(winner).seq);
@@ -72,7 +82,9 @@ struct blob *expired_find(const struct gossip *g, struct span peer_id)
 void expired_free(struct gossip *g)
 {
     struct expired_records *all = &g->registry->expired;
-    while (all->bytes > 0)
-        expired_drop(all, TAILQ_FIRST(&all->by_age));
+    while (all->with_ticket.bytes > 0)
+        expired_drop(all, TAILQ_FIRST(&all->with_ticket.by_age));
+    while (all->plain.bytes > 0)
+        expired_drop(all, TAILQ_FIRST(&all->plain.by_age));
     table_free(&all->by_id);
 }

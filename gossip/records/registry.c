@@ -38,7 +38,6 @@ void registry_init(struct gossip *g)
     g->registry->kept.home = UINT64_MAX;
     g->registry->kept.member = g->members->self;
     registry_log_attach(g->registry, &g->registry->kept);
-    TAILQ_INIT(&g->registry->expired.by_age);
 }
 
 /* --- Peers --- */

@@ -314,6 +314,7 @@ struct command {
     /* True if the last connection of `conn_set` has closed. The command then does not renew the
      * lease. Older home nodes treat it as a heartbeat. */
     bool is_farewell;
+    bool may_revive; /* see command_run_expired; never sent to another node */
     struct permit permit;
     /* For COMMAND_REPORT. A deregistration or a farewell has only a reason: its exit (loss.h). */
     struct health_change change;

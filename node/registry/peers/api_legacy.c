@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 /* api_legacy.c - the original service's /register, /heartbeat and /health. Existing clients depend
  * on the exact responses, so these must not change. */
+#include <string.h>
+
 #include "node/registry/api/api_answer.h"
 #include "node/registry/api/confirmation.h"
 #include "node/registry/api/presync_request.h"
@@ -35,6 +37,18 @@ void api_legacy_register(struct api *api, const struct api_call *call)
     registration_body_free(&body);
 }
 
+/* Clients of the original service use one of its stages, and never register again, because its
+ * heartbeats also renewed expired peers. All other clients rely on getting 404 instead. */
+static bool path_has_stage(struct span path)
+{
+    static const char *const stages[] = {"/dev/", "/staging/", "/prod/"};
+
+    for (size_t i = 0; i < sizeof stages / sizeof *stages; i++)
+        if (memmem(path.data, path.len, stages[i], strlen(stages[i])) != NULL)
+            return true;
+    return false;
+}
+
 void api_legacy_heartbeat(struct api *api, const struct api_call *call)
 {
     struct command command = {.kind = COMMAND_HEARTBEAT,
@@ -46,6 +60,7 @@ void api_legacy_heartbeat(struct api *api, const struct api_call *call)
         return;
     if (heartbeat_body_read(&body, call->request->body)) {
         command.peer_id = body.peer_id;
+        command.may_revive = path_has_stage(call->request->path);
         api_tell_home(api, call->exchange, &command);
     } else {
         api_error(api, call->exchange, body.status, body.error);
