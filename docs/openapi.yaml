@@ -1733,6 +1733,8 @@ components:
         count: {type: integer, description: The number of peers on this page}
         node: {type: string}
         reason: {type: string, enum: [new, other-node, too-old]}
+        complete: {type: boolean, description: "On the last page: false if the list may lack peers"}
+        cold_start: {type: boolean, description: "On the last page: all running nodes have started in the last 30 seconds"}
     WatchResumed:
       type: object
       description: The data of a `resumed` event

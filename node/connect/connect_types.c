@@ -260,6 +260,8 @@ static void begin_watch(struct connect *connect, struct http_exchange *exchange,
         api_error(api, exchange, 400, api->query.error);
         return;
     }
+    if (!api_may_watch(api, exchange))
+        return;
     end_watch(connect);
     connect->watcher = watcher_new(api, watch_filter_new(&api->query.peers, api->view.hash_key),
                                    api->query.last_event_id);

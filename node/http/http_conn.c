@@ -76,6 +76,7 @@ static void stream_free(struct http_conn *conn)
     if (conn->stream == NULL)
         return;
     conn->http->stream_count--;
+    http_team_count_stream(conn->address, false);
     conn->stream->functions->free(conn->stream);
     conn->stream = NULL;
 }
@@ -433,6 +434,8 @@ void http_stream_open(struct http_exchange *exchange, struct http_stream *stream
 
     assert(conn->stream == NULL);
     conn->http->stream_count++;
+    conn->is_in_reserve = !http_team_may_stream(conn->http->team, conn->address, false);
+    http_team_count_stream(conn->address, true);
     stream->functions = functions;
     stream->conn = conn;
     conn->stream = stream;

@@ -18,6 +18,7 @@
 #include "node/http/http_parse.h"
 #include "node/http/http_receipt.h"
 
+struct http_address;
 struct request_reading;
 
 struct http_conn {
@@ -25,6 +26,7 @@ struct http_conn {
     struct addr from;
     bool is_named; /* `from` was named by a trusted proxy with the PROXY protocol */
     struct http_client *client;
+    struct http_address *address; /* counts the connection; NULL without a socket */
     /* The connection's entries in the queues of http_client.h. */
     struct fair_work turns[HTTP_TURNS];
     struct idle_conn idle;
@@ -49,8 +51,9 @@ struct http_conn {
 
     /* Stream that takes over the connection after the last response, or NULL. */
     struct http_stream *stream;
-    bool has_output; /* the stream had data to send at the last check */
-    bool is_blocked; /* the socket's send buffer is full, and stream data is left */
+    bool is_in_reserve; /* the stream exceeds its address's limit (HTTP_RESERVE) */
+    bool has_output;    /* the stream had data to send at the last check */
+    bool is_blocked;    /* the socket's send buffer is full, and stream data is left */
 
     uint64_t read_deadline_ms, write_deadline_ms;
     size_t write_step_bytes; /* bytes sent since write_deadline_ms was set */

@@ -50,6 +50,7 @@ static void server_admit(struct http_server *server, struct http_socket *socket,
     if (over == OVER_NONE || server_make_room(server, &socket->conn, over == OVER_ADDRESS))
         return;
     stat_add(&server->http->stats->connections_refused, 1);
+    http_team_log_refusal(over, &socket->conn.from, server->http->now_ms);
     http_conn_refuse(&socket->conn, 503, "too many connections; try again soon");
     http_conn_enqueue(&socket->conn, TURN_SHORT);
 }

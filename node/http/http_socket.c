@@ -154,13 +154,17 @@ static void socket_forget(struct http_socket *socket)
 
 void http_socket_close(struct http_socket *socket)
 {
+    struct http_team *team = socket->server->http->team;
+    struct http_address *address = socket->conn.address;
+    bool was_lingering = socket->is_lingering;
+
     socket_check_receipts(socket);
     if (http_conn_is_cut_off(&socket->conn))
         setsockopt(socket->number, SOL_SOCKET, SO_LINGER, &(struct linger){.l_onoff = 1},
                    sizeof(struct linger)); /* zero timeout, so close() resets the connection */
     close(socket->number);
-    http_team_leave(socket->server->http->team, socket->address, socket->is_lingering);
-    socket_forget(socket);
+    socket_forget(socket); /* first, because the end of its stream is counted in `address` */
+    http_team_leave(team, address, was_lingering);
 }
 
 /* Closes the connection after a failed write. A WebSocket first gets the unread input, because a
@@ -299,7 +303,7 @@ static enum next socket_move_bytes(struct http_socket *socket)
 static bool socket_hand_over(struct http_socket *socket)
 {
     struct http_arrival *arrival =
-        http_arrival_new(socket->number, &socket->conn.from, socket->address);
+        http_arrival_new(socket->number, &socket->conn.from, socket->conn.address);
 
     arrival->is_named = socket->conn.is_named;
 
@@ -446,10 +450,10 @@ struct http_socket *http_socket_open(struct http_server *server, int number,
 
     socket->server = server;
     socket->number = number;
-    socket->address = address;
     buffer_init(&socket->stalled, HTTP_READ_BYTES);
     http_conn_init(&socket->conn, server->http, from);
     socket->conn.has_socket = true;
+    socket->conn.address = address;
     LIST_INSERT_HEAD(&server->sockets, socket, all);
     server->count++;
     if (!loop_timer_is_running(&server->tick))

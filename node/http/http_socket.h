@@ -15,7 +15,6 @@ struct http_socket {
     struct http_server *server;
     LIST_ENTRY(http_socket) all;
     struct http_conn conn;
-    struct http_address *address;
     struct loop_fd fd;
     int number;
     /* A trusted proxy has connected, so the first bytes may be a PROXY header. */

@@ -27,6 +27,9 @@ struct http_address {
     uint64_t hash;
     struct addr addr;
     size_t count;
+    atomic_size_t stream_count;
+    atomic_bool
+        is_proxy; /* its connections come from many clients, so it has no limit of its own */
 };
 
 struct http_seat {
@@ -161,8 +164,11 @@ struct http_address *http_team_enter(struct http_team *team, const struct addr *
 {
     pthread_mutex_lock(&team->lock);
     struct http_address *address = address_open(team, addr);
-    if (address->count >= team->connections_per_address_max &&
-        !http_team_trusts(team, addr)) /* a proxy's connections come from many clients */
+    size_t limit = team->connections_per_address_max, streams = atomic_load(&address->stream_count);
+    size_t reserve = streams < 2 * HTTP_RESERVE(limit) ? streams : 2 * HTTP_RESERVE(limit);
+    if (http_team_trusts(team, addr))
+        address->is_proxy = true;
+    if (address->count >= limit + reserve && !http_team_trusts(team, addr))
         *over = OVER_ADDRESS;
     else
         *over = team->count >= team->connections_max ? OVER_ALL : OVER_NONE;
@@ -211,6 +217,36 @@ void http_team_leave(struct http_team *team, struct http_address *address, bool 
         mem_free(address);
     }
     pthread_mutex_unlock(&team->lock);
+}
+
+void http_team_count_stream(struct http_address *address, bool is_opened)
+{
+    if (address != NULL)
+        atomic_fetch_add(&address->stream_count, is_opened ? 1 : SIZE_MAX);
+}
+
+bool http_team_may_stream(const struct http_team *team, const struct http_address *address,
+                          bool uses_reserve)
+{
+    size_t limit = team->connections_per_address_max;
+
+    return address == NULL || address->is_proxy ||
+           atomic_load(&address->stream_count) < limit + (uses_reserve ? HTTP_RESERVE(limit) : 0);
+}
+
+void http_team_log_refusal(enum http_over over, const struct addr *from, uint64_t now_ms)
+{
+    static struct log_limit limit;
+    char text[NET_TEXT_BYTES];
+    uint64_t repeated;
+
+    if (log_limit_pass(&limit, now_ms, &repeated))
+        log_say(LOG_LEVEL_WARNING, "http.refused",
+                "a connection or stream was refused, because too many are open",
+                log_text("client", net_host_text(from, text)),
+                log_text("limit", over == OVER_ADDRESS ? "--http-connections-per-address"
+                                                       : "--http-connections"),
+                log_number("repeated", repeated));
 }
 
 /* --- Passing connections between threads --- */

@@ -73,6 +73,12 @@ bool http_team_may_accept(struct http_team *);
  * no longer counts towards the maximum number of connections. */
 void http_team_linger(struct http_team *);
 void http_team_leave(struct http_team *, struct http_address *, bool was_lingering);
+/* Counts a stream of this address as opened or closed. `address` may be NULL, here and below. */
+void http_team_count_stream(struct http_address *, bool is_opened);
+/* Returns true if the address may open another stream, within its limit or its reserve. */
+bool http_team_may_stream(const struct http_team *, const struct http_address *, bool uses_reserve);
+/* Logs that a connection or a stream was refused because of this limit. */
+void http_team_log_refusal(enum http_over, const struct addr *from, uint64_t now_ms);
 
 /* --- Passing connections between threads --- */
 

@@ -113,6 +113,10 @@
 /* Maximum number of --http addresses. `aurora invite` may add one in each network that a laptop
  * visits. */
 #define HTTP_LISTENERS_MAX 16
+/* The streams of one address may use up --http-connections-per-address. Each earns it one more
+ * connection, up to twice this number. Half of those may be streams other than watches, so that its
+ * services can still open a WebSocket, and the rest is for requests. */
+#define HTTP_RESERVE(per_address) ((per_address) / 8 > 8 ? (per_address) / 8 : 8)
 /* Maximum number of connections to accept per loop iteration. The limit leaves time for existing
  * connections. */
 #define HTTP_ACCEPTS_PER_TURN 64

@@ -5,6 +5,8 @@
 #include <assert.h>
 #include <string.h>
 
+#include "node/http/http_conn.h"
+
 /* --- Headers --- */
 
 void api_put_origin(const struct api *api, struct http_exchange *exchange)
@@ -217,6 +219,14 @@ bool api_can_list(struct api *api, struct http_exchange *exchange)
     return api->remembered != NULL || api_is_ready(api, exchange);
 }
 
+static bool stream_refuse(struct api *api, struct http_exchange *exchange, enum http_over over)
+{
+    api_count(api, watch_refused);
+    http_team_log_refusal(over, &exchange->conn->from, api->http.now_ms);
+    api_error(api, exchange, 503, "too many open streams; try again soon, or use another node");
+    return false;
+}
+
 bool api_may_stream(struct api *api, struct http_exchange *exchange)
 {
     assert(api->http.thread == HTTP_FIRST_THREAD);
@@ -224,9 +234,16 @@ bool api_may_stream(struct api *api, struct http_exchange *exchange)
         api_error(api, exchange, 503, "this node is stopping; try another node");
         return false;
     }
-    if (api->http.stream_count < STREAM_SHARE(api->options.connections_max))
-        return true;
-    api_count(api, watch_refused);
-    api_error(api, exchange, 503, "too many open streams; try again soon, or use another node");
-    return false;
+    if (api->http.stream_count >= STREAM_SHARE(api->options.connections_max))
+        return stream_refuse(api, exchange, OVER_ALL);
+    return exchange->is_asked_by_stream ||
+           http_team_may_stream(api->http.team, exchange->conn->address, true) ||
+           stream_refuse(api, exchange, OVER_ADDRESS);
+}
+
+bool api_may_watch(struct api *api, struct http_exchange *exchange)
+{
+    return (exchange->is_asked_by_stream && !exchange->conn->is_in_reserve) ||
+           http_team_may_stream(api->http.team, exchange->conn->address, false) ||
+           stream_refuse(api, exchange, OVER_ADDRESS);
 }

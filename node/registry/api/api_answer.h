@@ -73,6 +73,8 @@ bool api_can_list(struct api *, struct http_exchange *);
 /* Returns true if this request may be answered with a stream or another long-lived connection.
  * Otherwise answers with 503. Only for routes that run on the first thread (ON_FIRST). */
 bool api_may_stream(struct api *, struct http_exchange *);
+/* Returns true unless a watch would use its address's reserve (HTTP_RESERVE), which gets 503. */
+bool api_may_watch(struct api *, struct http_exchange *);
 
 /* After this long without a status from the core, the other nodes have gone on without this one. */
 #define API_FROZEN_MS 3500

@@ -138,5 +138,7 @@
 #define WATCHER_LOOKS         64 /* changes to check before reading the clock again */
 /* Silence after which a watcher gets a keep-alive. docs/HTTP.md promises one every 15 s. */
 #define WATCHER_KEEP_ALIVE_MS 12000
+/* How long services may need to register again after an outage: the libraries' longest backoff. */
+#define WATCH_COLD_START_S 30
 /* Peers that one thread's watchers with serving=true may hold together, at 16 bytes each. */
 #define WATCH_SERVING_MAX 4000000

@@ -254,6 +254,11 @@ bool serving_watch_rests(const struct serving_watch *watch)
     return true;
 }
 
+bool serving_watch_is_current(const struct serving_watch *watch)
+{
+    return watch->phase == COMPARE_IDLE && view_is_unchanged(&watch->api->view, watch->stamp);
+}
+
 bool serving_watch_is_full(const struct serving_watch *watch)
 {
     return watch->is_full;

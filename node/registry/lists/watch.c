@@ -13,7 +13,7 @@
 #include "crypto/number.h"
 #include "node/cluster/view/down_reason.h"
 #include "node/cluster/view/peer_json.h"
-#include "node/registry/api/api.h"
+#include "node/registry/api/api_answer.h"
 #include "node/registry/lists/watcher.h"
 
 /* --- Creating and freeing; joining and leaving --- */
@@ -353,6 +353,8 @@ void watch_record(struct api *api, const struct gossip_event *event, struct watc
         return;
     }
     watch->has_news |= !before.was_synced && view_is_complete(&api->view);
+    watch->has_news |= watch->was_complete != api_has_all_peers(api);
+    watch->was_complete = api_has_all_peers(api);
     watch->has_news |=
         watch->serving_due_ms != UINT64_MAX && before.generation != api->view.generation;
     if (event_is_about_peer(event))

@@ -36,6 +36,7 @@ struct watchers {
     uint64_t left_ms;  /* when the last watcher disconnected */
     uint64_t round_ms; /* when idle watchers were last woken */
     bool has_news;     /* there are changes since idle watchers were last woken */
+    bool was_complete; /* api_has_all_peers after the last event */
     /* For watchers with serving=true: the peers that they hold, and when the first of the idle
      * ones is due, or UINT64_MAX. */
     size_t serving_count;

@@ -175,6 +175,20 @@ static bool put_serving(struct api *api, struct watcher *watcher, struct json_wr
     return false;
 }
 
+/* Returns true if all running nodes have just started. Even a complete list then lacks the services
+ * that have yet to register again. An epoch is the time at which its node started, in seconds. */
+static bool cluster_has_just_started(const struct api *api)
+{
+    for (size_t i = 0; i < api->view.member_count; i++) {
+        const struct view_member *member = api->view.members[i];
+
+        if (member->state < MEMBER_DEAD &&
+            member->epoch + WATCH_COLD_START_S < api->http.wall_us / 1000000)
+            return false;
+    }
+    return true;
+}
+
 /* Writes the next page of the snapshot. Returns false if no peer in it matched the filter; the next
  * step then continues with the peers after these. */
 static bool watcher_write_page(struct api *api, struct watcher *watcher)
@@ -192,6 +206,11 @@ static bool watcher_write_page(struct api *api, struct watcher *watcher)
     writer_put_number(&json, "count", count);
     writer_put_string(&json, "node", api->options.name);
     writer_put_string(&json, "reason", watcher->reason);
+    if (is_last) {
+        watcher->is_complete = api_has_all_peers(api);
+        writer_put_bool(&json, "complete", watcher->is_complete);
+        writer_put_bool(&json, "cold_start", cluster_has_just_started(api));
+    }
     watch_data_end(&json, at);
     if (count == 0 && !is_last) {
         buffer_clear(text);
@@ -316,13 +335,28 @@ static enum offer find_change(const struct api *api, struct watcher *watcher)
     return OFFER_NOTHING;
 }
 
+/* A list becomes incomplete before its first removal, and complete after its last addition. */
+static bool completeness_is_due(const struct watcher *watcher)
+{
+    return watcher->is_complete != api_has_all_peers(watcher->api) &&
+           (watcher->is_complete || serving_watch_is_current(watcher->serving));
+}
+
 static enum offer find_serving_change(struct api *api, struct watcher *watcher)
 {
+    if (completeness_is_due(watcher)) {
+        watcher->is_complete = !watcher->is_complete;
+        /* A comment, because `aurora watch --json` would pass a new event on to old scripts. */
+        buffer_add_text(&api->watch->scratch,
+                        watcher->is_complete ? ": complete\n\n" : ": incomplete\n\n");
+        watcher_say(watcher, "", watch_text(api));
+        return OFFER_TEXT;
+    }
     struct serving_change change = serving_watch_next(watcher->serving);
     uint64_t number = api->watch->ring.next - 1;
 
     if (change.kind == SERVING_DONE || change.kind == SERVING_LATER)
-        return serving_watch_rests(watcher->serving) ? OFFER_NOTHING : OFFER_LATER;
+        return watcher_skip_changes(watcher) ? OFFER_NOTHING : OFFER_LATER;
     if (change.kind == SERVING_DOWN)
         watcher_say(watcher, first_lines[WATCH_OUT],
                     watch_filtered_text(api, number, change.record));
@@ -339,7 +373,7 @@ bool watcher_skip_changes(struct watcher *watcher)
     const struct watch_ring *ring = &watcher->api->watch->ring;
 
     if (watcher->serving != NULL)
-        return serving_watch_rests(watcher->serving);
+        return serving_watch_rests(watcher->serving) && !completeness_is_due(watcher);
     return watcher->api->http.now_ms - watcher->spoke_ms < WATCHER_KEEP_ALIVE_MS &&
            !watcher->is_early && !watcher->stream.is_ending && watcher->next >= ring->first &&
            ring->next - watcher->next < WATCHER_LOOKS / 8 &&
@@ -573,7 +607,7 @@ void api_v1_watch(struct api *api, const struct api_call *call)
         api_error(api, exchange, 400, api->query.error);
         return;
     }
-    if (!api_may_stream(api, exchange))
+    if (!api_may_stream(api, exchange) || !api_may_watch(api, exchange))
         return;
     exchange->is_last = true; /* the stream ends when the connection closes */
     if (!exchange->is_head_only) {

@@ -27,6 +27,7 @@ struct watcher {
     struct serving_watch *serving; /* replaces the ring buffer if the filter has serving=true */
     bool is_idle;                  /* there was nothing to send at the last attempt */
     bool is_early;                 /* the snapshot has to wait until the first sync is complete */
+    bool is_complete;              /* what the client was last told about api_has_all_peers */
     /* the client now gets changes, because its snapshot is complete or was not needed */
     bool is_live;
     const char *reason; /* why the client gets a snapshot; sent with it */
