@@ -113,8 +113,9 @@ static const char *exit_describe(int status)
 {
     static char text[32];
 
-    /* A batch job may finish, but a server that exits by itself is lost whatever its status. */
-    if (status == 0 && peer.port == 0 && peer.check.command == NULL)
+    /* A batch job may finish, but a server that exits by itself is lost unless it is allowed to. */
+    if (status == 0 && ((peer.port == 0 && peer.check.command == NULL) ||
+                        request_option(&peer.request, "allow-exit") != NULL))
         return RUN_STOPPED;
     if (!WIFSIGNALED(status))
         snprintf(text, sizeof text, "exited with status %d", WEXITSTATUS(status));
@@ -198,6 +199,7 @@ const struct command command_run = {
         "  --start-timeout TIME\n"
         "                   report a loss if the check has not passed by then (default: 60s)\n"
         "  --port-wait TIME how long to ignore a program that already has the port (default: 10s)\n"
+        "  --allow-exit     a server that exits with status 0 has stopped, and is not lost\n"
         "\n"
         "All options of `aurora register` work too. --ttl defaults to 15s, and --wait to all.\n"
         "\n"
@@ -214,6 +216,6 @@ const struct command command_run = {
     .options =
         "id drain-delay stop-signal local-port check-command start-timeout port-wait " CHECK_OPTIONS
             REGISTRATION_OPTIONS,
-    .flags = CHECK_FLAGS,
+    .flags = "allow-exit " CHECK_FLAGS,
     .run = run_run,
 };

@@ -89,6 +89,17 @@ static bool would_replace(const json_t *peer, const char *registration)
            port != json_integer_value(json_object_get(own, "port"));
 }
 
+/* A peer is the user's own if the user has its token, which the node checks. That may also be the
+ * token from the user's lease key. The Python library's peers have none by default. */
+static bool is_claimed(const struct request *request, const json_t *peer)
+{
+    bool is_described =
+        request_option(request, "archetype") != NULL || request_option(request, "port") != NULL;
+    return request->client.token != NULL ||
+           (is_described && (json_is_true(json_object_get(peer, "has_token")) ||
+                             json_object_get(json_object_get(peer, "metadata"), "client") != NULL));
+}
+
 static bool names_service(const struct request *request, const char *registration)
 {
     const struct client *client = &request->client;
@@ -97,7 +108,7 @@ static bool names_service(const struct request *request, const char *registratio
     auto_free char *path = memory_format("/v1/peers/%s", id);
     for (size_t i = 0; i < client->nodes.count && peer == NULL; i++)
         peer = client_look(client, client->nodes.urls[i], path);
-    return would_replace(peer, registration);
+    return !is_claimed(request, peer) && would_replace(peer, registration);
 }
 
 static enum exit_status listen_run(const struct request *request)
@@ -118,7 +129,7 @@ static enum exit_status listen_run(const struct request *request)
         return EXIT_USAGE;
     if (request->word_count > 0 && names_service(request, session.registration)) {
         output_say("%s is a registered service, which this command would replace; use `aurora "
-                   "read` for its messages, or choose a different ID",
+                   "read` for its messages, choose a different ID, or confirm with its --token",
                    request->words[0]);
         free(session.registration);
         return EXIT_REFUSED;
@@ -140,7 +151,8 @@ const struct command command_listen = {
         "status 3, and the remaining messages stay queued.\n"
         "\n"
         "If this program is killed, you can restart it with the same ID immediately. Otherwise\n"
-        "the peer expires within 15 s, or after --ttl. The ID of a service is refused.\n"
+        "the peer expires within 15 s, or after --ttl. To replace a registered service, pass its\n"
+        "--token (any text if it has none), or for one of your own, --archetype or --port.\n"
         "\n"
         "  --group NAME     also print messages published to this group; may be "
         "repeated\n" REGISTRATION_HELP

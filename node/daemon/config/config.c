@@ -420,7 +420,8 @@ static enum config_outcome parse_command_line(struct node_config *config, int ar
         }
         if (strcmp(argv[at], "--version") == 0)
             return CONFIG_VERSION;
-        if (strcmp(argv[at], "--check") == 0) {
+        if (strcmp(argv[at], "--check") == 0 || strcmp(argv[at], "--check=local") == 0) {
+            config->is_check_local |= strchr(argv[at], '=') != NULL;
             config->is_check = true;
             at++;
             continue;

@@ -96,6 +96,7 @@ struct node_config {
     char file[CONFIG_PATH_MAX_BYTES];     /* path from --config */
     enum access_mode access;              /* which requests need an access token */
     bool is_check;                        /* --check was given */
+    bool is_check_local;                  /* as --check=local: the file is for this machine */
     bool is_for_other_machine;            /* --check found that the node cannot start here */
     bool is_test_run;                     /* started by `aurora accept`; see daemon_test_run */
     struct rate_limits limits;            /* rate limits for each client */
@@ -116,7 +117,7 @@ struct node_config {
     bool takes_over_checks;
     /* serve the console at /, the simulator at /sim and the files they need */
     bool has_pages;
-    bool has_strict_models;
+    bool has_strict_models, discards_failing;
     uint32_t http_threads;
     uint32_t http_connections_max;
     uint32_t http_connections_per_address_max;

@@ -100,6 +100,7 @@ void options_print_help(FILE *out, bool wants_all)
         fprintf(out, "%*s %s\n", INDENT - column, "", common_options[i][1]);
     }
     fputs("  --check                 Check the configuration, print a summary, and exit.\n"
+          "  --check=local           The same, but fail if this machine cannot run it.\n"
           "\n"
           "`aurora-node --help=all` describes all options, as does --help in a pipe.\n",
           out);

@@ -222,6 +222,11 @@ SETTER(strict_models)
     return take_switch(&config->has_strict_models, value);
 }
 
+SETTER(discard_failing)
+{
+    return take_switch(&config->discards_failing, value);
+}
+
 SETTER(access)
 {
     static const char *const modes[] = {
@@ -548,6 +553,10 @@ const struct option options[] = {
     {NULL, "strict-models", "on|off",
      "Refuse requests for a model that no server lists, instead of passing them to any server.",
      "off", .expected = "on or off", .set = set_strict_models},
+    {NULL, "discard-failing", "on|off",
+     "Discard a queued message at its tenth rejection, and do not count a consumer's crashes as "
+     "rejections.",
+     "off", .expected = "on or off", .set = set_discard_failing},
 
     {"Logging and configuration", "log-level", "LEVEL",
      "The minimum log level: debug, info, warning (or warn) or error.", "info",

@@ -183,7 +183,7 @@ bool service_unit_excuses(struct node_config *config, const char *problem)
 {
     char given[PATH_MAX], installed[PATH_MAX];
 
-    if (!config->is_check || config->file[0] == '\0')
+    if (!config->is_check || config->is_check_local || config->file[0] == '\0')
         return false;
     if (realpath(config->file, given) != NULL && realpath(UNIT_CONFIG, installed) != NULL &&
         strstr(given, installed) == given) {

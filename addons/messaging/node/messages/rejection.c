@@ -26,7 +26,7 @@ static void rejection_count(struct api *api, const struct message *message,
 
     retry->attempts = message->attempts + 1;
     addon_stat_set(api, METRIC_MESSAGE_RETRIES, ++messages_of(api)->retry_count);
-    if (retry->attempts < MESSAGE_FAILING_ATTEMPTS)
+    if (retry->attempts < MESSAGE_FAILING_ATTEMPTS || api->options.discards_failing)
         return;
     if (retry->delay_ms == 0)
         retry->delay_ms = MESSAGE_DELAY_FIRST_MS;
@@ -50,6 +50,10 @@ void rejection_merge(struct api *api, struct message *message, struct message_re
         rejection_count(api, message, &retry);
     if (retry.attempts <= message->attempts)
         return;
+    if (api->options.discards_failing && retry.attempts >= MESSAGE_FAILING_ATTEMPTS) {
+        message_conclude(api, message, MESSAGE_OUTCOME_FAILED, 0);
+        return;
+    }
     retry.delay_ms = rejection_delay_ms(retry);
     message->redeliver_ms = api->http.now_ms + retry.delay_ms;
     receiver->has_delayed = true;
@@ -71,7 +75,8 @@ void rejection_on_disconnect(struct api *api, const struct receiver *receiver)
         if (message->state == MESSAGE_TAKEN &&
             (first == NULL || message->taken_number < first->taken_number))
             first = message;
-    if (first == NULL || ++first->interruptions < MESSAGE_INTERRUPTIONS_MAX)
+    if (first == NULL || api->options.discards_failing ||
+        ++first->interruptions < MESSAGE_INTERRUPTIONS_MAX)
         return;
     if (first->interruptions == MESSAGE_INTERRUPTIONS_MAX)
         log_say(LOG_LEVEL_WARNING, "message.interrupted",
