@@ -15,6 +15,10 @@ export { PeerWatch } from './watch.js';
 
 const finderAt = (endpoint) => new Finder({ endpoints: [endpoint] });
 
+/* The original client had to load a WebAssembly module. */
+export async function init() {}
+export default init;
+
 export async function discovery_register(endpoint, peerId, archetypes, address, port) {
   const peer = new Peer({ endpoints: [endpoint], peerId: peerId ?? '', archetypes,
                           address: address || null, port });
@@ -25,6 +29,8 @@ export async function discovery_register(endpoint, peerId, archetypes, address, 
 }
 
 export async function discovery_find_peers(endpoint, peerId, archetypes, filter) {
+  if (typeof filter === 'string') /* the original form, with the caller's own archetypes */
+    return discovery_find_peers(endpoint, peerId, filter || null);
   const exclude = [peerId, ...[filter?.exclude ?? []].flat()].filter(Boolean);
   const wanted = [...[archetypes ?? []].flat(), ...[filter?.archetypes ?? []].flat()];
   return finderAt(endpoint).discover({ ...filter, archetypes: wanted, exclude });
@@ -39,6 +45,7 @@ export async function discovery_health(endpoint) {
   return finderAt(endpoint).health();
 }
 
-export async function create_discovery_client(endpoints, options = {}) {
-  return DiscoveryClient.create({ ...options, endpoints });
+export async function create_discovery_client(endpoints, options = {}, archetypes = []) {
+  const given = typeof options === 'string' ? { peerId: options, archetypes } : options;
+  return DiscoveryClient.create({ ...given, endpoints });
 }

@@ -137,7 +137,7 @@ def test_everything_exported_is_declared():
     )
     declared = (PACKAGE / "aurora.d.ts").read_text()
     for name in json.loads(exported):
-        assert re.search(rf"^export (class|function) {name}\b", declared, re.M), name
+        assert re.search(rf"^export (class |function |){name}\b", declared, re.M), name
 
 
 @pytest.fixture
