@@ -92,6 +92,8 @@ export interface Peer {
   reputation_hint?: Reputation;
   /** Absent only from the result of discovery_find_peers(), and on nodes that lack it. */
   health?: Health;
+  /** Present like `health`. `orphaned` means that the peer's home node is down. */
+  status?: 'live' | 'orphaned';
   /** Why the peer is unhealthy. */
   health_reason?: string;
   maintenance?: boolean;
@@ -215,19 +217,25 @@ export interface Renewed {
 
 /* --- The functions of the original client -------------------------------------------------- */
 
+/** Does nothing. */
+export function init(...ignored: unknown[]): Promise<void>;
+export default init;
 /** Registers a peer with one node. If no address is given, the node uses the one that the request
  * comes from. */
 export function discovery_register(endpoint: string, peerId: string, archetypes?: string[] | null,
                                    address?: string | null, port?: number): Promise<Registered>;
-/** Returns the peers, except the caller, that have all these archetypes and match the filter. */
+/** Returns the peers, except the caller, that have all these archetypes and match the filter. If
+ * the filter is a string, it is the only archetype that they need. */
 export function discovery_find_peers(endpoint: string, peerId?: string | null,
                                      archetypes?: string | string[] | null,
-                                     filter?: DiscoverFilter | null): Promise<Peer[]>;
+                                     filter?: DiscoverFilter | string | null): Promise<Peer[]>;
 export function discovery_heartbeat(endpoint: string, peerId: string): Promise<Renewed>;
 export function discovery_health(endpoint: string): Promise<{ status: string }>;
 /** Returns a client whose peer is not registered yet. */
 export function create_discovery_client(endpoints: string | string[],
                                         options?: Partial<ClientOptions>): Promise<DiscoveryClient>;
+export function create_discovery_client(endpoints: string | string[], peerId: string,
+                                        archetypes?: string[]): Promise<DiscoveryClient>;
 
 /* --- Identity ------------------------------------------------------------------------------ */
 
@@ -292,6 +300,9 @@ export interface ClientOptions {
   answerMaxBytes?: number;
   /** The access token, for nodes that require one (`--access`). */
   apiKey?: string;
+  /** Without `apiKey`, a file that always has the current access token. Not for browsers. Default:
+   * AURORA_API_KEY_FILE, except in Deno. */
+  apiKeyFile?: string;
   /** Whether to protect the lease with a token, so that nobody else can change or remove the peer.
    * Default true. */
   protect?: boolean;

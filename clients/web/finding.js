@@ -5,13 +5,17 @@ import { Emitter } from './events.js';
 import { hexOf } from './identity.js';
 import { Nodes, RETRY_MAX_MS } from './nodes.js';
 import { checkNames, filterOf, queryOf } from './query.js';
-import { TIMEOUT_MS } from './request.js';
-import { clearTimer, msOf, setTimer, within } from './timers.js';
+import { TIMEOUT_MS, request } from './request.js';
+import { clearTimer, msOf, setIdleTimer, setTimer, within } from './timers.js';
 import { PeerWatch } from './watch.js';
 
 const LOCAL_NODE = 'http://127.0.0.1:4780';
 const DEADLINE_MS = 15000;
 const LIMIT_MAX = 100000; /* the default of 10,000 could leave out all healthy peers */
+const SEARCH_MS = 2000; /* how long other nodes may take to return a complete list */
+const SEARCH_PAUSE = 10; /* after a search in vain, the next waits this many times as long */
+const POLL_MS = 1000; /* between requests for a complete list, while a watch has none */
+const IDLE_MS = 120000; /* a cached watch that is not used for this long is closed */
 
 const gradeOf = (peer) => (peer.health === 'unhealthy' ? 3 : peer.check_pending ? 2
   : peer.status === 'orphaned' ? 1 : 0);
@@ -34,13 +38,115 @@ function chooserOf(listed, areServing) {
   };
 }
 
-const oneOf = (watch) =>
-  (watch.chooser ??= chooserOf([...watch.peers.values()], watch.isServing))();
+async function listOf(nodes, filter) {
+  const list = await nodes.ask({
+    path: `/discover${queryOf(filter)}`,
+    onTruncated: (body) => console.warn(
+      `aurora: discover: only the first ${body.peers?.length} peers are listed; add a filter`),
+  });
+  if (Array.isArray(list.peers)) return list;
+  throw faultOf(nodes.current, 'nonsense', 'the response has no list of peers');
+}
+
+/* Returns the peers that should get traffic. If the first node's list is incomplete, returns
+ * another node's complete one instead, and tries that node first from then on. */
+async function bestListOf(nodes, serving) {
+  const filter = { limit: LIMIT_MAX, ...serving, withHealth: true };
+  const list = await listOf(nodes, filter), began = Date.now();
+  if (list.complete !== false || began < nodes.nextSearchAt) return list;
+  const what = { ...nodes.options, path: `/discover${queryOf(filter)}`, timeoutMs: SEARCH_MS };
+  const found = await Promise.any(nodes.order().slice(1).map(async (url) => {
+    const other = await request(url, what);
+    return Array.isArray(other.peers) && other.complete !== false ? { url, other }
+      : Promise.reject(other);
+  })).catch(() => null);
+  if (found) nodes.answered(found.url);
+  else nodes.nextSearchAt = Date.now() + SEARCH_PAUSE * (Date.now() - began);
+  return found?.other ?? list;
+}
+
+/* Follows a watch. While that has no complete list, polls the nodes for one. Without one, prefers
+ * the last list that it has `trusted`, for as long as services need to register after an outage.
+ * An empty list counts as incomplete after a cold start of the cluster. */
+class Pool {
+  choose = null;
+  idleMs = 0;
+  #trustEndsAt = Infinity;
+  #polled = null;
+  #isCold = false;
+  #error = null;
+  #waiting = [];
+
+  constructor(nodes, filter, signals, trusted = null) {
+    this.trusted = trusted;
+    const watch = this.watch = new PeerWatch(nodes, filter, {}, signals);
+    const poll = () => bestListOf(nodes, filter).then((list) => {
+      this.#polled = list.complete === false ? null : chooserOf(list.peers, list.serving);
+    }, () => {});
+    const tend = async () => {
+      if ((this.idleMs += POLL_MS) >= IDLE_MS) watch.close();
+      if (watch.state === 'closed') return;
+      if (!watch.isComplete) await poll().then(() => this.#update());
+      setIdleTimer(tend, POLL_MS);
+    };
+    setIdleTimer(tend, POLL_MS);
+    let failures = 0, last, wasOutage = false;
+    watch.on('state', ({ endpoint }) => {
+      wasOutage = Boolean(endpoint) && (endpoint === last || failures > 1);
+      [failures, last] = endpoint ? [0, endpoint] : [failures + 1, last];
+    });
+    watch.on('snapshot', () => {
+      this.#isCold = watch.isColdStart ?? (wasOutage || this.#isCold); /* nodes before 1.7.0 */
+      wasOutage = false;
+    });
+    watch.on('closed', ({ error }) => {
+      this.#error = error;
+      for (const wake of this.#waiting.splice(0)) wake();
+    });
+    this.#follow(poll).catch(() => {}); /* the listener above has the error */
+  }
+
+  async #follow(poll) {
+    for await (const _ of this.watch) {
+      if (!this.choose && this.watch.isComplete === false) await poll();
+      this.#update();
+    }
+  }
+
+  #update() {
+    const { watch } = this;
+    if (watch.isComplete) this.#polled = null;
+    if (!this.#polled && watch.isComplete === null) return;
+    const isComplete = watch.isComplete || this.#polled;
+    const fresh = this.#polled
+      ?? (watch.chooser ??= chooserOf([...watch.peers.values()], watch.isServing));
+    this.#isCold &&= !(isComplete && fresh());
+    if (isComplete && !this.#isCold) {
+      this.choose = this.trusted = fresh;
+      this.#trustEndsAt = Infinity;
+    } else {
+      const old = this.trusted ?? fresh;
+      const endsAt = this.#trustEndsAt = Math.min(this.#trustEndsAt, Date.now() + RETRY_MAX_MS);
+      this.choose = () => (Date.now() < endsAt ? old() : null) ?? fresh();
+    }
+    for (const wake of this.#waiting.splice(0)) wake();
+  }
+
+  /* Waits until isEnough() returns something true, and returns that. Throws if the watch ends. */
+  async until(isEnough) {
+    while (this.watch.state !== 'closed') {
+      const found = isEnough();
+      if (found) return found;
+      await new Promise((resolve) => this.#waiting.push(resolve));
+    }
+    throw this.#error ?? new AuroraError('aborted', 'the wait was aborted');
+  }
+}
 
 /** The part of a client that finds other peers. Works without registering a peer. */
 export class Finder extends Emitter {
   #nodes; /* private, so that logging the client does not reveal the access token */
-  #cached = new Map(); /* for choose(): a watch and the promise of its first list, by query */
+  #cached = new Map(); /* for choose(): a Pool for each query */
   /** Aborted when the client is closed. @internal */
   closing = new AbortController();
 
@@ -54,7 +160,7 @@ export class Finder extends Emitter {
     this.#nodes = new Nodes(options.endpoints ?? options.endpoint ?? fallback, {
       timeoutMs: msOf('timeoutMs', options.timeoutMs, TIMEOUT_MS), deadlineMs: this.deadlineMs,
       maxBytes: options.answerMaxBytes, apiKey: options.apiKey, signal: this.closing.signal,
-    });
+    }, options.apiKeyFile);
     for (const name of ['endpoint', 'failover'])
       this.nodes.on(name, (event) => this.emit(name, event));
   }
@@ -97,48 +203,27 @@ export class Finder extends Emitter {
     const filter = filterOf(wanted);
     /* discovery_find_peers() returns only the fields of the original service. */
     const withHealth = this.constructor !== Finder || filter.health !== undefined;
-    return (await this.#discover({ ...filter, withHealth })).peers;
-  }
-
-  async #discover(filter) {
-    const { peers, serving } = await this.nodes.ask({
-      path: `/discover${queryOf(filter)}`, signal: this.closing.signal,
-      onTruncated: (body) => console.warn(
-        `aurora: discover: only the first ${body.peers?.length} peers are listed; add a filter`),
-    });
-    if (Array.isArray(peers)) return { peers, serving };
-    throw faultOf(this.endpoint, 'nonsense', 'the response has no list of peers');
+    return (await listOf(this.nodes, { ...filter, withHealth })).peers;
   }
 
   async choose(wanted = null, { cached = false } = {}) {
     const filter = { ...filterOf(wanted), serving: true }, key = queryOf(filter);
     if (!cached || this.closing.signal.aborted) {
-      const found = await this.#discover({ limit: LIMIT_MAX, ...filter, withHealth: true });
-      return chooserOf(found.peers, found.serving)();
+      const list = await bestListOf(this.nodes, filter);
+      return chooserOf(list.peers, list.serving)();
     }
     let pool = this.#cached.get(key);
     if (!pool || pool.watch.state === 'closed') {
-      const watch = new PeerWatch(this.nodes, filter, {}, [this.closing.signal]);
-      const first = new Promise((resolve) => {
-        for (const name of ['snapshot', 'closed']) watch.once(name, resolve);
-      });
-      this.#cached.set(key, pool = { watch, first });
-      /* After an outage, services need a while to register again. */
-      let failures = 0, last;
-      watch.on('state', ({ endpoint }) => {
-        const wasOutage = endpoint && (endpoint === last || failures > 1);
-        [failures, last] = endpoint ? [0, endpoint] : [failures + 1, last];
-        if (!wasOutage) return;
-        const old = chooserOf([...watch.peers.values()], watch.isServing);
-        const ends = Date.now() + RETRY_MAX_MS;
-        watch.once('snapshot', ({ peers }) => {
-          if (peers.length === 0) watch.chooser = () => (Date.now() < ends ? old() : null);
-        });
-      });
+      const trusted = pool?.choose ?? pool?.trusted;
+      this.#cached.set(key, pool = new Pool(this.nodes, filter, [this.closing.signal], trusted));
     }
-    const event = pool.event ??= await within(this.deadlineMs, pool.first);
-    if (event?.peers) return oneOf(pool.watch);
-    throw event?.error ?? new AuroraError('timeout', 'choose: no node has responded');
+    pool.idleMs = 0;
+    if (pool.choose) return pool.choose();
+    const first = pool.until(() => pool.choose);
+    await within(pool.trusted ? Math.min(POLL_MS, this.deadlineMs) : this.deadlineMs, first);
+    if (pool.watch.state === 'closed') await first;
+    if (pool.choose ??= pool.trusted) return pool.choose();
+    throw new AuroraError('timeout', 'choose: no node has responded');
   }
 
   watch(wanted = null, options = {}) {
@@ -152,18 +237,15 @@ export class Finder extends Emitter {
     const { timeout = Infinity, signal } = options;
     const ms = timeout === Infinity ? timeout : msOf('timeout', timeout);
     const filter = { exclude: this.peerId, ...filterOf(wanted) };
-    const watch = new PeerWatch(this.nodes, { ...filter, serving: true }, {},
-                                [this.closing.signal, signal]);
-    const timer = setTimer(() => watch.end(new AuroraError(
+    const pool = new Pool(this.nodes, { ...filter, serving: true }, [this.closing.signal, signal]);
+    pool.idleMs = -Infinity;
+    const timer = setTimer(() => pool.watch.end(new AuroraError(
       'timeout', `no matching peer appeared within ${ms} ms: ${JSON.stringify(filter)}`)), ms);
     try {
-      for await (const _ of watch) {
-        const peer = oneOf(watch);
-        if (peer) return peer;
-      }
+      return await pool.until(() => pool.choose?.());
     } finally {
       clearTimer(timer);
+      pool.watch.close();
     }
-    throw new AuroraError('aborted', 'the wait was aborted');
   }
 }

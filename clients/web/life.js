@@ -14,7 +14,7 @@ import { AuroraError, invalid, isNodeFault } from './error.js';
 import { retryMs } from './nodes.js';
 import { HEARTBEAT_MS, KEPT_TTL_S, Peer } from './peer.js';
 import { reasonOf, waitOf } from './query.js';
-import { clearTimer, msOf, pause, setTimer, within } from './timers.js';
+import { clearTimer, msOf, pause, setIdleTimer, setTimer, within } from './timers.js';
 
 /* Heartbeats are sent early by a random amount, up to 10% of the interval, so that clients that
  * started together spread out. */
@@ -48,7 +48,7 @@ export class Life extends Peer {
   #beatAt = Infinity;
   #expiresAt = Infinity; /* when the lease ends, unless a WebSocket or health check renews it */
   #checkedUntil = Infinity; /* the same for a peer with a check, according to the lookups */
-  #lookup; /* the timer of the next lookup */
+  #lookup; /* the timer of the next lookup, or of the lease's end */
   /** @type {AbortController | null} stops the heartbeats; null while they are off */
   #keeping = null;
   #asking = new AbortController(); /* aborts requests to register or remove the peer */
@@ -75,6 +75,7 @@ export class Life extends Peer {
     super(options);
     this.#wait = waitOf(options.wait);
     this.nodes.on('renewed', (answer) => this.#renewed(answer));
+    if (this.nodes.tokenFile) this.nodes.on('renewed', () => this.#followToken());
     this.nodes.on('lost', ({ socket, error }) =>
       socket === this.socket && this.#lost(socket, error));
     this.nodes.on('closed', ({ socket }) => socket === this.#socket && this.#lose());
@@ -126,23 +127,31 @@ export class Life extends Peer {
   #noteLease() {
     this.#expiresAt = Date.now() + 1000 * this.ttlSeconds;
     this.#checkedUntil = Infinity;
+    clearTimer(this.#lookup);
     if (this.check) this.#followCheck(1000 * this.ttlSeconds);
+    else this.#lookup = setIdleTimer(() => this.#warnOfExpiry(), 1000 * this.ttlSeconds);
+  }
+
+  /* With heartbeats, #failed() reports why they fail. */
+  #warnOfExpiry() {
+    if (this.#isMade && !this.isHeartbeating && !this.closing.signal.aborted)
+      console.warn(`aurora: ${this.peerId}: the lease has run out; to stay registered, call ` +
+        'startHeartbeat()');
   }
 
   /* Once a TTL has passed, only the nodes know whether the check has renewed the lease. */
   #followCheck(delayMs) {
-    clearTimer(this.#lookup);
-    const timer = this.#lookup = setTimer(async () => {
+    const timer = this.#lookup = setIdleTimer(async () => {
       if (!this.#isMade || this.socket || this.closing.signal.aborted) return;
       const status = await this.get(`/v1/peers/${encodeURIComponent(this.peerId)}`)
         .then(() => 200, (error) => error.status);
       /* Stop if the lease was renewed meanwhile, or if the token may not read. */
       if (timer !== this.#lookup || status === 401 || status === 403) return;
+      if (status === 404 && this.#checkedUntil > 0) this.#warnOfExpiry();
       const endsAt = status === 404 ? 0 : Date.now() + 1000 * this.ttlSeconds;
       this.#checkedUntil = status === 200 ? Infinity : Math.min(this.#checkedUntil, endsAt);
       this.#followCheck(LOOKUP_MS);
     }, delayMs);
-    this.#lookup.timeout.unref?.();
   }
 
   get isHeartbeating() {
@@ -348,6 +357,14 @@ export class Life extends Peer {
     this.forgetToken();
     this.#become('lost', 'the lease was lost');
     this.emit('unknown', { peerId: this.peerId, endpoint: this.endpoint });
+  }
+
+  /* A connection keeps its access token. Reconnecting could interrupt a job or a message, so a
+   * socket with other uses switches only when the node closes it. */
+  async #followToken() {
+    const token = await this.nodes.tokenFile.read(), { socket } = this;
+    const isPlain = socket?.isIdle && socket.uses.size === 1 && !this.listens && !this.jobsAtOnce;
+    if (isPlain && socket.apiKey !== token) socket.close();
   }
 
   /* --- Keeping the peer registered ----------------------------------------------------------- */

@@ -5,8 +5,10 @@
  * peers can send messages to this one, and tabs do not compete for the browser's few HTTP
  * connections. If a node or proxy does not support them, the client uses HTTP requests, and tries
  * again later. */
+import { TokenFile } from './access_token.js';
 import { faultOf, invalid, isNodeFault } from './error.js';
 import { Emitter } from './events.js';
+import { isNode } from './host.js';
 import { endpointOf, request } from './request.js';
 import { Socket } from './socket.js';
 import { pause } from './timers.js';
@@ -45,6 +47,7 @@ export class Nodes extends Emitter {
   /** @type {Map<string, number>} for nodes that are failing, the time of the last failure */
   #failedAt = new Map();
   options;
+  nextSearchAt = 0; /* when choose() may ask all nodes for a complete list again */
   /** @type {Set<Socket>} all open WebSockets */
   #sockets = new Set();
   /** @type {Promise<Socket|null> | null} the current attempt to open a WebSocket */
@@ -58,12 +61,15 @@ export class Nodes extends Emitter {
    * @param {string | string[]} given
    * @param {{timeoutMs: number, deadlineMs: number, maxBytes: number, apiKey: string|null,
    *   signal: AbortSignal}} options
+   * @param {string} [tokenPath] Deno would ask the user before it reads the default
    */
-  constructor(given, options) {
+  constructor(given, options, tokenPath) {
     super();
     this.list(given);
     [this.current] = this.urls;
     this.options = options;
+    const path = tokenPath ?? (isNode && !globalThis.Deno && process.env.AURORA_API_KEY_FILE);
+    this.tokenFile = path && !options.apiKey ? new TokenFile(path, options) : null;
     this.on('closed', ({ socket, error }) => {
       this.#sockets.delete(socket);
       if (error) this.failed(socket.endpoint, error);
@@ -125,7 +131,11 @@ export class Nodes extends Emitter {
    *   headers?: Record<string, string>, mayBeEmpty?: boolean, isWrite?: boolean,
    *   onTruncated?: (body: any) => void}} what
    */
-  async ask(what) {
+  ask(what) {
+    return this.tokenFile?.use(() => this.#ask(what)) ?? this.#ask(what);
+  }
+
+  async #ask(what) {
     const { deadlineMs, timeoutMs } = this.options;
     const until = Date.now() + deadlineMs;
     let last = null;
@@ -187,6 +197,7 @@ export class Nodes extends Emitter {
    * if every node refuses quickly, marks none: a proxy may be blocking WebSockets, and plain HTTP
    * may still work. */
   async #opened() {
+    if (this.tokenFile) await this.tokenFile.read();
     const { apiKey, signal } = this.options;
     const timeoutMs = Math.min(SOCKET_TIMEOUT_MS, this.options.timeoutMs);
     const until = Date.now() + OPENING_MS;
@@ -205,6 +216,7 @@ export class Nodes extends Emitter {
       for (const url of passed)
         this.failed(url, faultOf(url, 'unreachable', 'cannot open a WebSocket'));
     if (!socket) return null;
+    socket.apiKey = apiKey;
     this.#refusals = 0;
     this.#hasRetried = false;
     this.answered(socket.endpoint);

@@ -23,7 +23,7 @@ const TTL_MAX_S = 86400;
 const NO_ADDRESS = 'unreachable.invalid';
 const OPTIONS = ['endpoints', 'endpoint', 'peerId', 'archetypes', 'address', 'port', 'metadata',
                  'check', 'identity', 'heartbeatMs', 'ttlSeconds', 'timeoutMs', 'deadlineMs',
-                 'answerMaxBytes', 'apiKey', 'protect', 'leaseToken', 'tokenStorage',
+                 'answerMaxBytes', 'apiKey', 'apiKeyFile', 'protect', 'leaseToken', 'tokenStorage',
                  'leaveWithPage', 'wait', 'weight'];
 
 /** The part of a client that manages its peer's description. */

@@ -98,6 +98,8 @@ export class Socket {
   isOpen = true;
   /** True if the node is shutting down, and ignores new jobs. */
   isLeaving = false;
+  /** The access token with which the socket was opened. @type {string | null | undefined} */
+  apiKey;
   #web;
   #tell;
   #questions = []; /* requests sent, but not answered */
@@ -145,6 +147,11 @@ export class Socket {
     }));
     if (!socket) web?.close();
     return socket ?? null;
+  }
+
+  /** True if no request is waiting for its response. */
+  get isIdle() {
+    return this.#questions.length === 0;
   }
 
   /* The error for requests that were never sent, and so can safely go to another node. */

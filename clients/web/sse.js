@@ -6,6 +6,7 @@ import { AuroraError } from './error.js';
 export const EVENT_MAX_CHARS = 1 << 20;
 
 const FIELD = /^(event|data|id|retry): ?(.*)$/gm;
+const FLAG = /^: ((?:in)?complete)$/; /* comments that are events over a WebSocket */
 
 /**
  * Yields the fields of each event. Does not support fields with several lines, which nodes never
@@ -24,7 +25,7 @@ export async function* eventsIn(parts) {
     }
     const events = rest.split('\n\n');
     rest = events.pop() ?? '';
-    for (const text of events)
+    for (const text of events.map((one) => one.replace(FLAG, 'event: $1\ndata: {}')))
       yield Object.fromEntries([...text.matchAll(FIELD)].map(([, name, value]) => [name, value]));
     if (rest.length > EVENT_MAX_CHARS)
       throw new AuroraError('too-large', `an event exceeds ${EVENT_MAX_CHARS} characters`);

@@ -54,6 +54,14 @@ export function setTimer(run, delayMs) {
   return timer;
 }
 
+/** Like setTimer, but does not keep the program from exiting. */
+export function setIdleTimer(run, delayMs) {
+  const timer = setTimer(run, delayMs);
+  if (typeof timer.timeout === 'number') globalThis.Deno?.unrefTimer(timer.timeout);
+  else timer.timeout.unref();
+  return timer;
+}
+
 /** @param {any} timer */
 export function clearTimer(timer) {
   clearTimeout(timer?.timeout);

@@ -55,6 +55,10 @@ export class PeerWatch extends Emitter {
   endpoint = null;
   /** Whether the node selects the peers that should get traffic. @internal */
   isServing;
+  /** Whether the node has all peers; null before a snapshot. @type {boolean | null} @internal */
+  isComplete = null;
+  /** The last snapshot's `cold_start`. @type {boolean | undefined} @internal */
+  isColdStart;
   /** Chooses one of `peers` (finding.js). Null after each change. @type {any} @internal */
   chooser = null;
   #nodes;
@@ -67,7 +71,7 @@ export class PeerWatch extends Emitter {
   #liveAt = 0; /* when the watch became live, or 0 after a failure */
   #retryMs = 0; /* reconnection delay requested by the node */
   #closing = new AbortController();
-  #forget;
+  #forget = [];
   /** @type {Queue | null} events for a `for await` loop over the watch */
   #queue = null;
   #error = null;
@@ -93,7 +97,7 @@ export class PeerWatch extends Emitter {
       try {
         /* A stream over HTTP ends every few seconds, so that other requests can use its connection.
          * This loop then opens the next one. */
-        await this.#stream(signal);
+        await (this.#nodes.tokenFile?.use(() => this.#stream(signal)) ?? this.#stream(signal));
       } catch (error) {
         if (signal.aborted) return;
         if (this.isServing && error.message.includes('serving: ')) { /* an older node */
@@ -196,6 +200,10 @@ export class PeerWatch extends Emitter {
     else if (name === 'down') this.#take(peerOf(data).peer_id, data);
     else if (name === 'home') this.#home(data);
     else if (name === 'dropped') this.#tell('dropped', data);
+    else if (name === 'complete' || name === 'incomplete') { /* only with the filter `serving` */
+      this.isComplete = name === 'complete';
+      this.#tell(name, {});
+    }
   }
 
   #live(endpoint) {
@@ -228,6 +236,7 @@ export class PeerWatch extends Emitter {
     if (data.more) return;
     const fresh = this.#page;
     this.#page = new Map();
+    [this.isComplete, this.isColdStart] = [data.complete !== false, data.cold_start];
     this.#live(endpoint);
     for (const peer of fresh.values()) this.#put(peer);
     for (const id of [...this.peers.keys()])

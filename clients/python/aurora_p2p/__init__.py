@@ -3,7 +3,8 @@
 
     from aurora_p2p import AuroraP2PClient
 
-    with AuroraP2PClient(archetypes=["printer"], port=9100) as client:
+    with AuroraP2PClient(archetypes=["printer"], port=9100, check={}) as client:
+        client.start_heartbeat()
         for peer in client.discover("scanner"):
             print(peer.peer_id, peer.address, peer.port)
 """

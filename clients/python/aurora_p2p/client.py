@@ -18,7 +18,7 @@ from . import arguments
 from .arguments import IdentityLike, Texts
 from .asking import Asker
 from .confirmation import Confirmation, Wait, wait_of
-from .errors import AuroraArgumentError, AuroraError, AuroraRefused, AuroraStopped
+from .errors import AuroraArgumentError, AuroraError, AuroraRefused, AuroraStopped, log
 from .events import Callbacks, Events, Line, Mailbox, weakly
 from .handled import Handled
 from .identity import PORTS, TTLS_S, WEIGHTS, check as check_range
@@ -35,7 +35,6 @@ from .watch import Watch
 from .working import Worker
 
 # Programs can also import these names from here.
-from .errors import log  # noqa: F401
 from .inbox import Entry, Outcome, current_id  # noqa: F401
 from .linking import READ_BYTES  # noqa: F401
 from .links import Handler, now_text, open_link  # noqa: F401
@@ -90,6 +89,7 @@ class AuroraP2PClient(Asker, Messenger, Linker):
         check: Mapping[str, Any] | None = None,
         wait: Wait = None,
         weight: int | None = None,
+        api_key_file: str | os.PathLike[str] | None = None,
     ) -> None:
         """
         discovery_url: the URL of a node, or several (a list, or a comma-separated string). Default:
@@ -124,6 +124,8 @@ class AuroraP2PClient(Asker, Messenger, Linker):
             call returns: "none", "nearby", "all" or a number. Default: the node's --write-wait.
             The call also succeeds if some nodes do not confirm; see `confirmation`.
         weight: the peer's relative share of the traffic, 1 to 1,000. Default: 1.
+        api_key_file: without `api_key` and AURORA_API_KEY, a file that always has the current
+            access token. Default: AURORA_API_KEY_FILE.
         """
         self._is_local = discovery_url is LOCAL_NODE and endpoints is None
         has_url = self._is_local or discovery_url is not LOCAL_NODE
@@ -156,13 +158,13 @@ class AuroraP2PClient(Asker, Messenger, Linker):
             weight=weight,
         )
         seconds, api_key = arguments.seconds("timeout", timeout), arguments.api_key_of(api_key)
-        self._nodes = Nodes(urls, verify, seconds, api_key)
+        self._nodes = Nodes(urls, verify, seconds, api_key, api_key_file)
         self._deregister_on_stop = deregister_on_stop
         self._is_named = bool(peer_id or key)
         self._callbacks = Callbacks()
         self._signalled: Callable[[str, dict[str, Any]], Any] | None = None
         self._cached = {}  # a forked child inherits the lists
-        self._loop = Loop()
+        self._loop = Loop(weakly(self.stop))
         self._begin()
         _clients.add(self)
         if auto_register:
@@ -218,6 +220,8 @@ class AuroraP2PClient(Asker, Messenger, Linker):
     def begin_anew(self) -> None:
         """Starts afresh in a forked child, which has none of the client's threads."""
         self._abandoned.detach()
+        if any(not watch.is_over and watch._has_callbacks for watch in self._watches):
+            log.warning("start_watch() does not continue in a forked process; call it again there")
         for watch in self._watches:
             watch.abandon()
         self._nodes.close()

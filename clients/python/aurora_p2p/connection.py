@@ -33,7 +33,8 @@ QUIET_S = 2.0
 AHEAD_MAX_BYTES = 64 * 1024 * 1024
 EVENTS_MAX = 10_000  # maximum number of unread events per watch; a page of a snapshot counts as one
 UNDER_WAY_MAX = 250  # maximum number of pending requests; nodes refuse more than 256
-EVENTS = ("snapshot", "resumed", "up", "update", "down", "home", "keep-alive")
+EVENTS = ("snapshot", "resumed", "up", "update", "down", "home", "keep-alive", "complete",
+          "incomplete")  # fmt: skip
 # Maps response types to request types, to find the request that a response belongs to. Nodes also
 # send `renewed` unprompted, which a pending heartbeat accepts as its response.
 ANSWERS = {
@@ -171,6 +172,11 @@ class Connection:
         has one, or has ended."""
         is_busy = any(name in ("watch", "unwatch") for name, _ in self._waiting)
         return None if is_busy or self.fault is not None else Subscription(self, params)
+
+    @property
+    def is_idle(self) -> bool:
+        """True if no request is waiting for its response."""
+        return all(name == "watch" for name, _ in self._waiting)
 
     @property
     def is_behind(self) -> bool:

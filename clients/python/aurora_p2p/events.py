@@ -13,6 +13,7 @@ import weakref
 from types import FrameType
 from typing import Any, Callable, Generic, Iterator, TypeVar, overload
 
+from . import greenlets
 from .errors import AuroraArgumentError, log
 from .exits import has_exited, release_loops
 from .handlers import check_handler, complete
@@ -60,13 +61,20 @@ class Line:
 
     def put(self, callback: Callback, *arguments: Any, size: int = 0) -> None:
         self._sizes[0] += size
+        if self._thread is not None:
+            self._waiting.put((callback, arguments, size))
+            return
+        # A new queue, because gevent may have replaced the class since, as in a Gunicorn worker.
+        self._waiting = queue.SimpleQueue()
         self._waiting.put((callback, arguments, size))
-        if self._thread is None:
-            self._thread = threading.Thread(
-                target=_work, args=(self._waiting, self._sizes), daemon=True,
-                name="aurora-callbacks",
-            )
+        self._thread = threading.Thread(
+            target=_work, args=(self._waiting, self._sizes), daemon=True, name="aurora-callbacks"
+        )
+        try:
             self._thread.start()
+        except RuntimeError:
+            self._begin()  # lets the next call try again
+            raise
 
     def close(self, is_dropped: bool = True) -> threading.Thread | None:
         """Ends the thread after all queued calls, or drops them if `is_dropped` is true. The object
@@ -81,6 +89,7 @@ class Line:
 
 
 def _work(waiting: queue.SimpleQueue[Any], sizes: list[int]) -> None:
+    greenlets.isolate()
     while True:
         callback, arguments, size = waiting.get()
         if callback is None:

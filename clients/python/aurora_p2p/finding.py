@@ -4,8 +4,10 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import functools
 import itertools
+import math
 import random
 import threading
 import time
@@ -14,18 +16,23 @@ from typing import Any, Awaitable, Callable, Mapping, cast
 
 from . import arguments
 from .arguments import Texts
-from .errors import AuroraError, AuroraProtocolError, AuroraStopped, log
+from .errors import AuroraError, AuroraProtocolError, AuroraStopped, AuroraTimeout, log
 from .events import Hearer, weakly
 from .keeper import RETRY_CAP_S
 from .life import Life
 from .loop import Changing, Loop, aside, blocking, like, within
-from .nodes import Headers, Nodes, Params
+from .nodes import Headers, Message, Nodes, Params
 from .peer import PeerInfo
 from .watch import SERVING, SILENCE_S, PeerEvent, Watch
 
 Chooser = Callable[[], "PeerInfo | None"]
 WITH_HEALTH = ("with_health", "true")
+NO_RESPONSE = "choose: no node has responded"
 LIMIT_MAX = ("limit", "100000")  # the default of 10,000 could leave out all healthy peers
+SEARCH_S = 2.0  # how long other nodes may take to return a complete list
+SEARCH_PAUSE = 10  # after a search in vain, the next one waits this many times as long as it took
+POLL_S = 1.0  # between requests for a complete list, while a watch has none
+IDLE_S = 120  # a cached watch that is not used for this long is closed
 
 
 class Finder(Hearer):
@@ -77,14 +84,11 @@ class Finder(Hearer):
             params.append(("reputation", "true"))
         if limit is not None:
             params.append(("limit", str(limit)))
-        return (await self._discover(params))[0]
+        return await self._announced(await _list(self._nodes, params))
 
-    async def _discover(self, params: Params) -> tuple[list[PeerInfo], bool]:
-        """Returns the peers, and whether the node has applied the filter SERVING."""
-        query = [*params, WITH_HEALTH]
-        answer = await self._nodes.ask("GET", "/discover", params=query, read=_with_peers)
+    async def _announced(self, answer: Message) -> list[PeerInfo]:
         await self._tell("on_peer_discovered", [(peer,) for peer in answer["peers"]])
-        return answer["peers"], "serving" in answer
+        return cast("list[PeerInfo]", answer["peers"])
 
     def _choose(
         self,
@@ -98,25 +102,37 @@ class Finder(Hearer):
         """Returns the result, or else a function that gets it in the client's event loop."""
         key = (*arguments.filters(archetype, metadata, self.peer_id, min_reputation, health),)
         if cached and (pool := self._cached.get(key)) and pool.choose and not pool.watch.is_over:
+            pool.idle_s = 0
             return pool.choose()
 
         async def fetch() -> PeerInfo | None:
             if not cached:
-                return _chooser(*await self._discover([*key, SERVING, LIMIT_MAX]))()
-            if key not in self._cached or self._cached[key].watch.is_over:
+                answer = await _best_list(self._nodes, key)
+                return _chooser(await self._announced(answer), "serving" in answer)()
+            pool = self._cached.get(key)
+            if pool is None or pool.watch.is_over:
                 watch = self._watch_of([*key, SERVING])
-                watch._shared = self._life.keeper.spare()
-                self._cached[key] = Pool(watch, self._cached.get(key))
-            first = self._cached[key].first(or_none=True)
-            return await within(self._nodes.timeout, first, lambda: "choose: no node has responded")
+                watch._shared, watch._release = self._life.keeper.spare()
+                trusted = None if pool is None else pool.choose or pool.trusted
+                pool = self._cached[key] = Pool(watch, key, trusted)
+            pool.idle_s = 0
+            seconds = min(POLL_S, self._nodes.timeout) if pool.trusted else self._nodes.timeout
+            try:
+                return await within(seconds, pool.first(or_none=True), lambda: NO_RESPONSE)
+            except AuroraTimeout:
+                pool.choose = pool.choose or pool.trusted
+                if pool.choose is None:
+                    raise
+                return pool.choose()
 
         return fetch
 
     @like(_choose)
     def choose(self, *given: Any, **more: Any) -> PeerInfo | None:
         """Returns one of the matching peers that should get traffic, at random by weight, or None.
-        With `cached`, the first call starts a watch for this filter, and later calls use its last
-        list, even while no node is reachable. Filters as in discover(). Raises AuroraError."""
+        Prefers a node whose list is complete. With `cached`, the first call starts a watch for this
+        filter, and later calls use its last list, even while no node is reachable. Filters as in
+        discover(). Raises AuroraError."""
         found = self._choose(*given, **more)
         return self._loop.run(found) if callable(found) else found
 
@@ -136,7 +152,8 @@ class Finder(Hearer):
         why = f"no matching peer appeared within {patience_s} s: {archetype or 'any peer'}"
         params = arguments.filters(archetype, metadata, self.peer_id, min_reputation, health)
         with self._watch_of([*params, SERVING]) as watch:
-            return cast(PeerInfo, await within(patience_s, Pool(watch).first(), lambda: why))
+            pool = Pool(watch, params, idle_s=-math.inf)
+            return cast(PeerInfo, await within(patience_s, pool.first(), lambda: why))
 
     @blocking
     async def health_check(self) -> dict[str, Any]:
@@ -181,6 +198,7 @@ class Finder(Hearer):
         trying."""
         watch = self._new_watch(*filters, **more)
         watch.client = None  # let the client be garbage-collected while the watch is running
+        watch._has_callbacks = True
         tell = weakly(self._tell_event)
         teller = threading.Thread(
             target=_tell_all, args=(watch, tell), daemon=True, name="aurora-callbacks"
@@ -216,27 +234,58 @@ def _chooser(peers: list[PeerInfo], are_serving: bool) -> Chooser:
     return lambda: random.choices(peers, cum_weights=sums)[0] if peers else None
 
 
-def _until(ends: float, choose: Chooser) -> Chooser:
-    return lambda: choose() if time.monotonic() < ends else None
+async def _list(nodes: Nodes, params: Params, url: str | None = None) -> Message:
+    query = [*params, WITH_HEALTH]
+    return await nodes.ask("GET", "/discover", params=query, read=_with_peers, only=url)
+
+
+async def _best_list(nodes: Nodes, filters: Params) -> Message:
+    """Returns the peers that should get traffic. If the first node's list is incomplete, returns
+    another node's complete one instead, and tries that node first from then on."""
+    params = [*filters, SERVING, LIMIT_MAX]
+    answer, began = await _list(nodes, params), time.monotonic()
+    if answer.get("complete") is not False or began < nodes.next_search:
+        return answer
+
+    async def ask(url: str) -> tuple[str, Message]:
+        return url, await _list(nodes, params, url)
+
+    tasks = [asyncio.ensure_future(ask(url)) for url in nodes.urls[1:]]
+    try:
+        for task in asyncio.as_completed(tasks, timeout=SEARCH_S):
+            with contextlib.suppress(AuroraError, asyncio.TimeoutError):
+                url, other = await task
+                if other.get("complete") is not False:
+                    nodes.urls.sort(key=url.__ne__)
+                    return other
+    finally:
+        for one in tasks:
+            one.cancel()  # also keeps asyncio from logging an error that nobody has awaited
+    nodes.next_search = time.monotonic() + SEARCH_PAUSE * (time.monotonic() - began)
+    return answer
 
 
 class Pool(Changing):
-    """Follows a watch in the client's event loop. Any thread may call `choose`, once it is set."""
+    """Follows a watch in the client's event loop. Any thread may call `choose`, once it is set.
 
-    def __init__(self, watch: Watch, inherited: Pool | None = None) -> None:
+    While the watch has no complete list, the pool polls the nodes for one. Without one, it prefers
+    the last list that it has `trusted`, for as long as services need to register after an outage.
+    An empty list counts as incomplete after a cold start of the cluster."""
+
+    def __init__(
+        self, watch: Watch, filters: Params, trusted: Chooser | None = None, idle_s: float = 0
+    ) -> None:
         super().__init__()
         self.watch, watch.client = watch, None  # lets the client be garbage-collected
         self.choose: Chooser | None = None
+        self.trusted, self.idle_s, self._filters = trusted, idle_s, filters
+        self._trust_ends = math.inf
+        self._polled: Chooser | None = None
+        self._is_cold = False
         self._error: AuroraError = AuroraStopped("stopped")
-        self._task = asyncio.ensure_future(self._follow(inherited.choose if inherited else None))
+        self._tasks = asyncio.ensure_future(self._follow()), asyncio.ensure_future(self._tend())
 
-    async def _follow(self, inherited: Chooser | None) -> None:
-        try:
-            if inherited:
-                await self.watch.open()
-        except AuroraError as error:
-            self.choose = inherited if error.may_succeed_elsewhere else None
-            self.changed()
+    async def _follow(self) -> None:
         while not self.watch.is_over:
             url, failures = self.watch.url, self.watch._failures
             try:
@@ -244,15 +293,47 @@ class Pool(Changing):
             except AuroraError as error:
                 self._error = error
             events = list(iter(self.watch.take, None))
-            peers, old = self.watch.peers(), self.choose
-            was_outage = self.watch.url == url or self.watch._failures > failures
-            is_empty_snapshot = not peers and events and events[-1].kind == "synced"
-            if was_outage and is_empty_snapshot and old and old():
-                # After an outage, services need this long to register again.
-                self.choose = _until(time.monotonic() + RETRY_CAP_S, old)
-            elif events and self.watch.is_synced:
-                self.choose = _chooser(peers, SERVING in self.watch._params)
+            snapshot, self.watch._snapshot = self.watch._snapshot, None
+            if snapshot is not None:
+                was_outage = self.watch.url == url or self.watch._failures > failures
+                self._is_cold = snapshot.get("cold_start", was_outage)  # nodes before 1.7.0
+            if self.choose is None and self.watch._is_complete is False:
+                await self._poll()
+            if events and self.watch.is_synced:
+                self._update()
             self.changed()
+
+    async def _tend(self) -> None:
+        while self.idle_s < IDLE_S and not self.watch.is_over:
+            await asyncio.sleep(POLL_S)
+            self.idle_s += POLL_S
+            if not self.watch._is_complete and not self.watch.is_over:
+                await self._poll()
+                self._update()
+                self.changed()
+        self.watch.close()
+
+    async def _poll(self) -> None:
+        with contextlib.suppress(AuroraError):
+            answer = await _best_list(self.watch._nodes, self._filters)
+            choose = _chooser(answer["peers"], "serving" in answer)
+            self._polled = None if answer.get("complete") is False else choose
+
+    def _update(self) -> None:
+        is_complete = self.watch._is_complete
+        if is_complete:
+            self._polled = None
+        if not (self._polled or self.watch.is_synced):
+            return
+        fresh = self._polled or _chooser(self.watch.peers(), SERVING in self.watch._params)
+        self._is_cold = self._is_cold and not ((is_complete or self._polled) and fresh())
+        if (is_complete or self._polled) and not self._is_cold:
+            self.choose = self.trusted = fresh
+            self._trust_ends = math.inf
+            return
+        old = self.trusted or fresh
+        ends = self._trust_ends = min(self._trust_ends, time.monotonic() + RETRY_CAP_S)
+        self.choose = lambda: (old() if time.monotonic() < ends else None) or fresh()
 
     async def first(self, or_none: bool = False) -> PeerInfo | None:
         await self.until(lambda: self.watch.is_over or self.choose and (or_none or self.choose()))

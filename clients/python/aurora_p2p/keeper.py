@@ -67,6 +67,7 @@ class Keeper(Changing):
         self._without_until = self._opened_at = 0.0
         self._broke_at = -URGENT_S
         self._fault: AuroraError | None = None
+        self._token: str | None = None  # the access token of the last attempt to connect
 
     @property
     def connection(self) -> Connection | None:
@@ -112,20 +113,23 @@ class Keeper(Changing):
             raise AuroraUnavailable(self.why_not())
         return self.connection
 
-    def spare(self) -> Callable[[], Awaitable[Connection | None]]:
-        """Returns a function that replaces a watch's own connection, which has no peer. Unlike an
-        event stream, a WebSocket notices a frozen node within seconds."""
+    def spare(self) -> tuple[Callable[[], Awaitable[Connection | None]], Callable[[], None]]:
+        """Returns functions that replace and close a watch's own connection, which has no peer.
+        Unlike an event stream, a WebSocket notices a frozen node within seconds."""
         opened: list[Connection] = []
 
-        async def reopen() -> Connection | None:
+        def release() -> None:
             while opened:
                 opened.pop().close()
+
+        async def reopen() -> Connection | None:
+            release()
             with contextlib.suppress(AuroraError):
                 opened.append(await self._nodes.first(lambda url: Connection.open(
                     self._nodes, url, self._life.hear, self._life.has_room)))
             return opened[0] if opened else None
 
-        return reopen
+        return reopen, release
 
     def why_not(self) -> str:
         """Returns the reason why a call got no answer."""
@@ -157,8 +161,11 @@ class Keeper(Changing):
                 await wait_for(self.until(lambda: self._is_due), delay)
 
     def _may_connect(self) -> bool:
-        """False for a while after nodes have offered no WebSocket."""
-        return time.monotonic() >= self._without_until
+        """False for a while after nodes have offered no WebSocket, or refused the token."""
+        return time.monotonic() >= self._without_until or self.has_new_token()
+
+    def has_new_token(self) -> bool:
+        return self._token != self._nodes.token.get()
 
     async def _connect(self) -> bool:
         try:
@@ -181,6 +188,7 @@ class Keeper(Changing):
         return True
 
     async def _open(self, url: str) -> Connection:
+        self._token = self._nodes.token.used
         connection = await Connection.open(self._nodes, url, self._life.hear, self._life.has_room)
         with closed_on_error(connection):
             beginning = self._life.begin(connection)

@@ -101,12 +101,19 @@ class Life:
         self._expires = math.inf if is_renewed else time.time() + ttl_s
         if self._lookups is not None:
             self._lookups.cancel()
-        if self._registration.check is not None:
-            self._lookups = asyncio.create_task(self._follow_check(ttl_s))
+        self._lookups = asyncio.create_task(self._follow_lease(ttl_s))
 
-    async def _follow_check(self, ttl_s: float) -> None:
-        """Once a TTL has passed, only the nodes know whether the check has renewed the lease."""
+    def _warn_of_expiry(self) -> None:
+        if self.is_made and not self.is_kept:  # with heartbeats, failed() reports why they fail
+            log.warning("%s: the lease has run out; to stay registered, call start_heartbeat()",
+                        self._registration.peer_id)
+
+    async def _follow_lease(self, ttl_s: float) -> None:
+        """Once a TTL has passed, only the nodes know whether a check has renewed the lease."""
         await asyncio.sleep(ttl_s)
+        if self._registration.check is None:
+            self._warn_of_expiry()
+            return
         while self.is_made and self._expires:
             try:
                 if not (self.is_kept and self._over):
@@ -116,6 +123,8 @@ class Life:
                 status = getattr(error, "status", None)
                 if status in (401, 403):  # the token may not read
                     return
+                if status == 404 and time.time() < self._expires:
+                    self._warn_of_expiry()
                 self._expires = min(self._expires, time.time() + (0 if status == 404 else ttl_s))
             await asyncio.sleep(LOOKUP_S)
 
@@ -546,6 +555,12 @@ class Life:
         if connection is not None and connection.is_behind:
             # Skip the heartbeat. Its response would have to wait behind unread messages, and the
             # node renews the lease while the connection works.
+            return
+        # A connection keeps its access token. Reconnecting could interrupt a job or a message, so
+        # one with other uses switches only when the node closes it.
+        is_plain = not (self._is_used or any(self._role(True)))
+        if connection and connection.is_idle and is_plain and self.keeper.has_new_token():
+            connection.close()
             return
         has_moved = self.is_made and self._address != await self._registration.found_address()
         is_stale = has_moved or self._is_stale(connection)

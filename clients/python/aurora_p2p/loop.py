@@ -12,13 +12,16 @@ import contextlib
 import functools
 import inspect
 import operator
+import os
 import selectors
 import threading
 import time
-from concurrent.futures import Future
+import weakref
+from concurrent.futures import Future, InvalidStateError
 from typing import Any, Awaitable, Callable, Coroutine, Iterator, TYPE_CHECKING, TypeVar
 
-from .errors import AuroraStopped, AuroraTimeout, log
+from . import greenlets
+from .errors import AuroraError, AuroraStopped, AuroraTimeout, log
 
 if TYPE_CHECKING:
     from typing_extensions import Concatenate, ParamSpec
@@ -46,6 +49,7 @@ def aside(work: Callable[[], T], name: str = "aurora-aside") -> Future[T]:
 
     def within() -> None:
         try:
+            greenlets.isolate()
             future.set_result(work())
         except BaseException as error:
             future.set_exception(error)
@@ -136,8 +140,15 @@ class _SteadyLoop(asyncio.SelectorEventLoop):
     def __init__(self) -> None:
         # Do not use epoll: after a fork, parent and child would share one epoll instance.
         selector: Any = getattr(selectors, "PollSelector", selectors.SelectSelector)()
-        wait = selector.select
-        selector.select = lambda seconds=None: wait(seconds and min(seconds, LOOK_S))
+        wait, self.pid = selector.select, os.getpid()
+
+        def select(seconds: float | None = None) -> Any:
+            events = wait(seconds and min(seconds, LOOK_S))
+            if os.getpid() != self.pid:  # a greenlet survives a fork, but the sockets are not ours
+                threading.Event().wait()
+            return events
+
+        selector.select = select
         self._passed = 0.0
         self._seen = time.monotonic()
         super().__init__(selector)
@@ -156,38 +167,70 @@ def now_s() -> float:
 
 
 class Loop:
-    """An event loop with its own thread, which runs from the first call until end()."""
+    """An event loop with its own thread, which runs from the first call until end(). If the
+    thread dies, all calls fail from then on, and on_death() must wake whatever else is waiting."""
 
-    def __init__(self) -> None:
+    def __init__(self, on_death: Callable[[], Any] = lambda: None) -> None:
+        self._on_death = on_death
+        self._death: str | None = None
+        self._futures: weakref.WeakSet[Future[Any]] = weakref.WeakSet()
         # Must be reentrant, because the garbage collector may call end() at any time.
         self._lock = threading.RLock()
-        self._loop: asyncio.AbstractEventLoop | None = None
+        self._loop: _SteadyLoop | None = None
         self._thread: threading.Thread | None = None
         self._calls: set[Any] = set()
-        self._is_ending = False
+        self._is_ending = self._has_finished = False
         self.is_closed = False  # if True, calls fail instead of starting the loop
 
     def _started(self) -> asyncio.AbstractEventLoop:
         if self._loop is None:
             self._loop = _SteadyLoop()
             self._thread = threading.Thread(target=self._run, daemon=True, name="aurora-client")
-            self._thread.start()
+            try:
+                self._thread.start()
+            except RuntimeError as error:
+                self._loop.close()
+                self._loop = self._thread = None
+                raise AuroraError(f"cannot start the client's thread: {error}") from error
         return self._loop
+
+    def _is_dead(self) -> bool:
+        if self._loop is not None and self._loop.pid != os.getpid():
+            self._death = "the process has forked without running Python's fork hooks"
+        return self._death is not None
 
     def _run(self) -> None:
         assert self._loop is not None
-        self._loop.run_forever()
+        death = "its event loop was stopped"
+        try:
+            greenlets.isolate()
+            self._loop.run_forever()
+        except BaseException as error:
+            death = repr(error)
         with self._lock:
             self._loop.close()
-            self._loop, self._is_ending = None, False
+            self._death = None if self._has_finished else death
+            self._loop, self._is_ending, self._has_finished = None, False, False
+            futures = list(self._futures) if self._death else None
+        if futures is not None:
+            log.error("the client's thread has died, so the client stops: %s", death)
+            for future in futures:
+                with contextlib.suppress(InvalidStateError):
+                    future.set_exception(AuroraStopped(f"the client's thread is gone: {death}"))
+            self._on_death()
 
     def submit(self, work: Callable[[], Awaitable[T]], is_new: bool = True) -> Future[T]:
         """Runs a coroutine in the loop. The future gets its result, or AuroraStopped if end() comes
         first. With `is_new` False, it does not start a loop that has ended."""
         with self._lock:
+            if self._is_dead():
+                raise AuroraStopped(f"the client's thread is gone: {self._death}")
             if self.is_closed or self._is_ending or not (is_new or self._loop):
                 raise AuroraStopped("stopped")
-            return asyncio.run_coroutine_threadsafe(self._call(work), self._started())
+            loop = self._started()
+            future = asyncio.run_coroutine_threadsafe(self._call(work), loop)
+            self._futures.add(future)
+            return future
 
     async def _call(self, work: Callable[[], Awaitable[T]]) -> T:
         task: Any = asyncio.current_task()
@@ -220,6 +263,8 @@ class Loop:
         """Cancels all calls, runs `last`, and ends the thread. If the loop is not running, it is
         started for `last` only if `is_needed`."""
         with self._lock:
+            if self._is_dead():
+                return None
             if not self._is_ending and (is_needed or self._loop is not None):
                 loop, self._is_ending = self._started(), True
                 asyncio.run_coroutine_threadsafe(self._finish(last), loop)
@@ -232,13 +277,14 @@ class Loop:
         except Exception:
             log.exception("error during shutdown")
         await _broken_off(lambda: asyncio.all_tasks() - {asyncio.current_task()})
+        self._has_finished = True
         asyncio.get_running_loop().call_later(0, asyncio.get_running_loop().stop)
 
     def forget(self, work: Any) -> None:
         """Resets this object in a forked child, which does not have the thread. Unfinished calls
         belong to the parent."""
         _of_parents.append((self._loop, work))
-        self.__init__()  # type: ignore[misc]
+        self.__init__(self._on_death)  # type: ignore[misc]
 
 
 async def _broken_off(tasks: Callable[[], set[Any]]) -> None:

@@ -14,12 +14,14 @@ import functools
 import http.client
 import io
 import json
+import os
 import re
 import secrets
 import ssl
 import urllib.parse
 from typing import Any, Awaitable, Callable, Mapping, Sequence, TypeVar
 
+from .access_token import AccessToken
 from .errors import (
     AuroraArgumentError,
     AuroraError,
@@ -231,6 +233,8 @@ class Stream:
         if data:
             kind = last.get(b"event", "message")
             return {**parsed(data, self.url), "type": kind, "id": last.get(b"id")}
+        if last.get(b"") in ("complete", "incomplete"):  # a comment
+            return {"type": last[b""]}
         return {"type": "keep-alive", "id": last[b"id"]} if b"id" in last else {}
 
 
@@ -239,11 +243,13 @@ class Nodes:
     node that last worked is tried first."""
 
     def __init__(
-        self, urls: Sequence[str], verify: bool | str, timeout: float, api_key: str | None
+        self, urls: Sequence[str], verify: bool | str, timeout: float, api_key: str | None,
+        api_key_file: str | os.PathLike[str] | None = None,
     ) -> None:
         self.urls = list(urls)
         self.timeout = timeout
-        self._key = {} if api_key is None else {"X-Api-Key": api_key}
+        self.next_search = 0.0  # when choose() may ask all nodes for a complete list again
+        self.token = AccessToken(api_key, api_key_file)
         self._tls = functools.lru_cache(None)(functools.partial(tls_context, verify))
         self._idle: dict[str, list[Link]] = {url: [] for url in urls}
 
@@ -268,8 +274,21 @@ class Nodes:
         """Calls question(url) for each node in turn until one succeeds.
 
         If there is only one node, raises its error; otherwise AuroraUnavailable with all
-        attempts. A refusal that every node would repeat is raised immediately.
+        attempts. A refusal that every node would repeat is raised immediately, unless there is
+        another access token to try.
         """
+        token = self.token.get()
+        try:
+            return await self._first(question)
+        except AuroraRefused as error:
+            if not self.token.replace(token, error):
+                raise
+            try:
+                return await self._first(question)
+            except AuroraRefused as again:
+                raise (error if self.token.replace(self.token.used, again) else again) from None
+
+    async def _first(self, question: Callable[[str], Awaitable[T]]) -> T:
         attempts: list[tuple[str, AuroraError]] = []
         for url in list(self.urls):
             try:
@@ -292,9 +311,10 @@ class Nodes:
         params: Params = (),
         token: str | None = None,
         read: Callable[[dict[str, Any], Headers], dict[str, Any]] = lambda answer, headers: answer,
+        only: str | None = None,
     ) -> dict[str, Any]:
         """Sends a request, and returns the answer of the first node that succeeds, as converted by
-        `read`. Raises AuroraError."""
+        `read`. With `only`, tries no other node than that. Raises AuroraError."""
         data = b"" if body is None else json_text("registration", body).encode("utf-8")
         headers = {} if token is None else {"Authorization": f"Bearer {token}"}
         if body is not None:
@@ -311,7 +331,7 @@ class Nodes:
                 raise _refusal(reply.status, text, whole_url)
             return read(parsed(text, whole_url), reply.headers)
 
-        return await self.first(ask_one)
+        return await (self.first(ask_one) if only is None else ask_one(only))
 
     async def _exchange(
         self, idle: list[Link], method: str, url: str, headers: dict[str, str], body: bytes
@@ -347,7 +367,8 @@ class Nodes:
             "User-Agent": f"aurora-p2p-python/{__version__}",
             "Accept": "*/*",
             **({"Content-Length": str(len(body))} if body else {}),
-            **self._key, **link.headers, **headers,
+            **({"X-Api-Key": self.token.used} if self.token.used else {}),
+            **link.headers, **headers,
         }  # fmt: skip
         lines = [f"{method} {link.target_of(url)} HTTP/1.1", *map(": ".join, every.items()), "", ""]
         link.writer.write("\r\n".join(lines).encode("latin-1") + body)
@@ -381,6 +402,8 @@ class Nodes:
         })  # fmt: skip
         if reply.status != 101 or reply.headers["Sec-WebSocket-Accept"] != digest_of(key):
             reply.link.close()
+            if reply.status == 401 and self.token.path:
+                raise AuroraRefused(url, 401, "access token: missing, expired or revoked")
             is_for_now = reply.status in (429, 503)  # the node is busy, starting or stopping
             kind = AuroraUnavailable if is_for_now else NoWebSocket
             raise kind(f"{url}: returned {reply.status} instead of opening a WebSocket")

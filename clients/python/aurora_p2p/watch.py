@@ -169,6 +169,10 @@ class Watch:
     connects: int = 0
     resumes: int = 0
     _failures: int = 0  # attempts that have reached no node
+    _has_callbacks: bool = False  # made by start_watch()
+    _is_complete: bool | None = None  # whether the node has all peers; None before a snapshot
+    _snapshot: Message | None = None  # the last page of a new snapshot, until a Pool takes it
+    _release: Callable[[], Any] | None = None  # closes a connection that only this watch uses
 
     # --- Public methods ---
 
@@ -294,6 +298,8 @@ class Watch:
         stream, self._stream = self._stream, None
         if stream is not None:
             stream.close()
+        if self._release is not None:
+            self._release()
 
     async def _read(self) -> None:
         """Reads the next events. If the node has ended the stream normally, reconnects to the same
@@ -324,7 +330,13 @@ class Watch:
             records = data.get("peers")
             if not isinstance(records, list):
                 raise AuroraProtocolError("watch: the snapshot has no list of peers")
-            return self._picture.page(records, data.get("more") is False)
+            events = self._picture.page(records, data.get("more") is False)
+            if events:
+                self._snapshot, self._is_complete = data, data.get("complete") is not False
+            return events
+        if name in ("complete", "incomplete"):  # only with the filter SERVING
+            self._is_complete = name == "complete"
+            return [Synced("synced")]
         if name in ("up", "update"):
             return self._picture.put(data.get("peer"))
         if name == "down":
