@@ -6,6 +6,7 @@ Ctrl-C.
 Usage: server.py [URL[,URL...] [PORT]]        (port 0: any free one)
 """
 
+import os
 import socket
 import sys
 import threading
@@ -27,10 +28,12 @@ def answer(sock: socket.socket, caller: Dict[str, Any]) -> None:
 
 
 def main() -> None:
-    url = sys.argv[1] if len(sys.argv) > 1 else "http://127.0.0.1:4780"
+    url = sys.argv[1] if len(sys.argv) > 1 else os.environ.get("AURORA_NODE", "127.0.0.1:4780")
     port = int(sys.argv[2]) if len(sys.argv) > 2 else 9001
-    with AuroraP2PClient(url, archetypes=["answers"], port=port) as client:
-        client.start_listener(handler=answer)
+    client = AuroraP2PClient(url, archetypes=["answers"], port=port, check={}, auto_register=False)
+    with client:
+        client.start_listener(handler=answer)  # first, because it may choose the port
+        client.register()
         client.start_heartbeat()
         print(f"listening as {client.peer_id} on port {client.port}", flush=True)
         threading.Event().wait()

@@ -178,7 +178,8 @@ def celery(place: Place, text: str) -> Callable[[], None]:
 def deno(place: Place, text: str) -> Callable[[], None]:
     program = npm.PACKAGES / "@deno/linux-x64-glibc/deno"
     folder = place.write("deno/main.js", text)
-    place.start(program, "run", "--allow-net", "--allow-import", "main.js", cwd=folder)
+    place.start(program, "run", "--allow-net", "--allow-import", "--allow-env", "main.js",
+                cwd=folder)
     return lambda: place.finds_the_printer("deno", "http://127.0.0.1:8002")
 
 
