@@ -433,7 +433,7 @@ static void check_renew(struct gossip *g, struct check *check, const struct chec
 }
 
 /* If one check fails, there is time for two more to renew the lease. */
-uint64_t check_period_ms(const struct checked_peer *it)
+static uint64_t check_period_ms(const struct checked_peer *it)
 {
     uint64_t most_ms = it->record.peer.ttl_s * UINT64_C(1000) / RENEW_DIVISOR;
     uint64_t interval_ms = health_check_interval_ms(&it->health);

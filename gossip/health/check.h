@@ -71,8 +71,6 @@ bool check_begin(const struct gossip *, struct check *, const struct checked_pee
 void check_interrupt(const struct gossip *, struct check *, int64_t shared_ms);
 /* Records when a peer arrived at an address that this node checks. */
 void check_on_arrival(const struct gossip *, struct checked_address *, const struct checked_peer *);
-/* Returns the usual time between two runs. */
-uint64_t check_period_ms(const struct checked_peer *);
 /* Carries out the transition for a result, which invalidates the checked_peer. Returns the time
  * until the next run. `is_busy` says that many other checks are waiting. */
 uint64_t check_on_result(struct gossip *, struct check *, struct checked_peer *,

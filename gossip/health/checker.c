@@ -5,6 +5,7 @@
 #include "base/mem.h"
 #include "gossip/health/check.h"
 #include "gossip/health/check_schedule.h"
+#include "gossip/lease/lease.h"
 #include "gossip/membership/health.h"
 #include "gossip/records/entries.h"
 #include "gossip/records/registry.h"
@@ -328,7 +329,9 @@ static void scheduled_on_timer(struct gossip *g, struct scheduled_check *schedul
         return;
     struct check *check = &scheduled->check;
     /* A check that is overdue only has to renew its lease, and there may be very many of them. */
-    uint64_t wait_ms = scheduled->entry.is_waiting ? check_period_ms(&it) : OVERDUE_MS;
+    uint64_t wait_ms = scheduled->entry.is_waiting
+                           ? it.record.peer.ttl_s * UINT64_C(1000) / RENEW_DIVISOR
+                           : OVERDUE_MS;
     scheduled_wait(g, scheduled, g->sync->is_first_done ? wait_ms : RUN_AGAIN_MS);
     if (scheduled->entry.is_waiting || scheduled->entry.has_place) {
         scheduled_set_overdue(g, scheduled, true);

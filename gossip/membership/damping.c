@@ -220,6 +220,14 @@ void damping_on_death(struct damping *damping, uint64_t now_ms)
     damping->sound_since_ms = 0;
 }
 
+/* A link that has worked for longer than the hold would have passed it, so the hold would only have
+ * delayed our return. */
+void damping_on_outage(struct damping *damping, uint64_t heard_ms)
+{
+    if (!damping->is_declared_dead && heard_ms > damping->died_ms + READMIT_HOLD_MS)
+        damping->deaths = 0;
+}
+
 /* Two outages are no flapping yet, and the hold would keep working services out of traffic. */
 static uint64_t probation_ms(const struct damping *damping)
 {

@@ -85,6 +85,8 @@ struct damping_step damping_on_accuser(struct damping *, uint64_t accuser, size_
 bool damping_waits_for(const struct damping *, uint64_t accuser);
 /* Called when some member considers us dead. */
 void damping_on_death(struct damping *, uint64_t now_ms);
+/* Called when no packet has arrived since `heard_ms`, so that this node is cut off. */
+void damping_on_outage(struct damping *, uint64_t heard_ms);
 /* Returns what to do next about a postponed refutation. `quorum_time_ms` is the time from a
  * quorum's accusations to our death. If many other members are down (`are_many_down`), the problem
  * is not ours alone, so we refute without waiting. */

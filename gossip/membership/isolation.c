@@ -3,6 +3,7 @@
 #include "gossip/membership/isolation.h"
 
 #include "gossip/core/core.h"
+#include "gossip/membership/damping.h"
 #include "gossip/membership/detector.h"
 #include "gossip/membership/members.h"
 #include "gossip/membership/probes.h"
@@ -14,6 +15,7 @@ static void isolation_set(struct gossip *g, bool is_cut_off)
     health->is_cut_off = is_cut_off;
     if (is_cut_off) {
         health->cut_off_since_ms = g->now.mono_ms;
+        damping_on_outage(g->damping, health->heard_ms);
     } else {
         health->silence_ended_ms = g->now.mono_ms;
         detector_pause(g, g->now.mono_ms - health->cut_off_since_ms + CUT_OFF_AFTERMATH_MS);

@@ -187,17 +187,17 @@ Test(recovery, replaced_peer_stays_out_while_any_newer_id_has_its_port)
 
 /* --- Nodes that return --- */
 
-Test(recovery, service_returns_as_soon_after_a_second_outage)
+Test(recovery, service_returns_as_soon_after_each_outage_unless_its_link_flaps)
 {
     for (size_t nodes = 3; nodes <= 5; nodes++) {
         boot(nodes);
         struct service *web = settled_service(START(.node = 1, .binding = BIND_BRIDGE));
-        for (int outage = 0; outage < 2; outage++) {
+        for (int outage = 0; outage < 5; outage++) {
             cluster_isolate(c, 1);
             cluster_run_for(c, SETTLE_MS);
             cluster_heal(c);
-            cr_assert_leq(wait_for(web, CHOICE_GOOD), 5000, "%zu nodes", nodes);
-            cluster_run_for(c, 10000);
+            cr_assert_leq(wait_for(web, CHOICE_GOOD), 5000, "%zu nodes, %d", nodes, outage);
+            cluster_run_for(c, outage == 0 ? 3000 : 30000);
         }
     }
 }
