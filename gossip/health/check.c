@@ -25,7 +25,7 @@
 #define DOUBT_MS 10000
 /* A node may have crashed this long before the time that the others estimate for it. */
 #define CRASH_NOTICE_MS 2000
-/* A closed port is often a restart, so its check is repeated early, for about a minute. */
+/* A closed or silent port often recovers soon, so its check is repeated early, but not for ever. */
 #define REPEAT_MS   1000
 #define REPEATS_MAX 60
 
@@ -502,20 +502,24 @@ static void check_adopt(struct gossip *g, struct check *check, struct checked_pe
     observe_write(g, it->peer, it->record, it->health, true);
 }
 
-/* Returns the time until the next run. That is sooner than usual while a closed port keeps the peer
- * out of traffic, while a pass has yet to take effect, and when the doubt is about to end. */
+/* Returns the time until the next run. That is sooner than usual while a closed or silent port
+ * keeps the peer out of traffic, while a pass has yet to take effect, and when the doubt is about
+ * to end. */
 static uint64_t check_next_ms(const struct gossip *g, struct check *check,
                               const struct checked_peer *it, unsigned result, bool is_busy)
 {
     uint64_t next_ms = check->due_ms - g->now.mono_ms;
     int64_t doubt_ms = doubt_end_ms(check) - (int64_t)g->now.mono_ms;
     bool has_passed = check_outcome_of(result) == CHECK_PASSED;
-    bool is_out =
-        check->role != ROLE_CHECKING || health_state_of(it->health.sight) != HEALTH_HEALTHY;
+    /* Many nodes try the checks of a dead host, so they do not repeat a silent one. */
+    bool is_out = check->role != ROLE_CHECKING
+                      ? result == SEEN_CLOSED
+                      : (result == SEEN_CLOSED || result == SEEN_SILENT) &&
+                            health_state_of(it->health.sight) != HEALTH_HEALTHY;
     bool is_held = check->role == ROLE_CHECKING && health_is_failed_check(it->health.sight) &&
                    check->identity.state != IDENTITY_REPLACED &&
                    check->successes >= it->health.success_threshold;
-    bool repeats = result == SEEN_CLOSED && is_out && !is_busy && check->repeats < REPEATS_MAX;
+    bool repeats = is_out && !is_busy && check->repeats < REPEATS_MAX;
     check->repeats = has_passed ? 0 : check->repeats + repeats;
     if (repeats || (has_passed && (is_held || check->identity.state == IDENTITY_UNCLAIMED)))
         return next_ms < REPEAT_MS ? next_ms : REPEAT_MS;

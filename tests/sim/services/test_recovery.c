@@ -243,6 +243,18 @@ Test(recovery, closed_port_is_checked_every_second_for_a_minute)
     cr_assert_eq(service_check_count(web) - count, 6);
 }
 
+Test(recovery, hung_service_returns_within_a_timeout_and_a_second)
+{
+    for (uint64_t hung_ms = 10000; hung_ms < 17000; hung_ms += 700) {
+        boot(3);
+        struct service *web = settled_service(START(.node = 1));
+        service_set_state(web, SERVICE_HUNG);
+        cluster_run_for(c, hung_ms);
+        service_set_state(web, SERVICE_WORKING);
+        cr_assert_leq(wait_for(web, CHOICE_GOOD), 3100);
+    }
+}
+
 Test(recovery, pass_takes_effect_as_soon_as_the_failure_has_lasted_three_seconds)
 {
     boot(1);
