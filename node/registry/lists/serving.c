@@ -4,7 +4,7 @@
 
 #include "base/mem.h"
 #include "node/cluster/view/selection.h"
-#include "node/registry/api/api.h"
+#include "node/registry/api/api_answer.h"
 #include "node/registry/lists/watch.h"
 
 /* Least time between a watcher's comparisons: after a change, and if only time has passed. */
@@ -254,9 +254,11 @@ bool serving_watch_rests(const struct serving_watch *watch)
     return true;
 }
 
-bool serving_watch_is_current(const struct serving_watch *watch)
+bool serving_watch_flips(const struct serving_watch *watch, bool is_complete)
 {
-    return watch->phase == COMPARE_IDLE && view_is_unchanged(&watch->api->view, watch->stamp);
+    return is_complete != api_has_all_peers(watch->api) &&
+           (is_complete ||
+            (watch->phase == COMPARE_IDLE && view_is_unchanged(&watch->api->view, watch->stamp)));
 }
 
 bool serving_watch_is_full(const struct serving_watch *watch)

@@ -48,8 +48,9 @@ struct serving_watch *serving_watch_new(struct api *, const struct peer_query *)
 void serving_watch_free(struct serving_watch *);
 /* Returns true if no comparison is due. The next one is then scheduled with watch_round. */
 bool serving_watch_rests(const struct serving_watch *);
-/* Returns true if the client has every change of the view. */
-bool serving_watch_is_current(const struct serving_watch *);
+/* Returns true if the client must now be told the opposite of `is_complete`. A list becomes
+ * incomplete before its first removal, and complete after its last addition. */
+bool serving_watch_flips(const struct serving_watch *, bool is_complete);
 /* Returns true if the watch has exceeded WATCH_SERVING_MAX, and must be ended. */
 bool serving_watch_is_full(const struct serving_watch *);
 /* Returns the next change for the client. Removals come last, so that its list is not empty for a

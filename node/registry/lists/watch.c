@@ -122,6 +122,28 @@ void watch_on_time(struct api *api)
     }
 }
 
+/* --- Completeness --- */
+
+/* An epoch is the time at which its node started, in seconds. */
+bool watch_is_cold_start(const struct api *api)
+{
+    for (size_t i = 0; i < api->view.member_count; i++) {
+        const struct view_member *member = api->view.members[i];
+
+        if (member->state < MEMBER_DEAD &&
+            member->epoch + WATCH_COLD_START_S < api->http.wall_us / 1000000)
+            return false;
+    }
+    return true;
+}
+
+/* A comment, because `aurora watch --json` would pass a new event on to existing scripts. */
+struct shared_text *watch_completeness_text(struct api *api, bool is_complete)
+{
+    buffer_add_text(&api->watch->scratch, is_complete ? ": complete\n\n" : ": incomplete\n\n");
+    return watch_text(api);
+}
+
 /* --- Event ids --- */
 
 void watch_put_id(struct watchers *watch, uint64_t number)

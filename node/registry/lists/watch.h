@@ -52,6 +52,11 @@ void watch_init(struct api *);
 /* Call this only after all watchers have been freed. */
 void watch_free(struct api *);
 
+/* Returns true if all running nodes have just started. Even a complete list then lacks the services
+ * that have yet to register again. */
+bool watch_is_cold_start(const struct api *);
+struct shared_text *watch_completeness_text(struct api *, bool is_complete);
+
 /* The state of the view before an event changed it. */
 struct watch_before {
     struct watch_facts *peer; /* facts from the peer's old record, or NULL if the peer is new */

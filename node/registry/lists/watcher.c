@@ -175,20 +175,6 @@ static bool put_serving(struct api *api, struct watcher *watcher, struct json_wr
     return false;
 }
 
-/* Returns true if all running nodes have just started. Even a complete list then lacks the services
- * that have yet to register again. An epoch is the time at which its node started, in seconds. */
-static bool cluster_has_just_started(const struct api *api)
-{
-    for (size_t i = 0; i < api->view.member_count; i++) {
-        const struct view_member *member = api->view.members[i];
-
-        if (member->state < MEMBER_DEAD &&
-            member->epoch + WATCH_COLD_START_S < api->http.wall_us / 1000000)
-            return false;
-    }
-    return true;
-}
-
 /* Writes the next page of the snapshot. Returns false if no peer in it matched the filter; the next
  * step then continues with the peers after these. */
 static bool watcher_write_page(struct api *api, struct watcher *watcher)
@@ -209,7 +195,7 @@ static bool watcher_write_page(struct api *api, struct watcher *watcher)
     if (is_last) {
         watcher->is_complete = api_has_all_peers(api);
         writer_put_bool(&json, "complete", watcher->is_complete);
-        writer_put_bool(&json, "cold_start", cluster_has_just_started(api));
+        writer_put_bool(&json, "cold_start", watch_is_cold_start(api));
     }
     watch_data_end(&json, at);
     if (count == 0 && !is_last) {
@@ -335,21 +321,11 @@ static enum offer find_change(const struct api *api, struct watcher *watcher)
     return OFFER_NOTHING;
 }
 
-/* A list becomes incomplete before its first removal, and complete after its last addition. */
-static bool completeness_is_due(const struct watcher *watcher)
-{
-    return watcher->is_complete != api_has_all_peers(watcher->api) &&
-           (watcher->is_complete || serving_watch_is_current(watcher->serving));
-}
-
 static enum offer find_serving_change(struct api *api, struct watcher *watcher)
 {
-    if (completeness_is_due(watcher)) {
+    if (serving_watch_flips(watcher->serving, watcher->is_complete)) {
         watcher->is_complete = !watcher->is_complete;
-        /* A comment, because `aurora watch --json` would pass a new event on to old scripts. */
-        buffer_add_text(&api->watch->scratch,
-                        watcher->is_complete ? ": complete\n\n" : ": incomplete\n\n");
-        watcher_say(watcher, "", watch_text(api));
+        watcher_say(watcher, "", watch_completeness_text(api, watcher->is_complete));
         return OFFER_TEXT;
     }
     struct serving_change change = serving_watch_next(watcher->serving);
@@ -373,7 +349,8 @@ bool watcher_skip_changes(struct watcher *watcher)
     const struct watch_ring *ring = &watcher->api->watch->ring;
 
     if (watcher->serving != NULL)
-        return serving_watch_rests(watcher->serving) && !completeness_is_due(watcher);
+        return serving_watch_rests(watcher->serving) &&
+               !serving_watch_flips(watcher->serving, watcher->is_complete);
     return watcher->api->http.now_ms - watcher->spoke_ms < WATCHER_KEEP_ALIVE_MS &&
            !watcher->is_early && !watcher->stream.is_ending && watcher->next >= ring->first &&
            ring->next - watcher->next < WATCHER_LOOKS / 8 &&

@@ -29,9 +29,11 @@ c = aurora_p2p.AuroraP2PClient(sys.argv[1], auto_register=False)
 for _ in sys.stdin:
     print("=", *sorted({{getattr(c.choose("db", cached=True), "peer_id", "-") for _ in range(50)}}))
 """],
-    "web": ["node", "--input-type=module", "-e", f"""import {{ createInterface }} from 'node:readline';
+    "web": ["node", "--input-type=module", "-e", f"""
+import {{ createInterface }} from 'node:readline';
 const {{ DiscoveryClient }} = await import(process.env.MODULE);
-const c = new DiscoveryClient({{ endpoints: process.argv[1] }}), {{ now }} = Date, later = setTimeout;
+const c = new DiscoveryClient({{ endpoints: process.argv[1] }});
+const {{ now }} = Date, later = setTimeout;
 globalThis.setTimeout = (run, ms, ...more) =>
   later(run, more[0]?.run?.name === 'tend' ? ms / {SPEED} : ms, ...more);
 let skipped = 0;

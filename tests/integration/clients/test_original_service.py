@@ -91,8 +91,8 @@ def test_heartbeat_under_a_stage_revives_only_plain_expired_peers(cluster: Clust
     ({"metadata": {"text": "\u00f1" * 1400}}, 413), ({"metadata": []}, 400), ({"port": None}, 400),
     ({"port": 65536}, 400), ({"archetypes": list("abcdefghijklmnopq")}, 400),
     ({"archetypes": [1]}, 400), ({"peer_id": "x" * 129}, 400), ({"address": "http://a/b"}, 400),
-    ({"peer_id": "ed25519:" + "0" * 64}, 403), ({"signature": "x"}, 400), ({"public_key": "x"}, 400),
-    ({"archetypes": [letter * 64 for letter in "abcdefghijklmnop"]}, 413),
+    ({"peer_id": "ed25519:" + "0" * 64}, 403), ({"signature": "x"}, 400),
+    ({"public_key": "x"}, 400), ({"archetypes": [letter * 64 for letter in "abcdefghijklmnop"]}, 413),
 ])  # fmt: skip
 def test_documented_refusals(nodes: list[Node], fields: dict[str, Any], status: int) -> None:
     body = {"peer_id": "p", "address": "192.0.2.1", "port": 1, **fields}

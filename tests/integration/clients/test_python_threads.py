@@ -26,7 +26,7 @@ PROGRAM = """
 import asyncio, sys, gevent
 from aurora_p2p import AuroraP2PClient
 url = sys.argv[1]
-with AuroraP2PClient(url, "a", port=0, archetypes=["echo"]) as a, AuroraP2PClient(url, "b", port=0) as b:
+with AuroraP2PClient(url, "a", 0, ["echo"]) as a, AuroraP2PClient(url, "b", port=0) as b:
     a.answer(lambda job: job)
     asking = [gevent.spawn(b.ask, "echo", number, wait=True) for number in range(20)]
     assert [one.get(timeout=20) for one in asking] == list(range(20))
@@ -121,7 +121,8 @@ if ctypes.PyDLL(None).fork() == 0:
     except aurora_p2p.AuroraStopped as error: print(error, flush=True)
     os._exit(0)
 os.wait()"""
-    assert "fork" in ended(sys.executable, "-c", program, node.url(""), env=peer_environment()).stdout
+    done = ended(sys.executable, "-c", program, node.url(""), env=peer_environment())
+    assert "fork" in done.stdout
 
 
 def test_forked_child_is_told_that_it_has_no_watch(node: Node) -> None:

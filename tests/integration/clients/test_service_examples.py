@@ -30,7 +30,8 @@ KEPT_TTL_S = 15
 UNKEPT = [
     [sys.executable, "-c", """import json, sys, aurora_p2p
 check = json.loads(sys.argv[2])
-def client(name): return aurora_p2p.AuroraP2PClient(sys.argv[1], f"{name}-py-{check}", 1, check=check)
+def client(name):
+    return aurora_p2p.AuroraP2PClient(sys.argv[1], f"{name}-py-{check}", 1, check=check)
 once, kept, closed = client("once"), client("kept"), client("closed")
 kept.start_heartbeat(); closed.close(); print("ready", flush=True); sys.stdin.read()"""],
     ["node", "--input-type=module", "-e", """const m = await import(process.env.MODULE);
@@ -38,7 +39,8 @@ const [endpoints, check] = [process.argv[1], JSON.parse(process.argv[2])];
 const [once, kept, closed] = ['once', 'kept', 'closed'].map((name) => new m.DiscoveryClient(
   { endpoints, peerId: `${name}-js-${check}`, port: 1, check, ttlSeconds: 10 }));
 for (const client of [once, kept, closed]) await client.register();
-await kept.startHeartbeat(); await closed.close(); console.log('ready'); process.stdin.resume();"""],
+await kept.startHeartbeat(); await closed.close(); console.log('ready');
+process.stdin.resume();"""],
 ]  # fmt: skip
 
 

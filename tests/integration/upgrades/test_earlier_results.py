@@ -118,7 +118,8 @@ def test_undecided_message_returns_only_at_the_next_start(node: Node) -> None:
 
 def test_port_wait_0_lists_a_running_server_at_once(node: Node) -> None:
     with socket.create_server(("127.0.0.1", 0)) as server:
-        words = ["run", "--port", str(server.getsockname()[1]), "--check", "tcp", "--port-wait", "0"]
+        port = str(server.getsockname()[1])
+        words = ["run", "--port", port, "--check", "tcp", "--port-wait", "0"]
         with Running([node], *words, "--", "sh", "-c", "while read -r _; do :; done"):
             wait_until(node.peers, 8, "it is listed before the default of 10 s")
 
