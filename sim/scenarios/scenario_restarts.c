@@ -21,7 +21,7 @@ struct site {
     unsigned restarts;
 };
 
-static uint64_t draw_ms(struct site *site, uint64_t least_ms, uint64_t most_ms)
+static uint64_t draw_between(struct site *site, uint64_t least_ms, uint64_t most_ms)
 {
     return least_ms + random_below(&site->random, most_ms - least_ms + 1);
 }
@@ -56,9 +56,9 @@ static void expect(struct site *site, enum invariant which, struct condition con
 static void crash_loop(struct site *site)
 {
     struct cluster *c = site->cluster;
-    uint32_t ttl_s = (uint32_t)draw_ms(site, 15, 60);
+    uint32_t ttl_s = (uint32_t)draw_between(site, 15, 60);
     struct gossip_registration dead = cluster_registration("dead", ttl_s);
-    uint64_t ttl_ms = ttl_s * UINT64_C(1000), up_ms = draw_ms(site, 2500, ttl_ms / 2);
+    uint64_t ttl_ms = ttl_s * UINT64_C(1000), up_ms = draw_between(site, 2500, ttl_ms / 2);
     uint64_t end_us = cluster_now_us(c) + 3 * ttl_ms * 1000;
     bool crashes_all = draw_half(site);
 
@@ -75,7 +75,7 @@ static void crash_loop(struct site *site)
             cluster_crash_all(c);
         else
             cluster_crash(c, site->home);
-        cluster_run_for(c, draw_ms(site, 10, 2000));
+        cluster_run_for(c, draw_between(site, 10, 2000));
         start_all_but(site, SIZE_MAX);
     }
 }
@@ -96,13 +96,13 @@ static void stopped_clock(struct site *site)
     uint64_t stopped_us = cluster_now_us(c);
     service_end(service);
     cluster_deregister(c, site->home, ids[0]);
-    cluster_run_for(c, draw_ms(site, HOUR_MS / 4, HOUR_MS / 2));
+    cluster_run_for(c, draw_between(site, HOUR_MS / 4, HOUR_MS / 2));
     for (size_t node = 0; others_restart && node < site->count; node++) {
         if (node != site->other)
             cluster_restart(c, node, DISK_LATEST);
         cluster_run_for(c, SETTLE_MS);
     }
-    cluster_run_for(c, draw_ms(site, 0, HOUR_MS / 4));
+    cluster_run_for(c, draw_between(site, 0, HOUR_MS / 4));
     cluster_set_clock(c, site->other, -(int64_t)((cluster_now_us(c) - stopped_us) / 1000));
     start_all_but(site, SIZE_MAX);
     if (draw_half(site)) { /* its network comes up late, and until then it cannot know better */
@@ -129,9 +129,9 @@ static void long_outage(struct site *site)
     cluster_run_for(c, SETTLE_MS);
     for (int outages = draw_half(site) ? 1 : 2; outages > 0; outages--) {
         cluster_crash_all(c);
-        cluster_run_for(c, draw_ms(site, HOUR_MS / 20, HOUR_MS));
+        cluster_run_for(c, draw_between(site, HOUR_MS / 20, HOUR_MS));
         start_all_but(site, site->home);
-        cluster_run_for(c, outages > 1 ? draw_ms(site, 0, SETTLE_MS / 2) : SETTLE_MS);
+        cluster_run_for(c, outages > 1 ? draw_between(site, 0, SETTLE_MS / 2) : SETTLE_MS);
     }
     expect(site, I9, peer_hidden("plain"), "has returned after the end of its lease");
     check_asked(cluster_world(c), I48);
@@ -165,12 +165,12 @@ static void overlap_once(struct site *site, const char *id)
     if (draw_half(site))
         cluster_cut_one_way(c, NODES(site->home), NODES(site->other));
     uint64_t request = cluster_ask_home(c, random_below(&site->random, site->count), &report);
-    cluster_run_for(c, draw_ms(site, 0, 1));
+    cluster_run_for(c, draw_between(site, 0, 1));
     cluster_ask_register_as(c, site->other, &update);
     while (!cluster_answer(c, request).is_done)
         cluster_run_for(c, 1);
     if (draw_half(site)) {
-        cluster_run_for(c, draw_ms(site, 0, 30));
+        cluster_run_for(c, draw_between(site, 0, 30));
         cluster_register(c, site->home, "bystander");
     }
     cluster_crash_all(c);
@@ -214,7 +214,7 @@ static void restarts_live(struct cell *cell, struct cluster *cluster)
     if (!cell_boot(cell, cluster))
         return;
     cluster_set_wait(cluster, WAIT_NEARBY);
-    cluster_run_for(cluster, draw_ms(&site, 0, SETTLE_MS));
+    cluster_run_for(cluster, draw_between(&site, 0, SETTLE_MS));
     fault->inject(&site);
     cell->out->value[0] = site.restarts;
 }
