@@ -374,7 +374,11 @@ struct deletion conflict_lease_end(const struct gossip *g, const struct entry *o
     struct statement_order order = entry_order(own_record);
     struct deletion deletion =
         deletion_over(g, own_record, reason == DELETE_MOVED ? order.seq : end_seq(&order), reason);
-    deletion.reports = reports_to_pass_on(entry_reports(own_record));
+    /* A winner that has the reports needs no copy, which would outrank an older node's changes. */
+    const struct peer *peer = entry_peer(g, own_record);
+    if (reason != DELETE_MOVED || peer_winner(g, peer)->is_delete ||
+        conflict_winner_lacks_reports(g, peer))
+        deletion.reports = reports_to_pass_on(entry_reports(own_record));
     /* If we have adopted the peer, its former home node may be renewing it beyond a partition. */
     bool is_adopted = order.seq > make_seq(seq_stamp(order.seq), TURN_FIRST);
     if (reason == DELETE_EXPIRED && is_adopted &&
