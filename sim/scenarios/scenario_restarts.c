@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-/* scenario_restarts.c - restarts: which saved peers return after four kinds of restart
+/* scenario_restarts.c - restarts: which saved peers return after several kinds of restart
  *
  * Each world has one kind of fault, with random times and nodes. Its steps do not overlap, so each
  * has exactly one correct result. */
 #include <stdio.h>
 
+#include "gossip/saving.h"
 #include "gossip/wire/reports.h"
 #include "sim/checks/check.h"
 #include "sim/scenarios/grid.h"
@@ -51,16 +52,18 @@ static void expect(struct site *site, enum invariant which, struct condition con
                          what);
 }
 
-/* The home node, or all nodes, restart several times per TTL. One client has died, and the other
- * sends heartbeats. */
+/* The home node, or all nodes, are killed or lose power several times per TTL. One client has died,
+ * and the other sends heartbeats. A power cut may hide heartbeats for as long as they are unsynced.
+ */
 static void crash_loop(struct site *site)
 {
     struct cluster *c = site->cluster;
     uint32_t ttl_s = (uint32_t)draw_between(site, 15, 60);
     struct gossip_registration dead = cluster_registration("dead", ttl_s);
-    uint64_t ttl_ms = ttl_s * UINT64_C(1000), up_ms = draw_between(site, 2500, ttl_ms / 2);
-    uint64_t end_us = cluster_now_us(c) + 3 * ttl_ms * 1000;
-    bool crashes_all = draw_half(site);
+    uint64_t ttl_ms = ttl_s * UINT64_C(1000), up_ms = draw_between(site, 2500, ttl_ms / 4);
+    bool stops_all = draw_half(site), cuts_power = random_chance(&site->random, 0.3);
+    uint64_t end_us =
+        cluster_now_us(c) + (2 * ttl_ms + cuts_power * (2 * ttl_ms + SAVE_LAZY_MS)) * 1000;
 
     dead.peer.is_supervised = draw_half(site);
     cluster_register_as(c, site->home, &dead);
@@ -70,14 +73,30 @@ static void crash_loop(struct site *site)
         cluster_run_for(c, up_ms);
         expect(site, I41, peer_visible("alive"), "is missing although it sends heartbeats");
         if (cluster_now_us(c) > end_us)
-            expect(site, I9, peer_hidden("dead"), "is listed three TTLs after its last request");
-        if (crashes_all)
-            cluster_crash_all(c);
-        else
-            cluster_crash(c, site->home);
-        cluster_run_for(c, draw_between(site, 10, 2000));
+            expect(site, I9, peer_hidden("dead"), "is listed long after the end of its lease");
+        for (size_t node = 0; node < site->count; node++)
+            if (stops_all || node == site->home)
+                (cuts_power ? cluster_power_cut : cluster_crash)(c, node);
+        cluster_run_for(c, draw_between(site, 10, ttl_ms / 3));
         start_all_but(site, SIZE_MAX);
     }
+}
+
+/* A lease whose last heartbeat a power cut has lost must still last for its TTL. */
+static void lost_heartbeat(struct site *site)
+{
+    struct cluster *c = site->cluster;
+
+    cluster_register_ttl(c, site->home, "slow", 60);
+    cluster_run_for(c, draw_between(site, 20000, 55000));
+    cluster_heartbeat(c, site->home, "slow");
+    cluster_run_for(c, 1000);
+    cluster_power_cut(c, site->home);
+    start_all_but(site, SIZE_MAX);
+    cluster_run_for(c, 58000);
+    expect(site, I41, peer_visible("slow"), "is missing before the end of its lease");
+    cluster_run_for(c, SETTLE_MS);
+    expect(site, I9, peer_hidden("slow"), "is listed long after the end of its lease");
 }
 
 /* A node is off while two peers are deregistered and forgotten, and starts with the time at which
@@ -187,6 +206,8 @@ static void overlapping_writes(struct site *site)
 {
     char id[32];
 
+    for (size_t node = 0; node < site->count; node++)
+        cluster_set_disk(site->cluster, node, (struct disk_faults){.is_batching = true});
     for (int round = 0; round < OVERLAP_ROUNDS; round++) {
         snprintf(id, sizeof(id), "web-%d", round);
         overlap_once(site, id);
@@ -198,6 +219,7 @@ static const struct restart_fault {
     void (*inject)(struct site *);
 } faults[] = {
     {"restarts more frequent than the TTL", crash_loop},
+    {"a power cut just after a heartbeat", lost_heartbeat},
     {"a clock that stood still", stopped_clock},
     {"a long outage, one node stays down", long_outage},
     {"a kill just after overlapping writes", overlapping_writes},
