@@ -245,8 +245,9 @@ static struct save_change checkpoint(struct saving *saving, const struct gossip_
                                 .clock_set_ms = set_ms};
 }
 
-/* The snapshot has our own leases and the members, `orphans` the other nodes' visible records, and
- * `deletions` the deletions of the whole cluster. */
+/* The snapshot has our own leases and the members. `orphans` has the other nodes' visible records,
+ * in case their disks are full or lost. Without `deletions`, a node that was off during a
+ * deregistration would bring the peer back after a restart of all nodes. */
 struct save_change saving_on_event(struct saving *saving, const struct gossip_event *event)
 {
     switch (event->kind) {

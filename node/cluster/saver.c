@@ -61,7 +61,7 @@ static void checkpoint_write(struct saver *saver, const struct save_change *chan
     if (saver->store == NULL)
         return;
     if (!change->is_lazy)
-        store_sync(saver->store, change->clock_set_ms);
+        store_change(saver->store, change);
     if (status->peers_visible > 0 || !change->is_lazy)
         statement_file_checkpoint(saver->orphans, change->is_converged, !change->is_lazy);
     statement_file_compact_if_due(saver->orphans, change->number);
@@ -70,28 +70,14 @@ static void checkpoint_write(struct saver *saver, const struct save_change *chan
 
 static void change_write(struct saver *saver, const struct save_change *change)
 {
-    struct store *store = saver->store;
-    struct blob *statement = change->statement;
+    struct statement_file *file = change->file == SAVE_ORPHANS ? saver->orphans : saver->deletions;
 
-    switch (change->kind) {
-    case SAVE_LEASE: store_lease(store, statement, change->wall_ms); break;
-    case SAVE_RENEWAL: store_heartbeat(store, statement, change->wall_ms, change->is_lazy); break;
-    case SAVE_STATEMENT:
-        statement_file_add(change->file == SAVE_ORPHANS ? saver->orphans : saver->deletions,
-                           statement, change->wall_ms);
-        break;
-    case SAVE_END:
-        if (change->file == SAVE_SNAPSHOT)
-            store_lease_end(store, statement);
-        else
-            statement_file_end(saver->orphans, statement_peer_id_of(blob_span(statement)));
-        break;
-    case SAVE_MEMBER: store_member(store, statement); break;
-    case SAVE_MEMBER_END: store_member_end(store, change->number); break;
-    case SAVE_EPOCH: store_set_epoch(store, change->number); break;
-    case SAVE_CHECKPOINT:
-    case SAVE_NOTHING: break;
-    }
+    if (change->kind == SAVE_STATEMENT)
+        statement_file_add(file, change->statement, change->wall_ms);
+    else if (change->kind == SAVE_END && change->file != SAVE_SNAPSHOT)
+        statement_file_end(file, statement_peer_id_of(blob_span(change->statement)));
+    else if (change->kind != SAVE_NOTHING && change->file == SAVE_SNAPSHOT)
+        store_change(saver->store, change);
 }
 
 /* --- Waiting for the disk --- */

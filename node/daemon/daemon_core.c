@@ -74,7 +74,7 @@ static void restore_statement(void *gossip, struct span statement, uint64_t unti
 }
 
 static struct statement_file *restore_file(struct daemon *daemon, struct gossip *gossip,
-                                           enum statement_file_kind kind)
+                                           enum save_file kind)
 {
     return statement_file_open(store_directory(daemon->store), kind, daemon->config->cluster,
                                &daemon->secrets.keyring, daemon->loop, restore_statement, gossip);
@@ -100,7 +100,8 @@ static bool restore_lease(struct daemon *daemon, struct gossip *gossip, struct g
     bool has_expired = mirror_has_expired(entry->blob, entry->wall_ms, now.wall_ms);
 
     if (has_expired && !is_restored)
-        store_lease_end(daemon->store, entry->blob);
+        store_change(daemon->store,
+                     &(struct save_change){.kind = SAVE_END, .statement = entry->blob});
     if (has_expired || !is_restored)
         return false;
     if (!is_deleted(gossip, entry->blob))
@@ -190,10 +191,10 @@ static bool start_http_and_restore(struct daemon *daemon, struct gossip *gossip)
 
     daemon->http_options.remembered = remembered;
     bool is_started = start_http(daemon);
-    struct statement_file *deletions = restore_file(daemon, gossip, FILE_OF_DELETIONS);
+    struct statement_file *deletions = restore_file(daemon, gossip, SAVE_DELETIONS);
     struct buffer former_members = restore(daemon, gossip);
     remembered_end(remembered);
-    driver_use_files(daemon->driver, deletions, restore_file(daemon, gossip, FILE_OF_ORPHANS),
+    driver_use_files(daemon->driver, deletions, restore_file(daemon, gossip, SAVE_ORPHANS),
                      former_members);
     remembered_release(remembered); /* each thread holds its own reference */
     daemon->http_options.remembered = NULL;

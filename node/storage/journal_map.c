@@ -41,6 +41,22 @@ static bool pages_are_readable(void)
     return true;
 }
 
+/* Leaves out the file's holes, because reading one from a mapping takes up space on tmpfs. */
+static bool pages_map(int fd)
+{
+    off_t page = getpagesize(), len = (off_t)pages.len, at = 0;
+
+    for (off_t end; (at = lseek(fd, at, SEEK_DATA)) >= 0 && at < len; at = end) {
+        end = lseek(fd, at, SEEK_HOLE);
+        end = end <= at || end > len ? len : (end + page - 1) / page * page;
+        at -= at % page;
+        if (mmap(pages.data + at, (size_t)(end - at), PROT_READ, MAP_PRIVATE | MAP_FIXED, fd, at) ==
+            MAP_FAILED)
+            return false;
+    }
+    return at >= 0 || errno == ENXIO;
+}
+
 static struct span map_open_file(int fd, size_t len, struct span tail)
 {
     uint8_t *data = mmap(NULL, len + tail.len, PROT_READ | PROT_WRITE,
@@ -51,9 +67,7 @@ static struct span map_open_file(int fd, size_t len, struct span tail)
         return (struct span){0};
     pages.data = data;
     pages.len = len - rest;
-    if ((pages.len > 0 &&
-         mmap(data, pages.len, PROT_READ, MAP_PRIVATE | MAP_FIXED, fd, 0) == MAP_FAILED) ||
-        !pages_are_readable() ||
+    if (!pages_map(fd) || !pages_are_readable() ||
         pread(fd, data + pages.len, rest, (off_t)pages.len) != (ssize_t)rest) {
         journal_unmap(span_of(data, len + tail.len));
         errno = EIO;

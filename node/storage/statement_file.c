@@ -47,18 +47,18 @@ static void list_needed(const void *context, struct span content, struct buffer 
 }
 
 static const struct journal_type file_types[] = {
-    [FILE_OF_DELETIONS] = {.name = "deletions",
-                           .unwritten_max_bytes = JOURNAL_UNWRITTEN_SMALL_BYTES,
-                           .sift = list_needed},
-    [FILE_OF_ORPHANS] = {.name = "orphans",
-                         .unwritten_max_bytes = JOURNAL_UNWRITTEN_MAX_BYTES,
-                         .sift = list_needed},
+    [SAVE_DELETIONS] = {.name = "deletions",
+                        .unwritten_max_bytes = JOURNAL_UNWRITTEN_SMALL_BYTES,
+                        .sift = list_needed},
+    [SAVE_ORPHANS] = {.name = "orphans",
+                      .unwritten_max_bytes = JOURNAL_UNWRITTEN_MAX_BYTES,
+                      .sift = list_needed},
 };
 
 void statement_file_compact_if_due(struct statement_file *file, size_t live_bytes)
 {
     bool needs_earlier_runs =
-        file->type == &file_types[FILE_OF_ORPHANS] && (file->flags & CHECKPOINT_CONVERGED) == 0;
+        file->type == &file_types[SAVE_ORPHANS] && (file->flags & CHECKPOINT_CONVERGED) == 0;
 
     journal_shorten_if_due(file->journal,
                            live_bytes + (needs_earlier_runs ? file->loaded_bytes : 0));
@@ -112,7 +112,7 @@ static void payload_add(struct statement_file *file, uint64_t until_wall_ms, str
     if (!loop_timer_is_running(&file->timer)) {
         loop_timer_start(&file->timer, SAVE_DELAY_MS);
         file->mark = 0;
-        if (file->type == &file_types[FILE_OF_ORPHANS] || !file->has_checkpoint)
+        if (file->type == &file_types[SAVE_ORPHANS] || !file->has_checkpoint)
             checkpoint_defer(file);
     }
     uint64_t number = payload_defer(file, until_wall_ms, content);
@@ -218,7 +218,7 @@ static void load_part(void *context, struct journal_part part, uint64_t stopped_
         (void)journal_parse(loader->file->type,
                             span_of(loader->content.data + part.at, part.end - part.at),
                             load_record, loader);
-    else if (loader->file->type == &file_types[FILE_OF_DELETIONS])
+    else if (loader->file->type == &file_types[SAVE_DELETIONS])
         buffer_add(&loader->file->set_aside, loader->content.data + part.at, part.end - part.at);
 }
 
@@ -249,10 +249,9 @@ static struct journal_report load(struct loader *loader, int dir)
     return report;
 }
 
-struct statement_file *statement_file_open(int dir, enum statement_file_kind kind,
-                                           const char *cluster, const struct seal_keyring *ring,
-                                           struct loop *loop, statement_restore *restore,
-                                           void *context)
+struct statement_file *statement_file_open(int dir, enum save_file kind, const char *cluster,
+                                           const struct seal_keyring *ring, struct loop *loop,
+                                           statement_restore *restore, void *context)
 {
     struct statement_file *file = mem_alloc(sizeof *file);
     struct loader loader = {.file = file, .ring = ring, .restore = restore, .context = context};
@@ -261,7 +260,7 @@ struct statement_file *statement_file_open(int dir, enum statement_file_kind kin
     hash_of("deletions", cluster, strlen(cluster), &name);
     file->cluster = number_from_bytes(name.bytes);
     file->type = &file_types[kind];
-    file->flags = kind == FILE_OF_ORPHANS ? CHECKPOINT_NEW_RUN : 0;
+    file->flags = kind == SAVE_ORPHANS ? CHECKPOINT_NEW_RUN : 0;
     buffer_init(&file->set_aside, SIZE_MAX);
     loop_timer_init(&file->timer, loop, on_timer, file);
     struct journal_report report = load(&loader, dir);

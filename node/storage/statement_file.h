@@ -16,20 +16,12 @@
 
 struct statement_file;
 
-enum statement_file_kind {
-    /* DATA/deletions. Without it, a node that was off during a deregistration would bring the peer
-     * back after a restart of all nodes. */
-    FILE_OF_DELETIONS,
-    /* DATA/orphans: the other nodes' visible records, in case their disks are full or lost. */
-    FILE_OF_ORPHANS,
-};
-
 /* Receives a saved statement, and when the node that saved it was last known to run. */
 typedef void statement_restore(void *context, struct span statement, uint64_t until_wall_ms,
                                uint64_t stopped_wall_ms);
 
 /* Passes the cluster's saved statements to `restore`, and opens the file for more. */
-struct statement_file *statement_file_open(int dir, enum statement_file_kind, const char *cluster,
+struct statement_file *statement_file_open(int dir, enum save_file, const char *cluster,
                                            const struct seal_keyring *, struct loop *,
                                            statement_restore *restore, void *context);
 /* Deletions that were saved under other keys are set aside in memory, because the whole cluster may

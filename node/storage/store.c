@@ -43,7 +43,7 @@ struct store {
      * the latest change that is not lazy. */
     struct save_progress marks;
     uint64_t hurried, sync_wanted, needs_sync;
-    bool has_lazy; /* there was a lazy change since the last store_sync */
+    bool has_lazy; /* there was a lazy change since the last checkpoint */
     struct loop_wake *progress;
 
     atomic_bool is_failing; /* the last attempt to write has failed */
@@ -180,17 +180,9 @@ struct blob *store_expired_at(const struct store *store, size_t index)
 
 /* --- Called by the gossip thread --- */
 
-/* Locks the store for a change; call end_change afterwards. Returns false if there is no store. */
-static bool begin_change(struct store *store)
-{
-    if (store != NULL)
-        pthread_mutex_lock(&store->mutex);
-    return store != NULL;
-}
-
 /* Unlocks the store after a change. Wakes the writing thread only if it is idle: after the first
  * change, it waits a moment anyway to collect more. */
-static void end_change_as(struct store *store, bool is_change, bool is_lazy)
+static void end_change(struct store *store, bool is_change, bool is_lazy)
 {
     bool must_wake = is_change && store->is_idle;
 
@@ -203,69 +195,45 @@ static void end_change_as(struct store *store, bool is_change, bool is_lazy)
         pthread_cond_signal(&store->changed);
 }
 
-static void end_change(struct store *store, bool is_change)
+void store_change(struct store *store, const struct save_change *change)
 {
-    end_change_as(store, is_change, false);
-}
+    bool is_change = true, is_lazy = false;
 
-void store_lease(struct store *store, struct blob *record, uint64_t wall_ms)
-{
-    if (begin_change(store))
-        end_change(store, mirror_lease(store->mirror, record, wall_ms));
-}
-
-void store_heartbeat(struct store *store, struct blob *record, uint64_t wall_ms, bool is_lazy)
-{
-    if (begin_change(store))
-        end_change_as(store, true, mirror_heartbeat(store->mirror, record, wall_ms) && is_lazy);
-}
-
-void store_sync(struct store *store, int64_t clock_set_ms)
-{
-    if (!begin_change(store))
+    if (store == NULL)
         return;
-    bool is_change = store->has_lazy || clock_set_ms != 0;
-    store->has_lazy = false;
-    if (clock_set_ms != 0)
-        mirror_clock_set(store->mirror, clock_set_ms);
-    end_change(store, is_change);
-}
-
-void store_lease_end(struct store *store, struct blob *record)
-{
-    if (begin_change(store))
-        end_change(store, mirror_lease_end(store->mirror, record));
-}
-
-void store_member(struct store *store, struct blob *alive)
-{
-    if (begin_change(store))
-        end_change(store, mirror_member(store->mirror, alive));
-}
-
-void store_member_end(struct store *store, uint64_t tag)
-{
-    if (begin_change(store))
-        end_change(store, mirror_member_end(store->mirror, tag));
-}
-
-void store_set_epoch(struct store *store, uint64_t epoch)
-{
-    if (!begin_change(store))
-        return;
-    bool is_change = epoch > store->epoch_wanted;
-    if (is_change)
-        store->epoch_wanted = epoch;
-    end_change(store, is_change);
+    pthread_mutex_lock(&store->mutex);
+    switch (change->kind) {
+    case SAVE_LEASE: mirror_lease(store->mirror, change->statement, change->wall_ms); break;
+    case SAVE_RENEWAL:
+        is_lazy =
+            mirror_heartbeat(store->mirror, change->statement, change->wall_ms) && change->is_lazy;
+        break;
+    case SAVE_END: is_change = mirror_lease_end(store->mirror, change->statement); break;
+    case SAVE_MEMBER: is_change = mirror_member(store->mirror, change->statement); break;
+    case SAVE_MEMBER_END: is_change = mirror_member_end(store->mirror, change->number); break;
+    case SAVE_EPOCH:
+        if (change->number > store->epoch_wanted)
+            store->epoch_wanted = change->number;
+        break;
+    case SAVE_CHECKPOINT:
+        is_change = store->has_lazy || change->clock_set_ms != 0;
+        store->has_lazy = false;
+        if (change->clock_set_ms != 0)
+            mirror_clock_set(store->mirror, change->clock_set_ms);
+        break;
+    default: is_change = false; break;
+    }
+    end_change(store, is_change, is_lazy);
 }
 
 void store_save_also(struct store *store, store_save *save, void *context)
 {
-    if (!begin_change(store))
+    if (store == NULL)
         return;
+    pthread_mutex_lock(&store->mutex);
     store->save = save;
     store->save_context = context;
-    end_change(store, true);
+    end_change(store, true, false);
 }
 
 static bool is_clean(const struct store *store)
@@ -543,7 +511,7 @@ bool store_close(struct store *store, uint64_t wait_ms)
     if (store == NULL)
         return true;
     if (store->has_thread) {
-        store_sync(store, 0);
+        store_change(store, &(struct save_change){.kind = SAVE_CHECKPOINT});
         pthread_mutex_lock(&store->mutex);
         store->is_stopping = true;
         pthread_cond_signal(&store->changed);

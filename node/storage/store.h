@@ -58,18 +58,9 @@ struct blob *store_expired_at(const struct store *, size_t index);
 /* Starts the writing thread. Returns false if the system cannot create one. */
 bool store_start(struct store *);
 
-/* The gossip thread reports changes with the next functions; mirror.h explains the changes. They
- * never wait for the disk, take their own references to the blobs, and do nothing if the store is
- * NULL. */
-void store_lease(struct store *, struct blob *record, uint64_t wall_ms);
-/* A lazy heartbeat for the record that is already saved causes no sync. */
-void store_heartbeat(struct store *, struct blob *record, uint64_t wall_ms, bool is_lazy);
-/* Has the lazy heartbeats synced, after moving all heartbeats with the system clock. */
-void store_sync(struct store *, int64_t clock_set_ms);
-void store_lease_end(struct store *, struct blob *record);
-void store_member(struct store *, struct blob *alive);
-void store_member_end(struct store *, uint64_t tag);
-void store_set_epoch(struct store *, uint64_t epoch);
+/* Never waits for the disk, takes its own reference to the statement, and does nothing if the store
+ * is NULL. A checkpoint has the lazy changes synced. */
+void store_change(struct store *, const struct save_change *);
 /* A function that saves files other than the snapshot, such as DATA/tokens. After store_save_also,
  * the writing thread calls it until it returns true. Only one function can be set at a time. */
 typedef bool store_save(void *context, int dir);

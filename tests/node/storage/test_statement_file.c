@@ -17,7 +17,7 @@
 static struct loop *loop;
 static struct gossip *core;
 static struct statement_file *file;
-static enum statement_file_kind kind = FILE_OF_DELETIONS;
+static enum save_file kind = SAVE_DELETIONS;
 static const char *keys = "a"; /* one letter for each key */
 static size_t restored_count;
 static uint64_t stopped_ms;
@@ -156,7 +156,7 @@ Test(statement_file, copies_keep_the_time_of_their_run_until_a_later_one_converg
 {
     uint64_t began_ms = clock_wall_ms();
 
-    kind = FILE_OF_ORPHANS;
+    kind = SAVE_ORPHANS;
     restart("one");
     add("listed", 0);
     add("ended", 0);
@@ -177,7 +177,7 @@ Test(statement_file, burst_of_copies_is_saved_whole_and_in_order)
 {
     char id[16];
 
-    kind = FILE_OF_ORPHANS;
+    kind = SAVE_ORPHANS;
     restart("one");
     add("ended", 0);
     statement_file_checkpoint(file, false, false);

@@ -20,6 +20,7 @@
 #include "node/system/log.h"
 #include "tests/gossip/samples.h"
 #include "tests/node/log_heard.h"
+#include "tests/node/store_changes.h"
 #include "tests/support/folder.h"
 
 #define WALL_MS UINT64_C(1764000000000)

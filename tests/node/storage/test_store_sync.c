@@ -9,6 +9,7 @@
 #include "node/system/log.h"
 #include "tests/gossip/samples.h"
 #include "tests/node/libc_hooks.h"
+#include "tests/node/store_changes.h"
 #include "tests/support/folder.h"
 
 #define WALL_MS UINT64_C(1764000000000)
@@ -74,9 +75,9 @@ Test(store_sync, lazy_heartbeats_are_written_at_once_but_share_one_later_sync)
         cr_assert_eq(syncs_taken(), 0U);
         cr_assert_gt(folder_size("snapshot"), bytes);
     }
-    store_sync(store, 0);
+    store_sync(store);
     cr_assert_eq(syncs_taken(), 1U);
-    store_sync(store, 0);
+    store_sync(store);
     cr_assert_eq(syncs_taken(), 0U);
 }
 

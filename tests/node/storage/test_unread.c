@@ -13,6 +13,7 @@
 #include "node/storage/store.h"
 #include "node/system/log.h"
 #include "tests/gossip/samples.h"
+#include "tests/node/store_changes.h"
 #include "tests/support/folder.h"
 
 #define WALL_MS   UINT64_C(1764000000000)

@@ -14,6 +14,7 @@
 #include "node/system/log.h"
 #include "node/system/loop.h"
 #include "tests/gossip/samples.h"
+#include "tests/node/store_changes.h"
 #include "tests/support/folder.h"
 
 #define WALL_MS     UINT64_C(1764000000000)
