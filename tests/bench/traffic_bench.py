@@ -4,8 +4,8 @@
 Four machines run 24 instances, which register in six ways (traffic_machines.py). A seeded schedule
 plays 15 ordinary events (traffic_schedule.py), while each machine compares its node's answers with
 what responds (traffic_score.py). The unit is the instance-second, averaged over the machines: 1 is
-one instance that is wrong everywhere for a second. All products and seeds run at the same time,
-each in its own namespaces, which takes root and about eight minutes.
+one instance that is wrong everywhere for a second. All products play a seed at the same time, each
+in its own namespaces. That takes root, half a core and seven minutes; one seed runs for each core.
 
     make bench-traffic
     AGAINST=../old/build make bench-traffic           also measures another build, 1.6.0 or later
@@ -16,9 +16,9 @@ BUILD/bench-traffic/ gets the logs of each run, and a list of its errors, in err
 
 from __future__ import annotations
 
-import concurrent.futures
 import dataclasses
 import json
+import multiprocessing
 import os
 import pathlib
 import shutil
@@ -145,8 +145,15 @@ def traffic(folder: pathlib.Path, _seconds: Any) -> list[dict[str, Any]]:
                            "host_death only at the end")  # fmt: skip
     paths = products()
     shutil.rmtree(KEPT, ignore_errors=True)
-    with concurrent.futures.ProcessPoolExecutor(len(paths) * len(seeds)) as pool:
-        runs = {name: [pool.submit(measure, folder / f"{name.replace(' ', '-')}-{seed}", name, path,
-                                   seed, events) for seed in seeds]
-                for name, path in paths.items()}  # fmt: skip
-    return list(rows({name: [each.result() for each in futures] for name, futures in runs.items()}))
+    results: dict[str, list[Result]] = {name: [] for name in paths}
+    at_once = os.cpu_count() or 1
+    for first in range(0, len(seeds), at_once):
+        jobs = [(folder / f"{name.replace(' ', '-')}-{seed}", name, path, seed, events)
+                for seed in seeds[first : first + at_once]
+                for name, path in paths.items()]  # fmt: skip
+        # Linux shares the CPU among sessions, and each instance has its own. In one session
+        # together, the samplers would starve.
+        with multiprocessing.Pool(len(jobs), os.setsid) as pool:
+            for job, result in zip(jobs, pool.starmap(measure, jobs, 1)):
+                results[job[1]].append(result)
+    return list(rows(results))

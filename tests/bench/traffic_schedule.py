@@ -23,6 +23,7 @@ EVENTS = ON_INSTANCES + ON_MACHINES
 # After each event, the run waits until no lookup has been wrong for QUIET_S, within these limits.
 SETTLE_MIN_S, SETTLE_MAX_S, QUIET_S = 8, 35, 3
 START_MAX_S = 90
+STALLED_MAX_S = 20  # errors go uncounted while the sampler stalls, so more would flatter a product
 
 Thing = TypeVar("Thing")
 
@@ -176,6 +177,7 @@ class Schedule:
                 break
             time.sleep(0.2)
         assert not sampler.failure, f"the sampler has failed: {sampler.failure!r}"
+        assert sampler.stalled_s <= STALLED_MAX_S, "this machine is too busy to take the samples"
         for each in self.instances:
             is_running = each.daemon and each.daemon.processes()
             assert is_running or not each.is_wanted or not each.machine.is_plugged, (
