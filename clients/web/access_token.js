@@ -39,16 +39,24 @@ export class TokenFile {
     return options.apiKey;
   }
 
+  /** Call this after an error. Returns true if `token` caused it, and there is another.
+   * @param {string | undefined} token @param {Error} error */
+  replace(token, error) {
+    const options = this.#options;
+    if (!error.message.includes(': access token') || !this.#other) return false;
+    if (token === options.apiKey && token === this.#latest)
+      console.warn(`aurora: the token in ${this.#path} was refused; trying the previous one`);
+    if (token === options.apiKey) [options.apiKey, this.#other] = [this.#other, token];
+    return true;
+  }
+
   /** Calls attempt(), and again with the other token if a node refuses the first.
    * @template T @param {() => Promise<T>} attempt @param {unknown} firstError
    * @returns {Promise<T>} */
   async use(attempt, firstError = null) {
-    const token = await this.read(), options = this.#options;
+    const token = await this.read();
     return attempt().catch((error) => {
-      if (!error.message.includes(': access token') || !this.#other) throw error;
-      if (token === options.apiKey && token === this.#latest)
-        console.warn(`aurora: the access token in ${this.#path} was refused; trying the previous`);
-      if (token === options.apiKey) [options.apiKey, this.#other] = [this.#other, token];
+      if (!this.replace(token, error)) throw error;
       if (firstError) throw firstError;
       return this.use(attempt, error);
     });

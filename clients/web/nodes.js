@@ -70,6 +70,11 @@ export class Nodes extends Emitter {
     this.options = options;
     const path = tokenPath ?? (isNode && !globalThis.Deno && process.env.AURORA_API_KEY_FILE);
     this.tokenFile = path && !options.apiKey ? new TokenFile(path, options) : null;
+    /* A node that lets anyone read opens a WebSocket with any token, and refuses it only later. */
+    this.on('refused', ({ socket, error }) => {
+      if (this.tokenFile?.replace(socket.apiKey, error))
+        socket.close(faultOf(socket.endpoint, 'unreachable', 'switching to another token'));
+    });
     this.on('closed', ({ socket, error }) => {
       this.#sockets.delete(socket);
       if (error) this.failed(socket.endpoint, error);

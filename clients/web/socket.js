@@ -315,6 +315,8 @@ export class Socket {
     else if (['unknown-peer', 'forbidden'].includes(error.code))
       this.#tell('lost', { socket: this, error });
     else if (said.of === undefined) this.#warn(error); /* the node did not understand our message */
+    if (!outcome && (status === 401 || said.of === 'register'))
+      this.#tell('refused', { socket: this, error });
   }
 
   /* Logs the error if the node refuses a job's result, since no caller awaits it. */

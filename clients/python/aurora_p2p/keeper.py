@@ -164,6 +164,13 @@ class Keeper(Changing):
         """False for a while after nodes have offered no WebSocket, or refused the token."""
         return time.monotonic() >= self._without_until or self.has_new_token()
 
+    def replace_token(self, error: AuroraRefused) -> bool:
+        """Reconnects with another access token, if there is one and the error calls for it."""
+        has_other = self._nodes.token.replace(self._token, error)
+        if has_other and self.connection is not None and self.has_new_token():
+            self.connection.close(Unheard(error.message))
+        return has_other
+
     def has_new_token(self) -> bool:
         return self._token != self._nodes.token.get()
 

@@ -435,7 +435,7 @@ class Life:
         """Sends a request, and returns the answer. If a node shuts down without having processed
         the request, sends it to the next one. If `is_safe` is true, the request may be processed
         twice, so retries until a node answers."""
-        may_renew = kind == "send"
+        may_renew, may_switch = kind == "send", True
         while True:
             connection = await self.connected()
             async with connection.room:
@@ -445,6 +445,10 @@ class Life:
                     if not (is_safe or isinstance(error, Unheard)):
                         raise
                 except AuroraRefused as error:
+                    # A node that lets anyone read refuses a wrong token only now.
+                    if may_switch and error.status == 401 and self.keeper.replace_token(error):
+                        may_switch = False
+                        continue
                     # After a stall, the lease can have expired although the connection is open.
                     if may_renew and error.status == 409:
                         may_renew = False

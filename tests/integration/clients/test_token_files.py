@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import json
 import pathlib
 import sys
@@ -28,9 +29,9 @@ FINDERS = {
 
 
 @pytest.fixture
-def guarded(cluster: Cluster, tmp_path: pathlib.Path) -> Node:
+def guarded(cluster: Cluster, tmp_path: pathlib.Path, request: pytest.FixtureRequest) -> Node:
     keys = secret_file(tmp_path / "keys", aurora("key", "new"))
-    node = cluster.add("n0", ["--access", "all", "--key-file", keys])
+    node = cluster.add("n0", ["--access", getattr(request, "param", "all"), "--key-file", keys])
     wait_until(lambda: node.get("/ready").ok, 10, "it is ready")
     node.session.headers["X-Api-Key"] = token(node, "admin")
     return node
@@ -85,6 +86,26 @@ def test_refused_or_missing_token_leaves_the_previous_one_in_use(
     client.start_heartbeat()
     client.wait_registered()
     assert make([guarded], api_key=good, api_key_file="/").discover() != []
+
+
+@pytest.mark.parametrize("guarded", ["write"], indirect=True)
+def test_wrong_token_is_dropped_although_it_may_read(
+    guarded: Node, make: Make, server: Any, tmp_path: pathlib.Path
+) -> None:
+    file, relay = tmp_path / "token", server(relay_to(guarded.http))
+    file.write_text(token(guarded, "register", "send"))
+    service = kept(make, [relay.url], api_key_file=str(file), heartbeat_interval=0.5)
+    publisher = make([guarded], api_key_file=str(file))
+    publisher.discover()
+    opened = relay.connections
+    file.write_text("wrong")
+    wait_until(lambda: relay.connections >= opened + 2, 20, "it has tried both tokens")
+    service.wait_registered()
+    service.register()
+    assert downs(guarded, service.peer_id) == []
+    with contextlib.suppress(Refusal):  # JavaScript does not repeat the refused request
+        publisher.publish("room", 1)
+    assert publisher.publish("room", 2) == 0
 
 
 def test_variable_names_the_file(guarded: Node, kind: str, tmp_path: pathlib.Path) -> None:
