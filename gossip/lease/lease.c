@@ -281,7 +281,11 @@ void lease_heartbeat(struct gossip *g, struct peer *peer, const struct command *
     reply->record = blob_retain(lease_record(g, lease));
     if (reply->result != RESULT_OK)
         return;
+    /* After a power cut, only heartbeats within a TTL of the saved one are allowed for. */
+    bool is_late = lease->heartbeat_ms + lease->ttl_s * INT64_C(1000) < (int64_t)g->now.mono_ms;
     lease_renew(g, lease, lease->ttl_s * 1000ull, (int64_t)g->now.mono_ms);
+    if (is_late)
+        lease_report_standby(g, lease);
     if (command->conn_set != 0)
         conn_set_add(g, lease, command->origin, command->conn_set);
     reply->expires_in_ms = peer_expires_in_ms(g, peer);

@@ -23,6 +23,20 @@ static int64_t saved_left_ms(const struct gossip *g, const struct saved_peer *sa
     return saved->heartbeat_ms + ttl_ms_of(saved) - (int64_t)g->now.mono_ms;
 }
 
+static bool has_expiry_witness(const struct gossip *g, const struct saved_peer *saved)
+{
+    return rejoin_has_member_kept_running(
+        g, lease_wall_ms(g, saved->renewed_by_ms + ttl_ms_of(saved)));
+}
+
+/* Returns true if running nodes have dropped the peer, which they do a TTL after our stop. */
+static bool has_ended_elsewhere(const struct gossip *g, const struct saved_peer *saved)
+{
+    const struct peer *peer = registry_peer(g, saved->record.peer.peer_id);
+    return g->sync->is_complete && (peer == NULL || peer_winner(g, peer)->is_delete) &&
+           has_expiry_witness(g, saved);
+}
+
 /* Returns for how much longer the cluster keeps the peer, if it lists our earlier record. */
 static int64_t orphan_left_ms(const struct gossip *g, const struct record *record)
 {
@@ -42,7 +56,7 @@ static int64_t orphan_left_ms(const struct gossip *g, const struct record *recor
 static int64_t lease_left_ms(const struct gossip *g, const struct saved_peer *saved)
 {
     int64_t ttl_ms = ttl_ms_of(saved), renewed_ms = saved->heartbeat_ms;
-    if (g->config.unsynced_ms > 0)
+    if (g->config.unsynced_ms > 0 && !has_ended_elsewhere(g, saved))
         renewed_ms += ttl_ms + g->config.unsynced_ms;
     if (renewed_ms > saved->found_ms)
         renewed_ms = saved->found_ms;
@@ -86,12 +100,6 @@ bool saved_peer_is_current(const struct gossip *g, const struct saved_peer *save
            !rejoin_has_member_kept_running(g, lease_wall_ms(g, saved->renewed_by_ms)) &&
            !((g->sync->is_complete || !g->sync->is_first_listed) &&
              rejoin_has_member_started_apart(g, home_state_grace_ms(g, saved->record.peer.ttl_s)));
-}
-
-static bool has_expiry_witness(const struct gossip *g, const struct saved_peer *saved)
-{
-    return rejoin_has_member_kept_running(
-        g, lease_wall_ms(g, saved->renewed_by_ms + ttl_ms_of(saved)));
 }
 
 /* Returns true if the peer's check gets to decide whether it still exists. If running nodes have

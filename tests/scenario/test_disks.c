@@ -282,6 +282,31 @@ Test(disks, nothing_is_restored_after_the_grace_period)
     cr_assert_eq(cluster_peer_ups(c, 0, "p"), 0);
 }
 
+Test(disks, power_cut_revives_no_peer_that_running_nodes_have_dropped)
+{
+    struct cluster *c = boot_with_peer(3);
+
+    cluster_power_cut(c, HOME);
+    cluster_run_for(c, TTL_MS + 2 * START_MS);
+    cluster_start(c, HOME);
+    cluster_run_for(c, START_MS);
+    cr_assert(is_gone(c));
+}
+
+Test(disks, live_peer_survives_power_cuts_before_any_periodic_sync)
+{
+    struct cluster *c = boot(1);
+
+    cr_assert_eq(cluster_register_ttl(c, 0, "p", 15), RESULT_OK);
+    for (int cut = 0; cut < 30; cut++) {
+        cluster_run_for(c, 6000);
+        cr_assert_eq(cluster_heartbeat(c, 0, "p"), RESULT_OK, "after %d cuts", cut);
+        cluster_run_for(c, 1000);
+        cluster_power_cut(c, 0);
+        cluster_start(c, 0);
+    }
+}
+
 Test(disks, fast_clock_drops_no_lease_that_the_cluster_lists)
 {
     struct cluster *c = boot_with_peer(3);
