@@ -69,6 +69,9 @@ struct gossip_config {
     /* After a power cut, for how long the host program may have left heartbeats and checkpoints
      * unsynced. 0 after any other stop. */
     uint32_t unsynced_ms;
+    /* The time of the last checkpoint that the previous run has synced while it had leases, or of
+     * its start. It lost power within `unsynced_ms` of this, or of its last saved heartbeat. */
+    uint64_t running_wall_ms;
     struct addr seeds[SEEDS_MAX];
     size_t seed_count;
     /* Some seeds are host names, so gossip_set_seeds may supply more addresses at any time. A node

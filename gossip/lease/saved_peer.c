@@ -51,13 +51,15 @@ static int64_t orphan_left_ms(const struct gossip *g, const struct record *recor
 /* Returns the time that our own lease has left with its allowance, or at most 0.
  *
  * A power cut loses heartbeats. The first of them came within the TTL, and would have been synced
- * `unsynced_ms` later. A wrong clock or a full disk also makes a lease look expired, so the running
- * nodes have the last word on how long this node was down. */
+ * `unsynced_ms` later, as would a later sign that this node was running. A wrong clock or a full
+ * disk also makes a lease look expired, so the running nodes have the last word on how long this
+ * node was down. */
 static int64_t lease_left_ms(const struct gossip *g, const struct saved_peer *saved)
 {
     int64_t ttl_ms = ttl_ms_of(saved), renewed_ms = saved->heartbeat_ms;
+    int64_t ran_on_ms = (int64_t)(g->config.running_wall_ms - lease_wall_ms(g, renewed_ms));
     if (g->config.unsynced_ms > 0 && !has_ended_elsewhere(g, saved))
-        renewed_ms += ttl_ms + g->config.unsynced_ms;
+        renewed_ms += (ran_on_ms < ttl_ms ? later(ran_on_ms, 0) : ttl_ms) + g->config.unsynced_ms;
     if (renewed_ms > saved->found_ms)
         renewed_ms = saved->found_ms;
     int64_t left_ms = later(renewed_ms, saved->renewed_by_ms) + ttl_ms - (int64_t)g->now.mono_ms;

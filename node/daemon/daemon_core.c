@@ -42,8 +42,8 @@ static void configure_gossip(struct daemon *daemon, struct gossip_config *out)
     out->keyring = daemon->secrets.keyring;
     key_random(out->seed, sizeof out->seed);
     out->epoch = daemon->epoch;
-    out->unsynced_ms =
-        daemon->store != NULL && store_has_lost_power(daemon->store) ? SAVE_LAZY_MS : 0;
+    if (daemon->store != NULL && store_has_lost_power(daemon->store, &out->running_wall_ms))
+        out->unsynced_ms = SAVE_LAZY_MS;
     out->relay = config->relay;
     out->disabled = addons_flags(addon_table, addons_turned_off(config));
     for (size_t i = 0; i < config->http_count && config->access == ACCESS_OPEN; i++)

@@ -5,6 +5,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/file.h>
@@ -12,6 +13,7 @@
 #include <sys/uio.h>
 #include <unistd.h>
 
+#include "base/digits.h"
 #include "node/system/clock.h"
 #include "node/system/counters.h"
 #include "node/system/file.h"
@@ -105,10 +107,11 @@ void directory_close(struct directory *directory)
 
 /* --- Power cuts ---
  *
- * The file `running` has the ID of the kernel's boot, and exists until everything is synced. Writes
- * that were not synced are safe as long as the kernel's cache has survived, which shows in the same
- * ID being readable without the disk. */
+ * The file `running` has the ID of the kernel's boot and a recent time, and exists until everything
+ * is synced. Writes that were not synced are safe as long as the kernel's cache has survived, which
+ * shows in the same ID being readable without the disk. */
 
+#define TIME_DIGITS   20
 #define BOOT_ID_BYTES 37
 
 static void boot_id_read(char id[BOOT_ID_BYTES])
@@ -117,32 +120,34 @@ static void boot_id_read(char id[BOOT_ID_BYTES])
         memset(id, '\n', BOOT_ID_BYTES);
 }
 
-bool directory_has_lost_power(const struct directory *directory)
+bool directory_has_lost_power(const struct directory *directory, uint64_t *running_wall_ms)
 {
-    char id[BOOT_ID_BYTES], saved[BOOT_ID_BYTES] = "";
+    char id[BOOT_ID_BYTES], saved[BOOT_ID_BYTES + TIME_DIGITS] = "";
     int fd = openat(directory->fd, "running", O_RDONLY | O_CLOEXEC);
 
     if (fd < 0)
         return false;
-    ssize_t len = preadv2(fd, &(struct iovec){saved, sizeof saved}, 1, 0, RWF_NOWAIT);
-    if (len < 0 && errno != EAGAIN) /* the file system cannot tell */
-        len = read(fd, saved, sizeof saved);
+    bool is_cached =
+        preadv2(fd, &(struct iovec){saved, 1}, 1, 0, RWF_NOWAIT) >= 0 || errno != EAGAIN;
+    if (read(fd, saved, sizeof saved) == sizeof saved)
+        (void)digits_read(span_of(saved + BOOT_ID_BYTES, TIME_DIGITS), INT64_MAX, running_wall_ms);
     close(fd);
     boot_id_read(id);
-    return len != BOOT_ID_BYTES || memcmp(id, saved, sizeof id) != 0;
+    return !is_cached || memcmp(id, saved, sizeof id) != 0;
 }
 
 bool directory_mark_running(const struct directory *directory)
 {
-    char id[BOOT_ID_BYTES];
+    char text[BOOT_ID_BYTES + TIME_DIGITS + 2];
     int fd = openat(directory->fd, "running", O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
 
     if (fd < 0)
         return false;
-    boot_id_read(id);
-    (void)file_write_all(fd, id, sizeof id); /* without the ID, a crash counts as a power cut */
+    boot_id_read(text);
+    snprintf(text + BOOT_ID_BYTES, TIME_DIGITS + 2, "%020" PRIu64 "\n", clock_wall_ms());
+    bool is_done = file_write_all(fd, text, sizeof text - 1) && fdatasync(fd) == 0;
     close(fd);
-    return true;
+    return is_done;
 }
 
 void directory_report_write(bool is_done, bool was_failing)

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <stdbool.h>
+#include <stdint.h>
 
 #include "node/system/limits.h"
 
@@ -20,7 +21,7 @@ void directory_close(struct directory *);
 /* Logs and counts a failed write, whose error is in errno, or logs the recovery. */
 void directory_report_write(bool is_done, bool was_failing);
 /* Returns true if the last node that used the directory may have lost writes that it had not
- * synced. */
-bool directory_has_lost_power(const struct directory *);
-/* Creates the file `running`, which the next sync of the directory saves. */
+ * synced. Sets *running_wall_ms to when it last called the next function, if that is known. */
+bool directory_has_lost_power(const struct directory *, uint64_t *running_wall_ms);
+/* Writes and syncs the file `running`. A new one also needs a sync of the directory. */
 bool directory_mark_running(const struct directory *);

@@ -29,6 +29,7 @@ struct store {
     struct key_pair identity;
     uint64_t epoch;
     bool has_lost_power;
+    uint64_t running_wall_ms;
     struct unread unread; /* entries of later releases; constant once the file has been read */
 
     pthread_mutex_t mutex; /* protects the fields up to the next empty line */
@@ -43,7 +44,8 @@ struct store {
      * the latest change that is not lazy. */
     struct save_progress marks;
     uint64_t hurried, sync_wanted, needs_sync;
-    bool has_lazy; /* there was a lazy change since the last checkpoint */
+    bool has_lazy;  /* there was a lazy change since the last checkpoint */
+    bool must_mark; /* the file `running` needs the current time */
     struct loop_wake *progress;
 
     atomic_bool is_failing; /* the last attempt to write has failed */
@@ -84,7 +86,7 @@ static bool open_contents(struct store *store, uint64_t wall_ms, char *error)
         snprintf(error, ERROR_MAX_BYTES, "--data: %.400s", why);
         return false;
     }
-    store->has_lost_power = directory_has_lost_power(&store->directory);
+    store->has_lost_power = directory_has_lost_power(&store->directory, &store->running_wall_ms);
     store->epoch = store->epoch_wanted = identity_next_epoch(store->directory.fd, wall_ms);
     /* Save the identity and the epoch before other nodes learn of them. If that fails, log it and
      * continue, because the writing thread will retry. */
@@ -142,8 +144,9 @@ uint64_t store_epoch(const struct store *store)
     return store->epoch;
 }
 
-bool store_has_lost_power(const struct store *store)
+bool store_has_lost_power(const struct store *store, uint64_t *running_wall_ms)
 {
+    *running_wall_ms = store->running_wall_ms;
     return store->has_lost_power;
 }
 
@@ -216,7 +219,8 @@ void store_change(struct store *store, const struct save_change *change)
             store->epoch_wanted = change->number;
         break;
     case SAVE_CHECKPOINT:
-        is_change = store->has_lazy || change->clock_set_ms != 0;
+        store->must_mark |= change->wall_ms != 0 && mirror_lease_count(store->mirror) > 0;
+        is_change = store->has_lazy || store->must_mark;
         store->has_lazy = false;
         if (change->clock_set_ms != 0)
             mirror_clock_set(store->mirror, change->clock_set_ms);
@@ -238,7 +242,7 @@ void store_save_also(struct store *store, store_save *save, void *context)
 
 static bool is_clean(const struct store *store)
 {
-    return !store->is_writing && store->save == NULL &&
+    return !store->is_writing && store->save == NULL && !store->must_mark &&
            store->epoch_wanted == store->epoch_written &&
            store->marks.synced == store->marks.queued;
 }
@@ -419,8 +423,10 @@ static bool store_write(struct store *store)
 {
     pthread_mutex_lock(&store->mutex);
     size_t needed_bytes = mirror_bytes(store->mirror) + store->unread.bytes.len;
+    bool must_mark = store->must_mark || store->must_rewrite;
+    store->must_mark = false;
     pthread_mutex_unlock(&store->mutex);
-    if (!write_self(store) || (store->must_rewrite && !directory_mark_running(&store->directory)))
+    if (!write_self(store) || (must_mark && !directory_mark_running(&store->directory)))
         return false;
     if (store->must_rewrite || store->output.bytes > 2 * needed_bytes + COMPACTION_SLACK_BYTES)
         return rewrite(store);

@@ -39,8 +39,8 @@ bool store_close(struct store *, uint64_t wait_ms);
 
 const struct key_pair *store_identity(const struct store *);
 uint64_t store_epoch(const struct store *); /* the epoch of this run */
-/* Returns true if the previous run may have lost its lazy changes. */
-bool store_has_lost_power(const struct store *);
+/* Returns true if the previous run may have lost its lazy changes. See struct gossip_config. */
+bool store_has_lost_power(const struct store *, uint64_t *running_wall_ms);
 /* Returns true while changes cannot be written to the disk. Any thread may call this. */
 bool store_is_failing(const struct store *);
 /* How the last probe of all the registry's files went (saver.h): SAVE_PENDING means that the

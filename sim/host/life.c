@@ -81,6 +81,7 @@ static void configure(struct world *world, struct node *node, struct gossip_conf
     random.state ^= node->lives << 32;
     random_fill(&random, config->seed, sizeof(config->seed));
     config->epoch = node->epoch;
+    config->running_wall_ms = node->disk.running_wall_ms;
     config->unsynced_ms = node->disk.has_lost_power ? SAVE_LAZY_MS : 0;
     configure_seeds(world, node, config);
     config->store = world->store;
@@ -115,6 +116,7 @@ void node_start(struct world *world, size_t index, enum disk disk)
     node->core = gossip_new(&config, time);
     if (!world->options.has_no_memo)
         gossip_share_sealed(node->core, &world->sealed);
+    node->disk.running_wall_ms = time.wall_ms;
     saving_init(&node->drive.saving, node->core);
     disk_restore(&node->disk, node->core);
     world->running++;

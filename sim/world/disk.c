@@ -51,8 +51,10 @@ static void checkpoint_apply(struct disk_image *image, const struct save_change 
 
     for (size_t i = 0; save->file == SAVE_SNAPSHOT && i < leases->count; i++)
         leases->entries[i].wall_ms += (uint64_t)save->clock_set_ms;
-    if (save->file != SAVE_ORPHANS)
+    if (save->file == SAVE_SNAPSHOT) {
+        image->running_wall_ms = save->wall_ms;
         return;
+    }
     image->checkpoint_wall_ms = save->wall_ms;
     if (save->is_converged)
         earlier_clear(image);
@@ -98,6 +100,7 @@ void disk_copy(struct disk_image *to, const struct disk_image *from)
 {
     disk_clear(to);
     to->epoch = from->epoch;
+    to->running_wall_ms = from->running_wall_ms;
     to->has_lost_power = from->has_lost_power;
     to->alives = memory_new(from->alive_count, sizeof(*to->alives));
     for (; to->alive_count < from->alive_count; to->alive_count++)

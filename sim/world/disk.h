@@ -36,6 +36,7 @@ struct disk_image {
         size_t count;
     } files[SAVE_FILES];
     bool has_lost_power;
+    uint64_t running_wall_ms;    /* see struct gossip_config */
     uint64_t checkpoint_wall_ms; /* when the copies were last known to be current */
     /* The copies of earlier runs, which stay until the node has converged. */
     struct disk_earlier {

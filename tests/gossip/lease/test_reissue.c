@@ -124,6 +124,7 @@ Test(reissue, power_cut_ends_no_lease_early)
     struct gossip_config config;
     cast_config(&config);
     config.unsynced_ms = 30000;
+    config.running_wall_ms = CAST_WALL_MS;
     for (size_t i = 0; i < sizeof ages_s / sizeof *ages_s; i++) {
         struct cast *lone = cast_make(&config);
         cr_assert(restore(lone, earlier_record("a", 60, CAST_EPOCH - 1, 5),

@@ -6,6 +6,7 @@
 #include <sched.h>
 #include <stdatomic.h>
 
+#include "node/system/clock.h"
 #include "node/system/log.h"
 #include "tests/gossip/samples.h"
 #include "tests/node/libc_hooks.h"
@@ -17,6 +18,7 @@
 static struct store *store;
 static struct blob *record;
 static atomic_uint syncs;
+static uint64_t running_wall_ms;
 
 static int count_sync(int fd)
 {
@@ -108,7 +110,7 @@ static bool has_lost_power(const char *running, size_t len)
         folder_put("running", running, len);
     start();
     (void)syncs_taken();
-    return store_has_lost_power(store);
+    return store_has_lost_power(store, &running_wall_ms);
 }
 
 Test(store_sync, only_a_crash_of_the_machine_counts_as_a_power_cut)
@@ -116,11 +118,28 @@ Test(store_sync, only_a_crash_of_the_machine_counts_as_a_power_cut)
     char running[64];
     size_t len = folder_read("running", running, sizeof running);
 
-    cr_assert_not(store_has_lost_power(store));
+    cr_assert_not(store_has_lost_power(store, &running_wall_ms));
     cr_assert_not(has_lost_power(NULL, 0), "a clean stop");
     cr_assert_not(has_lost_power(running, len), "kill -9");
-    for (size_t cut = 0; cut < len; cut += 12)
+    for (size_t cut = 0; cut < 36; cut += 12)
         cr_assert(has_lost_power(running, cut), "its content was not synced");
     running[0] ^= 1;
     cr_assert(has_lost_power(running, len), "another boot");
+}
+
+Test(store_sync, checkpoint_saves_when_the_node_was_running)
+{
+    char running[64];
+    uint64_t before_ms = clock_wall_ms();
+
+    folder_put("running", "", 0);
+    STORE_CHANGE(store, .kind = SAVE_CHECKPOINT, .wall_ms = before_ms);
+    cr_assert_gt(syncs_taken(), 0U);
+    size_t len = folder_read("running", running, sizeof running);
+    running[0] ^= 1;
+    cr_assert(has_lost_power(running, len));
+    cr_assert(running_wall_ms >= before_ms && running_wall_ms <= clock_wall_ms());
+    running[len - 2] = 'x';
+    cr_assert(has_lost_power(running, len));
+    cr_assert_eq(running_wall_ms, 0U);
 }

@@ -139,3 +139,22 @@ Test(drive, lease_does_not_end_early_after_a_power_cut)
         cr_assert_not(cluster_sees_peer(c, 0, "p"));
     }
 }
+
+/* No heartbeat can have come while the power was off. */
+Test(drive, lease_ends_within_a_ttl_and_a_minute_of_a_power_cut)
+{
+    enum { TTL_MS = 600000 };
+
+    for (uint64_t idle_ms = 0; idle_ms < TTL_MS; idle_ms += 140000)
+        for (int is_over = 0; is_over < 2; is_over++) {
+            struct cluster *c = scene_of(1, 1);
+
+            cluster_set_wait(c, WAIT_NEARBY);
+            cr_assert_eq(cluster_register_ttl(c, 0, "p", TTL_MS / 1000), RESULT_OK);
+            cluster_run_for(c, idle_ms);
+            cr_assert_eq(cluster_heartbeat(c, 0, "p"), RESULT_OK);
+            cluster_power_cut(c, 0);
+            cluster_run_for(c, is_over ? TTL_MS + SAVE_LAZY_MS + 1 : TTL_MS - 11000);
+            cr_assert_eq(is_listed_after_start(c, "p"), !is_over);
+        }
+}
