@@ -13,6 +13,8 @@ export class TokenFile {
   #latest;
   /** @type {string | undefined} the token to try if a node refuses the used one */
   #other;
+  /** @type {string | undefined} the last token whose refusal was logged */
+  #reported;
   #hasFailed = false;
 
   /** @param {string} path @param {{apiKey?: string}} options */
@@ -44,8 +46,10 @@ export class TokenFile {
   replace(token, error) {
     const options = this.#options;
     if (!error.message.includes(': access token') || !this.#other) return false;
-    if (token === options.apiKey && token === this.#latest)
+    if (token === this.#latest && token !== this.#reported) {
       console.warn(`aurora: the token in ${this.#path} was refused; trying the previous one`);
+      this.#reported = token;
+    }
     if (token === options.apiKey) [options.apiKey, this.#other] = [this.#other, token];
     return true;
   }

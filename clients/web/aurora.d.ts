@@ -225,7 +225,7 @@ export default init;
 export function discovery_register(endpoint: string, peerId: string, archetypes?: string[] | null,
                                    address?: string | null, port?: number): Promise<Registered>;
 /** Returns the peers, except the caller, that have all these archetypes and match the filter. If
- * the filter is a string, it is the only archetype that they need. */
+ * the filter is a non-empty string, it is the only archetype that they need. */
 export function discovery_find_peers(endpoint: string, peerId?: string | null,
                                      archetypes?: string | string[] | null,
                                      filter?: DiscoverFilter | string | null): Promise<Peer[]>;

@@ -29,8 +29,8 @@ export async function discovery_register(endpoint, peerId, archetypes, address, 
 }
 
 export async function discovery_find_peers(endpoint, peerId, archetypes, filter) {
-  if (typeof filter === 'string') /* the original form, with the caller's own archetypes */
-    return discovery_find_peers(endpoint, peerId, filter || null);
+  if (filter && typeof filter === 'string') /* the original form: `archetypes` are its own */
+    return discovery_find_peers(endpoint, peerId, filter);
   const exclude = [peerId, ...[filter?.exclude ?? []].flat()].filter(Boolean);
   const wanted = [...[archetypes ?? []].flat(), ...[filter?.archetypes ?? []].flat()];
   return finderAt(endpoint).discover({ ...filter, archetypes: wanted, exclude });
@@ -46,6 +46,7 @@ export async function discovery_health(endpoint) {
 }
 
 export async function create_discovery_client(endpoints, options = {}, archetypes = []) {
-  const given = typeof options === 'string' ? { peerId: options, archetypes } : options;
+  const given = typeof options === 'string' && Array.isArray(archetypes)
+    ? { peerId: options, archetypes } : options;
   return DiscoveryClient.create({ ...given, endpoints });
 }

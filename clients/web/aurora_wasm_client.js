@@ -36,8 +36,8 @@ export async function discovery_register(endpoint, peerId, archetypes, address, 
 /** @param {string} endpoint @param {string} peerId @param {string[]} archetypes
  * @param {string | null} [archetypeFilter] */
 export async function discovery_find_peers(endpoint, peerId, archetypes, archetypeFilter) {
-  return aurora.discovery_find_peers(endpoint, peerId, checked(archetypes), archetypeFilter ?? '')
-    .catch(fail);
+  checked(archetypes);
+  return aurora.discovery_find_peers(endpoint, peerId, archetypeFilter || null).catch(fail);
 }
 
 /** @param {string} endpoint @param {string} peerId */

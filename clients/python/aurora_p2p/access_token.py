@@ -21,6 +21,7 @@ class AccessToken:
         self.used = given
         self._latest: str | None = None  # the last token that the file had
         self._other: str | None = None  # the token to try if a node refuses the used one
+        self._reported: str | None = None  # the last token whose refusal was logged
         self._has_failed = False
 
     def get(self) -> str | None:
@@ -46,7 +47,8 @@ class AccessToken:
         """Call this after an error. Returns True if `token` caused it, and there is another."""
         if not error.reason.startswith("access token") or self._other is None:
             return False
-        if token == self.used == self._latest:
+        if token == self._latest != self._reported:
+            self._reported = token
             log.warning("the access token in %s was refused; trying the previous one", self.path)
         if token == self.used:
             self.used, self._other = self._other, token

@@ -38,7 +38,7 @@ def results(node: Node, module: str) -> Any:
     node.register("rose", ["red"])
     found = json.loads(run("node", "--input-type=module", "-e", PROGRAM,
                            (BUILD / "web" / module).as_uri(), node.url("/dev")))  # fmt: skip
-    assert (found.pop("filtered"), found.pop("empty")) == (["pea"], ["pea", "rose"])
+    assert found.pop("filtered") == ["pea"] and found.pop("empty") == found["unfiltered"]
     assert found.pop("client") == ["me", ["green", "round"]]
     assert node.peers()["me"]["archetypes"] == ["green", "round"]
     return found
@@ -92,7 +92,8 @@ def test_heartbeat_under_a_stage_revives_only_plain_expired_peers(cluster: Clust
     ({"port": 65536}, 400), ({"archetypes": list("abcdefghijklmnopq")}, 400),
     ({"archetypes": [1]}, 400), ({"peer_id": "x" * 129}, 400), ({"address": "http://a/b"}, 400),
     ({"peer_id": "ed25519:" + "0" * 64}, 403), ({"signature": "x"}, 400),
-    ({"public_key": "x"}, 400), ({"archetypes": [letter * 64 for letter in "abcdefghijklmnop"]}, 413),
+    ({"public_key": "x"}, 400),
+    ({"archetypes": [letter * 64 for letter in "abcdefghijklmnop"]}, 413),
 ])  # fmt: skip
 def test_documented_refusals(nodes: list[Node], fields: dict[str, Any], status: int) -> None:
     body = {"peer_id": "p", "address": "192.0.2.1", "port": 1, **fields}

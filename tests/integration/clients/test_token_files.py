@@ -11,6 +11,7 @@ from typing import Any
 
 import pytest
 
+from aurora_p2p import AuroraRefused
 from aurora_p2p.access_token import AccessToken
 from dialogue import Program
 from drivers import Make, Refusal, kept
@@ -112,6 +113,16 @@ def test_variable_names_the_file(guarded: Node, kind: str, tmp_path: pathlib.Pat
     variables = peer_environment(AURORA_API_KEY_FILE=secret_file(tmp_path / "t", token(guarded)))
     with Program(*FINDERS[kind], guarded.url(""), env=variables) as program:
         assert (program.ends(), program.lines) == (0, ["[]"])
+
+
+def test_refused_token_is_logged_once(guarded: Node, made: Any, tmp_path: pathlib.Path,
+                                      caplog: pytest.LogCaptureFixture) -> None:  # fmt: skip
+    client = made([guarded], api_key_file=tmp_path / "token")
+    for text in ("wrong", "also-wrong", "also-wrong", "also-wrong"):
+        (tmp_path / "token").write_text(text)
+        with pytest.raises(AuroraRefused):
+            client.discover()
+    assert caplog.text.count("was refused") == 1
 
 
 @pytest.mark.parametrize("text", [b"t\r\n", b"\xef\xbb\xbft", b"\xef\xbb\xbf# c\n\n \tt  # c\nu"])
