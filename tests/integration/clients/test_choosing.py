@@ -105,6 +105,7 @@ def test_cache_outlasts_an_incomplete_list_for_a_while(cluster: Cluster, node: N
         wait_until(lambda: chosen(program, 1000) == "b", 20, "the cache has run out")
 
 
+@pytest.mark.release_check("waits twice for a watch to become idle")
 def test_unused_watch_is_closed_and_its_list_is_kept(node: Node, kind: str) -> None:
     node.register("a", ["db"])
     with Program(*CHOOSERS[kind], node.url(""), env=peer_environment()) as program:

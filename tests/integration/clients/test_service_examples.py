@@ -59,6 +59,7 @@ def test_examples_with_a_port_have_a_check_and_heartbeats() -> None:
             assert re.search("check[=:]", text) and re.search(r"start_?[hH]eartbeat\(", text), text
 
 
+@pytest.mark.release_check("waits for a lease to expire")
 def test_client_warns_once_when_its_lease_runs_out(cluster: Cluster) -> None:
     node = cluster.add("n0", ["--ttl", "10"]).wait_converged()
     with contextlib.ExitStack() as stack:

@@ -65,6 +65,7 @@ def test_maintenance_off_puts_a_restarted_service_back(cluster: Cluster,
 
 
 @pytest.mark.extended("waits for a lease to expire")
+@pytest.mark.release_check("waits for a lease to expire")
 def test_stop_heartbeat_lets_a_peer_expire_inside_with(node: Node) -> None:
     options: dict[str, Any] = {"ttl": 10, "port": free_port(), "address": "127.0.0.1"}
     with AuroraP2PClient(node.url(""), "default", **options), \
