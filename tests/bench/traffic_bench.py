@@ -16,6 +16,7 @@ BUILD/bench-traffic/ gets the logs of each run, and a list of its errors, in err
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
 import json
 import multiprocessing
@@ -38,6 +39,7 @@ from traffic_score import WRONG, Episode
 
 SEEDS = "1,2,3,4"
 MACHINE_COUNT = 4
+SAMPLER_NICENESS = -5
 HERE = "this build"
 KEPT = BUILD / "bench-traffic"
 SHARED_EVENTS = [event for event in EVENTS if event != "dhcp"]  # which Consul does not play
@@ -77,6 +79,14 @@ ROWS = {
     "failed DNS lookups (service-seconds)": Selection(["failed"]),
     **{f"event {event} (instance-seconds)": Selection(events=[event]) for event in EVENTS},
 }
+
+
+def session_begin() -> None:
+    """Linux shares the CPU among sessions, and each instance has its own. A sampler needs a
+    twentieth of a core, but needs it on time, so it gets a session with a higher priority."""
+    os.setsid()
+    with contextlib.suppress(OSError):  # the kernel may lack this feature
+        pathlib.Path("/proc/self/autogroup").write_text(str(SAMPLER_NICENESS))
 
 
 def measure(folder: pathlib.Path, name: str, path: pathlib.Path, seed: int,
@@ -151,9 +161,7 @@ def traffic(folder: pathlib.Path, _seconds: Any) -> list[dict[str, Any]]:
         jobs = [(folder / f"{name.replace(' ', '-')}-{seed}", name, path, seed, events)
                 for seed in seeds[first : first + at_once]
                 for name, path in paths.items()]  # fmt: skip
-        # Linux shares the CPU among sessions, and each instance has its own. In one session
-        # together, the samplers would starve.
-        with multiprocessing.Pool(len(jobs), os.setsid) as pool:
+        with multiprocessing.Pool(len(jobs), session_begin) as pool:
             for job, result in zip(jobs, pool.starmap(measure, jobs, 1)):
                 results[job[1]].append(result)
     return list(rows(results))
