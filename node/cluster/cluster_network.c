@@ -47,18 +47,28 @@ static bool shares_subnet(const struct addr *a, const struct addr *b)
             addr_is_same_host(&beside_a, &beside_b));
 }
 
+/* Returns true if an address from --advertise looks like a mistake: it is on a container bridge, or
+ * is the default route's private address. Any other may well work, although gossip does not use it.
+ */
+static bool is_unlikely_choice(const struct addr *advertised)
+{
+    struct addr usual;
+
+    return own_address_is_internal(advertised) ||
+           (placement_is_private(advertised) && own_address_default(advertised->family, &usual) &&
+            addr_is_same_host(&usual, advertised));
+}
+
 /* The node warns if it advertises an address of this machine in another subnet than the one through
- * which it reaches the members. If they shared a private network with that address, gossip would
- * have moved there (path_try_local). Nothing tests a public address, so the operator's choice of
- * one is trusted. Members in this machine's containers reach all of its addresses. */
+ * which it reaches the members. If they shared a local network with that address, gossip would have
+ * moved there (path_try_local). Members in this machine's containers reach all of its addresses. */
 void cluster_network_compare(const struct addr *source, const struct addr *advertised,
                              bool is_given)
 {
     char reached[NET_TEXT_BYTES], listed[NET_TEXT_BYTES];
-    bool is_doubtful = source->family == advertised->family &&
-                       (!is_given || placement_is_private(advertised)) &&
-                       !shares_subnet(source, advertised) && net_is_own(advertised) &&
-                       !own_address_is_internal(source);
+    bool is_doubtful = source->family == advertised->family && !shares_subnet(source, advertised) &&
+                       net_is_own(advertised) && !own_address_is_internal(source) &&
+                       (!is_given || is_unlikely_choice(advertised));
 
     pthread_mutex_lock(&warning_mutex);
     warning[0] = '\0';

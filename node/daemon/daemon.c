@@ -307,7 +307,7 @@ static bool daemon_start(struct daemon *daemon)
     if (daemon->config->access == ACCESS_OPEN)
         driver_watch_access(daemon->driver);
     joining_follow(&daemon->joining, daemon->driver);
-    roaming_start(&daemon->roaming, daemon->loop, daemon->driver);
+    roaming_start(&daemon->roaming, daemon->loop, daemon->driver, &daemon->joining.seeds);
     start_nearby(daemon);
     stun_peers_start(&daemon->stun_peers, daemon->loop, daemon->driver,
                      daemon->http_options.api.tag, daemon->http_options.api.stun,

@@ -191,15 +191,38 @@ static void take_named(struct roaming *roaming, size_t socket, const struct addr
     roaming->is_pending = false;
 }
 
-/* Finds the address from which this node reaches the members. A socket that is bound to one address
- * sends from there, whatever the route. While the only other member restarts, there is no result,
- * and services must not move meanwhile. */
+/* Finds the address that leads to the first seed, or without one, that of the HTTP port. */
+static bool configured_source(const struct roaming *roaming, struct addr *out)
+{
+    const struct udp *udp = roaming->udp;
+
+    for (size_t i = 0; i < roaming->seeds->count; i++)
+        for (size_t k = 0; k < roaming->seeds->list[i].count; k++)
+            if (own_address_towards(&roaming->seeds->list[i].addrs[k], out) &&
+                !net_is_loopback(out) && net_of_family(udp->addrs, udp->count, out->family) != NULL)
+                return true;
+    *out = *advertised_http(roaming->config->http, roaming->config->http_count);
+    return !net_is_wildcard(out) && advertised_is_open(out) &&
+           net_of_family(udp->addrs, udp->count, out->family) != NULL;
+}
+
+/* The cluster's network is the one that the configuration leads to, unless that is merely the
+ * default route's. Then it is the one through which most members respond. The members alone cannot
+ * decide: if two networks work, gossip stays on whichever it has last needed.
+ *
+ * A socket that is bound to one address sends from there, whatever the route. While the only other
+ * member restarts, there is no result, and services must not move meanwhile. */
 static void follow_members(struct roaming *roaming)
 {
-    struct addr members[CLUSTER_NETWORK_MEMBERS_MAX], found = roaming->announced[0];
+    struct addr members[CLUSTER_NETWORK_MEMBERS_MAX], found, usual;
     size_t count = driver_member_addresses(roaming->driver, members, CLUSTER_NETWORK_MEMBERS_MAX);
+    bool is_configured =
+        roaming->config->advertises_cluster_network && configured_source(roaming, &found) &&
+        !(own_address_default(found.family, &usual) && addr_is_same_host(&found, &usual));
 
-    if (cluster_network_find(members, count, &found)) {
+    if (!is_configured)
+        found = roaming->announced[0];
+    if (is_configured || cluster_network_find(members, count, &found)) {
         roaming->source = found;
         const struct addr *bound = &roaming->udp->addrs[socket_of_source(roaming)];
         if (!net_is_wildcard(bound))
@@ -289,7 +312,8 @@ static void roaming_on_resolved(void *context)
     roaming_announce(roaming, false);
 }
 
-void roaming_start(struct roaming *roaming, struct loop *loop, struct driver *driver)
+void roaming_start(struct roaming *roaming, struct loop *loop, struct driver *driver,
+                   const struct seeds *seeds)
 {
     const char *name = roaming->config->advertise_name.host;
     bool is_local_only = true;
@@ -299,6 +323,7 @@ void roaming_start(struct roaming *roaming, struct loop *loop, struct driver *dr
     if (is_local_only)
         return;
     roaming->driver = driver;
+    roaming->seeds = seeds;
     roaming->routes = own_address_watch();
     roaming->started_ms = roaming->resolved_ms = clock_mono_ms();
     if (name[0] != '\0' && if_nametoindex(name) == 0)

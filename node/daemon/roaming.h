@@ -5,7 +5,7 @@
  *
  *     --bind       --advertise            announced
  *     wildcard     none                   the machine's current address
- *     wildcard     cluster-network        the one that reaches the members (cluster_network.h)
+ *     wildcard     cluster-network        the machine's address in the cluster's network
  *     any          an interface           that interface's current address
  *     any          a host name            what the name currently resolves to
  *     any          an address             that address
@@ -24,6 +24,7 @@
 #include "gossip/base/addr.h"
 #include "node/cluster/driver.h"
 #include "node/cluster/resolver.h"
+#include "node/cluster/seeds.h"
 #include "node/daemon/config/config.h"
 #include "node/system/loop.h"
 
@@ -31,6 +32,7 @@ struct roaming {
     const struct node_config *config;
     const struct udp *udp;
     struct driver *driver;
+    const struct seeds *seeds;
     struct addr http; /* the HTTP listener from which the node's URL is made */
     /* For each socket of `udp`: the address that others should use, and the machine's own one,
      * which is ADDR_NONE while it has none. */
@@ -61,5 +63,5 @@ bool roaming_gossip_successor(const struct node_config *, struct addr *addr);
 /* Determines the first addresses to announce. The arguments must outlive `roaming`. */
 void roaming_init(struct roaming *, const struct node_config *, const struct udp *,
                   const struct addr *http);
-void roaming_start(struct roaming *, struct loop *, struct driver *);
+void roaming_start(struct roaming *, struct loop *, struct driver *, const struct seeds *);
 void roaming_stop(struct roaming *);

@@ -200,7 +200,10 @@ bool default_address_warning(const struct registration_body *body, char out[BODY
 
     if (body->registration.peer.port == 0)
         return false;
-    if (body->is_at_advertised && cluster_network_warning(text) != NULL)
+    /* While the node advertises the wrong network, it takes the right one for a private one. */
+    bool is_affected =
+        body->is_at_advertised || (body->is_private && body->registration.peer.placement.is_chosen);
+    if (is_affected && cluster_network_warning(text) != NULL)
         snprintf(out, BODY_WARNING_MAX_BYTES, "address: %s", text);
     else if (body->address_doubt != NULL)
         snprintf(

@@ -16,11 +16,13 @@ pytestmark = [
     pytest.mark.skipif(os.geteuid() != 0, reason="only root can make namespaces"),
 ]
 
-HOME = "192.168.1.20"
+HOME, VPN = "192.168.1.20", "100.64.0.2"
 FIX = "advertise = cluster-network"
 # A network that no other member is in. All machines have the same address there, as in VirtualBox.
 HOME_NETWORK = ["link add home up type veth peer name router", "link set router up",
                 f"address add {HOME}/24 dev home", "route add default via 192.168.1.1"]  # fmt: skip
+VPN_NETWORK = ["link add vpn up type veth peer name far", "link set far up",
+               f"address add {VPN}/24 dev vpn"]  # fmt: skip
 
 
 def ip(*commands: str) -> None:
@@ -63,6 +65,25 @@ def test_services_are_listed_in_the_cluster_network_and_follow_dhcp(start) -> No
         wait_listed(there, RENUMBERED)
 
 
+@pytest.mark.parametrize("setting", ["--seed", "--http"])
+def test_configured_network_wins_over_the_path_of_gossip(lan, setting: str) -> None:  # noqa: F811
+    """Gossip stays on the default route's network after it has needed that once."""
+    cluster, add_other = lan
+    ip(*VPN_NETWORK, "route add default via 10.0.0.254")
+    port = free_port()
+    named = ["--seed", "100.64.0.1"] if setting == "--seed" else ["--http", f"{VPN}:0"]
+    here = cluster.add("here", ["--bind", f"0.0.0.0:{port}", "--http", "127.0.0.1:0", *named,
+                                "--advertise", "cluster-network"])  # fmt: skip
+    add_other(seeds=[f"{HERE}:{port}"])
+    cluster.wait_all_alive()
+    with service("0.0.0.0") as web:
+        register(here, web)
+        ip("link delete vpn")
+        wait_listed(here, HERE)
+        ip(*VPN_NETWORK)
+        wait_listed(here, VPN)
+
+
 @pytest.mark.parametrize("advertise", ["auto", "home"])
 def test_address_in_another_network_stays_but_gets_a_warning(start, advertise: str) -> None:
     here, there = start("--advertise", advertise)
@@ -75,6 +96,15 @@ def test_address_in_another_network_stays_but_gets_a_warning(start, advertise: s
         assert (peer["address"], peer["warning"]) == (HOME, f"address: {warning}")
         assert "warning" not in register(here, port, address=HERE)
     ip("route replace default via 10.0.0.254", "link delete home")
+    wait_until(lambda: here.status()["address_warning"] is None, 10, "the end of the warning")
+
+
+def test_interface_that_the_operator_has_chosen_gets_no_warning(start) -> None:
+    ip(*VPN_NETWORK)
+    here, _ = start("--advertise", "vpn")
+    ip("route replace default dev vpn")  # a warning shows that the node has compared the addresses
+    wait_until(lambda: here.status()["address_warning"], 10, "the warning")
+    ip("route replace default via 192.168.1.1")
     wait_until(lambda: here.status()["address_warning"] is None, 10, "the end of the warning")
 
 
