@@ -129,7 +129,7 @@ static bool accuser_counts(const struct gossip *g, const struct suspicion *s,
 {
     if (held->heard_ms + max_ms < g->now.mono_ms)
         return false;
-    if (s->is_hearsay || held->accuser == g->tag)
+    if (s->has_proof || held->accuser == g->tag)
         return true;
     const struct member *accuser = members_find(g, held->accuser);
     return accuser != NULL && member_class_of(accuser->state) == CLASS_ALIVE;
@@ -403,7 +403,7 @@ void detector_on_ack(struct gossip *g, struct member *subject)
         detector_accusers(g, subject) > 0)
         return;
     timer_cancel(&g->timers, &s->timer);
-    s->is_hearsay = false;
+    s->is_hearsay = s->has_proof = false;
     detector_transition(g, subject, ON_ACK, (int64_t)g->now.mono_ms);
 }
 
@@ -490,6 +490,7 @@ static void evidence_keep(struct gossip *g, struct member *subject,
                           const struct suspicion *evidence)
 {
     struct suspicion *s = suspicion_of(subject);
+    s->has_proof = true;
     for (size_t i = 0; i < evidence->count; i++) {
         const struct accusation_held *held = &evidence->held[i];
         suspicion_hold(s, held->accuser, held->stamp, blob_retain(held->blob), held->heard_ms)

@@ -32,8 +32,10 @@ struct suspicion {
     struct accusation_held *held; /* owned; up to ACCUSATIONS_MAX entries */
     uint32_t count, capacity;
     uint64_t observed_ms; /* time at which this node last probed the subject as its observer */
-    /* True if other nodes reported the subject dead. Then all of their evidence counts, and the
-     * subject has only the minimum time to refute it. */
+    bool has_proof; /* a report of its death has had a quorum, so accusers count even if they leave
+                     */
+    /* True if other nodes reported the subject dead. It then has only the minimum time to refute.
+     */
     bool is_hearsay;
     int64_t died_ms; /* time at which the subject died, according to other nodes */
     /* When the number of accusers that got "port unreachable" from the subject's host reached a

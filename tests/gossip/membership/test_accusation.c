@@ -384,6 +384,16 @@ Test(accusation, a_member_that_a_joiner_is_told_is_dead_lives_if_it_answers)
     cr_assert(give_evidence(cast, 0, 1, 30000), "one word suffices when it does not answer");
 }
 
+Test(accusation, accuser_that_has_left_does_not_count_after_an_unproven_report)
+{
+    struct cast *cast = with_silent_first(8);
+    cr_assert_not(give_evidence(cast, 0, 1, 30000));
+    cr_assert_eq(cast_accuse(cast, 1, 0, 2), NEWS_NEW);
+    cr_assert_eq(detector_accusers(cast->core, cast_member(cast, 0)), 1);
+    cr_assert_eq(cast_give_left(cast, 1, CAST_EPOCH, 1), NEWS_NEW);
+    cr_assert_eq(detector_accusers(cast->core, cast_member(cast, 0)), 0);
+}
+
 /* If we cannot reach a member ourselves, one accusation by another member proves its death.
  * Otherwise a node that joins after a death in a cluster of two would never believe it. */
 Test(accusation, one_word_suffices_about_a_member_that_we_cannot_reach)
