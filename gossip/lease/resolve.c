@@ -85,8 +85,10 @@ static void lease_resolve(struct gossip *g, struct lease *lease, bool may_end)
         lease_end(g, lease, DELETE_MOVED);
         return;
     }
-    /* No client holds the lease of a takeover, so it must not outlast the winner's. */
-    if (may_end && health_data_is_taken_over(&losing.record) &&
+    /* No client holds the lease of a takeover or a ticket, so it must not outlast the winner's. */
+    bool is_for_ticket = losing.record.peer.uses_ticket &&
+                         losing.record.peer.placement.origin != placement_origin(g->tag);
+    if (may_end && (is_for_ticket || health_data_is_taken_over(&losing.record)) &&
         entry_log(g, peer_winner(g, lease->peer))->home_state.is == HOME_PRESENT) {
         lease_end(g, lease, DELETE_EXPIRED);
         return;

@@ -415,6 +415,18 @@ static bool is_deregistered_later(const struct gossip *g, const struct entry *de
     return (seq > record_seq || (seq == record_seq && is_same_home)) && is_deregistration(deletion);
 }
 
+/* Returns true if the operation has closed the last connection of a peer on whose record no client
+ * holds a lease, because it is a carried-over renewal or a takeover. */
+static bool closes_standby(const struct entry *operation, const struct entry *standby)
+{
+    struct record record;
+    if (!is_deregistration(operation) || !statement_read_record(blob_span(standby->blob), &record))
+        return false;
+    struct statement_order order = entry_order(standby);
+    return is_stamped(order.seq) && entry_order(operation).seq == end_seq(&order) &&
+           (order.seq == conflict_standby_seq(order.seq) || health_data_is_taken_over(&record));
+}
+
 bool conflict_awaits_deletion(const struct gossip *g, const struct entry *winner)
 {
     const struct entry *entry = entry_next_of_peer(g, winner);
@@ -461,7 +473,7 @@ bool conflict_deletion_is_due(const struct gossip *g, const struct peer *peer, s
     PEER_FOREACH(entry, g, peer) {
         if (!entry->is_delete)
             continue;
-        bool wins = entry_wins(g, entry, record);
+        bool wins = entry_wins(g, entry, record) || closes_standby(entry, record);
         if (wins && is_replicated(g, entry, record))
             return false;
         if ((wins || is_deregistered_later(g, entry, record)) &&
@@ -535,16 +547,11 @@ static bool adds_to(const struct gossip *g, const struct peer *peer, const struc
 
 bool conflict_standby_has_ended(const struct gossip *g, const struct entry *standby)
 {
-    struct statement_order order = entry_order(standby);
     const struct entry *entry;
-    struct record record;
     PEER_FOREACH(entry, g, entry_peer(g, standby))
-        if (is_deregistration(entry) && entry_order(entry).seq == end_seq(&order))
-            break;
-    if (entry == NULL || !is_stamped(order.seq))
-        return false;
-    statement_record_of(standby->blob, &record);
-    return order.seq == conflict_standby_seq(order.seq) || health_data_is_taken_over(&record);
+        if (closes_standby(entry, standby))
+            return true;
+    return false;
 }
 
 enum conflict_verdict conflict_judge(const struct gossip *g, const struct peer *peer,
