@@ -121,13 +121,17 @@ void address_reuse_on_replacement(struct checked_address *address, const struct 
     }
 }
 
-int64_t address_reuse_vacated_ms(const struct checked_address *address, int64_t since_ms)
+int64_t address_reuse_vacated_ms(const struct checked_address *address, int64_t since_ms,
+                                 uint32_t listener)
 {
     int64_t vacated_ms = LONG_AGO;
-    for (const struct peer_kind *it = address->kinds; it < address->kinds + ADDRESS_KINDS_MAX; it++)
+    for (size_t i = 0; i < ADDRESS_KINDS_MAX; i++) {
+        const struct peer_kind *it = &address->kinds[i];
+        int64_t gone_ms = listener != 0 && it->listener == listener ? NOT_YET : it->gone_ms;
         if (it->hash != 0 && (it->last_ms > since_ms || since_ms == LONG_AGO) &&
-            it->gone_ms > vacated_ms)
-            vacated_ms = it->gone_ms;
+            gone_ms > vacated_ms)
+            vacated_ms = gone_ms;
+    }
     return vacated_ms;
 }
 

@@ -47,7 +47,9 @@ void address_reuse_on_arrival(struct checked_address *, const struct record *, i
 bool address_reuse_on_departure(struct checked_address *, const struct record *, int64_t at_ms);
 /* If the peer's kind returns, it is new to its successor. */
 void address_reuse_on_replacement(struct checked_address *, const struct record *);
-/* Returns when the last of the peers that have arrived after `since_ms` was removed, or NOT_YET. */
-int64_t address_reuse_vacated_ms(const struct checked_address *, int64_t since_ms);
+/* Returns when the last of the peers that have arrived after `since_ms` was removed. Returns
+ * NOT_YET while one is listed, or its socket is still the one that responds. */
+int64_t address_reuse_vacated_ms(const struct checked_address *, int64_t since_ms,
+                                 uint32_t listener);
 /* Returns true if a possible successor of this peer has arrived after `since_ms`. */
 bool address_reuse_detect(struct checked_address *, const struct record *, int64_t since_ms);

@@ -28,11 +28,13 @@
 /* A closed or silent port often recovers soon, so its check is repeated early, but not for ever. */
 #define REPEAT_MS   1000
 #define REPEATS_MAX 60
+/* A lower status may depend on who sends the request, and with which Host header. */
+#define STATUS_ERROR_MIN 500
 
 enum check_outcome {
     CHECK_PASSED,
     CHECK_FAILED,    /* the service responded with an error */
-    CHECK_REFUSED,   /* or 4xx, or no handshake; this node's address or CAs may be the cause */
+    CHECK_REFUSED,   /* or a lower status, or no handshake; this node may be the cause */
     CHECK_SILENT,    /* a timeout or no route, which may be this node's fault too */
     CHECK_SUCCESSOR, /* another program has the address */
     CHECK_OUTCOMES
@@ -277,10 +279,10 @@ bool check_begin(const struct gossip *g, struct check *check, const struct check
 
 static enum check_outcome check_outcome_of(unsigned result)
 {
-    return health_state_of(result) == HEALTH_HEALTHY        ? CHECK_PASSED
-           : result >= SEEN_STATUS_MIN && result / 100 != 4 ? CHECK_FAILED
-           : result == SEEN_SILENT                          ? CHECK_SILENT
-                                                            : CHECK_REFUSED;
+    return health_state_of(result) == HEALTH_HEALTHY ? CHECK_PASSED
+           : result >= STATUS_ERROR_MIN              ? CHECK_FAILED
+           : result == SEEN_SILENT                   ? CHECK_SILENT
+                                                     : CHECK_REFUSED;
 }
 
 /* Returns true if the client has renewed the lease since this node last did. */
@@ -298,10 +300,11 @@ static bool has_connection(const struct gossip *g, const struct checked_peer *it
     return lease != NULL && lease->conn_sets != NULL;
 }
 
-/* Rule 3: `aurora run` speaks for itself. Only its connection or ticket renews the lease, and once
- * the service has been away or has a new socket, no pass counts until it is heard. But whatever
- * cuts off its node's gossip may block the ticket too. So other nodes await the ticket only if that
- * node has exited, the ticket has arrived since, or the service has been away as well. */
+/* Rule 3: `aurora run` speaks for itself. Only its open connection or ticket keeps the lease, and
+ * once the service has been away or has a new socket, no pass counts until it is heard. But
+ * whatever cuts off its node's gossip may block the ticket too. So other nodes await the ticket
+ * only if that node has exited, the ticket has arrived since, or the service has been away as well.
+ */
 static void supervisor_follow(const struct gossip *g, struct check *check,
                               const struct checked_peer *it, const struct gossip_check_result *run)
 {
@@ -326,7 +329,8 @@ static void supervisor_follow(const struct gossip *g, struct check *check,
     if (check->awaits_client &&
         (has_new_socket || (!run->has_connected && (is_away || check->role == ROLE_CHECKING))))
         identity_change(g, &check->identity, EVIDENCE_UNHEARD, LONG_AGO);
-    check->may_renew = !check->awaits_client && !(is_own && it->health.check == CHECK_OWN);
+    check->may_renew = !check->awaits_client &&
+                       (!is_own || it->health.check != CHECK_OWN || has_connection(g, it));
 }
 
 /* Any word from its client shows that the peer still has its address. */
@@ -343,12 +347,12 @@ static void client_follow(const struct gossip *g, struct check *check,
 
 /* Returns when the doubt ends if the responses continue. The port may have opened only just before
  * the first of them, so the doubt outlasts that one in any case. */
-static int64_t doubt_end_ms(const struct check *check)
+static int64_t doubt_end_ms(const struct check *check, const struct gossip_check_result *run)
 {
     const struct peer_identity *identity = &check->identity;
     int64_t since_ms = identity->away_ms, back_ms = identity->back_ms - DOUBT_MS / 2;
     if (identity->state == IDENTITY_REPLACED) {
-        since_ms = address_reuse_vacated_ms(check->address, identity->certain_ms);
+        since_ms = address_reuse_vacated_ms(check->address, identity->certain_ms, run->listener);
         back_ms = identity->back_ms;
     }
     return (since_ms > back_ms ? since_ms : back_ms) + DOUBT_MS;
@@ -392,7 +396,7 @@ static void successor_follow(const struct gossip *g, struct check *check,
     bool is_steady = identity->state == IDENTITY_UNSEEN ? run->has_connected
                      : identity->state == IDENTITY_ASSUMED
                          ? is_up
-                         : has_client && (has_no_route || now_ms >= doubt_end_ms(check));
+                         : has_client && (has_no_route || now_ms >= doubt_end_ms(check, run));
     if (is_steady && identity->state != IDENTITY_UNCLAIMED)
         identity_change(g, identity, EVIDENCE_STEADY, now_ms);
 }
@@ -506,10 +510,12 @@ static void check_adopt(struct gossip *g, struct check *check, struct checked_pe
  * keeps the peer out of traffic, while a pass has yet to take effect, and when the doubt is about
  * to end. */
 static uint64_t check_next_ms(const struct gossip *g, struct check *check,
-                              const struct checked_peer *it, unsigned result, bool is_busy)
+                              const struct checked_peer *it, const struct gossip_check_result *run,
+                              bool is_busy)
 {
+    unsigned result = run->result;
     uint64_t next_ms = check->due_ms - g->now.mono_ms;
-    int64_t doubt_ms = doubt_end_ms(check) - (int64_t)g->now.mono_ms;
+    int64_t doubt_ms = doubt_end_ms(check, run) - (int64_t)g->now.mono_ms;
     bool has_passed = check_outcome_of(result) == CHECK_PASSED;
     /* Many nodes try the checks of a dead host, so they do not repeat a silent one. */
     bool is_out = check->role != ROLE_CHECKING
@@ -534,13 +540,18 @@ uint64_t check_on_result(struct gossip *g, struct check *check, struct checked_p
     unsigned result = identity_follow(g, check, it, run);
     enum check_outcome outcome =
         result == SEEN_REPLACED ? CHECK_SUCCESSOR : check_outcome_of(result);
-    check->is_rejected = run->result / 100 == 4;
+    check->is_rejected =
+        run->result >= SEEN_STATUS_MIN && check_outcome_of(run->result) == CHECK_REFUSED;
     if (check->failures == 0 && !health_is_failed_check(it->health.sight))
         check->expires_ms = (uint64_t)check->started_ms - check_period_ms(it) +
                             it->record.peer.ttl_s * UINT64_C(1000);
     bool has_passed =
         check_outcome_of(outcome == CHECK_SUCCESSOR ? run->result : result) == CHECK_PASSED;
     bool counts = check_count(g, check, it, has_passed) || outcome == CHECK_SUCCESSOR;
+    /* The verdict takes the next stamp, so that no node can take over an older copy of the record.
+     */
+    if (outcome == CHECK_SUCCESSOR && it->health.sight != SEEN_REPLACED)
+        it->record.seq = conflict_automatic_seq(g, it->record.seq);
     switch (transitions[check->role][outcome]) {
     case PUBLISH: check_publish(g, check, it, result, counts, run->listener); break;
     case ADOPT: check_adopt(g, check, it, result, counts); break;
@@ -556,7 +567,7 @@ uint64_t check_on_result(struct gossip *g, struct check *check, struct checked_p
             return TURN_MS;
         break;
     }
-    return check_next_ms(g, check, it, run->result, is_busy);
+    return check_next_ms(g, check, it, run, is_busy);
 }
 
 void check_on_delay(struct gossip *g, struct check *check, const struct checked_peer *it)

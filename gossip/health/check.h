@@ -51,7 +51,7 @@ struct check {
     uint8_t repeats;             /* early runs since the last pass */
     bool awaits_client;          /* the peer's supervisor would be heard if it were alive */
     bool may_renew;              /* a pass renews the lease */
-    bool is_rejected;            /* the last run got a status of 4xx */
+    bool is_rejected;            /* the last run got a status of 3xx or 4xx */
     uint32_t failed_trials;
     struct checked_address *address;
     int64_t started_ms;  /* when the latest run began */

@@ -19,5 +19,5 @@ void checker_on_result(struct gossip *, const struct gossip_check_result *);
 /* Returns true if the peer's lease must not end yet, because its check is overdue, or has not been
  * failing for a TTL. */
 bool checker_is_overdue(const struct gossip *, const struct peer *);
-/* Returns true if this node's last check of the peer got a status of 4xx. */
+/* Returns true if this node's last check of the peer got a status of 3xx or 4xx. */
 bool checker_is_rejected(const struct gossip *, struct span peer_id);

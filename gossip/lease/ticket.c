@@ -85,7 +85,7 @@ static enum ticket_kind ticket_renew(struct gossip *g, const struct ticket *tick
     bool can_move =
         g->config.takes_over_checks && health_check_can_move(record, &health) && !is_rejected;
     /* A check that can move is left to a takeover, which shows that other hosts reach the peer. So
-     * does a status of 4xx, but then only the supervisor can run the check. */
+     * does a status of 3xx or 4xx, but then only the supervisor can run the check. */
     if (can_move && (is_expired || (is_orphan && takeover_has_failed(g, peer, &health)))) {
         health.sight = SEEN_SILENT;
         health.since_ms = g->now.wall_ms;

@@ -26,6 +26,7 @@ struct ticket {
 
 uint64_t ticket_digest(const struct peer_description *);
 /* Carries out a request, and replaces it with the response. Returns false if there is none.
- * `is_rejected` says that the service responds to this node's checks with a status of 4xx. */
+ * `is_rejected` says that the service responds to this node's checks with a status of 3xx or 4xx.
+ */
 bool ticket_handle(struct gossip *, const struct ticket *, bool is_rejected,
                    struct ticket_message *);

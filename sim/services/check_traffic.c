@@ -27,7 +27,7 @@ void check_traffic_result(const struct service_probe *probe)
     listing->pass_count = has_passed ? listing->pass_count + 1 : 0;
     listing->has_response = probe->result != SEEN_SILENT && probe->result != SEEN_NOTHING;
     listing->checked_us = probe->service->services->world->now_us;
-    listing->has_failed |= !has_passed;
+    listing->failed_us = has_passed ? listing->failed_us : listing->checked_us;
     if (has_passed)
         listing->failing_us = 0;
     else if (listing->failing_us == 0) /* a listed failure may date from before a restart */
@@ -74,7 +74,7 @@ static void removal_verify(struct service *service, size_t node, const struct go
     const struct node *it = &service->services->world->nodes[node];
     struct gossip_member_info home;
 
-    service->was_retired |=
+    service->has_expired |=
         service_has_ended(service) &&
         (event->peer.reason == PEER_DOWN_EXPIRED || node == service->options.node);
     if (service_has_ended(service) || service->may_be_lost)

@@ -32,7 +32,8 @@ struct listing {
     struct service_probe probe;
     uint32_t pass_count; /* how many of this node's checks have passed in a row */
     bool has_response;   /* the service responded to the last one */
-    bool has_failed;     /* any of them has failed */
+    uint64_t failed_us;  /* when one last failed, or 0 */
+    uint64_t at_home_us; /* when its own node last held it, and was in contact with this one */
     uint64_t failing_us; /* since when they have all failed, or 0 */
     uint64_t checked_us; /* when the last one ended */
     bool was_dropped;    /* since the last step, and while the node seemed isolated */
@@ -74,7 +75,8 @@ struct service {
     uint64_t check_count;
     bool is_fooled; /* another process has responded to its check */
     bool has_responded;
-    bool was_retired; /* a node has marked it as replaced, or removed it after its end */
+    bool was_replaced;
+    bool has_expired; /* a node has removed it after its end */
     bool is_unsaved;  /* its node has lost data since it started */
 
     /* --- The exceptions that apply to it (traffic_limits.c) --- */

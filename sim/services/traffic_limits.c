@@ -77,21 +77,22 @@ uint64_t traffic_limits_stale_us(const struct service *service, size_t node)
 /* --- 2. If a live node has lost its route to a service, its failed check counts until a second
  * opinion has passed twice. Only a limited number of nodes try a check. --- */
 
-/* Once a node has lost sight of a service, only the ticket shows that it is the same one (4). */
+/* Once a node has lost sight of a service since its own node last held it, only the ticket shows
+ * that it is the same one (4). */
 static bool misses_ticket(const struct service *service, size_t witness)
 {
     const struct services *services = service->services;
-    const struct node *nodes = services->world->nodes;
     size_t own = service->options.node;
+    uint64_t since_us = service->listings[witness].at_home_us;
     bool has_failed = false;
 
     for (size_t i = 0; service->options.uses_ticket && i < services->nodes; i++)
-        has_failed |= i != own && service->listings[i].has_failed;
+        has_failed |= i != own && service->listings[i].failed_us > since_us;
     return service->options.uses_ticket && witness != own &&
            services->cut_us[witness * services->nodes + own] + BOUND_STEADY_US >
                services->world->now_us &&
-           (has_failed || nodes[witness].lives > 1 || nodes[own].lives > 1 ||
-            nodes[own].core == NULL);
+           (has_failed || services->hosts[witness].stopped_us > since_us ||
+            services->hosts[own].stopped_us > since_us);
 }
 
 bool traffic_limits_must_help(const struct service *service, size_t witness, size_t node)
@@ -239,7 +240,7 @@ static void successor_excuse(struct service *service, const struct service *succ
 static bool is_in_doubt(const struct service *service, uint64_t since_us)
 {
     return since_us != 0 &&
-           service->services->world->now_us < since_us + BOUND_DOUBT_US + check_period_us(service);
+           service->services->world->now_us < since_us + BOUND_DOUBT_US + BOUND_SECOND_US;
 }
 
 void traffic_limits_on_registration(const struct service *service)
@@ -272,11 +273,11 @@ void traffic_limits_on_result(const struct service_probe *probe)
     struct service *service = probe->service;
     const struct service *responder = probe->responder;
     uint64_t now_us = service->services->world->now_us;
-    bool is_starting = (is_in_doubt(service, service->interrupted_us) ||
-                        is_in_doubt(service, service->resumed_us)) &&
-                       health_state_of(probe->result) != HEALTH_HEALTHY;
+    bool is_hung = (is_in_doubt(service, service->interrupted_us) ||
+                    is_in_doubt(service, service->resumed_us)) &&
+                   probe->result == SEEN_SILENT;
 
-    if (!probe->is_trial && (responder == NULL || is_starting)) {
+    if (!probe->is_trial && (responder == NULL || is_hung)) {
         service->is_masked |= fails_after_seamless_change(probe);
         service->interrupted_us = now_us;
         service->may_be_replaced |= service->sibling_us > service->server->passed_us ||
@@ -300,11 +301,10 @@ void traffic_limits_on_publication(struct service *service, size_t node,
     service->has_left_home &= node != service->options.node;
     /* Only the saved lease permits a node to check its own machine again (3). */
     service->may_be_lost |= service->is_unsaved && health_is_paused(health);
-    /* A node that was away may bring back a record that the others have retired (4). */
-    if (health->sight == SEEN_REPLACED)
-        service->was_retired = true;
-    else if (service->was_retired && service_has_ended(service) &&
-             listing_home(service, node) != node)
+    /* An expiry ends only one node's lease, so a node that was away may take over its own copy of
+     * the record, unless the peer was replaced (4). */
+    service->was_replaced |= health->sight == SEEN_REPLACED;
+    if (service->has_expired && !service->was_replaced && listing_home(service, node) != node)
         service->is_masked = true;
     bool resumes = service->listings[node].is_paused && !health_is_paused(health);
     if (service->registered_us == 0 || (listing_home(service, node) == node && !resumes))
@@ -330,6 +330,9 @@ void traffic_limits_step(struct service *service)
     for (size_t i = 0; i < services->nodes && !is_attended; i++)
         is_attended =
             service->listings[i].home == world->nodes[i].tag && listing_home(service, i) == i;
+    for (size_t i = 0; service->options.uses_ticket && i < services->nodes; i++)
+        if (listing_home(service, i) == origin && contact_is_steady(services, i, origin))
+            service->listings[i].at_home_us = world->now_us;
     if (!is_attended && service->registered_us != 0)
         service->interrupted_us = world->now_us;
     /* Only a check can end the doubt, and a paused node runs none (5). */

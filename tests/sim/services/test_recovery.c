@@ -185,7 +185,40 @@ Test(recovery, replaced_peer_stays_out_while_any_newer_id_has_its_port)
     }
 }
 
+Test(recovery, replaced_peer_stays_out_while_its_removed_successor_still_listens)
+{
+    boot(1);
+    struct service *web = settled_service(START(.port = 80));
+    stop_until_noticed(web);
+    service_lend_port(web);
+    struct service *server = START(.port = 80, .is_unregistered = true);
+    struct service *borrower = START(.server = server, .archetype = 1);
+    wait_for(web, CHOICE_NEVER);
+    service_close(borrower);
+    expect_for(MINUTE_MS, web, CHOICE_NEVER);
+    service_end(server);
+    cr_assert(service_set_state(web, SERVICE_WORKING));
+    cr_assert_leq(wait_for(web, CHOICE_GOOD), 5100);
+}
+
 /* --- Nodes that return --- */
+
+Test(recovery, node_that_has_missed_a_replacement_does_not_undo_it)
+{
+    boot(4);
+    struct service *old = settled_service(START(.node = 1, .binding = BIND_REMOTE, .port = 80));
+    cluster_cut(c, NODES(0, 1), NODES(2, 3));
+    cluster_run_for(c, MINUTE_MS);
+    service_end(old);
+    wait_for(old, CHOICE_FAILING);
+    START(.node = 1, .binding = BIND_REMOTE, .port = 80, .archetype = 1);
+    wait_for(old, CHOICE_NEVER);
+    cluster_run_for(c, SETTLE_MS);
+    cr_assert_eq(service_grade(old, 2), CHOICE_GOOD, "the other side checks its older copy");
+    cluster_heal(c);
+    expect_for(MINUTE_MS, old, CHOICE_NEVER);
+    cr_assert_eq(service_grade(old, 2), CHOICE_NEVER);
+}
 
 Test(recovery, service_returns_as_soon_after_each_outage_unless_its_link_flaps)
 {

@@ -223,7 +223,7 @@ Test(traffic, taking_a_check_back_does_not_hide_the_peer)
 }
 
 /* Repeats a service's registration at node 0, without its last result. */
-static void register_again(const struct service *service, bool keeps_connection)
+static void register_again(const struct service *service, bool keeps_connection, bool is_supervised)
 {
     uint8_t seen[OBSERVED_MAX_BYTES];
     struct gossip_peer_info info;
@@ -235,6 +235,7 @@ static void register_again(const struct service *service, bool keeps_connection)
     statement_record_of(copy, &record);
     cr_assert(health_read(&record, &health));
     health.sight = SEEN_NOTHING;
+    record.peer.is_supervised = is_supervised;
     struct gossip_registration again = {
         .peer = record.peer, .seen = health_write(&health, seen), .conn_set = keeps_connection};
     cr_assert_eq(cluster_register_as(c, 0, &again), RESULT_OK);
@@ -247,7 +248,7 @@ Test(traffic, registration_that_misses_the_last_result_is_checked_at_once)
     boot(1);
     struct service *web = START(.node = 0);
     expect_after(1000, web, CHOICE_GOOD);
-    register_again(web, false);
+    register_again(web, false, false);
     expect_after(100, web, CHOICE_GOOD);
 }
 
@@ -255,12 +256,21 @@ Test(traffic, client_that_is_no_supervisor_need_not_reconnect)
 {
     boot(1);
     struct service *web = settled_service(START(.ttl_s = 30));
-    register_again(web, true);
+    register_again(web, true, false);
     cluster_run_for(c, SETTLE_MS);
     cluster_crash(c, 0);
     cluster_start(c, 0);
     expect_after(SETTLE_MS, web, CHOICE_GOOD);
     restart_process(web, 6000);
+    expect_after(MINUTE_MS, web, CHOICE_GOOD);
+}
+
+/* The supervisor is frozen, so it sends no heartbeats. */
+Test(traffic, open_connection_of_a_supervisor_lets_checks_renew_its_lease)
+{
+    boot(1);
+    struct service *web = settled_service(START(.ttl_s = 15));
+    register_again(web, true, true);
     expect_after(MINUTE_MS, web, CHOICE_GOOD);
 }
 
