@@ -321,6 +321,8 @@ Test(narrate, the_table_for_operators_has_every_event_with_its_level)
     cr_assert_eq(glob("node/*.c", 0, NULL, &sources), 0);
     cr_assert_eq(glob("node/*/*.c", GLOB_APPEND, NULL, &sources), 0);
     cr_assert_eq(glob("node/*/*/*.c", GLOB_APPEND, NULL, &sources), 0);
+    cr_assert_eq(glob("addons/*/node/*.c", GLOB_APPEND, NULL, &sources), 0);
+    cr_assert_eq(glob("addons/*/node/*/*.c", GLOB_APPEND, NULL, &sources), 0);
     for (size_t i = 0; i < sources.gl_pathc; i++)
         note_source(sources.gl_pathv[i]);
     globfree(&sources);
