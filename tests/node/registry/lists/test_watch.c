@@ -164,7 +164,8 @@ Test(watch, begins_with_what_there_is_and_goes_on_with_what_changes)
                          "X-Accel-Buffering: no\r\nAccess-Control-Allow-Origin: *\r\n"));
     cr_assert(says(text, "Connection: close\r\n\r\nretry: 2000\n\nevent: snapshot\ndata: "
                          "{\"peers\":[{\"peer_id\":\"p1\","));
-    cr_assert(says(text, "],\"more\":false,\"count\":1,\"node\":\"n1\",\"reason\":\"new\"}\nid: "));
+    cr_assert(says(text, "],\"more\":false,\"count\":1,\"node\":\"n1\",\"reason\":\"new\","
+                         "\"complete\":true,\"cold_start\":false}\nid: "));
     cr_assert_null(strstr(text, "Content-Length"));
     up("p2", "b");
     cr_assert(says(hear(conn), "event: up\nid: "));
@@ -302,7 +303,7 @@ static bool begins_anew(const char *id, const char *reason)
 {
     char words[64];
 
-    snprintf(words, sizeof words, "\"reason\":\"%s\"}", reason);
+    snprintf(words, sizeof words, "\"reason\":\"%s\",", reason);
     return says(hear(watch_from("", id)), words);
 }
 
