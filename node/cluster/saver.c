@@ -144,7 +144,7 @@ static void on_timeout(void *context)
     saver->on_saved(saver->context);
 }
 
-static void on_progress(void *context)
+static void on_disk_progress(void *context)
 {
     struct saver *saver = context;
 
@@ -216,7 +216,7 @@ void saver_init(struct saver *saver, struct loop *loop, struct gossip *gossip, s
     *saver = (struct saver){
         .store = store, .self = gossip_tag(gossip), .on_saved = on_saved, .context = context};
     saving_init(&saver->saving, gossip);
-    loop_wake_init(&saver->progress, loop, on_progress, saver);
+    loop_wake_init(&saver->progress, loop, on_disk_progress, saver);
     loop_timer_init(&saver->timeout, loop, on_timeout, saver);
 }
 

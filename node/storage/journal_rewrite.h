@@ -18,7 +18,7 @@ struct journal_rewrite {
 /* `is_intact` is false if the old file ends with a failed write, which makes the rewrite fail. */
 void journal_rewrite_begin(struct journal_rewrite *, const struct journal_type *, int dir,
                            bool is_intact);
-/* Writes the records that are still needed. Meanwhile, another thread may append to the old file. */
+/* Writes the records that are still needed. Another thread may append to the old file. */
 void journal_rewrite_run(struct journal_rewrite *, const void *context);
-/* Adds the appended records, and replaces the file. Returns false if the old one certainly stays. */
+/* Adds the appended records, and replaces the file. Returns false if that was not tried. */
 bool journal_rewrite_finish(struct journal_rewrite *, bool is_intact);

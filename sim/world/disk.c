@@ -39,7 +39,7 @@ static void earlier_clear(struct disk_image *image)
         blob_release(image->earlier[--image->earlier_count].entry.statement);
 }
 
-static struct disk_entry *entry_at(struct disk_table *table, size_t peer)
+static struct disk_entry *table_entry(struct disk_table *table, size_t peer)
 {
     table->entries = memory_grow(table->entries, &table->count, peer, sizeof *table->entries);
     return &table->entries[peer];
@@ -69,7 +69,7 @@ void disk_apply(struct disk_image *image, const struct disk_change *change)
         checkpoint_apply(image, save);
         return;
     }
-    struct disk_entry *entry = entry_at(&image->files[save->file], change->peer);
+    struct disk_entry *entry = table_entry(&image->files[save->file], change->peer);
     if (save->kind == SAVE_LEASE && entry->statement != NULL &&
         order_of(entry).seq == order_of(&to).seq)
         to.wall_ms = entry->wall_ms;
@@ -107,7 +107,7 @@ void disk_copy(struct disk_image *to, const struct disk_image *from)
         to->alives[to->alive_count] = blob_retain(from->alives[to->alive_count]);
     for (enum save_file file = 0; file < SAVE_FILES; file++)
         for (size_t i = 0; i < from->files[file].count; i++)
-            entry_set(entry_at(&to->files[file], i), from->files[file].entries[i]);
+            entry_set(table_entry(&to->files[file], i), from->files[file].entries[i]);
     to->checkpoint_wall_ms = from->checkpoint_wall_ms;
     for (size_t i = 0; i < from->earlier_count; i++)
         earlier_add(to, from->earlier[i]);

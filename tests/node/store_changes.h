@@ -12,7 +12,7 @@
     STORE_CHANGE(store, .kind = SAVE_RENEWAL, .statement = (record), .wall_ms = (ms), \
                  .is_lazy = (lazy))
 #define store_lease_end(store, record) STORE_CHANGE(store, .kind = SAVE_END, .statement = (record))
-#define store_member(store, alive)     STORE_CHANGE(store, .kind = SAVE_MEMBER, .statement = (alive))
+#define store_member(store, blob)      STORE_CHANGE(store, .kind = SAVE_MEMBER, .statement = (blob))
 #define store_member_end(store, tag)   STORE_CHANGE(store, .kind = SAVE_MEMBER_END, .number = (tag))
-#define store_set_epoch(store, epoch)  STORE_CHANGE(store, .kind = SAVE_EPOCH, .number = (epoch))
+#define store_set_epoch(store, to)     STORE_CHANGE(store, .kind = SAVE_EPOCH, .number = (to))
 #define store_sync(store)              STORE_CHANGE(store, .kind = SAVE_CHECKPOINT)

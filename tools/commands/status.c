@@ -23,7 +23,8 @@ static json_t *status_summary(const json_t *status)
     return json_sprintf("%s, %lld of %lld %s alive, %lld %s registered%s",
                         json_is_true(ready) ? "ready" : "not ready",
                         (long long)json_integer_value(alive), nodes, nodes == 1 ? "node" : "nodes",
-                        peers, peers == 1 ? "peer" : "peers", is_failing ? ", but storage is failing" : "");
+                        peers, peers == 1 ? "peer" : "peers",
+                        is_failing ? ", but storage is failing" : "");
 }
 
 /* Returns true if a field would only distract a person: it is empty, or denies a rare problem. */
