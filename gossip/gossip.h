@@ -199,6 +199,7 @@ size_t gossip_member_addresses(const struct gossip *, struct addr *out, size_t m
 
 struct gossip_peer_info {
     bool visible;
+    bool is_closed; /* the record is a standby lease of a peer that has closed */
     uint64_t home, epoch, version;
     /* The peer's current record, or the delete that replaced it. Valid until the next input. */
     const struct blob *record;

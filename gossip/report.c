@@ -6,6 +6,7 @@
 #include "gossip/lease/copies.h"
 #include "gossip/lease/reissue.h"
 #include "gossip/membership/rejoin.h"
+#include "gossip/records/conflict.h"
 #include "gossip/records/log_state.h"
 #include "gossip/state.h"
 
@@ -68,6 +69,7 @@ bool gossip_peer_find(const struct gossip *g, struct span peer_id, struct gossip
         return false;
     *out = (struct gossip_peer_info){
         .visible = peer_is_visible(g, peer),
+        .is_closed = conflict_standby_has_ended(g, peer_winner(g, peer)),
         .home = entry_log(g, peer_winner(g, peer))->home,
         .epoch = entry_log(g, peer_winner(g, peer))->epoch,
         .version = entry_version(peer_winner(g, peer)),

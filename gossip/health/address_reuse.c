@@ -43,7 +43,7 @@ void address_reuse_remove(struct address_reuse *reuse, struct checked_address *a
     mem_free(address);
 }
 
-static uint64_t id_hash(const struct checked_address *address, const struct record *record)
+static uint64_t arrival_id_hash(const struct checked_address *address, const struct record *record)
 {
     return hash_short(record->peer.peer_id.data, record->peer.peer_id.len, address->hash_key);
 }
@@ -96,14 +96,14 @@ struct checked_address *address_reuse_move(struct address_reuse *reuse,
 void address_reuse_on_arrival(struct checked_address *address, const struct record *record,
                               int64_t at_ms)
 {
-    kind_add(address, (struct peer_kind){kind_hash(record), id_hash(address, record), at_ms, at_ms,
-                                         NOT_YET, record->peer.placement.listener});
+    kind_add(address, (struct peer_kind){kind_hash(record), arrival_id_hash(address, record), at_ms,
+                                         at_ms, NOT_YET, record->peer.placement.listener});
 }
 
 bool address_reuse_on_departure(struct checked_address *address, const struct record *record,
                                 int64_t at_ms)
 {
-    uint64_t id = id_hash(address, record);
+    uint64_t id = arrival_id_hash(address, record);
     bool was_latest = false;
     for (struct peer_kind *it = address->kinds; it < address->kinds + ADDRESS_KINDS_MAX; it++) {
         was_latest |= it->last_id == id;
@@ -115,7 +115,8 @@ bool address_reuse_on_departure(struct checked_address *address, const struct re
 void address_reuse_on_replacement(struct checked_address *address, const struct record *record)
 {
     struct peer_kind *own = kind_find(address, kind_hash(record));
-    if (own != NULL && (own->last_id == id_hash(address, record) || own->gone_ms != NOT_YET)) {
+    if (own != NULL &&
+        (own->last_id == arrival_id_hash(address, record) || own->gone_ms != NOT_YET)) {
         own->hash++; /* matches no kind, but the peer still keeps its own predecessors out */
         own->first_ms = LONG_AGO;
     }
@@ -143,7 +144,7 @@ bool address_reuse_detect(struct checked_address *address, const struct record *
     bool is_reused = false;
     if (own != NULL && own->last_ms > since_ms) {
         /* systemd may keep a socket for the next start, so a lost connection outweighs it. */
-        if (own->last_id != id_hash(address, record) &&
+        if (own->last_id != arrival_id_hash(address, record) &&
             (listener == 0 || own->listener != listener || record->peer.placement.is_connected))
             return true;
         since_ms = own->last_ms; /* a peer is not its own successor */

@@ -34,7 +34,8 @@
 enum check_outcome {
     CHECK_PASSED,
     CHECK_FAILED,    /* the service responded with an error */
-    CHECK_REFUSED,   /* or a lower status, or no handshake; this node may be the cause */
+    CHECK_REJECTED,  /* 3xx or 4xx; the page may accept only its own node */
+    CHECK_REFUSED,   /* or the handshake failed; this node's firewall or CAs may be the cause */
     CHECK_SILENT,    /* a timeout or no route, which may be this node's fault too */
     CHECK_SUCCESSOR, /* another program has the address */
     CHECK_OUTCOMES
@@ -49,11 +50,11 @@ enum check_action {
 
 /* clang-format off */
 static const enum check_action transitions[][CHECK_OUTCOMES] = {
-    /*                       passed   failed   refused  silent   successor */
-    [ROLE_CHECKING]       = {PUBLISH, PUBLISH, PUBLISH, PUBLISH, PUBLISH},
-    [ROLE_TAKING_OVER]    = {ADOPT,   ADOPT,   RETRY,   RETRY,   ADOPT},
-    [ROLE_SECOND_OPINION] = {CONFIRM, RETRY,   RETRY,   RETRY,   RETRY},
-    [ROLE_TAKING_BACK]    = {ADOPT,   ADOPT,   RETRY,   RETRY,   ADOPT},
+    /*                       passed   failed   rejected refused  silent   successor */
+    [ROLE_CHECKING]       = {PUBLISH, PUBLISH, PUBLISH, PUBLISH, PUBLISH, PUBLISH},
+    [ROLE_TAKING_OVER]    = {ADOPT,   ADOPT,   RETRY,   RETRY,   RETRY,   ADOPT},
+    [ROLE_SECOND_OPINION] = {CONFIRM, RETRY,   RETRY,   RETRY,   RETRY,   RETRY},
+    [ROLE_TAKING_BACK]    = {ADOPT,   ADOPT,   ADOPT,   RETRY,   RETRY,   ADOPT},
 };
 /* clang-format on */
 
@@ -281,6 +282,7 @@ static enum check_outcome check_outcome_of(unsigned result)
 {
     return health_state_of(result) == HEALTH_HEALTHY ? CHECK_PASSED
            : result >= STATUS_ERROR_MIN              ? CHECK_FAILED
+           : result >= SEEN_STATUS_MIN               ? CHECK_REJECTED
            : result == SEEN_SILENT                   ? CHECK_SILENT
                                                      : CHECK_REFUSED;
 }
@@ -540,8 +542,7 @@ uint64_t check_on_result(struct gossip *g, struct check *check, struct checked_p
     unsigned result = identity_follow(g, check, it, run);
     enum check_outcome outcome =
         result == SEEN_REPLACED ? CHECK_SUCCESSOR : check_outcome_of(result);
-    check->is_rejected =
-        run->result >= SEEN_STATUS_MIN && check_outcome_of(run->result) == CHECK_REFUSED;
+    check->is_rejected = check_outcome_of(run->result) == CHECK_REJECTED;
     if (check->failures == 0 && !health_is_failed_check(it->health.sight))
         check->expires_ms = (uint64_t)check->started_ms - check_period_ms(it) +
                             it->record.peer.ttl_s * UINT64_C(1000);

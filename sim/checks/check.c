@@ -3,9 +3,6 @@
  * from its events */
 #include "sim/checks/check.h"
 
-#include "gossip/records/conflict.h"
-#include "gossip/records/registry.h"
-
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -40,8 +37,7 @@ void check_failed(struct world *world, size_t node, enum invariant which, const 
  * record or a deletion). Returns what is wrong, or NULL. While the peer's home node is suspected or
  * in its grace period, the peer may be either visible or hidden. A standby lease is hidden once its
  * peer has closed. */
-static const char *filter(const struct gossip *core, struct span id,
-                          const struct gossip_peer_info *peer)
+static const char *filter(const struct gossip *core, const struct gossip_peer_info *peer)
 {
     struct gossip_log_info log;
     bool is_record =
@@ -56,8 +52,7 @@ static const char *filter(const struct gossip *core, struct span id,
         return "the record is visible but does not belong to any log";
     if (peer->visible && log.applied < peer->version && !log.is_resetting)
         return "the record is visible but has not been applied yet";
-    if (!peer->visible && has_log && log.presence != HOME_GONE &&
-        !conflict_standby_has_ended(core, peer_winner(core, registry_peer(core, id))))
+    if (!peer->visible && has_log && log.presence != HOME_GONE && !peer->is_closed)
         return "the record is hidden although its home node is still present";
     return NULL;
 }
@@ -72,7 +67,7 @@ static bool check_peer(struct world *world, size_t node, size_t number)
     if (!gossip_peer_find(world->nodes[node].core, id, &peer))
         peer = (struct gossip_peer_info){0};
     else
-        broken = filter(world->nodes[node].core, id, &peer);
+        broken = filter(world->nodes[node].core, &peer);
     if (peer.visible != seen->is_visible)
         broken = peer.visible ? "the peer became visible without an event"
                               : "the peer was hidden without an event";
