@@ -10,6 +10,7 @@ in its own namespaces. That takes root, half a core and seven minutes; one seed 
     make bench-traffic
     AGAINST=../old/build make bench-traffic           also measures another build, 1.6.0 or later
     SEEDS=7 EVENTS=hang,reboot make bench-traffic     a short run
+    PARALLEL=4 make bench-traffic                     plays four seeds at the same time
 
 BUILD/bench-traffic/ gets the logs of each run, and a list of its errors, in errors.json.
 """
@@ -156,7 +157,7 @@ def traffic(folder: pathlib.Path, _seconds: Any) -> list[dict[str, Any]]:
     paths = products()
     shutil.rmtree(KEPT, ignore_errors=True)
     results: dict[str, list[Result]] = {name: [] for name in paths}
-    at_once = os.cpu_count() or 1
+    at_once = int(os.environ.get("PARALLEL", os.cpu_count() or 1))
     for first in range(0, len(seeds), at_once):
         jobs = [(folder / f"{name.replace(' ', '-')}-{seed}", name, path, seed, events)
                 for seed in seeds[first : first + at_once]

@@ -12,6 +12,7 @@ import subprocess
 import threading
 from typing import Optional
 
+from harness import wait_until
 from hosts import PATH, Host
 
 SERVER = pathlib.Path(__file__).resolve().with_name("traffic_server.py")
@@ -59,7 +60,11 @@ class Daemon:
             self.nsenter.send_signal(signal.SIGCONT)  # it stops whenever its child does
 
     def wait(self) -> None:
-        self.nsenter.wait(EXIT_TIMEOUT_S)
+        def has_exited() -> bool:
+            self.nsenter.send_signal(signal.SIGCONT)  # it may have stopped after the last signal
+            return self.nsenter.poll() is not None
+
+        wait_until(has_exited, EXIT_TIMEOUT_S, "the program has exited")
 
 
 class Machine:
@@ -108,10 +113,11 @@ class Machine:
         """Stops all processes before it kills them, so that none reacts to another's death."""
         self.is_node_running = False
         self.plug(False)
-        running = [(daemon, daemon.processes()) for daemon in self.daemons]
         for number in signal.SIGSTOP, signal.SIGKILL:
-            for daemon, pids in running:
-                daemon.signal(number, pids)
+            for daemon in self.daemons:
+                daemon.signal(number, daemon.processes())
+        for daemon in self.daemons:
+            daemon.wait()
 
 
 @dataclasses.dataclass(eq=False)
