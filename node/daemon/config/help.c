@@ -100,7 +100,6 @@ void options_print_help(FILE *out, bool wants_all)
         fprintf(out, "%*s %s\n", INDENT - column, "", common_options[i][1]);
     }
     fputs("  --check                 Check the configuration, print a summary, and exit.\n"
-          "  --check=local           The same, but fail if this machine cannot run it.\n"
           "\n"
           "`aurora-node --help=all` describes all options, as does --help in a pipe.\n",
           out);
@@ -111,7 +110,9 @@ void options_print_help(FILE *out, bool wants_all)
             fprintf(out, "\n%s\n", options[i].heading);
         print_option(out, &options[i]);
     }
-    fprintf(out, "\n  %-*sPrint this help or the version, and exit.\n", INDENT - 1,
+    fprintf(out, "\n  %-*sLike --check, but fail if this machine cannot run it.\n", INDENT - 1,
+            "--check=local");
+    fprintf(out, "  %-*sPrint this help or the version, and exit.\n", INDENT - 1,
             "-h, --help, --version");
     fputs(after, out);
 }
