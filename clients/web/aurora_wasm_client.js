@@ -15,7 +15,7 @@ function fail(error) {
 function checked(archetypes) {
   if (Array.isArray(archetypes) && archetypes.every((one) => typeof one === 'string'))
     return [...archetypes];
-  throw 'Invalid archetypes: must be an array of strings';
+  return fail(new TypeError('Invalid archetypes: must be an array of strings'));
 }
 
 /** Returns plain data, without methods.
