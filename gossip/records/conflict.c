@@ -187,6 +187,11 @@ bool conflict_merge_reports(const struct gossip *g, const struct peer *peer,
         newest.values = reports->values;
         newest.stamps[REPORT_STATE] = newest.record_stamp = 0;
         has_newer = false;
+        /* A seq that counts milliseconds gives consecutive writes the same stamp, so keeping that
+         * stamp would make the next report lose. */
+        for (size_t i = 0; i < REPORT_FIELDS; i++)
+            if (newest.stamps[i] < seq_stamp(STAMPED_FROM))
+                newest.stamps[i] = 0;
     }
     *reports = newest;
     return has_newer;

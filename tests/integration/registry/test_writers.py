@@ -121,3 +121,17 @@ def test_deregistration_survives_new_keys_for_the_whole_cluster(cluster, tmp_pat
     secret_file(tmp_path / "keys", "2" * 64 + "\n")
     home.start([node.start()])
     wait_until(lambda: list(node.peers()) == list(home.peers()) == ["stays"], 30, "it stays gone")
+
+
+@pytest.mark.extended("builds older releases")
+def test_quick_changes_of_maintenance_all_apply_beside_a_member_of_release_1_4(cluster):
+    """That release makes `seq` count milliseconds, which is too coarse for stamps."""
+    node = cluster.add("a")
+    cluster.program = releases.program(releases.RELEASES[4])
+    cluster.add("b")
+    cluster.wait_all_alive(30)
+    assert node.register("web").ok
+    for turn in range(20):
+        is_on = turn % 2 == 0
+        response = node.post("/v1/peers/web/health", {"maintenance": is_on})
+        assert response.json().get("maintenance", False) == is_on, turn
