@@ -53,7 +53,7 @@ static int64_t orphan_left_ms(const struct gossip *g, const struct record *recor
  * A power cut loses heartbeats. The first of them came within the TTL, and would have been synced
  * `unsynced_ms` later, as would a later sign that this node was running. A wrong clock or a full
  * disk also makes a lease look expired, so the running nodes have the last word on how long this
- * node was down. */
+ * node was down. A deadline that is about as late as the stop that they saw shows no such fault. */
 static int64_t lease_left_ms(const struct gossip *g, const struct saved_peer *saved)
 {
     int64_t ttl_ms = ttl_ms_of(saved), renewed_ms = saved->heartbeat_ms;
@@ -65,9 +65,10 @@ static int64_t lease_left_ms(const struct gossip *g, const struct saved_peer *sa
     int64_t left_ms = later(renewed_ms, saved->renewed_by_ms) + ttl_ms - (int64_t)g->now.mono_ms;
     if (saved->spent_ms == 0 && renewed_ms + ttl_ms > saved->found_ms)
         return later(left_ms, ttl_ms / RENEW_DIVISOR);
-    if (saved->spent_ms > 0 && left_ms > 0)
+    int64_t orphan_ms = orphan_left_ms(g, &saved->record), orphaned_for_ms = ttl_ms - orphan_ms;
+    if (saved->spent_ms > 0 && -left_ms < orphaned_for_ms + ttl_ms)
         return left_ms;
-    return orphan_left_ms(g, &saved->record) - saved->spent_ms;
+    return orphan_ms - saved->spent_ms;
 }
 
 /* Has the host program save the allowance, so that the next restart continues it. It must not look

@@ -294,6 +294,23 @@ Test(reissue, restarted_home_keeps_its_peers_without_a_blink)
     cr_assert_eq(cluster_status(cluster, 1).stats.adoptions, 0U);
 }
 
+/* The deadline passes during each downtime, while the other nodes list the peer as an orphan. */
+Test(reissue, second_restart_does_not_extend_a_lease_that_ends_during_it)
+{
+    struct cluster *cluster = scene_of(3, 1);
+    cr_assert_eq(cluster_register_ttl(cluster, 1, "a", 60), RESULT_OK);
+    for (int restart = 0; restart < 2; restart++) {
+        cluster_run_for(cluster, restart == 0 ? 55000 : 45000);
+        cr_assert(cluster_sees_peer(cluster, 0, "a"), "before restart %d", restart);
+        cluster_crash(cluster, 1);
+        cluster_run_for(cluster, restart == 0 ? 8000 : 20000);
+        cluster_restart(cluster, 1, DISK_LATEST);
+    }
+    cluster_run_for(cluster, 10000);
+    for (size_t node = 0; node < 3; node++)
+        cr_assert_not(cluster_sees_peer(cluster, node, "a"), "node %zu", node);
+}
+
 static void register_many(struct cluster *cluster, size_t node, int count)
 {
     char id[32];
