@@ -91,6 +91,7 @@ static bool add_check(const struct request *request, json_t *body)
         !option_needs(request, "check-interval", has_check, "--check") ||
         !option_needs(request, "check-timeout", has_check, "--check") ||
         !option_needs(request, "local-port", path != NULL, "--check") ||
+        !option_needs(request, "permanent", path != NULL, "--check") ||
         !option_needs(request, "check-port", path != NULL, "--check") ||
         !option_needs(request, "check-host", is_http, "--check PATH") ||
         !option_needs(request, "check-https", is_http, "--check PATH") ||
@@ -117,6 +118,8 @@ static bool add_check(const struct request *request, json_t *body)
     if (request_option(request, "check-no-verify") != NULL)
         json_object_set_new(check, "verify", json_false());
     json_object_set_new(body, "check", check);
+    if (request_option(request, "permanent") != NULL)
+        json_object_set_new(body, "permanent", json_true());
     return request_add_number(request, check, "check-port", "port", 1, 65535) &&
            add_seconds(request, check, "check-interval", "interval_seconds",
                        CHECK_INTERVAL_MAX_S) &&

@@ -63,12 +63,14 @@ const struct command command_register = {
     "  --check-https    use HTTPS for the check\n"
     "  --check-no-verify\n"
     "                   accept any certificate\n"
+    "  --permanent      keep the peer listed while its check fails, so that it returns after an\n"
+    "                   outage of any length; only a deregistration or a successor ends it\n"
     "\n"
     "Prints a lease token, which you need for `aurora heartbeat` and `aurora deregister`.\n"
     "\n"
     "example: aurora register printer-1 --archetype printer --port 9100 --ttl 5m",
     .options = CHECK_OPTIONS REGISTRATION_OPTIONS,
-    .flags = CHECK_FLAGS,
+    .flags = "permanent " CHECK_FLAGS,
     .words_min = 1,
     .words_max = 1,
     .run = run_register,
