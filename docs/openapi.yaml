@@ -435,6 +435,10 @@ paths:
         - {name: Upgrade, in: header, required: true, schema: {type: string, enum: [websocket]}}
         - {name: Sec-WebSocket-Version, in: header, required: true, schema: {type: string, enum: ["13"]}}
         - {name: Sec-WebSocket-Key, in: header, required: true, schema: {type: string}}
+        - name: refused
+          in: query
+          description: The service whose registration was refused before. The node logs it if it refuses again.
+          schema: {type: string}
       responses:
         "101": {description: The connection has been upgraded to a WebSocket}
         "400": {$ref: "#/components/responses/Malformed"}

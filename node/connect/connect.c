@@ -407,10 +407,16 @@ bool connect_hand_over(struct http_stream *stream)
 void api_v1_connect(struct api *api, const struct api_call *call)
 {
     const struct addr *from = http_request_client(call->request);
+    struct refused_start start = {0};
 
-    if (!client_conn_may_open(api, call))
+    if (!refused_start_read_query(&start, api, call))
         return;
+    if (!client_conn_may_open(api, call)) {
+        refused_start_note(&start, call->exchange, api->http.now_ms);
+        return;
+    }
     struct connect *connect = mem_alloc(sizeof *connect);
+    connect->start = start;
     connect->has_from = from != NULL;
     if (from != NULL)
         connect->from = *from;

@@ -28,6 +28,7 @@
 #pragma once
 
 #include "base/json_object.h"
+#include "node/connect/refused_start.h"
 #include "node/registry/api/addon.h"
 #include "node/registry/api/client_conn.h"
 
@@ -147,6 +148,7 @@ struct connect {
      * answered. */
     struct connect_request *asked;
     struct connect_terms asked_terms;
+    struct refused_start start;
     struct watcher *watcher; /* owned; NULL if the client watches no peers */
     /* What the add-ons keep for this connection, in the same slots as in struct api. */
     void *addon_states[ADDON_SLOTS_MAX];

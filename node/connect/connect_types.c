@@ -108,6 +108,8 @@ static void ask_register(struct connect *connect, struct http_exchange *exchange
         .is_deaf = span_equal(listens, span_of_text("false")),
         .is_agent = is_true(agent),
     };
+    if (is_true(with_connection) && is_true(at_once))
+        refused_start_read_message(&connect->start, message);
     if (registration_body_read(&body, message->text, api->options.ttl_s,
                                connect->has_from ? &connect->from : NULL))
         take_registration(connect, exchange, message, &body, shown,
@@ -122,6 +124,7 @@ static bool answered_register(struct connect *connect, struct http_exchange *exc
 {
     uint64_t renew_ms = connect_renew_ms(&connect->asked_terms);
 
+    refused_start_note(&connect->start, exchange, connect->conn.api->http.now_ms);
     if (status != 200)
         return true;
     connect_take_peer(connect, pending_of(exchange));

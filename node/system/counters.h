@@ -18,6 +18,7 @@
     X(store_dropped, "Times that changes were found waiting for a slow disk")                 \
     X(resolve_failures, "Seed host names that could not be resolved")                         \
     X(commands_refused, "Requests refused because the command queue was full")                \
+    X(starts_refused, "Refused registrations of supervised services, including retries")      \
     X(checks_delayed, "Health checks that had to wait for over a second to start")            \
     X(stun_answers, "STUN requests answered")                                                 \
     X(stun_malformed, "STUN datagrams dropped because they were not Binding requests")        \

@@ -145,6 +145,7 @@ static void on_registered(struct session *session, const char *text, const json_
     free(session->token);
     session->token = token != NULL ? memory_own(strdup(token)) : NULL;
     session->is_ready = session->was_ready = true;
+    session->was_refused = false;
     session->functions->ready(session, text, registered);
 }
 
@@ -214,6 +215,7 @@ static void on_refused(struct session *session, const json_t *answer)
         output_say("%s did not register the peer: %s", session->url, why);
     if (wants_token)
         admin_explain();
+    session->was_refused |= status / 100 == 4;
     session->status = client_status(status);
     session->is_ending = session->status != EXIT_NOT_READY && !session->rounds.is_persistent;
 }
@@ -340,6 +342,7 @@ static bool session_say_fault(struct session *session, const struct websocket_fa
 {
     /* A server that returns 200 instead of opening the WebSocket is not a node. */
     session->status = fault->status < 400 ? EXIT_NO_NODE : client_status(fault->status);
+    session->was_refused |= fault->status / 100 == 4;
     /* A session that never gives up reports each unreachable node once per outage. */
     if (fault->status == 0 && session->rounds.is_persistent &&
         session->rounds.in_vain >= session->rounds.nodes->count)
@@ -355,6 +358,22 @@ static bool session_say_fault(struct session *session, const struct websocket_fa
            !session->rounds.is_persistent;
 }
 
+/* After a refusal, names the service, which a node that refuses the handshake would never learn.
+ * Nodes before 1.7.0 reject that parameter with 400. */
+static struct websocket *session_open(const struct session *session, struct websocket_fault *fault)
+{
+    const struct client *client = &session->request->client;
+
+    if (session->was_refused && session->service != NULL) {
+        auto_free char *name = client_escape(session->service);
+        auto_free char *path = memory_format("/v1/connect?refused=%s", name);
+        struct websocket *websocket = websocket_open(client, session->url, path, fault);
+        if (websocket != NULL || fault->status != 400)
+            return websocket;
+    }
+    return websocket_open(client, session->url, "/v1/connect", fault);
+}
+
 /* Connects to the current node, and exchanges messages until the connection ends. Returns true if
  * the session is over. */
 static bool stay(struct session *session)
@@ -362,10 +381,9 @@ static bool stay(struct session *session)
     struct websocket_fault fault;
     session->url = rounds_url(&session->rounds);
     session->was_ready = session->is_ready = session->is_over = false;
-    const struct client *client = &session->request->client;
-    session->websocket = websocket_open(client, session->url, "/v1/connect", &fault);
+    session->websocket = session_open(session, &fault);
     if (session->websocket == NULL && comes_again(session, fault.status, fault.text))
-        session->websocket = websocket_open(client, session->url, "/v1/connect", &fault);
+        session->websocket = session_open(session, &fault);
     session->has_new_token = false;
     if (session->websocket == NULL)
         return stop_wait(0) || session_say_fault(session, &fault);

@@ -57,6 +57,7 @@ struct session {
     char *registration;       /* owned; the body of POST /v1/peers, or NULL to register no peer */
     const char *wait;         /* --wait for registering and removing the peer (write.h), or NULL */
     const char *_Atomic exit; /* how the service has ended, for the goodbye, or NULL */
+    const char *service;      /* the name under which nodes log a refused start, or NULL */
     bool takes_messages;      /* the command uses and confirms messages; otherwise they wait */
     bool ends_at_once;    /* if the connection breaks, the node removes the peer without delay */
     bool is_agent;        /* web pages of other sites may send the peer no jobs or messages */
@@ -73,6 +74,7 @@ struct session {
     long asked_ms;
     long silence_ms; /* if not 0, a node that is silent for this long counts as dead */
     bool is_ending, is_over;
+    bool was_refused;        /* a node has refused the session since its last registration */
     json_t *ended;           /* owned; the response of the node that removed the peer, or NULL */
     bool has_new_token;      /* reconnect to the same node with the new access token */
     enum exit_status status; /* result of session_run */

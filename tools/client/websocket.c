@@ -289,8 +289,9 @@ static char *ask_text(CURL *curl, const char *key)
     curl_easy_getinfo(curl, CURLINFO_EFFECTIVE_URL, &whole);
     curl_url_set(url, CURLUPART_URL, whole, 0);
     char *path = url_part_of(url, CURLUPART_PATH, 0), *host = url_part_of(url, CURLUPART_HOST, 0);
-    char *port = url_part_of(url, CURLUPART_PORT, 0);
-    fprintf(out, "GET %s HTTP/1.1\r\nHost: %s%s%s\r\n", path, host, port != NULL ? ":" : "",
+    char *port = url_part_of(url, CURLUPART_PORT, 0), *query = url_part_of(url, CURLUPART_QUERY, 0);
+    fprintf(out, "GET %s%s%s", path, query != NULL ? "?" : "", query != NULL ? query : "");
+    fprintf(out, " HTTP/1.1\r\nHost: %s%s%s\r\n", host, port != NULL ? ":" : "",
             port != NULL ? port : "");
     put_password(out, url);
     fputs(client_key_header(line, "\r\n"), out);
@@ -301,6 +302,7 @@ static char *ask_text(CURL *curl, const char *key)
     curl_free(path);
     curl_free(host);
     curl_free(port);
+    curl_free(query);
     curl_url_cleanup(url);
     fclose(out);
     return text;

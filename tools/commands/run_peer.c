@@ -34,6 +34,15 @@ static char *id_generate(const struct request *request)
     return memory_format("run-%s", digits);
 }
 
+/* A peer's service is its first archetype. */
+static const char *service_name(const struct run_peer *peer)
+{
+    for (size_t i = 0; i < peer->request.option_count; i++)
+        if (strcmp(peer->request.options[i].name, "archetype") == 0)
+            return peer->request.options[i].value;
+    return peer->id;
+}
+
 /* --- Session --- */
 
 /* Registers the peer, or updates its record. A command's result is part of the registration, so
@@ -360,6 +369,7 @@ bool run_peer_init(struct run_peer *peer, const struct request *request)
     peer->session = (struct session){.request = &peer->request,
                                      .functions = &functions,
                                      .wait = wait != NULL ? wait : "all",
+                                     .service = service_name(peer),
                                      .ends_at_once = true,
                                      .rounds.is_persistent = true};
     return true;

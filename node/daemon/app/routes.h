@@ -40,7 +40,7 @@ struct gossip_event;
     X(CAN_GET | READS_QUERY | NEEDS_READ, "/v1/prometheus", api_targets)                     \
     X(CAN_GET | READS_QUERY | NEEDS_READ, "/v1/traefik", api_traefik)                        \
     X(CAN_GET | READS_QUERY | NEEDS_READ, "/v1/traefik/{archetypes}", api_traefik)           \
-    X(CAN_GET | ON_FIRST, "/v1/connect", api_v1_connect)                                     \
+    X(CAN_GET | ON_FIRST | READS_QUERY, "/v1/connect", api_v1_connect)                       \
     X(CAN_GET | NEEDS_READ, "/v1/members", api_v1_members)                                   \
     X(CAN_GET | ON_FIRST | NEEDS_READ, "/v1/members/{name}/report", api_v1_node_report)      \
     X(CAN_DELETE | NEEDS_ADMIN, "/v1/members/{name}", api_v1_forget)                         \
