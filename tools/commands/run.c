@@ -7,6 +7,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/digits.h"
+#include "tools/client/memory.h"
 #include "tools/client/port_probe.h"
 #include "tools/client/stop.h"
 #include "tools/client/write.h"
@@ -24,6 +26,7 @@
 static struct run_peer peer;
 static atomic_bool is_removed;
 static sigset_t stop_signals; /* those that take the peer out of service */
+static bool is_success_status[UINT8_MAX + 1];
 
 static void *peer_thread(void *unused)
 {
@@ -67,6 +70,27 @@ static bool stop_signals_read(const struct request *request, struct process *pro
     return false;
 }
 
+/* Reads each --success-status. Prints an error and returns false if one is invalid. */
+static bool success_statuses_read(const struct request *request)
+{
+    for (size_t i = 0; i < request->option_count; i++) {
+        const char *text = request->options[i].value;
+        uint64_t status;
+
+        if (strcmp(request->options[i].name, "success-status") != 0)
+            continue;
+        if (!digits_read(span_of_text(text), UINT8_MAX, &status)) {
+            request_refuse(request,
+                           "--success-status: \"%s\" is not valid; expected an exit "
+                           "status from 0 to 255",
+                           text);
+            return false;
+        }
+        is_success_status[status] = true;
+    }
+    return true;
+}
+
 /* Passes on signals until one of stop_signals arrives, and returns that. Returns no signal if the
  * command has exited, `until_ms` has passed, or *is_done has become true. */
 static siginfo_t supervise(struct process *process, long until_ms, const atomic_bool *is_done)
@@ -108,14 +132,27 @@ static void command_stop(struct process *process, siginfo_t stop)
     }
 }
 
-/* Describes a wait status for the nodes, which count anything but "stopped" as a failure. */
-static const char *exit_describe(int status)
+/* During a stop, only death by a signal that is no part of the stop is a crash. At any other time,
+ * every exit is one, except with a --success-status, or with status 0 of a batch job. */
+static bool exit_is_crash(const struct process *process, bool is_stopping)
+{
+    int status = process->status, number = WTERMSIG(status);
+    bool is_job = peer.port == 0 && peer.check.command == NULL;
+
+    if (!WIFSIGNALED(status))
+        return !is_stopping && !is_success_status[WEXITSTATUS(status)] && !(is_job && status == 0);
+    return !is_stopping ||
+           (number != SIGTERM && number != SIGINT && number != process->stop_signal &&
+            sigismember(&process->sent, number) != 1);
+}
+
+/* Describes the command's end for the nodes, which count anything but "stopped" as a failure. */
+static const char *exit_describe(const struct process *process, bool is_stopping)
 {
     static char text[32];
+    int status = process->status;
 
-    /* A batch job may finish, but a server that exits by itself is lost unless it is allowed to. */
-    if (status == 0 && ((peer.port == 0 && peer.check.command == NULL) ||
-                        request_option(&peer.request, "allow-exit") != NULL))
+    if (!exit_is_crash(process, is_stopping))
         return RUN_STOPPED;
     if (!WIFSIGNALED(status))
         snprintf(text, sizeof text, "exited with status %d", WEXITSTATUS(status));
@@ -131,8 +168,11 @@ static bool service_run(struct process *process, long delay_ms)
 {
     siginfo_t first = supervise(process, -1, NULL);
 
+    /* systemd stops a unit as soon as the kernel has killed one of its processes for memory. */
+    if (first.si_signo != 0 && process_is_dying(process))
+        (void)supervise(process, client_now_ms() + EXIT_WAIT_MS, NULL);
     peer.has_exited = process->has_exited;
-    peer.session.exit = first.si_signo != 0 ? RUN_STOPPED : exit_describe(process->status);
+    peer.session.exit = exit_describe(process, first.si_signo != 0);
     stop_request();
     long until_ms = client_now_ms() + peer.request.client.timeout_ms;
     siginfo_t second = {0};
@@ -150,6 +190,22 @@ static bool service_run(struct process *process, long delay_ms)
     return first.si_signo != 0;
 }
 
+/* Waits for the peer's removal. If that was sent as a planned stop before the command crashed, the
+ * crash needs a report of its own. */
+static void removal_finish(struct process *process, bool was_stopped, long until_ms)
+{
+    bool has_crashed = exit_is_crash(process, was_stopped);
+
+    while ((peer.was_registered || has_crashed) && !is_removed && client_now_ms() < until_ms)
+        process_wait(process, until_ms);
+    if (!has_crashed || strcmp(peer.session.exit, RUN_STOPPED) != 0)
+        return;
+    auto_free char *cause = memory_format("%s while it was stopping", exit_describe(process, true));
+    output_say("%s %s", peer.id, cause);
+    if (is_removed)
+        run_ready_report_loss(&peer, cause);
+}
+
 static enum exit_status run_run(const struct request *request)
 {
     struct process process = {.after_kill = peer_abandon};
@@ -161,11 +217,11 @@ static enum exit_status run_run(const struct request *request)
         return request_refuse(request, "the command is missing; for a server that is already "
                                        "running, use --check or --check-command");
     if (!write_read_delay(request, &delay_ms) || !stop_signals_read(request, &process) ||
-        !run_peer_init(&peer, request))
+        !success_statuses_read(request) || !run_peer_init(&peer, request))
         return EXIT_USAGE;
     if (!process_start(&process, request->command_line)) {
         port_probe_apply(&peer.request.client.nodes);
-        run_ready_on_exit(&peer, exit_describe(process.status));
+        run_ready_on_exit(&peer, exit_describe(&process, false));
         process_exit(&process);
     }
     peer.command = process.pid;
@@ -178,9 +234,7 @@ static enum exit_status run_run(const struct request *request)
     bool was_stopped = service_run(&process, delay_ms);
     long until_ms = client_now_ms() + EXIT_WAIT_MS;
     process_clean_up(&process, was_stopped);
-    bool must_report = peer.was_registered || strcmp(peer.session.exit, RUN_STOPPED) != 0;
-    while (must_report && !is_removed && client_now_ms() < until_ms)
-        process_wait(&process, until_ms);
+    removal_finish(&process, was_stopped, until_ms);
     process_exit(&process);
 }
 
@@ -199,9 +253,12 @@ const struct command command_run = {
         "  --start-timeout TIME\n"
         "                   report a loss if the check has not passed by then (default: 60s)\n"
         "  --port-wait TIME how long to ignore a program that already has the port (default: 10s)\n"
-        "  --allow-exit     a server that exits with status 0 has stopped, and is not lost\n"
+        "  --success-status N\n"
+        "                   an exit with this status is a planned stop, not a loss; may be "
+        "repeated\n"
         "\n"
-        "All options of `aurora register` work too. --ttl defaults to 15s, and --wait to all.\n"
+        "The options of `aurora register` work too. --ttl defaults to 15s, and --wait to all.\n"
+        "There is no --permanent, because the peer is kept registered for as long as this runs.\n"
         "\n"
         "Starts the command at once, even if no node is reachable. Registers the peer when its\n"
         "check passes, and again after a node has restarted or failed. Without a command,\n"
@@ -213,9 +270,8 @@ const struct command command_run = {
         "the exit status pass through. Under systemd, set KillMode=mixed.\n"
         "\n"
         "example: aurora run --archetype web --port 8080 --check /health -- ./server",
-    .options =
-        "id drain-delay stop-signal local-port check-command start-timeout port-wait " CHECK_OPTIONS
-            REGISTRATION_OPTIONS,
-    .flags = "allow-exit " CHECK_FLAGS,
+    .options = "id drain-delay stop-signal local-port check-command start-timeout port-wait "
+               "success-status " CHECK_OPTIONS REGISTRATION_OPTIONS,
+    .flags = CHECK_FLAGS,
     .run = run_run,
 };

@@ -5,6 +5,8 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
@@ -94,7 +96,7 @@ static void signal_raise(int number)
     pthread_sigmask(SIG_BLOCK, &one, NULL);
 }
 
-void process_signal(const struct process *process, const siginfo_t *received)
+void process_signal(struct process *process, const siginfo_t *received)
 {
     int number = received->si_signo;
 
@@ -113,7 +115,23 @@ void process_signal(const struct process *process, const siginfo_t *received)
     } else if (number != 0 && !process->has_exited) {
         /* A terminal signals the whole process group, and kill(1) only one process. */
         kill(received->si_code == SI_KERNEL ? -process->pid : process->pid, number);
+        sigaddset(&process->sent, number);
     }
+}
+
+bool process_is_dying(const struct process *process)
+{
+    static const char field[] = "\nShdPnd:"; /* the pending signals, as hexadecimal bits */
+    char path[32], text[4096] = "";
+
+    snprintf(path, sizeof path, "/proc/%d/status", process->pid);
+    int fd = open(path, O_RDONLY | O_CLOEXEC);
+    const char *at = fd >= 0 && read(fd, text, sizeof text - 1) > 0 ? strstr(text, field) : NULL;
+    if (fd >= 0)
+        close(fd);
+    if (at != NULL)
+        return (strtoull(at + strlen(field), NULL, 16) >> (SIGKILL - 1) & 1) != 0;
+    return process->pid > 0 && kill(process->pid, 0) != 0 && errno == ESRCH;
 }
 
 /* Waits until all descendants have exited. Returns false at `until_ms`, or on SIGTERM or SIGINT. */

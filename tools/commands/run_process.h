@@ -16,7 +16,8 @@ struct process {
     pid_t monitor;            /* 0 once all descendants have exited */
     int report;               /* the pipe from the monitor */
     bool has_exited, has_leftovers;
-    int status; /* from waitpid() */
+    int status;    /* from waitpid() */
+    sigset_t sent; /* the signals that have been passed on */
 };
 
 /* Blocks all signals, and starts the command, if any. Call this before starting any thread. On
@@ -26,7 +27,10 @@ bool process_start(struct process *, char *const *words);
  * negative. Reaps all children that have exited. `si_signo` is 0 if there is nothing to pass on. */
 siginfo_t process_wait(struct process *, long until_ms);
 /* Passes on a signal. For Ctrl-Z, suspends both programs, and returns when they are resumed. */
-void process_signal(const struct process *, const siginfo_t *);
+void process_signal(struct process *, const siginfo_t *);
+/* Returns true if the command has got SIGKILL or is gone, even if `has_exited` is still false. The
+ * kernel reports an exit only after it has freed the memory, which can take seconds. */
+bool process_is_dying(const struct process *);
 /* Waits for the processes that the command has left behind, and kills them after a grace period. If
  * the command `was_stopped`, only a signal ends the wait: it may be a start script, whose server is
  * still finishing requests. */

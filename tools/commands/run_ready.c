@@ -88,7 +88,7 @@ bool run_ready_port_is_taken(struct run_peer *peer)
 
 /* --- A failed start --- */
 
-static void outage_report(const struct run_peer *peer, const char *cause)
+void run_ready_report_loss(const struct run_peer *peer, const char *cause)
 {
     struct client client = {.nodes = peer->request.client.nodes, .timeout_ms = OUTAGE_REQUEST_MS};
     size_t len = strnlen(cause, HEALTH_REASON_MAX_BYTES);
@@ -130,7 +130,7 @@ void run_ready_on_failure(struct run_peer *peer, const char *reason, bool is_fau
     if (is_outage) {
         auto_free char *cause = memory_format("has never passed its check: %s", reason);
 
-        outage_report(peer, cause);
+        run_ready_report_loss(peer, cause);
         peer->outage_ms = now_ms + OUTAGE_AGAIN_MS;
     }
 }
@@ -142,7 +142,7 @@ void run_ready_on_exit(const struct run_peer *peer, const char *exit)
     auto_free char *cause = memory_format("%s before it was ready", exit);
     if (peer->check.command != NULL || request_option(&peer->request, "check") != NULL)
         output_say("%s %s", peer->id, cause);
-    outage_report(peer, cause);
+    run_ready_report_loss(peer, cause);
 }
 
 /* --- The check --- */

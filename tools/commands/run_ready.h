@@ -24,5 +24,7 @@ bool run_ready_poll(struct run_peer *);
 /* Call this while the check fails before the first registration. Warns, and later reports an outage
  * if `is_fault` has always been true. */
 void run_ready_on_failure(struct run_peer *, const char *reason, bool is_fault);
+/* Reports to a node that the peer, which must not be listed, is lost. */
+void run_ready_report_loss(const struct run_peer *, const char *cause);
 /* Reports to a node that the command has ended without a registration, unless that was planned. */
 void run_ready_on_exit(const struct run_peer *, const char *exit);

@@ -126,10 +126,10 @@ def test_port_wait_0_lists_a_running_server_at_once(node: Node) -> None:
 
 
 @pytest.mark.parametrize("options, status, is_down", [
-    ([], 0, True), (["--allow-exit"], 0, False), (["--allow-exit"], 1, True),
+    ([], 0, True), (["--success-status=0"], 0, False), (["--success-status=0"], 1, True),
 ])  # fmt: skip
-def test_allow_exit_makes_status_0_a_planned_stop(node: Node, options: list[str], status: int,
-                                                  is_down: bool) -> None:  # fmt: skip
+def test_success_status_makes_an_exit_a_planned_stop(node: Node, options: list[str], status: int,
+                                                     is_down: bool) -> None:  # fmt: skip
     port = str(free_port())
     server = [*SERVER[:-1], f"{SERVER[-1]}; sys.exit({status})", port]
     words = ["run", "--archetype", "web", "--port", port, "--check", "tcp", *options, "--", *server]
