@@ -13,27 +13,12 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/notify_socket.h"
 #include "base/utf8.h"
 #include "node/system/log.h"
 
 #define MESSAGE_MAX_BYTES 1024
 #define PATIENCE_MS       1000 /* how long to wait while the service manager's queue is full */
-
-/* Parses NOTIFY_SOCKET, a path or "@" with an abstract name. Returns the address length, or 0 if
- * there is no service manager. */
-static socklen_t address_of(struct sockaddr_un *to)
-{
-    const char *name = getenv("NOTIFY_SOCKET");
-    size_t len = name != NULL ? strlen(name) : 0;
-
-    *to = (struct sockaddr_un){.sun_family = AF_UNIX};
-    if (len < 2 || len > sizeof to->sun_path || (name[0] != '/' && name[0] != '@'))
-        return 0;
-    memcpy(to->sun_path, name, len);
-    if (name[0] == '@')
-        to->sun_path[0] = '\0';
-    return (socklen_t)(offsetof(struct sockaddr_un, sun_path) + len);
-}
 
 /* Appends the status as the last line, truncated at a UTF-8 boundary if necessary. If `status` is
  * NULL, the service manager keeps showing the previous one. */
@@ -58,7 +43,7 @@ static void notice_send(const char *what, const char *status)
                                             .tv_sec = PATIENCE_MS / 1000};
     char text[MESSAGE_MAX_BYTES];
     struct sockaddr_un to;
-    socklen_t to_len = address_of(&to);
+    socklen_t to_len = notify_socket_address(&to);
     int fd = to_len > 0 ? socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0) : -1;
 
     if (fd < 0)

@@ -125,7 +125,10 @@ static char *refusal_of(const json_t *answer)
     if (json_is_true(json_object_get(answer, "is_stranger")))
         return memory_format(
             "you do not have permission to use this machine's node: try sudo. To run everyday "
-            "commands without sudo, join its group: sudo usermod -aG " SERVICE_GROUP " $USER");
+            "commands without sudo, join its group: sudo usermod -aG " SERVICE_GROUP " $USER%s",
+            getenv("INVOCATION_ID") == NULL
+                ? ""
+                : " (in a systemd unit: SupplementaryGroups=" SERVICE_GROUP ")");
     if (error != NULL && strncmp(error, "command: ", 9) == 0)
         return memory_format("the node is too old for this command: upgrade and restart it");
     return memory_format("the node rejected the command: %s",

@@ -13,6 +13,7 @@
 #include "tools/client/stop.h"
 #include "tools/client/write.h"
 #include "tools/commands/run_heartbeat.h"
+#include "tools/commands/run_notify.h"
 #include "tools/commands/run_peer.h"
 #include "tools/commands/run_process.h"
 #include "tools/commands/run_ready.h"
@@ -219,13 +220,16 @@ static enum exit_status run_run(const struct request *request)
     if (!write_read_delay(request, &delay_ms) || !stop_signals_read(request, &process) ||
         !success_statuses_read(request) || !run_peer_init(&peer, request))
         return EXIT_USAGE;
+    if (request_option(request, "notify") != NULL && !run_notify_open())
+        return EXIT_REFUSED;
     if (!process_start(&process, request->command_line)) {
         port_probe_apply(&peer.request.client.nodes);
         run_ready_on_exit(&peer, exit_describe(&process, false));
         process_exit(&process);
     }
     peer.command = process.pid;
-    if (!stop_catch() || pthread_create(&thread, NULL, run_heartbeat_thread, &peer) != 0 ||
+    if (!stop_catch() || !run_notify_relay(process.monitor) ||
+        pthread_create(&thread, NULL, run_heartbeat_thread, &peer) != 0 ||
         pthread_create(&thread, NULL, peer_thread, NULL) != 0) {
         output_say("cannot start a thread to register the peer");
         process.status = W_EXITCODE(EXIT_REFUSED, 0);
@@ -253,6 +257,7 @@ const struct command command_run = {
         "  --start-timeout TIME\n"
         "                   report a loss if the check has not passed by then (default: 60s)\n"
         "  --port-wait TIME how long to ignore a program that already has the port (default: 10s)\n"
+        "  --notify         report to systemd (Type=notify) when the peer is registered\n"
         "  --success-status N\n"
         "                   an exit with this status is a planned stop, not a loss; may be "
         "repeated\n"
@@ -272,6 +277,6 @@ const struct command command_run = {
         "example: aurora run --archetype web --port 8080 --check /health -- ./server",
     .options = "id drain-delay stop-signal local-port check-command start-timeout port-wait "
                "success-status " CHECK_OPTIONS REGISTRATION_OPTIONS,
-    .flags = CHECK_FLAGS,
+    .flags = "notify " CHECK_FLAGS,
     .run = run_run,
 };

@@ -42,9 +42,20 @@ static void exit_write(int fd, int status)
     (void)ignored;
 }
 
+/* A server feeds systemd's watchdog only if WATCHDOG_PID names it (sd_watchdog_enabled(3)). */
+static void watchdog_inherit(pid_t owner)
+{
+    const char *named = getenv("WATCHDOG_PID");
+    char own[16];
+
+    snprintf(own, sizeof own, "%d", getpid());
+    if (named != NULL && strtol(named, NULL, 10) == owner)
+        setenv("WATCHDOG_PID", own, 1);
+}
+
 /* Returns the command's process ID, or a negative errno value. subprocess_start would not do:
  * the command must get the terminal before it runs, and may be a script without "#!". */
-static pid_t command_spawn(char *const *words, const sigset_t *mask)
+static pid_t command_spawn(char *const *words, const sigset_t *mask, pid_t parent)
 {
     int ends[2], tie[2], error = 0;
     pid_t pid = pipe2(ends, O_CLOEXEC) == 0 ? fork() : -1;
@@ -54,6 +65,7 @@ static pid_t command_spawn(char *const *words, const sigset_t *mask)
     if (pid == 0) {
         setpgid(0, 0);
         terminal_attach_command();
+        watchdog_inherit(parent);
         sigprocmask(SIG_SETMASK, mask, NULL);
         execvp(words[0], words);
         number_write(ends[1], errno);
@@ -149,7 +161,7 @@ _Noreturn void monitor_run(char *const *words, const sigset_t *mask, pid_t paren
     prctl(PR_SET_CHILD_SUBREAPER, 1);
     setsid();
     terminal_attach_session();
-    pid_t command = command_spawn(words, mask), pid;
+    pid_t command = command_spawn(words, mask, parent), pid;
     number_write(report, command);
     while ((pid = waitpid(-1, &status, WNOHANG)) >= 0) {
         siginfo_t received = {0};

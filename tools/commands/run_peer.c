@@ -11,6 +11,7 @@
 #include "tools/client/secrets.h"
 #include "tools/client/stop.h"
 #include "tools/client/write.h"
+#include "tools/commands/run_notify.h"
 #include "tools/commands/run_ready.h"
 
 #define REMOVAL_MS       3000 /* per node, so that a frozen one leaves time for the others */
@@ -180,6 +181,8 @@ static void on_ready(struct session *session, const char *text, const json_t *re
     }
     if (!session->is_update)
         output_say("%s is registered at %s", ((struct run_peer *)session)->id, session->url);
+    if (((struct run_peer *)session)->is_sent_healthy)
+        run_notify_ready();
     /* The node sends five pings per TTL. If its host dies, move on before the peer expires. */
     session->silence_ms = json_integer_value(json_object_get(registered, "ttl_seconds")) * 1000 / 2;
 }

@@ -1,0 +1,99 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The unit and the deployment commands of DEPLOYING.md, under a real systemd."""
+
+import json
+import os
+import pathlib
+import re
+from typing import Iterator
+
+import pytest
+
+from harness import wait_until
+from hosts import ROOT, Host, connected_hosts
+
+pytestmark = [
+    pytest.mark.extended("needs root"),
+    pytest.mark.release_check("boots systemd"),
+    pytest.mark.skipif(os.geteuid() != 0, reason="only root can make namespaces"),
+]
+
+# Reports that it is ready long before it listens, and feeds the watchdog through libsystemd. At
+# port 8082, it never becomes healthy.
+SERVER = """#!/usr/bin/python3
+import ctypes, http.server, sys, threading
+systemd, port, pause = ctypes.CDLL("libsystemd.so.0"), int(sys.argv[2]), threading.Event().wait
+hung = threading.Event()
+def feed():
+    while systemd.sd_watchdog_enabled(0, None) > 0 and not hung.wait(0.2):
+        systemd.sd_notify(0, b"WATCHDOG=1")
+class Handler(http.server.BaseHTTPRequestHandler):
+    def do_GET(self):
+        if self.path == "/hang":
+            hung.set()
+        self.send_response(503 if port == 8082 else 200)
+        self.end_headers()
+    def log_message(self, *words): pass
+systemd.sd_notify(0, b"READY=1")
+threading.Thread(target=feed, daemon=True).start()
+pause(7)  # longer than the old instance's drain
+http.server.ThreadingHTTPServer(("", port), Handler).serve_forever()
+"""
+# Sends requests to all listed instances while a command runs. Fails if one does, or none is listed.
+CLIENT = """import json, subprocess, sys, time, urllib.request
+command, ports = subprocess.Popen(sys.argv[1], shell=True), []
+while command.poll() is None:
+    url = "http://127.0.0.1:4780/discover?archetype=web&serving=true"
+    peers = json.load(urllib.request.urlopen(url))["peers"]
+    assert peers, "no instance is listed"
+    for peer in peers:
+        urllib.request.urlopen("http://127.0.0.1:%d/" % peer["port"]).close()
+        ports.append(peer["port"])
+    time.sleep(0.02)
+print(json.dumps([command.returncode, sorted(set(ports))]))
+"""
+PAGE = (ROOT / "docs/DEPLOYING.md").read_text(encoding="utf-8")
+
+
+@pytest.fixture(name="host")
+def host_with_an_instance(tmp_path: pathlib.Path) -> Iterator[Host]:
+    with connected_hosts(tmp_path, 1) as (host,):
+        host.install_like_the_packages()
+        with open(host.folder / "etc/aurora/node.conf", "a", encoding="utf-8") as config:
+            config.write("access = write\n")
+        units = host.folder / "etc/systemd/system"
+        (units / "web@.service").write_text(PAGE.split("```systemd\n")[1].split("```")[0])
+        (units / "web@.service.d").mkdir()
+        (units / "web@.service.d/test.conf").write_text(
+            "[Service]\nWatchdogSec=3\nTimeoutStartSec=15\nLimitCORE=0\n")
+        server = host.folder / "root/srv/web/server"
+        server.parent.mkdir(parents=True)
+        server.write_text(SERVER)
+        server.chmod(0o755)
+        host.sh("systemctl start web@8080")
+        yield host
+
+
+def deploy(host: Host, old: int, new: int) -> object:
+    """Returns the exit status of the manual's commands, and the ports that got requests."""
+    (command,) = re.findall(r"^    (systemctl start .*)", PAGE, re.M)
+    command = command.replace("8081", "NEW").replace("8080", str(old)).replace("NEW", str(new))
+    return json.loads(host.do("python3", "-c", CLIENT, command))
+
+
+def unit_property(host: Host, port: int, name: str) -> str:
+    return host.sh(f"systemctl show --value --property={name} web@{port}").strip()
+
+
+def test_slow_server_is_replaced_without_a_failed_request(host: Host) -> None:
+    assert int(unit_property(host, 8080, "UID")) > 60000
+    assert deploy(host, 8080, 8081) == [0, [8080, 8081]]
+    assert unit_property(host, 8080, "ActiveState") == "inactive"
+    assert unit_property(host, 8081, "NRestarts") == "0", "the server has fed the watchdog"
+    host.sh("curl -s 127.0.0.1:8081/hang")
+    wait_until(lambda: unit_property(host, 8081, "NRestarts") == "1", 30, "the watchdog fires")
+
+
+def test_old_instance_stays_if_the_new_one_never_becomes_healthy(host: Host) -> None:
+    assert deploy(host, 8080, 8082) == [1, [8080]]
+    assert unit_property(host, 8080, "ActiveState") == "active"
