@@ -24,14 +24,14 @@
 #define LONGEST_TIMEOUT_S  3600
 
 static const struct command *const commands[] = {
-    &command_services, &command_peers,       &command_watch,     &command_why,
-    &command_run,      &command_register,    &command_heartbeat, &command_deregister,
-    &command_health,   &command_maintenance, &command_weight,    &command_status,
-    &command_members,  &command_invite,      &command_accept,    &command_forget,
-    &command_key,      &command_token,       &command_join,      &command_drain,
-    &command_leave,    &command_reset,       &command_uninstall, &command_send,
-    &command_read,     &command_listen,      &command_publish,   &command_ask,
-    &command_serve,    &command_mcp,
+    &command_services,   &command_peers,      &command_watch,       &command_why,
+    &command_run,        &command_containers, &command_register,    &command_heartbeat,
+    &command_deregister, &command_health,     &command_maintenance, &command_weight,
+    &command_status,     &command_members,    &command_invite,      &command_accept,
+    &command_forget,     &command_key,        &command_token,       &command_join,
+    &command_drain,      &command_leave,      &command_reset,       &command_uninstall,
+    &command_send,       &command_read,       &command_listen,      &command_publish,
+    &command_ask,        &command_serve,      &command_mcp,
 };
 #define COMMAND_COUNT (sizeof commands / sizeof *commands)
 

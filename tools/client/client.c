@@ -160,6 +160,7 @@ void client_ask(const struct client *client, const char *url, const char *method
     said->was_sent = sent_bytes > 0;
     said->is_converged = strcmp(header_of(curl, "X-Aurora-Converged"), "true") == 0;
     said->is_truncated = strcmp(header_of(curl, "X-Aurora-Truncated"), "true") == 0;
+    snprintf(said->warning, sizeof said->warning, "%s", header_of(curl, "X-Aurora-Warning"));
     curl_slist_free_all(headers);
     curl_easy_cleanup(curl);
     fclose(received);

@@ -57,6 +57,7 @@ struct client_said {
     char fault[CURL_ERROR_SIZE];
     /* From the headers of a list of peers. */
     bool is_converged, is_truncated;
+    char warning[512]; /* X-Aurora-Warning, or "" */
 };
 /* Sends one request to one node. */
 void client_ask(const struct client *, const char *url, const char *method, const char *path,

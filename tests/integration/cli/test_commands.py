@@ -2,6 +2,7 @@
 """Every command does its main job on real nodes, for an ordinary user. The other files in this
 folder have the details, and `make test` runs only some of them."""
 
+import contextlib
 import json
 import re
 import shlex
@@ -13,6 +14,7 @@ import pytest
 import harness
 from dialogue import Program
 from harness import AURORA, secret_file, wait_until
+from mock_engine import Command, mock_engine
 from running import Running
 
 TIMEOUT_S = 30
@@ -161,3 +163,10 @@ def test_uninstall_runs_the_script_of_the_installation(tmp_path):
     program = shutil.copy(AURORA, tmp_path / "bin")
     output = harness.run(program, "uninstall", "--yes", env=harness.environment())
     assert output.split() == [str(tmp_path / "bin"), "--keep", "--yes"]
+
+
+@uses("containers")
+def test_containers(node):
+    with mock_engine() as engine, contextlib.closing(Command(node, engine)):
+        engine.run("web-1", {"aurora.service": "web"})
+        wait_for(lambda: "n0-web-1" in node.peers(archetype="web"), "the container is listed")

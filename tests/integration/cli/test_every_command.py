@@ -26,6 +26,7 @@ COMMANDS = [
     "mcp", "invite", f"accept {INVITATION}", "join 10.0.0.2", "leave", "drain", "forget n",
     "health p unhealthy --token t", "maintenance p on --token t", "reset", "uninstall",
     "services", "weight p 5 --token t", "run -- sh -c 'sleep 4; exit 1'",
+    "containers --socket /run/no-engine.sock",
 ]  # fmt: skip
 MCP_INPUT = """{"jsonrpc": "2.0", "id": 1, "method": "initialize", "params": {}}
 {"jsonrpc": "2.0", "id": 2, "method": "tools/call", "params": {"name": "find_peers"}}"""
@@ -83,7 +84,8 @@ def check_all(host, explanation, user="root", exceptions=None, may_succeed=False
 
     def fault_of(command):
         name = command.split()[0]
-        seconds = 3 if may_succeed and name in ("listen", "serve", "watch", "run") else 60
+        keeps_running = name in ("listen", "serve", "watch", "run", "containers")
+        seconds = 3 if may_succeed and keeps_running else 60
         line = f"echo '{MCP_INPUT}' |" if name == "mcp" else ""
         said = host.sh(f"{line} timeout {seconds} aurora --timeout 1 {command} 2>&1; echo $?", user)
         text, _, status = said.rstrip().rpartition("\n")

@@ -1,0 +1,335 @@
+# SPDX-License-Identifier: Apache-2.0
+"""`aurora containers` between a mock engine and a real node. test_real_engines.py has real ones."""
+
+import resource
+import signal
+import subprocess
+import threading
+import time
+from typing import Any, Callable, Iterator
+
+import pytest
+
+from harness import Cluster, Node, aurora, secret_file, wait_until
+from mock_engine import TIMEOUT_S, Command, Json, MockEngine, compose_labels, fill, mock_engine
+
+WEB = {"aurora.service": "web"}
+PORT_LABEL = "traefik.http.services.shop.loadbalancer.server.port"
+ROUTED = {"traefik.enable": "true", "traefik.http.routers.shop.rule": "Host(`shop`)"}
+Start = Callable[..., Command]
+
+
+def slow(test: Callable[..., None]) -> Any:
+    reason = "waits for the periodic comparison, or for a timeout"
+    return pytest.mark.extended(reason)(pytest.mark.release_check(reason)(test))
+
+
+@pytest.fixture(name="engine")
+def own_engine() -> Iterator[MockEngine]:
+    with mock_engine() as engine:
+        yield engine
+
+
+@pytest.fixture(name="start")
+def command_starter(engine: MockEngine) -> Iterator[Start]:
+    commands: list[Command] = []
+
+    def start(node: Node, *options: str) -> Command:
+        streams = len(engine.streams)
+        commands.append(Command(node, engine, *options))
+        if engine.path.exists():
+            wait_until(lambda: len(engine.streams) > streams, TIMEOUT_S, "it follows the events")
+        return commands[-1]
+
+    yield start
+    for command in commands:
+        command.close()
+        print(*command.lines()[-40:], sep="\n")
+
+
+def peers(node: Node) -> dict[str, Json]:
+    return node.peers(with_health="true")
+
+
+def wait_listed(node: Node, *names: str) -> dict[str, Json]:
+    wanted = {f"n0-{name}" for name in names}
+    wait_until(lambda: set(peers(node)) == wanted, TIMEOUT_S, f"exactly {names} are listed")
+    return peers(node)
+
+
+def wait_peer(node: Node, name: str, **fields: object) -> Json:
+    def found() -> Json | None:
+        peer = peers(node).get(f"n0-{name}", {})
+        return peer if fields.items() <= peer.items() else None
+
+    return wait_until(found, TIMEOUT_S, f"{name} has {fields}")[0]
+
+
+def losses(node: Node) -> dict[str, int]:
+    rows = node.get("/v1/services").json()["services"]
+    return {row["name"]: row["lost"] for row in rows if row.get("lost")}
+
+
+def test_labelled_containers_are_listed_at_their_published_ports(
+    node: Node, engine: MockEngine, start: Start
+) -> None:
+    labels = {**compose_labels("shop", "web"), **ROUTED, PORT_LABEL: "8080",
+              "aurora.port.metrics": "80", "aurora.weight": "7"}  # fmt: skip
+    first = engine.run("shop-web-1", labels, ports=(80, 8080))
+    engine.run("unlabelled", compose_labels("shop", "db"))
+    engine.run("shop-web-run-1", {**labels, "com.docker.compose.oneoff": "True"}, ports=(80, 8080))
+    command = start(node)
+    engine.run("later", {"aurora.service": "api, canary"})
+    listed = wait_listed(node, "shop-web-1", "later")
+    peer = wait_peer(node, "shop-web-1", health="healthy", port=first.published(8080), weight=7)
+    assert peer["archetypes"] == ["shop-web"]
+    assert peer["metadata"]["labels"] == {**ROUTED, PORT_LABEL: str(first.published(8080))}
+    assert peer["metadata"]["port_metrics"] == first.published(80)
+    assert listed["n0-later"]["archetypes"] == ["api", "canary"]
+    assert not command.lines("warning")
+
+
+def test_health_ports_and_names_follow_the_engine(
+    node: Node, engine: MockEngine, start: Start
+) -> None:
+    start(node)
+    one = engine.run("one", WEB, health="starting")
+    engine.run("marker", WEB)
+    wait_listed(node, "marker")
+    engine.change(one, "health_status: healthy", health="healthy")
+    wait_peer(node, "one", health="healthy")
+    engine.change(one, "health_status: unhealthy", health="unhealthy")
+    wait_peer(node, "one", health="unhealthy")
+    engine.stop(one)
+    one.health = None
+    engine.start(one)
+    wait_peer(node, "one", port=one.published(), health="healthy")
+    engine.change(one, "pause", status="paused")
+    wait_peer(node, "one", health="unhealthy")
+    engine.change(one, "rename", name="two")
+    wait_listed(node, "marker", "two")
+    assert not losses(node)
+
+
+def test_only_a_crash_is_a_loss(node: Node, engine: MockEngine, start: Start) -> None:
+    start(node)
+    names = "stopped", "killed", "finished", "crashed", "reloaded", "own-signal"
+    made = {name: engine.run(name, {"aurora.service": name},
+                             StopSignal="SIGQUIT" if name == "own-signal" else "")
+            for name in names}  # fmt: skip
+    wait_listed(node, *names)
+    engine.kill(made["reloaded"], signal.SIGHUP)
+    engine.kill(made["own-signal"], signal.SIGQUIT)
+    wait_listed(node, *names[:-1])  # before it has exited
+    engine.exit(made["own-signal"], 131)
+    engine.stop(made["stopped"])
+    engine.kill(made["killed"], signal.SIGKILL)
+    for name, code in ("killed", 137), ("finished", 0), ("crashed", 3), ("reloaded", 129):
+        engine.exit(made[name], code)
+        engine.remove(made[name])
+    wait_listed(node)
+    assert losses(node) == {"crashed": 1, "reloaded": 1}
+
+
+def test_maintenance_and_weight_outlast_a_recreation(
+    node: Node, engine: MockEngine, start: Start
+) -> None:
+    start(node)
+    old = engine.run("one", WEB)
+    wait_listed(node, "one")
+    assert node.post("/v1/peers/n0-one/health", {"maintenance": True, "weight": 9}).ok
+    engine.stop(old)
+    engine.remove(old)
+    wait_listed(node)
+    new = engine.run("one", WEB)
+    wait_peer(node, "one", port=new.published(), maintenance=True, weight=9)
+
+
+def test_a_drained_container_gets_its_images_signal_after_the_delay(
+    node: Node, engine: MockEngine, start: Start
+) -> None:
+    """The engine's process ID belongs to a bystander here, as with an engine in a VM."""
+    engine.image_config = {"StopSignal": "SIGQUIT"}
+    with subprocess.Popen(["cat"], stdin=subprocess.PIPE) as bystander:
+        command = start(node, "--drain-delay", "1s")
+        one = engine.run("one", WEB, pid=bystander.pid, StopSignal="SIGCONT")
+        wait_listed(node, "one")
+        stopped = time.monotonic()
+        engine.kill(one, signal.SIGCONT)
+        wait_listed(node)
+        command.process.terminate()  # which must finish the drain first
+        assert command.process.wait(TIMEOUT_S) == 0
+        assert [sent[:2] for sent in engine.signals] == [(one.id, signal.SIGQUIT)]
+        assert engine.signals[0][2] - stopped > 0.99
+    assert bystander.returncode == 0
+
+
+def test_a_restart_of_the_command_catches_up(node: Node, engine: MockEngine, start: Start) -> None:
+    kept, crashed, gone = (engine.run(name, {"aurora.service": name})
+                           for name in ("kept", "crashed", "gone"))  # fmt: skip
+    node.register("n0-foreign", metadata={"container_host": "n1", "container_id": "ab"})
+    command = start(node)
+    wait_listed(node, "kept", "crashed", "gone", "foreign")
+    command.close()
+    engine.exit(crashed, 1)
+    engine.remove(gone)
+    engine.run("new", WEB)
+    command = start(node)
+    wait_listed(node, "kept", "new", "foreign")
+    assert losses(node) == {"crashed": 1}
+    assert not command.lines(kept.name)
+
+
+def test_a_restart_of_the_engine_catches_up(node: Node, engine: MockEngine, start: Start) -> None:
+    start(node)
+    stopped, moved = engine.run("stopped", WEB), engine.run("moved", WEB)
+    wait_listed(node, "stopped", "moved")
+    engine.close_socket()
+    engine.stop(stopped)
+    wait_listed(node, "moved")
+    engine.end_streams()
+    engine.start(moved)
+    engine.listen()
+    wait_peer(node, "moved", port=moved.published())
+    assert not losses(node)
+
+
+def test_a_node_that_needs_a_token_and_has_lost_its_peers_gets_them_again(
+    cluster: Cluster, engine: MockEngine, start: Start
+) -> None:
+    keys = secret_file(cluster.folder / "keys", aurora("key", "new"))
+    node = cluster.add("n0", ["--key-file", keys, "--access", "write"]).wait_converged()
+    command = start(node)
+    engine.run("before", WEB)
+    wait_listed(node, "before")
+    node.kill()
+    (node.data / "snapshot").unlink(missing_ok=True)
+    engine.run("meanwhile", WEB)
+    command.wait_line("cannot use the node")
+    node.start()  # at another port
+    wait_listed(node, "before", "meanwhile")
+
+
+def test_bad_containers_are_named_and_harm_no_other(
+    node: Node, engine: MockEngine, start: Start
+) -> None:
+    huge = "traefik.http.middlewares.m.headers.customrequestheaders.x"
+    unrouted = {"typo": ("traefik.http.routers.shop.rulee", "Host(`x`)"), "huge": (huge, "x" * 9000)}
+    routed = {"weight": ("aurora.weight", "0"), "ours": ("aurora.chekc", "/")}
+    unlisted = {"unpublished": (PORT_LABEL, "81"), "nameless": ("aurora.service", "")}
+    cases = {**unrouted, **routed, **unlisted}
+    for name, (label, value) in cases.items():
+        engine.run(name, {**ROUTED, label: value})
+    engine.faults[engine.run("broken", ROUTED).id] = 500, {"message": "layer does not exist"}
+    engine.run("long" * 40, WEB)
+    text = {**ROUTED, "traefik.http.routers.shop.priority": "007", huge: '"$(id)\\ é\n'}
+    engine.run("good", text)
+    command = start(node)
+    listed = wait_listed(node, *unrouted, *routed, "good")
+    assert listed["n0-good"]["metadata"]["labels"] == text
+    assert {name for name, peer in listed.items() if "labels" not in peer["metadata"]} == {
+        f"n0-{name}" for name in unrouted}  # fmt: skip
+    for name, (label, _) in cases.items():
+        assert len(command.lines("warning", f"container {name}:", label)) == 1
+    assert command.lines("warning", "layer does not exist")
+    assert command.lines("warning", "container longlong", "peer_id")
+
+
+@pytest.mark.parametrize("fault", [(500, {"message": "busy"}), (200, {}), (404, [])])
+def test_an_unreadable_list_changes_nothing(
+    node: Node, engine: MockEngine, start: Start, fault: tuple[int, object]
+) -> None:
+    command = start(node)
+    engine.run("one", WEB)
+    wait_listed(node, "one")
+    command.close()
+    engine.faults["json"] = fault
+    command = start(node)
+    command.wait_line("warning", str(engine.path))
+    command.process.terminate()
+    assert command.process.wait(TIMEOUT_S) == 0
+    assert set(peers(node)) == {"n0-one"}
+
+
+def test_invalid_options_are_named(node: Node, engine: MockEngine) -> None:
+    for option, value in [("--socket", "tcp://"), ("--socket", str(engine.path) + "x" * 108),
+                          ("--host-name", ""), ("--drain-delay", "soon")]:  # fmt: skip
+        words = "--data", node.data, "containers", "--socket", engine.path, option, value
+        assert option in aurora(*words, status=1)
+
+
+@slow
+def test_nothing_is_stale_after_missed_events(node: Node, engine: MockEngine, start: Start) -> None:
+    names = "gone", "moved", "sick", "deleted", "recreated", "restarted"
+    made = {name: engine.run(name, WEB, health="healthy") for name in names}
+    start(node)
+    wait_listed(node, *names)
+    engine.kill(made["restarted"], signal.SIGTERM)
+    wait_listed(node, *names[:-1])
+    engine.is_silent = True
+    engine.remove(made["gone"])
+    engine.remove(made["recreated"])
+    new = engine.run("recreated", WEB)
+    engine.start(made["moved"])
+    engine.start(made["restarted"])
+    made["sick"].health = "unhealthy"
+    assert node.session.delete(node.url("/v1/peers/n0-deleted")).ok
+    wait_peer(node, "recreated", port=new.published())
+    wait_peer(node, "moved", port=made["moved"].published())
+    wait_peer(node, "sick", health="unhealthy")
+    wait_listed(node, *names[1:])
+
+
+@slow
+def test_a_hanging_inspection_delays_no_stop_and_blocks_no_start(
+    node: Node, engine: MockEngine, start: Start
+) -> None:
+    command = start(node, "--drain-delay", "0")
+    stuck, drained = engine.run("stuck", WEB), engine.run("drained", WEB, StopSignal="18")
+    wait_listed(node, "stuck", "drained")
+    engine.hanging[stuck.id] = threading.Event()
+    before = engine.inspections()
+    engine.emit(stuck, "health_status: healthy")
+    wait_until(lambda: engine.inspections() > before, TIMEOUT_S, "it is inspected")
+    engine.kill(drained, signal.SIGCONT)
+    engine.run("new", WEB)
+    wait_listed(node, "stuck", "new")
+    command.wait_line("container stuck cannot be inspected")
+    order = command.lines()
+    assert order.index(command.wait_line("is drained")) < order.index(command.wait_line("inspected"))
+    engine.hanging[stuck.id].set()
+
+
+@slow
+def test_a_container_whose_check_fails_stays_listed(
+    node: Node, engine: MockEngine, start: Start
+) -> None:
+    """The mock's ports accept connections, but never respond."""
+    command = start(node)
+    engine.run("one", {**WEB, "aurora.check": "/health"})
+    wait_peer(node, "one", health="unhealthy")
+
+    def expires_in() -> float:
+        return node.get("/v1/peers/n0-one").json()["expires_in"]
+
+    wait_until(lambda: expires_in() < 52, TIMEOUT_S, "its lease runs down")
+    wait_until(lambda: expires_in() > 55, TIMEOUT_S, "its lease is renewed")
+    assert len(command.lines("is registered")) == 1
+
+
+@slow
+def test_500_containers_need_little_memory_and_no_request_each(
+    node: Node, engine: MockEngine, start: Start
+) -> None:
+    most = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
+    resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
+    fill(engine, 500)
+    command = start(node)
+    wait_until(lambda: len(peers(node)) == 500, 60, "all are listed")
+    before, lists = engine.inspections(), engine.requests.count("/containers/json")
+    engine.run("new", WEB)
+    wait_peer(node, "new", health="healthy")
+    wait_until(lambda: engine.requests.count("/containers/json") > lists + 2, 60, "comparisons")
+    assert engine.inspections() - before <= 2
+    assert len(command.lines("is registered")) == 501
+    assert command.peak_memory_mb() < 20

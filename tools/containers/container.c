@@ -1,0 +1,260 @@
+// SPDX-License-Identifier: Apache-2.0
+/* container.c - what is known about one container, and what follows for its peer, without any I/O
+ */
+#include "tools/containers/container.h"
+
+#include <inttypes.h>
+#include <limits.h>
+#include <signal.h>
+#include <strings.h>
+
+#include "base/digits.h"
+#include "base/fnv.h"
+#include "tools/client/json_text.h"
+#include "tools/containers/labels.h"
+
+#define EXIT_PLANNED     "stopped" /* nodes count any other exit as a loss */
+#define DEFAULT_GRACE_MS 10000     /* the engine's */
+#define GRACE_MAX_S      86400     /* also stands for a grace period without an end */
+/* A container may ignore `docker kill --signal TERM`, so it is listed again if it still runs this
+ * long after its grace period. The margin is for `docker stop --time`, which no event shows. */
+#define STOP_MARGIN_MS 60000
+
+struct container *container_get(struct container_list *list, const char *id)
+{
+    size_t len = strspn(id, "0123456789abcdef");
+    struct container *container;
+
+    if (len == 0 || len >= CONTAINER_ID_BYTES || id[len] != '\0')
+        return NULL;
+    TAILQ_FOREACH(container, list, link) {
+        if (strcmp(container->id, id) == 0)
+            return container;
+    }
+    container = memory_own(calloc(1, sizeof *container));
+    memcpy(container->id, id, len);
+    container->name = memory_own(strdup(id));
+    container->needs_inspection = true;
+    TAILQ_INSERT_TAIL(list, container, link);
+    return container;
+}
+
+void container_free(struct container_list *list, struct container *container)
+{
+    TAILQ_REMOVE(list, container, link);
+    json_decref(container->warnings);
+    free(container->name);
+    free(container->fault);
+    free(container->peer_id);
+    free(container->registration);
+    free(container->listed_id);
+    free(container);
+}
+
+static void container_text_set(char **place, const char *text)
+{
+    char *copy = text != NULL ? memory_own(strdup(text)) : NULL;
+
+    free(*place);
+    *place = copy;
+}
+
+/* --- Stops --- */
+
+int container_signal_number(const char *name)
+{
+    uint64_t number = 0;
+
+    if (name == NULL)
+        return SIGTERM;
+    if (strncasecmp(name, "SIG", 3) == 0)
+        name += 3;
+    if (digits_read(span_of_text(name), (uint64_t)SIGRTMAX, &number) && number > 0)
+        return (int)number;
+    /* Images with systemd stop on SIGRTMIN+3. */
+    if (strncasecmp(name, "RTMIN", 5) == 0 &&
+        (name[5] == '\0' ||
+         digits_read(span_of_text(name + 6), (uint64_t)(SIGRTMAX - SIGRTMIN), &number)))
+        return SIGRTMIN + (int)number;
+    for (int known = 1; known < SIGRTMIN; known++)
+        if (sigabbrev_np(known) != NULL && strcasecmp(name, sigabbrev_np(known)) == 0)
+            return known;
+    return SIGTERM;
+}
+
+static int container_stop_signal(const json_t *inspection)
+{
+    const json_t *value = labels_member(inspection, "Config", "StopSignal");
+    json_int_t number = json_integer_value(value); /* Podman sends a number */
+
+    return number > 0 && number <= SIGRTMAX ? (int)number
+                                            : container_signal_number(json_string_value(value));
+}
+
+bool container_is_drainable(const json_t *inspection)
+{
+    return container_stop_signal(inspection) == SIGCONT && labels_select(inspection);
+}
+
+/* A stop that the engine was told to make is planned, whatever the exit status, and so is an exit
+ * with status 0. Any other exit is a loss. The first cause counts until the next registration. */
+static void container_set_exit(struct container *container, json_int_t status)
+{
+    if (container->exit[0] != '\0')
+        return;
+    container->is_refused = false;
+    if (status == 0 || container->run.stopping_until_ms != 0)
+        (void)snprintf(container->exit, sizeof container->exit, EXIT_PLANNED);
+    else
+        (void)snprintf(container->exit, sizeof container->exit, "exited with status %lld", status);
+}
+
+static void container_end_run(struct container *container, json_int_t status)
+{
+    container_set_exit(container, status);
+    container->run.is_running = false;
+    container->run.signal_at_ms = 0;
+}
+
+/* The engine has no hook before a stop, but reports each signal that it sends. The container's stop
+ * signal or SIGKILL begins a stop, and any other, such as SIGHUP for a reload, does not. If the
+ * stop signal is the harmless SIGCONT, the image's own follows after the drain. */
+static void container_on_kill(struct container *container, int number, long now_ms)
+{
+    struct container_run *run = &container->run;
+
+    if (!run->is_running || (number != SIGKILL && number != run->stop_signal))
+        return;
+    if (number == SIGCONT && run->stopping_until_ms == 0 && run->image_signal != 0)
+        run->signal_at_ms = now_ms + run->drain_ms;
+    run->stopping_until_ms = now_ms + run->grace_ms + STOP_MARGIN_MS;
+    container_set_exit(container, 0);
+}
+
+/* Stops and exits use only what is already known, because an engine that shuts down still sends
+ * events, but accepts no requests. An inspection can overtake events, so those from before the
+ * current run are ignored. */
+void container_on_event(struct container *container, const json_t *event, long now_ms)
+{
+    const json_t *about = labels_member(event, "Actor", "Attributes");
+    json_int_t time_ns = json_integer_value(json_object_get(event, "timeNano"));
+    const char *action = json_text_in(event, "Action");
+    uint64_t status = 0;
+
+    if (strcmp(action, "kill") != 0)
+        container->needs_inspection = true;
+    if (time_ns != 0 && time_ns < container->run.started_ns)
+        return;
+    if (strcmp(action, "kill") == 0) {
+        container_on_kill(container, container_signal_number(json_text_of(about, "signal")),
+                          now_ms);
+    } else if (strcmp(action, "die") == 0) {
+        (void)digits_read(span_of_text(json_text_in(about, "exitCode")), INT_MAX, &status);
+        container_end_run(container, (json_int_t)status);
+    }
+}
+
+/* --- Inspections --- */
+
+static void container_plan_drain(struct container_run *run, const struct container_facts *facts,
+                                 json_t *warnings)
+{
+    int number = container_stop_signal(facts->image);
+
+    run->image_signal = number != SIGCONT ? number : SIGTERM;
+    run->drain_ms = facts->drain_ms;
+    if (run->drain_ms < run->grace_ms || run->drain_ms == 0)
+        return;
+    run->drain_ms = run->grace_ms / 2;
+    json_array_append_new(warnings,
+                          json_sprintf("it is drained for only %ld ms, because its "
+                                       "stop_grace_period is not longer than --drain-delay",
+                                       run->drain_ms));
+}
+
+static void container_read_run(struct container *container, const struct container_facts *facts,
+                               json_t *warnings)
+{
+    const json_t *state = json_object_get(facts->inspection, "State");
+    const json_t *grace = labels_member(facts->inspection, "Config", "StopTimeout");
+    json_int_t grace_s = json_integer_value(grace);
+    json_int_t pid = json_integer_value(json_object_get(state, "Pid"));
+    int64_t started_ns = labels_time_ns(json_text_of(state, "StartedAt"));
+    const char *status = json_text_in(state, "Status");
+    struct container_run *run = &container->run;
+
+    if (facts->inspection != NULL && started_ns != run->started_ns)
+        *run = (struct container_run){.started_ns = started_ns, .is_running = true};
+    if (strcmp(status, "running") != 0 && strcmp(status, "paused") != 0) {
+        container_end_run(container, json_integer_value(json_object_get(state, "ExitCode")));
+        return;
+    }
+    if (run->stopping_until_ms != 0 && facts->now_ms > run->stopping_until_ms)
+        run->stopping_until_ms = 0;
+    run->is_running = true;
+    run->pid = pid > 0 && pid <= INT_MAX ? (int)pid : 0;
+    run->stop_signal = container_stop_signal(facts->inspection);
+    run->grace_ms = !json_is_integer(grace)                  ? DEFAULT_GRACE_MS
+                    : grace_s >= 0 && grace_s <= GRACE_MAX_S ? (long)grace_s * 1000
+                                                             : GRACE_MAX_S * 1000L;
+    if (container_is_drainable(facts->inspection))
+        container_plan_drain(run, facts, warnings);
+}
+
+/* The revision shows whether the registry has this very registration, whichever program has
+ * restarted or lost a write since. */
+static char *container_encode(struct container *container, json_t *body)
+{
+    auto_free char *text = memory_own(json_dumps(body, JSON_COMPACT | JSON_SORT_KEYS));
+
+    (void)snprintf(container->revision, sizeof container->revision, "%016" PRIx64,
+                   fnv64_add(FNV64_START, span_of_text(text)));
+    json_object_set_new(json_object_get(body, "metadata"), "revision",
+                        json_string(container->revision));
+    return memory_own(json_dumps(body, JSON_COMPACT | JSON_SORT_KEYS));
+}
+
+json_t *container_on_inspection(struct container *container, const struct container_facts *facts)
+{
+    json_t *warnings = json_array();
+
+    container_read_run(container, facts, warnings);
+    if (facts->inspection != NULL)
+        container_text_set(&container->name, labels_container_name(facts->inspection));
+    json_auto_t *body =
+        container->run.is_running
+            ? labels_registration(facts->inspection, facts->owner, facts->host, warnings)
+            : NULL;
+    container_text_set(&container->peer_id, json_text_of(body, "peer_id"));
+    free(container->registration);
+    container->registration = body != NULL ? container_encode(container, body) : NULL;
+    container->is_outdated = container->is_refused = false;
+    if (container->listed_id != NULL &&
+        (body == NULL || strcmp(container->listed_id, container->peer_id) != 0))
+        container_set_exit(container, 0); /* it was renamed, or is starting again */
+    return warnings;
+}
+
+/* --- The peer --- */
+
+const char *container_removal(const struct container *container)
+{
+    return container->listed_id != NULL && container->exit[0] != '\0' ? container->exit : NULL;
+}
+
+bool container_needs_registration(const struct container *container)
+{
+    return container->registration != NULL && container->run.is_running &&
+           container->run.stopping_until_ms == 0 && !container->needs_inspection &&
+           !container->is_outdated && !container->is_refused &&
+           container_removal(container) == NULL &&
+           (container->listed_id == NULL ||
+            strcmp(container->listed_revision, container->revision) != 0);
+}
+
+void container_set_listed(struct container *container, const char *peer_id, const char *revision)
+{
+    container_text_set(&container->listed_id, peer_id);
+    (void)snprintf(container->listed_revision, sizeof container->listed_revision, "%s", revision);
+    container->needs_heartbeat = false;
+}

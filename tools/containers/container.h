@@ -1,0 +1,81 @@
+// SPDX-License-Identifier: Apache-2.0
+/* container.h - what is known about one container, and what follows for its peer, without any I/O
+ */
+#pragma once
+
+#include <jansson.h>
+#include <stdbool.h>
+#include <stdint.h>
+#include <sys/queue.h>
+
+#define CONTAINER_ID_BYTES       65
+#define CONTAINER_REVISION_BYTES 17
+#define CONTAINER_EXIT_BYTES     48
+
+/* One run of a container, from a start to an exit. */
+struct container_run {
+    int64_t started_ns;
+    bool is_running;
+    int pid;
+    int stop_signal;  /* what the engine sends to stop it */
+    int image_signal; /* what it gets after a drain */
+    long drain_ms;
+    long grace_ms;          /* between the engine's stop signal and its SIGKILL */
+    long stopping_until_ms; /* 0 unless the engine has begun to stop it */
+    long signal_at_ms;      /* 0 unless it is being drained */
+};
+
+struct container {
+    TAILQ_ENTRY(container) link;
+    char id[CONTAINER_ID_BYTES];
+    char *name;
+    struct container_run run;
+
+    bool needs_inspection;
+    bool is_outdated;     /* its last inspection failed, so its peer stays as it is */
+    bool is_in_list;      /* the engine's last list had it */
+    uint64_t fingerprint; /* of its entry in that list */
+    json_t *warnings;     /* what has been printed about its labels */
+    char *fault;          /* what has been printed about a failed request */
+
+    /* The peer that it should have. The texts are NULL if there is none. */
+    char *peer_id, *registration;
+    char revision[CONTAINER_REVISION_BYTES]; /* a hash of the registration, and part of it */
+    bool is_refused;                         /* by the node; tried again with the next list */
+
+    /* The peer that it has. */
+    char *listed_id;
+    char listed_revision[CONTAINER_REVISION_BYTES];
+    bool needs_heartbeat;
+    char exit[CONTAINER_EXIT_BYTES]; /* how the peer's run has ended, or "" if it has not */
+};
+TAILQ_HEAD(container_list, container);
+
+/* Returns the container with this ID, which is added if it is new. Returns NULL for an invalid ID.
+ */
+struct container *container_get(struct container_list *, const char *id);
+void container_free(struct container_list *, struct container *);
+
+/* Returns the number of a signal such as "SIGQUIT", "quit" or "3", or else SIGTERM. */
+int container_signal_number(const char *name);
+/* Returns true if the engine's stop signal does not stop the container, so that it can be drained.
+ */
+bool container_is_drainable(const json_t *inspection);
+
+struct container_facts {
+    const json_t *inspection; /* GET /containers/ID/json, or NULL if the container is gone */
+    const json_t *owner;      /* the same for the container that has its network */
+    const json_t *image;      /* GET /images/ID/json, if it is drainable */
+    const char *host;
+    long drain_ms, now_ms;
+};
+/* Applies an inspection. Returns an array of warnings, which the caller releases. */
+json_t *container_on_inspection(struct container *, const struct container_facts *);
+/* Applies an entry of GET /events. */
+void container_on_event(struct container *, const json_t *event, long now_ms);
+
+/* Returns the exit with which the container's peer must be removed now, or NULL. */
+const char *container_removal(const struct container *);
+bool container_needs_registration(const struct container *);
+/* Records the container's peer, or with NULL, that it has none. */
+void container_set_listed(struct container *, const char *peer_id, const char *revision);

@@ -1,0 +1,33 @@
+// SPDX-License-Identifier: Apache-2.0
+/* labels.h - converts a container and its labels to a registration, without any I/O
+ *
+ * `container` is always the engine's response to GET /containers/ID/json. It may be any JSON. */
+#pragma once
+
+#include <jansson.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+/* The node's check renews the lease, so this only limits how long a failing peer stays listed while
+ * the command is away. */
+#define LABELS_TTL_S 60
+
+/* Returns true if the container's labels request a registration. */
+bool labels_select(const json_t *container);
+/* Returns the name or ID of the container whose network this one shares, or NULL. */
+const char *labels_network_owner(const json_t *container);
+/* Returns the body for POST /register, or NULL if the container must not be listed. `owner` is the
+ * container that has its network, which is usually itself. Appends a sentence to the array
+ * `warnings` for each mistake. */
+json_t *labels_registration(const json_t *container, const json_t *owner, const char *host,
+                            json_t *warnings);
+
+/* Returns the container's name, without the engine's leading slash. */
+const char *labels_container_name(const json_t *container);
+/* Returns a member of a member, or NULL. */
+static inline json_t *labels_member(const json_t *object, const char *outer, const char *inner)
+{
+    return json_object_get(json_object_get(object, outer), inner);
+}
+/* Parses an RFC 3339 time as nanoseconds since 1970. Returns 0 if it is missing or invalid. */
+int64_t labels_time_ns(const char *text);

@@ -1,0 +1,188 @@
+// SPDX-License-Identifier: Apache-2.0
+/* publisher.c - reads and writes the peers of this host's containers at the node
+ *
+ * Writes use wait=none, so that a slow disk or a dead member cannot delay the next container's. If
+ * a crash of the node loses one, the next comparison repeats it. */
+#include "tools/containers/publisher.h"
+
+#include "tools/client/admin.h"
+#include "tools/client/json_text.h"
+#include "tools/containers/labels.h"
+#include "tools/containers/listings.h"
+#include "tools/containers/notices.h"
+
+#define RETRY_MS     1000
+#define HEARTBEAT_MS (LABELS_TTL_S * 1000 / 4)
+#define PEERS_MAX    100000 /* the most that a node returns */
+
+static char *response_error(const struct client_said *said)
+{
+    json_auto_t *response = said->http >= 400 ? json_text_read(said->text, 0) : NULL;
+
+    return memory_format("%s", json_text_in(response, "error"));
+}
+
+static bool response_lacks_token(const struct client_said *said)
+{
+    auto_free char *error = response_error(said);
+
+    return admin_is_refused(said->http, error);
+}
+
+/* Prints a failed request's status and error, unless *last shows that it has been printed. */
+static void publisher_warn(char **last, const char *subject, const struct client_said *said)
+{
+    auto_free char *error = response_error(said);
+
+    if (notice_raise(last, memory_format("%s: HTTP %ld %s", subject, said->http, error)) &&
+        response_lacks_token(said))
+        admin_explain();
+}
+
+static void publisher_back_off(struct publisher *publisher)
+{
+    publisher->has_peers = false;
+    publisher->retry_at_ms = client_now_ms() + RETRY_MS;
+}
+
+/* Sends a request to the first node that is available. Returns false if there is none. In either
+ * case, the caller frees said->text. */
+static bool publisher_call(struct publisher *publisher, const char *method, const char *path,
+                           const char *body, struct client_said *said)
+{
+    const struct nodes *nodes = &publisher->client.nodes;
+    const char *url = "";
+
+    *said = (struct client_said){0};
+    if (client_now_ms() < publisher->retry_at_ms)
+        return false;
+    for (size_t i = nodes->last; i < nodes->count; i++) {
+        url = nodes->urls[i];
+        free(said->text);
+        client_ask(&publisher->client, url, method, path, body, said);
+        if (response_lacks_token(said) && admin_renew_token(ADMIN_STREAM)) {
+            free(said->text);
+            client_ask(&publisher->client, url, method, path, body, said);
+        }
+        if (said->code == CURLE_OK && said->http != 503)
+            return true;
+    }
+    publisher_back_off(publisher);
+    /* Without curl's own text, whose milliseconds would make each failure look like a new one. */
+    (void)notice_raise(&publisher->fault,
+                       memory_format("cannot use the node at %s, and will retry: %s", url,
+                                     said->code == CURLE_OK ? "it is not ready"
+                                                            : client_fault(url, said->code, "")));
+    return false;
+}
+
+void publisher_read(struct publisher *publisher)
+{
+    auto_free char *host = client_escape(publisher->host);
+    auto_free char *path = memory_format(
+        "/discover?meta.container_host=%s&with_health=true&limit=%d", host, PEERS_MAX);
+    bool is_heartbeat_due = client_now_ms() >= publisher->heartbeat_at_ms;
+    struct client_said said;
+
+    if (!publisher_call(publisher, "GET", path, NULL, &said)) {
+        free(said.text);
+        return;
+    }
+    publisher->has_peers =
+        said.http == 200 && said.is_converged && !said.is_truncated &&
+        listing_apply_peers(publisher->containers, span_of_text(said.text), is_heartbeat_due);
+    if (publisher->has_peers) {
+        notice_clear(&publisher->fault, "the node is available again");
+        if (is_heartbeat_due)
+            publisher->heartbeat_at_ms = client_now_ms() + HEARTBEAT_MS;
+    } else if (said.http == 200) {
+        publisher_back_off(publisher);
+        (void)notice_raise(&publisher->fault, memory_format("the node has no complete list yet"));
+    } else {
+        publisher_back_off(publisher);
+        publisher_warn(&publisher->fault, "cannot read the node's list", &said);
+    }
+    free(said.text);
+}
+
+static void publisher_on_refusal(struct container *container, const char *what,
+                                 const struct client_said *said)
+{
+    auto_free char *subject =
+        memory_format("container %s: the node refuses its %s", container->name, what);
+
+    container->is_refused = true;
+    publisher_warn(&container->fault, subject, said);
+}
+
+/* With an exit, the node keeps the peer's maintenance and weight for its successor. */
+void publisher_remove(struct publisher *publisher, struct container *container)
+{
+    const char *exit = container_removal(container);
+    struct client_said said;
+
+    if (exit == NULL || container->is_refused)
+        return;
+    auto_free char *id = client_escape(container->listed_id);
+    auto_free char *path = memory_format("/v1/peers/%s?wait=none", id);
+    auto_free char *body = memory_format("{\"exit\":\"%s\"}", exit);
+    if (publisher_call(publisher, "DELETE", path, body, &said)) {
+        if (said.http == 200)
+            output_say("%s is deregistered: %s", container->listed_id, exit);
+        if (said.http == 200 || said.http == 404)
+            container_set_listed(container, NULL, "");
+        else
+            publisher_on_refusal(container, "deregistration", &said);
+    }
+    free(said.text);
+}
+
+static void publisher_on_registered(struct publisher *publisher, struct container *container,
+                                    const char *warning)
+{
+    json_auto_t *body = json_text_read(container->registration, 0);
+    struct container *other;
+
+    /* A recreated container has taken over the ID, so its predecessor must not remove it. */
+    TAILQ_FOREACH(other, publisher->containers, link) {
+        if (other->listed_id != NULL && strcmp(other->listed_id, container->peer_id) == 0)
+            container_set_listed(other, NULL, "");
+    }
+    container_set_listed(container, container->peer_id, container->revision);
+    output_say("%s is registered at port %lld, %s", container->peer_id,
+               json_integer_value(json_object_get(body, "port")),
+               json_text_in(json_object_get(body, "health_report"), "health"));
+    if (warning[0] != '\0')
+        (void)notice_raise(&container->fault,
+                           memory_format("container %s: %s", container->name, warning));
+    else
+        notice_clear(&container->fault, NULL);
+}
+
+bool publisher_update(struct publisher *publisher, struct container *container)
+{
+    struct client_said said = {0};
+
+    if (!publisher->has_peers)
+        return false;
+    if (container_needs_registration(container)) {
+        container->exit[0] = '\0';
+        if (publisher_call(publisher, "POST", "/register?wait=none", container->registration,
+                           &said)) {
+            if (said.http == 200)
+                publisher_on_registered(publisher, container, said.warning);
+            else
+                publisher_on_refusal(container, "registration", &said);
+        }
+    } else if (container->needs_heartbeat && container->is_in_list) {
+        auto_free char *id = json_text_string(container->listed_id, strlen(container->listed_id));
+        auto_free char *body = memory_format("{\"peer_id\":%s}", id != NULL ? id : "null");
+
+        container->needs_heartbeat = false;
+        (void)publisher_call(publisher, "POST", "/heartbeat", body, &said);
+    } else {
+        return false;
+    }
+    free(said.text);
+    return true;
+}
