@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """Compares the discovery rows of docs/PERFORMANCE.md with the last release, in a few minutes.
 
-The large sizes are reduced. Faults, deployments and failure detection are left out, because they
-depend on timers, and would take many more rounds: see `tests/bench/against OTHER detector`."""
+The large sizes are reduced. Deployments, and faults other than a killed node, are left out, because
+they depend on timers, and would take many more rounds: see `tests/bench/against OTHER detector`."""
 
 import contextlib
 import random
@@ -13,7 +13,8 @@ from statistics import mean
 import cost
 import crowd
 import watch_parts
-from beside_consul import INSTANCES, Aurora, back_to_back, memory_mb, under_load, watched
+from beside_consul import (INSTANCES, Aurora, back_to_back, detection_s, memory_mb, under_load,
+                           watched)
 from beside_releases import SETTLE_S, compared, programs
 from joining import Homes, join
 from loads import CONNECTIONS, SEQUENCE, ask, ask_each
@@ -51,10 +52,16 @@ def three_nodes(cluster, seconds):
     load = system.registration(f"load-{SEQUENCE}", "load")
     return {
         "three nodes: memory per node (PSS, MB)": memory_mb(system),
+        "three nodes: lookups per second":
+            under_load(system, seconds, "GET", path_of(1))["rps"],
         **{f"three nodes: time to {kind} (ms)": ms for kind, ms in back_to_back(system).items()},
         "three nodes: time to reach a watcher (ms)": watched(system)["ms"],
         "three nodes: registrations per second": under_load(system, seconds, *load)["rps"],
     }
+
+
+def killed_node(cluster, _seconds):
+    return {"three nodes: time to detect a killed node (s)": detection_s(Aurora(cluster.start(3)))}
 
 
 def one_core(cluster, seconds):
@@ -119,6 +126,7 @@ def watchers(cluster, seconds):
 
 PARTS = {
     "last-release-cluster": partial(in_new_clusters, three_nodes, 7),
+    "last-release-detection": partial(in_new_clusters, killed_node, 15),
     "last-release-core": partial(in_new_clusters, one_core, 5),
     "last-release-propagation": propagation,
     "last-release-idle": idle,
