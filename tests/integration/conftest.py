@@ -183,6 +183,9 @@ def make(driver):
 # --- Which tests run, and in what order ---
 
 EXTENDED_FILE = re.compile(r"^pytestmark = \[?\s*pytest\.mark\.extended\(", re.M)
+# The subjects of the add-ons that get no new features, and of the tools that test and measure.
+# Their extended tests are part of the release check.
+RARELY_CHANGED = {"agents", "jobs", "messaging", "proxy", "signalling", "tooling"}
 
 
 def pytest_ignore_collect(collection_path, config):
@@ -210,5 +213,7 @@ def pytest_collection_modifyitems(items):
     unless its tests name others. The longest start first, since the last group runs alone."""
     items.sort(key=minutes_of, reverse=True)
     for item in items:
+        if item.path.parent.name in RARELY_CHANGED and item.get_closest_marker("extended"):
+            item.add_marker(pytest.mark.release_check("tests code that rarely changes"))
         if not item.get_closest_marker("xdist_group"):
             item.add_marker(pytest.mark.xdist_group(item.path.stem))
