@@ -183,6 +183,14 @@ paths:
             A case-insensitive substring of the peer's ID, archetypes, description or metadata. Up to eight can be
             given, and all must match.
           schema: {type: array, maxItems: 8, items: {type: string}}
+        - name: address
+          in: query
+          description: The address or host name that the peers have registered, without a port. Case is ignored.
+          schema: {type: string}
+        - name: port
+          in: query
+          description: The port that the peers have registered
+          schema: {type: integer, minimum: 1, maximum: 65535}
         - name: home
           in: query
           description: The name of the peers' home node
@@ -1421,6 +1429,7 @@ paths:
                         event: {type: string, enum: [peer.up, peer.moved, peer.down]}
                         reason: {type: string, enum: [left, expired, home-dead, moved, swept]}
                         check_failed: {$ref: "#/components/schemas/CheckFailed"}
+                        failed: {$ref: "#/components/schemas/ProgramFailed"}
                         node: {type: string, description: "The peers' home node, or the previous one if they moved"}
                         count: {type: integer}
                         peer_id: {type: string, description: One peer from the group}
@@ -1753,6 +1762,9 @@ components:
     CheckFailed:
       type: boolean
       description: Present, and true, if the reason is `expired` and the peer's health check was failing
+    ProgramFailed:
+      type: boolean
+      description: Present, and true, if the peer left because its program failed or its token ended
     WatchDown:
       type: object
       description: The data of a `down` event
@@ -1761,6 +1773,7 @@ components:
         peer_id: {$ref: "#/components/schemas/PeerId"}
         reason: {type: string, enum: [left, expired, home-dead, moved, swept, filter]}
         check_failed: {$ref: "#/components/schemas/CheckFailed"}
+        failed: {$ref: "#/components/schemas/ProgramFailed"}
         home: {type: string}
     WatchHome:
       type: object
@@ -2158,7 +2171,7 @@ components:
         event: {type: string, example: peer.down}
         reason: {type: string, enum: [left, expired, home-dead, moved, swept]}
         check_failed: {$ref: "#/components/schemas/CheckFailed"}
-        failed: {type: boolean, description: Present if the peer left because its program failed or its token ended}
+        failed: {$ref: "#/components/schemas/ProgramFailed"}
         text: {type: string}
         peer_id: {$ref: "#/components/schemas/PeerId"}
         home: {type: string}

@@ -672,6 +672,8 @@ export type Down = {
   reason: string;
   /** True if the peer expired while its health check was failing. */
   check_failed?: boolean;
+  /** True if the peer left because its program failed or its token ended. */
+  failed?: boolean;
   home?: string;
   /** The peer's last known record. */
   peer: PeerRecord;

@@ -30,6 +30,7 @@ struct group {
     const char *reason; /* why the peers went down, or NULL */
     uint64_t node;      /* the peers' home node, or the previous one if they have moved */
     bool check_failed;  /* the peers expired while their health checks were failing */
+    bool failed;        /* the peers were deregistered because their programs had failed */
     bool is_routine;    /* clients registered or deregistered the peers */
     uint64_t first_ms, last_ms;
     uint64_t count;
@@ -67,6 +68,8 @@ static void group_put(const struct api *api, struct json_writer *json, const str
         writer_put_string(json, "reason", group->reason);
     if (group->check_failed)
         writer_put_bool(json, "check_failed", true);
+    if (group->failed)
+        writer_put_bool(json, "failed", true);
     writer_put_text(json, "node",
                     group->node == OTHER_NODES ? span_of_text("other nodes")
                                                : view_node_name(&api->view, group->node, room));
@@ -125,7 +128,8 @@ static struct group *group_of(struct api *api, const struct group *cause)
         struct group *group = &groups[i];
 
         if (group->event == cause->event && group->reason == cause->reason &&
-            group->check_failed == cause->check_failed && group->node == cause->node)
+            group->check_failed == cause->check_failed && group->failed == cause->failed &&
+            group->node == cause->node)
             return group;
         if (group->event == NULL || (oldest->event != NULL && group->first_ms < oldest->first_ms))
             oldest = group;
@@ -204,6 +208,7 @@ void timeline_count(struct api *api, const struct gossip_event *event, const str
                                   .is_routine = event->peer.reason == PEER_DOWN_DEREGISTERED,
                                   .check_failed = down_reason_is_failed_check(event->peer.reason,
                                                                               event->peer.record),
+                                  .failed = event->peer.failure != NULL,
                                   .node = event->peer.home});
         break;
     case GOSSIP_EVENT_STATUS: groups_on_time(api); break;

@@ -29,10 +29,12 @@ struct peer_query {
     unsigned min_score;                      /* least reputation_score, or 0 for any */
     struct span words[PEER_QUERY_WORDS_MAX]; /* words that the peer's record must contain */
     size_t word_count;
-    struct span home; /* name of the node where the peer is registered; empty for any */
-    unsigned status;  /* bit mask: 1 accepts live peers, 2 orphaned ones; 0 accepts all */
-    unsigned health;  /* bit mask of accepted states (1 << enum health_state), or 0 for any */
-    bool is_serving;  /* only peers that should get traffic; applied by lists/serving.h */
+    struct span address; /* the peer's address, in any case; empty for any */
+    uint16_t port;       /* 0 for any */
+    struct span home;    /* name of the node where the peer is registered; empty for any */
+    unsigned status;     /* bit mask: 1 accepts live peers, 2 orphaned ones; 0 accepts all */
+    unsigned health;     /* bit mask of accepted states (1 << enum health_state), or 0 for any */
+    bool is_serving;     /* only peers that should get traffic; applied by lists/serving.h */
     size_t limit;
     enum peer_sort sort;
     bool has_cursor;    /* return only peers after the cursor */

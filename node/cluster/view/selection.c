@@ -2,6 +2,7 @@
 /* selection.c - iterates over candidates for a query */
 #include "node/cluster/view/selection.h"
 
+#include "base/ascii.h"
 #include "base/json_scan.h"
 #include "node/cluster/view/own_archetypes.h"
 #include "node/cluster/view/peer_words.h"
@@ -71,6 +72,17 @@ static bool peer_has_meta(const struct peer_query *query, const struct view_peer
     return selection_metadata_has(record.peer.metadata, query->meta, query->meta_count);
 }
 
+static bool peer_has_address(const struct peer_query *query, const struct view_peer *peer)
+{
+    struct record record;
+
+    if (query->address.len == 0 && query->port == 0)
+        return true;
+    statement_record_of(peer->record, &record);
+    return (query->port == 0 || query->port == record.peer.port) &&
+           (query->address.len == 0 || ascii_equal_nocase(query->address, record.peer.address));
+}
+
 /* Returns true if the peer's health and reputation match the query. */
 static bool peer_has_health(const struct peer_query *query, const struct view_peer *peer)
 {
@@ -95,7 +107,8 @@ static bool query_takes(const struct peer_query *query, const struct view_peer *
              selection_text_is_in(query->excludes, query->exclude_count, view_peer_id(peer))) &&
            (query->archetype_count > 0 || !peer->is_unlisted) &&
            peer_has_archetypes(query, peer, walked) && peer_has_health(query, peer) &&
-           peer_has_meta(query, peer) && peer_has_words(peer, query->words, query->word_count);
+           peer_has_address(query, peer) && peer_has_meta(query, peer) &&
+           peer_has_words(peer, query->words, query->word_count);
 }
 
 /* --- Iterating --- */

@@ -63,6 +63,16 @@ static bool limit_read(struct query *query, struct span text, uint64_t max)
     return true;
 }
 
+static bool port_read(struct query *query, struct span text)
+{
+    uint64_t port = 0;
+
+    if (text.len > 0 && (!input_number(text, UINT16_MAX, &port) || port < 1))
+        return query_refuse(query, "port: must be a whole number from 1 to 65535");
+    query->peers.port = (uint16_t)port;
+    return true;
+}
+
 static bool archetype_read(struct query *query, struct span name)
 {
     name = input_trim(name);
@@ -257,6 +267,12 @@ static bool listing_read(struct query *query, const struct http_parameter *param
         return contains_read(query, value);
     if (is_v1 && span_is(name, "status"))
         return status_read(query, value);
+    if (is_v1 && span_is(name, "port"))
+        return port_read(query, value);
+    if (is_v1 && span_is(name, "address")) {
+        query->peers.address = value;
+        return true;
+    }
     if (is_v1 && span_is(name, "home")) {
         query->peers.home = value;
         return true;

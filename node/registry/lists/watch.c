@@ -229,8 +229,9 @@ struct shared_text *watch_peer_text(struct api *api, uint64_t number, struct vie
     return change_end(api, &json, at);
 }
 
+/* `flag` names a field that is true and qualifies the reason, or is NULL. */
 static struct shared_text *down_text(struct api *api, uint64_t number, struct span peer_id,
-                                     const char *reason, bool check_failed, uint64_t home)
+                                     const char *reason, const char *flag, uint64_t home)
 {
     struct json_writer json;
     char room[NUMBER_HEX_SIZE];
@@ -238,8 +239,8 @@ static struct shared_text *down_text(struct api *api, uint64_t number, struct sp
 
     writer_put_text(&json, "peer_id", peer_id);
     writer_put_string(&json, "reason", reason);
-    if (check_failed)
-        writer_put_bool(&json, "check_failed", true);
+    if (flag != NULL)
+        writer_put_bool(&json, flag, true);
     writer_put_text(&json, "home", view_node_name(&api->view, home, room));
     return change_end(api, &json, at);
 }
@@ -261,7 +262,7 @@ struct shared_text *watch_filtered_text(struct api *api, uint64_t number, const 
     struct record record;
 
     statement_record_of(blob, &record);
-    return down_text(api, number, record.peer.peer_id, "filter", false, record.home);
+    return down_text(api, number, record.peer.peer_id, "filter", NULL, record.home);
 }
 
 struct shared_text *watch_left_text(struct api *api, uint64_t number)
@@ -355,10 +356,12 @@ static void change_note_peer(struct api *api, const struct gossip_event *event,
         change.text = watch_peer_text(api, api->watch->ring.next, peer);
     } else {
         bool check_failed = down_reason_is_failed_check(event->peer.reason, event->peer.record);
+        const char *flag = event->peer.failure != NULL ? "failed"
+                           : check_failed              ? "check_failed"
+                                                       : NULL;
 
-        change.text =
-            down_text(api, api->watch->ring.next, before->peer_id,
-                      down_reason_of(event->peer.reason)->name, check_failed, event->peer.home);
+        change.text = down_text(api, api->watch->ring.next, before->peer_id,
+                                down_reason_of(event->peer.reason)->name, flag, event->peer.home);
     }
     change_add(api->watch, change);
 }
