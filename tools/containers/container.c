@@ -141,13 +141,16 @@ void container_on_event(struct container *container, const json_t *event, long n
     const char *action = json_text_in(event, "Action");
     uint64_t status = 0;
 
-    if (strcmp(action, "kill") != 0)
-        container->needs_inspection = true;
+    container->needs_inspection |= strcmp(action, "kill") != 0;
+    /* If a missed event undoes this one, the next list will look like the last one. */
+    container->fingerprint = 0;
     if (time_ns != 0 && time_ns < container->run.started_ns)
         return;
     if (strcmp(action, "kill") == 0) {
-        container_on_kill(container, container_signal_number(json_text_of(about, "signal")),
-                          now_ms);
+        int number = container_signal_number(json_text_of(about, "signal"));
+
+        container->signalled_ns[number] = time_ns;
+        container_on_kill(container, number, now_ms);
     } else if (strcmp(action, "die") == 0) {
         (void)digits_read(span_of_text(json_text_in(about, "exitCode")), INT_MAX, &status);
         container_end_run(container, (json_int_t)status);
@@ -182,8 +185,9 @@ static void container_read_run(struct container *container, const struct contain
     int64_t started_ns = labels_time_ns(json_text_of(state, "StartedAt"));
     const char *status = json_text_in(state, "Status");
     struct container_run *run = &container->run;
+    bool is_new = facts->inspection != NULL && started_ns != run->started_ns;
 
-    if (facts->inspection != NULL && started_ns != run->started_ns)
+    if (is_new)
         *run = (struct container_run){.started_ns = started_ns, .is_running = true};
     if (strcmp(status, "running") != 0 && strcmp(status, "paused") != 0) {
         container_end_run(container, json_integer_value(json_object_get(state, "ExitCode")));
@@ -199,6 +203,10 @@ static void container_read_run(struct container *container, const struct contain
                                                              : GRACE_MAX_S * 1000L;
     if (container_is_drainable(facts->inspection))
         container_plan_drain(run, facts, warnings);
+    /* A run can be stopped before its first inspection has shown which signal does that. */
+    for (int number = 1; is_new && number < NSIG; number++)
+        if (container->signalled_ns[number] > started_ns)
+            container_on_kill(container, number, facts->now_ms);
 }
 
 /* The revision shows whether the registry has this very registration, whichever program has

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <jansson.h>
+#include <signal.h>
 #include <stdbool.h>
 #include <stdint.h>
 #include <sys/queue.h>
@@ -30,6 +31,7 @@ struct container {
     char id[CONTAINER_ID_BYTES];
     char *name;
     struct container_run run;
+    int64_t signalled_ns[NSIG]; /* when the engine last sent each signal */
 
     bool needs_inspection;
     bool is_outdated;     /* its last inspection failed, so its peer stays as it is */
