@@ -58,14 +58,19 @@ static bool has_loopback_address(const struct view_peer *peer)
     return net_parse(text, 0, &addr) && net_is_loopback(&addr);
 }
 
-enum choice_grade choice_grade_of_server(const struct view *view, const struct view_peer *peer)
+bool choice_is_remote_loopback(const struct view *view, const struct view_peer *peer)
 {
     const struct view_member *home = view_home_of(view, peer)->member;
-    enum choice_grade grade = choice_grade_of(view, peer);
-    bool is_useless = home != NULL && !home->is_self && has_loopback_address(peer) &&
-                      choice_is_other_machine(home);
 
-    return is_useless && grade < CHOICE_FAILING ? CHOICE_FAILING : grade;
+    return home != NULL && !home->is_self && has_loopback_address(peer) &&
+           choice_is_other_machine(home);
+}
+
+enum choice_grade choice_grade_of_server(const struct view *view, const struct view_peer *peer)
+{
+    enum choice_grade grade = choice_grade_of(view, peer);
+
+    return grade < CHOICE_FAILING && choice_is_remote_loopback(view, peer) ? CHOICE_FAILING : grade;
 }
 
 /* Clients add `jobs` to the metadata of a peer that takes jobs. */
