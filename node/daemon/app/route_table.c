@@ -13,7 +13,7 @@
 
 static struct route routes[ROUTES_MAX]; /* constant once the first HTTP thread runs */
 static size_t route_count;
-/* The fixed beginnings of the routes with PASSES_ON. Every request is compared with them. */
+/* The fixed beginnings of the routes that need all headers. Every request is compared with them. */
 static struct span forwarded[ROUTES_MAX];
 static size_t forwarded_count;
 
@@ -22,7 +22,7 @@ static void route_add(const struct route *route, const struct addon *addon)
     assert(route_count < ROUTES_MAX);
     routes[route_count] = *route;
     routes[route_count++].addon = addon;
-    if (route->is & PASSES_ON)
+    if ((route->is & PASSES_ON) || route->foreign_token != NULL)
         forwarded[forwarded_count++] = span_of(route->path, strcspn(route->path, "{"));
 }
 
@@ -61,7 +61,8 @@ const struct route *router_routes(size_t *count)
 bool router_forwards(struct span path)
 {
     for (const struct span *one = forwarded; one < forwarded + forwarded_count; one++)
-        if (path.len >= one->len && memcmp(path.data, one->data, one->len) == 0)
+        if (path.len >= one->len && path.data[one->len - 1] == one->data[one->len - 1] &&
+            memcmp(path.data, one->data, one->len) == 0)
             return true;
     return false;
 }

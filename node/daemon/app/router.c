@@ -116,7 +116,8 @@ static const struct route *route_find(struct span path, unsigned method, struct 
     *id = span_of("", 0);
     *others = 0;
     for (size_t i = 0; i < route_count; i++) {
-        if (!path_is(path, &routes[i], id))
+        if (!path_is(path, &routes[i], id) ||
+            (routes[i].foreign_token != NULL && route_method(&routes[i]) != method))
             continue;
         found = &routes[i];
         if (route_method(found) == method || (found->is & PASSES_ON))
@@ -433,6 +434,8 @@ static bool route_identify(struct api *api, const struct route *route, struct ht
 {
     struct span query = request->query;
 
+    if (route->foreign_token != NULL && request->headers[HEADER_API_KEY].len == 0)
+        request->headers[HEADER_API_KEY] = route->foreign_token(request);
     if (!caller_identify(api, request, call->exchange, &api->open_query, &call->caller))
         return false;
     if ((route->is & PASSES_ON) && call->caller.claims == NULL &&

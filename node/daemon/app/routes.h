@@ -67,7 +67,8 @@ static inline unsigned route_method(const struct route *route)
 /* Merges the routes of the add-ons with these. Call this before the first request. */
 void router_init(void);
 const struct route *router_routes(size_t *count);
-/* Returns true if the path, without any --http-prefix, begins like a route with PASSES_ON. */
+/* Returns true if the path, without any --http-prefix, begins like a route with PASSES_ON or
+ * `foreign_token`. */
 bool router_forwards(struct span path);
 /* Returns true if the request may have a body of up to HTTP_MESSAGE_MAX_BYTES (TAKES_MESSAGES). */
 bool api_takes_messages(const struct api *, const struct http_request *);

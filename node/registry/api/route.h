@@ -58,6 +58,10 @@ struct route {
     /* For add-ons: GET /v1 lists this route and the add-on's next ones before the node's own route
      * with this path. By default, they come last. */
     const char *listed_before;
+    /* Set if the route is part of another product's API. Returns the access token as that product's
+     * clients send it, or an empty span, and may read HEADER_REST. The node has only a part of such
+     * an API, so other methods get 404 like its other paths. */
+    struct span (*foreign_token)(const struct http_request *);
     const struct addon *addon; /* set by the router; NULL for the node's own routes */
 };
 
