@@ -24,6 +24,7 @@ tags:
   - {name: urls, description:
       "The reverse proxy. These routes accept any method, headers and body, although only GET is listed."}
   - {name: signalling, description: "Signalling for PeerJS, y-webrtc and WebTorrent clients"}
+  - {name: consul, description: "A read-only part of Consul's API. These routes ignore unknown query parameters."}
   - {name: operation}
 
 paths:
@@ -1463,6 +1464,116 @@ paths:
         "503":
           description: This node's copy of the registry is incomplete
           content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}
+  /v1/catalog/services:
+    get:
+      operationId: consulListServices
+      tags: [consul]
+      summary: List all services with their tags
+      x-right: read
+      parameters: &consulParameters
+        - {name: index, in: query, schema: {type: integer}, description: Wait for a change since this X-Consul-Index}
+        - {name: wait, in: query, schema: {type: string}, description: "How long to wait, such as 30s"}
+        - {name: passing, in: query, schema: {type: boolean}}
+        - {name: tag, in: query, schema: {type: array, items: {type: string}}}
+        - {name: node-meta, in: query, schema: {type: array, items: {type: string}}, description: "zone:NAME"}
+        - {name: stale, in: query, schema: {type: string}, description: Accept a list that may be incomplete}
+        - {name: dc, in: query, schema: {type: string}, description: The name of the cluster}
+      responses:
+        "200":
+          description: The same format as in Consul
+          content:
+            application/json:
+              schema: {type: object, additionalProperties: {type: array, items: {type: string}}}
+        "400": {$ref: "#/components/responses/Malformed"}
+        "503": {$ref: "#/components/responses/NotNow"}
+  "/v1/catalog/service/{name}":
+    parameters: [{name: name, in: path, required: true, schema: {type: string}}]
+    get:
+      operationId: consulListInstances
+      tags: [consul]
+      summary: List a service's instances
+      x-right: read
+      parameters: *consulParameters
+      responses:
+        "200":
+          description: The same format as in Consul
+          content:
+            application/json:
+              schema: {type: array, items: {type: object}}
+        "400": {$ref: "#/components/responses/Malformed"}
+        "503": {$ref: "#/components/responses/NotNow"}
+  "/v1/health/service/{name}":
+    parameters: [{name: name, in: path, required: true, schema: {type: string}}]
+    get:
+      operationId: consulListHealth
+      tags: [consul]
+      summary: List a service's instances with their checks
+      x-right: read
+      parameters: *consulParameters
+      responses:
+        "200":
+          description: The same format as in Consul
+          content:
+            application/json:
+              schema: {type: array, items: {type: object}}
+        "400": {$ref: "#/components/responses/Malformed"}
+        "503": {$ref: "#/components/responses/NotNow"}
+  "/v1/health/checks/{name}":
+    parameters: [{name: name, in: path, required: true, schema: {type: string}}]
+    get:
+      operationId: consulListChecks
+      tags: [consul]
+      summary: List a service's checks
+      x-right: read
+      parameters: *consulParameters
+      responses:
+        "200":
+          description: The same format as in Consul
+          content:
+            application/json:
+              schema: {type: array, items: {type: object}}
+        "400": {$ref: "#/components/responses/Malformed"}
+        "503": {$ref: "#/components/responses/NotNow"}
+  "/v1/health/state/{state}":
+    parameters: [{name: state, in: path, required: true, schema: {type: string}}]
+    get:
+      operationId: consulListChecksByState
+      tags: [consul]
+      summary: List the checks that are passing, warning or critical, or any
+      x-right: read
+      parameters: *consulParameters
+      responses:
+        "200":
+          description: The same format as in Consul
+          content:
+            application/json:
+              schema: {type: array, items: {type: object}}
+        "400": {$ref: "#/components/responses/Malformed"}
+        "503": {$ref: "#/components/responses/NotNow"}
+  /v1/catalog/datacenters:
+    get:
+      operationId: consulListDatacenters
+      tags: [consul]
+      summary: Get the cluster's name as the only data centre
+      x-right: read
+      responses:
+        "200":
+          description: The same format as in Consul
+          content:
+            application/json:
+              schema: {type: array, items: {type: string}}
+  /v1/agent/self:
+    get:
+      operationId: consulGetAgent
+      tags: [consul]
+      summary: Get the names of the cluster and the node
+      x-right: read
+      responses:
+        "200":
+          description: The same format as in Consul
+          content:
+            application/json:
+              schema: {type: object, properties: {Config: {type: object}}}
   /v1/traefik:
     get:
       tags: [v1]

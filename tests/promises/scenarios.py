@@ -25,7 +25,7 @@ SCENARIOS = {
     jobs.lent_connections: 1, jobs.catalogue: 1, jobs.mcp: 1,
     other.discovery: 1, other.health: 1, other.history: 1, other.administration: 2,
     other.deleted_messages: 1, other.invitations: 1, other.peerjs: 1, other.y_webrtc: 1,
-    other.tracker: 1,
+    other.tracker: 1, other.consul_catalogue: 1,
 }  # fmt: skip
 AT_ONCE = 4
 OPTIONS = ["--probe-interval", "0.2", "--suspicion-min", "1"]

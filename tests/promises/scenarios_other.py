@@ -45,6 +45,14 @@ async def discovery(record: Recorder, cluster: Cluster) -> None:
     record.routes["GET /v1"]["routes"] = dict.fromkeys(listed, "listed")
 
 
+async def consul_catalogue(record: Recorder, cluster: Cluster) -> None:
+    node = cluster.nodes[0]
+    node.register("web", ["web", "v2"], metadata={"k": "v"})
+    for path in ("catalog/services", "catalog/service/web", "catalog/datacenters", "agent/self",
+                 "health/service/web", "health/checks/web", "health/state/any"):  # fmt: skip
+        await record.http(node, f"GET /v1/{path}")
+
+
 async def health(record: Recorder, cluster: Cluster) -> None:
     node = cluster.nodes[0]
     node.register("web")

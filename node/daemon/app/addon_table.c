@@ -6,7 +6,7 @@
 #include "node/daemon/app/app.h"
 
 extern const struct addon jobs_addon, messages_addon, groups_addon, mcp_addon, search_addon,
-    signalling_addon;
+    signalling_addon, consul_addon;
 
 const struct addon *const addon_table[] = {
     &jobs_addon,       /* "jobs", with the proxy: addons/jobs/node/addon/ */
@@ -15,5 +15,6 @@ const struct addon *const addon_table[] = {
     &mcp_addon,        /* "mcp": addons/mcp/ */
     &search_addon,     /* "search": addons/search/ */
     &signalling_addon, /* "signalling": addons/signalling/ */
+    &consul_addon,     /* "consul": addons/consul/ */
     NULL,
 };

@@ -535,7 +535,7 @@ const struct option options[] = {
      NUMBER(http_connections_per_address_max, 1, 1000000, 1024)},
 
     {"Add-ons", "add-ons", "on|off",
-     "The default for the next five options. With `off`, the node provides only service discovery.",
+     "The default for the next six options. With `off`, the node provides only service discovery.",
      ADDON},
     {NULL, "jobs", "on|off", "Accept jobs and workers, and serve the HTTP proxy at /at and /to.",
      ADDON},
@@ -550,6 +550,8 @@ const struct option options[] = {
      "Serve WebRTC signalling for PeerJS, y-webrtc and WebTorrent at /peerjs, /y-webrtc and "
      "/tracker.",
      ADDON},
+    {NULL, "consul", "on|off",
+     "Serve Consul's catalogue and health routes, read-only, for Traefik and Prometheus.", ADDON},
     {NULL, "strict-models", "on|off",
      "Refuse requests for a model that no server lists, instead of passing them to any server.",
      "off", .expected = "on or off", .set = set_strict_models},

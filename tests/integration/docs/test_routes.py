@@ -113,6 +113,7 @@ def test_parameters_are_described(node):
         }
         for route, said in operations().items()
         if route.startswith("GET /v1/") and said.get("x-right") != "admin"
+        and "consul" not in said["tags"]  # these ignore unknown parameters, as Consul does
     }
     for path, known in described.items():
         taken = set()

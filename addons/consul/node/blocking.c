@@ -1,0 +1,319 @@
+// SPDX-License-Identifier: Apache-2.0
+/* blocking.c - responds to requests for Consul's lists, at once or when the list has changed
+ *
+ * Requests queue for a single scan, which bounds the memory of unfinished lists. If the client
+ * already has the resulting list, its request sleeps until the view changes, and queues again. */
+#include "addons/consul/node/blocking.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "addons/consul/node/scan.h"
+#include "base/mem.h"
+#include "node/registry/api/api_answer.h"
+#include "node/system/clock.h"
+
+#define STEP_US      500
+#define SWEEP_MS     10   /* least time between two examinations of the sleeping requests */
+#define UNSETTLED_MS 100  /* time between scans of a list that can change without an event */
+#define RESOLVE_MS   1000 /* how often conflicts are logged and memory is freed without a scan */
+#define REST_FACTOR  4    /* a request sleeps at least this many times as long as its scan took */
+/* Together 53 bits, which clients in JavaScript can keep in a number. */
+#define INDEX_HASH_BITS    24
+#define INDEX_COUNTER_BITS 29
+#define INDEX_HASH_MASK    ((UINT64_C(1) << INDEX_HASH_BITS) - 1)
+
+static const char stopping[] = "this node is stopping; try another node";
+
+struct list_request {
+    TAILQ_ENTRY(list_request) next;
+    struct http_exchange *exchange;
+    struct parameters wanted;
+    struct scan_result seen; /* valid if has_seen is set */
+    bool has_seen, is_asleep;
+    uint64_t deadline_ms, rested_ms, scan_us;
+    char room[]; /* for the texts in `wanted` */
+};
+TAILQ_HEAD(list_requests, list_request);
+
+struct blocking {
+    struct list_requests queued, asleep;
+    size_t blocking_count, wide_count; /* requests with an index, and those about all services */
+    struct scan scan;                  /* for the first queued request */
+    struct routing routing;
+    uint64_t swept_ms, due_ms, resolved_ms;
+    uint64_t swept_state; /* see blocking_state */
+};
+
+/* --- Requests --- */
+
+static void request_move(struct blocking *blocking, struct list_request *request, bool is_asleep)
+{
+    TAILQ_REMOVE(request->is_asleep ? &blocking->asleep : &blocking->queued, request, next);
+    TAILQ_INSERT_TAIL(is_asleep ? &blocking->asleep : &blocking->queued, request, next);
+    request->is_asleep = is_asleep;
+}
+
+static void request_end(struct api *api, struct http_exchange *exchange)
+{
+    struct blocking *blocking = blocking_of(api);
+    struct list_request *request = pending_of(exchange)->state;
+
+    if (blocking->scan.wanted == &request->wanted)
+        scan_end(&blocking->scan);
+    TAILQ_REMOVE(request->is_asleep ? &blocking->asleep : &blocking->queued, request, next);
+    blocking->blocking_count -= request->wanted.index != 0;
+    blocking->wide_count -= request->wanted.service.len == 0;
+    pending_end(exchange);
+    mem_free(request);
+}
+
+static void request_refuse(struct api *api, struct http_exchange *exchange, unsigned status,
+                           const char *text)
+{
+    request_end(api, exchange);
+    api_error(api, exchange, status, text);
+}
+
+static bool blocking_has_any_list(const struct api *api)
+{
+    return api->remembered != NULL || api->view.status.synced;
+}
+
+static bool request_may_list(const struct api *api, const struct list_request *request)
+{
+    return request->wanted.is_stale ? blocking_has_any_list(api) : api_has_all_peers(api);
+}
+
+/* Returns when a sleeping request should queue again, unless the view changes before then. */
+static uint64_t request_due_ms(const struct api *api, const struct list_request *request)
+{
+    const struct scan_result *seen = &request->seen;
+    uint64_t due_ms = request->deadline_ms;
+
+    if (!request_may_list(api, request))
+        return due_ms;
+    if (!request->has_seen || !view_is_unchanged(&api->view, seen->stamp) ||
+        (seen->uses_routing && seen->routing_generation != blocking_of(api)->routing.generation))
+        due_ms = request->rested_ms;
+    else if (seen->is_unsettled)
+        due_ms = request->rested_ms + UNSETTLED_MS;
+    return due_ms < request->deadline_ms ? due_ms : request->deadline_ms;
+}
+
+static void request_sleep(struct api *api, struct list_request *request)
+{
+    struct blocking *blocking = blocking_of(api);
+    uint64_t due_ms = request_due_ms(api, request);
+
+    scan_end(&blocking->scan);
+    request_move(blocking, request, true);
+    blocking->due_ms = due_ms < blocking->due_ms ? due_ms : blocking->due_ms;
+}
+
+/* Nodes share no counter, so the low bits of an index are a hash of the list. Any node can then
+ * tell whether a client has the current list, even after a restart. The high bits only keep the
+ * index of a new list above the client's, because some clients ignore a lower one. */
+static uint64_t index_of_new_list(const struct api *api, const struct scan_result *result,
+                                  uint64_t client_index)
+{
+    uint64_t counter = api->view.changed[result->stamp.part];
+    uint64_t client_counter = client_index >> INDEX_HASH_BITS;
+
+    counter = counter > client_counter ? counter : client_counter;
+    counter = counter % ((UINT64_C(1) << INDEX_COUNTER_BITS) - 1) + 1;
+    return counter << INDEX_HASH_BITS | result->hash >> (64 - INDEX_HASH_BITS);
+}
+
+static void request_respond(struct api *api, struct list_request *request, uint64_t index)
+{
+    struct scan *scan = &blocking_of(api)->scan;
+    struct http_exchange *exchange = request->exchange;
+    char headers[128];
+
+    snprintf(headers, sizeof headers,
+             "X-Consul-Index: %" PRIu64 "\r\nX-Consul-KnownLeader: %s\r\n"
+             "X-Consul-LastContact: 0\r\n",
+             index, api_has_all_peers(api) ? "true" : "false");
+    buffer_free(&api->scratch);
+    api->scratch = scan->body;
+    buffer_init(&scan->body, 0);
+    request_end(api, exchange);
+    api_answer_scratch(
+        api, exchange,
+        (struct api_answer){.status = 200, .is_about_peers = true, .headers = headers});
+}
+
+/* Responds with the finished scan, unless the client has that list and can wait longer. Requests
+ * about all services are woken by every change, so they share their part of the CPU time. */
+static void request_finish(struct api *api, struct list_request *request)
+{
+    struct blocking *blocking = blocking_of(api);
+    const struct scan_result *result = &blocking->scan.result;
+    uint64_t index = request->wanted.index, new_index = index_of_new_list(api, result, index);
+    bool is_new = request->has_seen ? request->seen.hash != result->hash
+                                    : index == 0 || ((index ^ new_index) & INDEX_HASH_MASK) != 0;
+
+    if (is_new || api->http.now_ms >= request->deadline_ms) {
+        request_respond(api, request, is_new ? new_index : index);
+        return;
+    }
+    size_t sharers = request->wanted.service.len == 0 ? blocking->wide_count : 1;
+    request->rested_ms = api->http.now_ms + request->scan_us * REST_FACTOR * sharers / 1000;
+    request->seen = *result;
+    request->has_seen = true;
+    request_sleep(api, request);
+}
+
+/* A blocking query waits through a time without a complete list, because after an error, Consul's
+ * client library would stop watching for up to three minutes. */
+static void request_advance(struct api *api, struct list_request *request, uint64_t until_us)
+{
+    struct blocking *blocking = blocking_of(api);
+    uint64_t begun_us = clock_mono_us();
+
+    if (!request_may_list(api, request)) {
+        if (api->http.now_ms < request->deadline_ms)
+            request_sleep(api, request);
+        else
+            request_refuse(api, request->exchange, 503,
+                           request->wanted.is_stale
+                               ? "this node has not finished its first sync; try again"
+                               : "this node's list of peers may be incomplete; try again, or "
+                                 "accept it with the parameter stale");
+        return;
+    }
+    if (blocking->scan.wanted == NULL) {
+        if (!routing_load(&blocking->routing, &api->view, until_us))
+            return;
+        routing_resolve(&blocking->routing);
+        scan_begin(&blocking->scan, api, &blocking->routing, &request->wanted);
+        request->scan_us = 0;
+    }
+    bool is_done = scan_advance(&blocking->scan, api, until_us);
+    request->scan_us += clock_mono_us() - begun_us;
+    if (is_done)
+        request_finish(api, request);
+}
+
+void blocking_request(struct api *api, const struct api_call *call, enum consul_list list,
+                      struct span service, struct span status)
+{
+    struct blocking *blocking = blocking_of(api);
+    struct span query = call->request->query;
+    struct list_request *request =
+        mem_alloc(sizeof *request + service.len + status.len + query.len);
+    struct parameters *wanted = &request->wanted;
+    uint8_t *room = (uint8_t *)request->room;
+
+    *wanted = (struct parameters){.list = list, .service = service, .status = status};
+    span_take(&wanted->service, &room);
+    span_take(&wanted->status, &room);
+    const char *error = parameters_read(wanted, query, (char *)room, api->options.cluster);
+    bool blocks = wanted->index != 0;
+    request->exchange = call->exchange;
+    request->deadline_ms = api->http.now_ms + (blocks ? wanted->wait_ms : CONSUL_HOLD_MS);
+    TAILQ_INSERT_TAIL(&blocking->queued, request, next);
+    blocking->blocking_count += blocks;
+    blocking->wide_count += service.len == 0;
+    pending_begin(call->exchange, request_end, request);
+    if (error != NULL)
+        request_refuse(api, call->exchange, 400, error);
+    else if (blocks && api->http.is_stopping)
+        request_refuse(api, call->exchange, 503, stopping);
+    else if (blocks && blocking->blocking_count > CONSUL_BLOCKING_MAX(api->options.connections_max))
+        request_refuse(api, call->exchange, 503,
+                       "too many blocking queries; use another node, or raise --http-connections");
+    else
+        call->exchange->ends_with_client = blocks;
+}
+
+/* --- Hooks --- */
+
+/* Returns a number that changes with everything but the time that request_due_ms depends on. */
+static uint64_t blocking_state(const struct api *api)
+{
+    return api->view.generation << 2 | (api_has_all_peers(api) ? 2u : 0u) |
+           (blocking_has_any_list(api) ? 1u : 0u);
+}
+
+/* Queues the sleeping requests that are due. Returns when to call this again. */
+static uint64_t blocking_sweep(struct api *api, struct blocking *blocking)
+{
+    uint64_t due_ms = blocking->swept_state != blocking_state(api) ? 0 : blocking->due_ms;
+
+    due_ms = due_ms > blocking->swept_ms + SWEEP_MS ? due_ms : blocking->swept_ms + SWEEP_MS;
+    if (api->http.now_ms < due_ms)
+        return due_ms;
+    blocking->swept_state = blocking_state(api);
+    blocking->swept_ms = api->http.now_ms;
+    blocking->due_ms = UINT64_MAX;
+    for (struct list_request *one = TAILQ_FIRST(&blocking->asleep), *next; one; one = next) {
+        next = TAILQ_NEXT(one, next);
+        due_ms = request_due_ms(api, one);
+        if (due_ms <= api->http.now_ms)
+            request_move(blocking, one, false);
+        else if (due_ms < blocking->due_ms)
+            blocking->due_ms = due_ms;
+    }
+    return blocking->due_ms;
+}
+
+uint64_t blocking_turn(struct api *api)
+{
+    struct blocking *blocking = blocking_of(api);
+
+    if (blocking->routing.is_loaded && blocking->scan.wanted == NULL &&
+        api->http.now_ms >= blocking->resolved_ms + RESOLVE_MS) {
+        blocking->resolved_ms = api->http.now_ms;
+        routing_resolve(&blocking->routing);
+    }
+    if (!TAILQ_EMPTY(&blocking->queued)) {
+        uint64_t until_us = clock_mono_us() + STEP_US;
+
+        do
+            request_advance(api, TAILQ_FIRST(&blocking->queued), until_us);
+        while (!TAILQ_EMPTY(&blocking->queued) && clock_mono_us() < until_us);
+    }
+    uint64_t due_ms = TAILQ_EMPTY(&blocking->asleep) ? UINT64_MAX : blocking_sweep(api, blocking);
+    if (!TAILQ_EMPTY(&blocking->queued))
+        return 0;
+    return due_ms == UINT64_MAX ? UINT64_MAX : due_ms - api->http.now_ms;
+}
+
+void blocking_on_event(struct api *api, const struct gossip_event *event,
+                       const struct record *record)
+{
+    (void)event;
+    if (record != NULL && blocking_of(api)->routing.is_following)
+        routing_on_peer(&blocking_of(api)->routing, &api->view, record->peer.peer_id);
+}
+
+void blocking_refuse_all(struct api *api, unsigned status, const char *text)
+{
+    struct blocking *blocking = blocking_of(api);
+    struct list_request *request;
+
+    while ((request = TAILQ_FIRST(&blocking->asleep)) != NULL ||
+           (request = TAILQ_FIRST(&blocking->queued)) != NULL)
+        request_refuse(api, request->exchange, status, text);
+}
+
+void blocking_stop(struct api *api)
+{
+    blocking_refuse_all(api, 503, stopping);
+}
+
+void blocking_init(struct api *api)
+{
+    struct blocking *blocking = addon_state_new(api, &blocking_slot, sizeof *blocking);
+
+    TAILQ_INIT(&blocking->queued);
+    TAILQ_INIT(&blocking->asleep);
+}
+
+void blocking_free(struct api *api)
+{
+    routing_free(&blocking_of(api)->routing);
+    mem_free(blocking_of(api));
+}

@@ -1,0 +1,177 @@
+// SPDX-License-Identifier: Apache-2.0
+/* instance.c - describes a peer in Consul's formats, as an instance of one of its archetypes */
+#include "addons/consul/node/instance.h"
+
+#include <stdio.h>
+
+#include "addons/consul/node/tags.h"
+#include "base/ascii.h"
+#include "base/json_scan.h"
+#include "node/cluster/view/health.h"
+#include "node/registry/peers/peer_address.h"
+#include "node/system/net.h"
+
+/* --- Filters --- */
+
+static bool instance_has_tag(const struct instance *instance, struct span wanted)
+{
+    struct span tag;
+
+    for (size_t at = 0; tags_next(instance->tags, &at, &tag);)
+        if (ascii_equal_nocase(tag, wanted))
+            return true;
+    return false;
+}
+
+bool instance_matches(const struct api *api, const struct instance *instance,
+                      const struct parameters *wanted)
+{
+    for (size_t i = 0; i < wanted->tag_count; i++)
+        if (!instance_has_tag(instance, wanted->tags[i]))
+            return false;
+    for (size_t i = 0; i < wanted->node_meta_count; i++) {
+        const struct view_member *home = view_member_find(&api->view, instance->record.home);
+        struct span value = wanted->node_meta[i], key = take_until(&value, ':');
+
+        if (home == NULL || value.len == 0 || !span_equal(key, span_of_text("zone")) ||
+            !span_equal(value, home->alive.zone))
+            return false;
+    }
+    return (!wanted->is_passing_only || strcmp(instance->status, "passing") == 0) &&
+           (wanted->status.len == 0 || span_equal(wanted->status, span_of_text(instance->status)));
+}
+
+/* --- Formats --- */
+
+static void instance_put_tags(struct json_writer *json, const char *key,
+                              const struct instance *instance)
+{
+    struct span tag;
+
+    writer_put_array(json, key);
+    for (size_t at = 0; tags_next(instance->tags, &at, &tag);)
+        writer_text(json, tag);
+    writer_array_close(json);
+}
+
+/* Consul's metadata has only strings, so numbers and booleans become text. */
+static void instance_put_meta(struct json_writer *json, const char *key, struct span metadata)
+{
+    struct json_members members;
+    struct json_member member;
+
+    writer_put_object(json, key);
+    for (bool is_object = json_scan_members_begin(&members, metadata);
+         is_object && json_scan_members_next(&members, &member);) {
+        if (strchr("{[n", member.value.data[0]) != NULL)
+            continue;
+        writer_raw_key(json, member.key);
+        if (member.value.data[0] == '"')
+            writer_raw(json, member.value);
+        else
+            writer_text(json, member.value);
+    }
+    writer_object_close(json);
+}
+
+/* Writes the fields of the peer's home node. They are the same on every node. */
+static void instance_put_node(const struct api *api, struct json_writer *json, uint64_t tag,
+                              const char *meta_key)
+{
+    const struct view_member *home = view_member_find(&api->view, tag);
+    char hex[NUMBER_HEX_SIZE], text[NET_TEXT_BYTES];
+    bool has_address = home != NULL && home->alive.address_count > 0;
+
+    number_to_hex(tag, hex);
+    snprintf(text, sizeof text, "%.8s-%.4s-%.4s-0000-000000000000", hex, hex + 8, hex + 12);
+    writer_put_string(json, "ID", text);
+    writer_put_text(json, "Node", view_node_name(&api->view, tag, hex));
+    writer_put_string(json, "Address",
+                      has_address ? net_host_text(&home->alive.addresses[0], text) : "");
+    writer_put_string(json, "Datacenter", api->options.cluster);
+    writer_put_raw(json, "TaggedAddresses", span_of_text("{}"));
+    writer_put_object(json, meta_key);
+    if (home != NULL && home->alive.zone.len > 0)
+        writer_put_text(json, "zone", home->alive.zone);
+    writer_object_close(json);
+}
+
+/* The catalogue's flat format has the same fields as the nested one, with a prefix. */
+static void instance_put_service(struct json_writer *json, const struct instance *instance,
+                                 bool is_flat)
+{
+#define SERVICE_KEY(name) (is_flat ? "Service" name : "" name)
+    const struct peer_description *peer = &instance->record.peer;
+    struct span address = peer->address;
+
+    (void)peer_address_clean(&address);
+    writer_put_text(json, SERVICE_KEY("ID"), peer->peer_id);
+    writer_put_text(json, is_flat ? "ServiceName" : "Service", instance->service);
+    instance_put_tags(json, SERVICE_KEY("Tags"), instance);
+    writer_put_text(json, SERVICE_KEY("Address"), address);
+    writer_put_number(json, SERVICE_KEY("Port"), peer->port);
+    instance_put_meta(json, SERVICE_KEY("Meta"), peer->metadata);
+    writer_put_object(json, SERVICE_KEY("Weights"));
+    writer_put_number(json, "Passing", peer->weight > 0 ? peer->weight : 1);
+    writer_put_number(json, "Warning", peer->weight > 0 ? peer->weight : 1);
+    writer_object_close(json);
+    writer_put_bool(json, SERVICE_KEY("EnableTagOverride"), false);
+}
+
+/* Writes the instance's only check. Clients recognize maintenance by the beginning of its ID.
+ * `Output` has the address, because Traefik's watch reloads only if a check or a tag changes. */
+static void instance_put_check(const struct api *api, struct json_writer *json,
+                               const struct instance *instance)
+{
+    char text[TARGET_BYTES + HEALTH_TEXT_BYTES + 8], reason[HEALTH_TEXT_BYTES];
+    char hex[NUMBER_HEX_SIZE];
+    struct span id = instance->record.peer.peer_id;
+    struct health health;
+
+    (void)health_read(&instance->record, &health);
+    bool is_maintenance = health.report.is_in_maintenance;
+    writer_object_open(json);
+    writer_put_text(json, "Node", view_node_name(&api->view, instance->record.home, hex));
+    snprintf(text, sizeof text, "%s:%.*s", is_maintenance ? "_service_maintenance" : "service",
+             (int)id.len, (const char *)id.data);
+    writer_put_string(json, "CheckID", text);
+    snprintf(text, sizeof text, "Service '%.*s' check", (int)instance->service.len,
+             (const char *)instance->service.data);
+    writer_put_string(json, "Name", is_maintenance ? "Service Maintenance Mode" : text);
+    writer_put_string(json, "Status", instance->status);
+    writer_put_text(json, "Notes", is_maintenance ? health.report.reason : span_of("", 0));
+    snprintf(text, sizeof text, "%s: %s", instance->target,
+             instance->is_remote_loopback ? "this is a loopback address of another machine"
+             : instance->is_orphaned      ? "its home node is gone"
+                                          : health_reason_text(&health, reason));
+    writer_put_string(json, "Output", text);
+    writer_put_text(json, "ServiceID", id);
+    writer_put_text(json, "ServiceName", instance->service);
+    instance_put_tags(json, "ServiceTags", instance);
+    writer_object_close(json);
+}
+
+void instance_put(const struct api *api, struct json_writer *json, const struct instance *instance,
+                  enum consul_list list)
+{
+    if (list == LIST_CHECKS) {
+        instance_put_check(api, json, instance);
+        return;
+    }
+    writer_object_open(json);
+    if (list == LIST_INSTANCES) {
+        instance_put_node(api, json, instance->record.home, "NodeMeta");
+        instance_put_service(json, instance, true);
+    } else {
+        writer_put_object(json, "Node");
+        instance_put_node(api, json, instance->record.home, "Meta");
+        writer_object_close(json);
+        writer_put_object(json, "Service");
+        instance_put_service(json, instance, false);
+        writer_object_close(json);
+        writer_put_array(json, "Checks");
+        instance_put_check(api, json, instance);
+        writer_array_close(json);
+    }
+    writer_object_close(json);
+}

@@ -1,0 +1,23 @@
+// SPDX-License-Identifier: Apache-2.0
+/* instance.h - describes a peer in Consul's formats, as an instance of one of its archetypes */
+#pragma once
+
+#include "addons/consul/node/parameters.h"
+#include "node/registry/api/api.h"
+#include "node/registry/lists/search.h"
+
+struct instance {
+    struct record record;
+    char target[TARGET_BYTES]; /* the peer's address and port */
+    struct span service;
+    const char *status; /* "passing", "warning" or "critical" */
+    bool is_remote_loopback;
+    bool is_orphaned;          /* and no longer counts as good for that reason */
+    const struct buffer *tags; /* see tags.h */
+};
+
+/* Returns true if the instance passes the filters in the parameters. */
+bool instance_matches(const struct api *, const struct instance *, const struct parameters *);
+/* Writes one element of any list but LIST_SERVICES. */
+void instance_put(const struct api *, struct json_writer *, const struct instance *,
+                  enum consul_list);

@@ -1,0 +1,151 @@
+// SPDX-License-Identifier: Apache-2.0
+/* labels.c - reads `metadata.labels` of a peer, and recognizes Traefik's labels among them */
+#include "addons/consul/node/labels.h"
+
+#include <ctype.h>
+
+#include "base/ascii.h"
+#include "base/buffer.h"
+#include "base/fnv.h"
+#include "base/json_scan.h"
+#include "base/mem.h"
+
+#define IMPLICIT_MAX   4 /* a service for each of three protocols, and an HTTP router */
+#define IMPLICIT_BYTES (sizeof "traefik.http.services.." + PEER_ARCHETYPE_MAX_BYTES)
+
+static bool label_part_is(struct span part, const char *text)
+{
+    return ascii_equal_nocase(part, span_of_text(text));
+}
+
+/* Splits a key of the form traefik.PROTOCOL.KIND.NAME.FIELD. Traefik ignores the case of all parts
+ * but NAME. */
+static struct label label_parse(struct span key)
+{
+    struct label label = {.key = key, .field = key, .name_hash = FNV64_START};
+
+    if (!label_part_is(take_until(&label.field, '.'), "traefik") || label.field.len == 0)
+        return label;
+    struct span protocol = take_until(&label.field, '.'), kind = take_until(&label.field, '.');
+    struct span name = take_until(&label.field, '.');
+    label.kind = label_part_is(key, "traefik.enable") ? LABEL_ENABLE
+                 : name.len == 0                      ? LABEL_SETTING
+                 : label_part_is(kind, "routers")     ? LABEL_ROUTER
+                 : label_part_is(kind, "services")    ? LABEL_SERVICE
+                                                      : LABEL_SHARED;
+    label.is_http = label_part_is(protocol, "http");
+    label.name = span_of(key.data, (size_t)(name.data - key.data) + name.len);
+    for (const uint8_t *at = key.data; at < name.data; at++)
+        label.name_hash = fnv64_add(label.name_hash, span_of(&(uint8_t){ascii_lower(*at)}, 1));
+    label.name_hash = fnv64_add(label.name_hash, name);
+    return label;
+}
+
+/* Appends a JSON string's content, or the JSON text of any other value, and returns the copy. If
+ * `drops_provider` is set, omits "@docker" after each name in a list, since the names now come from
+ * another provider. */
+static struct span label_copy(struct buffer *room, struct span json, bool drops_provider)
+{
+    static const char provider[] = "@docker";
+    uint8_t *copy = (uint8_t *)buffer_extend(room, json.len);
+    struct span text;
+    size_t len = 0;
+
+    if (!json_scan_text(json, copy, &text))
+        text = json;
+    for (size_t i = 0; i < text.len; i++) {
+        size_t end = i + strlen(provider);
+
+        if (drops_provider && text.data[i] == '@' && end <= text.len &&
+            memcmp(text.data + i, provider, strlen(provider)) == 0 &&
+            (end == text.len || text.data[end] == ',' || text.data[end] == ' '))
+            i = end - 1;
+        else
+            copy[len++] = text.data[i];
+    }
+    return span_of(copy, len);
+}
+
+static bool labels_have_prefix(const struct labels *labels, const char *prefix)
+{
+    size_t len = strlen(prefix);
+
+    for (const struct label *one = labels->all; one < labels->all + labels->count; one++)
+        if (one->key.len > len && label_part_is(span_of(one->key.data, len), prefix))
+            return true;
+    return false;
+}
+
+/* Adds the name that Traefik uses if no label has this prefix: the words of the service's name,
+ * joined by dashes. */
+static void labels_imply(struct labels *labels, struct buffer *room, const char *prefix,
+                         struct span service)
+{
+    size_t begin = room->len;
+    bool is_in_word = false;
+
+    if (labels_have_prefix(labels, prefix))
+        return;
+    buffer_add_text(room, prefix);
+    for (size_t i = 0; i < service.len; i++) {
+        bool is_letter = isalnum(service.data[i]) || service.data[i] >= 0x80;
+
+        buffer_add(room, "-", is_letter && !is_in_word && room->len > begin + strlen(prefix));
+        buffer_add(room, service.data + i, is_letter);
+        is_in_word = is_letter;
+    }
+    labels->all[labels->count] = label_parse(span_of(room->data + begin, room->len - begin));
+    labels->all[labels->count++].is_implicit = true;
+}
+
+static void labels_imply_all(struct labels *labels, struct buffer *room, struct span service)
+{
+    bool has_tcp = labels_have_prefix(labels, "traefik.tcp.");
+    bool has_udp = labels_have_prefix(labels, "traefik.udp.");
+
+    if (labels_have_prefix(labels, "traefik.http.") || !(has_tcp || has_udp)) {
+        labels_imply(labels, room, "traefik.http.routers.", service);
+        labels_imply(labels, room, "traefik.http.services.", service);
+    }
+    if (has_tcp)
+        labels_imply(labels, room, "traefik.tcp.services.", service);
+    if (has_udp)
+        labels_imply(labels, room, "traefik.udp.services.", service);
+}
+
+struct labels *labels_read(const struct peer_description *peer)
+{
+    struct span object = json_scan_member(peer->metadata, "labels");
+    size_t max = IMPLICIT_MAX, room_bytes = object.len + IMPLICIT_MAX * IMPLICIT_BYTES;
+    struct json_members members, counted;
+    struct json_member member;
+    struct buffer room;
+    bool is_disabled = false;
+
+    if (object.len == 0 || peer->archetype_count == 0 || !json_scan_members_begin(&members, object))
+        return NULL;
+    for (counted = members; json_scan_members_next(&counted, &member);)
+        max++;
+    struct labels *labels = mem_alloc(sizeof *labels + max * sizeof(struct label) + room_bytes);
+    buffer_init_in(&room, (char *)(labels->all + max), room_bytes);
+    while (json_scan_members_next(&members, &member)) {
+        struct label *label = &labels->all[labels->count++];
+
+        *label = label_parse(label_copy(&room, member.key, false));
+        label->value = label_copy(&room, member.value, label->kind != LABEL_PLAIN);
+        labels->is_routed |= label->kind != LABEL_PLAIN;
+        is_disabled |= label->kind == LABEL_ENABLE && label_part_is(label->value, "false");
+    }
+    labels->is_routed &= !is_disabled;
+    if (labels->is_routed)
+        labels_imply_all(labels, &room, peer->archetypes[0]);
+    return labels;
+}
+
+const struct label *labels_find(const struct labels *labels, const struct label *like)
+{
+    for (const struct label *one = labels->all; one < labels->all + labels->count; one++)
+        if (one->name_hash == like->name_hash && ascii_equal_nocase(one->field, like->field))
+            return one;
+    return NULL;
+}

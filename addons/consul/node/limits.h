@@ -1,0 +1,14 @@
+// SPDX-License-Identifier: Apache-2.0
+/* limits.h - the limits of Consul's catalogue, each with its reason */
+#pragma once
+
+/* The default and the longest time that a blocking query waits. Both are Consul's. */
+#define CONSUL_WAIT_DEFAULT_MS 300000
+#define CONSUL_WAIT_MAX_MS     600000
+/* How long other requests wait for a complete list. That covers a usual first sync, and paces
+ * clients that retry an error at once. */
+#define CONSUL_HOLD_MS 1000
+/* Blocking queries may use this share of --http-connections, so that writes still get through. */
+#define CONSUL_BLOCKING_MAX(connections) (((connections) + 1) / 2)
+/* How often a query may repeat `tag` or `node-meta`. Each is compared with every instance. */
+#define CONSUL_FILTERS_MAX 32

@@ -1,0 +1,29 @@
+// SPDX-License-Identifier: Apache-2.0
+/* parameters.h - reads the query parameters and the token of a request to Consul's catalogue */
+#pragma once
+
+#include "addons/consul/node/limits.h"
+#include "node/http/http_request.h"
+
+enum consul_list {
+    LIST_SERVICES,  /* /v1/catalog/services */
+    LIST_INSTANCES, /* /v1/catalog/service/NAME */
+    LIST_HEALTH,    /* /v1/health/service/NAME */
+    LIST_CHECKS,    /* /v1/health/checks/NAME and /v1/health/state/STATE */
+};
+
+struct parameters {
+    enum consul_list list;
+    struct span service; /* empty for all */
+    struct span status;  /* of the instances to list; empty for all */
+    struct span tags[CONSUL_FILTERS_MAX], node_meta[CONSUL_FILTERS_MAX];
+    size_t tag_count, node_meta_count;
+    uint64_t index, wait_ms; /* the query blocks unless the index is 0 */
+    bool is_passing_only, is_stale, is_consistent;
+};
+
+/* Returns NULL, or an error message. The result points into `room`, which needs query.len bytes. */
+const char *parameters_read(struct parameters *, struct span query, char *room,
+                            const char *datacenter);
+/* Returns the value of X-Consul-Token, or else of the parameter `token`, or an empty span. */
+struct span parameters_token(const struct http_request *);

@@ -1,0 +1,296 @@
+// SPDX-License-Identifier: Apache-2.0
+/* routing.c - gives each of Traefik's names one definition, since Traefik drops a name with two */
+#include "addons/consul/node/routing.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/fnv.h"
+#include "base/json_scan.h"
+#include "base/mem.h"
+#include "node/system/clock.h"
+#include "node/system/log.h"
+#include "node/system/time_text.h"
+
+struct container {
+    struct blob *record;
+    struct span peer_id, service;
+    struct labels *labels;
+    char created[40]; /* in UTC and the format of RFC 3339, which sorts as text */
+    bool is_unhealthy, is_gone, is_rejected;
+    uint64_t logged_conflict; /* identifies the last one, or is 0 */
+};
+
+struct claim {
+    const struct container *oldest, *definer; /* both are of the service that has the name */
+};
+
+/* --- Following the containers --- */
+
+static struct container *container_new(const struct view_peer *peer)
+{
+    struct record record;
+    struct health health;
+
+    statement_record_of(peer->record, &record);
+    struct labels *labels = record.peer.port != 0 ? labels_read(&record.peer) : NULL;
+    if (labels == NULL || !labels->is_routed) {
+        mem_free(labels);
+        return NULL;
+    }
+    struct container *container = mem_alloc(sizeof *container);
+    struct span created = json_scan_member(record.peer.metadata, "created");
+    (void)health_read(&record, &health);
+    health.report.is_in_maintenance = false; /* taking a host out of service must change no rule */
+    *container = (struct container){.record = blob_retain(peer->record),
+                                    .peer_id = record.peer.peer_id,
+                                    .service = record.peer.archetypes[0],
+                                    .labels = labels,
+                                    .is_unhealthy = health_overall(&health) == HEALTH_UNHEALTHY};
+    if (created.len > 2 && created.len < sizeof container->created && created.data[0] == '"')
+        memcpy(container->created, created.data + 1, created.len - 2);
+    else
+        time_text_iso(record.registered_at_ms * 1000, container->created);
+    return container;
+}
+
+static struct container *container_find(const struct routing *routing, const struct view *view,
+                                        struct span peer_id)
+{
+    uint64_t hash = view_hash(view, peer_id);
+    struct container *container;
+
+    TABLE_FOREACH(container, &routing->by_id, hash)
+        if (span_equal(container->peer_id, peer_id))
+            break;
+    return container;
+}
+
+/* A replaced container stays allocated until routing_resolve, because claims point to it. */
+void routing_on_peer(struct routing *routing, const struct view *view, struct span peer_id)
+{
+    const struct view_peer *peer = view_peer_find(view, peer_id);
+    struct container *old = container_find(routing, view, peer_id);
+    struct container *new = peer != NULL && !peer->is_unlisted ? container_new(peer) : NULL;
+
+    routing->generation += old != NULL || new != NULL;
+    if (old != NULL) {
+        old->is_gone = true;
+        table_remove(&routing->by_id, view_hash(view, peer_id), old);
+    }
+    if (new == NULL)
+        return;
+    new->is_rejected = old != NULL && old->is_rejected;
+    new->logged_conflict = old != NULL ? old->logged_conflict : 0;
+    table_add(&routing->by_id, view_hash(view, peer_id), new);
+    if (routing->count == routing->capacity) {
+        routing->capacity = 2 * routing->capacity + 16;
+        routing->all = mem_resize(routing->all, routing->capacity * sizeof(struct container *));
+    }
+    routing->all[routing->count++] = new;
+}
+
+bool routing_load(struct routing *routing, const struct view *view, uint64_t until_us)
+{
+    if (routing->is_loaded)
+        return true;
+    struct blob *last = routing->last_loaded;
+    struct peer_order_place place = peer_order_after(
+        &view->peers, last != NULL ? statement_peer_id_of(blob_span(last)) : span_of(NULL, 0));
+    const struct view_peer *peer;
+
+    routing->is_following = true;
+    while ((peer = peer_order_next(&view->peers, &place)) != NULL) {
+        routing_on_peer(routing, view, view_peer_id(peer));
+        if (clock_mono_us() >= until_us)
+            break;
+    }
+    routing->last_loaded = peer != NULL ? blob_retain(peer->record) : NULL;
+    blob_release(last);
+    routing->is_loaded = peer == NULL;
+    return routing->is_loaded;
+}
+
+/* Frees all claims, and the containers that have gone. */
+static void routing_sweep(struct routing *routing)
+{
+    size_t kept = 0;
+
+    for (size_t i = 0; i < routing->claims.capacity; i++)
+        mem_free(routing->claims.slots[i].item);
+    table_free(&routing->claims);
+    for (size_t i = 0; i < routing->count; i++) {
+        struct container *container = routing->all[i];
+
+        if (!container->is_gone) {
+            routing->all[kept++] = container;
+            continue;
+        }
+        blob_release(container->record);
+        mem_free(container->labels);
+        mem_free(container);
+    }
+    routing->count = kept;
+}
+
+void routing_free(struct routing *routing)
+{
+    for (size_t i = 0; i < routing->count; i++)
+        routing->all[i]->is_gone = true;
+    routing_sweep(routing);
+    table_free(&routing->by_id);
+    blob_release(routing->last_loaded);
+    mem_free(routing->all);
+}
+
+/* --- Deciding who has each name --- */
+
+static struct claim *claim_find(const struct routing *routing, uint64_t hash)
+{
+    size_t cursor = 0;
+
+    return table_next(&routing->claims, hash, &cursor);
+}
+
+/* Another start than that of label.name_hash keeps a service apart from all names. */
+static uint64_t claim_hash_of_service(struct span service)
+{
+    return fnv64_add(~FNV64_START, service);
+}
+
+/* Call this for the containers from the oldest to the newest. */
+static void claim_add(struct routing *routing, uint64_t hash, const struct container *container)
+{
+    struct claim *claim = claim_find(routing, hash);
+
+    if (claim == NULL) {
+        claim = mem_alloc(sizeof *claim);
+        *claim = (struct claim){container, container};
+        table_add(&routing->claims, hash, claim);
+    } else if (span_equal(claim->oldest->service, container->service) &&
+               (!container->is_unhealthy || claim->definer->is_unhealthy)) {
+        claim->definer = container;
+    }
+}
+
+/* Returns true if `other` sets each field that `labels` set for this name, to the same value. */
+static bool definition_is_in(const struct labels *labels, uint64_t name, const struct labels *other)
+{
+    for (const struct label *one = labels->all; one < labels->all + labels->count; one++) {
+        const struct label *same = one->name_hash == name ? labels_find(other, one) : one;
+
+        if (same == NULL || !span_equal(same->value, one->value))
+            return false;
+    }
+    return true;
+}
+
+/* Returns the container's first label for a name that another service has: a router or service, or
+ * else a shared name with another definition. */
+static const struct label *conflict_find(const struct routing *routing,
+                                         const struct container *container, bool is_shared)
+{
+    const struct labels *own = container->labels;
+
+    for (const struct label *one = own->all; one < own->all + own->count; one++) {
+        const struct claim *claim =
+            one->kind >= LABEL_ROUTER ? claim_find(routing, one->name_hash) : NULL;
+
+        if (claim == NULL || (one->kind == LABEL_SHARED) != is_shared ||
+            span_equal(claim->oldest->service, container->service))
+            continue;
+        if (!is_shared || !definition_is_in(own, one->name_hash, claim->definer->labels) ||
+            !definition_is_in(claim->definer->labels, one->name_hash, own))
+            return one;
+    }
+    return NULL;
+}
+
+static const char *conflict_text(char *out, size_t bytes, struct span text)
+{
+    snprintf(out, bytes, "%.*s", (int)text.len, (const char *)text.data);
+    return out;
+}
+
+/* Logs each conflict once. `label` is NULL if the container has none. */
+static void conflict_log(const struct routing *routing, struct container *container,
+                         const struct label *label)
+{
+    char id[PEER_ID_MAX_BYTES + 1], owner_id[PEER_ID_MAX_BYTES + 1], key[256];
+    uint64_t logged = container->logged_conflict;
+
+    container->logged_conflict = label != NULL ? label->name_hash : 0;
+    if (label == NULL || label->name_hash == logged)
+        return;
+    const struct container *owner = claim_find(routing, label->name_hash)->oldest;
+    log_say(LOG_LEVEL_WARNING, "consul.name_conflict",
+            container->is_rejected
+                ? "a container gets no routes, because an older container of another service uses "
+                  "the name in its label; rename the router or service"
+                : "a container's label is ignored, because an older container of another service "
+                  "defines its name differently; rename one of them",
+            log_text("peer_id", conflict_text(id, sizeof id, container->peer_id)),
+            log_text("label", conflict_text(key, sizeof key, label->key)),
+            log_text("owner", conflict_text(owner_id, sizeof owner_id, owner->peer_id)));
+}
+
+static int container_compare_age(const void *left, const void *right)
+{
+    const struct container *a = *(struct container *const *)left;
+    const struct container *b = *(struct container *const *)right;
+    int order = strcmp(a->created, b->created);
+
+    return order != 0 ? order : span_compare(a->peer_id, b->peer_id);
+}
+
+/* The rule:
+ * - A name belongs to the service of the oldest accepted container that has it.
+ * - A container is rejected if one of its routers or services belongs to another service. Dropping
+ *   only that router could make Traefik create a default one, without the middlewares.
+ * - The newest accepted container of a service defines it and its names, but an unhealthy one only
+ *   if all are, so that a failed deployment changes no rule. */
+void routing_resolve(struct routing *routing)
+{
+    if (routing->resolved_generation == routing->generation)
+        return;
+    routing->resolved_generation = routing->generation;
+    routing_sweep(routing);
+    qsort(routing->all, routing->count, sizeof(struct container *), container_compare_age);
+    for (size_t i = 0; i < routing->count; i++) {
+        struct container *container = routing->all[i];
+        const struct label *conflict = conflict_find(routing, container, false);
+
+        container->is_rejected = conflict != NULL;
+        if (container->is_rejected) {
+            conflict_log(routing, container, conflict);
+            continue;
+        }
+        claim_add(routing, claim_hash_of_service(container->service), container);
+        for (size_t k = 0; k < container->labels->count; k++)
+            if (container->labels->all[k].kind >= LABEL_ROUTER)
+                claim_add(routing, container->labels->all[k].name_hash, container);
+    }
+    for (size_t i = 0; i < routing->count; i++)
+        if (!routing->all[i]->is_rejected)
+            conflict_log(routing, routing->all[i], conflict_find(routing, routing->all[i], true));
+}
+
+bool routing_is_rejected(const struct routing *routing, const struct view *view,
+                         struct span peer_id)
+{
+    const struct container *container = container_find(routing, view, peer_id);
+
+    return container != NULL && container->is_rejected;
+}
+
+const struct labels *routing_of_service(const struct routing *routing, struct span service)
+{
+    const struct claim *claim = claim_find(routing, claim_hash_of_service(service));
+
+    return claim != NULL ? claim->definer->labels : NULL;
+}
+
+const struct labels *routing_of_name(const struct routing *routing, const struct label *label)
+{
+    return claim_find(routing, label->name_hash)->definer->labels;
+}

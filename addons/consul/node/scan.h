@@ -1,0 +1,41 @@
+// SPDX-License-Identifier: Apache-2.0
+/* scan.h - writes one of Consul's lists from the view, in steps, sorted by service and peer ID */
+#pragma once
+
+#include "addons/consul/node/parameters.h"
+#include "addons/consul/node/routing.h"
+#include "node/cluster/view/choice.h"
+#include "node/registry/api/api.h"
+
+/* What a blocking query needs to know about the list that it last saw. */
+struct scan_result {
+    uint64_t hash;           /* of the body */
+    struct view_stamp stamp; /* of the view when the scan began */
+    uint64_t routing_generation;
+    bool uses_routing;
+    bool is_unsettled; /* an orphan counts as good, which ends without an event */
+};
+
+struct scan {
+    const struct parameters *wanted; /* NULL if no scan is in progress */
+    const struct routing *routing;
+    struct scan_result result;
+    struct buffer body, tags;
+    struct json_writer json;
+    struct buffer names; /* of the services, each padded to the same length */
+    size_t at;           /* offset of the current one */
+    /* A service takes two passes: the first finds the best grade, and the second writes. */
+    bool is_graded;
+    enum choice_grade best;
+    struct blob *last; /* the record after which the pass continues, or NULL */
+    /* For LIST_SERVICES: whether the current service was written, and the hashes of its tags. */
+    bool is_listed;
+    struct table listed_tags;
+};
+
+void scan_begin(struct scan *, const struct api *, const struct routing *,
+                const struct parameters *);
+/* Returns true once the body is complete, and false if it has to continue after `until_us`. */
+bool scan_advance(struct scan *, const struct api *, uint64_t until_us);
+/* Frees the scan's memory, and zeroes it. */
+void scan_end(struct scan *);

@@ -1,0 +1,121 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Each of Traefik's names has one definition in the tags, whatever the containers' labels are."""
+
+from __future__ import annotations
+
+import random
+from typing import Any, Dict, List, Tuple
+
+import pytest
+
+from harness import Cluster, Node, wait_until
+from test_consul_routes import Query, add, index_of, report
+
+pytestmark = pytest.mark.uses_addons
+
+ENABLED, DISABLED = {"traefik.enable": "true"}, {"traefik.enable": "false"}
+RULE = "traefik.http.routers.shop.rule"
+PORT = "traefik.http.services.shop.loadbalancer.server.port"
+USERS = "traefik.http.middlewares.auth.basicauth.users"
+
+
+def container(node: Node, peer_id: str, service: str, day: int, labels: Dict[str, str],
+              **fields: Any) -> None:  # fmt: skip
+    metadata = {"created": f"2026-01-{day:02}T00:00:00.000000000Z", "labels": {**ENABLED, **labels}}
+    add(node, peer_id, *service.split(), metadata=metadata, **fields)
+
+
+def labels_of(node: Node, service: str) -> Dict[str, Dict[str, str]]:
+    return {one["ServiceID"]: dict(tag.split("=", 1) for tag in one["ServiceTags"] if "=" in tag)
+            for one in node.get(f"/v1/catalog/service/{service}").json()}  # fmt: skip
+
+
+def test_newest_healthy_container_defines_its_service_but_not_the_ports(node: Node) -> None:
+    container(node, "z-old", "shop", 1, {RULE: "old", PORT: "1001", "version": "1"})
+    container(node, "new", "shop", 3, {RULE: "new", PORT: "1002"})
+    container(node, "plain", "shop", 2, {}, port=1003)
+    container(node, "off", "shop", 4, {**DISABLED, RULE: "off"})
+    assert labels_of(node, "shop") == {
+        "z-old": {**ENABLED, RULE: "new", PORT: "1001", "version": "1"},
+        "new": {**ENABLED, RULE: "new", PORT: "1002"},
+        "plain": {**ENABLED, RULE: "new", PORT: "1003"},
+        "off": {**DISABLED, RULE: "off"},
+    }
+    assert "traefik.enable=false" not in node.get("/v1/catalog/services").json()["shop"]
+    report(node, "new", maintenance=True)
+    assert labels_of(node, "shop")["z-old"][RULE] == "new"
+    report(node, "new", health="unhealthy")
+    assert labels_of(node, "shop")["new"] == ENABLED
+
+
+def test_second_definition_of_a_router_is_rejected_with_one_warning(node: Node) -> None:
+    own = {"traefik.http.routers.blog.rule": "blog"}
+    container(node, "blog-1", "blog", 1, own)
+    container(node, "blog-2", "blog", 3, {**own, "Traefik.HTTP.Routers.shop.rule": "copied"})
+    container(node, "shop-1", "shop", 2, {RULE: "shop"})
+    assert labels_of(node, "blog") == {"blog-1": {**ENABLED, **own}, "blog-2": DISABLED}
+    assert labels_of(node, "shop") == {"shop-1": {**ENABLED, RULE: "shop"}}
+    report(node, "blog-2", health="healthy")
+    path = "/v1/health/service/blog"
+    query = Query(node, path, index_of(node, path))
+    assert query.is_waiting()
+    assert node.session.delete(node.url("/v1/peers/shop-1"), timeout=5).ok
+    assert "Traefik.HTTP.Routers.shop.rule=copied" in query.result()[2][1]["Service"]["Tags"]
+    assert node.stop() == 0
+    (line,) = node.said("consul.name_conflict")
+    assert all(text in line for text in ("blog-2", "Traefik.HTTP.Routers.shop.rule", "shop-1"))
+
+
+def test_name_that_traefik_derives_from_the_service_counts(node: Node) -> None:
+    container(node, "a", "my_shop", 1, {})
+    container(node, "b", "other", 2, {"traefik.http.routers.my-shop.rule": "x"})
+    assert labels_of(node, "other") == {"b": DISABLED}
+
+
+def test_services_share_the_oldest_definition_of_a_middleware(node: Node) -> None:
+    container(node, "a", "first", 1, {USERS: "ada"})
+    container(node, "b", "same", 2, {USERS: "ada"})
+    container(node, "c", "other", 3, {USERS: "kai", USERS.replace("users", "realm"): "x"})
+    assert labels_of(node, "other") == {"c": {**ENABLED, USERS: "ada"}}
+    assert node.stop() == 0
+    (line,) = node.said("consul.name_conflict")
+    assert "peer_id=c" in line and USERS in line
+
+
+def test_weight_becomes_a_label_and_only_the_first_archetype_has_routes(node: Node) -> None:
+    chain = "traefik.http.routers.shop.middlewares"
+    labels = {chain: "a@docker, b@file,c@docker", RULE: "Path(`/@docker`)"}
+    container(node, "a", "my.shop v2", 1, labels, weight=3)
+    wanted = {**ENABLED, **labels, chain: "a, b@file,c"}
+    weight = "traefik.http.services.my-shop.loadbalancer.server.weight"
+    assert labels_of(node, "my.shop") == {"a": {**wanted, weight: "3"}}
+    assert labels_of(node, "v2") == {"a": {}}
+    report(node, "a", weight=1)
+    assert labels_of(node, "my.shop") == {"a": wanted}
+
+
+def random_labels(chance: random.Random) -> Dict[str, str]:
+    kinds = ["http.routers", "http.services", "http.middlewares", "tcp.routers"]
+    return {f"traefik.{chance.choice(kinds)}.{chance.choice('abcxyz')}.{chance.choice('fg')}":
+            chance.choice("12") for _ in range(chance.randrange(4))}  # fmt: skip
+
+
+def test_random_labels_give_each_name_one_definition_on_all_nodes(cluster: Cluster) -> None:
+    """One node follows every change, and the other first looks at the end."""
+    seed = random.randrange(1 << 32)
+    print("seed", seed)
+    chance, (first, second) = random.Random(seed), cluster.start(2)
+    for _ in range(60):
+        container(first, f"c{chance.randrange(9)}", chance.choice("abc"), chance.randrange(1, 5),
+                  random_labels(chance))  # fmt: skip
+        definitions: Dict[Tuple[str, ...], List[Any]] = {}
+        for check in first.get("/v1/health/state/any").json():
+            tags = [tag.split(".") for tag in check["ServiceTags"] if tag.count(".") == 4]
+            for name in {tuple(tag[1:4]) for tag in tags}:
+                fields = sorted(tag[4] for tag in tags if tuple(tag[1:4]) == name)
+                owner = None if name[1] == "middlewares" else check["ServiceName"]
+                definitions.setdefault(name, []).append((owner, fields))
+        assert all(one == found[0] for found in definitions.values() for one in found), definitions
+    cluster.wait_views_equal()
+    wanted = first.get("/v1/health/state/any").json()
+    wait_until(lambda: second.get("/v1/health/state/any").json() == wanted, 5, "the nodes agree")
