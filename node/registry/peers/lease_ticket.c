@@ -23,6 +23,23 @@ struct ticket_content {
 #define TICKET_HEAD_BYTES offsetof(struct ticket_content, peer_id)
 #define TICKET_MAX_BYTES  (HIDDEN_TAG_BYTES + sizeof(struct ticket_content))
 
+/* Writes the addresses at which a client can reach the member, and returns their number.
+ *
+ * The first is the advertised one. The address at which the member responds to this node may be a
+ * NAT's mapping or a proxy's socket, which works for no other sender. But if it has the advertised
+ * port, it is probably forwarded, and may be the only one that works, so it comes second. */
+static size_t lease_ticket_addresses(const struct view_member *member, struct addr out[2])
+{
+    const struct alive *alive = &member->alive;
+
+    out[0] = alive->addresses[0];
+    for (size_t i = 1; i < alive->address_count; i++)
+        if (alive->addresses[i].family == member->addr.family)
+            out[0] = alive->addresses[i];
+    out[1] = member->addr;
+    return out[1].port == out[0].port && !addr_is_same_host(&out[0], &out[1]) ? 2 : 1;
+}
+
 /* The list starts at a different member for each peer, which spreads the datagrams. A second pass
  * fills it up with dead members, because it may be this host that is cut off. */
 static void lease_ticket_put_nodes(const struct view *view, struct span peer_id,
@@ -40,8 +57,10 @@ static void lease_ticket_put_nodes(const struct view *view, struct span peer_id,
         if (member->is_self || !is_due || member->addr.family == ADDR_NONE ||
             !view_member_reads(member, TICKETS_VERSION))
             continue;
-        writer_string(json, net_text(&member->addr, text));
-        count++;
+        struct addr addrs[2];
+        size_t addr_count = lease_ticket_addresses(member, addrs);
+        for (size_t k = 0; k < addr_count && count < TICKET_NODES_MAX; k++, count++)
+            writer_string(json, net_text(&addrs[k], text));
     }
     writer_array_close(json);
 }
