@@ -46,7 +46,7 @@ static bool take_lock(struct directory *directory, const char *path, char *error
         directory->lock = openat(directory->fd, "lock", O_RDONLY | O_CLOEXEC);
     else if (directory->lock < 0) {
         snprintf(error, ERROR_MAX_BYTES, "--data: cannot write to %.300s: %s", path,
-                 strerror(errno));
+                 file_error_text(errno, (char[FILE_ERROR_BYTES]){0}));
         return false;
     }
     bool is_taken = flock(directory->fd, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK;
@@ -92,7 +92,7 @@ bool directory_open(struct directory *directory, const char *path, char error[ER
     if (directory->fd >= 0)
         return take_lock(directory, path, error);
     snprintf(error, ERROR_MAX_BYTES, "--data: cannot use the directory %.300s: %s", path,
-             strerror(errno));
+             file_error_text(errno, (char[FILE_ERROR_BYTES]){0}));
     return false;
 }
 

@@ -20,7 +20,7 @@ bool secret_file_read(const char *option, const char *path, char *out, size_t ca
     *len = got < 0 ? 0 : (size_t)got;
     if (got < 0)
         snprintf(error, ERROR_MAX_BYTES, "%s: cannot read %.300s: %s", option, path,
-                 strerror(errno));
+                 file_error_text(errno, (char[FILE_ERROR_BYTES]){0}));
     else if (*len == capacity)
         snprintf(error, ERROR_MAX_BYTES, "%s: %.300s is larger than %zu bytes", option, path,
                  capacity);

@@ -40,6 +40,15 @@ static ssize_t read_all(int fd, void *out, size_t capacity)
     return (ssize_t)len;
 }
 
+const char *file_error_text(int error, char room[FILE_ERROR_BYTES])
+{
+    if (error != EACCES)
+        return strerror(error);
+    (void)snprintf(room, FILE_ERROR_BYTES, "%s for user %lu", strerror(error),
+                   (unsigned long)geteuid());
+    return room;
+}
+
 ssize_t file_read(int dir, const char *name, void *out, size_t capacity)
 {
     int fd = openat(dir, name, O_RDONLY | O_CLOEXEC);

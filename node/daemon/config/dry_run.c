@@ -24,6 +24,7 @@
 #include "node/storage/keyring.h"
 #include "node/storage/turn_secret.h"
 #include "node/system/clock.h"
+#include "node/system/file.h"
 #include "node/system/net.h"
 #include "node/system/time_text.h"
 
@@ -153,7 +154,8 @@ static bool is_denied(int dir, const char *path, int mode)
 static bool fail_denied(const char *option, const char *path, const char *name)
 {
     fprintf(stderr, "aurora-node: --%s: cannot use %s%s%s: %s; let the node's user access it\n",
-            option, path, name[0] != '\0' ? "/" : "", name, strerror(EACCES));
+            option, path, name[0] != '\0' ? "/" : "", name,
+            file_error_text(EACCES, (char[FILE_ERROR_BYTES]){0}));
     return false;
 }
 
