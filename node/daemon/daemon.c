@@ -239,7 +239,7 @@ static void on_signal(void *context, int number)
     char error[ERROR_MAX_BYTES];
 
     if (number != SIGHUP)
-        daemon_leave(daemon, number == SIGTERM ? "SIGTERM" : "SIGINT", 0, HAND_OVER_MS);
+        daemon_leave_on_signal(daemon, number);
     else if (daemon->driver != NULL)
         (void)daemon_reload(daemon, error);
 }

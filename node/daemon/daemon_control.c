@@ -35,6 +35,18 @@ void daemon_leave(struct daemon *daemon, const char *why, uint64_t notice_ms, ui
     drain_begin(&daemon->drain, notice_ms, jobs_ms);
 }
 
+/* With --stop-notice, the first SIGTERM acts like `aurora drain`. That command is no use in a
+ * container's stop hook, because the exit of the container's first process kills it. */
+void daemon_leave_on_signal(struct daemon *daemon, int number)
+{
+    uint64_t notice_s = daemon->config->stop_notice_s;
+
+    if (number == SIGTERM && notice_s > 0 && daemon->drain.phase == DRAIN_NONE)
+        daemon_leave(daemon, "SIGTERM", 1000 * notice_s, UINT64_C(1000) * DRAIN_JOBS_S);
+    else
+        daemon_leave(daemon, number == SIGTERM ? "SIGTERM" : "SIGINT", 0, HAND_OVER_MS);
+}
+
 /* Returns how long load balancers have to notice the shutdown before clients are sent away. This is
  * 0 if the request specifies no time and no load balancer has requested GET /ready recently. */
 static uint64_t notice_ms(const struct daemon *daemon, const struct control_request *request)

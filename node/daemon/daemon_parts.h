@@ -108,3 +108,5 @@ void daemon_test_run(struct daemon *);
  * first get `notice_ms` to notice, and running jobs another `jobs_ms` to finish. If the node is
  * already sending its clients away, it stops immediately. */
 void daemon_leave(struct daemon *, const char *why, uint64_t notice_ms, uint64_t jobs_ms);
+/* Calls daemon_leave for SIGTERM or SIGINT. */
+void daemon_leave_on_signal(struct daemon *, int number);

@@ -456,6 +456,10 @@ const struct option options[] = {
      "usually replaced instead of restarted. A forgotten node can rejoin through its seeds.",
      .unset = "auto", .kind = OPTION_WHOLE_SECONDS, FIELD(forget_after_s), .least = 1,
      .most = OLD_MEMBER_FORGET_MS / 1000},
+    {NULL, "stop-notice", "DURATION",
+     "Drain on SIGTERM, as with `aurora drain --notice DURATION`. Use it in containers.",
+     .unset = "off", .kind = OPTION_WHOLE_SECONDS, FIELD(stop_notice_s), .least = 1,
+     .most = NOTICE_MAX_S},
     {NULL, "relay", "on|last|off",
      "Relay up to 10 MB/s between nodes that cannot reach each other directly. With `last`, which "
      "suits laptops and phones, the node relays only if no other node can.",
