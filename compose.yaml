@@ -17,9 +17,6 @@ x-node: &node
     AURORA_ACCESS: write # changes need a token; `all` protects reading too, but excludes DNS
     AURORA_DNS: 0.0.0.0
     AURORA_TRUST_PROXY: none # allows health checks of other containers
-  networks:
-    default:
-      aliases: [aurora]
   read_only: true
   cap_drop: [ALL]
   security_opt: [no-new-privileges]
@@ -42,40 +39,72 @@ services:
   node-1:
     <<: *node
     hostname: node-1
+    networks: {default: {aliases: [aurora], ipv4_address: 172.29.47.11}}
     ports: ["127.0.0.1:4780:4780"]
     volumes: [keys:/var/lib/aurora-keys:ro, node-1:/var/lib/aurora]
 
   node-2:
     <<: *node
     hostname: node-2
+    networks: {default: {aliases: [aurora], ipv4_address: 172.29.47.12}}
     ports: ["127.0.0.1:4781:4780"]
     volumes: [keys:/var/lib/aurora-keys:ro, node-2:/var/lib/aurora]
 
   node-3:
     <<: *node
     hostname: node-3
+    networks: {default: {aliases: [aurora], ipv4_address: 172.29.47.13}}
     ports: ["127.0.0.1:4782:4780"]
     volumes: [keys:/var/lib/aurora-keys:ro, node-3:/var/lib/aurora]
+
+  # Resolves names such as web.aurora, and all others. It starts only if you name it.
+  dns:
+    profiles: [dns]
+    image: coredns/coredns:1.12.1
+    command: [-conf, /etc/coredns/Corefile]
+    restart: unless-stopped
+    volumes: [./deploy/compose/Corefile:/etc/coredns/Corefile:ro]
+    networks: {default: {ipv4_address: 172.29.47.53}}
+    read_only: true
+    cap_drop: [ALL]
+    cap_add: [NET_BIND_SERVICE]
 
   # An example service, which starts only if you name it; see docs/DEPLOYING.md.
   web:
     profiles: [example]
     image: localhost/aurora-web
     pull_policy: never
-    build:
-      dockerfile_inline: |
-        FROM docker.io/library/busybox
-        COPY --from=localhost/aurora /usr/bin/aurora /usr/bin/
+    build: deploy/compose/web
+    restart: unless-stopped
     entrypoint: [aurora, run, --archetype, web, --port, "8080", --check, /index.html, --]
     command: [sh, -c, "hostname >/tmp/index.html && exec httpd -f -p 8080 -h /tmp"]
     environment:
       AURORA_NODE: node-1:4780,node-2:4780,node-3:4780
-      AURORA_API_KEY: ${AURORA_API_KEY:-}
+      AURORA_API_KEY_FILE: /run/tokens/web
+      AURORA_API_KEY: ${AURORA_API_KEY:-} # overrides the file, but cannot be replaced
+    volumes: [web-token:/run/tokens:ro]
     user: "65534"
     stop_grace_period: 30s
+
+  # Stores its input as the access token of `web`. Without input, it keeps the previous token.
+  web-token:
+    profiles: [token]
+    image: docker.io/library/busybox
+    command: [sh, -c, "read -r token && echo $$token >/run/tokens/web"]
+    network_mode: none
+    volumes: [web-token:/run/tokens]
+
+# The addresses are fixed, because neither `dns:` nor CoreDNS's `forward` accepts a host name.
+networks:
+  default:
+    ipam:
+      config:
+        # Other containers get addresses from the upper half, so they cannot take a fixed one.
+        - {subnet: 172.29.47.0/24, ip_range: 172.29.47.128/25}
 
 volumes:
   keys:
   node-1:
   node-2:
   node-3:
+  web-token:

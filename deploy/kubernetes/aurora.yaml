@@ -57,7 +57,7 @@ spec:
       labels: {app.kubernetes.io/name: aurora}
     spec:
       automountServiceAccountToken: false
-      terminationGracePeriodSeconds: 60 # enough for `aurora drain` with running jobs
+      terminationGracePeriodSeconds: 60 # enough for a drain with running jobs
       securityContext:
         runAsNonRoot: true
         runAsUser: 997
@@ -95,8 +95,10 @@ spec:
             - {name: AURORA_DNS, value: 0.0.0.0}
             # Allows health checks of other pods. Behind an ingress, name its network instead.
             - {name: AURORA_TRUST_PROXY, value: none}
-            # Scheduling the first pods can take longer than the default of 5 s.
-            - {name: AURORA_JOIN_WAIT, value: 20s}
+            # The first lookup of the seed fails, and the cluster's DNS may cache that for 30 s.
+            - {name: AURORA_JOIN_WAIT, value: 45s}
+            # On SIGTERM, keep serving until the pod has left the Service on every host.
+            - {name: AURORA_STOP_NOTICE, value: 5s}
           ports:
             - {name: http, containerPort: 4780}
             - {name: gossip-udp, containerPort: 4747, protocol: UDP}
@@ -113,10 +115,6 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
-          lifecycle:
-            preStop:
-              exec:
-                command: [aurora, drain, --notice, "5"]
           resources:
             requests: {cpu: 50m, memory: 64Mi}
           securityContext:

@@ -215,7 +215,8 @@ bool default_address_warning(const struct registration_body *body, char out[BODY
         snprintf(out, BODY_WARNING_MAX_BYTES,
                  "address: %.*s is not on the nodes' network, so other machines may not reach it, "
                  "and no other node takes over its check. For a container, publish the port, and "
-                 "set address and port to the host's (--address, --port).",
+                 "set address and port to the host's (--address, --port). If the node is in a "
+                 "container, it needs the host's network.",
                  (int)address.len, (const char *)address.data);
     else
         return false;

@@ -144,6 +144,7 @@ def podman(machine):
                            ("CONTAINERS_STORAGE_CONF", STORAGE_CONF)):
         machine.variables[variable] = str(machine.folder / variable)
         (machine.folder / variable).write_text(text)
+    (machine.folder / "bin/docker").symlink_to(shutil.which("podman"))
     stage = machine.folder / "stage"
     run(ROOT / "packaging/image", BUILD, stage / "image")
     machine.do("podman", "build", "--format", "docker", "--layers=false", "--pull-never",
@@ -157,7 +158,9 @@ def compose(machine, podman):
     """Makes `docker compose` work, with podman as its engine. Returns a function that runs it."""
     docker = machine.folder / "bin/docker"
     program = from_conda("docker-compose", "5.5.1")
-    docker.write_text(f'#!/bin/sh\n[ "$1" = compose ] && shift && exec {program} "$@"\n')
+    docker.unlink()
+    docker.write_text(f'#!/bin/sh\n[ "$1" = compose ] && shift && exec {program} "$@"\n'
+                      'exec podman "$@"\n')
     docker.chmod(0o755)
     machine.variables["DOCKER_HOST"] = "unix:///run/engine.sock"
     machine.serve("podman", "system", "service", "--time", "0", machine.variables["DOCKER_HOST"])
@@ -209,8 +212,7 @@ def build_example_service(machine, podman):
         (base / "sbin" / name).symlink_to(busybox)
     run("tar", "-C", base, "-cf", f"{base}.tar", ".")
     podman("import", "--change", f"ENV PATH={PATH}", f"{base}.tar", "docker.io/library/busybox")
-    (base / "Containerfile").write_text(web["build"]["dockerfile_inline"])
-    podman("build", "--layers=false", "--pull-never", "-t", web["image"], base)
+    podman("build", "--layers=false", "--pull-never", "-t", web["image"], ROOT / web["build"])
 
 
 def test_compose_starts_protected_nodes_that_survive_being_recreated(machine, podman, compose):
@@ -256,12 +258,12 @@ def test_compose_starts_protected_nodes_that_survive_being_recreated(machine, po
 def test_containers_in_compose_resolve_services_through_the_last_node(machine, podman, compose,
                                                                       coredns_program):
     """The program from conda-forge stands in for the CoreDNS image."""
-    overlay = yaml.safe_load((ROOT / "deploy/compose/dns.yaml").read_text())["services"]["dns"]
+    service = yaml.safe_load((ROOT / "compose.yaml").read_text())["services"]["dns"]
     archive = machine.folder / "coredns.tar"
     run("tar", "-C", coredns_program.parent, "-cf", archive, "coredns")
-    podman("import", "--change", 'ENTRYPOINT ["/coredns"]', archive, overlay["image"])
+    podman("import", "--change", 'ENTRYPOINT ["/coredns"]', archive, service["image"])
     run_documented(machine, "DNS in Compose")
-    resolver = overlay["networks"]["default"]["ipv4_address"]
+    resolver = service["networks"]["default"]["ipv4_address"]
 
     def resolve(name):
         return machine.attempt("dig", "+short", "+tries=1", f"@{resolver}", name).stdout.split()
@@ -282,7 +284,7 @@ def test_containers_in_compose_resolve_services_through_the_last_node(machine, p
         by_alias = ("podman", *peers, "http://aurora:4780")
         wait_until(lambda: "web-1" in machine.attempt(*by_alias).stdout, 60, "the alias resolves")
     finally:
-        compose("down", "--volumes", "--remove-orphans", "--timeout", "0")
+        compose("--profile", "*", "down", "--volumes", "--timeout", "0")
 
 
 def test_the_documented_single_container_starts_protected(machine, podman):
@@ -310,7 +312,7 @@ def test_services_on_a_bridge_are_reached_from_another_host(machine, podman):
     try:
         machine.do(cli, "--node=10.0.0.2", "status", "--wait")
         token = machine.do(cli, "--data=/run/h1", "token", "new", "--can=register:web")
-        machine.variables["AURORA_API_KEY"] = token.strip()
+        machine.variables["AURORA_API_KEY"] = machine.variables["token"] = token.strip()
         run_documented(machine, "Services on a bridge network")
         wait_until(lambda: healthy() == {"10.0.0.1:18080", "10.0.0.1:18081"}, 30, "both pass")
         names = {machine.do(*other, "curl", "-fs", f"{at}/etc/hostname") for at in healthy()}
@@ -397,7 +399,7 @@ def test_the_last_pod_stays_ready_and_resolves_names_through_coredns(coredns, cl
     wait_until(has_recovered, 30, "it has caught up")
 
 
-def test_the_pod_works_with_its_variables_probes_and_stop_hook(machine, podman):
+def test_the_pod_works_with_its_variables_probes_and_stop_signal(machine, podman):
     """No kubelet runs here, so podman runs the container as the manifest describes it."""
     (container,) = manifest_of("StatefulSet")["spec"]["template"]["spec"]["containers"]
     secret = machine.folder / "secret"
@@ -417,8 +419,7 @@ def test_the_pod_works_with_its_variables_probes_and_stop_hook(machine, podman):
 
     wait_until(lambda: probe("livenessProbe") == "200", 30, "it is alive")
     assert probe("readinessProbe") == "503", "its seed does not resolve"
-    # The hook's own status is lost, because the container ends with the node.
-    machine.attempt("podman", "exec", "pod", *container["lifecycle"]["preStop"]["exec"]["command"])
+    podman("kill", "--signal", "TERM", "pod")
     assert podman("wait", "pod").strip() == "0"
     log = machine.attempt("podman", "logs", "pod").stderr
     assert " stopped: " in log and not re.search("keys.exposed|config.warning|[.]open", log)
