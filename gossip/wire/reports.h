@@ -13,6 +13,7 @@
 #include "gossip/base/limits.h"
 
 struct cursor;
+struct peer_description;
 struct record;
 struct wire_writer;
 
@@ -54,11 +55,19 @@ struct health_change {
 /* Maintenance and the weight are an operator's decisions, which outlast the peer's lease. */
 enum report_field { REPORT_STATE, REPORT_KEPT, REPORT_MAINTENANCE, REPORT_WEIGHT, REPORT_FIELDS };
 
+/* Hashes of a peer's archetypes, whose names would not fit into a deletion. A peer without
+ * archetypes has the hash of the empty name, so `count` is 0 only if they are not known. */
+struct archetype_hashes {
+    size_t count;
+    uint64_t all[PEER_ARCHETYPES_MAX];
+};
+
 struct reports {
     struct health_report values;
     /* When each field was last written, in microseconds, or 0 if that is not known. */
     uint64_t stamps[REPORT_FIELDS];
-    uint64_t record_stamp; /* of the record that these were read from, or 0 */
+    uint64_t record_stamp;         /* of the record that these were read from, or 0 */
+    struct archetype_hashes owner; /* of the peer that the decisions were made for, if any */
 };
 
 /* The report's reason may then point into the change. */
@@ -72,6 +81,7 @@ struct reports reports_of_record(const struct record *);
 bool reports_merge(struct reports *, const struct reports *from);
 uint64_t reports_highest_stamp(const struct reports *);
 bool reports_have_decision(const struct reports *);
+struct archetype_hashes reports_owner_of(const struct peer_description *);
 
 /* Returns true if the record would stay the same with these values. */
 bool reports_match(const struct record *, const struct health_report *);

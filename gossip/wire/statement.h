@@ -170,6 +170,9 @@ struct peer_description {
     bool is_weight_set;         /* `weight` is an operator's, and not that of the registration */
     bool is_supervised;         /* its client, such as `aurora run`, announces each planned stop */
     bool uses_ticket;           /* and reaches other nodes than its own (gossip/lease/ticket.h) */
+    /* A failed check renews the lease too. Like the placement, this is neither signed nor compared.
+     */
+    bool is_permanent;
     uint32_t ttl_s;
     /* True if the peer's id is a key ("ed25519:" and 64 hex digits). Such a peer signs its own
      * description, and the fields below are set. */
@@ -198,10 +201,10 @@ enum record_flag { RECORD_WEIGHT_SET = 1, RECORD_SUPERVISED = 2, RECORD_USES_TIC
 /* Encoded as:
  * [4, home, epoch, version, peer_id, [archetype...], address, port, metadata, ttl_s, seq,
  *  registered_at_ms, token_hash | nil, peer_version | nil, peer_signature | nil,
- *  weight, [weight_reason, flags, registered_weight, machine], stamps, seen]
+ *  weight, [weight_reason, flags, registered_weight, machine], stamps, seen, true]
  *
  * `weight`, the array and `stamps` (reports.h) are left out if they are 0, and `seen` if it is
- * empty (statement_observed). */
+ * empty (statement_observed). Only a permanent peer has `true`, which stays part of `tail`. */
 struct record {
     uint64_t home;
     uint64_t epoch;
@@ -226,7 +229,7 @@ enum delete_reason {
 };
 
 /* Encoded as [5, home, epoch, version, peer_id, seq, ttl_s, reason, peer_version | nil,
- * reports, exit]. */
+ * reports, exit, [archetype_hash...]]. */
 struct deletion {
     uint64_t home;
     uint64_t epoch;
@@ -449,6 +452,8 @@ static inline uint8_t statement_place(const uint8_t *statement)
     uint8_t position = statement[STATEMENT_SIGNATURE_BYTES + 2];
     return statement_has_path(statement) ? (uint8_t)(2 + position) : 1;
 }
+/* Returns true if the record's tail has the element that makes its peer permanent. */
+bool statement_tail_is_permanent(const struct record *);
 uint64_t statement_version_of(struct span bytes);
 struct span statement_peer_id_of(struct span bytes);
 /* An operation's position in its home node's log, and the peer that it belongs to. */

@@ -194,9 +194,8 @@ static struct deletion deletion_from(const json_t *fields)
         deletion.peer_version = NUMBER("peer_version");
     if (json_object_get(fields, "text") != NULL) {
         deletion.reports = (struct reports){
-            {HEALTH_UNHEALTHY, true, true, TEXT("text"), 5, span_of_text("canary")},
-            {1, 2, NUMBER("maintenance_stamp"), 4},
-            0};
+            .values = {HEALTH_UNHEALTHY, true, true, TEXT("text"), 5, span_of_text("canary")},
+            .stamps = {1, 2, NUMBER("maintenance_stamp"), 4}};
         deletion.exit = span_of_text("stopped");
     }
     return deletion;

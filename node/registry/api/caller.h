@@ -28,6 +28,7 @@ struct caller {
     uint64_t address, token; /* keys for the two rate limits, or 0 if there is no limit */
     /* Key for counting the client's registrations: derived from its token, or else its address. */
     uint64_t holder;
+    struct addr from;
     /* Claims of the access token, valid until the next request. NULL if there is no valid token. */
     const struct claims *claims;
     const char *fault; /* why the access token is invalid, or NULL if it is valid or missing */
@@ -72,6 +73,9 @@ bool caller_identify(struct api *, struct http_request *, struct http_exchange *
 
 /* Returns the ID of the caller's token, or "" if it has none or the node runs without --access. */
 const char *caller_token_id(const struct api *, const struct caller *);
+
+/* Names the caller for the log: by its access token, or else by its address. Returns `out`. */
+char *caller_who(const struct caller *, char out[CLAIMS_WHO_SIZE]);
 
 /* Counts an action of this kind. Returns 0 if the rate limit allows it now, or the number of
  * seconds until it does. */

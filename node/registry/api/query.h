@@ -26,6 +26,8 @@ struct query {
     struct span last_event_id; /* only for QUERY_WATCH; data is NULL if the parameter is missing */
     struct span key;           /* jobs with the same key go to the same peer; may be empty */
     struct span services, domain; /* only for QUERY_TRAEFIK; may be empty */
+    struct span ignored; /* for QUERY_DISCOVER, an unknown parameter that resembles `meant` */
+    const char *meant;
     char error[QUERY_ERROR_BYTES];
     /* Decoded parameters, followed by the cursor. */
     char text[HTTP_HEAD_MAX_BYTES + PEER_ID_MAX_BYTES + 32];

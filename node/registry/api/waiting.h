@@ -68,8 +68,9 @@ struct pending {
     size_t peer_id_bytes;
     char peer_id[PEER_ID_MAX_BYTES];
     bool has_shown_token, has_access_token, has_wait, is_websocket;
-    bool is_in_window;      /* counted in http_client.sent_count */
-    bool is_listed_removal; /* an administrator may deregister the peer, and it is listed */
+    bool warns_of_maintenance; /* a client's registration that does not ask for maintenance */
+    bool is_in_window;         /* counted in http_client.sent_count */
+    bool is_listed_removal;    /* an administrator may deregister the peer, and it is listed */
     /* The lease token to return to the client; only for ROUTE_V1_REGISTER. */
     char token[TOKEN_MAX_BYTES + 1];
 };
