@@ -84,6 +84,7 @@ static const char *keep_text(char *own, size_t size, const char *text)
 static void keep_config(struct gossip *g, const struct gossip_config *config)
 {
     g->config = *config;
+    own_keep_maintenance(g, &config->maintenance);
     g->config.cluster = keep_text(g->cluster, sizeof g->cluster, config->cluster);
     g->config.name = keep_text(g->name, sizeof g->name, config->name);
     g->config.zone = keep_text(g->zone, sizeof g->zone, config->zone);
@@ -187,6 +188,7 @@ void gossip_free(struct gossip *g)
     notices_free(g);
     events_free(g);
     timers_free(&g->timers);
+    mem_free(g->config.maintenance.addresses);
     key_wipe(g->config.identity.secret, sizeof g->config.identity.secret);
     seal_keyring_wipe(&g->config.keyring);
     mem_free(g);

@@ -57,3 +57,9 @@ static inline bool addr_is_routable(const struct addr *addr)
     return addr->family == ADDR_IPV4 && ip[0] != 0 && ip[0] != 127 && ip[0] < 224 &&
            !(ip[0] == 169 && ip[1] == 254);
 }
+
+/* An address of one of this machine's interfaces. */
+struct interface_addr {
+    struct addr addr;
+    uint8_t bridge_bits; /* on a container bridge, the length of the network's prefix, or else 0 */
+};

@@ -34,16 +34,12 @@ enum relay_mode {
     RELAY_OFF,
 };
 
-#define MACHINE_ADDRESSES_MAX 32 /* each container network adds one */
-
 /* An operator's decision to take all peers on this node's machine out of service. */
 struct machine_maintenance {
     bool is_on;
     char reason[HEALTH_REASON_MAX_BYTES + 1];
-    /* The addresses of the machine's interfaces. Unused ones are ADDR_NONE. */
-    struct addr addresses[MACHINE_ADDRESSES_MAX];
-    /* For each one that is on a container bridge, the length of its network's prefix, or else 0. */
-    uint8_t bridge_bits[MACHINE_ADDRESSES_MAX];
+    struct interface_addr *addresses; /* of all the machine's interfaces; the core copies them */
+    size_t address_count;
 };
 
 /* Call gossip_config_defaults first to set all fields that have a default. */

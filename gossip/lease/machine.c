@@ -41,25 +41,26 @@ static bool ip_is_in_network(const struct addr *addr, const struct addr *network
 }
 
 /* A bridge at which the node advertises itself also leads to other nodes' peers. */
-static bool is_on_own_bridge(const struct gossip *g, const struct location *at)
+static bool is_on_own_bridge(const struct gossip *g, const struct location *at,
+                             const struct interface_addr *own)
 {
-    const struct machine_maintenance *own = &g->config.maintenance;
-    for (size_t i = 0; i < MACHINE_ADDRESSES_MAX; i++)
-        if ((ip_is_in_network(&at->listed, &own->addresses[i], own->bridge_bits[i]) ||
-             ip_is_in_network(&at->checked, &own->addresses[i], own->bridge_bits[i])) &&
-            !ip_is_among(own->addresses[i], g->config.addresses, g->config.address_count))
-            return true;
-    return false;
+    return (ip_is_in_network(&at->listed, &own->addr, own->bridge_bits) ||
+            ip_is_in_network(&at->checked, &own->addr, own->bridge_bits)) &&
+           !ip_is_among(own->addr, g->config.addresses, g->config.address_count);
 }
 
 /* Other machines may have these addresses too, so they count only for peers that registered here.
  */
 static bool is_on_own_interface(const struct gossip *g, const struct location *at)
 {
-    const struct addr *own = g->config.maintenance.addresses;
+    for (size_t i = 0; i < g->config.maintenance.address_count; i++) {
+        const struct interface_addr *own = &g->config.maintenance.addresses[i];
+        if (ip_is_among(at->listed, &own->addr, 1) || ip_is_among(at->checked, &own->addr, 1) ||
+            is_on_own_bridge(g, at, own))
+            return true;
+    }
     return span_equal(at->name, span_of_text("localhost")) || addr_is_loopback(&at->listed) ||
-           addr_is_loopback(&at->checked) || ip_is_among(at->listed, own, MACHINE_ADDRESSES_MAX) ||
-           ip_is_among(at->checked, own, MACHINE_ADDRESSES_MAX) || is_on_own_bridge(g, at);
+           addr_is_loopback(&at->checked);
 }
 
 static const struct life *life_in_maintenance(const struct member *member)

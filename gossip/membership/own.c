@@ -3,7 +3,9 @@
 #include "gossip/membership/own.h"
 
 #include <assert.h>
+#include <string.h>
 
+#include "base/mem.h"
 #include "base/utf8.h"
 #include "gossip/core/core.h"
 #include "gossip/core/signing.h"
@@ -106,16 +108,26 @@ void own_say_disk(struct gossip *g, enum disk_state state)
     own_renew(g, life->incarnation + 1, life->oldest);
 }
 
+void own_keep_maintenance(struct gossip *g, const struct machine_maintenance *maintenance)
+{
+    struct machine_maintenance *kept = &g->config.maintenance;
+    size_t bytes = maintenance->address_count * sizeof *maintenance->addresses;
+    *kept = *maintenance;
+    kept->addresses = bytes == 0 ? NULL : memcpy(mem_alloc(bytes), maintenance->addresses, bytes);
+}
+
 void own_say_maintenance(struct gossip *g, const struct machine_maintenance *maintenance)
 {
     const struct life *life = g->members->self->life;
     struct machine_maintenance *known = &g->config.maintenance;
     bool is_same = known->is_on == maintenance->is_on &&
+                   known->address_count == maintenance->address_count &&
                    span_equal(span_of_text(known->reason), span_of_text(maintenance->reason));
-    for (size_t i = 0; i < MACHINE_ADDRESSES_MAX; i++)
-        is_same = is_same && addr_equal(&known->addresses[i], &maintenance->addresses[i]) &&
-                  known->bridge_bits[i] == maintenance->bridge_bits[i];
-    *known = *maintenance;
+    for (size_t i = 0; is_same && i < known->address_count; i++)
+        is_same = addr_equal(&known->addresses[i].addr, &maintenance->addresses[i].addr) &&
+                  known->addresses[i].bridge_bits == maintenance->addresses[i].bridge_bits;
+    mem_free(known->addresses);
+    own_keep_maintenance(g, maintenance);
     if (!is_same && !g->is_leaving && !g->is_stopped)
         own_renew(g, life->incarnation + 1, life->oldest);
 }

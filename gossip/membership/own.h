@@ -21,6 +21,8 @@ void own_say_whole(struct gossip *, uint64_t at_version);
 /* Signs and spreads a new ALIVE if the disk's state has changed. */
 void own_say_disk(struct gossip *, enum disk_state);
 void own_say_maintenance(struct gossip *, const struct machine_maintenance *);
+/* Stores a copy in the configuration, without announcing it or freeing the previous addresses. */
+void own_keep_maintenance(struct gossip *, const struct machine_maintenance *);
 /* Signs and spreads a new ALIVE if these addresses differ from those in the current one. */
 void own_say_addresses(struct gossip *, const struct addr *, size_t count);
 void own_raise_epoch(struct gossip *, uint64_t epoch);

@@ -210,8 +210,9 @@ bool daemon_start_core(struct daemon *daemon)
 
     configure_gossip(daemon, &config);
     daemon_maintenance_load(daemon);
-    config.maintenance = daemon->maintenance;
+    config.maintenance = daemon_maintenance_now(daemon);
     daemon->gossip = gossip = gossip_new(&config, driver_now());
+    mem_free(config.maintenance.addresses);
     key_wipe(&config, sizeof config);
     daemon->driver = driver_new(daemon->loop, gossip, daemon->udp, daemon->bridge, daemon->store);
     if (!(daemon->store != NULL ? start_http_and_restore(daemon, gossip) : start_http(daemon)))

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "base/input.h"
+#include "base/mem.h"
 #include "node/daemon/daemon_parts.h"
 #include "node/registry/access/grant.h"
 #include "node/system/file.h"
@@ -18,21 +19,25 @@
 #define MAINTENANCE_NAME "maintenance"
 #define INTERFACES_MS    1000 /* after a reboot, some interfaces come up later than the node */
 
+struct machine_maintenance daemon_maintenance_now(const struct daemon *daemon)
+{
+    struct machine_maintenance maintenance = daemon->maintenance;
+
+    if (maintenance.is_on)
+        maintenance.addresses = own_address_list_all(&maintenance.address_count);
+    return maintenance;
+}
+
 static void maintenance_follow(void *context)
 {
     struct daemon *daemon = context;
-    struct addr *addrs = daemon->maintenance.addresses;
+    struct machine_maintenance maintenance = daemon_maintenance_now(daemon);
 
-    memset(addrs, 0, sizeof daemon->maintenance.addresses);
-    if (daemon->maintenance.is_on) {
-        size_t count = own_address_list(NULL, ADDR_IPV4, addrs, MACHINE_ADDRESSES_MAX);
-
-        (void)own_address_list(NULL, ADDR_IPV6, addrs + count, MACHINE_ADDRESSES_MAX - count);
-        own_address_find_bridges(addrs, daemon->maintenance.bridge_bits, MACHINE_ADDRESSES_MAX);
+    if (maintenance.is_on)
         loop_timer_start(&daemon->maintenance_timer, INTERFACES_MS);
-    }
     if (daemon->driver != NULL)
-        driver_set_maintenance(daemon->driver, &daemon->maintenance);
+        driver_set_maintenance(daemon->driver, &maintenance);
+    mem_free(maintenance.addresses);
 }
 
 void daemon_maintenance_load(struct daemon *daemon)

@@ -95,6 +95,8 @@ void daemon_invite(struct daemon *, const struct control_request *, struct buffe
 
 /* In daemon_maintenance.c: reads the maintenance of this machine from the data directory. */
 void daemon_maintenance_load(struct daemon *);
+/* Returns the maintenance with the machine's current addresses, which the caller frees. */
+struct machine_maintenance daemon_maintenance_now(const struct daemon *);
 void daemon_maintenance_set(struct daemon *, const struct control_request *, struct buffer *answer);
 
 /* In daemon_control.c: opens the socket for commands such as `aurora join`, and writes the node's

@@ -8,6 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/mem.h"
 #include "base/span.h"
 #include "node/system/net.h"
 
@@ -67,6 +68,11 @@ bool own_address_default(uint8_t family, struct addr *out)
     return own_address_towards(family == ADDR_IPV6 ? &ipv6 : &ipv4, out) && !net_is_loopback(out);
 }
 
+static bool interface_is_connected(const struct ifaddrs *interface)
+{
+    return (interface->ifa_flags & (IFF_RUNNING | IFF_LOOPBACK)) == IFF_RUNNING;
+}
+
 size_t own_address_list(const char *interface, uint8_t family, struct addr *out, size_t max)
 {
     struct ifaddrs *all;
@@ -75,9 +81,8 @@ size_t own_address_list(const char *interface, uint8_t family, struct addr *out,
     if (getifaddrs(&all) != 0)
         return 0;
     for (const struct ifaddrs *at = all; at != NULL && count < max; at = at->ifa_next) {
-        bool is_wanted = interface != NULL
-                             ? strcmp(at->ifa_name, interface) == 0
-                             : (at->ifa_flags & (IFF_RUNNING | IFF_LOOPBACK)) == IFF_RUNNING;
+        bool is_wanted =
+            interface != NULL ? strcmp(at->ifa_name, interface) == 0 : interface_is_connected(at);
 
         if (!is_wanted || at->ifa_addr == NULL)
             continue;
@@ -166,26 +171,35 @@ static bool interface_is_local_bridge(uint32_t index)
     return ports > 0 && local_ports == ports;
 }
 
-void own_address_find_bridges(const struct addr *addrs, uint8_t *bits, size_t count)
+struct interface_addr *own_address_list_all(size_t *count)
 {
     struct ifaddrs *all;
+    const char *name = ""; /* an interface's addresses are adjacent, and there may be thousands */
+    bool is_bridge = false;
+    size_t most = 1;
 
-    memset(bits, 0, count);
+    *count = 0;
     if (getifaddrs(&all) != 0)
-        return;
+        return NULL;
+    for (const struct ifaddrs *at = all; at != NULL; at = at->ifa_next)
+        most++;
+    struct interface_addr *list = mem_alloc(most * sizeof *list);
     for (const struct ifaddrs *at = all; at != NULL; at = at->ifa_next) {
-        if (at->ifa_addr == NULL || at->ifa_netmask == NULL)
+        if (!interface_is_connected(at) || at->ifa_addr == NULL || at->ifa_netmask == NULL)
             continue;
         struct addr addr = net_from_system(at->ifa_addr), mask = net_from_system(at->ifa_netmask);
-        int length = 0;
-        for (size_t i = 0; i < sizeof mask.ip; i++)
-            length += __builtin_popcount(mask.ip[i]);
-        for (size_t i = 0; i < count; i++)
-            if (addr_equal(&addr, &addrs[i]) &&
-                interface_is_local_bridge(if_nametoindex(at->ifa_name)))
-                bits[i] = (uint8_t)length;
+        if (addr.family == ADDR_NONE || is_ipv6_link_local(&addr))
+            continue;
+        if (strcmp(name, at->ifa_name) != 0)
+            is_bridge = interface_is_local_bridge(if_nametoindex(at->ifa_name));
+        name = at->ifa_name;
+        int bits = 0;
+        for (size_t i = 0; is_bridge && i < sizeof mask.ip; i++)
+            bits += __builtin_popcount(mask.ip[i]);
+        list[(*count)++] = (struct interface_addr){addr, (uint8_t)bits};
     }
     freeifaddrs(all);
+    return list;
 }
 
 bool own_address_is_internal(const struct addr *addr)

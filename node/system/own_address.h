@@ -24,9 +24,9 @@ size_t own_address_list(const char *interface, uint8_t family, struct addr *out,
 /* Finds an address of this machine whose subnet contains `other`. Returns false if there is none.
  */
 bool own_address_beside(const struct addr *other, struct addr *out);
-/* For each address, sets `bits` to the length of its prefix if it is on a bridge that leads to no
- * physical network, such as Docker's, and otherwise to 0. */
-void own_address_find_bridges(const struct addr *, uint8_t *bits, size_t count);
+/* Returns the addresses of all connected interfaces, in an array that the caller frees. A container
+ * bridge is one that leads to no physical network, such as Docker's. */
+struct interface_addr *own_address_list_all(size_t *count);
 /* Returns true if this machine has the address on such a bridge, or on an interface that is not
  * connected, as such a bridge is while it has no containers. */
 bool own_address_is_internal(const struct addr *);
