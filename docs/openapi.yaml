@@ -1944,6 +1944,7 @@ components:
             - {type: integer, nullable: true, minimum: 10, maximum: 86400}
             - {type: string, pattern: '^\d{2,5}(\.0)?$'}
         weight: {type: integer, nullable: true, minimum: 1, maximum: 1000, description: The peer's relative share of the traffic. The default is 1.}
+        permanent: {type: boolean, nullable: true, description: Keeps a peer with a check registered while that fails.}
         check:
           type: object
           nullable: true
@@ -2101,6 +2102,7 @@ components:
             "The number of seconds until the lease expires, or null if this node is not the home node"}
         ttl_seconds: {type: integer}
         weight: {type: integer, description: Present if the peer has a weight}
+        permanent: {type: boolean, description: Present if the peer stays registered while its check fails}
         weight_reason: {type: string, description: Present if an operator has set the weight}
         maintenance_machine: {type: string, description: The node's name if only the peer's machine is in maintenance}
         registered_at: {$ref: "#/components/schemas/Time"}

@@ -292,6 +292,9 @@ export interface ClientOptions {
   ttlSeconds?: number;
   /** The peer's relative share of the traffic, from 1 to 1,000. Default 1. */
   weight?: number | null;
+  /** Keeps a peer with a `check` registered for however long that fails, until it is deregistered.
+   * Has no effect once the client has a WebSocket, as for startHeartbeat(). */
+  permanent?: boolean;
   /** Timeout in milliseconds for a complete response from a node. Default 5,000. */
   timeoutMs?: number;
   /** Timeout in milliseconds for a whole request, however many nodes are tried. Default 15,000. */
@@ -494,6 +497,7 @@ export class DiscoveryClient extends Emitter<ClientEvents> {
   leaseToken: string | null;
   ttlSeconds: number;
   weight: number | null;
+  permanent: boolean;
   readonly isSelfCertified: boolean;
   /** Why the identity requested in the options could not be opened, or null. */
   readonly vouchedBecause: AuroraError | null;
@@ -517,7 +521,7 @@ export class DiscoveryClient extends Emitter<ClientEvents> {
    * reverts it.
    */
   register(changes?: Pick<Partial<ClientOptions>, 'archetypes' | 'address' | 'port' | 'metadata'
-    | 'ttlSeconds' | 'check' | 'weight'>): Promise<Registered>;
+    | 'ttlSeconds' | 'check' | 'weight' | 'permanent'>): Promise<Registered>;
   /** Reports this peer's health. An unhealthy peer gets no traffic while a healthy one exists. */
   setHealth(health: 'healthy' | 'unhealthy', reason?: string): Promise<void>;
   /** Starts or ends maintenance, during which this peer stays listed, but gets no traffic. */

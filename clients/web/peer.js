@@ -24,7 +24,7 @@ const NO_ADDRESS = 'unreachable.invalid';
 const OPTIONS = ['endpoints', 'endpoint', 'peerId', 'archetypes', 'address', 'port', 'metadata',
                  'check', 'identity', 'heartbeatMs', 'ttlSeconds', 'timeoutMs', 'deadlineMs',
                  'answerMaxBytes', 'apiKey', 'apiKeyFile', 'protect', 'leaseToken', 'tokenStorage',
-                 'leaveWithPage', 'wait', 'weight'];
+                 'leaveWithPage', 'wait', 'weight', 'permanent'];
 
 /** The part of a client that manages its peer's description. */
 export class Peer extends Finder {
@@ -55,6 +55,7 @@ export class Peer extends Finder {
     this.leaseToken = options.leaseToken ?? null;
     this.#ttlSeconds = options.ttlSeconds;
     this.weight = options.weight ?? null;
+    this.permanent = options.permanent ?? false;
   }
 
   /* --- Opening the identity ------------------------------------------------------------------ */
@@ -189,7 +190,8 @@ export class Peer extends Finder {
   /** Applies changes to the description, calls say() to send them to a node, and reverts them if
    * the node refuses. */
   async changed(changes, say) {
-    const names = ['archetypes', 'address', 'port', 'metadata', 'ttlSeconds', 'check', 'weight'];
+    const names = ['archetypes', 'address', 'port', 'metadata', 'ttlSeconds', 'check', 'weight',
+                   'permanent'];
     warnOfNames(changes, OPTIONS);
     const before = Object.fromEntries(names.map((name) => [name, this[name]]));
     before.ttlSeconds = this.#ttlSeconds;
@@ -230,6 +232,7 @@ export class Peer extends Finder {
         const report = { ...health, ...maintenance };
         const answer = await say(registrationBody({
           ...await this.#signed(words), check: checkFields(this.check),
+          permanent: this.permanent ? true : undefined,
           healthReport: Object.keys(report).length > 0 ? report : undefined,
           /* An operator may have changed a report that a node has already received. */
           fallbacks: { health_is_fallback: written.has(health) || undefined,

@@ -25,7 +25,7 @@ export function metadataText(metadata) {
 /**
  * Returns the body of a registration. Inserts the metadata's text unchanged, because it is signed.
  * @param {Partial<import('./aurora.js').Description> & {signature?: string, check?: object,
- *   healthReport?: object, fallbacks?: object}} peer
+ *   permanent?: boolean, healthReport?: object, fallbacks?: object}} peer
  */
 export function registrationBody(peer) {
   const fields = { peer_id: peer.peerId, port: peer.port, archetypes: peer.archetypes };
@@ -33,7 +33,7 @@ export function registrationBody(peer) {
   if (peer.ttlSeconds !== undefined) fields.ttl_seconds = peer.ttlSeconds;
   if (peer.signature !== undefined) fields.signature = peer.signature;
   Object.assign(fields, { weight: peer.weight, check: peer.check, health_report: peer.healthReport,
-                          ...peer.fallbacks });
+                          permanent: peer.permanent, ...peer.fallbacks });
   const version = peer.peerVersion === undefined ? '' : `,"peer_version":${peer.peerVersion}`;
   return `${JSON.stringify(fields).slice(0, -1)}${version},"metadata":${peer.metadata}}`;
 }

@@ -465,7 +465,7 @@ static bool check_count(const struct gossip *g, struct check *check, const struc
 
 /* Rule 1: a failed check takes a peer out of traffic, and a passed one brings it back. The peer is
  * removed after a TTL without a passed check or a word from its client. Time in which no node could
- * check does not count. */
+ * check does not count, and a permanent peer is renewed by any result but a successor's. */
 static void check_publish(struct gossip *g, struct check *check, struct checked_peer *it,
                           unsigned result, bool counts, uint32_t listener)
 {
@@ -478,7 +478,8 @@ static void check_publish(struct gossip *g, struct check *check, struct checked_
     if (it->health.sight == SEEN_REPLACED && !writes) /* the client's word has yet to take effect */
         return;
     check->renewed_ms = peer_lease(g, it->peer)->heartbeat_ms;
-    if (has_passed || is_excused || (!counts && state != HEALTH_UNHEALTHY))
+    if (has_passed || is_excused || (!counts && state != HEALTH_UNHEALTHY) ||
+        it->record.peer.is_permanent)
         check_renew(g, check, it);
     if (has_passed && check->identity.state == IDENTITY_ASSUMED && listener != 0) {
         writes |= it->record.peer.placement.listener != listener;
@@ -574,8 +575,8 @@ uint64_t check_on_result(struct gossip *g, struct check *check, struct checked_p
 void check_on_delay(struct gossip *g, struct check *check, const struct checked_peer *it)
 {
     client_follow(g, check, it);
-    if (check->role == ROLE_CHECKING &&
-        (check->successes > 0 || health_state_of(it->health.sight) != HEALTH_UNHEALTHY))
+    if (check->role == ROLE_CHECKING && (it->record.peer.is_permanent || check->successes > 0 ||
+                                         health_state_of(it->health.sight) != HEALTH_UNHEALTHY))
         check_renew(g, check, it);
 }
 

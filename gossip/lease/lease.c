@@ -391,12 +391,18 @@ static uint64_t postponement_ms(const struct gossip *g, const struct lease *leas
     return grace_ms < LOST_POSTPONE_MS ? grace_ms : LOST_POSTPONE_MS;
 }
 
+/* While another node runs a permanent peer's check, nothing renews our standby lease. It must stay
+ * all the same, or the peer would be lost if that node died while the service was down. */
 void lease_on_timer(struct gossip *g, struct lease *lease, bool awaits_check)
 {
     uint64_t most_ms = lease->ttl_s * 1000ull + postponement_ms(g, lease);
+    struct record record;
+    statement_record_of(lease_record(g, lease), &record);
     if (awaits_check ||
         (int64_t)(g->now.mono_ms + POSTPONE_MS) <= lease->heartbeat_ms + (int64_t)most_ms)
         timer_set(&g->timers, &lease->timer, TIMER_LEASE, g->now.mono_ms + POSTPONE_MS);
+    else if (health_data_never_expires(&record))
+        timer_set(&g->timers, &lease->timer, TIMER_LEASE, g->now.mono_ms + lease->ttl_s * 1000ull);
     else
         lease_end(g, lease, DELETE_EXPIRED);
 }

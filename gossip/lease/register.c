@@ -156,6 +156,9 @@ static void entrant_put_health(struct gossip *g, const struct peer *peer,
     struct health requested, previous = {0};
     statement_observe(record, entrant->registration->seen, data, sizeof data);
     (void)health_read(record, &requested);
+    /* A client with a connection registers again by itself, and its peer must end with it. */
+    record->peer.is_permanent &=
+        requested.at.family != ADDR_NONE && !record->peer.placement.is_connected;
     if (known != NULL)
         (void)health_read(known, &previous);
     bool is_same_peer = known != NULL && (previous.is_static || !requested.is_static);
@@ -233,6 +236,7 @@ static bool entrant_check(struct gossip *g, struct entrant *entrant, size_t othe
     if (known != NULL && peer->is_leased &&
         entry_log(g, peer_winner(g, peer)) == g->registry->own &&
         peer_description_is_same(&known->peer, fresh) && is_same_token(known, registration) &&
+        known->peer.is_permanent == fresh->is_permanent &&
         known->peer.placement.is_local == fresh->placement.is_local &&
         known->peer.placement.is_chosen == fresh->placement.is_chosen &&
         known->peer.placement.is_pinned == fresh->placement.is_pinned &&

@@ -107,7 +107,7 @@ bool saved_peer_is_current(const struct gossip *g, const struct saved_peer *save
 
 /* Returns true if the peer's check gets to decide whether it still exists. If running nodes have
  * dropped our own peer, that is final if they could try its check, or if its client would register
- * it again. */
+ * it again, unless it is permanent. */
 static bool resumes_check(const struct gossip *g, const struct saved_peer *saved,
                           const struct health *health)
 {
@@ -119,8 +119,9 @@ static bool resumes_check(const struct gossip *g, const struct saved_peer *saved
         return can_move(g, record, health) && saved_peer_is_current(g, saved);
     bool is_dropped = saved->heartbeat_ms + ttl_ms_of(saved) <= saved->found_ms &&
                       g->sync->is_complete && (peer == NULL || !peer_is_visible(g, peer));
-    return !is_dropped || !(record->peer.placement.is_connected ||
-                            (can_move(g, record, health) && has_expiry_witness(g, saved)));
+    return !is_dropped || health_data_never_expires(record) ||
+           !(record->peer.placement.is_connected ||
+             (can_move(g, record, health) && has_expiry_witness(g, saved)));
 }
 
 /* Returns the time that a resumed check gets to pass. After more than a restart, a passed result is

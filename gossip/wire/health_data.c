@@ -31,6 +31,13 @@ bool health_data_is_static(const struct record *record)
     return health_in(record).is_static;
 }
 
+bool health_data_never_expires(const struct record *record)
+{
+    struct health health = health_in(record);
+    return record->peer.is_permanent && health.at.family != ADDR_NONE &&
+           health.check == CHECK_OWN && health.sight != SEEN_REPLACED;
+}
+
 bool health_data_is_taken_over(const struct record *record)
 {
     return health_in(record).check == CHECK_TAKEN_OVER;

@@ -15,6 +15,9 @@
 bool health_data_can_resume(const struct record *record, const struct record *own);
 /* Returns true if the record is that of a static service. */
 bool health_data_is_static(const struct record *);
+/* Returns true if the record is a permanent peer's, at the node that has accepted its check, and no
+ * successor has replaced it. That node keeps the lease, whatever the others have seen meanwhile. */
+bool health_data_never_expires(const struct record *);
 /* Returns true if the record's home node runs its paused check anyway. */
 bool health_data_is_taken_over(const struct record *);
 /* Returns true if the node `tag` has accepted a client's check of loopback without saying that the

@@ -166,8 +166,9 @@ static void put_record(struct wire_writer *writer, const struct record *record)
                      (record->peer.is_supervised ? RECORD_SUPERVISED : 0U) |
                      (record->peer.uses_ticket ? RECORD_USES_TICKET : 0U);
     bool has_management = flags != 0 || record->machine != 0;
+    bool adds_permanent = record->peer.is_permanent && !statement_tail_is_permanent(record);
     wire_put_array(writer, 15U + (record->peer.weight > 0) + (at.origin != 0) + has_management +
-                               record->tail_count);
+                               record->tail_count + adds_permanent);
     wire_put_uint(writer, STATEMENT_RECORD);
     wire_put_uint(writer, record->home);
     wire_put_uint(writer, record->epoch);
@@ -200,6 +201,8 @@ static void put_record(struct wire_writer *writer, const struct record *record)
         wire_put_uint(writer, record->machine);
     }
     wire_put_encoded(writer, record->tail);
+    if (adds_permanent)
+        wire_put_bool(writer, true);
 }
 
 /* Offset of the body in a struct statement_draft. The space before it is for the signature and the

@@ -334,6 +334,7 @@ static bool decode_record(struct span bytes, struct record *record)
     read_placement(&body, &record->peer.placement);
     read_management(&body, record);
     read_tail(&body, &record->tail, &record->tail_count);
+    record->peer.is_permanent = !body.cursor.is_bad && statement_tail_is_permanent(record);
     return body_close(&body);
 }
 

@@ -74,6 +74,9 @@ static void removal_verify(struct service *service, size_t node, const struct go
     const struct node *it = &service->services->world->nodes[node];
     struct gossip_member_info home;
 
+    if (traffic_limits_must_stay(service) && node == service->options.node &&
+        event->peer.reason == PEER_DOWN_EXPIRED)
+        traffic_failed(service, node, I48, "is permanent, but has expired at its own node");
     service->has_expired |=
         service_has_ended(service) &&
         (event->peer.reason == PEER_DOWN_EXPIRED || node == service->options.node);
@@ -183,7 +186,8 @@ static void broken_verify(struct service *service, size_t node, bool gets_traffi
     if (!traffic_limits_can_notice(service, node))
         return;
     listing->stale_us += gets_traffic ? SERVICES_STEP_US : 0;
-    if (service_has_ended(service) && !service->services->world->nodes[node].seen.is_cut_off)
+    if (service_has_ended(service) && !traffic_limits_must_stay(service) &&
+        !service->services->world->nodes[node].seen.is_cut_off)
         listing->ghost_us += SERVICES_STEP_US;
     if (listing->ghost_us > bound_served_us(&service->services->world->config,
                                             service->services->nodes, service->options.ttl_s))

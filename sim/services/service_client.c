@@ -84,6 +84,7 @@ static void service_register(struct service *service)
     registration.peer.archetypes[0] = span_of_text(archetype);
     registration.peer.address = ip_text(&listed, address);
     registration.peer.port = options->port;
+    registration.peer.is_permanent = options->is_permanent;
     cluster_add_metadata(service->services->cluster, &registration.peer);
     registration.peer.placement.origin = placement_origin(health.by);
     registration.peer.placement.is_local = registration.peer.placement.is_chosen = is_local;
@@ -180,6 +181,17 @@ static void service_withdraw_verdict(struct service *service)
                                              .peer_id = span_of_text(service->id),
                                              .has_token = true,
                                              .change.state = HEALTH_HEALTHY}});
+}
+
+void service_deregister(struct service *service, size_t node)
+{
+    struct gossip_command command = {
+        .request = world_request(service->services->world),
+        .kind = GOSSIP_TELL_HOME,
+        .to_home = {.kind = COMMAND_DEREGISTER, .peer_id = span_of_text(service->id)}};
+
+    service_end(service);
+    service_client_command(service->services, node, &command);
 }
 
 void service_set_weight(struct service *service, size_t node, uint16_t weight)

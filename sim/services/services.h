@@ -49,6 +49,7 @@ struct service_options {
      * clients register once, and leave the rest to the check. */
     bool is_supervised;
     bool uses_ticket;       /* it also sends a lease ticket to the other nodes */
+    bool is_permanent;      /* only for a client that is not supervised */
     bool is_late;           /* registers at once, but stays stopped until service_set_state */
     bool is_unregistered;   /* never registers */
     struct service *server; /* makes this a second ID of that service's process */
@@ -74,6 +75,8 @@ void service_end(struct service *);
 void service_lend_port(struct service *);
 /* Connects to the ID's own node, and a moment later ends it with a farewell, as a library does. */
 void service_close(struct service *);
+/* Ends the process, and has an operator deregister it at a running node. */
+void service_deregister(struct service *, size_t node);
 /* Sends an operator's change to a running node. */
 void service_set_weight(struct service *, size_t node, uint16_t weight);
 bool service_has_ended(const struct service *);

@@ -200,4 +200,6 @@ bool traffic_limits_must_help(const struct service *, size_t witness, size_t nod
 /* Return for how long a node may choose a broken service, and omit a working one. */
 uint64_t traffic_limits_stale_us(const struct service *, size_t node);
 uint64_t traffic_limits_gap_us(const struct service *, size_t node);
+/* Returns true for a permanent service that has no successor, and whose node has kept its data. */
+bool traffic_limits_must_stay(const struct service *);
 bool traffic_limits_may_expire(const struct service *, size_t node);

@@ -137,10 +137,18 @@ static bool has_failed_for_ttl(const struct service *service, size_t node)
                                   failing_us + service->options.ttl_s * BOUND_SECOND_US;
 }
 
+bool traffic_limits_must_stay(const struct service *service)
+{
+    return service->options.is_permanent && !service->options.is_supervised &&
+           !service->is_unsaved && !service->was_replaced;
+}
+
 bool traffic_limits_may_expire(const struct service *service, size_t node)
 {
     const struct services *services = service->services;
 
+    if (traffic_limits_must_stay(service))
+        return false;
     for (size_t i = 0; i < services->nodes; i++)
         if (listing_home(service, i) == i && service->listings[i].pass_count > 0)
             return false;
@@ -168,6 +176,8 @@ static bool was_given_up(const struct service *service, size_t node)
 
 void traffic_limits_on_lease_end(struct service *service, size_t node)
 {
+    if (traffic_limits_must_stay(service))
+        return;
     service->may_be_lost |= traffic_limits_may_expire(service, node) || was_given_up(service, node);
     service->has_left_home |= node == service->options.node && has_failed_for_ttl(service, node);
 }

@@ -90,6 +90,7 @@ class AuroraP2PClient(Asker, Messenger, Linker):
         wait: Wait = None,
         weight: int | None = None,
         api_key_file: str | os.PathLike[str] | None = None,
+        permanent: bool = False,
     ) -> None:
         """
         discovery_url: the URL of a node, or several (a list, or a comma-separated string). Default:
@@ -126,6 +127,8 @@ class AuroraP2PClient(Asker, Messenger, Linker):
         weight: the peer's relative share of the traffic, 1 to 1,000. Default: 1.
         api_key_file: without `api_key` and AURORA_API_KEY, a file that always has the current
             access token. Default: AURORA_API_KEY_FILE.
+        permanent: keeps a peer with a `check` registered for however long that fails, until it is
+            deregistered. Has no effect once the client has a WebSocket, as for start_heartbeat().
         """
         self._is_local = discovery_url is LOCAL_NODE and endpoints is None
         has_url = self._is_local or discovery_url is not LOCAL_NODE
@@ -156,6 +159,7 @@ class AuroraP2PClient(Asker, Messenger, Linker):
             random_id=None if peer_id or key else name,
             wait=wait_of(wait),
             weight=weight,
+            is_permanent=bool(permanent),
         )
         seconds, api_key = arguments.seconds("timeout", timeout), arguments.api_key_of(api_key)
         self._nodes = Nodes(urls, verify, seconds, api_key, api_key_file)

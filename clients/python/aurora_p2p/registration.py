@@ -59,6 +59,7 @@ class Registration:
     secret: str | None = dataclasses.field(repr=False)
     check: dict[str, Any] | None = None
     weight: int | None = None
+    is_permanent: bool = False
     random_id: str | None = None  # the ID that the client generated, which no other peer has
     wait: Wait = None  # the nodes that must confirm each write; None for the node's default
     # The program's last reports about the peer, which are repeated with every registration.
@@ -141,6 +142,8 @@ class Registration:
 
     def _health_fields(self) -> dict[str, Any]:
         fields: dict[str, Any] = {} if self.check is None else {"check": self.check}
+        if self.is_permanent:
+            fields["permanent"] = True
         if report := {**self.reports.get("health", {}), **self.reports.get("maintenance", {})}:
             fields["health_report"] = report
             fields.update({f"{kind}_is_fallback": True for kind in self.written})

@@ -117,6 +117,8 @@ static void put_rest(const struct view *view, struct json_writer *json,
 
     put_weight(json, &record.peer);
     put_decisions(view, json, &record);
+    if (record.peer.is_permanent)
+        writer_put_bool(json, "permanent", true);
     writer_put_text(json, "home", view_node_name(view, view_home_of(view, peer)->tag, room));
     put_health_fields(json, view_peer_is_unattended(view, peer), &health);
     if (health.reputation.jobs > 0)

@@ -119,6 +119,7 @@ bool peer_record_change(struct api *api, struct record_change *change)
         registration->has_token = current.record.has_token;
         memcpy(registration->token_hash, current.record.token_hash, LEASE_TOKEN_HASH_BYTES);
         if (health.at.family != ADDR_NONE) {
+            registration->peer.is_permanent = current.record.peer.is_permanent;
             registration->peer.placement = current.record.peer.placement;
             registration->peer.placement.is_chosen &=
                 span_equal(registration->peer.address, current.record.peer.address);

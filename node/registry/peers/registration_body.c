@@ -33,6 +33,7 @@ static const char *field_name(enum body_field field)
                                                    "peer_version",
                                                    "signature",
                                                    "check",
+                                                   "permanent",
                                                    "health_report",
                                                    "health_is_fallback",
                                                    "maintenance_is_fallback"};
@@ -360,6 +361,11 @@ bool registration_body_warning(const struct registration_body *body, enum body_w
         snprintf(out, BODY_WARNING_MAX_BYTES,
                  "weight: is ignored, because it is not a whole number from 1 to %d",
                  PEER_WEIGHT_MAX);
+    } else if (warning == WARNING_PERMANENT && !body->registration.peer.is_permanent &&
+               !is_absent(body, BODY_PERMANENT) &&
+               !span_equal(body->values[BODY_PERMANENT], span_of_text("false"))) {
+        snprintf(out, BODY_WARNING_MAX_BYTES, "permanent: is ignored, because %s.",
+                 is_absent(body, BODY_CHECK) ? "the peer has no check" : "it is not true or false");
     } else if (warning == WARNING_CHECK_ADDRESS && body->is_checked_on_bridge) {
         snprintf(out, BODY_WARNING_MAX_BYTES,
                  "check: the node checks the container at %s, so no other node can take over. To "
@@ -569,6 +575,8 @@ bool registration_body_read(struct registration_body *body, struct span text,
         !signature_read(body, peer) || !health_fields_read(body, from))
         return false;
     peer->weight = weight_read(body);
+    peer->is_permanent = !is_absent(body, BODY_CHECK) &&
+                         span_equal(body->values[BODY_PERMANENT], span_of_text("true"));
     peer->peer_id = body->peer_id;
     return description_is_whole(body, peer);
 }

@@ -31,6 +31,7 @@ enum body_field {
     BODY_PEER_VERSION,
     BODY_SIGNATURE,
     BODY_CHECK,
+    BODY_PERMANENT,
     BODY_HEALTH_REPORT,
     BODY_HEALTH_IS_FALLBACK,
     BODY_MAINTENANCE_IS_FALLBACK,
@@ -78,6 +79,7 @@ enum body_warning {
     WARNING_CHECK_ADDRESS,
     WARNING_DEFAULT_ADDRESS, /* written by default_address_warning */
     WARNING_WEIGHT,
+    WARNING_PERMANENT,
     BODY_WARNINGS
 };
 
