@@ -41,9 +41,9 @@ static bool say_in_use(const struct directory *directory, const char *path, char
  * full disk, where the file cannot be created. */
 static bool take_lock(struct directory *directory, const char *path, char *error)
 {
-    directory->lock = openat(directory->fd, "lock", O_RDWR | O_CREAT | O_CLOEXEC, 0644);
+    directory->lock = file_open(directory->fd, "lock", O_RDWR | O_CREAT, 0644);
     if (directory->lock < 0 && is_for_now(errno))
-        directory->lock = openat(directory->fd, "lock", O_RDONLY | O_CLOEXEC);
+        directory->lock = file_open(directory->fd, "lock", O_RDONLY, 0);
     else if (directory->lock < 0) {
         snprintf(error, ERROR_MAX_BYTES, "--data: cannot write to %.300s: %s", path,
                  file_error_text(errno, (char[FILE_ERROR_BYTES]){0}));
@@ -123,7 +123,7 @@ static void boot_id_read(char id[BOOT_ID_BYTES])
 bool directory_has_lost_power(const struct directory *directory, uint64_t *running_wall_ms)
 {
     char id[BOOT_ID_BYTES], saved[BOOT_ID_BYTES + TIME_DIGITS] = "";
-    int fd = openat(directory->fd, "running", O_RDONLY | O_CLOEXEC);
+    int fd = file_open(directory->fd, "running", O_RDONLY, 0);
 
     if (fd < 0)
         return false;
@@ -139,7 +139,7 @@ bool directory_has_lost_power(const struct directory *directory, uint64_t *runni
 bool directory_mark_running(const struct directory *directory)
 {
     char text[BOOT_ID_BYTES + TIME_DIGITS + 2];
-    int fd = openat(directory->fd, "running", O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+    int fd = file_open(directory->fd, "running", O_WRONLY | O_CREAT, 0600);
 
     if (fd < 0)
         return false;

@@ -15,6 +15,7 @@
 
 #include "base/mem.h"
 #include "node/storage/limits.h"
+#include "node/system/file.h"
 #include "node/system/huge_pages.h"
 #include "node/system/log.h"
 
@@ -59,7 +60,7 @@ static bool input_open(struct input *input, int dir)
 {
     struct stat status;
 
-    *input = (struct input){.fd = openat(dir, "snapshot", O_RDONLY | O_CLOEXEC)};
+    *input = (struct input){.fd = file_open(dir, "snapshot", O_RDONLY, 0)};
     if (input->fd < 0)
         return false;
     bool is_known = fstat(input->fd, &status) == 0;

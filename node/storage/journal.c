@@ -130,8 +130,7 @@ static bool append(struct journal *journal, struct span records)
     if (records.len == 0 && is_new) /* a file is closed only after it has been synced */
         return true;
     if (is_new)
-        journal->fd =
-            openat(journal->dir, journal->type->name, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+        journal->fd = file_open(journal->dir, journal->type->name, O_WRONLY | O_CREAT, 0600);
     /* Until the directory is synced, a power cut can lose a new file with all that it contains. */
     if (is_new && journal->fd >= 0 && fsync(journal->dir) != 0)
         file_close(journal);

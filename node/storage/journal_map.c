@@ -8,6 +8,8 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include "node/system/file.h"
+
 #define WINDOW_BYTES ((size_t)1 << 20)
 
 /* The whole pages of this thread's file, which the kernel loads again when they are next read. */
@@ -80,7 +82,7 @@ static struct span map_open_file(int fd, size_t len, struct span tail)
 
 struct span journal_map(int dir, const char *name, size_t max, struct span tail)
 {
-    int fd = openat(dir, name, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+    int fd = file_open(dir, name, O_RDONLY | O_NONBLOCK, 0);
     off_t len = fd < 0 ? -1 : lseek(fd, 0, SEEK_END);
     struct span file = {0};
 

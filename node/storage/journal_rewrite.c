@@ -46,7 +46,7 @@ static void rewrite_copy(struct journal_rewrite *rewrite, size_t at, size_t end)
 void journal_rewrite_begin(struct journal_rewrite *rewrite, const struct journal_type *type,
                            int dir, bool is_intact)
 {
-    int source = openat(dir, type->name, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+    int source = file_open(dir, type->name, O_RDONLY | O_NONBLOCK, 0);
     off_t len = lseek(source, 0, SEEK_END);
 
     *rewrite = (struct journal_rewrite){

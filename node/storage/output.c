@@ -16,8 +16,7 @@ bool output_begin(struct output *output, int dir, const char *name)
 {
     uint8_t magic[SNAPSHOT_MAGIC_BYTES];
 
-    *output =
-        (struct output){.fd = openat(dir, name, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600)};
+    *output = (struct output){.fd = file_open(dir, name, O_WRONLY | O_CREAT | O_TRUNC, 0600)};
     snapshot_begin(magic, &output->chain);
     output->bytes = sizeof magic;
     return output->fd >= 0 && file_write_all(output->fd, magic, sizeof magic);

@@ -22,6 +22,28 @@ static void close_keeping_errno(int fd)
     errno = error;
 }
 
+/* The owner of the directory decides what its names lead to. With a symbolic link, that user could
+ * make root overwrite any file, or copy it into one that the user can read. For the same reason,
+ * only a file that this call has created changes its owner, and only through its descriptor. */
+int file_open(int dir, const char *name, int flags, mode_t mode)
+{
+    struct stat about;
+
+    flags |= O_CLOEXEC;
+    if (geteuid() != 0 || fstat(dir, &about) != 0 || about.st_uid == 0)
+        return openat(dir, name, flags, mode);
+    flags |= O_NOFOLLOW;
+    if ((flags & O_CREAT) == 0)
+        return openat(dir, name, flags);
+    int fd = openat(dir, name, flags | O_EXCL, mode);
+    if (fd < 0 && errno == EEXIST && (flags & O_EXCL) == 0)
+        return openat(dir, name, flags & ~O_CREAT);
+    /* Some containers and file systems do not let root give files away. The node works anyway. */
+    if (fd >= 0 && fchown(fd, about.st_uid, about.st_gid) != 0)
+        errno = 0;
+    return fd;
+}
+
 static ssize_t read_all(int fd, void *out, size_t capacity)
 {
     size_t len = 0;
@@ -51,7 +73,7 @@ const char *file_error_text(int error, char room[FILE_ERROR_BYTES])
 
 ssize_t file_read(int dir, const char *name, void *out, size_t capacity)
 {
-    int fd = openat(dir, name, O_RDONLY | O_CLOEXEC);
+    int fd = file_open(dir, name, O_RDONLY, 0);
 
     if (fd < 0)
         return -1;
@@ -108,7 +130,7 @@ bool file_commit(int dir, int fd, const char *temporary, const char *name)
 int file_create(int dir, const char *temporary, mode_t mode)
 {
     unlinkat(dir, temporary, 0);
-    return openat(dir, temporary, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, mode);
+    return file_open(dir, temporary, O_WRONLY | O_CREAT | O_EXCL, mode);
 }
 
 bool file_replace(int dir, const char *name, const void *bytes, size_t len, mode_t mode)

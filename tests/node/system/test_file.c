@@ -3,7 +3,9 @@
 #include "node/system/file.h"
 
 #include <criterion/criterion.h>
+#include <fcntl.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "base/mem.h"
 #include "tests/support/folder.h"
@@ -44,4 +46,45 @@ Test(file, a_whole_file_or_its_beginning_is_read)
     takes("full", 2, "te");
     takes("empty", SIZE_MAX, "");
     takes("missing", SIZE_MAX, "");
+}
+
+#define OTHER_ID 65534
+
+static void folder_give_away(void)
+{
+    if (fchown(folder_at, OTHER_ID, OTHER_ID) != 0 || geteuid() != 0)
+        cr_skip_test("needs root");
+}
+
+static bool belongs_to(const char *name, uid_t id)
+{
+    struct stat about;
+
+    return stat(folder_path(name), &about) == 0 && about.st_uid == id && about.st_gid == id;
+}
+
+Test(file, only_new_files_get_the_directorys_owner)
+{
+    folder_give_away();
+    folder_put("old", "x", 1);
+    cr_assert(file_replace(folder_at, "replaced", "x", 1, 0600));
+    cr_assert_eq(close(file_open(folder_at, "new", O_WRONLY | O_CREAT, 0600)), 0);
+    cr_assert_eq(close(file_open(folder_at, "old", O_WRONLY | O_CREAT, 0600)), 0);
+    cr_assert(belongs_to("replaced", OTHER_ID) && belongs_to("new", OTHER_ID));
+    cr_assert(belongs_to("old", 0));
+}
+
+Test(file, root_follows_no_link_in_another_users_directory)
+{
+    char text[8];
+
+    folder_put("target", "secret", 6);
+    cr_assert_eq(symlinkat("target", folder_at, "link"), 0);
+    cr_assert_eq(symlinkat("missing", folder_at, "dangling"), 0);
+    cr_assert_eq(file_read(folder_at, "link", text, sizeof text), 6);
+    folder_give_away();
+    cr_assert_eq(file_read(folder_at, "link", text, sizeof text), -1);
+    cr_assert_eq(file_open(folder_at, "link", O_WRONLY | O_CREAT | O_TRUNC, 0600), -1);
+    cr_assert_eq(file_open(folder_at, "dangling", O_WRONLY | O_CREAT, 0600), -1);
+    cr_assert(belongs_to("target", 0) && folder_size("target") == 6);
 }
