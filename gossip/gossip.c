@@ -447,6 +447,11 @@ void gossip_join(struct gossip *g, struct gossip_time now, const struct addr *ad
     effects_run(g);
 }
 
+void gossip_join_sender(struct gossip *g, const struct addr *from)
+{
+    join_ask_sender(g, from);
+}
+
 bool gossip_forget(struct gossip *g, struct gossip_time now, uint64_t tag, uint64_t epoch)
 {
     time_pass(g, now);

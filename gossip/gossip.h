@@ -128,6 +128,9 @@ void gossip_barrier_done(struct gossip *, struct gossip_time now, const struct g
 /* Joins through these addresses, in addition to the seeds. gossip_set_seeds does not replace
  * them. */
 void gossip_join(struct gossip *, struct gossip_time now, const struct addr *, size_t count);
+/* Call this after gossip_receive has returned DROP_NOT_FOR_US, to let a node that knows no other
+ * member join the sender's cluster. */
+void gossip_join_sender(struct gossip *, const struct addr *from);
 /* Forgets a member that will not return, instead of waiting a day. Its peers expire as usual.
  * Returns false if the member is alive, or has returned in an epoch above `epoch`. Returns true if
  * there is no such member. */

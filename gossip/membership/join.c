@@ -39,6 +39,8 @@
 /* join_quiet_ms() assumes at least this many members, because our table may be incomplete. */
 #define QUIET_MEMBERS_MIN 100
 #define PARTNER_CHOICES   4
+/* Minimum pause between the JOINs of join_ask_sender, for all addresses together. */
+#define SENDER_PAUSE_MS 1000
 /* We answer an outdated JOIN_REPLY with a NEWS message, which must not be longer than the reply.
  * The ALIVE in our answer may be this much longer than the one in the reply, because the reply also
  * contains a request number and an epoch. */
@@ -239,6 +241,7 @@ static void begin_members(struct gossip *g)
     if (join->remembered_epoch >= g->epoch)
         own_raise_epoch(g, join->remembered_epoch + 1);
     join->phase = JOIN_MEMBERS;
+    join->sender_next_ms = 0;
     join->paging = (struct paging){.own = g->tag, .next_after = g->tag};
     ask_page(g);
 }
@@ -298,7 +301,7 @@ void join_on_reply(struct gossip *g, struct member *from, const struct addr *add
     }
     path_on_join_reply(g, from, addr);
     bool is_outdated = message->join_reply.remembered_epoch >= g->epoch;
-    if (join->phase == JOIN_DONE && !is_outdated) {
+    if (join->phase == JOIN_DONE && !is_outdated && join->sender_next_ms == 0) {
         compare_with(g, from);
         return;
     }
@@ -476,6 +479,20 @@ void join_add(struct gossip *g, const struct addr *addrs, size_t count)
     else
         ask_all(g, addrs, count);
     join_seek_soon(g);
+}
+
+/* Members keep probing the address of a node that was replaced, which tells its successor where the
+ * cluster is, even if no seed is left. The packet may be a replay with a forged source, and a JOIN
+ * is larger than a probe. So the address gets a single JOIN, is not remembered, and counts against
+ * one rate limit for all. Only a reply with our request number starts the join. */
+void join_ask_sender(struct gossip *g, const struct addr *from)
+{
+    struct join *join = g->join;
+    if (g->members->count > 1 || g->is_leaving || g->is_stopped || g->has_foreign_keys ||
+        g->now.mono_ms < join->sender_next_ms || own_has_address(g, from))
+        return;
+    join->sender_next_ms = g->now.mono_ms + SENDER_PAUSE_MS;
+    own_join(g, from);
 }
 
 struct member *join_seed(const struct gossip *g)

@@ -88,6 +88,8 @@ struct join {
     /* When we last answered a JOIN that contained nothing new and came from an unknown address.
      * Such JOINs may be replays, so the answers are rate-limited. */
     uint64_t elsewhere_ms;
+    /* When join_ask_sender may send its next JOIN, or 0 if it has sent none since the last join. */
+    uint64_t sender_next_ms;
 };
 
 /* Maximum size of a JOIN_REPLY without its two statements, plus the PING that follows it. */
@@ -114,6 +116,8 @@ void join_on_move(struct gossip *);
 /* Called when a member has answered a PING. */
 void join_on_answer(struct gossip *, const struct member *);
 void join_add(struct gossip *, const struct addr *, size_t count);
+/* Sends a JOIN to the sender of a packet for another node, if this node knows no other member. */
+void join_ask_sender(struct gossip *, const struct addr *from);
 void join_set_seeds(struct gossip *, const struct addr *, size_t count);
 /* Returns true while this node is joining, and for a few seconds afterwards. */
 bool join_is_recent(const struct gossip *);

@@ -55,7 +55,7 @@ struct driver {
     driver_filter *filter;
     void *filter_context;
     uint64_t disk_failed_ms; /* when the disk was last seen failing, or 0 */
-    bool is_joined, is_alone, is_synced, is_held, is_large;
+    bool is_joined, is_alone, is_synced, is_held, is_large, joins_senders;
     enum driver_end end;
 };
 
@@ -209,6 +209,8 @@ static void receive_batch(struct driver *driver, size_t count, struct gossip_tim
         enum gossip_drop reason =
             gossip_receive(driver->gossip, now, &packet->addr, packet->bytes, packet->len);
 
+        if (reason == DROP_NOT_FOR_US && driver->joins_senders)
+            gossip_join_sender(driver->gossip, &packet->addr);
         if (reason != DROP_NONE) {
             narrate_drop(driver->narrator, reason, &packet->addr, now.mono_ms);
         } else {
@@ -469,6 +471,11 @@ void driver_join(struct driver *driver, const struct addr *addrs, size_t count)
 
     gossip_join(driver->gossip, now, addrs, count);
     driver_drain(driver, now);
+}
+
+void driver_join_senders(struct driver *driver)
+{
+    driver->joins_senders = true;
 }
 
 void driver_set_seeds(struct driver *driver, const struct addr *addrs, size_t count)

@@ -47,6 +47,8 @@ bool driver_is_synced(const struct driver *);
 bool driver_is_doubted(const struct driver *);
 
 void driver_join(struct driver *, const struct addr *, size_t count);
+/* From now on, joins any cluster whose packets arrive while this node is alone. */
+void driver_join_senders(struct driver *);
 void driver_set_seeds(struct driver *, const struct addr *, size_t count);
 /* Tells the gossip core that the machine's network has changed, and what to announce now. */
 void driver_set_addresses(struct driver *, const struct addr *, size_t count, const char *http_url);

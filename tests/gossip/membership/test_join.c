@@ -504,3 +504,56 @@ Test(join, full_table_forgets_the_member_that_left_first_and_rejects_its_replaye
     cr_assert_eq(cast_give_alive(cast, 1, CAST_EPOCH, 1), NEWS_STALE);
     cr_assert_null(cast_member(cast, 1));
 }
+
+/* --- Joining the sender of a packet for another node --- */
+
+/* Sends a PING for the node that had this address before, and reacts to it as the daemon does. */
+static void probe_predecessor(struct cast *cast, const struct addr *from)
+{
+    struct wire_header header = {.sender = cast->actors[0].tag,
+                                 .epoch = CAST_EPOCH,
+                                 .receiver = cast->core->tag + 1,
+                                 .counter = 1};
+    cr_assert_eq(cast_say_as(cast, &header, from, &(struct wire_message){.type = WIRE_PING}),
+                 DROP_NOT_FOR_US);
+    gossip_join_sender(cast->core, from);
+    cast_drain(cast);
+}
+
+Test(join, lone_node_joins_a_member_that_probes_its_predecessor)
+{
+    struct cast *cast = cast_new(NULL, 3, 0);
+    cast_run(cast, 10000);
+    probe_predecessor(cast, &cast->actors[0].addr);
+    cr_assert_eq(cast_heard_count(cast, 0, WIRE_JOIN), 1);
+    cast->actors[0].answers = true;
+    answer_join(cast, 0, 0, NULL);
+    answer_pull(cast, 0, 1, 2);
+    cast_drain(cast);
+    cr_assert_eq(cast_event_count(cast, GOSSIP_EVENT_JOINED), 1);
+    cr_assert_eq(cast_state(cast, 2), MEMBER_ALIVE);
+}
+
+Test(join, replayed_probes_cause_one_join_a_second_and_no_retries)
+{
+    struct cast *cast = cast_new(NULL, 1, 0);
+    struct addr source = elsewhere;
+    for (source.port = 1; source.port <= 500; source.port++) {
+        probe_predecessor(cast, &source);
+        cast_run(cast, 10);
+    }
+    cast_run(cast, 120000);
+    cr_assert_eq(cast_count(cast, WIRE_JOIN), 5);
+    cr_assert_eq(cast_state(cast, 0), MEMBER_FORGOTTEN);
+    cr_assert_eq(cast_event_count(cast, GOSSIP_EVENT_ALONE), 0);
+}
+
+Test(join, node_with_members_or_that_is_leaving_joins_no_sender)
+{
+    struct cast *member = cast_new(NULL, 2, 2), *leaving = cast_new(NULL, 1, 0);
+    gossip_leave(leaving->core, leaving->now);
+    probe_predecessor(member, &elsewhere);
+    probe_predecessor(leaving, &elsewhere);
+    cr_assert_not(cast_heard_at(member, &elsewhere, WIRE_JOIN, 0, NULL));
+    cr_assert_not(cast_heard_at(leaving, &elsewhere, WIRE_JOIN, 0, NULL));
+}
