@@ -122,10 +122,10 @@ static int open_http(const struct node_config *config, struct addr *addr)
         errno = EADDRNOTAVAIL;
         return -1;
     }
-    log_say(
-        LOG_LEVEL_WARNING, "http.absent",
-        "this host does not currently have this --http address, so clients cannot connect to it",
-        log_addr("addr", addr));
+    log_say(LOG_LEVEL_WARNING, "http.absent",
+            "this host does not currently have this --http address, which is served once it "
+            "arrives; correct the option unless it is a floating address",
+            log_addr("addr", addr));
     return net_open_early(SOCK_STREAM, addr);
 }
 
@@ -153,6 +153,29 @@ static bool open_http_listeners(const struct node_config *config, struct http_op
     return true;
 }
 
+/* An address that open_http has replaced may be a floating one, which another machine holds for
+ * now, so the node also listens there. It does not advertise that address. */
+static void open_http_standbys(const struct node_config *config, struct http_options *http)
+{
+    for (size_t i = 0; i < http->listener_count; i++) {
+        size_t slot = http->listener_count + http->standby_count;
+        struct addr addr = config->http[i];
+
+        if (addr_is_same_host(&addr, &http->http[i]))
+            continue;
+        addr.port = http->http[i].port;
+        errno = EMFILE;
+        if (slot < HTTP_LISTENERS_MAX &&
+            (http->listeners[slot] = net_open_early(SOCK_STREAM, &addr)) >= 0)
+            http->standby_count++;
+        else
+            log_say(LOG_LEVEL_WARNING, "http.absent",
+                    "cannot keep a listener for this --http address; restart the node when it "
+                    "arrives, or list fewer addresses",
+                    log_addr("addr", &addr), log_text("error", strerror(errno)));
+    }
+}
+
 static bool daemon_open_sockets(struct daemon *daemon)
 {
     const struct node_config *config = daemon->config;
@@ -165,7 +188,10 @@ static bool daemon_open_sockets(struct daemon *daemon)
     daemon->udp = mem_alloc(sizeof *daemon->udp);
     if (!udp_open(daemon->udp, bind, config->bind_count, &failed))
         return say_bind_failed("--bind", &failed);
-    return open_http_listeners(config, &daemon->http_options);
+    if (!open_http_listeners(config, &daemon->http_options))
+        return false;
+    open_http_standbys(config, &daemon->http_options);
+    return true;
 }
 
 static bool open_stun(struct daemon *daemon)
@@ -187,6 +213,19 @@ static bool open_dns(struct daemon *daemon)
 
     if (count == 0)
         return true;
+    for (size_t i = 0; i < count; i++) {
+        const struct addr *addr = &daemon->config->dns[i];
+
+        if (!listeners_is_absent(*addr))
+            continue;
+        errno = EADDRNOTAVAIL;
+        if (!listeners_dns_may_be_absent(daemon->config))
+            return say_bind_failed("--dns", addr);
+        log_say(LOG_LEVEL_WARNING, "dns.absent",
+                "this host does not currently have this --dns address, which is served once it "
+                "arrives; correct the option unless it is a floating address or a bridge's",
+                log_addr("addr", addr));
+    }
     memcpy(daemon->dns_addrs, daemon->config->dns, sizeof daemon->dns_addrs);
     daemon->dns = dns_server_open(daemon->dns_addrs, count, &failed);
     return daemon->dns != NULL || say_bind_failed("--dns", &failed);
@@ -277,8 +316,13 @@ static void start_nearby(struct daemon *daemon)
         .count = daemon->udp->count,
     };
 
-    if (config_is_nearby(daemon->config))
-        daemon->nearby = nearby_start(&options);
+    if (!config_is_nearby(daemon->config))
+        return;
+    daemon->nearby = nearby_start(&options);
+    /* Without a key file, anyone on any network could make a packet that passes as the cluster's.
+     */
+    if (daemon->config->key_file[0] != '\0')
+        driver_join_senders(daemon->driver);
 }
 
 static bool daemon_start(struct daemon *daemon)
@@ -344,7 +388,8 @@ static void daemon_stop(struct daemon *daemon)
     http_threads_stop(daemon->http, daemon->http_count, HTTP_GRACE_MS);
     dns_server_stop(daemon->dns);
     bool has_listeners = daemon->http_count < daemon->config->http_threads;
-    for (size_t i = 0; has_listeners && i < daemon->http_options.listener_count; i++)
+    size_t count = daemon->http_options.listener_count + daemon->http_options.standby_count;
+    for (size_t i = 0; has_listeners && i < count; i++)
         close(daemon->http_options.listeners[i]);
     http_team_free(daemon->team);
     limiter_free(daemon->http_options.api.pace);

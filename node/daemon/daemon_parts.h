@@ -40,7 +40,7 @@ struct daemon {
     struct addr stun_addrs[NODE_ADDRESSES_MAX];
     struct stun_peers stun_peers;
     struct dns_server *dns;
-    struct addr dns_addrs[NODE_ADDRESSES_MAX];
+    struct addr dns_addrs[DNS_LISTENERS_MAX];
     struct http_options http_options;
     struct http_team *team;
     /* HTTP threads in the order they were started, so thread 0 comes last. */

@@ -370,7 +370,7 @@ struct http_thread *http_thread_start(const struct http_options *options)
     loop_idle_init(&http->idle, http->loop, before_sleep, http);
     http_team_attach(options->team, options->number, http->loop, on_arrivals, http);
     http_server_start(&http->server, &http->api.http, http->loop, options->listeners,
-                      options->listener_count);
+                      options->listener_count + options->standby_count);
     if (!thread_start(&http->thread, name, http_run, http)) {
         thread_free(http);
         return NULL;

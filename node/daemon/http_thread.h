@@ -26,6 +26,8 @@ struct http_options {
     /* Non-blocking listening sockets. The first thread closes them. */
     int listeners[HTTP_LISTENERS_MAX];
     size_t listener_count;
+    /* Further sockets in `listeners`, for configured addresses that `http` has successors for. */
+    size_t standby_count;
     /* addresses of the listeners, with the ports that are actually bound */
     struct addr http[HTTP_LISTENERS_MAX];
     char http_url[NODE_URL_MAX_BYTES + 1];

@@ -52,6 +52,15 @@ bool listeners_http_may_be_absent(const struct node_config *config)
     return net_is_loopback(&config->http[0]) || roaming_is_frozen(config, &config->http[0]);
 }
 
+/* As for --http, a loopback address in first place means that the others are optional. A member
+ * with a key and saved data also starts without any, so that a late container bridge cannot keep it
+ * out of its cluster. For other nodes, a missing address is more likely a mistake. */
+bool listeners_dns_may_be_absent(const struct node_config *config)
+{
+    return net_is_loopback(&config->dns[0]) ||
+           (config->key_file[0] != '\0' && config->data[0] != '\0');
+}
+
 bool listeners_check_interfaces(struct node_config *config, char error[ERROR_MAX_BYTES])
 {
     for (size_t i = 0; i < config->interface_count; i++) {
@@ -79,7 +88,7 @@ struct listener {
 };
 
 struct listeners {
-    struct listener all[HTTP_LISTENERS_MAX + 4 * NODE_ADDRESSES_MAX];
+    struct listener all[HTTP_LISTENERS_MAX + 2 * DNS_LISTENERS_MAX + 2 * NODE_ADDRESSES_MAX];
     size_t count;
 };
 
@@ -127,11 +136,20 @@ static int listener_try(const struct listener *listener, bool is_stopped)
     return 0;
 }
 
+bool listeners_is_absent(struct addr addr)
+{
+    addr.port = 0;
+    return listener_try(&(struct listener){.type = SOCK_DGRAM, .addr = addr}, false) ==
+           EADDRNOTAVAIL;
+}
+
 /* Returns true if the node starts although this machine lacks the address. */
 static bool listener_may_be_absent(const struct node_config *config, struct listener listener)
 {
     if (strcmp(listener.option, "--bind") == 0)
         return roaming_gossip_successor(config, &listener.addr);
+    if (strcmp(listener.option, "--dns") == 0)
+        return listeners_dns_may_be_absent(config);
     return strcmp(listener.option, "--http") == 0 &&
            (listeners_http_may_be_absent(config) ||
             listeners_http_successor(config, &listener.addr));
@@ -150,10 +168,12 @@ static bool listener_check(struct node_config *config, const struct listener *li
                     "the node",
                     listener->option, text);
     } else if (why == EADDRNOTAVAIL && listener_may_be_absent(config, *listener)) {
-        config_warn(config,
-                    "%s %s: this host does not currently have that address; the node "
-                    "starts without it",
-                    listener->option, text);
+        /* --dns has a listener of each type, but needs only one warning. */
+        if (listener->type == SOCK_DGRAM || strcmp(listener->option, "--dns") != 0)
+            config_warn(config,
+                        "%s %s: this host does not currently have that address; the node "
+                        "starts without it",
+                        listener->option, text);
     } else if (why != 0) {
         (void)snprintf(error, ERROR_MAX_BYTES, "%s %s: %s", listener->option, text,
                        listeners_explain(why));

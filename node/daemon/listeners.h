@@ -13,6 +13,10 @@ const char *listeners_explain(int error);
 bool listeners_http_successor(const struct node_config *, struct addr *);
 /* Returns true if the node starts although this machine lacks some of its --http addresses. */
 bool listeners_http_may_be_absent(const struct node_config *);
+/* The same for --dns. */
+bool listeners_dns_may_be_absent(const struct node_config *);
+/* Returns true if this machine does not have the address now. */
+bool listeners_is_absent(struct addr);
 /* Returns false and sets `error` if an address would keep the node from starting. Adds a warning
  * for one that might. */
 bool listeners_check(struct node_config *, char *error);

@@ -38,6 +38,8 @@ MEANINGS = {
                       "`aurora leave` need; it keeps trying",
     "cut_off": "the node receives no packets from any member, so its data may be stale",
     "data.unusable": "the node cannot start, because it cannot use the data directory",
+    "http.absent": "the host does not currently have an --http address, which is served "
+                   "[once it arrives](NETWORKING.md#floating-addresses)",
     "http.no_thread": "the node cannot start, because it cannot create its HTTP threads",
     "join.failed": "no seed has responded; the message lists each seed and the likely cause",
     "journal.damaged": "the node skipped incomplete, damaged or unknown records in a "

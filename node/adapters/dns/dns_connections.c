@@ -329,7 +329,7 @@ void dns_connections_listen(struct dns_connections *all, int fd)
 {
     struct dns_listener *listener = &all->listeners[all->listener_count++];
 
-    assert(all->listener_count <= NODE_ADDRESSES_MAX);
+    assert(all->listener_count <= DNS_LISTENERS_MAX);
     listener->all = all;
     listener->fd = fd;
     /* Connections that have sent nothing yet stay in the kernel, where they take no slot. */

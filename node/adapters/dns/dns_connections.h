@@ -8,7 +8,6 @@
 
 #include <sys/queue.h>
 
-#include "gossip/base/limits.h"
 #include "node/adapters/dns/dns_responder.h"
 #include "node/system/loop.h"
 
@@ -21,7 +20,7 @@ struct dns_connections {
         struct dns_connections *all;
         int fd;
         struct loop_fd watcher;
-    } listeners[NODE_ADDRESSES_MAX];
+    } listeners[DNS_LISTENERS_MAX];
     size_t listener_count;
     TAILQ_HEAD(, dns_connection) by_use; /* least recently used first */
     size_t count, most;

@@ -8,7 +8,6 @@
 #include <unistd.h>
 
 #include "base/mem.h"
-#include "gossip/base/limits.h"
 #include "node/adapters/dns/dns_connections.h"
 #include "node/system/clock.h"
 #include "node/system/counters.h"
@@ -33,7 +32,7 @@ struct dns_server {
     uint64_t hold_until_ms;
     pthread_t thread;
     bool has_desk, is_running;
-    struct dns_socket sockets[NODE_ADDRESSES_MAX];
+    struct dns_socket sockets[DNS_LISTENERS_MAX];
     size_t count;
     struct dns_responder desk;
     struct dns_connections connections;
@@ -120,10 +119,13 @@ static bool dns_socket_open(struct dns_socket *socket, struct addr *addr)
     for (int tries = PORT_TRIES; tries > 0; tries--) {
         *addr = wanted;
         socket->fd = datagram_open(addr);
+        /* A socket with one specific address needs no datagram_open to reply from it. */
+        if (socket->fd < 0 && errno == EADDRNOTAVAIL)
+            socket->fd = net_open_early(SOCK_DGRAM, addr);
         if (socket->fd < 0)
             return false;
         (void)setsockopt(socket->fd, SOL_SOCKET, SO_RCVBUF, &(int){DNS_RECEIVE_BYTES}, sizeof(int));
-        socket->listener = net_open(SOCK_STREAM, addr);
+        socket->listener = net_open_early(SOCK_STREAM, addr);
         if (socket->listener >= 0)
             return true;
         int error = errno;
@@ -139,7 +141,7 @@ struct dns_server *dns_server_open(struct addr *addrs, size_t count, struct addr
 {
     struct dns_server *server = mem_alloc(sizeof *server);
 
-    assert(count >= 1 && count <= NODE_ADDRESSES_MAX);
+    assert(count >= 1 && count <= DNS_LISTENERS_MAX);
     server->loop = loop_new();
     loop_wake_init(&server->stop, server->loop, on_dns_stop, server);
     for (size_t i = 0; i < count; i++) {

@@ -12,9 +12,10 @@
 
 struct dns_server;
 
-/* Opens UDP and TCP sockets on up to NODE_ADDRESSES_MAX addresses, and updates these with the ports
- * that are actually bound. No questions are answered before dns_server_start. Returns NULL on
- * failure, and sets errno and *failed. */
+/* Opens UDP and TCP sockets on up to DNS_LISTENERS_MAX addresses, and updates these with the ports
+ * that are actually bound. An address that the machine lacks is served once it arrives. No
+ * questions are answered before dns_server_start. Returns NULL on failure, and sets errno and
+ * *failed. */
 struct dns_server *dns_server_open(struct addr *, size_t count, struct addr *failed);
 /* Starts the thread. Returns false if the system cannot create one. */
 bool dns_server_start(struct dns_server *, const struct dns_options *, struct bridge_end *);

@@ -9,6 +9,9 @@
 #define DNS_LABELS_MAX      128
 /* Maximum length of --dns-domain. It leaves enough room in a name for the longest peer id. */
 #define DNS_DOMAIN_MAX_BYTES 36
+/* Maximum number of --dns addresses: loopback, the machine's own, a floating one and a container
+ * bridge, each in both families. */
+#define DNS_LISTENERS_MAX 8
 
 /* --- Answers --- */
 

@@ -75,9 +75,10 @@ struct node_config {
     char tls_key[CONFIG_PATH_MAX_BYTES];
     struct addr stun[NODE_ADDRESSES_MAX]; /* empty if the STUN server is off */
     size_t stun_count;
-    struct addr dns[NODE_ADDRESSES_MAX]; /* empty if the DNS server is off */
+    struct addr dns[DNS_LISTENERS_MAX]; /* empty if the DNS server is off */
     size_t dns_count;
-    struct config_interface interfaces[HTTP_LISTENERS_MAX + 3 * NODE_ADDRESSES_MAX];
+    struct config_interface
+        interfaces[HTTP_LISTENERS_MAX + DNS_LISTENERS_MAX + 2 * NODE_ADDRESSES_MAX];
     size_t interface_count;
     uint8_t absent_family; /* --bind [::] lacks this family, which had no address at startup */
     struct dns_domain dns_domain;

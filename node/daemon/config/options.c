@@ -136,7 +136,10 @@ SETTER(stun)
 
 SETTER(dns)
 {
-    return take_addr(config->dns, &config->dns_count, CONFIG_DNS_PORT, value, is_first);
+    if (is_first)
+        config->dns_count = 0;
+    return config->dns_count < DNS_LISTENERS_MAX &&
+           take_listener(value, CONFIG_DNS_PORT, config->dns, &config->dns[config->dns_count++]);
 }
 
 SETTER(dns_domain)
@@ -417,9 +420,9 @@ const struct option options[] = {
     {NULL, "dns", "ADDR[:PORT]",
      "Run a DNS server in which, for example, printer.aurora resolves to all printers. It uses UDP "
      "and TCP port 4753 unless you specify another. DNS has no access tokens, so --access all "
-     "requires a loopback address.",
-     UNSET("off", dns_count), .expected = ADDRESS "127.0.0.1:4753 or [::]:4753", .is_list = true,
-     .set = set_dns},
+     "requires a loopback address. Repeat the option for up to 8 addresses.",
+     UNSET("off", dns_count), .is_list = true, .set = set_dns,
+     .expected = "up to 8 IP addresses or interfaces, such as 127.0.0.1:4753 or [::]:4753"},
     {NULL, "dns-domain", "NAME", "The domain that the DNS server is responsible for.", "aurora",
      .expected = "a domain of at most 36 letters, digits, dashes and dots, such as "
                  "aurora.example.net",
@@ -446,8 +449,8 @@ const struct option options[] = {
      .is_list = true, .is_live = true, .set = set_seed},
     {NULL, "nearby", "on|off|auto",
      "Let a node without seeds find its cluster on the local network, by multicast and broadcast "
-     "to UDP port 4748, and answer such searches. It has no effect on loopback. `auto` means on "
-     "with --key-file, and otherwise off.",
+     "to UDP port 4748, and answer such searches. With --key-file, a node that is alone also joins "
+     "any member that contacts its address. `auto` means on with --key-file, and otherwise off.",
      UNSET("auto", nearby), .expected = "on, off or auto", .set = set_nearby},
     {NULL, "forget-after", "DURATION",
      "How long the other nodes keep listing this one after it has left or died. `auto` is 24h, but "
