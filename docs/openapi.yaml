@@ -2266,6 +2266,21 @@ components:
           description: Whether the node can write to its disk, or `none` without --data
         slow_disk: {type: boolean, description: Whether saving a change has recently taken a second or more}
         address_warning: {type: string, nullable: true, description: "Why other machines may not reach this one's services"}
+        warnings:
+          type: array
+          description: The latest warning or error of each log event in the last 24 hours, newest first
+          items:
+            type: object
+            properties:
+              time: {$ref: "#/components/schemas/Time"}
+              age_seconds: {type: integer}
+              level: {type: string, enum: [warning, error]}
+              event: {type: string}
+              message: {type: string}
+              fields:
+                type: object
+                additionalProperties: true
+                description: The log line's fields, without those about tokens, clients and messages
         view: {type: string}
         peers: {type: integer}
         peers_unhealthy: {type: integer, description: "The number of unhealthy peers, including those in maintenance"}

@@ -8,8 +8,12 @@
 #include <stdio.h>
 
 #include "gossip/health/placement.h"
+#include "node/system/clock.h"
+#include "node/system/log.h"
 #include "node/system/net.h"
 #include "node/system/own_address.h"
+
+#define ADVERTISE_LOG_MS 3600000
 
 static pthread_mutex_t warning_mutex = PTHREAD_MUTEX_INITIALIZER;
 static char warning[CLUSTER_NETWORK_WARNING_BYTES];
@@ -59,6 +63,25 @@ static bool is_unlikely_choice(const struct addr *advertised)
             addr_is_same_host(&usual, advertised));
 }
 
+/* Logs a doubtful address when the doubt arises, and every hour while it lasts. */
+static void advertise_log(const struct addr *source, const struct addr *advertised,
+                          bool is_doubtful)
+{
+    static uint64_t next_ms;
+    char reached[NET_TEXT_BYTES], listed[NET_TEXT_BYTES];
+
+    if (!is_doubtful)
+        next_ms = 0;
+    if (!is_doubtful || clock_mono_ms() < next_ms)
+        return;
+    next_ms = clock_mono_ms() + ADVERTISE_LOG_MS;
+    log_say(LOG_LEVEL_WARNING, "advertise.doubtful",
+            "this machine's services are listed at another address than the one at which the "
+            "members reach it; correct --advertise, or set it to `cluster-network`",
+            log_text("advertised", net_host_text(advertised, listed)),
+            log_text("reached_at", net_host_text(source, reached)));
+}
+
 /* The node warns if it advertises an address of this machine in another subnet than the one through
  * which it reaches the members. If they shared a local network with that address, gossip would have
  * moved there (path_try_local). Members in this machine's containers reach all of its addresses. */
@@ -69,7 +92,12 @@ void cluster_network_compare(const struct addr *source, const struct addr *adver
     bool is_doubtful = source->family == advertised->family && !shares_subnet(source, advertised) &&
                        net_is_own(advertised) && !own_address_is_internal(source) &&
                        (!is_given || is_unlikely_choice(advertised));
+    /* A router that forwards ports has its public address in another subnet, so an address of a
+     * neighbour is probably mistyped or outdated. */
+    bool is_neighbours = is_given && source->family == advertised->family &&
+                         !net_is_own(advertised) && shares_subnet(source, advertised);
 
+    advertise_log(source, advertised, is_doubtful || is_neighbours);
     pthread_mutex_lock(&warning_mutex);
     warning[0] = '\0';
     if (is_doubtful)

@@ -184,7 +184,8 @@ static void say_state(const struct narrator *narrator, const struct known *known
                takes_a_place(narrator, known)) {
         event.text = "has replaced a previous node with the same name and address";
     }
-    snprintf(message, sizeof message, "a member %s", event.text);
+    snprintf(message, sizeof message, "a member %s%s", event.text,
+             event.level >= LOG_LEVEL_WARNING ? ". See `aurora why NAME`" : "");
     log_say(event.level, event.name, message, log_text("name", known->name),
             log_addr("addr", &known->addr), log_text("id", number_to_hex(known->tag, tag)),
             log_number("epoch", known->epoch));
@@ -419,7 +420,7 @@ static void narrate_status(struct narrator *narrator, const struct gossip_status
         log_say(status->cut_off ? LOG_LEVEL_WARNING : LOG_LEVEL_INFO,
                 status->cut_off ? "cut_off" : "reconnected",
                 status->cut_off ? "no packets are arriving from any member; failure detection is "
-                                  "paused until they do"
+                                  "paused until they do. Check the network"
                                 : "packets from other members are arriving again");
     if (!narrator->was_told || status->converged != narrator->was_converged)
         log_say(LOG_LEVEL_INFO, status->converged ? "converged" : "catching_up",
@@ -451,7 +452,8 @@ void narrate_event(struct narrator *narrator, const struct gossip_event *event)
         break;
     case GOSSIP_EVENT_ALONE:
         log_say(LOG_LEVEL_WARNING, "alone",
-                "no seed has responded; the node has started alone and keeps trying");
+                "no seed has responded; the node has started alone and keeps trying. Check `aurora "
+                "members` to see whether it has joined since");
         break;
     case GOSSIP_EVENT_NARROW: narrate_narrow(narrator, event->narrow.tag); break;
     case GOSSIP_EVENT_EPOCH:
@@ -472,11 +474,15 @@ void narrate_event(struct narrator *narrator, const struct gossip_event *event)
 static const char *const drop_messages[DROP_REASONS] = {
     [DROP_UNKNOWN_KEY] = "dropped a packet with an unknown key or from another cluster; check the "
                          "sender's --key-file and --cluster",
-    [DROP_FORGED] = "dropped a packet that failed authentication",
-    [DROP_VERSION] = "dropped a packet that is not Aurora gossip, or has an unsupported version",
-    [DROP_MALFORMED] = "dropped a malformed packet from a member",
-    [DROP_BAD_SIGNATURE] = "dropped a packet with an invalid signature",
-    [DROP_CONFLICT] = "dropped a packet from a node whose identity conflicts with another member's",
+    [DROP_FORGED] = "dropped a packet that failed authentication; check that the sender has the "
+                    "same --cluster name, or else the packet was damaged or forged",
+    [DROP_VERSION] = "dropped a packet that is not Aurora gossip, or has an unsupported version; "
+                     "check what the sender is",
+    [DROP_MALFORMED] = "dropped a malformed packet from a member; check the sender's release",
+    [DROP_BAD_SIGNATURE] =
+        "dropped a packet with an invalid signature; if that recurs, rotate the cluster key",
+    [DROP_CONFLICT] = "dropped a packet from a node whose identity conflicts with another "
+                      "member's; check whether its --data is a copy",
     [DROP_CLUSTER_FULL] = "refused a new node, because the cluster has reached its limit of "
                           "members; stop or forget another node first",
     [DROP_JOIN_REFUSED] =

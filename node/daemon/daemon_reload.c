@@ -9,6 +9,9 @@
 #include "node/daemon/notify.h"
 #include "node/system/log.h"
 
+#define RELOAD_FAILED_TEXT \
+    "the previous configuration stays in effect; correct the error in the log"
+
 static void say_restart_needed(const struct node_config *was, const struct node_config *now)
 {
     char names[ERROR_MAX_BYTES];
@@ -24,13 +27,13 @@ static bool reload(struct daemon *daemon, char error[ERROR_MAX_BYTES])
     struct node_config config;
 
     if (config_parse(&config, daemon->argc, daemon->argv, error) != CONFIG_RUN)
-        return notify_failed("reload.failed", "the previous configuration stays in effect", error);
+        return notify_failed("reload.failed", RELOAD_FAILED_TEXT, error);
     memcpy(config.data, daemon->config->data, sizeof config.data); /* chosen only at startup */
     if (strcmp(sources_setting(&config, "data")->source, "AURORA_DATA") == 0 &&
         strcmp(sources_setting(daemon->config, "data")->source, "AURORA_DATA") != 0)
         sources_undo(&config, "data");
     if (!secrets_load(&daemon->secrets, daemon->config->cluster, &config, error))
-        return notify_failed("reload.failed", "the previous configuration stays in effect", error);
+        return notify_failed("reload.failed", RELOAD_FAILED_TEXT, error);
     driver_set_keyring(daemon->driver, &daemon->secrets.keyring);
     log_configure(config.log_level, config.log_format);
     joining_set_seeds(&daemon->joining, config.seeds, config.seed_count);

@@ -105,7 +105,8 @@ bool notify_failed(const char *event, const char *message, const char *error)
 {
     char status[ERROR_MAX_BYTES + 128];
 
-    log_say(LOG_LEVEL_ERROR, event, message, log_text("error", error));
+    /* The error may quote a line of a file that only the node's user can read. */
+    log_say(LOG_LEVEL_ERROR, event, message, log_private(log_text("error", error)));
     snprintf(status, sizeof status, "%s: %s", message, error);
     notify_status(status);
     return false;

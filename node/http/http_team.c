@@ -243,7 +243,7 @@ void http_team_log_refusal(enum http_over over, const struct addr *from, uint64_
     if (log_limit_pass(&limit, now_ms, &repeated))
         log_say(LOG_LEVEL_WARNING, "http.refused",
                 "a connection or stream was refused, because too many are open",
-                log_text("client", net_host_text(from, text)),
+                log_private(log_text("client", net_host_text(from, text))),
                 log_text("limit", over == OVER_ADDRESS ? "--http-connections-per-address"
                                                        : "--http-connections"),
                 log_number("repeated", repeated));

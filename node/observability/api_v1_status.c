@@ -17,8 +17,10 @@
 #include "node/registry/api/addon.h"
 #include "node/registry/api/api_answer.h"
 #include "node/storage/store.h"
+#include "node/system/clock.h"
 #include "node/system/closed_port.h"
 #include "node/system/net.h"
+#include "node/system/recent_warnings.h"
 #include "version.h"
 
 /* --- /v1/members --- */
@@ -469,6 +471,7 @@ void api_v1_status_write(struct api *api)
     writer_put_number(&json, "services_with_losses", api->view.services.losses_by_name.count);
     writer_put_number(&json, "members", api->view.member_count);
     writer_put_number(&json, "members_alive", api->view.status.members_alive);
+    recent_warnings_put(clock_mono_ms(), &json);
     put_homes(api, &json);
     put_load(api, &json);
     put_limits(api, &json);

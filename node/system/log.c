@@ -21,6 +21,7 @@
 #include "node/system/counters.h"
 #include "node/system/net.h"
 #include "node/system/queue.h"
+#include "node/system/recent_warnings.h"
 #include "node/system/thread.h"
 #include "node/system/time_text.h"
 
@@ -312,6 +313,8 @@ void log_line(enum log_level level, const char *event, const char *message,
 {
     char room[LOG_LINE_MAX_BYTES];
 
+    if (level >= LOG_LEVEL_WARNING)
+        recent_warnings_add(clock_mono_ms(), level, event, message, fields);
     if (!log_is_on(level))
         return;
     struct span line = line_build(room, level, event, message, fields);

@@ -26,6 +26,7 @@ struct log_field {
     const char *text; /* NULL if the value is a number or an address */
     uint64_t number;
     const struct addr *addr;
+    bool is_private;
 };
 
 static inline struct log_field log_text(const char *key, const char *text)
@@ -41,6 +42,14 @@ static inline struct log_field log_number(const char *key, uint64_t number)
 static inline struct log_field log_addr(const char *key, const struct addr *addr)
 {
     return (struct log_field){.key = key, .addr = addr};
+}
+
+/* Keeps a field of a warning out of GET /v1/status (recent_warnings.h). Use it for what the `read`
+ * permission must not reveal: tokens' names and IDs, clients' addresses, and messages. */
+static inline struct log_field log_private(struct log_field field)
+{
+    field.is_private = true;
+    return field;
 }
 
 void log_configure(enum log_level, enum log_format);
@@ -60,10 +69,11 @@ void log_writer_stop(void);
 
 void log_line(enum log_level, const char *event, const char *message, const struct log_field *);
 
-/* Logs an event. The fields at the end are optional. */
+/* Logs an event. The fields at the end are optional. Warnings and errors also appear in `aurora
+ * status`, whatever the log level is, so their message should include the next step. */
 #define log_say(level, event, ...)                                       \
     do {                                                                 \
-        if (log_is_on(level))                                            \
+        if ((level) >= LOG_LEVEL_WARNING || log_is_on(level))            \
             log_line_(level, event, __VA_ARGS__, (struct log_field){0}); \
     } while (0)
 #define log_line_(level, event, message, ...) \

@@ -61,3 +61,42 @@ enum exit_status ready_wait(const struct request *request)
     }
     return EXIT_DONE;
 }
+
+/* Returns true if the response of GET /v1/status shows enough nodes. Otherwise sets `why`. */
+static bool has_nodes(const json_t *status, long count, char why[REASON_BYTES])
+{
+    long alive = (long)json_integer_value(json_object_get(status, "members_alive"));
+    if (alive < count)
+        snprintf(why, REASON_BYTES, "only %ld of the %ld required nodes %s alive", alive, count,
+                 alive == 1 ? "is" : "are");
+    else
+        snprintf(why, REASON_BYTES, "its registry is not up to date yet");
+    return alive >= count && json_is_true(json_object_get(status, "ready")) &&
+           json_is_true(json_object_get(status, "converged"));
+}
+
+enum exit_status ready_wait_for_nodes(const struct request *request, long count)
+{
+    const struct nodes *nodes = &request->client.nodes;
+    const char *url = nodes->urls[nodes->last];
+    long end_ms = client_now_ms() + request->client.timeout_ms;
+    char why[REASON_BYTES], before[REASON_BYTES] = "";
+    struct request plain = *request;
+    enum exit_status status = ready_wait(request);
+    plain.wants_json = false;
+    while (status == EXIT_DONE) {
+        json_auto_t *answer = NULL;
+        status = request_ask(&plain, "GET", "/v1/status", NULL, &answer);
+        if (answer == NULL || has_nodes(answer, count, why))
+            break;
+        if (client_now_ms() >= end_ms) {
+            output_trouble(answer);
+            return give_up(url, 503, why);
+        }
+        if (strcmp(why, before) != 0)
+            output_say("waiting for %s: %s", url, why);
+        memcpy(before, why, sizeof before);
+        poll(NULL, 0, LOOK_AGAIN_MS);
+    }
+    return status;
+}

@@ -93,9 +93,31 @@ static void begin(struct asked *asked, CURLM *multi, const struct client *client
     curl_multi_add_handle(multi, asked->curl);
 }
 
+static bool has_loopback_host(const char *text)
+{
+    const char *host = strstr(text, "://") != NULL ? strstr(text, "://") + strlen("://") : text;
+    return strncmp(host, "127.", strlen("127.")) == 0 ||
+           strncmp(host, "[::1]", strlen("[::1]")) == 0;
+}
+
+/* A member on a network that advertises a loopback URL means its own machine. The URL is worth a
+ * try, since that may be this machine, but a failure says nothing about the member. Returns the
+ * problem to report instead, or NULL. */
+static json_t *loopback_problem_of(const struct asked *asked)
+{
+    const char *gossip = json_text_of(asked->node, "gossip");
+    if (asked->question == NULL || json_object_get(asked->node, "via") == NULL || gossip == NULL ||
+        has_loopback_host(gossip) || !has_loopback_host(asked->url))
+        return NULL;
+    return json_string("its API listens only on its own machine; run `aurora status` there");
+}
+
 static json_t *fault_of(struct asked *asked, CURLcode code)
 {
+    json_t *problem = loopback_problem_of(asked);
     long error = 0;
+    if (problem != NULL)
+        return problem;
     curl_easy_getinfo(asked->curl, CURLINFO_OS_ERRNO, &error);
     const char *why = code == CURLE_COULDNT_CONNECT && error != 0
                           ? strerror((int)error)
@@ -157,10 +179,13 @@ static bool is_another(struct asked *asked, const json_t *status)
     const char *name = json_text_of(status, "name");
     if (id == NULL || strcmp(id, json_text_of(asked->node, "id")) == 0)
         return false;
+    json_auto_t *loopback_problem = loopback_problem_of(asked);
     if (name != NULL && strcmp(name, json_text_in(asked->node, "name")) == 0)
         set_problem(asked, json_sprintf("a new node with the same name answers at %s; if it has "
                                         "replaced this one, run `aurora forget %s`",
                                         asked->url, name));
+    else if (loopback_problem != NULL)
+        set_problem(asked, json_incref(loopback_problem));
     else
         set_problem(asked, json_sprintf("a different node (%s) answers at its HTTP address, %s",
                                         name != NULL ? name : "unnamed", asked->url));
@@ -304,9 +329,10 @@ void survey_add(json_t *nodes, const char *url, const json_t *answer)
             continue;
         node = json_object_get(by_id, id);
         if (node == NULL) {
-            node = json_pack("{s:s, s:s, s:s, s:s, s:s*, s:s}", "name", name, "id", id, "state",
-                             json_text_in(member, "state"), "http", http, "release",
-                             json_text_of(member, "release"), "via", url);
+            node = json_pack("{s:s, s:s, s:s, s:s, s:s*, s:s, s:s*}", "name", name, "id", id,
+                             "state", json_text_in(member, "state"), "http", http, "release",
+                             json_text_of(member, "release"), "via", url, "gossip",
+                             json_text_of(member, "gossip"));
             json_array_append_new(nodes, node);
         }
         if (is_self && json_object_get(node, "status") == NULL) { /* not queried yet */

@@ -8,8 +8,9 @@
 
 /* Adds each member in `answer` to `nodes`, unless it is listed already: {"name": .., "id": ..,
  * "state": as the answering node sees it, "http": its URL, or "", "release": if known,
- * "via": `url`}. `answer` comes from GET /v1/members at `url`. The node that sent it is listed with
- * this URL, since the one that it advertises may not work from here, and without "via". */
+ * "via": `url`, "gossip": its address, if known}. `answer` comes from GET /v1/members at `url`. The
+ * node that sent it is listed with this URL, since the one that it advertises may not work from
+ * here, and without "via". */
 void survey_add(json_t *nodes, const char *url, const json_t *answer);
 
 /* Queries the nodes from index `first` on, and adds to each: {"status": .., "members": .., "keys":

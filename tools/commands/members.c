@@ -13,6 +13,7 @@
 #include "tools/client/survey.h"
 #include "tools/commands/agreement.h"
 #include "tools/commands/view_samples.h"
+#include "tools/commands/warnings.h"
 
 #define CLOCK_OFF_S 1.0
 /* How long and how often nodes are queried again while their peers differ. The time beyond
@@ -256,6 +257,7 @@ static enum exit_status ask_all(const struct request *request)
     } else {
         agreement_show(agreement, json_array_size(nodes));
         warn_outdated(answer);
+        warnings_show(nodes);
     }
     status = json_is_true(json_object_get(agreement, "agree")) ? EXIT_DONE : EXIT_DIFFERENT;
     return status;
@@ -275,7 +277,8 @@ const struct command command_members = {
     .help =
         "  --all            query every node through the cluster, and show differences in their\n"
         "                   members, version, keys, disk, clock or peers. Exits with status 7 if\n"
-        "                   there is a difference, or if a node does not respond\n"
+        "                   there is a difference, or if a node does not respond. On a terminal,\n"
+        "                   also shows each node's warnings and errors of the last 24 hours\n"
         "\n"
         "With --all, nodes whose peers differ are queried again for 3 s, and are reported only if\n"
         "the difference lasts. If peers change too quickly for an exact comparison, their number\n"

@@ -10,6 +10,7 @@
 #include "tools/client/memory.h"
 #include "tools/client/mistyped.h"
 #include "tools/client/ready.h"
+#include "tools/commands/warnings.h"
 
 static json_t *status_summary(const json_t *status)
 {
@@ -35,7 +36,9 @@ static bool is_distracting(const json_t *status, const char *title)
         return !json_is_true(value);
     if (has_option_name("trouble unready zone summary outdated address_warning", title))
         return !json_is_object(value) && json_string_length(value) == 0;
-    return strcmp(title, "view") == 0 || (strcmp(title, "compatible") == 0 && json_is_true(value));
+    if (strcmp(title, "compatible") == 0) /* worth confirming only during an upgrade */
+        return json_is_true(value) && !json_is_true(json_object_get(status, "mixed"));
+    return strcmp(title, "view") == 0;
 }
 
 /* Moves the summary to the top, followed by any problems. */
@@ -59,6 +62,16 @@ static void homes_reword(json_t *homes)
     for (size_t i = 0; i < json_array_size(homes); i++)
         if (strcmp(json_text_in(json_array_get(homes, i), "state"), "proved") == 0)
             json_object_set_new(json_array_get(homes, i), "state", json_string("in sync"));
+}
+
+static enum exit_status status_wait(const struct request *request)
+{
+    long count = 0;
+    if (!request_number(request, "min-nodes", 1, MEMBERS_MAX, &count))
+        return EXIT_USAGE;
+    if (count > 0)
+        return ready_wait_for_nodes(request, count);
+    return request_option(request, "wait") != NULL ? ready_wait(request) : EXIT_DONE;
 }
 
 static enum exit_status status_run(const struct request *request)
@@ -97,8 +110,7 @@ static enum exit_status status_run(const struct request *request)
         {"RECORDS", "count"}, {"STATE", "state"}, {"BEHIND BY", "behind_by"},
     };
     json_auto_t *answer = NULL;
-    enum exit_status status =
-        request_option(request, "wait") != NULL ? ready_wait(request) : EXIT_DONE;
+    enum exit_status status = status_wait(request);
     if (status != EXIT_DONE)
         return status;
     status = request_ask(request, "GET", "/v1/status", NULL, &answer);
@@ -117,6 +129,8 @@ static enum exit_status status_run(const struct request *request)
         if (is_terminal)
             homes_reword(json_object_get(answer, "homes"));
         output_table(json_object_get(answer, "homes"), homes, sizeof homes / sizeof *homes);
+        json_auto_t *nodes = json_pack("[{s:O}]", "status", answer);
+        warnings_show(nodes);
     }
     return status;
 }
@@ -176,12 +190,17 @@ static enum exit_status run_why(const struct request *request)
 
 const struct command command_status = {
     .name = "status",
-    .arguments = "[--wait]",
+    .arguments = "[--wait [--min-nodes N]]",
     .summary = "Show the node's health and whether its registry is up to date",
     .help =
         "  --wait           first wait until the node is ready for clients, for up to --timeout\n"
         "                   (10 s). Exits with 5 if it is not ready, or 2 if it is unreachable.\n"
         "                   A node that could not join a cluster runs alone, and is also ready\n"
+        "  --min-nodes N    like --wait, but also wait until at least N nodes are alive, "
+        "including\n"
+        "                   this one, and its registry is up to date\n"
+        "\n"
+        "On a terminal, the node's warnings and errors of the last 24 hours follow at the end.\n"
         "\n"
         "Fields (on a terminal, `view` and fields with nothing to report are hidden):\n"
         "  summary       the node's readiness and the number of nodes, in one line\n"
@@ -207,7 +226,7 @@ const struct command command_status = {
         "  behind        missing records are being fetched\n"
         "  diverged      the copy is incorrect, and is being repaired\n"
         "  equivocating  the home node signed conflicting data, so its updates are ignored",
-    .options = "",
+    .options = "min-nodes ",
     .flags = "wait ",
     .run = status_run,
 };

@@ -213,7 +213,7 @@ static void unlisted_log(const struct claims *claims)
     if (log_limit_pass(&limit, claims->made_s * 1000, &repeated))
         log_say(LOG_LEVEL_WARNING, "token.unlisted",
                 "the token list is full, so this access token will not survive a key rotation",
-                log_text("id", claims->id), log_number("repeated", repeated));
+                log_private(log_text("id", claims->id)), log_number("repeated", repeated));
 }
 
 bool access_grant(struct access *access, const struct claims *by, const struct claims *claims,
@@ -416,7 +416,7 @@ static void revoked_make_room(struct access *access)
     log_say(
         LOG_LEVEL_WARNING, "token.unrevoked",
         "the revocation list is full, so this ID was dropped; a token with this ID is valid again",
-        log_text("id", access->revoked.ids[at]));
+        log_private(log_text("id", access->revoked.ids[at])));
     revoked_remove(&access->revoked, at, 1);
 }
 

@@ -80,7 +80,8 @@ static void token_warning_extend(const struct claims *claims, bool is_local, uin
     if (must_log)
         log_say(LOG_LEVEL_WARNING, "token.expiring",
                 "an access token that is in use expires soon; give its clients a new one",
-                log_text("name", claims->name), log_text("id", claims->id),
+                log_private(log_text("name", claims->name)),
+                log_private(log_text("id", claims->id)),
                 log_text("expires", time_text_iso(claims->ends_s * 1000000, time)));
 }
 

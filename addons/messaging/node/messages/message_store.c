@@ -466,8 +466,8 @@ static void message_expire(struct message_store *store, struct message *message,
 
     if (log_limit_pass(&limit, mono_ms, &repeated))
         log_say(LOG_LEVEL_WARNING, "message.expired", "a message has expired unacknowledged",
-                log_text("id", message->id), log_text("to", message->to->name),
-                log_number("repeated", repeated));
+                log_private(log_text("id", message->id)),
+                log_private(log_text("to", message->to->name)), log_number("repeated", repeated));
     store->expired_count++;
     message_end(store, message, message_state_after(message->state, ON_EXPIRED), wall_ms);
 }

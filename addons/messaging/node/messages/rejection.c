@@ -33,7 +33,8 @@ static void rejection_count(struct api *api, const struct message *message,
     if (log_limit_pass(&limit, api->http.now_ms, &repeated))
         log_say(LOG_LEVEL_WARNING, "message.failing",
                 "a message keeps failing, and is retried until it is acknowledged or expires",
-                log_text("id", message->id), log_text("to", message->to->name),
+                log_private(log_text("id", message->id)),
+                log_private(log_text("to", message->to->name)),
                 log_number("attempts", retry->attempts), log_number("repeated", repeated));
 }
 
@@ -81,7 +82,8 @@ void rejection_on_disconnect(struct api *api, const struct receiver *receiver)
     if (first->interruptions == MESSAGE_INTERRUPTIONS_MAX)
         log_say(LOG_LEVEL_WARNING, "message.interrupted",
                 "a consumer keeps disconnecting at this message, so later ones now overtake it",
-                log_text("id", first->id), log_text("to", receiver->name));
+                log_private(log_text("id", first->id)),
+                log_private(log_text("to", receiver->name)));
     /* Earlier rejections, as during an outage, do not lengthen this delay. */
     uint32_t count = first->interruptions - MESSAGE_INTERRUPTIONS_MAX + 1;
     uint32_t delay_ms = rejection_delay_ms((struct message_retry){count, DELAY_DEFAULT});
