@@ -82,9 +82,13 @@ enum gossip_result holder_check_quota(const struct gossip *g, const struct peer 
 {
     if (peer != NULL && peer->is_leased)
         return RESULT_OK; /* the new record replaces the old one, so it needs no additional space */
-    if (!holder_has_room(g, client, g->leases->count + others, g->config.records_per_home_max))
+    /* The carriers of known services have their own limit, and take no room from clients. */
+    size_t carriers = g->registry->own->carrier_count;
+    size_t leases = g->leases->count > carriers ? g->leases->count - carriers : 0;
+    size_t records = g->registry->records_held - g->registry->carriers_held;
+    if (!holder_has_room(g, client, leases + others, g->config.records_per_home_max))
         return RESULT_QUOTA_HOME;
-    if (!holder_has_room(g, client, g->registry->records_held + others, g->config.records_max))
+    if (!holder_has_room(g, client, records + others, g->config.records_max))
         return RESULT_QUOTA_CLUSTER;
     return RESULT_OK;
 }

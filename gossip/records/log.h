@@ -113,7 +113,8 @@ struct log {
     uint32_t unread_count; /* number of records that only a newer protocol version can read */
     uint32_t large_bytes;  /* total size of the large records */
     uint32_t hidden_count;
-    uint32_t forget_next; /* slot at which to continue the search for old deletes */
+    uint32_t carrier_count; /* records that carry known services (carrier_mark.h) */
+    uint32_t forget_next;   /* slot at which to continue the search for old deletes */
     uint32_t reorder_count;
     uint32_t reference : LOG_REFERENCE_BITS; /* how entries refer to this log */
     /* True once we have noticed that the home node has begun a new epoch (sync.c). */

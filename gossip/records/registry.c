@@ -2,6 +2,7 @@
 /* registry.c - combines all logs into one view of the peers: decides which operation on each peer
  * wins and which peers are visible, and reports changes to the host program */
 #include "gossip/records/registry.h"
+#include "gossip/records/carrier_mark.h"
 
 #include <assert.h>
 #include <string.h>
@@ -298,6 +299,15 @@ static void entry_free(struct gossip *g, uint32_t reference)
     cells_give(&g->registry->pools.entries, reference);
 }
 
+static void carrier_count(struct gossip *g, struct log *log, const struct entry *entry, int change)
+{
+    struct record record;
+    if (entry->is_newer || !carrier_mark_read(blob_span(entry->blob), &record))
+        return;
+    log->carrier_count += (uint32_t)change;
+    g->registry->carriers_held += (size_t)change;
+}
+
 static void entry_link(struct gossip *g, uint32_t peer_reference, uint32_t reference)
 {
     struct entry *entry = entry_by_reference(g, reference);
@@ -311,6 +321,7 @@ static void entry_link(struct gossip *g, uint32_t peer_reference, uint32_t refer
     }
     log->live_count++;
     g->registry->records_held++;
+    carrier_count(g, log, entry, 1);
     log->unread_count += entry->is_newer;
     g->registry->unread_count += entry->is_newer;
     log->large_bytes += (uint32_t)entry_large_bytes(entry);
@@ -332,6 +343,7 @@ static uint32_t entry_unlink(struct gossip *g, struct peer *peer, struct entry *
         root_remove(&g->registry->pools.entries, &log->root, reference);
         log->live_count--;
         g->registry->records_held--;
+        carrier_count(g, log, entry, -1);
         log->unread_count -= entry->is_newer;
         g->registry->unread_count -= entry->is_newer;
         log->large_bytes -= (uint32_t)entry_large_bytes(entry);

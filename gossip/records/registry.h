@@ -34,7 +34,8 @@ struct registry {
     /* Deletes whose own log is gone (deletes.h). Not in `logs`, and never sent to other nodes. */
     struct log kept;
     struct expired_records expired;
-    size_t records_held; /* number of records in all logs; the cluster quota limits it */
+    size_t records_held;  /* number of records in all logs; the cluster quota limits it */
+    size_t carriers_held; /* those among them that are exempt from it (carrier_mark.h) */
     size_t deletes_held;
     size_t doubted_count; /* number of logs that are behind or differ from their signed HEAD */
     /* Number of records in all logs that only a newer protocol version can read. */
