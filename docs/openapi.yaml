@@ -1205,6 +1205,7 @@ paths:
       tags: [v1]
       summary: Count the peers of each archetype by health
       x-right: read
+      parameters: [{$ref: "#/components/parameters/Known"}]
       responses:
         "200":
           description: >-
@@ -1218,6 +1219,64 @@ paths:
                 properties:
                   services: {type: array, items: {$ref: "#/components/schemas/Service"}}
                   count: {type: integer, description: "The total number of services, including omitted ones"}
+        "400": {$ref: "#/components/responses/Malformed"}
+        "503": {$ref: "#/components/responses/NotNow"}
+  "/v1/services/{name}":
+    parameters: [{name: name, in: path, required: true, schema: {type: string}, description: The archetype}]
+    get:
+      operationId: getService
+      tags: [v1]
+      summary: Get one service, with its losses
+      x-right: read
+      responses:
+        "200":
+          description: The service, which may be absent
+          content: {application/json: {schema: {$ref: "#/components/schemas/Service"}}}
+        "404":
+          description: The name has no peers or losses, and is not known
+          content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}
+        "503": {$ref: "#/components/responses/NotNow"}
+    put:
+      operationId: expectService
+      tags: [v1]
+      summary: Set how many instances a service should have
+      description: On a node without `--key-file`, programs on the same machine need no token.
+      x-right: admin
+      security: [{accessToken: []}]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [expected]
+              properties: {expected: {type: integer, minimum: 0, maximum: 1000000}}
+      responses:
+        "200": {$ref: "#/components/responses/Told"}
+        "400": {$ref: "#/components/responses/Malformed"}
+        "401": {$ref: "#/components/responses/TokenNeeded"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "409":
+          description: Too many services are known
+          content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}
+        "503": {$ref: "#/components/responses/NotNow"}
+    delete:
+      operationId: retireService
+      tags: [v1]
+      summary: Retire a known service on all nodes
+      description: On a node without `--key-file`, programs on the same machine need no token.
+      x-right: admin
+      security: [{accessToken: []}]
+      responses:
+        "200": {$ref: "#/components/responses/Told"}
+        "401": {$ref: "#/components/responses/TokenNeeded"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "404":
+          description: The service is not known
+          content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}
+        "409":
+          description: The service still has a peer
+          content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}
         "503": {$ref: "#/components/responses/NotNow"}
   /v1/losses:
     post:
@@ -1587,6 +1646,8 @@ paths:
         - {$ref: "#/components/parameters/Health"}
         - {$ref: "#/components/parameters/MinReputation"}
         - {name: domain, in: query, schema: {type: string}, description: Adds a router for NAME.DOMAIN to each service}
+        - {$ref: "#/components/parameters/Known"}
+        - {name: weights, in: query, schema: {type: boolean, default: true}, description: "false for Traefik 2"}
         - {$ref: "#/components/parameters/AllowIsolated"}
       responses:
         "200":
@@ -1609,6 +1670,8 @@ paths:
         - {$ref: "#/components/parameters/Health"}
         - {$ref: "#/components/parameters/MinReputation"}
         - {name: domain, in: query, schema: {type: string}, description: Adds a router for NAME.DOMAIN to each service}
+        - {$ref: "#/components/parameters/Known"}
+        - {name: weights, in: query, schema: {type: boolean, default: true}, description: "false for Traefik 2"}
         - {$ref: "#/components/parameters/AllowIsolated"}
       responses:
         "200":
@@ -1705,6 +1768,11 @@ components:
       description: The lease_token that POST /v1/peers returned. Unprotected leases do not need one.
 
   parameters:
+    Known:
+      name: known
+      in: query
+      description: Also list the known services that have no peers
+      schema: {type: boolean, default: false}
     AllowIsolated:
       name: allow_isolated
       in: query
@@ -2195,7 +2263,7 @@ components:
       required: [name, status, healthy, unknown, failing, maintenance]
       properties:
         name: {type: string, description: The archetype}
-        status: {type: string, enum: [down, degraded, maintenance, up]}
+        status: {type: string, enum: [down, degraded, maintenance, up, absent]}
         healthy: {type: integer}
         unknown: {type: integer, description: Peers without a check result or health report}
         failing: {type: integer, description: Unhealthy peers that are not in maintenance}
@@ -2203,9 +2271,17 @@ components:
         lost: {type: integer, description: "Peers that ended without a planned stop, and have not been replaced"}
         last_loss: {$ref: "#/components/schemas/Loss"}
         outage: {$ref: "#/components/schemas/Loss"}
+        failure: {$ref: "#/components/schemas/Loss"}
+        expected: {type: integer, description: Only for a known service}
+        missing: {type: integer, description: "`expected` minus the healthy and unknown peers, and at least 0"}
+        losses:
+          type: array
+          description: Only for a single service; the newest comes first
+          items: {$ref: "#/components/schemas/Loss"}
     Loss:
       type: object
-      description: The latest loss. It is also the `outage` if the service has no peer outside maintenance.
+      description: A lost peer, or in `failure` a failing one. The latest loss is also the `outage` if the service has no
+        peer outside maintenance.
       required: [since, peer_id]
       properties:
         cause: {type: string}
@@ -2286,6 +2362,7 @@ components:
         peers_unhealthy: {type: integer, description: "The number of unhealthy peers, including those in maintenance"}
         services_with_losses: {type: integer}
         services_down: {type: integer, description: The number of services whose status in /v1/services is `down`}
+        services_missing: {type: integer, description: The number of known services that lack an instance}
         members: {type: integer}
         members_alive: {type: integer}
         homes: {type: array, items: {$ref: "#/components/schemas/Home"}}

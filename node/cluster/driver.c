@@ -560,6 +560,11 @@ bool driver_has_peer(const struct driver *driver, struct span peer_id, bool *is_
     return true;
 }
 
+const struct gossip *driver_core(const struct driver *driver)
+{
+    return driver->gossip;
+}
+
 size_t driver_member_addresses(const struct driver *driver, struct addr *out, size_t max)
 {
     return gossip_member_addresses(driver->gossip, out, max);

@@ -71,6 +71,8 @@ typedef bool driver_filter(void *context, struct gossip *, struct gossip_time no
 void driver_set_filter(struct driver *, driver_filter *, void *context);
 /* Returns true if this node knows the peer. Sets *is_ours if this node holds the peer's lease. */
 bool driver_has_peer(const struct driver *, struct span peer_id, bool *is_ours);
+/* Returns the core, for reading only. */
+const struct gossip *driver_core(const struct driver *);
 /* Calls gossip_member_addresses. */
 size_t driver_member_addresses(const struct driver *, struct addr *out, size_t max);
 /* Makes the gossip core forget a dead member. Returns false if the member is still alive. */

@@ -342,6 +342,7 @@ static bool daemon_start(struct daemon *daemon)
     http_team_trust(daemon->team, daemon->config->trusted, daemon->config->trusted_count);
     daemon->http_options.api.pace = limiter_new(&daemon->config->limits);
     daemon->http_options.api.invitations = invitations_new();
+    daemon->http_options.api.services = service_keeper_load(daemon->store);
     describe(daemon);
     joining_start(&daemon->joining, daemon->loop, daemon->http_options.api.gossip,
                   daemon->http_options.api.gossip_count, daemon->config->seeds,
@@ -359,7 +360,7 @@ static bool daemon_start(struct daemon *daemon)
     secrets_follow(&daemon->secrets, daemon->driver);
     driver_set_filter(daemon->driver, lease_ticket_receive, daemon->secrets.access);
     orders_start(&daemon->orders, daemon->loop, daemon->driver, daemon->secrets.access,
-                 daemon->store);
+                 daemon->store, daemon->http_options.api.services);
     if (daemon->config->is_test_run)
         daemon_test_run(daemon);
     else
@@ -411,8 +412,10 @@ static void daemon_stop(struct daemon *daemon)
     bool is_closed = store_close(daemon->store, STORE_GRACE_MS);
     for (size_t i = 0; i < sizeof daemon->signals / sizeof daemon->signals[0]; i++)
         loop_signal_stop(&daemon->signals[i]);
-    if (is_closed) /* otherwise the store's thread may still need the secrets to save tokens */
+    if (is_closed) { /* otherwise the store's thread may still save tokens or services */
         secrets_close(&daemon->secrets);
+        known_services_free(daemon->http_options.api.services);
+    }
     loop_free(daemon->loop);
     key_wipe(&daemon->identity, sizeof daemon->identity);
 }

@@ -90,6 +90,7 @@ static void on_record(void *context, const struct blob *record)
     struct orders *orders = context;
     struct order order;
 
+    service_keeper_on_record(&orders->keeper, record);
     look_for_rival(orders, record);
     if (!order_peer_read(record, orders->access, token_clock_now_s(), &order))
         return;
@@ -213,17 +214,19 @@ static void on_change(void *context)
     struct orders *orders = context;
 
     token_files_write(orders->access, orders->store);
+    service_keeper_set_keys(&orders->keeper, orders->access);
     look_soon(orders);
 }
 
 /* --- Lifecycle --- */
 
 void orders_start(struct orders *orders, struct loop *loop, struct driver *driver,
-                  struct access *access, struct store *store)
+                  struct access *access, struct store *store, struct known_services *services)
 {
     *orders = (struct orders){.driver = driver, .access = access, .store = store};
     loop_timer_init(&orders->timer, loop, orders_on_time, orders);
     loop_wake_init(&orders->changed, loop, on_change, orders);
+    service_keeper_start(&orders->keeper, loop, driver, store, services);
     access_set_wake(access, &orders->changed);
     driver_on_record(driver, on_record, orders);
     on_change(orders); /* tokens may have changed since the files were read */
@@ -237,5 +240,6 @@ void orders_stop(struct orders *orders)
     driver_on_record(orders->driver, NULL, NULL);
     loop_wake_stop(&orders->changed);
     loop_timer_stop(&orders->timer);
+    service_keeper_stop(&orders->keeper);
     token_files_write(orders->access, orders->store);
 }

@@ -12,6 +12,7 @@
 
 #include "node/cluster/driver.h"
 #include "node/daemon/config/limits.h"
+#include "node/daemon/service_keeper.h"
 #include "node/registry/access/access.h"
 #include "node/storage/store.h"
 #include "node/system/loop.h"
@@ -31,6 +32,7 @@ struct orders {
     struct driver *driver; /* NULL before orders_start */
     struct access *access;
     struct store *store;
+    struct service_keeper keeper; /* the known services spread as peers too */
     struct loop_wake changed;
     struct loop_timer timer;
     /* Administrators' orders to forget a dead member. Each is retried while the gossip core still
@@ -52,6 +54,7 @@ struct orders {
 };
 
 /* `store` is NULL without --data. */
-void orders_start(struct orders *, struct loop *, struct driver *, struct access *, struct store *);
+void orders_start(struct orders *, struct loop *, struct driver *, struct access *, struct store *,
+                  struct known_services *);
 /* Call this before freeing the driver. Does nothing if the struct is still zeroed. */
 void orders_stop(struct orders *);

@@ -310,6 +310,7 @@ static enum http_request_method method_of(const char *name)
     return strcmp(name, "GET") == 0       ? METHOD_GET
            : strcmp(name, "POST") == 0    ? METHOD_POST
            : strcmp(name, "HEAD") == 0    ? METHOD_HEAD
+           : strcmp(name, "PUT") == 0     ? METHOD_PUT
            : strcmp(name, "DELETE") == 0  ? METHOD_DELETE
            : strcmp(name, "OPTIONS") == 0 ? METHOD_OPTIONS
                                           : METHOD_OTHER;

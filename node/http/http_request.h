@@ -15,6 +15,7 @@ enum http_request_method {
     METHOD_GET,
     METHOD_HEAD,
     METHOD_POST,
+    METHOD_PUT,
     METHOD_DELETE,
     METHOD_OPTIONS
 };

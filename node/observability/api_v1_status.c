@@ -16,6 +16,7 @@
 #include "node/registry/access/token_expiry.h"
 #include "node/registry/api/addon.h"
 #include "node/registry/api/api_answer.h"
+#include "node/registry/lists/service_rows.h"
 #include "node/storage/store.h"
 #include "node/system/clock.h"
 #include "node/system/closed_port.h"
@@ -468,6 +469,7 @@ void api_v1_status_write(struct api *api)
     writer_put_number(&json, "peers", view_peer_count(&api->view));
     writer_put_number(&json, "peers_unhealthy", api->view.unhealthy_count);
     writer_put_number(&json, "services_down", service_health_down_count(&api->view));
+    writer_put_number(&json, "services_missing", service_rows_missing_count(api));
     writer_put_number(&json, "services_with_losses", api->view.services.losses_by_name.count);
     writer_put_number(&json, "members", api->view.member_count);
     writer_put_number(&json, "members_alive", api->view.status.members_alive);

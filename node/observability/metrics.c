@@ -8,12 +8,14 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "node/cluster/known_services.h"
 #include "node/http/http_query.h"
 #include "node/http/tls.h"
 #include "node/observability/routes.h"
 #include "node/registry/access/token_expiry.h"
 #include "node/registry/api/addon.h"
 #include "node/registry/api/api_answer.h"
+#include "node/registry/lists/service_rows.h"
 #include "node/registry/lists/watch.h"
 #include "node/system/counters.h"
 #include "node/system/turns.h"
@@ -249,6 +251,22 @@ static void put_services(struct buffer *out, const struct view *view)
               service_health_total(view) - count);
 }
 
+/* Every known service has a series, because an omitted one could not alert. */
+static void put_missing(struct buffer *out, const struct api *api)
+{
+    struct known_table known = known_services_copy(api->options.services, false);
+
+    head_put(out, "service_missing_peers", "gauge",
+             "Expected instances of a known service, minus its healthy and unknown peers");
+    for (size_t i = 0; i < known.count; i++) {
+        const struct service_row row = {.name = span_of_text(known.entries[i].name)};
+
+        service_value_put(out, "missing_peers", &row,
+                          service_rows_missing(&api->view, row.name, known.entries[i].expected));
+    }
+    known_table_free(&known);
+}
+
 /* --- The daemon and HTTP --- */
 
 static void put_daemon(struct buffer *out)
@@ -431,6 +449,7 @@ void api_metrics(struct api *api, const struct api_call *call)
     info_put(&api->scratch, api);
     put_state(&api->scratch, api);
     put_services(&api->scratch, &api->view);
+    put_missing(&api->scratch, api);
     put_core_counters(&api->scratch, &api->view.status.stats);
     put_daemon(&api->scratch);
     put_http(&api->scratch, api);

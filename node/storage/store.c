@@ -36,8 +36,12 @@ struct store {
     pthread_cond_t changed;
     struct mirror *mirror;
     uint64_t epoch_wanted, epoch_written;
-    store_save *save; /* saves other files, such as DATA/tokens; NULL if they are unchanged */
-    void *save_context;
+    /* Functions that save other files, such as DATA/tokens, which have changed. */
+    struct other_files {
+        store_save *save;
+        void *context;
+    } others[STORE_OTHERS_MAX];
+    size_t other_count;
     bool is_stopping, is_writing, has_thread;
     bool is_idle; /* the writing thread is waiting for a change */
     /* Numbers of changes: how far the file has got, what must be written and synced at once, and
@@ -230,19 +234,30 @@ void store_change(struct store *store, const struct save_change *change)
     end_change(store, is_change, is_lazy);
 }
 
+/* The caller holds the mutex. */
+static void others_add(struct store *store, struct other_files files)
+{
+    size_t at = 0;
+
+    while (at < store->other_count && store->others[at].save != files.save)
+        at++;
+    assert(at < STORE_OTHERS_MAX);
+    store->others[at] = files;
+    store->other_count += at == store->other_count;
+}
+
 void store_save_also(struct store *store, store_save *save, void *context)
 {
     if (store == NULL)
         return;
     pthread_mutex_lock(&store->mutex);
-    store->save = save;
-    store->save_context = context;
+    others_add(store, (struct other_files){save, context});
     end_change(store, true, false);
 }
 
 static bool is_clean(const struct store *store)
 {
-    return !store->is_writing && store->save == NULL && !store->must_mark &&
+    return !store->is_writing && store->other_count == 0 && !store->must_mark &&
            store->epoch_wanted == store->epoch_written &&
            store->marks.synced == store->marks.queued;
 }
@@ -293,17 +308,23 @@ bool store_is_clean(struct store *store)
  * failure. */
 static bool save_others(struct store *store)
 {
+    struct other_files others[STORE_OTHERS_MAX];
+    bool is_saved = true;
+
     pthread_mutex_lock(&store->mutex);
-    store_save *save = store->save;
-    void *context = store->save_context;
-    store->save = NULL;
+    size_t count = store->other_count;
+    memcpy(others, store->others, sizeof others);
+    store->other_count = 0;
     pthread_mutex_unlock(&store->mutex);
-    if (save == NULL || save(context, store->directory.fd))
-        return true;
-    pthread_mutex_lock(&store->mutex);
-    store->save = save;
-    pthread_mutex_unlock(&store->mutex);
-    return false;
+    for (size_t i = 0; i < count; i++) {
+        if (others[i].save(others[i].context, store->directory.fd))
+            continue;
+        is_saved = false;
+        pthread_mutex_lock(&store->mutex);
+        others_add(store, others[i]);
+        pthread_mutex_unlock(&store->mutex);
+    }
+    return is_saved;
 }
 
 /* Call this before taking changes from the mirror. Returns the mark that writing them reaches.

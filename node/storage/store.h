@@ -62,7 +62,8 @@ bool store_start(struct store *);
  * is NULL. A checkpoint has the lazy changes synced. */
 void store_change(struct store *, const struct save_change *);
 /* A function that saves files other than the snapshot, such as DATA/tokens. After store_save_also,
- * the writing thread calls it until it returns true. Only one function can be set at a time. */
+ * the writing thread calls it until it returns true. There may be STORE_OTHERS_MAX functions. */
+#define STORE_OTHERS_MAX 2
 typedef bool store_save(void *context, int dir);
 void store_save_also(struct store *, store_save *, void *context);
 

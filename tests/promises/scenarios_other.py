@@ -65,7 +65,12 @@ async def health(record: Recorder, cluster: Cluster) -> None:
     failed = {"peer_id": "db-1", "port": 80, "archetypes": ["db"], "exit": "exited with status 1"}
     await record.http(node, "POST /v1/losses", json=failed)
     await record.http(node, "GET /v1/services, with a loss")
+    await record.http(node, "GET /v1/services/db")
     await record.http(node, "DELETE /v1/losses/db")
+    admin = await asyncio.to_thread(admin_of, node)
+    await record.http(node, "PUT /v1/services/db", json={"expected": 2}, headers=admin)
+    await record.http(node, "GET /v1/services?known=true")
+    await record.http(node, "DELETE /v1/services/db", headers=admin)
 
 
 async def history(record: Recorder, cluster: Cluster) -> None:

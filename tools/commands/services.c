@@ -1,7 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
-/* services.c - aurora services: lists services with the health of their peers */
-#include "tools/client/command.h"
+/* services.c - aurora services: lists services with their health, and expects or retires them */
+#include "tools/commands/services.h"
+
+#include <string.h>
+#include <unistd.h>
+
+#include "base/input.h"
+#include "tools/client/json_text.h"
 #include "tools/client/memory.h"
+
+/* `aurora why` asks for a service first, which must not double its wait for a frozen node. */
+#define LOOK_MAX_MS 2000
 
 static enum exit_status services_clear(const struct request *request, const char *name)
 {
@@ -16,10 +25,97 @@ static enum exit_status services_clear(const struct request *request, const char
     return status;
 }
 
-static enum exit_status services_run(const struct request *request)
+/* --- Expecting and retiring --- */
+
+static char *service_path(const char *name)
+{
+    auto_free char *escaped = client_escape(name);
+
+    return memory_format("/v1/services/%s", escaped);
+}
+
+static enum exit_status services_expect(const struct request *request, const char *pair)
+{
+    const char *equals = strrchr(pair, '=');
+    uint64_t count;
+
+    if (equals == NULL || equals == pair ||
+        !input_number(span_of_text(equals + 1), UINT32_MAX, &count))
+        return request_refuse(request, "--expect: \"%s\" is not valid; expected NAME=COUNT", pair);
+    auto_free char *name = memory_format("%.*s", (int)(equals - pair), pair);
+    auto_free char *body = memory_format("{\"expected\":%u}", (unsigned)count);
+    auto_free char *done =
+        memory_format("is expected to have %u instance%s", (unsigned)count, count == 1 ? "" : "s");
+    return request_change(request, "PUT", "/v1/services", name, "", body, done);
+}
+
+/* Also clears the service's losses, which would keep it listed and alerting for up to an hour. */
+static enum exit_status services_retire(const struct request *request, const char *name)
+{
+    auto_free char *escaped = client_escape(name), *text = NULL;
+    auto_free char *path = memory_format("/v1/losses/%s", escaped);
+    json_auto_t *response = NULL;
+
+    if (name[0] == '\0')
+        return request_refuse(request, "--retire: the name is empty");
+    enum exit_status status =
+        request_change(request, "DELETE", "/v1/services", name, "", NULL, "is retired");
+    return status != EXIT_DONE
+               ? status
+               : client_call(&request->client, "DELETE", path, NULL, &text, &response);
+}
+
+/* Applies the options that change something, in their order, until one fails. */
+static enum exit_status services_change(const struct request *request)
+{
+    enum exit_status status = EXIT_DONE;
+
+    for (size_t i = 0; i < request->option_count && status == EXIT_DONE; i++) {
+        const char *name = request->options[i].name, *value = request->options[i].value;
+
+        if (strcmp(name, "expect") == 0)
+            status = services_expect(request, value);
+        else if (strcmp(name, "retire") == 0)
+            status = services_retire(request, value);
+    }
+    if (status == EXIT_DONE && request_option(request, "clear") != NULL)
+        status = services_clear(request, request_option(request, "clear"));
+    return status;
+}
+
+/* --- Listing --- */
+
+static long long count_of(const json_t *service, const char *key)
+{
+    return json_integer_value(json_object_get(service, key));
+}
+
+static long long instance_count(const json_t *service)
+{
+    return count_of(service, "healthy") + count_of(service, "unknown");
+}
+
+/* Adds the cells that only people see: "2 of 3", and a failing peer if none was lost. */
+static void service_describe(json_t *service)
+{
+    json_t *failure = json_object_get(service, "failure");
+
+    json_object_set_new(
+        service, "instances",
+        count_of(service, "expected") > 0
+            ? json_sprintf("%lld of %lld", instance_count(service), count_of(service, "expected"))
+            : json_integer(instance_count(service)));
+    if (failure == NULL || json_object_get(service, "last_loss") != NULL)
+        return;
+    json_object_set(service, "last_loss", failure);
+    if (strcmp(json_text_in(service, "status"), "down") == 0)
+        json_object_set(service, "outage", failure);
+}
+
+static void services_print(const json_t *services, bool is_extended)
 {
     /* Add new columns at the end, since scripts rely on their positions. */
-    static const struct column columns[] = {
+    struct column columns[] = {
         {"SERVICE", "name"},
         {"STATUS", "status"},
         {"HEALTHY", "healthy"},
@@ -30,33 +126,168 @@ static enum exit_status services_run(const struct request *request)
         {"LAST PEER", "last_loss.peer_id"},
         {"LOST", "lost"},
         {"CAUSE", "last_loss.cause"},
+        {"EXPECTED", "expected"},
+        {"MISSING", "missing"},
     };
+    size_t count = sizeof columns / sizeof *columns - (is_extended ? 0 : 2);
 
-    if (request_option(request, "clear") != NULL)
-        return services_clear(request, request_option(request, "clear"));
-    json_auto_t *response = NULL;
-    enum exit_status status = request_ask(request, "GET", "/v1/services", NULL, &response);
-
-    if (response == NULL)
-        return status;
-    const json_t *services = json_object_get(response, "services");
-    size_t total = (size_t)json_integer_value(json_object_get(response, "count"));
     for (size_t i = 0; i < json_array_size(services); i++) { /* 1.5.0 has only `outage` */
         json_t *service = json_array_get(services, i), *outage = json_object_get(service, "outage");
 
         if (outage != NULL)
             json_object_set(service, "last_loss", outage);
+        if (is_extended)
+            service_describe(service);
     }
-    output_table(services, columns, sizeof columns / sizeof *columns);
+    if (isatty(STDOUT_FILENO)) { /* one column near the name replaces the last two */
+        memmove(&columns[3], &columns[2], (--count - 3) * sizeof *columns);
+        columns[2] = (struct column){"INSTANCES", "instances"};
+    }
+    output_table(services, columns, count);
+}
+
+/* Requests the known services too, unless the node's release is too old for that. */
+static enum exit_status services_fetch_all(const struct request *request, json_t **response)
+{
+    struct client client = request->client;
+    auto_free char *text = NULL;
+    enum exit_status status =
+        client_call_next(&client, "GET", "/v1/services?known=true", NULL, &text, response);
+
+    if (*response == NULL || (status == EXIT_DONE && !request->wants_json))
+        return status;
+    json_decref(*response);
+    *response = NULL;
+    if (status == EXIT_DONE) {
+        output_json(text);
+        return status;
+    }
+    if (request_option(request, "all") != NULL)
+        output_say("this node's release does not know services that have no peers");
+    return request_ask(request, "GET", "/v1/services", NULL, response);
+}
+
+static enum exit_status services_show_one(const struct request *request)
+{
+    auto_free char *path = service_path(request->words[0]);
+    json_auto_t *service = NULL;
+
+    if (request->words[0][0] == '\0')
+        return request_refuse(request, "the name is empty");
+    enum exit_status status = request_ask(request, "GET", path, NULL, &service);
+    if (service != NULL) {
+        json_auto_t *services = json_pack("[O]", service);
+
+        services_print(services, true);
+    }
+    return status;
+}
+
+static enum exit_status services_run(const struct request *request)
+{
+    bool has_all = request_option(request, "all") != NULL;
+    bool is_extended = has_all || (isatty(STDOUT_FILENO) && !request->wants_json);
+    bool is_change = request_option(request, "clear") != NULL ||
+                     request_option(request, "expect") != NULL ||
+                     request_option(request, "retire") != NULL;
+    json_auto_t *response = NULL;
+
+    if (is_change && request->word_count > 0)
+        return request_refuse(request, "unexpected \"%s\"; repeat the option for each service",
+                              request->words[0]);
+    if (is_change)
+        return services_change(request);
+    if (request->word_count > 0)
+        return services_show_one(request);
+    enum exit_status status = is_extended
+                                  ? services_fetch_all(request, &response)
+                                  : request_ask(request, "GET", "/v1/services", NULL, &response);
+    if (response == NULL)
+        return status;
+    const json_t *services = json_object_get(response, "services");
+    size_t total = (size_t)count_of(response, "count");
+    services_print(services, is_extended);
     if (total > json_array_size(services))
         output_say("showing %zu of %zu services, those with problems first",
                    json_array_size(services), total);
     return status;
 }
 
+/* --- aurora why SERVICE --- */
+
+static void peers_explain(const struct request *request, const char *name)
+{
+    static const struct column columns[] = {{"PEER", "peer_id"},
+                                            {"STATUS", "status"},
+                                            {"HEALTH", "health"},
+                                            {"REASON", "health_reason"}};
+    auto_free char *escaped = client_escape(name);
+    auto_free char *path = memory_format("/v1/peers?archetype=%s&health=any", escaped);
+    json_auto_t *response = NULL;
+
+    (void)request_ask(request, "GET", path, NULL, &response);
+    if (json_array_size(json_object_get(response, "peers")) == 0)
+        return;
+    putchar('\n');
+    output_table(json_object_get(response, "peers"), columns, sizeof columns / sizeof *columns);
+    if (json_is_string(json_object_get(response, "cursor")))
+        output_say("there are more peers; `aurora peers --archetype %s` lists all", name);
+}
+
+static void service_print(const struct request *request, const json_t *service)
+{
+    static const struct column losses[] = {
+        {"LOST PEER", "peer_id"}, {"TIME", "since"}, {"CAUSE", "cause"}};
+    const char *name = json_text_in(service, "name");
+
+    if (request->wants_json) {
+        auto_free char *text = json_dumps(service, 0);
+
+        output_json(text);
+        return;
+    }
+    output_tell("service %s is %s: %lld running, %lld expected, %lld missing", name,
+                json_text_in(service, "status"), instance_count(service),
+                count_of(service, "expected"), count_of(service, "missing"));
+    peers_explain(request, name);
+    if (count_of(service, "lost") > 0) {
+        putchar('\n');
+        output_table(json_object_get(service, "losses"), losses, sizeof losses / sizeof *losses);
+    }
+    if (count_of(service, "missing") == 0)
+        return;
+    putchar('\n');
+    output_tell("Start or repair its instances. To change the number, run `aurora services "
+                "--expect %s=COUNT`.",
+                name);
+    if (strcmp(json_text_in(service, "status"), "absent") == 0)
+        output_tell("If it is no longer needed, run `aurora services --retire %s`.", name);
+}
+
+bool services_explain(const struct request *request, const char *name, const char *history_path)
+{
+    auto_free char *path = service_path(name);
+    struct client client = request->client;
+    json_auto_t *service = NULL;
+    const char *url = NULL;
+
+    client.timeout_ms = client.timeout_ms < LOOK_MAX_MS ? client.timeout_ms : LOOK_MAX_MS;
+    for (size_t i = client.nodes.last; i < client.nodes.count && service == NULL; i++)
+        service = client_look(&client, url = client.nodes.urls[i], path);
+    if (json_object_get(service, "losses") == NULL)
+        return false;
+    json_auto_t *history = client_look(&request->client, url, history_path);
+    if (history != NULL && (request->wants_json || !isatty(STDOUT_FILENO)))
+        return false;
+    service_print(request, service);
+    if (history != NULL)
+        putchar('\n');
+    return history == NULL;
+}
+
 const struct command command_services = {
     .name = "services",
-    .arguments = "[--clear NAME]",
+    .arguments = "[NAME]",
     .summary = "List services and the health of their peers",
     .help =
         "Prints one row per archetype, those with problems first. UNKNOWN counts the peers that\n"
@@ -65,14 +296,24 @@ const struct command command_services = {
         "  down          no peer is healthy or unknown, and some are failing or were lost\n"
         "  degraded      some peers are failing or were lost\n"
         "  maintenance   all peers are in maintenance\n"
+        "  absent        the service is known, but has no peers\n"
         "  up            none of the above\n"
         "\n"
         "A peer that ends without a planned stop, or fails to start, counts as lost for an hour,\n"
         "or until a new one takes its place. LAST PEER and CAUSE describe the latest loss.\n"
         "\n"
+        "A service that has run for an hour is expected to have an instance until you retire it.\n"
+        "INSTANCES shows how many peers are healthy or unknown, and how many are expected.\n"
+        "\n"
+        "  --all            also list absent services in piped output and with --json, and add\n"
+        "                   the columns EXPECTED and MISSING\n"
+        "  --expect NAME=N  expect N instances; with 0, the service stays known and never alerts\n"
+        "  --retire NAME    forget a service that has no peers, and its losses\n"
         "  --clear NAME     forget the lost peers of this service, on all nodes\n"
         "\n"
-        "example: aurora services --json",
-    .options = "clear ",
+        "example: aurora services --expect web=3",
+    .options = "clear expect retire ",
+    .flags = "all ",
+    .words_max = 1,
     .run = services_run,
 };

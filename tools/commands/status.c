@@ -10,6 +10,7 @@
 #include "tools/client/memory.h"
 #include "tools/client/mistyped.h"
 #include "tools/client/ready.h"
+#include "tools/commands/services.h"
 #include "tools/commands/warnings.h"
 
 static json_t *status_summary(const json_t *status)
@@ -178,6 +179,8 @@ static enum exit_status run_why(const struct request *request)
     auto_free char *escaped = client_escape(request->words[0]);
     snprintf(path, sizeof path, "/v1/why/%s", escaped);
     json_auto_t *answer = NULL;
+    if (services_explain(request, request->words[0], path))
+        return EXIT_DONE;
     enum exit_status status = request_ask(request, "GET", path, NULL, &answer);
     json_t *events = json_object_get(answer, "events");
     events_drop_repeats(events);
@@ -233,8 +236,8 @@ const struct command command_status = {
 
 const struct command command_why = {
     .name = "why",
-    .arguments = "PEER|NODE",
-    .summary = "Show the recent history of a peer or node",
+    .arguments = "PEER|NODE|SERVICE",
+    .summary = "Show the history of a peer or node, or what a service lacks",
     .help = "example: aurora why printer-1",
     .options = "",
     .words_min = 1,

@@ -265,16 +265,29 @@ void service_health_on_home(struct view *view, struct view_home *home, int64_t n
 
 /* --- The list --- */
 
+static const uint32_t no_peers[PEER_CLASSES];
+
 static struct service_row row_of_losses(const struct view *view,
                                         const struct service_losses *losses)
 {
-    static const uint32_t no_peers[PEER_CLASSES];
     const struct view_archetype *rest = view_archetype_find(view, losses->name);
     const uint32_t *counts = rest != NULL ? rest->counts : no_peers;
     bool has_good_peer = counts[PEERS_HEALTHY] + counts[PEERS_UNKNOWN] > 0;
 
     return (struct service_row){losses->name, has_good_peer ? SERVICE_DEGRADED : SERVICE_DOWN,
                                 counts, losses};
+}
+
+struct service_row service_health_row(const struct view *view, struct span name)
+{
+    const struct service_losses *losses = service_health_losses(view, name);
+    const struct view_archetype *service = view_archetype_find(view, name);
+
+    if (losses != NULL)
+        return row_of_losses(view, losses);
+    return service != NULL
+               ? (struct service_row){name, archetype_status(service), service->counts, NULL}
+               : (struct service_row){name, SERVICE_ABSENT, no_peers, NULL};
 }
 
 size_t service_health_total(const struct view *view)
@@ -348,7 +361,7 @@ const char *service_health_class_name(enum peer_class class)
 
 const char *service_health_status_name(enum service_status status)
 {
-    static const char *const names[] = {"down", "degraded", "maintenance", "up"};
+    static const char *const names[] = {"down", "degraded", "maintenance", "up", "absent"};
 
     return names[status];
 }

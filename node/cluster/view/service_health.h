@@ -30,6 +30,7 @@ enum service_status {
     SERVICE_DEGRADED,    /* good peers, and failing or lost ones */
     SERVICE_MAINTENANCE, /* all peers are in maintenance */
     SERVICE_UP,
+    SERVICE_ABSENT, /* neither peers nor losses; only service_health_row returns this */
 };
 
 struct lost_peer {
@@ -93,6 +94,7 @@ bool service_health_take_spare(struct view *, const struct record *);
 /* These return the number of all services, and of those that are down. Both include outages. */
 size_t service_health_total(const struct view *);
 size_t service_health_down_count(const struct view *);
+struct service_row service_health_row(const struct view *, struct span name);
 /* Writes up to `max` services to `out`, sorted by status and name, and returns their number. If
  * there are more, omits those with the best status, and among those that are up the smallest. */
 size_t service_health_list(const struct view *, struct service_row *out, size_t max);

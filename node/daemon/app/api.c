@@ -55,7 +55,8 @@ static void read_balancer(struct http_request *request)
 static bool is_for_others(const struct api *api, const struct http_request *request)
 {
     return api->http.is_stopping &&
-           (request->method == METHOD_POST || request->method == METHOD_DELETE);
+           (request->method == METHOD_POST || request->method == METHOD_PUT ||
+            request->method == METHOD_DELETE);
 }
 
 static void on_http_request(void *application, struct http_request *request,

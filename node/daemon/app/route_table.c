@@ -67,11 +67,17 @@ bool router_forwards(struct span path)
     return false;
 }
 
+static const char *method_name(unsigned method)
+{
+    return method == CAN_GET    ? "GET "
+           : method == CAN_POST ? "POST "
+           : method == CAN_PUT  ? "PUT "
+                                : "DELETE ";
+}
+
 /* Answers GET /v1 with the list of routes. */
 void api_routes(struct api *api, const struct api_call *call)
 {
-    static const char *const names[] = {
-        [CAN_GET] = "GET ", [CAN_POST] = "POST ", [CAN_DELETE] = "DELETE "};
     struct json_writer json;
 
     api_json_begin(api, &json);
@@ -83,7 +89,7 @@ void api_routes(struct api *api, const struct api_call *call)
     for (size_t i = 0; i < route_count && !(routes[i].is & IS_UNLISTED); i++) {
         char line[64];
 
-        snprintf(line, sizeof line, "%s%s", names[route_method(&routes[i])], routes[i].path);
+        snprintf(line, sizeof line, "%s%s", method_name(route_method(&routes[i])), routes[i].path);
         writer_string(&json, line);
     }
     writer_array_close(&json);

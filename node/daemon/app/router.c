@@ -99,6 +99,7 @@ static unsigned method_bit(enum http_request_method method)
     case METHOD_GET:
     case METHOD_HEAD: return CAN_GET;
     case METHOD_POST: return CAN_POST;
+    case METHOD_PUT: return CAN_PUT;
     case METHOD_DELETE: return CAN_DELETE;
     default: return 0;
     }
@@ -187,9 +188,9 @@ static void answer_wrong_method(struct api *api, struct http_exchange *exchange,
 {
     char allow[64];
 
-    snprintf(allow, sizeof allow, "Allow: %s%s%sOPTIONS\r\n",
+    snprintf(allow, sizeof allow, "Allow: %s%s%s%sOPTIONS\r\n",
              methods & CAN_GET ? "GET, HEAD, " : "", methods & CAN_POST ? "POST, " : "",
-             methods & CAN_DELETE ? "DELETE, " : "");
+             methods & CAN_PUT ? "PUT, " : "", methods & CAN_DELETE ? "DELETE, " : "");
     api_error_about(api, exchange, (struct api_answer){.status = 405, .headers = allow},
                     "this method is not allowed for this path; see the Allow header",
                     span_of("", 0));

@@ -32,7 +32,10 @@ struct gossip_event;
     X(CAN_POST | ON_FIRST | READS_WAIT | NEEDS_REGISTER, "/v1/peers/{id}/health",            \
       api_v1_report_health)                                                                  \
     X(CAN_GET | NEEDS_READ, "/v1/archetypes", api_v1_archetypes)                             \
-    X(CAN_GET | NEEDS_READ, "/v1/services", api_v1_services)                                 \
+    X(CAN_GET | READS_QUERY | NEEDS_READ, "/v1/services", api_v1_services)                   \
+    X(CAN_GET | NEEDS_READ, "/v1/services/{name}", api_v1_service)                           \
+    X(CAN_PUT | OPEN_ON_HOST | NEEDS_ADMIN, "/v1/services/{name}", api_v1_expect)            \
+    X(CAN_DELETE | OPEN_ON_HOST | NEEDS_ADMIN, "/v1/services/{name}", api_v1_retire)         \
     X(CAN_POST | ON_FIRST | NEEDS_REGISTER, "/v1/losses", api_v1_report_loss)                \
     X(CAN_DELETE | ON_FIRST | NEEDS_REGISTER, "/v1/losses/{archetype}", api_v1_clear_losses) \
     X(CAN_GET | ON_FIRST | READS_QUERY | NEEDS_READ, "/v1/watch", api_v1_watch)              \
@@ -61,7 +64,7 @@ struct gossip_event;
 
 static inline unsigned route_method(const struct route *route)
 {
-    return route->is & (CAN_GET | CAN_POST | CAN_DELETE);
+    return route->is & (CAN_GET | CAN_POST | CAN_PUT | CAN_DELETE);
 }
 
 /* Merges the routes of the add-ons with these. Call this before the first request. */
@@ -91,5 +94,8 @@ void api_v1_keys(struct api *, const struct api_call *);
 /* Writes the response of GET /v1/keys to the scratch buffer. */
 void api_v1_keys_write(struct api *);
 void api_v1_accept(struct api *, const struct api_call *);
+/* In api_v1_services.c. */
+void api_v1_expect(struct api *, const struct api_call *);
+void api_v1_retire(struct api *, const struct api_call *);
 /* Answers GET /v1 with the list of routes. */
 void api_routes(struct api *, const struct api_call *);

@@ -31,6 +31,7 @@ struct access;
 struct addon;
 struct channel_keys;
 struct invitations;
+struct known_services;
 struct limiter;
 struct ready_sign;
 struct store;
@@ -49,6 +50,7 @@ struct api_options {
     const struct store *store;       /* NULL without --data */
     struct access *access;           /* shared by all threads */
     struct invitations *invitations; /* shared by all threads */
+    struct known_services *services; /* shared by all threads; may be NULL for reading */
     struct limiter *pace;            /* rate limits, shared by all threads */
     /* Whether the node is ready; shared by all threads. NULL means always ready. */
     struct ready_sign *ready;

@@ -186,6 +186,15 @@ static bool serving_read(struct query *query, struct span text)
            query_refuse(query, "serving: must be true or false");
 }
 
+/* Sets *is_set if the value is `wanted`, which is "true" or "false". */
+static bool switch_read(struct query *query, const char *name, struct span value,
+                        const char *wanted, bool *is_set)
+{
+    *is_set = span_is(value, wanted);
+    return span_is(value, "true") || span_is(value, "false") ||
+           query_refuse(query, "%s: must be true or false", name);
+}
+
 static bool sort_read(struct query *query, struct span text)
 {
     if (text.len == 0 || span_is(text, "peer_id"))
@@ -295,6 +304,12 @@ static bool parameter_read(struct query *query, const struct http_parameter *par
 
     if (!utf8_is_valid(name) || !utf8_is_valid(value))
         return query_refuse(query, "query: a parameter is not valid UTF-8");
+    if ((kind == QUERY_TRAEFIK || kind == QUERY_SERVICES) && span_is(name, "known"))
+        return switch_read(query, "known", value, "true", &query->with_known);
+    if (kind == QUERY_TRAEFIK && span_is(name, "weights"))
+        return switch_read(query, "weights", value, "false", &query->omits_weights);
+    if (kind == QUERY_SERVICES)
+        return unknown_read(query, name, kind);
     if (span_is(name, "archetype"))
         return archetype_read(query, value);
     if (span_is(name, "exclude"))

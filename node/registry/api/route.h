@@ -35,9 +35,10 @@ enum {
      * this route without one. */
     OPEN_ON_HOST = 4096,
     READS_WAIT = 8192, /* accepts the query parameter `wait`, and no other */
+    CAN_PUT = 16384,
     /* This bit and all higher bits contain the right that the client needs (caller.h). Rights that
      * depend on the peer are checked by the route's function. */
-    NEEDS = 16384,
+    NEEDS = 32768,
     NEEDS_READ = NEEDS * RIGHT_READ,
     NEEDS_REGISTER = NEEDS * RIGHT_REGISTER,
     NEEDS_SEND = NEEDS * RIGHT_SEND,

@@ -10,6 +10,7 @@ void api_legacy_discover(struct api *, const struct api_call *);
 void api_v1_peers(struct api *, const struct api_call *);
 void api_v1_archetypes(struct api *, const struct api_call *);
 void api_v1_services(struct api *, const struct api_call *);
+void api_v1_service(struct api *, const struct api_call *);
 void api_targets(struct api *, const struct api_call *);
 void api_traefik(struct api *, const struct api_call *);
 

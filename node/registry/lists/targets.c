@@ -143,6 +143,8 @@ void api_target_list(struct api *api, struct listing *listing, struct view_peer 
     writer_put_text(json, "__meta_aurora_peer_id", record.peer.peer_id);
     writer_put_text(json, "__meta_aurora_home", view_node_name(&api->view, record.home, room));
     writer_put_string(json, "__meta_aurora_health", health_name(health_of_record(&record)));
+    if (view_peer_is_unattended(&api->view, peer))
+        writer_put_string(json, "__meta_aurora_orphaned", "true");
     put_archetypes_label(json, &record.peer);
     put_metadata_labels(json, record.peer.metadata);
     writer_object_close(json);

@@ -8,6 +8,7 @@
 #include <strings.h>
 
 #include "base/json_scan.h"
+#include "node/cluster/known_services.h"
 #include "node/cluster/view/selection.h"
 #include "node/registry/api/api_answer.h"
 #include "node/registry/lists/search.h"
@@ -60,6 +61,14 @@ bool traefik_check_query(struct api *api, struct http_exchange *exchange)
     return false;
 }
 
+static void name_add(struct buffer *names, struct span name)
+{
+    if (!name_is_safe(name, PEER_ARCHETYPE_MAX_BYTES))
+        return;
+    buffer_add_span(names, name);
+    buffer_add(names, ",", 1);
+}
+
 static void names_collect(const struct api *api, struct buffer *names)
 {
     const struct view_archetype *archetype;
@@ -75,12 +84,16 @@ static void names_collect(const struct api *api, struct buffer *names)
         if (memmem(names->data, names->len, entry, len) == NULL)
             buffer_add(names, entry + 1, len - 1);
     }
-    for (size_t at = 0;
-         api->query.services.len == 0 && (archetype = view_archetype_next(&api->view, &at));)
-        if (name_is_safe(archetype->name, PEER_ARCHETYPE_MAX_BYTES)) {
-            buffer_add(names, archetype->name.data, archetype->name.len);
-            buffer_add(names, ",", 1);
-        }
+    if (api->query.services.len > 0)
+        return;
+    for (size_t at = 0; (archetype = view_archetype_next(&api->view, &at)) != NULL;)
+        name_add(names, archetype->name);
+    struct known_table known =
+        known_services_copy(api->query.with_known ? api->options.services : NULL, false);
+    for (size_t i = 0; i < known.count; i++)
+        if (view_archetype_find(&api->view, span_of_text(known.entries[i].name)) == NULL)
+            name_add(names, span_of_text(known.entries[i].name));
+    known_table_free(&known);
 }
 
 static uint64_t host_hash(const struct view *view, struct span name)
@@ -158,7 +171,7 @@ static void server_put(const struct api *api, struct listing *listing, const str
     snprintf(url, sizeof url, "%s://%s", scheme_of(&record), target);
     writer_object_open(&listing->json);
     writer_put_string(&listing->json, "url", url);
-    if (record.peer.weight > 0)
+    if (record.peer.weight > 0 && !api->query.omits_weights)
         writer_put_number(&listing->json, "weight", record.peer.weight);
     writer_object_close(&listing->json);
 }
@@ -177,7 +190,8 @@ static void service_open(struct listing *listing, const char *name)
     list->is_in_service = true;
 }
 
-/* Ends the current service. Removes it if it has no peer, unless the request names it. */
+/* Ends the current service. Without a peer, it stays if the request names it. It also stays if it
+ * is known and the request asks for that, but gets no router, since no filter can apply to it. */
 static void service_close(const struct api *api, struct listing *listing, size_t name_len)
 {
     struct traefik_list *list = &listing->traefik;
@@ -190,7 +204,13 @@ static void service_close(const struct api *api, struct listing *listing, size_t
         if (api->query.domain.len > 0)
             (void)host_claim(&api->view, list, name_len);
     } else {
-        mark_return(&listing->json, list->service);
+        struct span name = span_of(list->names.data + list->at, name_len);
+
+        if (api->query.with_known &&
+            known_services_find(api->options.services, name, &(uint32_t){0}))
+            listing->count++;
+        else
+            mark_return(&listing->json, list->service);
         memset(list->names.data + list->at, ',', name_len);
     }
     list->is_in_service = false;
@@ -281,7 +301,7 @@ bool traefik_advance(struct api *api, struct listing *listing)
 
     if (!section_put(api, listing))
         return false;
-    if (api->query.domain.len > 0 && !list->is_in_routers) {
+    if (list->hosts.count > 0 && !list->is_in_routers) {
         list->is_in_routers = true;
         list->at = 0;
         writer_put_object(&listing->json, "routers");

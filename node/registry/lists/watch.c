@@ -387,7 +387,7 @@ void watch_record(struct api *api, const struct gossip_event *event, struct watc
     if (event->kind != GOSSIP_EVENT_HOME)
         return;
     const struct view_home *home = event_home(&api->view, event);
-    if (home != NULL && home->peer_count > 0 &&
+    if (home != NULL && home->peer_count > home->unlisted_count &&
         before.home_was_gone != (event->home.presence == HOME_GONE))
         change_add(watch, (struct watch_change){.text = home_text(api, event)});
 }

@@ -1,0 +1,87 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The alert for missing instances and the manual's recipes, with Prometheus' own programs."""
+
+import json
+import pathlib
+import re
+import subprocess
+from typing import Any
+
+import pytest
+import yaml
+
+from harness import Cluster, Node, aurora, free_port, run, wait_until
+from known import ROOT, start_instance
+
+pytestmark = pytest.mark.extended("needs Prometheus")
+
+MANUAL = (ROOT / "docs/MONITORING.md").read_text(encoding="utf-8")
+
+
+def printed(start: str) -> Any:
+    return yaml.safe_load(re.findall(f"```yaml\n({start}.*?)```", MANUAL, re.S)[0])
+
+
+def test_alert_fires_only_when_it_must() -> None:
+    run("promtool", "test", "rules", pathlib.Path(__file__).parent / "monitoring/service_alerts.yml")
+
+
+def test_package_has_the_rules_that_the_manual_loads() -> None:
+    packaged = (ROOT / "debian/aurora-node.install").read_text(encoding="utf-8")
+    names = [pathlib.Path(path).name for path in printed("rule_files")["rule_files"]]
+    assert sorted(names) == sorted(path.name for path in ROOT.glob("monitoring/*.yml"))
+    assert all(f"monitoring/{name} usr/share/aurora\n" in packaged for name in names)
+
+
+@pytest.mark.release_check("waits for Prometheus")
+def test_real_prometheus_alerts_with_the_manuals_setup(node: Node, tmp_path: pathlib.Path) -> None:
+    """Seconds replace the rules' minutes. Prometheus finds the node by a peer's second port."""
+    start_instance(node, "web-1", "web")
+    for i in (1, 2):
+        start_instance(node, f"db-{i}", "db", "primary")
+    port = int(node.http.rsplit(":", 1)[1])
+    node.register("app", ["app"], 1, "127.0.0.1", metadata={"metrics_port": port})
+    aurora("--node", node.http, "services", "--expect", "billing=1", "--expect", "web=1")
+    texts = [(ROOT / "monitoring" / pathlib.Path(path).name).read_text(encoding="utf-8")
+             for path in printed("rule_files")["rule_files"]]
+    texts.append(yaml.dump({"groups": [{"name": "own", "rules": printed("- alert: Several")}]}))
+    for i, text in enumerate(texts):
+        (tmp_path / f"rules{i}.yml").write_text(text.replace("15m", "3s").replace(": 1m", ": 1s"))
+    (tmp_path / "prometheus.yml").write_text(json.dumps({
+        "global": {"scrape_interval": "1s", "evaluation_interval": "1s"},
+        "rule_files": ["rules*.yml"],
+        "scrape_configs": [{"job_name": "aurora", **printed("relabel_configs"), "http_sd_configs": [
+            {"url": node.url("/v1/prometheus?archetype=app")}]}],
+    }))
+    web = f"127.0.0.1:{free_port()}"
+
+    def firing() -> Any:
+        response = node.session.get(f"http://{web}/api/v1/alerts", timeout=5)
+        response.raise_for_status()
+        return {(alert["labels"]["alertname"], alert["labels"].get("archetype"))
+                for alert in response.json()["data"]["alerts"] if alert["state"] == "firing"}
+
+    with subprocess.Popen(["prometheus", f"--config.file={tmp_path}/prometheus.yml",
+                           f"--storage.tsdb.path={tmp_path}/db",
+                           f"--web.listen-address={web}"]) as prometheus:
+        try:
+            own = {("SeveralPrimaries", None)}
+            wait_until(lambda: firing() == own | {("AuroraInstancesMissing", "billing")}, 90,
+                       "the alerts fire")
+            aurora("--node", node.http, "services", "--retire", "billing")
+            wait_until(lambda: firing() == own, 30, "retiring ends the alert")
+        finally:
+            prometheus.kill()
+
+
+def test_orphaned_target_has_a_label(cluster: Cluster) -> None:
+    first, second = cluster.start(2)
+    second.register("app", ["app"])
+
+    def labels() -> Any:
+        return [target["labels"].get("__meta_aurora_orphaned")
+                for target in first.get("/v1/prometheus").json()]
+
+    wait_until(lambda: labels() == [None], 10, "the target is listed")
+    second.stop()
+    wait_until(lambda: labels() == ["true"], 10, "the target is orphaned")
