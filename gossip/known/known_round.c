@@ -81,7 +81,9 @@ static bool scan_is_due(const struct known_round *round, struct gossip_time now)
            now.mono_ms - round->scan.began_ms >= (is_wanted ? KNOWN_ROUND_MS : SCAN_IDLE_MS);
 }
 
-static void scan_read(struct known_round *round, const struct entry *entry, struct gossip_time now)
+/* An orphan is no evidence of an instance: an isolated node keeps listing jobs that have ended. */
+static void scan_read(struct known_round *round, const struct log *log, const struct entry *entry,
+                      struct gossip_time now)
 {
     struct known_entry carried;
     struct record record;
@@ -89,7 +91,7 @@ static void scan_read(struct known_round *round, const struct entry *entry, stru
         carrier_merge(round, entry->blob, now.wall_ms / 1000, &carried))
         return;
     struct span name = instance_service(entry->blob, &record);
-    if (name.len > 0)
+    if (name.len > 0 && log->home_state.is != HOME_GONE)
         (void)known_table_observe(&round->table, name, now);
 }
 
@@ -106,7 +108,7 @@ static void scan_continue(struct known_round *round, const struct gossip *g, str
     bool is_same = log->home == round->scan.home && log->epoch == round->scan.epoch;
     size_t at = is_same ? entries_after(log, round->scan.version) : 0;
     for (size_t end = at + SCAN_STEP_RECORDS; at < end && at < log->slot_count; at++)
-        scan_read(round, slot_entry(log, at), now);
+        scan_read(round, log, slot_entry(log, at), now);
     bool is_finished = at == log->slot_count;
     round->scan.home = log->home;
     round->scan.epoch = log->epoch + is_finished;

@@ -33,6 +33,8 @@
     IT(repeat) \
     IT(ending) \
     IT(revoking) \
+    IT(known) \
+    IT(known_holder) \
     IT(ip_reuse) \
     IT(mixed) \
     IT(signal) \
