@@ -17,6 +17,9 @@ x-node: &node
     AURORA_ACCESS: write # changes need a token; `all` protects reading too, but excludes DNS
     AURORA_DNS: 0.0.0.0
     AURORA_TRUST_PROXY: none # allows health checks of other containers
+  networks:
+    default:
+      aliases: [aurora]
   read_only: true
   cap_drop: [ALL]
   security_opt: [no-new-privileges]
@@ -39,32 +42,36 @@ services:
   node-1:
     <<: *node
     hostname: node-1
-    networks: {default: {aliases: [aurora], ipv4_address: 172.29.47.11}}
     ports: ["127.0.0.1:4780:4780"]
     volumes: [keys:/var/lib/aurora-keys:ro, node-1:/var/lib/aurora]
 
   node-2:
     <<: *node
     hostname: node-2
-    networks: {default: {aliases: [aurora], ipv4_address: 172.29.47.12}}
     ports: ["127.0.0.1:4781:4780"]
     volumes: [keys:/var/lib/aurora-keys:ro, node-2:/var/lib/aurora]
 
   node-3:
     <<: *node
     hostname: node-3
-    networks: {default: {aliases: [aurora], ipv4_address: 172.29.47.13}}
     ports: ["127.0.0.1:4782:4780"]
     volumes: [keys:/var/lib/aurora-keys:ro, node-3:/var/lib/aurora]
 
-  # Resolves names such as web.aurora, and all others. It starts only if you name it.
-  dns:
+  # The profile `dns`: CoreDNS, which forwards names such as web.aurora to a node of its own.
+  resolver-node:
+    <<: *node
+    profiles: [dns]
+    hostname: resolver-node
+    networks: {default: {}, dns: {ipv4_address: 172.29.48.11}}
+    volumes: [keys:/var/lib/aurora-keys:ro, resolver-node:/var/lib/aurora]
+
+  resolver:
     profiles: [dns]
     image: coredns/coredns:1.12.1
     command: [-conf, /etc/coredns/Corefile]
     restart: unless-stopped
-    volumes: [./deploy/compose/Corefile:/etc/coredns/Corefile:ro]
-    networks: {default: {ipv4_address: 172.29.47.53}}
+    volumes: [./deploy/compose/resolver.conf:/etc/coredns/Corefile:ro]
+    networks: {default: {}, dns: {ipv4_address: 172.29.48.53}}
     read_only: true
     cap_drop: [ALL]
     cap_add: [NET_BIND_SERVICE]
@@ -94,17 +101,21 @@ services:
     network_mode: none
     volumes: [web-token:/run/tokens]
 
-# The addresses are fixed, because neither `dns:` nor CoreDNS's `forward` accepts a host name.
+# Neither `dns:` nor CoreDNS's `forward` accepts a host name, so the resolver needs fixed addresses.
+# They have their own network, because a change to the default one makes Compose stop the nodes of
+# a running stack, and leave them down if any other container is attached.
 networks:
-  default:
+  dns:
+    internal: true
     ipam:
       config:
         # Other containers get addresses from the upper half, so they cannot take a fixed one.
-        - {subnet: 172.29.47.0/24, ip_range: 172.29.47.128/25}
+        - {subnet: 172.29.48.0/24, ip_range: 172.29.48.128/25}
 
 volumes:
   keys:
   node-1:
   node-2:
   node-3:
+  resolver-node:
   web-token:

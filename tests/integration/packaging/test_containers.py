@@ -258,12 +258,12 @@ def test_compose_starts_protected_nodes_that_survive_being_recreated(machine, po
 def test_containers_in_compose_resolve_services_through_the_last_node(machine, podman, compose,
                                                                       coredns_program):
     """The program from conda-forge stands in for the CoreDNS image."""
-    service = yaml.safe_load((ROOT / "compose.yaml").read_text())["services"]["dns"]
+    overlay = yaml.safe_load((ROOT / "deploy/compose/dns.yaml").read_text())["services"]["dns"]
     archive = machine.folder / "coredns.tar"
     run("tar", "-C", coredns_program.parent, "-cf", archive, "coredns")
-    podman("import", "--change", 'ENTRYPOINT ["/coredns"]', archive, service["image"])
-    run_documented(machine, "DNS in Compose")
-    resolver = service["networks"]["default"]["ipv4_address"]
+    podman("import", "--change", 'ENTRYPOINT ["/coredns"]', archive, overlay["image"])
+    compose("-f", "compose.yaml", "-f", "deploy/compose/dns.yaml", "up", "-d")
+    resolver = overlay["networks"]["default"]["ipv4_address"]
 
     def resolve(name):
         return machine.attempt("dig", "+short", "+tries=1", f"@{resolver}", name).stdout.split()
@@ -284,7 +284,7 @@ def test_containers_in_compose_resolve_services_through_the_last_node(machine, p
         by_alias = ("podman", *peers, "http://aurora:4780")
         wait_until(lambda: "web-1" in machine.attempt(*by_alias).stdout, 60, "the alias resolves")
     finally:
-        compose("--profile", "*", "down", "--volumes", "--timeout", "0")
+        compose("down", "--volumes", "--remove-orphans", "--timeout", "0")
 
 
 def test_the_documented_single_container_starts_protected(machine, podman):
