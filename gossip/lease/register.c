@@ -11,6 +11,7 @@
 #include "gossip/lease/conn_set.h"
 #include "gossip/lease/copies.h"
 #include "gossip/lease/holder.h"
+#include "gossip/lease/inheritance.h"
 #include "gossip/lease/lease.h"
 #include "gossip/lease/machine.h"
 #include "gossip/lease/permit.h"
@@ -120,6 +121,7 @@ struct entrant {
     const struct gossip_registration *registration;
     struct gossip_reply reply;
     struct issue issue;
+    struct inheritance inheritance;
     /* Memory for the health data and its stamps, to which issue.record points. */
     uint8_t tail[STATEMENT_MAX_BYTES], machine_tail[STATEMENT_MAX_BYTES];
     bool is_new;    /* true if a new record must be signed */
@@ -163,6 +165,8 @@ static void entrant_put_health(struct gossip *g, const struct peer *peer,
         (void)health_read(known, &previous);
     bool is_same_peer = known != NULL && (previous.is_static || !requested.is_static);
     struct reports reports = reports_inherited(g, peer, is_same_peer);
+    if (peer == NULL || !peer_is_visible(g, peer))
+        inheritance_choose(g, &record->peer, &reports, &entrant->inheritance);
     uint64_t stamp = seq_stamp(record->seq);
     if (stamp <= reports_highest_stamp(&reports))
         stamp = reports_highest_stamp(&reports) + 1;
@@ -297,6 +301,9 @@ static void register_some(struct gossip *g, struct gossip_command *const *comman
     lease_sign(g, issues, new_count);
     for (size_t i = 0; i < count; i++)
         entrant_answer(g, &entrants[i]);
+    for (size_t i = 0; i < count; i++) /* only now, because the records have their versions */
+        if (entrants[i].is_new && entrants[i].reply.result == RESULT_OK)
+            inheritance_write(g, entrants[i].registration->peer.peer_id, &entrants[i].inheritance);
 }
 
 /* Returns how many of the next registrations can be signed together. They must be for different

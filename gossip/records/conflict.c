@@ -185,6 +185,7 @@ bool conflict_merge_reports(const struct gossip *g, const struct peer *peer,
     }
     if (!conflict_stamps_reports(g)) {
         newest.values = reports->values;
+        newest.owner = reports->owner;
         newest.stamps[REPORT_STATE] = newest.record_stamp = 0;
         has_newer = false;
         /* A seq that counts milliseconds gives consecutive writes the same stamp, so keeping that

@@ -4,6 +4,7 @@
 
 #include <string.h>
 
+#include "crypto/number.h"
 #include "gossip/wire/cursor.h"
 #include "gossip/wire/peer_health.h"
 #include "gossip/wire/wire.h"
@@ -57,6 +58,7 @@ bool reports_merge(struct reports *reports, const struct reports *from)
     reports->stamps[REPORT_KEPT] = kept->stamps[REPORT_KEPT];
     reports->stamps[REPORT_MAINTENANCE] = maintenance->stamps[REPORT_MAINTENANCE];
     reports->stamps[REPORT_WEIGHT] = weight->stamps[REPORT_WEIGHT];
+    reports->owner = (maintenance->values.is_in_maintenance ? maintenance : weight)->owner;
     reports->values =
         (struct health_report){.state = state->values.state,
                                .is_kept = kept->values.is_kept,
@@ -86,6 +88,18 @@ uint64_t reports_highest_stamp(const struct reports *reports)
 bool reports_have_decision(const struct reports *reports)
 {
     return reports->values.is_in_maintenance || reports->values.weight != 0;
+}
+
+struct archetype_hashes reports_owner_of(const struct peer_description *peer)
+{
+    struct archetype_hashes owner = {.count = peer->archetype_count + (peer->archetype_count == 0)};
+    struct hash hash;
+    for (size_t i = 0; i < owner.count; i++) {
+        struct span name = i < peer->archetype_count ? peer->archetypes[i] : span_of("", 0);
+        hash_of("archetype", name.data, name.len, &hash);
+        owner.all[i] = number_from_bytes(hash.bytes);
+    }
+    return owner;
 }
 
 /* --- Encoding --- */
@@ -123,6 +137,8 @@ struct reports reports_of_record(const struct record *record)
         reports.values.is_in_maintenance = false;
         reports.values.reason = (struct span){0};
     }
+    if (reports_have_decision(&reports))
+        reports.owner = reports_owner_of(&record->peer);
     /* Each registration writes the state, so most records need no stamps. */
     if (reports.stamps[REPORT_STATE] == 0)
         reports.stamps[REPORT_STATE] = reports.record_stamp;

@@ -303,11 +303,13 @@ struct blob *statement_of_deletion(const struct deletion *deletion, const struct
                                    const struct sign_scope *scope)
 {
     struct draft draft;
-    bool has_exit = deletion->exit.len > 0;
+    const struct archetype_hashes *owner = &deletion->reports.owner;
+    bool has_owner = owner->count > 0 && reports_have_decision(&deletion->reports);
+    bool has_exit = deletion->exit.len > 0 || has_owner;
     bool has_reports = has_exit || reports_highest_stamp(&deletion->reports) != 0 ||
                        reports_have_decision(&deletion->reports);
     struct wire_writer *writer =
-        draft_begin(&draft, STATEMENT_DELETION, 9U + has_reports + has_exit);
+        draft_begin(&draft, STATEMENT_DELETION, 9U + has_reports + has_exit + has_owner);
     wire_put_uint(writer, deletion->home);
     wire_put_uint(writer, deletion->epoch);
     wire_put_uint(writer, deletion->version);
@@ -320,6 +322,10 @@ struct blob *statement_of_deletion(const struct deletion *deletion, const struct
         reports_write(writer, &deletion->reports);
     if (has_exit)
         wire_put_text(writer, deletion->exit);
+    if (has_owner)
+        wire_put_array(writer, (uint32_t)owner->count);
+    for (size_t i = 0; has_owner && i < owner->count; i++)
+        wire_put_uint(writer, owner->all[i]);
     return draft_sign(&draft, pair, scope);
 }
 

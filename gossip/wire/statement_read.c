@@ -351,6 +351,15 @@ void statement_record_of(const struct blob *blob, struct record *out)
     (void)is_read;
 }
 
+/* Leaves the owner unknown if the next element is anything else. */
+static void read_owner(struct cursor *cursor, struct archetype_hashes *owner)
+{
+    uint32_t count = cursor_array(cursor);
+    for (size_t i = 0; i < count && i < PEER_ARCHETYPES_MAX; i++)
+        owner->all[i] = cursor_uint(cursor);
+    owner->count = cursor->is_bad || count > PEER_ARCHETYPES_MAX ? 0 : count;
+}
+
 bool statement_read_deletion(struct span bytes, struct deletion *deletion)
 {
     *deletion = (struct deletion){0};
@@ -364,8 +373,9 @@ bool statement_read_deletion(struct span bytes, struct deletion *deletion)
     deletion->reason = body_number(&body, DELETE_EXPIRED, STATEMENT_NUMBER_MAX);
     deletion->is_signed = body_peer_version(&body, &deletion->peer_version);
     struct cursor next = body.cursor;
-    if (body.unknown > 0 && reports_read(&next, &deletion->reports) && body.unknown > 1)
-        (void)read_reason(&next, &deletion->exit);
+    if (body.unknown > 0 && reports_read(&next, &deletion->reports) && body.unknown > 1 &&
+        read_reason(&next, &deletion->exit) && body.unknown > 2)
+        read_owner(&next, &deletion->reports.owner);
     return body_close(&body);
 }
 

@@ -59,7 +59,7 @@ static void take_registration(struct connect *connect, struct http_exchange *exc
     body->registration.conn_set = connect->conn.api->http.thread + 1;
     if (own.len == 0)
         connect_list(connect, body->registration.peer.peer_id);
-    api_register_prepare(connect->conn.api, exchange, body);
+    api_register_prepare(connect->conn.api, exchange, &caller, body);
     CONNECT_HOOKS_CALL(connect, on_register, exchange, message);
     api_register(connect->conn.api, exchange, is_open ? ROUTE_REGISTER : ROUTE_V1_REGISTER,
                  &body->registration);

@@ -39,8 +39,9 @@ static struct gossip_registration registration_of(const struct cluster *cluster,
 
     registration.peer.port = request->port;
     cluster_add_metadata(cluster, &registration.peer);
+    /* The model follows one service per ID, so all its registrations share the first archetype. */
     if (!model_is_in_scope(request->port))
-        registration.peer.archetypes[0] = span_of_text("other");
+        registration.peer.archetypes[registration.peer.archetype_count++] = span_of_text("other");
     registration.conn_set = peer->kind == CLIENT_SOCKET;
     registration.has_token = registration.has_shown = peer->kind == CLIENT_TOKEN;
     memcpy(registration.token_hash, peer->token_hash, sizeof(peer->token_hash));

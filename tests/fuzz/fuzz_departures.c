@@ -4,6 +4,7 @@
  * Random text hardly ever contains a record, so each line of the input becomes a departure. Its
  * first bytes choose the peer and its losses, and the rest overwrites the end of the encoding. */
 #include "crypto/key.h"
+#include "node/registry/api/departure_line.h"
 #include "node/registry/api/loss_sync.h"
 #include "node/registry/api/losses.h"
 #include "tests/fuzz/fuzz.h"

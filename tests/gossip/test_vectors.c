@@ -199,6 +199,14 @@ static struct deletion deletion_from(const json_t *fields)
             .stamps = {1, 2, NUMBER("maintenance_stamp"), 4}};
         deletion.exit = span_of_text("stopped");
     }
+    if (json_object_get(fields, "archetypes") != NULL) {
+        struct peer_description owner = {0};
+        json_t *name;
+
+        json_array_foreach(get(fields, "archetypes"), owner.archetype_count, name)
+            owner.archetypes[owner.archetype_count] = span_of_text(json_string_value(name));
+        deletion.reports.owner = reports_owner_of(&owner);
+    }
     return deletion;
 }
 

@@ -11,6 +11,7 @@ It shares no code with the C implementation, so that a mistake in either shows a
 README.md describes the files.
 """
 
+import hashlib
 import json
 import os
 import struct
@@ -59,7 +60,8 @@ def elements(kind, f):
         return [number, f["home"], f["epoch"], f["version"], f["peer_id"], f["seq"], f["ttl_s"],
                 f["reason"], f["peer_version"], *(
                     [[1, 2, f["maintenance_stamp"], 4, 3, 1, f["text"], 5, "canary"], "stopped"]
-                    if "text" in f else [])]
+                    if "text" in f else []),
+                *([[archetype_hash(name) for name in f["archetypes"]]] if "archetypes" in f else [])]
     if kind == "head":
         return [number, f["home"], f["epoch"], f["version"], f["live_count"], f["root"],
                 f["wall_ms"]]
@@ -73,6 +75,11 @@ def elements(kind, f):
     assert kind == "peer"
     return [number, f["peer_id"], f["address"], f["port"], f["archetypes"], f["metadata"],
             f["ttl_s"], f["peer_version"]]
+
+
+def archetype_hash(name: str) -> int:
+    digest = hashlib.blake2b(b"aurora-v1:archetype\0" + name.encode(), digest_size=32).digest()
+    return int.from_bytes(digest[:8], "big")
 
 
 ALIVE = dict(id=HOME_ID, epoch=1763812800, incarnation=3, name="node-a", zone="eu-1",
@@ -165,6 +172,8 @@ def good_statements():
     yield "deletion_later_reason", "deletion", with_(DELETION, reason=200)
     yield "deletion_with_reports", "deletion", with_(DELETION, maintenance_stamp=1763812900123456,
                                                      text="new disk")
+    yield "deletion_with_owner", "deletion", with_(DELETION, maintenance_stamp=1, text="new disk",
+                                                   archetypes=["db", "primary"])
     yield "head", "head", HEAD
     yield "head_empty", "head", with_(HEAD, version=0, live_count=0)
     yield "head_full", "head", with_(HEAD, epoch=MAX, version=MAX, live_count=MAX, wall_ms=MAX)

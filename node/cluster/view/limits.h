@@ -30,7 +30,7 @@
 /* How long a peer counts as lost. Long enough for an alert to reach
  * somebody, yet a service that was retired without deregistering does not stay red for long. */
 #define OUTAGE_KEEP_MS 3600000
-/* Each lost peer retains a record. When there are more, the oldest is forgotten. */
+/* Each lost peer retains a record. Further ones are not counted, and cause a warning. */
 #define OUTAGES_MAX 1000
 /* A service counts no more than this, and its last peer, so that it cannot displace the others. */
 #define SERVICE_LOSSES_MAX 100

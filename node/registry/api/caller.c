@@ -3,6 +3,7 @@
  * rights */
 #include "node/registry/api/caller.h"
 
+#include <assert.h>
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
@@ -15,6 +16,7 @@
 #include "node/registry/api/api_answer.h"
 #include "node/registry/api/origin.h"
 #include "node/registry/api/token.h"
+#include "node/system/net.h"
 
 #define PARAMETER "access_token="
 
@@ -111,6 +113,13 @@ static struct caller caller_for(struct api *api, struct span token)
     return (struct caller){.claims = *kept};
 }
 
+char *caller_who(const struct caller *caller, char out[CLAIMS_WHO_SIZE])
+{
+    static_assert(NET_TEXT_BYTES <= CLAIMS_WHO_SIZE, "an address fits");
+    return caller->claims != NULL ? claims_who(caller->claims, out)
+                                  : net_host_text(&caller->from, out);
+}
+
 const char *caller_token_id(const struct api *api, const struct caller *caller)
 {
     return caller->claims != NULL && access_mode(api->options.access) != ACCESS_OPEN
@@ -188,6 +197,7 @@ bool caller_identify(struct api *api, struct http_request *request, struct http_
     if (token.len > 0)
         *caller = caller_for(api, token);
     caller->address = address;
+    caller->from = request->from;
     caller->holder = http_client_number(&request->from);
     caller->is_stranger = is_strangers_request(api, request, caller->claims != NULL);
     if (caller->claims == NULL)

@@ -8,6 +8,7 @@
 #include "base/digits.h"
 #include "base/mem.h"
 #include "gossip/core/letter.h"
+#include "gossip/wire/peer_health.h"
 #include "node/http/http_query.h"
 
 /* Proxies reject responses with large headers. The body of a /v1 route has all names. */
@@ -81,18 +82,48 @@ uint32_t confirmation_wait(const struct api *api, struct http_exchange *exchange
     return pending_of(exchange)->has_wait ? pending_of(exchange)->wait : api->options.write_wait;
 }
 
+static void warning_add(struct http_exchange *exchange, const char *warning)
+{
+    size_t len = exchange->note != NULL ? strlen(exchange->note) : 0, size = strlen(warning) + 2;
+    char *note = exchange->note = mem_resize(exchange->note, len + size);
+
+    (void)snprintf(note + len, size, "%s%s", len > 0 ? " " : "", warning);
+}
+
+/* Nothing else would tell a restarted service why it gets no traffic. */
+static void maintenance_warn(struct http_exchange *exchange, const struct blob *registered)
+{
+    char text[WARNING_MAX_BYTES], end[PEER_ID_MAX_BYTES + 1] = "--machine";
+    struct record record;
+    struct health health;
+
+    statement_record_of(registered, &record);
+    if (!health_read(&record, &health) || !health.report.is_in_maintenance)
+        return;
+    struct span id = record.peer.peer_id, reason = health.report.reason.len > 0
+                                                       ? health.report.reason
+                                                       : span_of_text("no reason given");
+    if (record.machine == 0)
+        snprintf(end, sizeof end, "%.*s", (int)id.len, (const char *)id.data);
+    snprintf(text, sizeof text,
+             "maintenance: this peer gets no traffic, because it is still in maintenance (%.*s). "
+             "End that with `aurora maintenance %s off`.",
+             (int)reason.len, (const char *)reason.data, end);
+    warning_add(exchange, text);
+}
+
 bool confirmation_accept(const struct api *api, struct http_exchange *exchange,
                          const struct gossip_reply *reply)
 {
     static const char warning[] = "No node could save this change, so a crash would lose it. Check "
                                   "whether the disk of the data directory is full or slow.";
 
+    if (pending_of(exchange)->warns_of_maintenance && reply->record != NULL)
+        maintenance_warn(exchange, reply->record);
     if (reply->result != RESULT_NOT_SAVED || pending_of(exchange)->has_wait ||
         api->options.has_write_wait)
         return reply->result == RESULT_OK;
-    size_t len = exchange->note != NULL ? strlen(exchange->note) : 0;
-    char *note = exchange->note = mem_resize(exchange->note, len + 1 + sizeof warning);
-    (void)snprintf(note + len, 1 + sizeof warning, "%s%s", len > 0 ? " " : "", warning);
+    warning_add(exchange, warning);
     return true;
 }
 

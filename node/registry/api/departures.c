@@ -3,18 +3,16 @@
 #include "node/registry/api/departures.h"
 
 #include <assert.h>
-#include <inttypes.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/base64.h"
-#include "base/digits.h"
 #include "base/json_scan.h"
 #include "base/mem.h"
 #include "crypto/hex.h"
 #include "crypto/key.h"
 #include "node/cluster/view/own_archetypes.h"
+#include "node/registry/api/departure_line.h"
 #include "node/registry/api/limits.h"
 #include "node/storage/journal.h"
 #include "node/storage/limits.h"
@@ -22,10 +20,6 @@
 #include "node/system/unlisted.h"
 
 #define HOUR_MS 3600000
-/* Maximum size of a line: five numbers, the record in base64 or hex, and the rest in base64. */
-#define LINE_MAX_BYTES                                                    \
-    (64 + BASE64_SIZE(NODE_NAME_MAX_BYTES) + HEX_SIZE(RECORD_MAX_BYTES) + \
-     BASE64_SIZE(HEALTH_REASON_MAX_BYTES))
 
 static_assert(PEER_ARCHETYPES_MAX <= 16, "departure.lost has a bit for each archetype");
 
@@ -80,10 +74,27 @@ static struct span id_of(const struct departure *departure)
 struct departure *departures_find(const struct departures *departures, struct span peer_id)
 {
     uint64_t hash = text_hash(departures, peer_id);
+    struct departure *departure, *last = NULL;
+
+    TABLE_FOREACH(departure, &departures->by_id, hash)
+        if (span_equal(id_of(departure), peer_id) &&
+            (last == NULL || departure->wall_ms >= last->wall_ms))
+            last = departure;
+    return last;
+}
+
+/* Without archetypes, a departure's kind is just its reason. */
+struct departure *departures_find_in(const struct departures *departures, struct span peer_id,
+                                     struct span archetype)
+{
+    uint64_t hash = text_hash(departures, peer_id);
     struct departure *departure;
 
     TABLE_FOREACH(departure, &departures->by_id, hash)
-        if (span_equal(id_of(departure), peer_id))
+        if (span_equal(id_of(departure), peer_id) &&
+            (archetype.len > 0
+                 ? statement_has_archetype(blob_span(departure->loss.record), archetype)
+                 : departure->kind == departure->loss.reason))
             break;
     return departure;
 }
@@ -149,6 +160,13 @@ struct departure **departures_recent(const struct departures *departures, uint64
 struct departure *departures_first_lost(const struct departures *departures)
 {
     return TAILQ_FIRST(&departures->lists[DEPARTURE_LOST].all);
+}
+
+bool departures_can_lose(const struct departures *departures, const struct blob *record)
+{
+    const struct departure_list *list = &departures->lists[DEPARTURE_LOST];
+
+    return list->count < OUTAGES_MAX && list->record_bytes + record->len <= DEPARTURES_MAX_BYTES;
 }
 
 /* Adds a peer's latest departure to the indexes by ID and by service, or removes it. */
@@ -222,18 +240,26 @@ static bool has_archetypes_of(const struct departure *departure, const struct de
  * has other archetypes, or else any later use of a worker's ID would open its jobs to models. */
 static void departure_supersede(struct departures *departures, struct departure *departure)
 {
-    struct departure *previous = departures_find(departures, id_of(departure));
+    struct record record;
 
-    /* The journal is in the order of time only within each list. */
-    departure->is_latest = previous == NULL || !departure->is_restored ||
-                           departure->tier == previous->tier ||
-                           departure->wall_ms >= previous->wall_ms;
-    if (previous == NULL || !departure->is_latest)
-        return;
-    departure_index(departures, previous, false);
-    previous->is_latest = false;
-    if (has_archetypes_of(departure, previous))
-        departure_forget(departures, previous);
+    statement_record_of(departure->loss.record, &record);
+    departure->is_latest = true;
+    for (size_t i = 0; i == 0 || i < record.peer.archetype_count; i++) {
+        struct departure *previous =
+            departures_find_in(departures, id_of(departure), record.peer.archetypes[i]);
+
+        if (previous == NULL)
+            continue;
+        /* The journal is in the order of time only within each list. */
+        departure->is_latest = !departure->is_restored || departure->tier == previous->tier ||
+                               departure->wall_ms >= previous->wall_ms;
+        if (!departure->is_latest)
+            return;
+        departure_index(departures, previous, false);
+        previous->is_latest = false;
+        if (has_archetypes_of(departure, previous))
+            departure_forget(departures, previous);
+    }
 }
 
 static void departure_insert(struct departures *departures, struct departure *departure,
@@ -337,76 +363,7 @@ struct reputation departures_reputation(const struct departures *departures,
                                                 : (struct reputation){0};
 }
 
-/* --- Payloads: "IS_RARE WALL_MS REASON HOME RECORD [FAILURE [LOST ENDED]]", texts in base64 --- */
-
-static struct span line_of(const struct departure *departure, uint16_t ended,
-                           char line[LINE_MAX_BYTES])
-{
-    if (departure->tier == DEPARTURE_RATED) { /* only the record, in hexadecimal */
-        hex_encode(departure->loss.record->bytes, departure->loss.record->len, line,
-                   LINE_MAX_BYTES);
-        return span_of_text(line);
-    }
-    size_t len = (size_t)snprintf(line, LINE_MAX_BYTES, "%d %" PRIu64 " %d ",
-                                  departure->tier != DEPARTURE_COMMON, departure->wall_ms,
-                                  (int)departure->loss.reason);
-
-    len += base64_encode(BASE64_STANDARD, departure->home, departure->home_bytes, line + len,
-                         LINE_MAX_BYTES - len);
-    line[len++] = ' ';
-    len += base64_encode(BASE64_STANDARD, departure->loss.record->bytes,
-                         departure->loss.record->len, line + len, LINE_MAX_BYTES - len);
-    if (departure->loss.failure != NULL) {
-        line[len++] = ' ';
-        len += base64_encode(BASE64_STANDARD, departure->loss.failure->bytes,
-                             departure->loss.failure->len, line + len, LINE_MAX_BYTES - len);
-    }
-    if (departure->lost != 0 && (departure->is_latest || departure->tier != DEPARTURE_LOST))
-        len += (size_t)snprintf(line + len, LINE_MAX_BYTES - len, "%s %d %d",
-                                departure->loss.failure == NULL ? " " : "", departure->lost,
-                                departure->ended | ended);
-    return span_of(line, len);
-}
-
-static bool take_base64(struct span *rest, uint8_t *room, size_t capacity, struct span *bytes)
-{
-    struct span text = take_until(rest, ' ');
-
-    bytes->data = room;
-    return base64_decode(BASE64_STANDARD, (const char *)text.data, text.len, room, capacity,
-                         &bytes->len);
-}
-
-struct departure *departure_parse(struct departures *departures, struct span line)
-{
-    uint8_t home_room[NODE_NAME_MAX_BYTES], record_room[RECORD_MAX_BYTES];
-    uint64_t rare, wall_ms, reason, lost, ended;
-    struct span home, bytes;
-    struct record record;
-
-    if (!digits_read(take_until(&line, ' '), 1, &rare) ||
-        !digits_read(take_until(&line, ' '), UINT64_MAX / 1000, &wall_ms) ||
-        !digits_read(take_until(&line, ' '), PEER_DOWN_SWEPT, &reason) ||
-        reason < PEER_DOWN_EXPIRED || !take_base64(&line, home_room, sizeof home_room, &home) ||
-        !take_base64(&line, record_room, sizeof record_room, &bytes) ||
-        !statement_read_record(bytes, &record))
-        return NULL;
-    struct departure *departure =
-        departure_new(departures, &record, (enum peer_down_reason)reason, home);
-
-    departure->loss.record = blob_new(bytes);
-    if (line.len > 0 && take_base64(&line, record_room, sizeof record_room, &bytes) &&
-        loss_is_failure(bytes) && health_reason_is_fine(bytes))
-        departure->loss.failure = blob_new(bytes);
-    if (digits_read(take_until(&line, ' '), UINT16_MAX, &lost) &&
-        digits_read(take_until(&line, ' '), UINT16_MAX, &ended)) {
-        departure->lost = (uint16_t)lost;
-        departure->ended = (uint16_t)ended;
-    }
-    departure->wall_ms = wall_ms;
-    departure->tier = rare == 1 ? DEPARTURE_RARE : DEPARTURE_COMMON;
-    return departure;
-}
+/* --- Reading the journals --- */
 
 static bool departure_read(void *departures, const struct journal_record *saved)
 {
@@ -439,15 +396,7 @@ static bool rated_read(void *departures, const struct journal_record *saved)
     return true;
 }
 
-void departure_encode(struct buffer *out, const struct departure *departure, uint16_t ended)
-{
-    char line[LINE_MAX_BYTES];
-
-    buffer_add_text(out, "\n");
-    buffer_add_span(out, line_of(departure, ended, line));
-}
-
-/* --- The journals --- */
+/* --- Writing the journals --- */
 
 static void departures_shorten(const void *hash_key, struct span file, struct journal_rewrite *out);
 static void rated_shorten(const void *hash_key, struct span file, struct journal_rewrite *out);
@@ -466,12 +415,12 @@ static void departures_compact(const struct journal_type *type, journal_taker ta
 {
     struct departures *kept = new_with_key(hash_key);
     const struct departure *departure;
-    char line[LINE_MAX_BYTES];
+    char line[DEPARTURE_LINE_MAX_BYTES];
 
     (void)journal_parse(type, file, take, kept);
     for (size_t i = 0; i < DEPARTURE_TIERS; i++)
         TAILQ_FOREACH(departure, &kept->lists[i].all, in_list)
-            journal_keep(out, line_of(departure, 0, line));
+            journal_keep(out, departure_line(departure, 0, line));
     departures_free(kept, 0);
 }
 
@@ -489,11 +438,11 @@ static void rated_shorten(const void *hash_key, struct span file, struct journal
 static size_t departure_list_save(struct departure_list *list, struct journal *journal,
                                   size_t count_max)
 {
-    char line[LINE_MAX_BYTES];
+    char line[DEPARTURE_LINE_MAX_BYTES];
     size_t count = 0;
 
     for (; journal != NULL && list->unsaved != NULL && count < count_max; count++) {
-        (void)journal_add(journal, line_of(list->unsaved, 0, line));
+        (void)journal_add(journal, departure_line(list->unsaved, 0, line));
         list->unsaved = TAILQ_NEXT(list->unsaved, in_list);
     }
     return count;

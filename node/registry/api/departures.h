@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 /* departures.h - remembers why peers went and what they had registered, also across restarts
  *
- * A peer's departure replaces its previous one, unless that had other archetypes. The first few
- * departures of each kind in each hour count as rare, and have their own list, so that a busy hour
- * cannot push them out. Their kind is the reason together with the peer's first archetype.
+ * A peer's departure replaces its previous one, unless that had other archetypes. Peers that share
+ * only their ID, and no archetype, each have a latest departure. The first few departures of each
+ * kind in each hour count as rare, and have their own list, so that a busy hour cannot push them
+ * out. Their kind is the reason together with the peer's first archetype.
  *
  * Peers that count as lost (losses.h) have a list too, which the view indexes by service.
  *
@@ -58,10 +59,6 @@ static inline uint16_t departure_open_losses(const struct departure *departure)
 struct departure *departure_new(struct departures *, const struct record *, enum peer_down_reason,
                                 struct span home);
 void departure_free(struct departure *);
-/* Writes a newline and the departure, in which the losses in `ended` are over too. */
-void departure_encode(struct buffer *, const struct departure *, uint16_t ended);
-/* Returns NULL if the line makes no sense, or has a reason from a later release. */
-struct departure *departure_parse(struct departures *, struct span line);
 
 struct departures *departures_new(struct view *);
 /* Reads the journals, and the reputations of peers whose leases expired while the node was down.
@@ -79,6 +76,8 @@ void departures_keep(struct departures *, struct departure *);
 /* Sets `lost` and `ended`. A change is saved, and may move the departure to another list. */
 void departures_mark(struct departures *, struct departure *, uint16_t lost, uint16_t ended);
 struct departure *departures_first_lost(const struct departures *);
+/* Returns false if another lost peer with this record would push out the oldest one. */
+bool departures_can_lose(const struct departures *, const struct blob *record);
 /* Returns the departures within OUTAGE_KEEP_MS, oldest first, except for those that count as lost.
  * The caller frees the array. */
 struct departure **departures_recent(const struct departures *, uint64_t now_wall_ms,
@@ -89,6 +88,9 @@ struct reputation departures_reputation(const struct departures *,
                                         const struct gossip_registration *);
 /* Returns the peer's latest departure, or NULL. The peer may have come back since. */
 struct departure *departures_find(const struct departures *, struct span peer_id);
+/* The same among the departures with this archetype, or if it is empty, those without any. */
+struct departure *departures_find_in(const struct departures *, struct span peer_id,
+                                     struct span archetype);
 /* Returns true if a peer left with this archetype, other than as a model, and is not back with
  * it. */
 bool departures_have_archetype(const struct departures *, const struct view *, struct span name);

@@ -7,6 +7,7 @@
 
 #include "base/digits.h"
 #include "base/mem.h"
+#include "node/registry/api/departure_line.h"
 #include "node/registry/api/losses.h"
 
 #define SHARE_DELAY_MS 2000 /* lets the member catch up with the peers first */

@@ -3,6 +3,8 @@
 #include "node/registry/api/losses.h"
 
 #include "base/mem.h"
+#include "node/system/clock.h"
+#include "node/system/log.h"
 #include "node/system/unlisted.h"
 
 /* Peers to search for one at the same address and port. That takes about 0.1 ms. */
@@ -50,12 +52,37 @@ uint16_t losses_bits_of(const struct departure *departure, struct span archetype
     return (uint16_t)bits;
 }
 
+bool losses_is_listed(const struct view *view, const struct peer_description *peer)
+{
+    const struct view_peer *listed = view_peer_find(view, peer->peer_id);
+
+    for (size_t i = 0; listed != NULL && i < peer->archetype_count; i++)
+        if (view_peer_has(listed, peer->archetypes[i]))
+            return true;
+    return listed != NULL && peer->archetype_count == 0;
+}
+
 /* --- A loss begins --- */
+
+/* A full list takes no more, or any client could push out the outages of other services. */
+static bool losses_have_room(const struct departures *departures, const struct blob *record)
+{
+    static struct log_limit limit;
+    uint64_t repeated;
+
+    if (departures_can_lose(departures, record))
+        return true;
+    if (log_limit_pass(&limit, clock_mono_ms(), &repeated))
+        log_say(LOG_LEVEL_WARNING, "service.too_many_losses",
+                "too many peers are lost to list another; end some with `aurora services --clear`",
+                log_number("repeated", repeated));
+    return false;
+}
 
 /* Returns the archetypes that must count a peer as lost, as in `departure.lost`. */
 static uint16_t losses_archetypes_of(const struct view *view, const struct record *record)
 {
-    bool is_listed = view_peer_find(view, record->peer.peer_id) != NULL;
+    bool is_listed = losses_is_listed(view, &record->peer);
     unsigned bits = 0;
 
     for (size_t i = 0; i < record->peer.archetype_count; i++) {
@@ -81,6 +108,8 @@ void losses_on_removal(struct departures *departures, struct view *view,
         !loss_is_unplanned(&record, event->peer.reason, event->peer.failure))
         return;
     service_health_add_to_loss_total(view, record.peer.archetypes[0]);
+    if (!losses_have_room(departures, event->peer.record))
+        return;
     uint16_t lost = losses_archetypes_of(view, &record);
     /* An exit is reported at once, but any other removal may come after the replacement. */
     bool is_replaced =
@@ -110,7 +139,9 @@ struct departure *losses_predecessor(const struct departures *departures,
         if (order < 0)
             best = each;
     }
-    return departures_find(departures, statement_peer_id_of(blob_span(best)));
+    struct record record;
+    statement_record_of(best, &record);
+    return departures_find_in(departures, record.peer.peer_id, record.peer.archetypes[0]);
 }
 
 /* Lets a peer that has joined an archetype take the place of a lost one, or of a failing one. */
@@ -139,12 +170,16 @@ static void losses_on_arrival(struct departures *departures, struct view *view,
 void losses_on_record(struct departures *departures, struct view *view, const struct record *record)
 {
     const struct peer_description *peer = &record->peer;
-    struct departure *own = departures_find(departures, peer->peer_id);
-    bool is_back = own != NULL && (departure_open_losses(own) & 1) != 0;
+    bool is_back = false;
 
-    /* This does not count as ended, because the same registration can be lost again. */
-    if (own != NULL)
-        departures_mark(departures, own, 0, 0);
+    for (size_t i = 0; i < peer->archetype_count; i++) {
+        struct departure *own = departures_find_in(departures, peer->peer_id, peer->archetypes[i]);
+
+        is_back |= own != NULL && (departure_open_losses(own) & 1) != 0;
+        /* This does not count as ended, because the same registration can be lost again. */
+        if (own != NULL)
+            departures_mark(departures, own, 0, 0);
+    }
     if (!service_health_has_failures(view) || is_unlisted(peer->archetypes, peer->archetype_count))
         return;
     const struct view_peer *before = view_peer_find(view, peer->peer_id);
@@ -167,8 +202,8 @@ static void losses_restore_unmarked(struct departures *departures, const struct 
         unsigned lost = 0;
 
         statement_record_of(each->loss.record, &record);
-        if (each->lost != 0 || !each->is_latest ||
-            view_peer_find(view, record.peer.peer_id) != NULL ||
+        if (each->lost != 0 || !each->is_latest || losses_is_listed(view, &record.peer) ||
+            !departures_can_lose(departures, each->loss.record) ||
             !loss_is_unplanned(&record, each->loss.reason, each->loss.failure))
             continue;
         for (size_t i = 0; i < record.peer.archetype_count; i++) {
@@ -222,8 +257,10 @@ void losses_merge(struct departures *departures, const struct view *view, struct
     struct record record;
 
     statement_record_of(told->loss.record, &record);
-    struct departure *known = departures_find(departures, record.peer.peer_id);
-    bool is_listed = view_peer_find(view, record.peer.peer_id) != NULL;
+    struct departure *known = NULL;
+    for (size_t i = 0; known == NULL && (i == 0 || i < record.peer.archetype_count); i++)
+        known = departures_find_in(departures, record.peer.peer_id, record.peer.archetypes[i]);
+    bool is_listed = losses_is_listed(view, &record.peer);
     if (!is_listed && known != NULL &&
         registered_ms_of(known->loss.record) == record.registered_at_ms) {
         told->ended |= known->ended;
@@ -237,6 +274,9 @@ void losses_merge(struct departures *departures, const struct view *view, struct
     /* The registration of the next attempt may have overtaken the report. */
     if ((told->lost & 1) != 0 && losses_is_failed_start(told->loss))
         told->ended |= is_place_shared(view, &record, true);
+    if ((told->lost & ~told->ended) != 0 && (known == NULL || departure_open_losses(known) == 0) &&
+        !losses_have_room(departures, told->loss.record))
+        told->lost = 0;
     /* After a restart, the departure with the later time counts. */
     if (known != NULL && told->wall_ms < known->wall_ms)
         told->wall_ms = known->wall_ms;

@@ -3,7 +3,8 @@
  *
  * A peer that goes without a planned stop (loss.h) is lost until it returns, a new peer of its
  * service takes its place, an operator clears it, or OUTAGE_KEEP_MS has passed. Its service is its
- * first archetype. The others are often tags, and count it only if it was their last peer.
+ * first archetype. The others are often tags, and count it only if it was their last peer. A peer
+ * that has its ID, but none of its archetypes, is a different one, and changes nothing.
  *
  * Each node decides this from the events that it sees, and records the result in the peer's
  * departure. loss_sync.h covers the events that a node has missed. */
@@ -21,6 +22,8 @@ struct departure *losses_predecessor(const struct departures *, const struct ser
                                      const struct peer_description *);
 /* Takes over a departure that another node has sent, and keeps whatever is news. */
 void losses_merge(struct departures *, const struct view *, struct departure *);
+/* Returns true if a peer with this ID and one of these archetypes is listed. */
+bool losses_is_listed(const struct view *, const struct peer_description *);
 /* Returns the bits of `departure.lost` that stand for this archetype. */
 uint16_t losses_bits_of(const struct departure *, struct span archetype);
 

@@ -31,7 +31,7 @@ void api_legacy_register(struct api *api, const struct api_call *call)
                                 http_request_client(call->request))) {
         api_error(api, call->exchange, body.status, body.error);
     } else if (caller_may_register(api, call->exchange, &call->caller, &body.registration)) {
-        api_register_prepare(api, call->exchange, &body);
+        api_register_prepare(api, call->exchange, &call->caller, &body);
         api_register(api, call->exchange, ROUTE_REGISTER, &body.registration);
     }
     registration_body_free(&body);

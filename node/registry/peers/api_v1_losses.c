@@ -4,8 +4,10 @@
  * Neither changes the registry. All nodes get the departures concerned in a control message. */
 #include "gossip/lease/permit.h"
 #include "node/registry/api/api_answer.h"
+#include "node/registry/api/departure_line.h"
 #include "node/registry/api/loss_sync.h"
 #include "node/registry/api/losses.h"
+#include "node/registry/peers/audit.h"
 #include "node/registry/peers/default_address.h"
 #include "node/registry/peers/registration_body.h"
 #include "node/registry/peers/routes.h"
@@ -62,7 +64,7 @@ static bool failed_start_send(struct api *api, struct http_exchange *exchange,
     char room[NUMBER_HEX_SIZE];
     struct buffer message;
 
-    if (view_peer_find(&api->view, record->peer.peer_id) != NULL ||
+    if (losses_is_listed(&api->view, &record->peer) ||
         (last != NULL && losses_is_failed_start(last->loss) &&
          record->registered_at_ms - last->wall_ms < FAILED_START_REPEAT_MS))
         return true;
@@ -80,7 +82,8 @@ static bool failed_start_send(struct api *api, struct http_exchange *exchange,
     failed->lost = 1;
     loss_sync_begin(&message, failed->wall_ms);
     if (losses != NULL) {
-        const struct departure *old = departures_find(api->departures, record->peer.peer_id);
+        const struct departure *old =
+            departures_find_in(api->departures, record->peer.peer_id, service);
 
         if (old == NULL || (departure_open_losses(old) & losses_bits_of(old, service)) == 0)
             old = losses_predecessor(api->departures, losses, &record->peer);
@@ -156,13 +159,17 @@ void api_v1_clear_losses(struct api *api, const struct api_call *call)
             buffer_free(&message);
             return;
         }
-        const struct departure *lost = departures_find(api->departures, record.peer.peer_id);
+        const struct departure *lost =
+            departures_find_in(api->departures, record.peer.peer_id, call->id);
         uint16_t bits = losses_bits_of(lost, call->id);
         /* A service takes its tags along. */
         departure_encode(&message, lost, (bits & 1) != 0 ? UINT16_MAX : bits);
     }
     if (count == 0)
         buffer_free(&message);
-    if (count == 0 || losses_broadcast(api, call->exchange, &message))
-        losses_respond(api, call->exchange, "cleared", count);
+    else if (losses_broadcast(api, call->exchange, &message))
+        audit_cleared(&call->caller, call->id, count);
+    else
+        return;
+    losses_respond(api, call->exchange, "cleared", count);
 }

@@ -7,6 +7,7 @@
 #include "node/registry/api/api_command.h"
 #include "node/registry/api/confirmation.h"
 #include "node/registry/api/presync_request.h"
+#include "node/registry/peers/audit.h"
 #include "node/registry/peers/checks.h"
 #include "node/registry/peers/lease.h"
 #include "node/registry/peers/registration_body.h"
@@ -82,7 +83,7 @@ void api_v1_register(struct api *api, const struct api_call *call)
         api_error(api, call->exchange, body.status, body.error);
     } else if (caller_may_register(api, call->exchange, &call->caller, &body.registration)) {
         api_token_give(call->exchange, shown, &body.registration);
-        api_register_prepare(api, call->exchange, &body);
+        api_register_prepare(api, call->exchange, &call->caller, &body);
         api_register(api, call->exchange, ROUTE_V1_REGISTER, &body.registration);
     }
     registration_body_free(&body);
@@ -119,6 +120,16 @@ void api_v1_heartbeat(struct api *api, const struct api_call *call)
     api_tell_home(api, call->exchange, &command);
 }
 
+static void report_send(struct api *api, const struct api_call *call, const struct command *command)
+{
+    struct record record;
+
+    statement_record_of(view_peer_find(&api->view, call->id)->record, &record);
+    if (permit_check_report(command, &record, &(struct span){0}) == RESULT_OK)
+        audit_change(&call->caller, call->id, &command->change);
+    health_reports_add(&api->checks->reports, call->exchange, command);
+}
+
 static void report_health(struct api *api, const struct api_call *call)
 {
     struct command command = {.kind = COMMAND_REPORT};
@@ -143,7 +154,7 @@ static void report_health(struct api *api, const struct api_call *call)
                         (struct api_answer){.status = 404, .is_about_peers = true}, "unknown peer",
                         call->id);
     else
-        health_reports_add(&api->checks->reports, call->exchange, &command);
+        report_send(api, call, &command);
 }
 
 void api_v1_report_health(struct api *api, const struct api_call *call)

@@ -7,6 +7,7 @@
 #include "base/fnv.h"
 #include "base/mem.h"
 #include "node/registry/api/api_answer.h"
+#include "node/registry/peers/audit.h"
 #include "node/registry/peers/default_address.h"
 #include "node/registry/peers/registration_body.h"
 #include "node/system/log.h"
@@ -42,13 +43,28 @@ static void warning_log(struct api *api, const struct registration_body *body,
                 log_number("repeated", repeated));
 }
 
+/* Logs who asks for maintenance. Any other client gets a warning if its peer inherits it. */
+static void maintenance_prepare(struct http_exchange *exchange, const struct caller *caller,
+                                const struct gossip_registration *registration)
+{
+    struct health health;
+
+    (void)health_of_seen(registration->seen, 0, &health);
+    pending_of(exchange)->warns_of_maintenance = !health.report.is_in_maintenance;
+    if (health.report.is_in_maintenance)
+        audit_change(
+            caller, registration->peer.peer_id,
+            &(struct health_change){.maintenance = MAINTENANCE_ON, .reason = health.report.reason});
+}
+
 void api_register_prepare(struct api *api, struct http_exchange *exchange,
-                          struct registration_body *body)
+                          const struct caller *caller, struct registration_body *body)
 {
     char text[BODY_WARNING_MAX_BYTES], *all = NULL;
     size_t len = 0, size = (size_t)BODY_WARNINGS * BODY_WARNING_MAX_BYTES;
 
     default_address_choose(api, body);
+    maintenance_prepare(exchange, caller, &body->registration);
     for (enum body_warning warning = 0; warning < BODY_WARNINGS; warning++) {
         if (warning == WARNING_DEFAULT_ADDRESS ? !default_address_warning(body, text)
                                                : !registration_body_warning(body, warning, text))

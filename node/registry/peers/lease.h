@@ -9,7 +9,8 @@ struct registration_body;
 
 /* Completes the address of a valid registration, and reports its likely mistakes in the log and in
  * the response. */
-void api_register_prepare(struct api *, struct http_exchange *, struct registration_body *);
+void api_register_prepare(struct api *, struct http_exchange *, const struct caller *,
+                          struct registration_body *);
 /* Registers the peer on this node, and sets up the health check that it asks for. */
 void api_register(struct api *, struct http_exchange *, enum pending_route,
                   struct gossip_registration *);

@@ -326,7 +326,7 @@ Test(service_health, an_outage_survives_a_restart_and_ends_on_time)
     cr_assert(!is_outage("lost"));
 }
 
-Test(service_health, the_oldest_outage_makes_room)
+Test(service_health, no_outage_is_pushed_out_by_later_ones)
 {
     char name[16];
 
@@ -335,7 +335,8 @@ Test(service_health, the_oldest_outage_makes_room)
         peer_visit(name, name, failing, PEER_DOWN_EXPIRED);
     }
     cr_assert_eq(service_health_total(&stage->api.view), OUTAGES_MAX);
-    cr_assert(!is_outage("s0") && is_outage("s1"));
+    cr_assert(is_outage("s0") && !is_outage(name));
+    snprintf(name, sizeof name, "s%u", OUTAGES_MAX - 1);
     cr_assert(says(answer_to("GET", "/metrics", NULL), name), "the newest has series");
 }
 
