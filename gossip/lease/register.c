@@ -61,9 +61,10 @@ static enum gossip_result known_check(const struct gossip *g, const struct peer 
 }
 
 /* Checks whether the cluster can take the metadata. A peer may always keep as much as it has, so
- * that neither an older member nor a full quota can make it expire. */
+ * that neither an older member nor a full quota can make it expire. The quota has a reserve like
+ * that for peers (holder.h), in which each of a client's leases counts as the largest metadata. */
 static enum gossip_result large_check(const struct gossip *g, const struct record *known,
-                                      const struct peer_description *fresh)
+                                      const struct peer_description *fresh, uint64_t client)
 {
     size_t bytes = peer_description_large_bytes(fresh);
     size_t known_bytes = known == NULL ? 0 : peer_description_large_bytes(&known->peer);
@@ -71,9 +72,11 @@ static enum gossip_result large_check(const struct gossip *g, const struct recor
         return RESULT_OK;
     if (known_bytes == 0 && !versions_all_read(g, LARGE_RECORDS_VERSION))
         return RESULT_OLD_MEMBER;
-    bool has_room =
-        g->registry->large_current_bytes + bytes - known_bytes <= LARGE_RECORDS_MAX_BYTES &&
-        g->registry->large_bytes <= LARGE_COPIES_MAX_BYTES;
+    size_t total = g->registry->large_current_bytes + bytes - known_bytes;
+    bool has_room = (total <= LARGE_RECORDS_MAX_BYTES ||
+                     holder_has_room(g, client, total / PEER_METADATA_MAX_BYTES,
+                                     LARGE_RECORDS_MAX_BYTES / PEER_METADATA_MAX_BYTES)) &&
+                    g->registry->large_bytes <= LARGE_COPIES_MAX_BYTES;
     return has_room ? RESULT_OK : RESULT_QUOTA_LARGE;
 }
 
@@ -232,7 +235,7 @@ static bool entrant_check(struct gossip *g, struct entrant *entrant, size_t othe
     }
     reply->result = known_check(g, peer, known, fresh, registration);
     if (reply->result == RESULT_OK)
-        reply->result = large_check(g, known, fresh);
+        reply->result = large_check(g, known, fresh, registration->client);
     if (reply->result != RESULT_OK)
         return false;
     issue_fill(g, peer, registration, &entrant->issue);

@@ -44,6 +44,7 @@ struct narrator {
     SLIST_HEAD(, known) all;
     uint64_t unlisted_count; /* visible peers that are internal (unlisted.h) */
     bool was_told, was_converged, was_cut_off;
+    bool has_warned_of_quota;
     bool watches_access; /* until the warning of narrator_watch_access has been logged */
     LIST_HEAD(, dialect_count) dialects;
     enum mixture_kind mixture;
@@ -413,9 +414,24 @@ static void narrate_version(struct narrator *narrator, const struct gossip_statu
             log_text("release", known == NULL ? "" : known->dialect.release));
 }
 
+/* Warns at 90 % of the quota, and again only after the use has fallen below 80 %. */
+static void narrate_quota(struct narrator *narrator, const struct gossip_status *status)
+{
+    uint64_t percent = 100 * status->large_bytes / LARGE_RECORDS_MAX_BYTES;
+
+    if (percent >= 90 && !narrator->has_warned_of_quota)
+        log_say(LOG_LEVEL_WARNING, "metadata.quota",
+                "the quota for large metadata is nearly used up; remove peers with more than 512 "
+                "bytes of metadata, or shorten it",
+                log_number("bytes", status->large_bytes),
+                log_number("limit", LARGE_RECORDS_MAX_BYTES));
+    narrator->has_warned_of_quota = percent >= (narrator->has_warned_of_quota ? 80 : 90);
+}
+
 static void narrate_status(struct narrator *narrator, const struct gossip_status *status)
 {
     narrate_version(narrator, status);
+    narrate_quota(narrator, status);
     if (status->cut_off != narrator->was_cut_off)
         log_say(status->cut_off ? LOG_LEVEL_WARNING : LOG_LEVEL_INFO,
                 status->cut_off ? "cut_off" : "reconnected",

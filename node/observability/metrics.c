@@ -172,6 +172,10 @@ static void put_state(struct buffer *out, const struct api *api)
     gauge_put(out, "records", "Peer records stored, including hidden ones", status->records_held);
     gauge_put(out, "deletions", "Deregistrations and expiries that this node remembers",
               status->deletions_held);
+    gauge_put(out, "large_metadata_bytes",
+              "Size of the cluster's registrations with large metadata", status->large_bytes);
+    gauge_put(out, "large_metadata_limit_bytes", "Quota for the registrations with large metadata",
+              LARGE_RECORDS_MAX_BYTES);
     gauge_put(out, "outbox_packets", "Packets waiting to be sent", status->outbox_packets);
     gauge_put(out, "stream_bytes", "Bytes buffered for messages in transit between nodes",
               status->stream_bytes);

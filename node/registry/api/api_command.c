@@ -248,7 +248,9 @@ static const struct refusal refusals[RESULTS] = {
     [RESULT_QUOTA_LARGE] =
         {429, 60,
          "quota: the peers with more than 512 bytes of metadata have reached the cluster's limit "
-         "of 48 MiB; shorten the metadata, or remove such peers"},
+         "of 48 MiB, and any remaining capacity is reserved for clients with few peers; shorten "
+         "the "
+         "metadata, or remove such peers"},
 };
 
 /* These results mean something else for a health report. */

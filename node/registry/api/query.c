@@ -16,6 +16,7 @@
 #include "node/cluster/view/health.h"
 #include "node/http/http_query.h"
 #include "node/registry/api/limits.h"
+#include "node/registry/api/near_miss.h"
 
 #define META_PREFIX "meta."
 /* A cursor consists of the sort order (1 byte), the registration time (8 bytes, big endian) and the
@@ -233,6 +234,14 @@ void peer_cursor_write(enum peer_sort sort, uint64_t registered_wall_ms, struct 
 
 static bool unknown_read(struct query *query, struct span name, enum query_kind kind)
 {
+    static const char *const known[] = {"archetype",  "exclude",        "health",
+                                        "serving",    "limit",          "with_health",
+                                        "reputation", "min_reputation", "meta.KEY"};
+
+    if (kind == QUERY_DISCOVER && query->meant == NULL) {
+        query->ignored = name;
+        query->meant = near_miss_find(name, known, sizeof known / sizeof *known);
+    }
     return kind == QUERY_DISCOVER ||
            query_refuse(query, "%.*s: unknown query parameter",
                         (int)(name.len < 64 ? name.len : 64), (const char *)name.data);

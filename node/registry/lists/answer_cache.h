@@ -19,7 +19,8 @@
 #include "node/registry/api/query.h"
 #include "node/system/shared_text.h"
 
-#define ANSWER_ETAG_BYTES 48
+#define ANSWER_ETAG_BYTES    48
+#define ANSWER_WARNING_BYTES 192
 
 struct cached_answer {
     enum query_kind kind; /* route of the query, because each route parses queries differently */
@@ -31,6 +32,7 @@ struct cached_answer {
     bool is_complete; /* the result of api_has_all_peers */
     struct shared_text *body;
     char etag[ANSWER_ETAG_BYTES];
+    char warning[ANSWER_WARNING_BYTES]; /* header lines about a misspelled parameter, or "" */
 };
 
 struct answer_place;

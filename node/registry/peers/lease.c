@@ -37,6 +37,10 @@ static void warning_log(struct api *api, const struct registration_body *body,
                 "a peer is checked at a different address than the one it registered",
                 log_text("peer", peer_id), log_text("warning", text),
                 log_number("repeated", repeated));
+    else if (warning == WARNING_NEAR_MISS)
+        log_say(LOG_LEVEL_WARNING, "peer.unknown_field", "a registration has a misspelled field",
+                log_text("peer", peer_id), log_text("warning", text),
+                log_number("repeated", repeated));
     else
         log_say(LOG_LEVEL_WARNING, "check.unknown_field", "a health check has an unknown field",
                 log_text("peer", peer_id), log_text("warning", text),

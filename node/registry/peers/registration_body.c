@@ -18,7 +18,7 @@
 #include "node/registry/peers/metadata_check.h"
 #include "node/registry/peers/peer_address.h"
 
-static const char *field_name(enum body_field field)
+const char *registration_body_field_name(enum body_field field)
 {
     static const char *const names[BODY_FIELDS] = {"peer_id",
                                                    "address",
@@ -43,9 +43,10 @@ static const char *field_name(enum body_field field)
 
 #define KEY_ID_PREFIX "ed25519:"
 
-/* Short names for the two functions that check_options.c shares. */
+/* Short names for the functions that other files share. */
 #define refuse      registration_body_refuse
 #define string_read registration_body_string
+#define field_name  registration_body_field_name
 
 bool registration_body_refuse(struct registration_body *body, unsigned status, const char *format,
                               ...)
@@ -111,6 +112,12 @@ static bool is_about_health(struct span key)
            strcasestr(name, "health") != NULL || strcasestr(name, "probe") != NULL;
 }
 
+bool registration_body_is_unexplained(struct json_member member)
+{
+    return field_of(member.key) == BODY_FIELDS && member.value.data[0] != 'n' &&
+           !is_about_health(member.key);
+}
+
 static bool members_read(struct registration_body *body)
 {
     bool is_seen[BODY_FIELDS] = {false};
@@ -127,6 +134,7 @@ static bool members_read(struct registration_body *body)
         if (field == BODY_FIELDS) {
             if (member.value.data[0] != 'n' && is_about_health(member.key))
                 body->stray = member.key;
+            body->has_unknown_member = true;
             continue;
         }
         if (is_seen[field])
@@ -265,9 +273,6 @@ static uint16_t weight_read(struct registration_body *body)
 
 /* --- Health check --- */
 
-#define CHECK_FIELDS                                                                  \
-    "path, port, interval_seconds, timeout_seconds, keep_open, https, verify, host, " \
-    "failure_threshold and success_threshold"
 #define SHOWN_NAME_MAX_BYTES 40
 
 static bool is_check_field(struct span key)
@@ -282,8 +287,7 @@ static bool is_check_field(struct span key)
     return false;
 }
 
-/* Returns a JSON key without its quotes, shortened for a message. */
-static struct span shown_name(struct span key)
+struct span registration_body_shown_name(struct span key)
 {
     struct span name = span_of(key.data + 1, key.len - 2);
 
@@ -310,7 +314,7 @@ static bool check_names_read(struct registration_body *body, bool has_path)
             has_known = true;
             continue;
         }
-        struct span name = shown_name(member.key);
+        struct span name = registration_body_shown_name(member.key);
         size_t len = strlen(body->ignored);
         if (len + sizeof ", check." + name.len <= sizeof body->ignored)
             snprintf(body->ignored + len, sizeof body->ignored - len, "%scheck.%.*s",
@@ -340,47 +344,6 @@ static bool is_listed_elsewhere(struct span address, const struct addr *from)
     if (!net_parse(text, from->port, &listed) || addr_equal(&listed, from))
         return false;
     return net_is_loopback(&listed) || !net_is_loopback(from) || !net_is_own(&listed);
-}
-
-bool registration_body_warning(const struct registration_body *body, enum body_warning warning,
-                               char out[BODY_WARNING_MAX_BYTES])
-{
-    struct span address = body->registration.peer.address;
-
-    if (warning == WARNING_STRAY_FIELD && body->stray.len > 0) {
-        struct span name = shown_name(body->stray);
-
-        snprintf(out, BODY_WARNING_MAX_BYTES,
-                 "%.*s: unknown field, which was ignored. A health check looks like "
-                 "\"check\":{\"path\":\"/health\"}, and a report belongs in health_report.",
-                 (int)name.len, (const char *)name.data);
-    } else if (warning == WARNING_CHECK_FIELD && body->ignored[0] != '\0') {
-        snprintf(out, BODY_WARNING_MAX_BYTES,
-                 "%s: unknown, and ignored. A check has " CHECK_FIELDS ".", body->ignored);
-    } else if (warning == WARNING_WEIGHT && body->has_invalid_weight) {
-        snprintf(out, BODY_WARNING_MAX_BYTES,
-                 "weight: is ignored, because it is not a whole number from 1 to %d",
-                 PEER_WEIGHT_MAX);
-    } else if (warning == WARNING_PERMANENT && !body->registration.peer.is_permanent &&
-               !is_absent(body, BODY_PERMANENT) &&
-               !span_equal(body->values[BODY_PERMANENT], span_of_text("false"))) {
-        snprintf(out, BODY_WARNING_MAX_BYTES, "permanent: is ignored, because %s.",
-                 is_absent(body, BODY_CHECK) ? "the peer has no check" : "it is not true or false");
-    } else if (warning == WARNING_CHECK_ADDRESS && body->is_checked_on_bridge) {
-        snprintf(out, BODY_WARNING_MAX_BYTES,
-                 "check: the node checks the container at %s, so no other node can take over. To "
-                 "check the published port, leave out check.port, or use --local-port instead of "
-                 "--check-port.",
-                 body->from);
-    } else if (warning == WARNING_CHECK_ADDRESS && body->is_checked_elsewhere) {
-        snprintf(out, BODY_WARNING_MAX_BYTES,
-                 "check: the node checks %s, where this request came from, and not the peer's "
-                 "address %.*s. To check another host, declare a static service.",
-                 body->from, (int)address.len, (const char *)address.data);
-    } else {
-        return false;
-    }
-    return true;
 }
 
 static bool check_read(struct registration_body *body, const struct addr *from,

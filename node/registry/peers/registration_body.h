@@ -10,12 +10,17 @@
 
 #include <stdbool.h>
 
+#include "base/json_scan.h"
 #include "gossip/gossip.h"
 #include "node/registry/peers/health_reports.h"
 #include "node/system/net.h"
 
 #define BODY_ERROR_MAX_BYTES   280
 #define BODY_WARNING_MAX_BYTES 320
+
+#define CHECK_FIELDS                                                                  \
+    "path, port, interval_seconds, timeout_seconds, keep_open, https, verify, host, " \
+    "failure_threshold and success_threshold"
 
 enum body_field {
     BODY_PEER_ID = 0,
@@ -56,7 +61,8 @@ struct registration_body {
                                          record */
     /* Names of the unknown fields in `check` that were ignored, separated by commas. */
     char ignored[128];
-    struct span stray;         /* an ignored member that seems meant as a health check, or empty */
+    struct span stray; /* an ignored member that seems meant as a health check, or empty */
+    bool has_unknown_member;
     bool is_checked_elsewhere; /* the check goes to `from`, which is not the peer's address */
     bool is_checked_on_bridge; /* the port is published, but the check goes to the container */
     bool has_invalid_weight;
@@ -75,6 +81,7 @@ bool heartbeat_body_read(struct registration_body *out, struct span text);
 
 enum body_warning {
     WARNING_STRAY_FIELD,
+    WARNING_NEAR_MISS,
     WARNING_CHECK_FIELD,
     WARNING_CHECK_ADDRESS,
     WARNING_DEFAULT_ADDRESS, /* written by default_address_warning */
@@ -94,6 +101,13 @@ __attribute__((format(printf, 3, 4))) bool registration_body_refuse(struct regis
                                                                     const char *format, ...);
 /* Decodes a JSON string in the body. Returns false if the value is not a string. */
 bool registration_body_string(struct registration_body *, struct span value, struct span *out);
+
+const char *registration_body_field_name(enum body_field);
+/* Returns a JSON key without its quotes, shortened for a message. */
+struct span registration_body_shown_name(struct span key);
+/* Returns true for an unknown member that is not null, and does not seem meant as a health check.
+ */
+bool registration_body_is_unexplained(struct json_member);
 
 /* Returns true if a peer can be registered with this id. */
 bool peer_id_is_fine(struct span peer_id);

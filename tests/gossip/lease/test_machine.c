@@ -35,3 +35,23 @@ Test(machine, maintenance_covers_only_hosts_with_the_whole_node_name)
     cr_expect_not(is_covered(lone, "web"));
     cr_expect_not(is_covered(lone, "db.web1"));
 }
+
+Test(machine, maintenance_covers_any_number_of_addresses)
+{
+    struct interface_addr all[1000];
+    struct gossip_config config;
+
+    for (size_t i = 0; i < 1000; i++)
+        all[i] = (struct interface_addr){
+            .addr = {ADDR_IPV4, {172, 20, (uint8_t)(i / 250), (uint8_t)(i % 250 + 1)}, 0}};
+    all[999] = (struct interface_addr){{ADDR_IPV4, {172, 21, 0, 1}, 0}, .bridge_bits = 16};
+    cast_config(&config);
+    struct cast *lone = lone_new(&config);
+    gossip_set_maintenance(
+        lone->core, lone->now,
+        &(struct machine_maintenance){.is_on = true, .addresses = all, .address_count = 1000});
+    all[998].addr.ip[2] = 9; /* the core has a copy */
+    cr_expect(is_covered(lone, "172.20.3.249"));
+    cr_expect(is_covered(lone, "172.21.7.7"));
+    cr_expect_not(is_covered(lone, "172.20.9.249"));
+}
