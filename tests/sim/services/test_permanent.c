@@ -2,6 +2,7 @@
 /* test_permanent.c - a permanent peer ends only by deregistration or replacement */
 #include <criterion/criterion.h>
 
+#include "sim/base/random.h"
 #include "sim/services/services.h"
 #include "tests/scenario/scene.h"
 
@@ -23,9 +24,9 @@ static void expect_after(uint64_t ms, const struct service *service, enum choice
                          service_grade(service, node), node, grade);
 }
 
-static struct service *boot_with(struct service_options options)
+static struct service *boot_seed(uint64_t seed, struct service_options options)
 {
-    c = scene_new(&(struct cluster_options){.nodes = NODES, .seeds = NODES});
+    c = scene_new(&(struct cluster_options){.seed = seed, .nodes = NODES, .seeds = NODES});
     all = services_new(c);
     cluster_boot(c);
     options.node = HOME;
@@ -34,6 +35,11 @@ static struct service *boot_with(struct service_options options)
     struct service *service = service_start(all, &options);
     expect_after(SETTLE_MS, service, CHOICE_GOOD);
     return service;
+}
+
+static struct service *boot_with(struct service_options options)
+{
+    return boot_seed(0, options);
 }
 
 static void expect_return(struct service *service)
@@ -135,4 +141,40 @@ Test(permanent, has_no_effect_on_a_client_with_a_connection)
     cluster_run_for(c, OUTAGE_MS);
     cluster_start(c, HOME);
     expect_after(OUTAGE_MS, service, CHOICE_NEVER);
+}
+
+static void fault_inject(struct service *service, struct random *random)
+{
+    size_t node = random_below(random, NODES);
+
+    switch (random_below(random, 6)) {
+    case 0: cluster_isolate(c, node); break;
+    case 1: cluster_heal(c); break;
+    case 2: services_set_route(all, node, random_chance(random, 0.5)); break;
+    case 3: service_set_state(service, (enum service_state)random_below(random, 4)); break;
+    default: (cluster_is_running(c, node) ? cluster_crash : cluster_start)(c, node); break;
+    }
+}
+
+Test(permanent, returns_after_any_series_of_faults)
+{
+    for (uint64_t seed = 1; seed <= 12; seed++) {
+        struct service *service = boot_seed(
+            seed, (struct service_options){.binding = (enum service_binding)(seed % BINDINGS)});
+        struct random random = random_stream(seed, 'P');
+
+        for (int i = 0; i < 25; i++) {
+            fault_inject(service, &random);
+            cluster_run_for(c, random_below(&random, 2 * (uint64_t)SETTLE_MS));
+        }
+        cluster_heal(c);
+        for (size_t node = 0; node < NODES; node++) {
+            services_set_route(all, node, true);
+            if (!cluster_is_running(c, node))
+                cluster_start(c, node);
+        }
+        cluster_run_for(c, 2 * (uint64_t)SETTLE_MS);
+        expect_return(service);
+        scene_end();
+    }
 }
