@@ -61,7 +61,7 @@ def elements(kind, f):
                 f["reason"], f["peer_version"], *(
                     [[1, 2, f["maintenance_stamp"], 4, 3, 1, f["text"], 5, "canary"], "stopped"]
                     if "text" in f else []),
-                *([[archetype_hash(name) for name in f["archetypes"]]] if "archetypes" in f else [])]
+                *([list(map(archetype_hash, f["archetypes"]))] if "archetypes" in f else [])]
     if kind == "head":
         return [number, f["home"], f["epoch"], f["version"], f["live_count"], f["root"],
                 f["wall_ms"]]

@@ -7,7 +7,8 @@ import pytest
 
 from harness import aurora, secret_file, wait_until
 
-pytestmark = [pytest.mark.extended("registers 48 MiB"), pytest.mark.release_check("registers 48 MiB")]
+pytestmark = [pytest.mark.extended("registers 48 MiB"),
+              pytest.mark.release_check("registers 48 MiB")]  # fmt: skip
 
 
 def test_full_quota_has_a_metric_a_warning_and_a_reserve(cluster, tmp_path):

@@ -23,8 +23,9 @@ def test_registration_names_the_field_that_was_meant(node):
 
 def test_discover_names_the_parameter_that_was_meant_and_ignores_it(node):
     node.register("p", ["db"])
-    for query, meant in [("archetypes=web", "archetype"), ("x=1&tag=web", "archetype"),
-                         ("limt=0", "limit"), ("archetype%0D%0A=web", "archetype")] * 20:  # fmt: skip
+    cases = [("archetypes=web", "archetype"), ("x=1&tag=web", "archetype"),
+             ("limt=0", "limit"), ("archetype%0D%0A=a", "archetype")]  # fmt: skip
+    for query, meant in cases * 20:  # repeated responses come from the cache
         response = node.get(f"/discover?{query}")
         assert response.json()["count"] == 1 and response.headers[WARNING].endswith(f" {meant}?")
     assert WARNING not in node.get("/discover?archetype=db&_=1700000000&colour=red").headers

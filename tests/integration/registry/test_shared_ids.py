@@ -9,6 +9,8 @@ from aurora_p2p import AuroraP2PClient
 from harness import aurora, ended, secret_file, wait_until
 from releases import RELEASES, program
 
+WITH_RELEASE = pytest.param(True, marks=pytest.mark.extended("builds an older release"))
+
 
 def start(node, service, **fields):
     node.register("p", [service], address="127.0.0.1", **fields).raise_for_status()
@@ -61,7 +63,7 @@ def test_invented_failed_starts_push_out_no_outage(node):
     assert node.session.delete(node.url("/v1/losses/db"), timeout=5).json()["cleared"] == 1
 
 
-@pytest.mark.parametrize("older", [False, pytest.param(True, marks=pytest.mark.extended("builds 1.6.0"))])
+@pytest.mark.parametrize("older", [False, WITH_RELEASE])
 def test_decisions_wait_for_their_own_service(cluster, older):
     node, witness = cluster.start(2)
     if older:
@@ -111,5 +113,6 @@ def test_log_names_the_token_that_made_a_change(cluster, tmp_path):
                 health_report={"maintenance": True}) == 200  # fmt: skip
     assert post("web", "/v1/peers/p/health", maintenance=False) == 403
     assert post("db", "/v1/peers/p/health", maintenance=False, weight=5) == 200
-    lines = wait_until(lambda: node.said("peer.weight"), 5, "the log")[0] + node.said("peer.maintenance")
+    wait_until(lambda: node.said("peer.weight"), 5, "the log")
+    lines = node.said("peer.weight") + node.said("peer.maintenance")
     assert len(lines) == 3 and all("db-deploy" in line for line in lines)
