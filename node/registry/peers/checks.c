@@ -4,6 +4,7 @@
 
 #include <errno.h>
 #include <netinet/in.h>
+#include <poll.h>
 #include <stdio.h>
 #include <unistd.h>
 
@@ -20,6 +21,9 @@
 #include "node/system/log.h"
 #include "node/system/net.h"
 
+/* A connection within the machine opens at once, unless the kernel drops it: see visit_bind. */
+#define LOOPBACK_CONNECT_MS 100
+
 /* The connection of one run of a check. */
 struct visit {
     struct api *api;
@@ -34,7 +38,8 @@ struct visit {
     bool may_keep, is_kept; /* the connection stays open if the check passes */
     uint32_t listener;      /* as in struct placement */
     uint64_t until_ms;
-    unsigned sight; /* result so far (enum health_result) */
+    uint64_t retry_ms; /* if not 0, the time left to connect after the attempt from loopback */
+    unsigned sight;    /* result so far (enum health_result) */
     struct check_answer answer;
     size_t read_bytes;
 };
@@ -267,8 +272,10 @@ static void on_visit_ready(void *context, unsigned ready)
 }
 
 /* A server may allow its health page only for local clients. So the check of a peer that has
- * registered over loopback comes from there, although it goes to the listed address. */
-static void visit_bind(struct visit *visit, struct placement placement)
+ * registered over loopback comes from there, although it goes to the listed address. If NAT
+ * forwards that address to a container, the kernel drops packets from loopback, so on_visit_timeout
+ * then tries again from the usual address. Returns true if the check comes from loopback. */
+static bool visit_bind(struct visit *visit, struct placement placement)
 {
     struct addr loopback = addr_loopback(visit->at.family, visit->at.port);
     struct sockaddr_storage system;
@@ -276,16 +283,16 @@ static void visit_bind(struct visit *visit, struct placement placement)
     if (!visit_is_local(visit, placement) || net_is_loopback(&visit->at) ||
         !listening_at(IPPROTO_TCP, &loopback) || !listening_at(IPPROTO_TCP, &visit->at) ||
         !net_is_own(&visit->at))
-        return;
+        return false;
     visit->at = loopback;
     loopback.port = 0;
     socklen_t len = net_to_system(&loopback, &system);
     (void)setsockopt(visit->fd, IPPROTO_IP, IP_BIND_ADDRESS_NO_PORT, &(int){1}, sizeof(int));
-    (void)bind(visit->fd, (struct sockaddr *)&system, len);
+    return bind(visit->fd, (struct sockaddr *)&system, len) == 0;
 }
 
 /* Starts connecting. Returns false if the check is complete, or cannot run on this machine. */
-static bool visit_begin(struct visit *visit, bool is_trial)
+static bool visit_begin(struct visit *visit, bool is_trial, uint64_t connect_ms)
 {
     struct sockaddr_storage system;
     struct health health;
@@ -300,17 +307,38 @@ static bool visit_begin(struct visit *visit, bool is_trial)
         return false;
     visit->at = health.at;
     visit->may_keep &= health.keeps_open;
-    visit->until_ms = clock_mono_ms() + health_check_timeout_ms(&health);
     visit->sight = SEEN_SILENT;
-    if (!is_trial)
-        visit_bind(visit, record.peer.placement);
+    if (visit->until_ms == 0) { /* the first attempt */
+        visit->until_ms = clock_mono_ms() + health_check_timeout_ms(&health);
+        if (!is_trial && visit_bind(visit, record.peer.placement) &&
+            connect_ms > LOOPBACK_CONNECT_MS)
+            visit->retry_ms = connect_ms - LOOPBACK_CONNECT_MS;
+    }
     loop_fd_init(&visit->socket, visit->api->checks->loop, visit->fd, on_visit_ready, visit);
     if (connect(visit->fd, (struct sockaddr *)&system, len) == 0 || errno == EINPROGRESS) {
         loop_fd_watch(&visit->socket, LOOP_WRITE);
+        loop_timer_start(&visit->timeout, connect_ms - visit->retry_ms);
         return true;
     }
     visit->sight = result_of_connect_error(errno);
     return false;
+}
+
+static void on_visit_timeout(void *context)
+{
+    struct visit *visit = context;
+    uint64_t retry_ms = visit->retry_ms;
+
+    visit->retry_ms = 0;
+    if (visit->is_connected || retry_ms == 0) {
+        visit_end(visit);
+    } else if (poll(&(struct pollfd){.fd = visit->fd, .events = POLLOUT}, 1, 0) > 0) {
+        loop_timer_start(&visit->timeout, retry_ms); /* only this thread was slow */
+    } else {
+        visit_close(visit);
+        if (!visit_begin(visit, false, retry_ms))
+            visit_end(visit);
+    }
 }
 
 /* Ends the peer's previous connection, and opens the next one if the event asks for it. */
@@ -336,10 +364,8 @@ static void checks_on_request(struct api *api, const struct gossip_event *event)
                             .fd = -1,
                             .may_keep = !is_early};
     table_add(&api->checks->by_id, hash, visit);
-    loop_timer_init(&visit->timeout, api->checks->loop, visit_end, visit);
-    if (visit_begin(visit, event->check.is_trial))
-        loop_timer_start(&visit->timeout, event->check.connect_ms);
-    else
+    loop_timer_init(&visit->timeout, api->checks->loop, on_visit_timeout, visit);
+    if (!visit_begin(visit, event->check.is_trial, event->check.connect_ms))
         visit_end(visit);
 }
 
