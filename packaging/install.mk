@@ -51,8 +51,8 @@ install: all man
 	$(call each_installed,copy_files)
 	$(Q)for unit in aurora aurora-containers; do \
 	    packaging/relocate $(call staged,$(UNITDIR))/$$unit.service \
-	    $(call quoted,$(call expanded,$(BINDIR))) $(call quoted,$(call expanded,$(DOCDIR))) || exit; \
-	    done
+	    $(call quoted,$(call expanded,$(BINDIR))) $(call quoted,$(call expanded,$(DOCDIR))) || \
+	    exit; done
 	@echo Installed in $(call staged,$(PREFIX)). To run a node as a service, see docs/INSTALL.md.
 
 # Stops the service if it runs these programs. Keeps its configuration, key and data, unless PURGE=1.
