@@ -82,7 +82,7 @@ class Container:
                  "ExitCode": self.exit_code, "StartedAt": self.started,
                  **({"Health": {"Status": self.health}} if self.health else {})}  # fmt: skip
         ports = {f"{port}/tcp": [{"HostIp": ip, "HostPort": str(self.published(port))}
-                                 for ip in ("0.0.0.0", "::")] for port in self.listeners}  # fmt: skip
+                                 for ip in ("0.0.0.0", "::")] for port in self.listeners}
         return {"Id": self.id, "Name": "/" + self.name, "Created": self.created, "State": state,
                 "Image": "sha256:" + "d" * 64, "Config": {"Labels": self.labels, **self.config},
                 "HostConfig": {"NetworkMode": "default"},

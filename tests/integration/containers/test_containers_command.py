@@ -214,7 +214,7 @@ def test_bad_containers_are_named_and_harm_no_other(
     node: Node, engine: MockEngine, start: Start
 ) -> None:
     huge = "traefik.http.middlewares.m.headers.customrequestheaders.x"
-    unrouted = {"typo": ("traefik.http.routers.shop.rulee", "Host(`x`)"), "huge": (huge, "x" * 9000)}
+    unrouted = {"typo": ("traefik.http.routers.shop.rulee", "x"), "huge": (huge, "x" * 9000)}
     routed = {"weight": ("aurora.weight", "0"), "ours": ("aurora.chekc", "/")}
     unlisted = {"unpublished": (PORT_LABEL, "81"), "nameless": ("aurora.service", "")}
     cases = {**unrouted, **routed, **unlisted}
@@ -295,8 +295,8 @@ def test_a_hanging_inspection_delays_no_stop_and_blocks_no_start(
     engine.run("new", WEB)
     wait_listed(node, "stuck", "new")
     command.wait_line("container stuck cannot be inspected")
-    order = command.lines()
-    assert order.index(command.wait_line("is drained")) < order.index(command.wait_line("inspected"))
+    drain, timeout = command.wait_line("is drained"), command.wait_line("inspected")
+    assert command.lines().index(drain) < command.lines().index(timeout)
     engine.hanging[stuck.id].set()
 
 
