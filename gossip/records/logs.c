@@ -195,7 +195,7 @@ void logs_drop(struct gossip *g, struct log *log)
 bool logs_have_records(const struct member *member)
 {
     const struct log *log = member_logs(member);
-    while (log != NULL && log->live_count == 0)
+    while (log != NULL && log->live_count == log->carrier_count)
         log = log->older;
     return log != NULL;
 }

@@ -26,7 +26,7 @@ void logs_free(struct gossip *);
 /* Cancels the log's pull and everything else that is waiting for its operations. Call this when the
  * log will not accept any more operations. */
 void logs_close(struct gossip *, struct log *);
-/* Returns true if any of this member's logs contains a record. */
+/* Returns true if any of this member's logs contains a record other than a carrier. */
 bool logs_have_records(const struct member *);
 /* Returns true if the member's logs have operations or have yet to be pulled, and for a while after
  * the last call that found this. During the first sync, it applies to every member, because the

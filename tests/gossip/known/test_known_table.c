@@ -5,6 +5,7 @@
 
 #include "base/prng.h"
 #include "gossip/known/known_round.h"
+#include "sim/cluster/cluster.h"
 #include "tests/gossip/lone.h"
 
 #define START_S UINT64_C(1800000000)
@@ -152,10 +153,29 @@ Test(known_table, carriers_take_no_room_from_clients)
     cast_config(&config);
     config.records_per_home_max = config.records_max = 2;
     struct cast *lone = lone_new(&config);
-    for (char name = 'a'; name < 'f'; name++)
-        (void)carrier_record(lone, &(struct known_entry){.name = {name}},
+    for (int name = 'a'; name < 'f'; name++)
+        (void)carrier_record(lone, &(struct known_entry){.name = {(char)name}},
                              &(struct known_signer){0});
     cr_assert_eq(lone_register_id(lone, "known-service-1", 60).result, RESULT_OK);
     cr_assert_eq(lone_register_id(lone, "known-service-2", 60).result, RESULT_OK);
     cr_assert_eq(lone_register_id(lone, "third", 60).result, RESULT_QUOTA_HOME);
+}
+
+Test(known_table, next_start_does_not_wait_for_a_member_that_left_only_carriers)
+{
+    struct cluster *c = cluster_new(&(struct cluster_options){.nodes = 3});
+    struct known_carrier carrier;
+    cluster_boot(c);
+    known_carrier_make(&carrier, &(struct known_entry){.name = "web"}, &(struct known_signer){0},
+                       NULL);
+    cr_assert_eq(cluster_register_as(c, 1, &carrier.registration), RESULT_OK);
+    cr_assert_eq(cluster_register(c, 2, "printer"), RESULT_OK);
+    uint64_t holder = cluster_tag(c, 1), home = cluster_tag(c, 2);
+    cluster_leave(c, 1);
+    cluster_leave(c, 2);
+    cluster_run_for(c, 5000);
+    cr_assert(cluster_sees_peer(c, 0, carrier.id));
+    cr_assert_not(gossip_must_save_member(cluster_core(c, 0), holder));
+    cr_assert(gossip_must_save_member(cluster_core(c, 0), home));
+    cluster_free(c);
 }

@@ -23,7 +23,8 @@ def printed(start: str) -> Any:
 
 
 def test_alert_fires_only_when_it_must() -> None:
-    run("promtool", "test", "rules", pathlib.Path(__file__).parent / "monitoring/service_alerts.yml")
+    cases = pathlib.Path(__file__).parent / "monitoring/service_alerts.yml"
+    run("promtool", "test", "rules", cases)
 
 
 def test_package_has_the_rules_that_the_manual_loads() -> None:

@@ -188,3 +188,17 @@ def test_learning_stops_at_the_limit(node: Node) -> None:
     assert len(expectations(node)) == 1001
     assert node.get("/metrics").text.count("aurora_service_missing_peers{") == 1001
     wait_until(lambda: node.said("services.full"), TIMEOUT_S, "the node logs the limit")
+
+
+def test_watch_is_silent_about_a_node_that_has_only_carriers(cluster: Cluster) -> None:
+    first, second = cluster.start(2)
+    with first.get("/v1/watch", stream=True) as watch:
+        assert expect(second, "web", 1).ok
+        wait_until(lambda: carriers(first), TIMEOUT_S, "the carrier has arrived")
+        second.stop()
+        wait_until(lambda: first.members()["n1"] == "left", TIMEOUT_S, "its node has left")
+        first.register("marker")
+        for line in watch.iter_lines(chunk_size=1):
+            if b"marker" in line:
+                break
+            assert b"known-service" not in line and b"orphaned" not in line
