@@ -3,6 +3,8 @@
 import { accessToken } from '../pages/access.js';
 import { Differences } from './differences.js';
 import { heard, mayAsk } from '../pages/members.js';
+import { hasServiceProblems } from './services.js';
+import { Warnings } from './warnings.js';
 
 /* Time from the start of one poll to the start of the next. The page must show a problem within
  * 2 s, so this leaves 1 s for the network. */
@@ -37,10 +39,18 @@ export async function ask(path, from = HERE, onHeaders = () => {}) {
     const said = isJson ? await response.json() : await response.text();
     if (response.ok) return said;
     throw Object.assign(new Error(said.error ?? `status ${response.status}`),
-                        { status: response.status });
+                        { status: response.status, hadToken: Boolean(token) });
   } finally {
     clearTimeout(timer);
   }
+}
+
+/** Returns the result of a request, or null if the node does not know what it names. */
+export function orNull(request) {
+  return request.catch((error) => {
+    if (error.status === 404) return null;
+    throw error;
+  });
 }
 
 /* Requests that a node has refused. An open page does not repeat them. */
@@ -59,10 +69,19 @@ export async function askMore(path, from = HERE) {
   }
 }
 
+/** Requests the services, including those that have no peers. Behind a load balancer, the request
+ * may reach a release before 1.7.0, which rejects the parameter. */
+export function askServices() {
+  return ask('v1/services?known=true').catch((error) => {
+    if (error.status === 400) return ask('v1/services');
+    throw error;
+  });
+}
+
 /** @returns {Promise<import('./services.js').Unhealthy>} */
 async function askUnhealthy() {
   const [{ peers }, { services }] = await Promise.all([
-    ask(`v1/peers?health=unhealthy&limit=${UNHEALTHY_MAX}`), ask('v1/services')]);
+    ask(`v1/peers?health=unhealthy&limit=${UNHEALTHY_MAX}`), askServices()]);
   return { peers, services };
 }
 
@@ -87,12 +106,13 @@ export class Cluster {
   failure = null;
   /** @type {any} the answer to GET /v1/usage, or null if it is refused */
   usage = null;
-  /** @type {import('./services.js').Unhealthy|null} null if there are no unhealthy peers and no
-   * outages, or until they are loaded */
+  /** @type {import('./services.js').Unhealthy|null} null if there are no unhealthy, lost or
+   * missing peers, or until they are loaded */
   unhealthy = null;
   /** @type {Map<string, any>} how each node was started, by id. Unlike `others`, this outlasts a
    * node's death, which is when the page needs it. */
   launches = new Map();
+  warnings = new Warnings(ask);
   /** True while the view "Try it" is open. It polls the node itself, so we poll less often. */
   isAside = false;
   #onChange;
@@ -136,8 +156,8 @@ export class Cluster {
       this.status = status;
       this.members = heard(members, status.cut_off, status.trouble_since);
       this.#noteLaunch(status, this.usage);
-      if (!status.peers_unhealthy && !status.services_down && !status.services_with_losses)
-        this.unhealthy = null;
+      this.warnings.note(status);
+      if (!hasServiceProblems(status)) this.unhealthy = null;
       this.failure = null;
       this.#failures = 0;
       this.#lookSlowly();
@@ -156,6 +176,12 @@ export class Cluster {
   chooseSeconds(seconds) {
     this.seconds = seconds;
     this.look();
+  }
+
+  /** Loads the warnings of the nodes with this name or id, ahead of their turn. */
+  askWarningsOf(name) {
+    const found = this.members.filter((member) => member.name === name || member.id === name);
+    this.#refresh('node', name, () => Promise.all(found.map((one) => this.warnings.load(one))));
   }
 
   #pauseMs() {
@@ -182,10 +208,10 @@ export class Cluster {
       this.#noteLaunch(this.status, this.usage);
     });
     const { peers_unhealthy: unhealthy, view } = this.status;
-    const down = this.status.services_down + (this.status.services_with_losses ?? 0);
+    const down = ['down', 'with_losses', 'missing'].map((key) => this.status[`services_${key}`]);
     /* A list of few peers is cheap, so it follows every change in the registry. */
     this.#refresh('unhealthy', `${unhealthy} ${down} ${unhealthy < 20 ? view : ''}`, async () => {
-      this.unhealthy = unhealthy || down ? await askUnhealthy() : null;
+      this.unhealthy = hasServiceProblems(this.status) ? await askUnhealthy() : null;
     });
   }
 
@@ -228,6 +254,9 @@ export class Cluster {
     this.others = new Map(answers.flatMap((answer, at) => (
       answer.status === 'fulfilled' ? [[asked[at].id, answer.value]] : [])));
     this.#differences.compare(this.status, this.others);
+    for (const theirs of this.others.values()) this.warnings.note(theirs);
+    if (!this.isAside)
+      this.#refresh('warnings', this.members.length, () => this.warnings.loadOldest(this.members));
     for (const id of this.launches.keys())
       if (!this.members.some((member) => member.id === id)) this.launches.delete(id);
     /* A loopback URL may lead to another node than the intended one, so compare the ids. */

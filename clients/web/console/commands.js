@@ -8,9 +8,19 @@
 
 const DEFAULT_DATA = '/var/lib/aurora';
 
-/** Quotes a text for a shell. @param {string} text @returns {string} */
+/** Quotes a text for a shell. zsh expands a word that starts with "=".
+ * @param {string} text @returns {string} */
 export function quoted(text) {
-  return /^[\w.:@/-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
+  return /^(?!=)[\w.:@/=-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
+}
+
+/** Returns an `aurora` command that is safe to paste into a shell, whatever its words contain. An
+ * operand that starts with "-" would be read as an option, so "--" then precedes the operands.
+ * @param {string} url the node's @param {string[]} words the command and its options
+ * @param {string[]} [operands] @returns {string} */
+export function commandFor(url, words, operands = []) {
+  const divider = operands.some((word) => word.startsWith('-')) ? ['--'] : [];
+  return ['aurora', '--node', url, ...words, ...divider, ...operands].map(quoted).join(' ');
 }
 
 /** Returns how a node was started. If the page has never reached that node, assumes the same

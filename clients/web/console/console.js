@@ -2,8 +2,8 @@
 /* console.js - switches between the views of a node's console, and handles what the user does
  *
  * The part of the address behind "#" names the view, so people can send each other what they see:
- * #peers?archetype=agent, #peers/agent-7, #nodes/blue. */
-import { accessToken } from '../pages/access.js';
+ * #services/web, #peers?archetype=agent, #peers/agent-7, #nodes/blue. */
+import { accessToken, storeToken } from '../pages/access.js';
 import { ask, Cluster, HERE } from './cluster.js';
 import { byId, make, say } from '../pages/dom.js';
 import { chooseRange, csvOf, pointFigure, readFigure } from './figure.js';
@@ -12,16 +12,17 @@ import { nodesView, nodeView } from './nodes.js';
 import { overview } from './overview.js';
 import { headline } from './parts.js';
 import { chooseWay, peerView } from './peer.js';
-import { peersView } from './peers.js';
+import { addressFilter, peersView } from './peers.js';
 import { phrase, shown } from './phrase.js';
+import { serviceView } from './service.js';
 import { servicesView } from './service_list.js';
-import { findings } from './verdict.js';
+import { findings, isTokenError } from './verdict.js';
 import { reasonOf } from '../pages/words.js';
 import { workView } from './work.js';
 
 const LOAD_MS = 3000;
 
-/** @typedef {{load?: (id: string, query: URLSearchParams) => Promise<any>,
+/** @typedef {{load?: (id: string, query: URLSearchParams, cluster: Cluster) => Promise<any>,
  *   draw: (cluster: Cluster, id: string, query: URLSearchParams, data: any) =>
  *     {title: string, nodes: Node[]}}} View */
 
@@ -29,7 +30,7 @@ const LOAD_MS = 3000;
  * for a single item, as in #peers/agent-7.
  * @type {Record<string, [View, View?]>} */
 const VIEWS = {
-  '': [overview], services: [servicesView], peers: [peersView, peerView],
+  '': [overview], services: [servicesView, serviceView], peers: [peersView, peerView],
   nodes: [nodesView, nodeView], work: [workView],
 };
 
@@ -75,6 +76,7 @@ function drawHead() {
 
 function drawnView() {
   const { view: shownView, id, query, data, error } = route;
+  if (isTokenError(cluster.failure?.error)) return overview.draw(cluster);
   if (error)
     return { title: 'Aurora', nodes: [headline({
       kind: 'warn', title: phrase`This page could not be loaded.`, text: [reasonOf(error)] })] };
@@ -104,8 +106,7 @@ function drawView() {
 /* The lists of peers and services are costly to draw, and are drawn anyway with each load of their
  * data. So a poll redraws them only to show or remove the warning that the node does not answer. */
 function onClusterChange() {
-  const isList = route.view === peersView ? view.querySelector('form.filter')
-    : route.view === servicesView && view.querySelector('[aria-label="Services by archetype"]');
+  const isList = view.querySelector(`form.filter[data-to="${route.name}"]`) && !route.id;
   const isCurrent = isList && !cluster.failure && !view.querySelector('.trouble');
   if (!isCurrent) drawView();
 }
@@ -121,7 +122,7 @@ async function load() {
   if (!loaded.view.load || loaded.isTry) return;
   if (!document.hidden) {
     try {
-      const data = await loaded.view.load(loaded.id, loaded.query);
+      const data = await loaded.view.load(loaded.id, loaded.query, cluster);
       Object.assign(loaded, { data, error: null });
     } catch (error) {
       /* If the node does not answer, keep the old data. The page's headline then reports the
@@ -174,14 +175,20 @@ document.querySelector('.skip').addEventListener('click', (event) => {
   byId('main').focus();
 });
 
-/* Returns the address of the page that a search leads to: the node or the peer with this name, or
- * else a list of the peers that contain these words. Peers that are gone are only found by their
- * full name. */
+/* Returns the address of the page that a search leads to: the node, peer or service with this name,
+ * the peers at this address, or else the peers that contain these words. Peers that are gone are
+ * only found by their full name. */
 async function addressFor(text) {
   const name = encodeURIComponent(text);
   if (cluster.members.some((member) => member.name === text)) return `nodes/${name}`;
-  const { peer, events } = await ask(`v1/why/${name}`).catch(() => ({ events: [] }));
-  return peer?.visible || events.length > 0 ? `peers/${name}` : `peers?contains=${name}`;
+  const [why, service, there] = await Promise.all([
+    `v1/why/${name}`, `v1/services/${name}`,
+    `v1/peers?limit=1&${new URLSearchParams(addressFilter(text))}`,
+  ].map((path) => ask(path).catch(() => null)));
+  if (why?.peer?.visible) return `peers/${name}`;
+  if (service?.name === text) return `services/${name}`;
+  if (why?.events?.length > 0) return `peers/${name}`;
+  return `peers?${there?.peers.length > 0 ? 'address' : 'contains'}=${name}`;
 }
 
 search.addEventListener('submit', async (event) => {
@@ -231,9 +238,20 @@ view.addEventListener('click', (event) => {
   if (target.id === 'save-csv') saveCsv();
 });
 
+function useToken(input) {
+  storeToken(input.value.trim());
+  input.value = '';
+  showRoute();
+  cluster.look();
+}
+
 view.addEventListener('submit', (event) => {
   const form = /** @type {HTMLFormElement} */ (event.target);
   event.preventDefault();
+  if (form.id === 'token-form') {
+    useToken(byId('token'));
+    return;
+  }
   const given = [...new FormData(form)].filter(([, value]) => value !== '');
   location.hash = `${form.dataset.to}?${new URLSearchParams(/** @type {any} */ (given))}`;
 });

@@ -6,7 +6,7 @@
 import { byId, make, say } from '../pages/dom.js';
 import { livesOf } from './lives.js';
 import { card } from './parts.js';
-import { nodeName, shown } from './phrase.js';
+import { nodeName, serviceName, shown } from './phrase.js';
 import { area, bars, periodsOf, plot, stacked } from './plots.js';
 import { clock, count, duration, hueOf, moment, timeOf } from '../pages/words.js';
 
@@ -95,7 +95,7 @@ function peersRow(samples) {
   const rest = all.map((total, at) => Math.max(0, total - sums[at]));
   const bands = stacked([...series.map((values) => values.map(fit)), rest]);
   const most = mostOf(all);
-  const link = (name) => make('a', { href: `#peers?archetype=${encodeURIComponent(name)}` },
+  const link = (name) => make('a', { href: serviceName(name).to },
                               make('bdi', { class: 'id' }, name));
   const marks = bands.map((band, at) => area(figure.slots, band, most, PEERS_PX,
                                              at < names.length ? hueOf(names[at]) : OTHER_HUE));

@@ -40,6 +40,7 @@ const EVENTS = {
   'peer.update': [(_, { home, former_home: from }) =>
     from ? phrase`Moved to ${nodeName(home)}` : phrase`Updated on ${nodeName(home)}`],
   'peer.down': [() => phrase`Removed from the registry`, 'warn'],
+  'peer.failed': [() => phrase`Ended unexpectedly`, 'bad'], /* a peer.down with `failed` */
   'peer.health': [() => phrase`Health status`],
   'peer.reputation': [() => phrase`Job results`],
 };
@@ -59,7 +60,8 @@ function withSubject({ text, peer_id: id }) {
 /** Describes an event for eventList(). Its text comes from the node. */
 export function told(event) {
   const about = event.peer_id ? peerName(event.peer_id) : nodeName(event.node);
-  const [title, kind] = EVENTS[event.event] ?? [() => phrase`${about}: ${event.event}`, 'warn'];
+  const [title, kind] = EVENTS[event.failed ? 'peer.failed' : event.event]
+    ?? [() => phrase`${about}: ${event.event}`, 'warn'];
   const isPlain = PLAIN.has(event.event) && !event.former_home;
   return { time: event.time, title: title(about, event), kind,
            text: event.text && !isPlain ? [sentence(withSubject(event))] : [] };
@@ -72,6 +74,7 @@ const GROUPS = {
   'peer.up': (they, node) => phrase`${they} registered on ${node}`,
   'peer.moved': (they, node) => phrase`${they} moved from ${node} to another node`,
   left: (they, node) => phrase`${they} deregistered from ${node}`,
+  failed: (they, node) => phrase`${they} ended unexpectedly on ${node}`,
   expired: (they, node) => phrase`${they} expired on ${node} after missing heartbeats`,
   'check-failed': (they, node) => phrase`${they} expired on ${node} after failing health checks`,
   'home-dead': (they, node) => phrase`${they} dropped out after ${node} went down`,
@@ -81,10 +84,10 @@ const GROUPS = {
 function toldGroup(group) {
   const { time, until, event, reason, node, count: number, peer_id: id } = group;
   const they = number === 1 ? peerName(id) : count(number, 'peer');
-  const title = GROUPS[group.check_failed ? 'check-failed' : reason ?? event]
-    ?? ((who, where) => phrase`${who} left ${where}`);
+  const cause = group.failed ? 'failed' : group.check_failed ? 'check-failed' : reason ?? event;
+  const title = GROUPS[cause] ?? ((who, where) => phrase`${who} left ${where}`);
   const [from, to] = [time ?? until, until].map((one) => clock(new Date(timeOf(one))));
-  return { time: until, title: title(they, nodeName(node)),
+  return { time: until, title: title(they, nodeName(node)), kind: group.failed ? 'bad' : undefined,
            text: from === to ? [] : phrase`Between ${from} and ${to}.` };
 }
 
@@ -108,10 +111,11 @@ export function toldLately({ events, groups }) {
     if (event === 'member.forgotten') removed.add(node);
     else if (event === 'member.alive') removed.delete(node);
   const all = [...events.filter((event) => isWorthTelling(event, removed)), ...groups];
-  const grave = all.filter(({ event, reason, node }) => (
-    !removed.has(node) && (EVENTS[event]?.[1] === 'bad' || reason === 'home-dead')));
+  const grave = all.filter(({ event, reason, node, failed }) => (
+    !removed.has(node) && (EVENTS[event]?.[1] === 'bad' || reason === 'home-dead' || failed)));
   /* A grave event that keeps repeating takes only one place, with its latest time. */
-  const latest = new Map(newest(grave).reverse().map((one) => [`${one.event} ${one.node}`, one]));
+  const latest = new Map(newest(grave).reverse()
+    .map((one) => [`${one.event} ${one.reason} ${one.node}`, one]));
   const chosen = new Set([...newest(all, NEWEST_MAX), ...newest([...latest.values()], GRAVE_MAX)]);
   return newest([...chosen]).map((one) => (one.until ? toldGroup(one) : told(one)));
 }

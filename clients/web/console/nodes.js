@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* nodes.js - the view "Nodes", and the view of one node */
-import { ask } from './cluster.js';
+import { ask, orNull } from './cluster.js';
 import { make } from '../pages/dom.js';
 import { storageOf } from '../pages/members.js';
 import { told } from './happened.js';
@@ -8,20 +8,29 @@ import { stateBegan } from './lives.js';
 import { card, eventList, facts, headline, muted, table } from './parts.js';
 import { listed, nameOf, nodeName, phrase, shown } from './phrase.js';
 import { causeText, peersOf } from './verdict.js';
+import { warningsCard } from './warning_list.js';
 import { count, duration, moment } from '../pages/words.js';
 
 const STATE_KINDS = {
   alive: 'good', suspect: 'warn', unreachable: 'warn', dead: 'bad', left: 'gone',
 };
 
-function roundTrip({ self, rtt_ms: ms }) {
+/* The last round trip, disk state and sync of a node that is gone say nothing about it now. */
+function isResponding({ state }) {
+  return state === 'alive' || state === 'suspect';
+}
+
+function roundTrip(member) {
+  const { self, rtt_ms: ms } = member;
+  if (!isResponding(member)) return 'no response';
   return self ? 'this node' : ms === null ? 'not measured' : `${ms.toFixed(1)} ms`;
 }
 
 /* Describes the state of this node's copy of another node's log. */
-function copyOf(home) {
+function copyOf(member, home) {
   if (!home) return 'not needed';
   if (home.equivocating) return 'conflicting data';
+  if (!isResponding(member)) return 'stopped';
   const behind = home.behind_by > 0 ? ` by ${count(home.behind_by, 'change')}` : '';
   return { proved: 'in sync', behind: `behind${behind}`, diverged: 'being repaired' }[home.state];
 }
@@ -34,10 +43,13 @@ function homeOf({ status }, { id }) {
 
 const DISKS = { ok: 'ok', failing: 'not writable', none: 'none' };
 
+function diskOf(cluster, member) {
+  return (isResponding(member) && DISKS[storageOf(cluster, member)]) || 'unknown';
+}
+
 function diskCell(cluster, member) {
-  const storage = storageOf(cluster, member);
-  return make('td', { class: storage === 'failing' ? 'is-bad' : null },
-              DISKS[storage] ?? 'unknown');
+  const disk = diskOf(cluster, member);
+  return make('td', { class: disk === DISKS.failing ? 'is-bad' : null }, disk);
 }
 
 function nodeRow(cluster, member) {
@@ -54,7 +66,7 @@ function nodeRow(cluster, member) {
               make('td', {}, make('code', {}, member.gossip ?? '–')),
               make('td', {}, member.release ?? '0.1.0'), make('td', {}, member.zone || '–'),
               ...numbers.map((text) => make('td', { class: 'number' }, text)),
-              diskCell(cluster, member), make('td', {}, copyOf(home)));
+              diskCell(cluster, member), make('td', {}, copyOf(member, home)));
 }
 
 export const nodesView = {
@@ -66,6 +78,7 @@ export const nodesView = {
     const present = cluster.members.filter(({ state }) => state !== 'left');
     return { title: 'Nodes', nodes: [make('h1', { class: 'plain' }, 'Nodes'),
       card('Cluster members', [muted(count(present.length, 'node'))], rows(present)),
+      warningsCard(cluster.warnings, present),
       ...(left.length ? [make('details', {}, make('summary', {},
         `${count(left.length, 'node has', 'nodes have')} left the cluster`), rows(left))] : [])] };
   },
@@ -103,19 +116,18 @@ function nodeFacts(cluster, member) {
     ['Started', [`${moment(member.epoch * 1000)}, ${
       duration(Date.now() / 1000 - member.epoch)} ago`]],
     ['Round trip', [roundTrip(member)]],
-    ['Disk', [DISKS[storageOf(cluster, member)] ?? 'unknown']],
-    ['Replication', [copyOf(homeOf(cluster, member))]],
+    ['Disk', [diskOf(cluster, member)]],
+    ['Replication', [copyOf(member, homeOf(cluster, member))]],
     ['Disabled add-ons', [member.disabled?.join(', ') || muted('none')]],
     ['Node ID', [make('code', { class: 'id' }, member.id)]],
   ]);
 }
 
 export const nodeView = {
-  async load(name) {
-    return ask(`v1/why/${encodeURIComponent(name)}`).catch((error) => {
-      if (error.status === 404) return { events: [] };
-      throw error;
-    });
+  async load(name, _, cluster) {
+    cluster.askWarningsOf(name);
+    const why = await orNull(ask(`v1/why/${encodeURIComponent(name)}`));
+    return { events: why?.events ?? [] };
   },
 
   draw(cluster, name, _, { events }) {
@@ -133,8 +145,9 @@ export const nodeView = {
                       text: phrase`It never joined this cluster, or it has been removed.` };
     const said = found.length ? found.map((one) => headline(nodeSaid(cluster, one, about)))
       : [headline(unknown)];
+    const warnings = found.some(isResponding) ? [warningsCard(cluster.warnings, found)] : [];
     const title = found[0]?.name ?? name;
-    return { title, nodes: [crumbs, ...said, make('div', { class: 'columns' },
+    return { title, nodes: [crumbs, ...said, ...warnings, make('div', { class: 'columns' },
       ...found.map((one) => card('Details', [], nodeFacts(cluster, one))), history)] };
   },
 };

@@ -5,10 +5,13 @@ import { drawFigure } from './figure.js';
 import { toldLately } from './happened.js';
 import { adviceBox, card, eventList, headline, muted } from './parts.js';
 import { phrase, plain } from './phrase.js';
+import { tokenForm } from './token_form.js';
 import { agreement, findings } from './verdict.js';
+import { hasWarnings, warningsCard } from './warning_list.js';
 import { clientsCard } from './work.js';
 
 const CLIENTS_MAX = 5;
+const WARNINGS_MAX = 3;
 
 /** @param {import('./cluster.js').Cluster} cluster */
 function drawVerdict(cluster) {
@@ -16,7 +19,9 @@ function drawVerdict(cluster) {
   const also = others.map(({ kind, title, text }) => ({ kind, text: phrase`${title} ${text}` }));
   if (first.kind !== 'good' && cluster.status && !cluster.failure)
     also.push({ kind: 'good', text: agreement(cluster) });
-  return { title: plain(first.title), node: headline({ ...first, also }, adviceBox(first.advice)) };
+  const form = first.needsToken ? tokenForm() : undefined;
+  return { title: plain(first.title),
+           node: headline({ ...first, also, form }, adviceBox(first.advice)) };
 }
 
 function happenedCard(cluster) {
@@ -31,6 +36,11 @@ function clientsOf({ status, usage }) {
   return [clientsCard([{ name: status.name, usage: { clients } }])];
 }
 
+function warningsOf({ warnings, members }) {
+  const alive = members.filter(({ state }) => state === 'alive');
+  return hasWarnings(warnings, alive) ? [warningsCard(warnings, alive, WARNINGS_MAX)] : [];
+}
+
 function newHere() {
   return make('section', { class: 'aside' }, make('h2', {}, 'New here?'),
               make('p', { class: 'muted' },
@@ -42,7 +52,7 @@ export const overview = {
   draw(cluster) {
     const { title, node } = drawVerdict(cluster);
     if (!cluster.status) return { title, nodes: [node] };
-    return { title, nodes: [node, drawFigure(cluster),
+    return { title, nodes: [node, ...warningsOf(cluster), drawFigure(cluster),
       make('div', { class: 'columns' }, happenedCard(cluster),
            make('div', {}, ...clientsOf(cluster), newHere()))] };
   },

@@ -21,7 +21,10 @@ export function sign(kind) {
 
 /** A command with a button that copies it. console.js handles the click. */
 export function command(text) {
-  return make('div', { class: 'command' }, make('code', { tabindex: '0' }, text),
+  /* An element of its own keeps an option such as --expect from being wrapped at a hyphen. */
+  const parts = text.split(/(--[a-z-]+)/).map((part, at) => (
+    at % 2 ? make('span', { class: 'option' }, part) : part));
+  return make('div', { class: 'command' }, make('code', { tabindex: '0' }, ...parts),
               make('button', { type: 'button', 'data-copy': text }, 'Copy'));
 }
 
@@ -35,13 +38,15 @@ export function adviceBox(advice) {
 
 /**
  * Creates the headline of a view, with a sentence below it, and the elements `beside` it.
- * @param {{kind: string, title: Phrase, text: Phrase, also?: {kind: string, text: Phrase}[]}} said
+ * @param {{kind: string, title: Phrase, text: Phrase, also?: {kind: string, text: Phrase}[],
+ *   form?: Element}} said
  * @param {...Node} beside
  */
-export function headline({ kind, title, text, also = [] }, ...beside) {
+export function headline({ kind, title, text, also = [], form }, ...beside) {
   const items = also.map((one) => make('li', { class: `is-${one.kind}` }, ...shown(one.text)));
   return make('section', { class: 'verdict', role: 'status' }, sign(kind),
               make('div', {}, make('h1', {}, ...shown(title)), make('p', {}, ...shown(text)),
+                   ...(form ? [form] : []),
                    ...(items.length ? [make('ul', { class: 'also' }, ...items)] : [])), ...beside);
 }
 
@@ -63,15 +68,38 @@ export function facts(rows) {
 
 /** Creates a table. Phones show it as a list, with the column's heading beside each cell.
  * @param {string[]} heads a "#" at the beginning marks a column of numbers
- * @param {Element[]} rows */
-export function table(heads, rows) {
+ * @param {Element[]} rows @param {string} [name] a class for the table */
+export function table(heads, rows, name) {
   for (const row of rows)
     [...row.children].forEach((cell, at) => cell.setAttribute(
       'data-title', heads[at].replace('#', '')));
   const cells = heads.map((head) => make('th', {
     scope: 'col', class: head[0] === '#' ? 'number' : null }, head.replace('#', '')));
-  return make('div', { class: 'scrolls' }, make('table', {}, make('thead', {},
+  return make('div', { class: 'scrolls' }, make('table', { class: name }, make('thead', {},
     make('tr', {}, ...cells)), make('tbody', {}, ...rows)));
+}
+
+/** Creates a field of filterForm(), with its value from the query. */
+export function textField(name, label, query, placeholder = 'any') {
+  return make('label', { class: 'field' }, make('span', {}, label),
+              make('input', { name, value: query.get(name), placeholder, autocomplete: 'off',
+                              spellcheck: 'false' }));
+}
+
+/** Like textField(), for one of several choices. @param {string[]} choices */
+export function choiceField(name, label, query, choices) {
+  const options = ['', ...choices].map((value) => make('option', {
+    value, selected: value === (query.get(name) ?? '') ? '' : null }, value || 'any'));
+  return make('label', { class: 'field' }, make('span', {}, label),
+              make('select', { name }, ...options));
+}
+
+/** Creates a form that opens the view `to` with its fields as the query. console.js handles it. */
+export function filterForm(to, query, ...fields) {
+  /* morph() leaves the user's input in existing fields. Using the query as `data-key` makes it
+   * replace the form when the query changes, so that the fields show the new values. */
+  return make('form', { class: 'filter', 'data-to': to, 'data-key': `${to}?${query}` }, ...fields,
+              make('button', {}, 'Filter'));
 }
 
 /** @param {{time: string, title: Phrase, text?: Phrase, kind?: string}[]} events newest first */

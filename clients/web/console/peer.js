@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 /* peer.js - the view of a single peer, which may be gone: its node, registration and history */
-import { ask } from './cluster.js';
-import { quoted } from './commands.js';
+import { actionsCard, peerActions } from './actions.js';
+import { ask, orNull } from './cluster.js';
+import { commandFor, quoted } from './commands.js';
 import { make } from '../pages/dom.js';
 import { told } from './happened.js';
 import { card, command, eventList, facts, headline, muted } from './parts.js';
-import { addressOf, archetypeLinks } from './peers.js';
+import { addressOf, archetypeLinks, peerState } from './peers.js';
 import { listed, nameOf, nodeName, phrase } from './phrase.js';
 import { staysCard, staysOf } from './stays.js';
 import { duration, moment, sentence, timeOf, wentBecause } from '../pages/words.js';
@@ -18,7 +19,7 @@ const WAYS = {
   JavaScript: (_, url, path) => [
     `const client = new DiscoveryClient({ endpoints: ${JSON.stringify(url)} })`,
     `await client.get(${JSON.stringify(path)})`].join('\n'),
-  'Command line': (id, url) => `aurora --node ${url} why ${quoted(id)}`,
+  'Command line': (id, url) => commandFor(url, ['why'], [id]),
 };
 let way = 'curl';
 
@@ -43,8 +44,9 @@ function findBox(id, url, isHere) {
 /* --- Headlines ------------------------------------------------------------------------------- */
 
 /* Explains what keeps a peer registered. Only its home node knows when the lease expires. */
-function leaseText({ static: isStatic, check, expires_in: left }) {
+function leaseText({ static: isStatic, permanent, check, expires_in: left }) {
   if (isStatic) return 'It is a static service, declared in that node’s configuration.';
+  if (permanent) return 'It is permanent, so it stays listed while its health check fails.';
   if (left === null) return '';
   return `Its lease expires in ${duration(left)} unless ${
     check ? 'a successful health check or ' : ''}a heartbeat renews it.`;
@@ -83,6 +85,10 @@ function goneSaid(id, end, queued) {
     return { kind: 'gone', title: phrase`${nameOf(id)} is not registered.`,
              text: phrase`This node has no record of it.${queuedText(queued)}` };
   const when = moment(timeOf(end.time));
+  if (end.failed)
+    return { kind: 'bad', title: phrase`${nameOf(id)} ended unexpectedly at ${when}.`,
+             text: phrase`Cause: ${nameOf(end.text)}. Its home node was ${nodeName(end.home)}.${
+               queuedText(queued)}` };
   const hasLeft = end.reason === 'left';
   return { kind: 'gone',
            title: phrase`${nameOf(id)} ${hasLeft ? 'left' : 'was removed'} at ${when}.`,
@@ -93,7 +99,7 @@ function goneSaid(id, end, queued) {
 function againBox(url) {
   return make('div', { class: 'todo' }, make('h2', {}, 'Check its client'),
               make('p', {}, 'Make sure that the client is running and can reach a node:'),
-              command(`curl ${url}/health`));
+              command(`curl ${quoted(`${url}/health`)}`));
 }
 
 /* --- What it registered ---------------------------------------------------------------------- */
@@ -111,7 +117,8 @@ function recordCard(record, isHere) {
       record.check ? make('code', {}, record.check) : muted('none')]]] : []),
     ['Registered', [moment(timeOf(record.registered_at))]],
     ['Lease', [record.static ? 'None (static service)'
-      : `${duration(ttl)}${hasToken ? ', protected by a token' : ''}`]],
+      : `${record.permanent ? 'Permanent' : duration(ttl)}${
+        hasToken ? ', protected by a token' : ''}`]],
   ]), make('details', {}, make('summary', {}, 'Full record as JSON'),
            make('pre', { tabindex: '0' }, JSON.stringify(record, null, 2))));
 }
@@ -120,14 +127,6 @@ function historyCard(events) {
   const newest = events.map(told).reverse().sort((a, b) => b.time.localeCompare(a.time));
   return card('History', [muted('as seen by this node')],
               newest.length ? eventList(newest) : muted('No events.'));
-}
-
-/* Returns the result of a request, or null if the node does not know the peer. */
-function orNull(request) {
-  return request.catch((error) => {
-    if (error.status === 404) return null;
-    throw error;
-  });
 }
 
 export const peerView = {
@@ -141,8 +140,10 @@ export const peerView = {
                                              orNull(ask(`v1/why/${path}`))]);
     const events = why?.events ?? []; /* may include events of a node with the same name */
     const queued = record ? [] : await queuedFor(id);
-    return { record, queued, last: why?.last,
-             events: events.filter(({ peer_id: one }) => one === id) };
+    /* The node puts a failed start first, although it may be the latest event. */
+    const own = events.filter(({ peer_id: one }) => one === id)
+      .sort((a, b) => timeOf(a.time) - timeOf(b.time));
+    return { record, queued, last: why?.last, events: own };
   },
 
   draw(cluster, id, _, { record, queued, last, events }) {
@@ -157,9 +158,11 @@ export const peerView = {
                  make('div', { class: 'todos' }, ...repair, findBox(id, url, false)));
     const stays = staysOf(events);
     const registered = record ?? last;
-    return { title: id, nodes: [crumbs, said, ...(stays.length ? [staysCard(stays)] : []),
-      make('div', { class: 'columns' },
-           ...(registered ? [recordCard(registered, Boolean(record))] : []),
+    const cards = [...(registered ? [recordCard(registered, Boolean(record))] : []),
+                   ...(record ? [actionsCard(peerActions(url, record))] : [])];
+    return { title: id, nodes: [crumbs, said,
+      ...(stays.length ? [staysCard(stays, record ? peerState(record) : [])] : []),
+      make('div', { class: 'columns' }, ...(cards.length ? [make('div', {}, ...cards)] : []),
            historyCard(events))] };
   },
 };

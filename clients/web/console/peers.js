@@ -2,16 +2,16 @@
 /* peers.js - the view "Peers": a paginated list */
 import { ask } from './cluster.js';
 import { make } from '../pages/dom.js';
-import { card, muted, table } from './parts.js';
-import { nodeName, peerName, shown } from './phrase.js';
+import { card, choiceField, filterForm, muted, table, textField } from './parts.js';
+import { nameOf, nodeName, peerName, serviceName, shown } from './phrase.js';
 import { count, hueOf, sentence } from '../pages/words.js';
 
 const PAGE_PEERS = 50;
 
-/** Returns links that show the peers with each of these archetypes. */
+/** Returns links to the page of each of these services. */
 export function archetypeLinks(archetypes) {
   return archetypes.flatMap((name) => {
-    const tag = make('a', { class: 'tag', href: `#peers?archetype=${encodeURIComponent(name)}` },
+    const tag = make('a', { class: 'tag', href: serviceName(name).to },
                      make('bdi', { class: 'id' }, name));
     tag.style.setProperty('--hue', hueOf(name));
     return [tag, ' '];
@@ -24,6 +24,15 @@ export function addressOf({ address, port }) {
   return port ? `${host}:${port}` : host;
 }
 
+/** The reverse of addressOf(): returns the parameters of GET /v1/peers for a text such as
+ * "10.0.0.5", "db.example.net:5432", "[::1]:80", "::1", or the port "8080" or ":8080".
+ * @param {string} text @returns {{address: string, port: string}} */
+export function addressFilter(text) {
+  const [, address, port = ''] = /^\[(.*)\](?::(\d+))?$/.exec(text) ?? /^()(\d+)$/.exec(text)
+    ?? /^([^:]*):(\d+)$/.exec(text) ?? [text, text];
+  return { address, port };
+}
+
 /** Returns a peer's state for the list, and its severity. */
 export function peerState({ status, health, maintenance }) {
   if (maintenance) return ['maintenance', 'is-warn'];
@@ -32,22 +41,27 @@ export function peerState({ status, health, maintenance }) {
   return health === 'healthy' ? [health, 'is-good'] : ['live', null];
 }
 
+export function stateCell(peer) {
+  const [state, kind] = peerState(peer);
+  const lease = peer.static ? 'static' : peer.permanent && 'permanent';
+  return make('td', { class: kind }, state, ...(lease ? [' ', muted(`(${lease})`)] : []));
+}
+
+/** Creates a cell that says why a peer is not simply healthy. It is empty for most peers. */
+export function reasonCell(peer) {
+  const reason = peer.health_reason ?? (peer.status === 'orphaned' ? 'its home node is down'
+    : peer.check_paused ? 'its check is paused'
+      : peer.check_pending && 'its check has no result yet');
+  return make('td', {}, ...(reason ? shown([nameOf(reason)]) : []));
+}
+
 function peerRow(peer) {
   const { peer_id: id, archetypes, home, reputation_hint: hint } = peer;
-  const [state, kind] = peerState(peer);
   return make('tr', { 'data-key': id, title: hint && sentence(hint.note) },
               make('th', { scope: 'row' }, ...shown([peerName(id)])),
               make('td', {}, ...archetypeLinks(archetypes)),
-              make('td', {}, ...shown([nodeName(home)])),
-              make('td', { class: kind, title: peer.health_reason && sentence(peer.health_reason) },
-                   state, ...(peer.static ? [' ', muted('(static)')] : [])),
-              make('td', {}, make('code', {}, addressOf(peer))));
-}
-
-function field(name, label, value, placeholder) {
-  return make('label', { class: 'field' }, make('span', {}, label),
-              make('input', { name, value, placeholder, autocomplete: 'off',
-                              spellcheck: 'false' }));
+              make('td', {}, ...shown([nodeName(home)])), stateCell(peer),
+              make('td', {}, make('code', {}, addressOf(peer))), reasonCell(peer));
 }
 
 /** The states by which users can filter peers, with the query parameters for GET /v1/peers.
@@ -58,22 +72,12 @@ const STATES = {
   orphaned: [['status', 'orphaned']],
 };
 
-function stateField(chosen) {
-  const options = ['', ...Object.keys(STATES)].map((state) => make('option', {
-    value: state, selected: state === (chosen ?? '') ? '' : null }, state || 'any'));
-  return make('label', { class: 'field' }, make('span', {}, 'State'),
-              make('select', { name: 'state' }, ...options));
-}
-
-function filterForm(query) {
-  /* morph() leaves the user's input in existing fields. Using the query as `data-key` makes it
-   * replace the form when the query changes, so that the fields show the new values. */
-  return make('form', { class: 'filter', 'data-to': 'peers', 'data-key': String(query) },
-              field('contains', 'Keywords or part of an ID', query.get('contains'), 'any'),
-              field('archetype', 'Archetype', query.get('archetype'), 'any'),
-              field('home', 'Node', query.get('home'), 'any'),
-              stateField(query.get('state')),
-              make('button', {}, 'Filter'));
+function peerFilter(query) {
+  return filterForm('peers', query, textField('contains', 'Keywords or part of an ID', query),
+                    textField('archetype', 'Archetype', query),
+                    textField('address', 'Address or port', query, 'such as 10.0.0.5:80'),
+                    textField('home', 'Node', query),
+                    choiceField('state', 'State', query, Object.keys(STATES)));
 }
 
 function pageLink(text, query, cursor) {
@@ -88,6 +92,9 @@ export const peersView = {
     const asked = new URLSearchParams(query);
     asked.delete('contains');
     asked.delete('state');
+    asked.delete('address');
+    for (const [name, value] of Object.entries(addressFilter(query.get('address')?.trim() ?? '')))
+      if (value) asked.set(name, value);
     for (const [name, value] of STATES[query.get('state')] ?? []) asked.append(name, value);
     for (const word of query.get('contains')?.split(/\s+/) ?? []) asked.append('contains', word);
     asked.set('limit', String(PAGE_PEERS));
@@ -97,13 +104,14 @@ export const peersView = {
   draw(cluster, _, query, { peers, cursor }) {
     const links = [...(query.get('cursor') ? [pageLink('First page', query, null)] : []),
                    ...(cursor ? [pageLink('Next page', query, cursor)] : [])];
-    const isAll = !['archetype', 'contains', 'home', 'state'].some((name) => query.get(name));
+    const isAll = !['archetype', 'address', 'port', 'contains', 'home', 'state']
+      .some((name) => query.get(name));
     const total = isAll && cluster.status ? count(cluster.status.peers, 'peer')
       : `${cursor ? 'more than ' : ''}${count(peers.length, 'peer')}`;
     const nobody = isAll ? 'No peers are registered yet.' : 'No peers match this filter.';
     const rows = peers.length === 0 ? make('p', { class: 'empty' }, nobody)
-      : table(['Peer', 'Archetypes', 'Node', 'State', 'Address'], peers.map(peerRow));
-    return { title: 'Peers', nodes: [make('h1', { class: 'plain' }, 'Peers'), filterForm(query),
+      : table(['Peer', 'Archetypes', 'Node', 'State', 'Address', 'Reason'], peers.map(peerRow));
+    return { title: 'Peers', nodes: [make('h1', { class: 'plain' }, 'Peers'), peerFilter(query),
       card('Registered peers', [muted(total)], rows, make('p', { class: 'pages' }, ...links))] };
   },
 };

@@ -24,6 +24,11 @@ export function peerName(id) {
   return nameOf(id, `#peers/${encodeURIComponent(id)}`);
 }
 
+/** @returns {Name} */
+export function serviceName(name) {
+  return nameOf(name, `#services/${encodeURIComponent(name)}`);
+}
+
 /** Marks a text that changes every second, so that screen readers do not announce each change.
  * @returns {Name} */
 export function countdown(text) {
@@ -44,6 +49,15 @@ export function phrase(words, ...values) {
 export function listed(names) {
   return names.flatMap((name, at) => (
     at === 0 ? [name] : [at === names.length - 1 ? ' and ' : ', ', name]));
+}
+
+const NAMES_MAX = 5;
+
+/** Joins the first few names, and counts the rest in a link to `all`.
+ * @param {Phrase} names @param {string} all @returns {Phrase} */
+export function someOf(names, all) {
+  const more = names.length - NAMES_MAX;
+  return listed(more > 0 ? [...names.slice(0, NAMES_MAX), nameOf(`${more} more`, all)] : names);
 }
 
 /** Returns a phrase as plain text. @param {Phrase} parts */

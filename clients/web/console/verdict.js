@@ -12,7 +12,8 @@ import { count, duration, moment, reasonOf, sentence, timeOf } from '../pages/wo
 
 /** @typedef {import('./phrase.js').Phrase} Phrase */
 /** @typedef {{title: string, text?: Phrase, command?: string, note?: Phrase}} Advice */
-/** @typedef {{kind: 'bad'|'warn'|'good', title: Phrase, text: Phrase, advice: Advice}} Finding */
+/** @typedef {{kind: 'bad'|'warn'|'good', title: Phrase, text: Phrase, advice: Advice,
+ *   needsToken?: boolean}} Finding */
 
 /* Says where to run a command for a node, and admits it if the command is a guess. */
 function whereToRun(launch, host = '') {
@@ -47,12 +48,19 @@ function lastAbout(cluster, name, test) {
 
 /* --- This node ------------------------------------------------------------------------------- */
 
+/** Returns true if the node has refused a request for lack of a suitable token. */
+export function isTokenError(error) {
+  return error?.status === 401 || (error?.status === 403 && /access token/.test(error.message));
+}
+
 /** @returns {Finding} */
-function wantsToken() {
+function wantsToken({ message, hadToken }) {
   return {
-    kind: 'bad', title: phrase`This node requires an access token.`,
-    text: phrase`Append #access_token=TOKEN to this page’s URL. The token is remembered until you
-      close the tab.`,
+    kind: 'bad', needsToken: true,
+    title: hadToken ? phrase`This node has refused the access token.`
+      : phrase`This node requires an access token.`,
+    text: phrase`${hadToken ? phrase`${nameOf(sentence(message))} ` : ''}Enter a token with the
+      permission “read”. It is remembered until you close the tab.`,
     advice: { title: 'Create a token',
               text: phrase`Run this on the node’s host, or in its container:`,
               command: 'aurora token new --can read --for 30d',
@@ -64,7 +72,7 @@ function wantsToken() {
 function silent(cluster) {
   const { failure, status, members } = cluster;
   if (!failure) return null;
-  if (failure.error.status === 401) return wantsToken();
+  if (isTokenError(failure.error)) return wantsToken(failure.error);
   const others = members.filter(({ self, state, http }) => !self && state === 'alive' && http)
     .map(({ name, http }) => nameOf(name, http));
   const name = status ? nodeName(status.name) : 'This node';
@@ -306,7 +314,7 @@ function refusesClients({ status, usage }) {
     text: phrase`A client has exceeded its rate limit, or the node is at capacity.`,
     advice: { title: 'Find out why', text: phrase`Status 429 indicates a rate limit or a full
                 registry, and 503 too many connections.`,
-              command: `curl -s ${status.http}/metrics | grep responses_total`,
+              command: `curl -s ${quoted(`${status.http}/metrics`)} | grep responses_total`,
               note: usage ? phrase`The busiest clients are listed below.` : undefined },
   };
 }
@@ -369,7 +377,7 @@ function well(cluster) {
     text: phrase`${agreement(cluster)}${maintenanceNote(cluster)}${cluster.lacksEvents ? ''
       : ` No node has had a problem since ${moment(wellSince(cluster))}.`}`,
     advice: { title: 'No action needed', text: phrase`You can query any node for all peers:`,
-              command: `curl ${cluster.status.http}/discover` },
+              command: `curl ${quoted(`${cluster.status.http}/discover`)}` },
   };
 }
 

@@ -6,6 +6,7 @@ import { mayAsk } from '../pages/members.js';
 import { card, muted, table } from './parts.js';
 import { archetypeLinks } from './peers.js';
 import { nameOf, nodeName, peerName, shown } from './phrase.js';
+import { tokenForm } from './token_form.js';
 import { moment, timeOf } from '../pages/words.js';
 
 const NODES_MAX = 16;
@@ -130,8 +131,8 @@ function usageCards(cluster, nodes, query) {
     return [card('For administrators', [], make('p', { class: 'muted' },
       'With an admin token, this view also shows waiting jobs, recent jobs, queued messages and ',
       'the busiest clients. Create a token with ', make('code', {}, 'aurora token new --can admin'),
-      ', and append ', make('code', {}, '#access_token=TOKEN'), ' to the console’s URL. If the ',
-      'cluster has no key file, open the console on a node’s own machine instead.'))];
+      ', and enter it here. If the cluster has no key file, open the console on a node’s own ',
+      'machine instead.'), tokenForm())];
   const jobs = joined(nodes, 'jobs', (a, b) => (a.time < b.time ? 1 : -1));
   const messages = joined(nodes, 'messages', (a, b) => b.waiting - a.waiting);
   const tableOr = (nothing, heads, rows) => (rows.length ? table(heads, rows) : muted(nothing));

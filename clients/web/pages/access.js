@@ -1,10 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 /* access.js - a page's access token, for nodes that run with --access
  *
- * Users append `#access_token=...` to the page's URL, a part that browsers never send to a server.
- * The page removes the token from the address bar, and stores it for this tab. */
+ * Users enter it in the console, or append `#access_token=...` to the page's URL, a part that
+ * browsers never send to a server. The page removes the token from the address bar, and stores it
+ * for this tab. */
 const KEPT = 'aurora.access-token';
 const GIVEN = /[#&?]access_token=([^&]*)/;
+
+/** Stores a token for this tab. An empty text removes the stored one. @param {string} token */
+export function storeToken(token) {
+  if (token) sessionStorage.setItem(KEPT, token);
+  else sessionStorage.removeItem(KEPT);
+}
 
 /** @returns {string|undefined} */
 export function accessToken() {

@@ -112,9 +112,10 @@ function drawConnection() {
 
 /* --- The log --------------------------------------------------------------------------------- */
 
-function tellPeer({ type, peer, before, peer_id: id, reason, check_failed: failed }) {
+function tellPeer({ type, peer, before, peer_id: id, reason, check_failed: checkFailed, failed }) {
   if (type === 'up') log.add(`${peer.peer_id} registered on ${peer.home}`, 'good');
-  else if (type === 'down') log.add(`${id} was removed: ${wentBecause(reason, failed)}`, 'warn');
+  else if (type === 'down')
+    log.add(`${id} was removed: ${wentBecause(reason, checkFailed, failed)}`, 'warn');
   else if (before.home !== peer.home)
     log.add(`${peer.peer_id} moved from ${before.home} to ${peer.home}`);
   else if (before.status !== peer.status && peer.status === 'orphaned')

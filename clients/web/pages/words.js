@@ -77,8 +77,10 @@ const REASONS = {
   'not-in-snapshot': 'it was removed while this page was disconnected',
 };
 
-/** Explains to users why a peer is gone. */
-export function wentBecause(reason, checkFailed = false) {
+/** Explains to users why a peer is gone. After a crash, `aurora run` deregisters its peer, so the
+ * reason is `left`, and only `failed` distinguishes that from a planned stop. */
+export function wentBecause(reason, checkFailed = false, failed = false) {
+  if (failed) return 'it ended unexpectedly';
   if (checkFailed) return 'it expired after failing its health check';
   return REASONS[reason] ?? String(reason ?? 'the reason is unknown');
 }

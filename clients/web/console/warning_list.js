@@ -1,0 +1,84 @@
+// SPDX-License-Identifier: Apache-2.0
+/* warning_list.js - shows the nodes' recent warnings and errors
+ *
+ * A warning says that something has happened, and the fault may be over. So warnings never change
+ * the overview's verdict. Each message contains its next step, so no event needs code here. */
+import { make } from '../pages/dom.js';
+import { card, muted } from './parts.js';
+import { nameOf, nodeName, phrase, shown, someOf } from './phrase.js';
+import { count, duration } from '../pages/words.js';
+
+/** @typedef {import('./warnings.js').Member} Member */
+/** @typedef {import('./warnings.js').Warnings} Warnings */
+/** @typedef {import('./warnings.js').Warning & {key: string, names: string[], minutes: number}}
+ * Sighting a warning, the nodes that have logged it, and how long ago the last one did */
+
+/** Returns the warnings of these nodes, newest first. Nodes with the very same warning share an
+ * item. The ages do not depend on any node's clock.
+ * @param {Warnings} warnings @param {Member[]} members @returns {Sighting[]} */
+function sightingsOf(warnings, members) {
+  /** @type {Map<string, Sighting>} */
+  const found = new Map();
+  for (const member of members) {
+    const { at, list = [] } = warnings.of(member);
+    for (const warning of list) {
+      const key = JSON.stringify([warning.event, warning.message, warning.fields]);
+      const minutes = Math.floor(warning.age_seconds / 60 + Math.max(0, Date.now() - at) / 60000);
+      const same = found.get(key) ?? { ...warning, key, names: [], minutes };
+      same.names.push(member.name);
+      same.minutes = Math.min(same.minutes, minutes);
+      found.set(key, same);
+    }
+  }
+  return [...found.values()].sort((a, b) => a.minutes - b.minutes || a.age_seconds - b.age_seconds);
+}
+
+/** @param {Sighting} sighting @param {boolean} namesNodes @returns {Element} */
+function warningItem({ key, names, minutes, event, level, message, fields = {} }, namesNodes) {
+  const details = Object.entries(fields).filter(([name, value]) => name !== 'repeated' || value)
+    .flatMap(([name, value]) => [' ', make('code', {}, ...shown([nameOf(`${name}=${value}`)]))]);
+  const [label, kind] = level === 'error' ? ['Error', 'is-bad'] : ['Warning', 'is-warn'];
+  const where = namesNodes ? phrase` on ${someOf(names.map(nodeName), '#nodes')}` : '';
+  return make('li', { 'data-key': key },
+              muted(minutes === 0 ? 'just now' : `${duration(minutes * 60)} ago`),
+              make('div', {},
+                   make('p', {}, make('b', { class: kind }, label),
+                        ...shown(phrase`${where}: ${nameOf(message)}`)),
+                   make('p', {}, make('code', {}, event), ...details)));
+}
+
+/** Names the nodes whose warnings are unknown, so that they do not seem to have none.
+ * @param {Warnings} warnings @param {Member[]} members @returns {Element[]} */
+function unknownNotes(warnings, members) {
+  /** @type {Map<string, import('./phrase.js').Name[]>} */
+  const byProblem = new Map();
+  for (const member of members) {
+    const { problem } = warnings.of(member);
+    if (problem) byProblem.set(problem, [...byProblem.get(problem) ?? [], nodeName(member.name)]);
+  }
+  return [...byProblem].map(([problem, names]) => make('p', { class: 'note' },
+    ...shown(phrase`Unknown for ${someOf(names, '#nodes')}: ${nameOf(problem)}.`)));
+}
+
+/** @param {Warnings} warnings @param {Member[]} members @returns {boolean} */
+export function hasWarnings(warnings, members) {
+  return members.some((member) => warnings.of(member).list?.length);
+}
+
+/** Creates a card with the newest warnings of these nodes.
+ * @param {Warnings} warnings @param {Member[]} members @param {number} most @returns {Element} */
+export function warningsCard(warnings, members, most = Infinity) {
+  const all = sightingsOf(warnings, members);
+  const items = all.slice(0, most).map((one) => warningItem(one, members.length > 1));
+  const isKnown = members.some((member) => warnings.of(member).list);
+  const more = all.length - items.length;
+  const made = card(
+    'Recent warnings and errors', [muted('the latest of each event in the last hour')],
+    items.length ? make('ol', { class: 'events warnings' }, ...items)
+      : make('p', { class: 'muted' }, isKnown ? 'None.' : ''),
+    ...(more ? [make('p', { class: 'note' }, make('a', { href: '#nodes' },
+                                                  `Show ${count(more, 'older one')}`))] : []),
+    ...unknownNotes(warnings, members));
+  made.dataset.key = 'warnings';
+  return made;
+}
