@@ -53,12 +53,13 @@ class Browser(npm.Program):
             assert heard, "the browser is silent"
             if "ask" not in heard:
                 break
+            result = None
             if heard["ask"] in actions:
-                actions[heard["ask"]]()
+                result = actions[heard["ask"]]()
             else:
                 node = next(node for node in cluster.nodes if node.name == heard["node"])
                 {"kill": node.kill, "freeze": node.freeze, "thaw": node.thaw}[heard["ask"]]()
-            self.say(done=True)
+            self.say(done=True, result=result if isinstance(result, dict) else None)
         assert heard.get("passed"), heard.get("failed")
 
 

@@ -14,8 +14,9 @@ import { Visit } from './visit.mjs';
 import * as consoles from './console.mjs';
 import * as live from './live.mjs';
 import * as pages from './scenarios.mjs';
+import * as services from './services.mjs';
 
-const scenarios = { ...pages, ...consoles, ...live };
+const scenarios = { ...pages, ...consoles, ...live, ...services };
 const [folder, executablePath] = process.argv.slice(2);
 const require = createRequire(join(folder, 'here.js'));
 const { chromium } = require('playwright-core');

@@ -69,7 +69,7 @@ async function saveConsole(browser) {
   });
   const began = new Date(Date.now() - 11 * DAY_MS).toISOString().slice(0, 23);
   const older = { epoch: Date.parse(`${began}Z`) / 1000, since: began };
-  await change('**/v1/status', (status) => ({ ...status, started_at: began }));
+  await change('**/v1/status', (status) => ({ ...status, started_at: began, warnings: [] }));
   await change('**/v1/members', ({ members }) => (
     { members: members.map((member) => ({ ...member, ...older })) }));
   await change('**/v1/events', ({ peers }) => ({ nodes: [], peers }));

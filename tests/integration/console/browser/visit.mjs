@@ -211,6 +211,11 @@ export class Visit {
     await this.#ask('add_later_release');
   }
 
+  /** Returns the dictionary that this action of the test returns. */
+  async request(action) {
+    return (await this.#ask(action)).result;
+  }
+
   /** Frees space on a node's full disk. */
   async mend(node) {
     await this.#ask('mend', node);

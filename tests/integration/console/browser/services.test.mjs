@@ -1,0 +1,56 @@
+// SPDX-License-Identifier: Apache-2.0
+/* services.test.mjs - tests the console's rules about services that need no browser */
+import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import { test } from 'node:test';
+import { commandFor } from '../../../../clients/web/console/commands.js';
+import { toldLately } from '../../../../clients/web/console/happened.js';
+import { plain } from '../../../../clients/web/console/phrase.js';
+import { failingServices } from '../../../../clients/web/console/services.js';
+import { Warnings } from '../../../../clients/web/console/warnings.js';
+
+test('a_shell_reads_each_word_of_a_command_as_it_was_given', () => {
+  const letters = [...' !"#$%&\'()*+,-./:;<=>?@[\\]^_`{|}~\n\taé'];
+  const words = letters.flatMap((first) => letters.map((second) => `${first}${second}`));
+  const line = commandFor('http://[::1]:4780', ['why'], words);
+  const read = execFileSync('sh', ['-c', `aurora() { printf '%s\\0' "$@"; }; ${line}`]);
+  assert.deepEqual(String(read).split('\0').slice(0, -1),
+                   ['--node', 'http://[::1]:4780', 'why', '--', ...words]);
+});
+
+test('missing_instances_are_problems_and_an_unexpected_absence_is_not', () => {
+  const row = (name, status, more) => (
+    { name, status, healthy: 0, unknown: 0, failing: 0, maintenance: 0, ...more });
+  const services = [row('web', 'up', { healthy: 2, expected: 3, missing: 1 }),
+                    row('job', 'absent', { expected: 0, missing: 0 }),
+                    row('api', 'up', { healthy: 4, expected: 3, missing: 0 }),
+                    row('db', 'absent', { expected: 1, missing: 1 })];
+  const status = { http: 'http://red', services_missing: 2 };
+  const found = failingServices({ status, unhealthy: { peers: [], services } });
+  assert.deepEqual(found.map(({ kind, title }) => `${kind}: ${plain(title)}`),
+                   ['bad: db has no instances.', 'warn: web has too few instances.']);
+  assert.equal(failingServices({ status, unhealthy: null }).length, 1, 'while they are loading');
+});
+
+test('routine_events_do_not_push_out_a_crash', () => {
+  const group = (minute, more) => ({ until: `2026-12-22T04:${minute}:00.000000`, event: 'peer.down',
+                                     reason: 'left', node: 'red', count: 2, ...more });
+  const routine = Array.from({ length: 30 }, (_, at) => group(20 + at));
+  const told = toldLately({ events: [], groups: [group(10, { failed: true }), ...routine] });
+  assert.equal(plain(told.at(-1).title), '2 peers ended unexpectedly on red');
+});
+
+test('each_node_of_a_large_cluster_gets_its_turn_to_report_warnings', async () => {
+  const members = Array.from({ length: 100 }, (_, at) => (
+    { id: `id${at}`, state: 'alive', protocol: 9 }));
+  const asked = [];
+  const warnings = new Warnings(async (path) => {
+    const id = path.split('/')[2];
+    asked.push(id);
+    if (id === 'id0') throw new Error('timed out');
+    return { responses: { status: { id, warnings: [] } } };
+  });
+  for (let round = 0; round < 25; round++) await warnings.loadOldest(members);
+  assert.deepEqual(asked, members.map(({ id }) => id));
+  assert.equal(warnings.of(members[0]).problem, 'timed out');
+});
