@@ -7,7 +7,7 @@ import { adviceBox, card, eventList, headline, muted } from './parts.js';
 import { phrase, plain } from './phrase.js';
 import { tokenForm } from './token_form.js';
 import { agreement, findings } from './verdict.js';
-import { hasWarnings, warningsCard } from './warning_list.js';
+import { hasNewWarnings, warningsCard } from './warning_list.js';
 import { clientsCard } from './work.js';
 
 const CLIENTS_MAX = 5;
@@ -38,7 +38,7 @@ function clientsOf({ status, usage }) {
 
 function warningsOf({ warnings, members }) {
   const alive = members.filter(({ state }) => state === 'alive');
-  return hasWarnings(warnings, alive) ? [warningsCard(warnings, alive, WARNINGS_MAX)] : [];
+  return hasNewWarnings(warnings, alive) ? [warningsCard(warnings, alive, WARNINGS_MAX)] : [];
 }
 
 function newHere() {

@@ -60,9 +60,10 @@ function unknownNotes(warnings, members) {
     ...shown(phrase`Unknown for ${someOf(names, '#nodes')}: ${nameOf(problem)}.`)));
 }
 
-/** @param {Warnings} warnings @param {Member[]} members @returns {boolean} */
-export function hasWarnings(warnings, members) {
-  return members.some((member) => warnings.of(member).list?.length);
+/** Returns true if one of these nodes has logged a warning in the last hour.
+ * @param {Warnings} warnings @param {Member[]} members @returns {boolean} */
+export function hasNewWarnings(warnings, members) {
+  return sightingsOf(warnings, members).some(({ minutes }) => minutes < 60);
 }
 
 /** Creates a card with the newest warnings of these nodes.
@@ -73,7 +74,7 @@ export function warningsCard(warnings, members, most = Infinity) {
   const isKnown = members.some((member) => warnings.of(member).list);
   const more = all.length - items.length;
   const made = card(
-    'Recent warnings and errors', [muted('the latest of each event in the last hour')],
+    'Recent warnings and errors', [muted('the latest of each event in 24 hours')],
     items.length ? make('ol', { class: 'events warnings' }, ...items)
       : make('p', { class: 'muted' }, isKnown ? 'None.' : ''),
     ...(more ? [make('p', { class: 'note' }, make('a', { href: '#nodes' },
