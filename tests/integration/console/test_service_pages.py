@@ -68,6 +68,7 @@ def test_warnings_of_a_node_that_the_browser_cannot_reach(browser, cluster, tmp_
     cluster.program = releases.program(releases.RELEASES[-1])
     cluster.add("old")
     cluster.wait_all_alive()
+    cluster.nodes[1].register("lamp").raise_for_status()
     cluster.program = harness.NODE
     cluster.options = ["--key-file", key_file(tmp_path / "other")]
     cluster.add("n2", seeds=[cluster.nodes[1]])
