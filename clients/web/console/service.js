@@ -56,8 +56,9 @@ function serviceTitle(service) {
 function serviceText(service) {
   const active = activeOf(service);
   if (active > 0) return phrase`${count(active, 'instance is', 'instances are')} available.`;
-  return kindOf(service) === 'gone' ? phrase`None is expected, so this raises no alert.`
-    : phrase`No instance is available.`;
+  if (service.status !== 'absent') return phrase`No instance is available.`;
+  return service.missing ? phrase`It is expected to run until an operator retires it.`
+    : phrase`None is expected, so this raises no alert.`;
 }
 
 /** @param {Service} service @param {any[]} peers @returns {{kind: string, text: Phrase}[]} */
