@@ -307,6 +307,23 @@ static bool answer_name(struct dns_sources *sources, struct dns_writer *writer)
     return false;
 }
 
+/* Both a tag and a service may contain dots, so "v1.2.web" has two readings. The one with the
+ * shortest tag that has peers wins. */
+static bool answer_tagged(struct dns_sources *sources, struct dns_writer *writer)
+{
+    struct span whole = sources->name.canonical;
+    bool has_below = false;
+
+    for (size_t at = 0; dns_name_take_second(&sources->name, whole, &at);) {
+        if (view_archetypes_like(sources->view, sources->name.canonical, NULL, 0) == 0)
+            continue;
+        if (answer_name(sources, writer))
+            return true;
+        has_below |= dns_has_tag_below(&sources->peers, &sources->name, sources->now_ms);
+    }
+    return has_below;
+}
+
 /* --- The whole answer --- */
 
 /* Answers a question of type ANY with a single small record (RFC 8482). Otherwise, attackers could
@@ -360,9 +377,8 @@ void dns_answer(struct dns_sources *sources, struct dns_writer *writer)
     if (view_archetypes_like(sources->view, sources->name.canonical, NULL, 0) == 0 &&
         dns_name_take_nearest(&sources->name))
         is_there |= answer_nearest(sources, writer) || dns_has_below(sources->view, &sources->name);
-    if (view_archetypes_like(sources->view, sources->name.canonical, NULL, 0) == 0 &&
-        dns_name_take_second(&sources->name))
-        is_there |= answer_name(sources, writer);
+    if (view_archetypes_like(sources->view, sources->name.canonical, NULL, 0) == 0)
+        is_there |= answer_tagged(sources, writer);
     if (is_there && writer->question.type == DNS_TYPE_ANY)
         answer_any(writer);
     if (writer->counts[DNS_ANSWERS] == 0 && !writer->is_cut)

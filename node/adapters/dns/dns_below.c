@@ -60,6 +60,27 @@ static bool is_second_branch(const struct view *view, struct span name)
            view_archetypes_like(view, span_of(name.data + 1, name.len - 1), NULL, 0) > 0;
 }
 
+bool dns_has_tag_below(struct dns_peers *peers, struct dns_name *name, uint64_t now_ms)
+{
+    const struct view *view = peers->view;
+    struct span end = name->second;
+    uint8_t room[CANONICAL_NAME_MAX_BYTES];
+    struct record record;
+
+    if (!name_counts_has_suffix(&view->names->archetypes.suffixes, view->hash_key, end))
+        return false;
+    name->second.len = 0;
+    const struct dns_list *list = dns_peers_find(peers, name, false, now_ms);
+    name->second = end;
+    for (size_t i = 0; i < list->count; i++) {
+        statement_record_of(list->all[i].peer->record, &record);
+        for (size_t j = 0; j < record.peer.archetype_count; j++)
+            if (is_below(span_of(room, canonical_name(record.peer.archetypes[j], room)), end))
+                return true;
+    }
+    return false;
+}
+
 bool dns_has_encoded_below(const struct view *view, struct span asked,
                            const struct dns_domain *domain)
 {

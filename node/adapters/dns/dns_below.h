@@ -8,7 +8,7 @@
 
 #include <stdbool.h>
 
-#include "node/adapters/dns/dns_name.h"
+#include "node/adapters/dns/dns_peers.h"
 #include "node/cluster/view/view.h"
 
 /* Returns true if this name has subdomains. */
@@ -16,3 +16,6 @@ bool dns_has_below(const struct view *, const struct dns_name *);
 /* Returns true if `asked`, in wire format, is the end of a peer's name in base32. A long id takes
  * several labels. */
 bool dns_has_encoded_below(const struct view *, struct span asked, const struct dns_domain *);
+/* Returns true for "2.web" if a peer of "web" has a tag such as "v1.2". Call this after
+ * dns_name_take_second. */
+bool dns_has_tag_below(struct dns_peers *, struct dns_name *, uint64_t now_ms);

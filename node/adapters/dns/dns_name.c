@@ -222,13 +222,14 @@ bool dns_name_take_nearest(struct dns_name *name)
     return true;
 }
 
-bool dns_name_take_second(struct dns_name *name)
+bool dns_name_take_second(struct dns_name *name, struct span whole, size_t *at)
 {
-    const uint8_t *begin = name->canonical.data, *end = begin + name->canonical.len;
-    const uint8_t *dot = memchr(begin, '.', name->canonical.len);
+    const uint8_t *begin = whole.data, *end = begin + whole.len;
+    const uint8_t *dot = memchr(begin + *at, '.', whole.len - *at);
 
     if (name->kind != DNS_ARCHETYPE || dot == NULL || dot == begin || dot + 1 == end)
         return false;
+    *at = (size_t)(dot + 1 - begin);
     struct span first = span_of(begin, (size_t)(dot - begin));
     struct span rest = span_of(dot + 1, (size_t)(end - dot - 1));
     bool is_srv = first.len > 1 && rest.len > 1 && first.data[0] == '_' && rest.data[0] == '_';

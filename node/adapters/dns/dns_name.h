@@ -72,8 +72,9 @@ void dns_name_map(struct dns_name *);
  * Returns false, and changes nothing, for any other name. */
 bool dns_name_take_nearest(struct dns_name *);
 /* Reinterprets the archetype "primary.db" or "_db._primary" as the peers of "db" that also have
- * "primary". Returns false, and changes nothing, for a name with one label. */
-bool dns_name_take_second(struct dns_name *);
+ * "primary". Splits `whole`, the original canonical form, at the next dot from *at, and advances
+ * *at. Returns false, and changes nothing, if there is no further dot. */
+bool dns_name_take_second(struct dns_name *, struct span whole, size_t *at);
 
 /* Writes a peer's DNS name in wire format. */
 void dns_name_of_peer(struct span peer_id, const struct dns_domain *,

@@ -623,6 +623,29 @@ Test(dns_answer, filters_by_a_second_archetype)
     TOLD("replica.db.aurora.", A, "192.0.2.4");
 }
 
+Test(dns_answer, tag_may_contain_dots)
+{
+    registered("a", "\"web\",\"V1.2.3\"", "192.0.2.1", 80);
+    registered("b", "\"web\",\"v1\"", "192.0.2.2", 80);
+    registered("c", "\"db.main\",\"v1.2\"", "192.0.2.3", 80);
+    TOLD("v1.2.3.web.aurora.", A, "192.0.2.1");
+    TOLD("v1.2.3.web.aurora.", SRV, "0 1 80 a.peer.aurora.");
+    TOLD("v1.2.3.web.nearest.aurora.", A, "192.0.2.1");
+    TOLD("v1.2.3.web.here.zone.aurora.", A, "192.0.2.1");
+    TOLD("v1.2.db.main.aurora.", A, "192.0.2.3");
+    TOLD("v1.2.web.aurora.", A, "NXDOMAIN");
+    /* A resolver with QNAME minimization stops at the first NXDOMAIN on its way down. */
+    TOLD("3.web.aurora.", A, "");
+    TOLD("2.3.web.aurora.", A, "");
+    TOLD("2.db.main.aurora.", A, "");
+    TOLD("2.web.aurora.", A, "NXDOMAIN");
+    /* The reading with the shorter tag comes first. */
+    registered("d", "\"2.3.web\"", "192.0.2.4", 80);
+    TOLD("v1.2.3.web.aurora.", A, "192.0.2.1");
+    registered("d", "\"2.3.web\",\"v1\"", "192.0.2.4", 80);
+    TOLD("v1.2.3.web.aurora.", A, "192.0.2.4");
+}
+
 static void weighted(unsigned weight)
 {
     char body[256];
