@@ -99,6 +99,8 @@ void claims_write(const struct claims *claims, struct buffer *out)
     writer_put_number(&json, "exp", claims->ends_s);
     if (claims->nonce[0] != '\0')
         writer_put_string(&json, "nonce", claims->nonce);
+    if (claims->renewal != RENEWAL_UNSTATED)
+        writer_put_bool(&json, "automatic", claims->renewal == RENEWAL_AUTOMATIC);
     writer_put_string(&json, "scope", claims->scope);
     writer_object_close(&json);
     writer_end(&json);
@@ -142,6 +144,10 @@ bool claims_read(struct span payload, struct claims *claims)
     for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++)
         if (!claims_take_text(json_scan_member(payload, texts[i].key), texts[i].text, texts[i].max))
             return false;
+    struct span automatic = json_scan_member(payload, "automatic");
+    if (automatic.len > 0)
+        claims->renewal =
+            span_equal(automatic, span_of_text("true")) ? RENEWAL_AUTOMATIC : RENEWAL_MANUAL;
     (void)digits_read(json_scan_member(payload, "iat"), UINT32_MAX, &claims->made_s);
     return claims->scope[0] != '\0' && claims_id_read(span_of_text(claims->id), &ends_s) &&
            digits_read(json_scan_member(payload, "exp"), UINT32_MAX, &claims->ends_s) &&

@@ -2,7 +2,7 @@
 /* claims.h - the content of an access token: its owner, rights and expiry time
  *
  *  {"iss":"aurora","aud":CLUSTER,"sub":NAME,"jti":ID,"iat":S,"exp":S,"nonce":"...",
- *   "scope":"read send"}
+ *   "automatic":false,"scope":"read send"}
  *
  * All fields except the nonce may become public. Without the nonce, not even someone with the
  * cluster's key can recreate the token.
@@ -46,6 +46,13 @@
 #define CLAIMS_USER_SIZE       33 /* useradd(8) allows up to 32 characters */
 #define CLAIMS_NONCE_SIZE      23 /* 16 bytes in base64, and a NUL */
 
+/* The claim "automatic": whether commands replace the token by themselves before it expires. */
+enum claims_renewal {
+    RENEWAL_UNSTATED, /* a token from before release 1.7.0 */
+    RENEWAL_MANUAL,
+    RENEWAL_AUTOMATIC,
+};
+
 struct claims {
     char id[CLAIMS_ID_SIZE];
     char cluster[CLUSTER_NAME_MAX_BYTES + 1];
@@ -53,6 +60,7 @@ struct claims {
     char scope[CLAIMS_SCOPE_MAX_BYTES + 1];
     char nonce[CLAIMS_NONCE_SIZE];
     uint64_t made_s, ends_s; /* creation and expiry time, in seconds since 1970 */
+    enum claims_renewal renewal;
 
     /* The next two members are set by access_check. They are not part of the token. */
     char signer[HEX_SIZE(SEAL_TAG_BYTES)]; /* name of the key that signed the token, or "" */

@@ -124,6 +124,7 @@ static bool claims_fit(const struct claims *claims)
 
     memset(longest.cluster, '"', sizeof longest.cluster - 1);
     claims_new_nonce(longest.nonce);
+    longest.renewal = RENEWAL_MANUAL;
     buffer_init_in(&payload, room, sizeof room);
     claims_write(&longest, &payload);
     return !payload.is_full;
@@ -227,6 +228,7 @@ bool grant_for_commands(struct access *access, const struct claims *wanted, uint
     struct claims claims = *wanted;
 
     claims.made_s = now_s;
+    claims.renewal = RENEWAL_AUTOMATIC;
     grant_name_command(&claims);
     if (!access_grant(access, NULL, &claims, token))
         return false;
@@ -241,6 +243,7 @@ bool grant_write_by(struct access *access, const struct claims *by, const struct
     struct claims claims = *wanted;
 
     claims.made_s = now_s;
+    claims.renewal = RENEWAL_MANUAL;
     if (by == NULL && claims.name[0] == '\0' && claims.ends_s <= now_s + ACCESS_BRIEF_S)
         grant_name_command(&claims);
     if (!access_grant(access, by, &claims, token))

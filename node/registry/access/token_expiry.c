@@ -26,9 +26,11 @@ static struct token_warning {
 } warnings[WARNINGS_MAX];
 static uint64_t announced_s;
 
-/* Only its lifetime and its name, "USER on HOST", identify such a token (grant_for_commands). */
+/* Without the claim, only its lifetime and its name, "USER on HOST", identify such a token. */
 bool token_expiry_is_automatic(const struct claims *claims)
 {
+    if (claims->renewal != RENEWAL_UNSTATED)
+        return claims->renewal == RENEWAL_AUTOMATIC;
     return claims->ends_s - claims->made_s == 2 * DAY_S && strstr(claims->name, " on ") != NULL;
 }
 

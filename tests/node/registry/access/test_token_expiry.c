@@ -36,3 +36,24 @@ Test(token_expiry, tokens_that_are_meant_to_expire_cause_no_warning)
     cr_assert_not(warns(&brief, TOKEN_OF_CONNECTION, 60));
     cr_assert(warns(&brief, TOKEN_OF_SERVICE, 60));
 }
+
+Test(token_expiry, claim_decides_whether_a_token_is_automatic)
+{
+#define TOKEN(more) \
+    "{\"scope\":\"read\",\"jti\":\"773594000000000000000000\",\"exp\":2000000000," more "}"
+#define LOOKS_AUTOMATIC "\"sub\":\"api on host1\",\"iat\":1999827200"
+    static const struct {
+        const char *payload;
+        bool is_automatic;
+    } cases[] = {{TOKEN(LOOKS_AUTOMATIC), true},
+                 {TOKEN(LOOKS_AUTOMATIC ",\"automatic\":false"), false},
+                 {TOKEN(LOOKS_AUTOMATIC ",\"automatic\":\"true\""), false},
+                 {TOKEN("\"sub\":\"api\""), false},
+                 {TOKEN("\"automatic\":true"), true}};
+    struct claims claims;
+
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        cr_assert(claims_read(span_of_text(cases[i].payload), &claims));
+        cr_assert_eq(token_expiry_is_automatic(&claims), cases[i].is_automatic, "case %zu", i);
+    }
+}
