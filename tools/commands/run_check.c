@@ -16,8 +16,12 @@
 #define CHECK_DEFAULT_TIMEOUT_S  2
 /* The exit status with which a command deregisters the peer, as after a change of role. */
 #define STATUS_DEREGISTER 99
-/* Output beyond this is discarded, so that a command cannot fill the memory before its timeout. */
-#define OUTPUT_KEPT_BYTES 4096
+/* Only this much of the output's start and of its end is kept, so that a command cannot fill the
+ * memory before its timeout. */
+#define OUTPUT_KEPT_BYTES ((size_t)16384)
+#define OMISSION          " ... "
+/* The part of a reason that a long last line leaves to the first. */
+#define FIRST_LINE_MIN_BYTES 35
 
 static void run_check_schedule(struct run_check *check, long delay_s)
 {
@@ -62,8 +66,9 @@ bool run_check_init(struct run_check *check, const struct request *request)
     return true;
 }
 
-/* Converts the start of the output to one line of valid UTF-8, because nodes accept only that. */
-static void run_check_set_reason(struct run_check *check, struct span output)
+/* Converts the start of the output to one line of valid UTF-8, because nodes accept only that.
+ * Writes at most `most` bytes and a NUL, and returns the length. */
+static size_t output_flatten(struct span output, char *out, size_t most)
 {
     size_t len = 0;
     bool needs_space = false;
@@ -76,15 +81,42 @@ static void run_check_set_reason(struct run_check *check, struct span output)
             needs_space = len > 0;
             continue;
         }
-        if (len + needs_space + character.len > HEALTH_REASON_MAX_BYTES)
+        if (len + needs_space + character.len > most)
             break;
         if (needs_space)
-            check->reason[len++] = ' ';
-        memcpy(check->reason + len, character.data, character.len);
+            out[len++] = ' ';
+        memcpy(out + len, character.data, character.len);
         len += character.len;
         needs_space = false;
     }
-    check->reason[len] = '\0';
+    out[len] = '\0';
+    return len;
+}
+
+/* The reason is the whole output if that fits, and otherwise its first and last line that are not
+ * blank. Programs print their error last, so that line gets most of the room. */
+void run_check_set_reason(struct run_check *check, struct span output)
+{
+    char first[HEALTH_REASON_MAX_BYTES + 8], last[sizeof first], line[sizeof first];
+    size_t count = 0;
+
+    for (size_t at = 0, from = 0; at <= output.len; at++) {
+        if (at < output.len && output.data[at] != '\n' && output.data[at] != '\r')
+            continue;
+        if (output_flatten(span_of(output.data + from, at - from), line, sizeof line - 1) > 0)
+            memcpy(count++ == 0 ? first : last, line, sizeof line);
+        from = at + 1;
+    }
+    if (count < 2 || output_flatten(output, line, sizeof line - 1) <= HEALTH_REASON_MAX_BYTES) {
+        output_flatten(output, check->reason, HEALTH_REASON_MAX_BYTES);
+        return;
+    }
+    size_t last_len = strlen(last), room = HEALTH_REASON_MAX_BYTES - strlen(OMISSION);
+    size_t most = last_len < room - FIRST_LINE_MIN_BYTES ? room - last_len : FIRST_LINE_MIN_BYTES;
+    size_t len = output_flatten(span_of_text(first), check->reason, most);
+    const char *gap = count > 2 || len < strlen(first) ? OMISSION : " ";
+    len = (size_t)(stpcpy(check->reason + len, gap) - check->reason);
+    output_flatten(span_of_text(last), check->reason + len, HEALTH_REASON_MAX_BYTES - len);
 }
 
 bool run_check_count(struct run_check *check, bool has_passed)
@@ -117,8 +149,14 @@ static bool run_check_read(struct run_check *check)
     struct child *child = &check->child;
 
     (void)child_pump(child, 0);
-    if (child->output.len > OUTPUT_KEPT_BYTES)
-        child->output.len = OUTPUT_KEPT_BYTES;
+    if (child->output.len > 2 * OUTPUT_KEPT_BYTES) {
+        char *end = child->output.bytes + OUTPUT_KEPT_BYTES;
+
+        memmove(end, child->output.bytes + child->output.len - OUTPUT_KEPT_BYTES,
+                OUTPUT_KEPT_BYTES);
+        end[0] = '\n';
+        child->output.len = 2 * OUTPUT_KEPT_BYTES;
+    }
     if (child->process >= 0)
         return false;
     child_kill(child);

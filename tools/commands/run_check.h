@@ -26,5 +26,7 @@ bool run_check_init(struct run_check *, const struct request *);
 /* Starts, reads or ends the command. Returns true if is_healthy has changed. While the server
  * `is_starting`, the command runs every second. */
 bool run_check_poll(struct run_check *, bool is_starting);
+/* Sets `reason` from the output of a command that has failed. */
+void run_check_set_reason(struct run_check *, struct span output);
 /* Counts a result. Returns true if is_healthy has changed. */
 bool run_check_count(struct run_check *, bool has_passed);
