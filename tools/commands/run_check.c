@@ -6,6 +6,7 @@
 #include <string.h>
 #include <sys/epoll.h>
 #include <sys/timerfd.h>
+#include <unistd.h>
 
 #include "base/text.h"
 #include "tools/client/memory.h"
@@ -20,6 +21,8 @@
  * memory before its timeout. */
 #define OUTPUT_KEPT_BYTES ((size_t)16384)
 #define OMISSION          " ... "
+/* Each level takes a file descriptor, and no real check comes near this. */
+#define DESCENDANTS_DEPTH_MAX 32
 /* The part of a reason that a long last line leaves to the first. */
 #define FIRST_LINE_MIN_BYTES 35
 
@@ -129,6 +132,33 @@ bool run_check_count(struct run_check *check, bool has_passed)
     return true;
 }
 
+/* Kills the process groups of a process's descendants, because `timeout` and `setsid` leave the
+ * check's own. Goes from the leaves up, as a killed process's children move to another parent. */
+static void descendants_kill(pid_t pid, int depth)
+{
+    auto_free char *path = memory_format("/proc/%d/task/%d/children", pid, pid), *word = NULL;
+    FILE *children = depth < DESCENDANTS_DEPTH_MAX ? fopen(path, "re") : NULL;
+    size_t size = 0;
+
+    while (children != NULL && getdelim(&word, &size, ' ', children) > 0) {
+        pid_t child = (pid_t)strtol(word, NULL, 10);
+
+        descendants_kill(child, depth + 1);
+        if (child > 1 && getpgid(child) == child)
+            kill(-child, SIGKILL);
+    }
+    if (children != NULL)
+        fclose(children);
+}
+
+/* Returns false if /proc belongs to another PID namespace, whose IDs mean other processes here. */
+static bool proc_is_own(void)
+{
+    char self[16] = "";
+
+    return readlink("/proc/self", self, sizeof self - 1) > 0 && strtol(self, NULL, 10) == getpid();
+}
+
 static bool run_check_start(struct run_check *check)
 {
     auto_free char *script = memory_format("exec 2>&1\n%s", check->command);
@@ -194,6 +224,8 @@ bool run_check_poll(struct run_check *check, bool is_starting)
         return false;
     } else if (check->is_running) {
         /* The failure counts at once, because not even SIGKILL ends a process on a hung disk. */
+        if (proc_is_own())
+            descendants_kill(check->child.pid, 0);
         child_kill(&check->child);
         check->has_timed_out = true;
         snprintf(check->reason, sizeof check->reason, "the check timed out after %ld s",
