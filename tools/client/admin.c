@@ -10,6 +10,7 @@
 #include <sys/stat.h>
 
 #include "base/input.h"
+#include "crypto/jws.h"
 #include "tools/client/control.h"
 #include "tools/client/json_text.h"
 #include "tools/client/local.h"
@@ -178,7 +179,10 @@ bool admin_is_refused(long http, const char *error)
 void admin_explain(void)
 {
     if (token_file.latest[0] != '\0') {
-        output_say("write a valid access token to %s", getenv(ADMIN_TOKEN_FILE));
+        output_say("write a valid access token to %s%s", getenv(ADMIN_TOKEN_FILE),
+                   jws_is_one(token_file.latest, strlen(token_file.latest))
+                       ? ""
+                       : "; it must contain only the token, without quotes or a variable's name");
         return;
     }
     if (fault != NULL)

@@ -5,7 +5,10 @@
 #include <string.h>
 
 #include "base/suggestion.h"
+#include "tools/client/json_text.h"
 #include "tools/client/memory.h"
+
+#define IDS_SHOWN_MAX 3
 
 /* Names that Consul, Serf and other programs use for the same thing. */
 struct alias {
@@ -180,10 +183,36 @@ static bool takes_option(const struct command *command, const char *name)
 enum exit_status mistyped_argument(const struct request *request)
 {
     const char *typed = request->words[request->command->words_max];
+    if (takes_option(request->command, "port") && typed[0] != '\0' &&
+        typed[strspn(typed, "0123456789")] == '\0')
+        return request_refuse(request, "unexpected argument \"%s\"; did you mean --port %s?", typed,
+                              typed);
     if (takes_option(request->command, "archetype"))
         return request_refuse(request, "unexpected argument \"%s\"; did you mean --archetype %s?",
                               typed, typed);
     return request_refuse(request, "unexpected argument \"%s\"", typed);
+}
+
+void mistyped_peer(const struct client *client, const char *id)
+{
+    auto_free char *name = client_escape(id);
+    auto_free char *path = memory_format("/v1/peers?archetype=%s&limit=%d", name, IDS_SHOWN_MAX);
+    json_auto_t *list = NULL, *ids = json_array();
+    const json_t *peer;
+    size_t i;
+
+    for (i = client->nodes.last; list == NULL && i < client->nodes.count; i++)
+        list = client_look(client, client->nodes.urls[i], path);
+    json_array_foreach(json_object_get(list, "peers"), i, peer) {
+        if (strcmp(json_text_in(peer, "peer_id"), id) == 0)
+            return;
+        json_array_append(ids, json_object_get(peer, "peer_id"));
+    }
+    auto_free char *text = output_cell(ids);
+    if (json_array_size(ids) > 0)
+        output_say("%s is a service, but this command needs a peer's ID, such as %s; `aurora peers "
+                   "--archetype %s` lists them",
+                   id, text, id);
 }
 
 void mistyped_option(const struct request *request, const char *typed,

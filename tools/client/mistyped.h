@@ -24,5 +24,7 @@ enum exit_status mistyped_subcommand(const struct request *, const char *names);
 /* `typed` includes its dashes, but no value. */
 void mistyped_option(const struct request *, const char *typed,
                      const struct command *const *commands, size_t count);
+/* Call this if no peer has the ID. Prints a hint if it is the name of a service. */
+void mistyped_peer(const struct client *, const char *id);
 /* Reports the first argument beyond those that the command takes. */
 enum exit_status mistyped_argument(const struct request *);

@@ -10,6 +10,7 @@
 #include "base/duration.h"
 #include "tools/client/json_text.h"
 #include "tools/client/memory.h"
+#include "tools/client/mistyped.h"
 
 /* The error with which nodes older than 1.5.0 reject the parameter, without making the change. */
 #define OLD_NODE_ERROR "wait: unknown query parameter"
@@ -288,6 +289,8 @@ enum exit_status write_change_peer(const struct request *request, const char *me
     enum exit_status status = write_send(request, method, path, body, &response);
     if (response != NULL)
         output_tell("%s %s", request->words[0], done);
+    if (status == EXIT_NOT_FOUND)
+        mistyped_peer(&request->client, request->words[0]);
     const char *machine = json_text_of(response, "maintenance_machine");
     if (machine != NULL)
         output_say("it gets no traffic until you run `aurora maintenance --machine off` on %s",

@@ -125,8 +125,10 @@ static bool invitation_parse(const char *word, struct nodes *nodes, struct excha
 {
     char line[INVITATION_MAX_BYTES] = "";
     bool is_piped = strcmp(word, "-") == 0;
-    if (is_piped && fgets(line, sizeof line, stdin) != NULL)
-        line[strcspn(line, " \r\n")] = '\0';
+    if (is_piped && fgets(line, sizeof line, stdin) != NULL) {
+        char *start = line + strspn(line, " \t");
+        start[strcspn(start, " \r\n")] = '\0';
+    }
     return welcome_read_invitation(is_piped ? line : word, nodes, exchange->secret);
 }
 

@@ -63,7 +63,8 @@ static void installer_show(const json_t *urls, const char *hashes, const char *i
                 "(curl -fsS%sm4 --noproxy '*' \"$s\" || [ $? != 127 ] || "
                 "timeout 4 wget -qY off%s -O- \"$s\") >aurora.sh && "
                 "sha256sum <aurora.sh | grep -qE '%s' && break; done || "
-                "! echo 'The invitation is used or expired, or its node is unreachable. "
+                "! echo 'The invitation is used or expired, or its node is unreachable, "
+                "or this command was wrapped or changed on its way. "
                 "Tell the sender: if someone else used it, they have the cluster key.' >&2 && "
                 "aurora_at=$u sh aurora.sh %s%s%s",
                 is_https ? "k" : "", is_https ? " --no-check-certificate" : "", hashes,

@@ -3,6 +3,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <pwd.h>
 #include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -227,6 +228,18 @@ static void backup_name(struct reset *reset)
     }
 }
 
+/* Copies with the same lease.key derive the same lease tokens. The files are the users' own, and
+ * programs on other machines may rely on a shared one, so this does not delete them. */
+static void lease_keys_warn(void)
+{
+    for (const struct passwd *user; (user = getpwent()) != NULL;) {
+        auto_free char *path = memory_format("%s/.config/aurora-p2p/lease.key", user->pw_dir);
+        if (access(path, F_OK) == 0)
+            output_say("WARNING: delete %s, or all copies will share its lease tokens", path);
+    }
+    endpwent();
+}
+
 /* Leaves the service enabled but stopped, as after an installation into a system image. */
 static enum exit_status reset_template(const struct request *request)
 {
@@ -252,6 +265,7 @@ static enum exit_status reset_template(const struct request *request)
     if (target != NULL && strcmp(target, SERVICE_KEYS) != 0)
         output_say("WARNING: the key file is a link to %s; keep that file out of the image",
                    target);
+    lease_keys_warn();
     if (!is_confirmed(request, &(struct reset){.purges = true}) ||
         service_apply(report, &change) == SERVICE_UNCHANGED)
         return EXIT_REFUSED;

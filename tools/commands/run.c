@@ -220,6 +220,10 @@ static enum exit_status run_run(const struct request *request)
     if (!write_read_delay(request, &delay_ms) || !stop_signals_read(request, &process) ||
         !success_statuses_read(request) || !run_peer_init(&peer, request))
         return EXIT_USAGE;
+    if (peer.port != 0 && peer.check.command == NULL && request_option(request, "check") == NULL)
+        output_say("without a check, %s gets traffic even while its server is starting or hangs; "
+                   "add --check PATH, --check tcp or --check-command",
+                   peer.id);
     if (request_option(request, "notify") != NULL && !run_notify_open())
         return EXIT_REFUSED;
     if (!process_start(&process, request->command_line)) {
@@ -247,6 +251,10 @@ const struct command command_run = {
     .arguments = "[OPTION]... [-- COMMAND [ARGUMENT]...]",
     .summary = "Run a command as a service, and deregister it before it stops",
     .help =
+        "  --archetype A    the name of the service; may be repeated, for tags\n"
+        "  --port N         the port at which the server listens\n"
+        "  --check PATH     register the peer once PATH returns 2xx, and keep checking it. Use\n"
+        "                   `tcp` to check only that the port accepts connections\n"
         "  --id ID          the peer's ID (default: the first archetype and random "
         "digits)\n" DELAY_HELP "  --stop-signal NAME\n"
         "                   the signal that stops the command gracefully, such as QUIT for nginx\n"

@@ -111,6 +111,16 @@ void run_ready_report_loss(const struct run_peer *peer, const char *cause)
     }
 }
 
+/* Writes a listening socket's address, which comes in IPv6 form, to `text`. */
+static void bound_format(void *text, const struct addr *bound)
+{
+    struct in6_addr ip;
+
+    memcpy(&ip, bound->ip, sizeof ip);
+    bool is_v4 = IN6_IS_ADDR_V4MAPPED(&ip);
+    inet_ntop(is_v4 ? AF_INET : AF_INET6, ip.s6_addr + (is_v4 ? 12 : 0), text, INET6_ADDRSTRLEN);
+}
+
 void run_ready_on_failure(struct run_peer *peer, const char *reason, bool is_fault)
 {
     const char *check = request_option(&peer->request, "check");
@@ -122,9 +132,13 @@ void run_ready_on_failure(struct run_peer *peer, const char *reason, bool is_fau
     if (!is_outage && (peer->has_warned || now_ms < peer->started_ms + READY_WARN_MS))
         return;
     peer->has_warned = true;
+    char bound[INET6_ADDRSTRLEN] = "";
+    if (check != NULL && strstr(reason, curl_easy_strerror(CURLE_COULDNT_CONNECT)) != NULL)
+        listener_each((uint16_t)peer->server_port, bound_format, bound);
     if (check != NULL)
-        output_say("%s is not registered yet, because --check %s fails at %s", peer->id, check,
-                   reason);
+        output_say("%s is not registered yet, because --check %s fails at %s%s%s", peer->id, check,
+                   reason, bound[0] != '\0' ? "; the server listens at another address: " : "",
+                   bound);
     else
         output_say("%s is not registered yet, because --check-command fails: %s", peer->id, reason);
     if (is_outage) {

@@ -14,6 +14,7 @@
 #include "tools/client/admin.h"
 #include "tools/client/json_text.h"
 #include "tools/client/memory.h"
+#include "tools/client/mistyped.h"
 #include "tools/client/own_name.h"
 #include "tools/client/piped.h"
 #include "tools/client/session.h"
@@ -96,6 +97,7 @@ static void say_queued(const struct sending *sending, const char *what)
 {
     if (!is_http_server(sending)) {
         output_tell("%s is offline: %s queued for up to 7 days", sending->to, what);
+        mistyped_peer(&sending->session.request->client, sending->to);
         return;
     }
     auto_free char *id = client_escape(sending->to);
@@ -142,6 +144,8 @@ static void take_receipt(struct sending *sending, const char *text, const json_t
     auto_free char *why = output_cell(json_object_get(receipt, "error"));
     fail(sending, status == 504 ? EXIT_LOST : client_status(status));
     say_failed(sending, number, why);
+    if (number == 1 && status == 404)
+        mistyped_peer(&sending->session.request->client, sending->to);
     if (number == 1 && admin_is_refused(status, why))
         admin_explain();
 }
