@@ -2,6 +2,7 @@
 /* health.c - aurora health, maintenance and weight: control how much traffic peers get */
 #include <poll.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/digits.h"
 #include "tools/client/command.h"
@@ -49,7 +50,37 @@ static enum exit_status health_run(const struct request *request)
                               is_healthy ? "is reported as healthy" : "is reported as unhealthy");
 }
 
-static enum exit_status weight_run(const struct request *request)
+/* Prints the peer's share among those of its service that get traffic. */
+static void share_show(const struct client *client, const char *url, const json_t *peer)
+{
+    const char *service = json_string_value(json_array_get(json_object_get(peer, "archetypes"), 0));
+    json_int_t own = 0, total = 0;
+    const json_t *each;
+    size_t i;
+
+    if (service == NULL)
+        return;
+    auto_free char *name = client_escape(service);
+    auto_free char *path =
+        memory_format("/discover?serving=true&with_health=true&archetype=%s", name);
+    json_auto_t *list = client_look(client, url, path);
+    json_array_foreach(json_object_get(list, "peers"), i, each) {
+        const json_t *given = json_object_get(each, "weight");
+        json_int_t weight = given != NULL ? json_integer_value(given) : 1;
+
+        total += weight;
+        if (json_equal(json_object_get(each, "peer_id"), json_object_get(peer, "peer_id")))
+            own = weight;
+    }
+    if (own > 0)
+        output_tell("it gets %.3g%% of the traffic of %s (weight %lld of %lld)",
+                    100.0 * (double)own / (double)total, service, own, total);
+    else if (list != NULL)
+        output_tell("it gets none of the traffic of %s now; `aurora why` shows the reason",
+                    service);
+}
+
+static enum exit_status weight_set(const struct request *request)
 {
     const char *word = request->words[1];
     uint64_t weight;
@@ -64,6 +95,22 @@ static enum exit_status weight_run(const struct request *request)
                               PEER_WEIGHT_MAX, word);
     auto_free char *done = memory_format("has the weight %d", (int)weight);
     return health_report_send(request, json_pack("{si}", "weight", (int)weight), done);
+}
+
+static enum exit_status weight_run(const struct request *request)
+{
+    const struct client *client = &request->client;
+    enum exit_status status = weight_set(request);
+    json_auto_t *peer = NULL;
+
+    if (status != EXIT_DONE || request->wants_json || !isatty(STDOUT_FILENO))
+        return status;
+    auto_free char *id = client_escape(request->words[0]);
+    auto_free char *path = memory_format("/v1/peers/%s", id);
+    for (size_t i = 0; peer == NULL && i < client->nodes.count; i++)
+        if ((peer = client_look(client, client->nodes.urls[i], path)) != NULL)
+            share_show(client, client->nodes.urls[i], peer);
+    return status;
 }
 
 /* Returns the first member in a response to GET /v1/members that has this value, or NULL. */
@@ -214,7 +261,11 @@ const struct command command_weight = {
     .help =
         "The weight, from 1 to 1000, overrides that of the peer's registration until you set it\n"
         "to default. It lasts if the peer restarts with the same ID within 10 minutes.\n"
-        "\n" REPORT_HELP "example: aurora weight web-canary 5 --reason 'rollout, step 2'",
+        "\n"
+        "A peer's share is its weight divided by the sum for its service, and a terminal shows "
+        "it.\n"
+        "The default is 1, so for a canary, first give the other peers a weight such as 100.\n"
+        "\n" REPORT_HELP "example: aurora weight web-canary 10 --reason 'rollout, step 2'",
     .options = "reason wait ",
     .words_min = 2,
     .words_max = 2,
