@@ -62,7 +62,7 @@ static void share_show(const struct client *client, const char *url, const json_
         return;
     auto_free char *name = client_escape(service);
     auto_free char *path =
-        memory_format("/discover?serving=true&with_health=true&archetype=%s", name);
+        memory_format("/discover?serving=true&with_health=true&limit=100000&archetype=%s", name);
     json_auto_t *list = client_look(client, url, path);
     json_array_foreach(json_object_get(list, "peers"), i, each) {
         const json_t *given = json_object_get(each, "weight");
