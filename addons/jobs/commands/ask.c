@@ -9,6 +9,7 @@
 #include "tools/client/admin.h"
 #include "tools/client/json_text.h"
 #include "tools/client/memory.h"
+#include "tools/client/mistyped.h"
 #include "tools/client/own_name.h"
 #include "tools/client/piped.h"
 #include "tools/client/session.h"
@@ -170,6 +171,8 @@ static void take_error(struct asking *asking, const char *text, const json_t *sa
             status = ends[i].status;
     if (asking->session.request->wants_json)
         output_line(text);
+    if (status == EXIT_NOT_FOUND && request_option(asking->session.request, "to") != NULL)
+        mistyped_peer(&asking->session.request->client, recipient_of(asking->session.request));
     if (strcmp(outcome, "failed") == 0)
         output_say("the job failed on %s: %s", from, why);
     else if (strcmp(outcome, "nobody") == 0)
