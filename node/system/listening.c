@@ -43,6 +43,20 @@ static int listening_query(uint8_t protocol, const struct addr *addr, uint16_t f
     return fd;
 }
 
+bool listening_is_available(void)
+{
+    int fd =
+        listening_query(IPPROTO_TCP, &(struct addr){.family = ADDR_IPV4, .port = 1}, NLM_F_DUMP);
+    struct nlmsghdr header;
+
+    if (fd < 0)
+        return false;
+    bool is_available =
+        recv(fd, &header, sizeof header, 0) == sizeof header && header.nlmsg_type != NLMSG_ERROR;
+    close(fd);
+    return is_available;
+}
+
 typedef bool socket_filter(const struct inet_diag_msg *, const void *context);
 
 /* Replaces `*found` with the first socket on the port that passes the filter. Without a filter,

@@ -10,6 +10,8 @@
  * IPPROTO_TCP or IPPROTO_UDP. Sends nothing to that socket, and does not block. Returns false if
  * the kernel lacks sock_diag(7). */
 bool listening_at(uint8_t protocol, const struct addr *);
+/* Returns false if these functions see no sockets, as in a sandbox without sock_diag(7). */
+bool listening_is_available(void);
 /* Returns the inode of the TCP socket at this local address, or 0 unless there is exactly one. If
  * it is `known`, this skips the slower search for others (SO_REUSEPORT). */
 uint32_t listening_socket(const struct addr *, uint32_t known);

@@ -126,7 +126,9 @@ static void address_replace(const struct machine *machine, struct registration_b
     else if (net_is_loopback(&chosen))
         body->address_doubt = "only this machine can reach it there";
     else if (!is_open)
-        body->address_doubt = "nothing listens on its port there yet";
+        body->address_doubt = listening_is_available()
+                                  ? "nothing listens on its port there yet"
+                                  : "without sock_diag, the node cannot see where it listens";
     else if (!net_is_own(&machine->advertised[0]))
         body->address_doubt = "this machine is behind NAT";
     for (size_t i = 0; i < machine->advertised_count; i++)
