@@ -89,7 +89,8 @@ static void print_help(bool wants_all)
 {
     puts("aurora - command-line client for Aurora service discovery\n"
          "\n"
-         "  aurora run --archetype web --port 8080 -- ./server   # register a service\n"
+         "  aurora run --archetype web --port 8080 --check tcp -- ./server\n"
+         "                                                       # register a service\n"
          "  aurora peers --archetype web                         # find it, from any node\n"
          "  sudo aurora invite --bind 10.0.0.1 --cluster-network # add another machine\n"
          "\n"
