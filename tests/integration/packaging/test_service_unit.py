@@ -97,3 +97,11 @@ def test_slow_server_is_replaced_without_a_failed_request(host: Host) -> None:
 def test_old_instance_stays_if_the_new_one_never_becomes_healthy(host: Host) -> None:
     assert deploy(host, 8080, 8082) == [1, [8080]]
     assert unit_property(host, 8080, "ActiveState") == "active"
+
+
+def test_template_warns_about_the_lease_key_of_a_service(tmp_path: pathlib.Path) -> None:
+    key = "/run/ann/.config/aurora-p2p/lease.key"
+    with connected_hosts(tmp_path, 1) as (host,):
+        host.install_like_the_packages()
+        host.sh(f"mkdir -p {os.path.dirname(key)}; touch {key}")
+        assert key in host.sh("aurora reset --template --yes 2>&1")
