@@ -267,11 +267,10 @@ const struct command command_run = {
         "  --port-wait TIME how long to ignore a program that already has the port (default: 10s)\n"
         "  --notify         report to systemd (Type=notify) when the peer is registered\n"
         "  --success-status N\n"
-        "                   an exit with this status is a planned stop, not a loss; may be "
-        "repeated\n"
+        "                   count an exit with this status as a planned stop; may be repeated\n"
         "\n"
-        "The options of `aurora register` work too. --ttl defaults to 15s, and --wait to all.\n"
-        "There is no --permanent, because the peer is kept registered for as long as this runs.\n"
+        "All options of `aurora register` work too. --ttl defaults to 15s, and --wait to all.\n"
+        "--permanent has no effect: the peer is kept registered for as long as this runs.\n"
         "\n"
         "Starts the command at once, even if no node is reachable. Registers the peer when its\n"
         "check passes, and again after a node has restarted or failed. Without a command,\n"
@@ -285,6 +284,6 @@ const struct command command_run = {
         "example: aurora run --archetype web --port 8080 --check /health -- ./server",
     .options = "id drain-delay stop-signal local-port check-command start-timeout port-wait "
                "success-status " CHECK_OPTIONS REGISTRATION_OPTIONS,
-    .flags = "notify " CHECK_FLAGS,
+    .flags = "notify permanent " CHECK_FLAGS,
     .run = run_run,
 };

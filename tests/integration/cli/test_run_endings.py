@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from harness import Cluster, Node, aurora, secret_file, wait_until
+from harness import Cluster, Node, aurora, free_port, secret_file, wait_until
 from releases import RELEASES, program
 from running import Running
 from test_run import TIMEOUT_S, listed, pid_in, run_alone, wait_listed
@@ -121,3 +121,24 @@ def test_refused_start_recovers_at_an_older_node(cluster: Cluster, tmp_path: pat
         secret_file(tmp_path / "token", valid)
         wait_listed(node)
     assert "400" not in str(running.err).replace(node.http, "")
+
+
+def test_only_register_makes_a_peer_permanent(node: Node) -> None:
+    register = ["--node", node.http, "register", "p", "--permanent"]
+    assert "--check" in aurora(*register, status=1)
+    aurora(*register, f"--port={free_port()}", "--check=tcp")
+    assert node.get("/v1/peers/p").json()["permanent"]
+    with Running([node], "run", "--id=q", "--archetype=web", "--permanent", "--check=/health",
+                 "--address", node.http):  # fmt: skip
+        wait_listed(node)
+        assert "permanent" not in node.get("/v1/peers/q").json()
+
+
+def test_inherited_maintenance_is_printed(node: Node) -> None:
+    words = [*WEB, "--id=p", "--token=secret-of-the-lease", "--check-command=true"]
+    with Running([node], *words) as running:
+        wait_listed(node)
+        aurora("--node", node.http, "maintenance", "p", "on", "--token=secret-of-the-lease")
+        running.ends(signal.SIGTERM, TIMEOUT_S)
+    with Running([node], *words) as running:
+        running.wait_line("warning", "maintenance", of="err")
