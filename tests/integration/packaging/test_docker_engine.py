@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import re
 import time
 from typing import Iterator
 
@@ -246,7 +247,7 @@ def test_containers_resolve_auroras_names_and_others(lab: Lab, is_in_container: 
         host.start_engine()
         host.aurora_image()
         host.do("echo 53 >/proc/sys/net/ipv4/ip_unprivileged_port_start")  # of this host only
-        variable = f"-e AURORA_DNS={setting.partition('=')[2].strip()}"
+        (variable,) = re.findall("`(-e AURORA_DNS=.*?)`", (ROOT / "docs/DNS.md").read_text())
         host.do("\n".join(commands("One container per host"))
                 .replace("--network host", f"--network host {variable}"))
         aurora = "docker exec aurora aurora"
