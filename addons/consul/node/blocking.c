@@ -54,7 +54,7 @@ static void request_move(struct blocking *blocking, struct list_request *request
     request->is_asleep = is_asleep;
 }
 
-static void request_end(struct api *api, struct http_exchange *exchange)
+static void list_request_end(struct api *api, struct http_exchange *exchange)
 {
     struct blocking *blocking = blocking_of(api);
     struct list_request *request = pending_of(exchange)->state;
@@ -68,10 +68,10 @@ static void request_end(struct api *api, struct http_exchange *exchange)
     mem_free(request);
 }
 
-static void request_refuse(struct api *api, struct http_exchange *exchange, unsigned status,
-                           const char *text)
+static void list_request_refuse(struct api *api, struct http_exchange *exchange, unsigned status,
+                                const char *text)
 {
-    request_end(api, exchange);
+    list_request_end(api, exchange);
     api_error(api, exchange, status, text);
 }
 
@@ -138,7 +138,7 @@ static void request_respond(struct api *api, struct list_request *request, uint6
     buffer_free(&api->scratch);
     api->scratch = scan->body;
     buffer_init(&scan->body, 0);
-    request_end(api, exchange);
+    list_request_end(api, exchange);
     api_answer_scratch(
         api, exchange,
         (struct api_answer){.status = 200, .is_about_peers = true, .headers = headers});
@@ -176,11 +176,11 @@ static void request_advance(struct api *api, struct list_request *request, uint6
         if (api->http.now_ms < request->deadline_ms)
             request_sleep(api, request);
         else
-            request_refuse(api, request->exchange, 503,
-                           request->wanted.is_stale
-                               ? "this node has not finished its first sync; try again"
-                               : "this node's list of peers may be incomplete; try again, or "
-                                 "accept it with the parameter stale");
+            list_request_refuse(api, request->exchange, 503,
+                                request->wanted.is_stale
+                                    ? "this node has not finished its first sync; try again"
+                                    : "this node's list of peers may be incomplete; try again, or "
+                                      "accept it with the parameter stale");
         return;
     }
     if (blocking->scan.wanted == NULL) {
@@ -216,14 +216,15 @@ void blocking_request(struct api *api, const struct api_call *call, enum consul_
     TAILQ_INSERT_TAIL(&blocking->queued, request, next);
     blocking->blocking_count += blocks;
     blocking->wide_count += service.len == 0;
-    pending_begin(call->exchange, request_end, request);
+    pending_begin(call->exchange, list_request_end, request);
     if (error != NULL)
-        request_refuse(api, call->exchange, 400, error);
+        list_request_refuse(api, call->exchange, 400, error);
     else if (blocks && api->http.is_stopping)
-        request_refuse(api, call->exchange, 503, stopping);
+        list_request_refuse(api, call->exchange, 503, stopping);
     else if (blocks && blocking->blocking_count > CONSUL_BLOCKING_MAX(api->options.connections_max))
-        request_refuse(api, call->exchange, 503,
-                       "too many blocking queries; use another node, or raise --http-connections");
+        list_request_refuse(
+            api, call->exchange, 503,
+            "too many blocking queries; use another node, or raise --http-connections");
     else
         call->exchange->ends_with_client = blocks;
 }
@@ -296,7 +297,7 @@ void blocking_refuse_all(struct api *api, unsigned status, const char *text)
 
     while ((request = TAILQ_FIRST(&blocking->asleep)) != NULL ||
            (request = TAILQ_FIRST(&blocking->queued)) != NULL)
-        request_refuse(api, request->exchange, status, text);
+        list_request_refuse(api, request->exchange, status, text);
 }
 
 void blocking_stop(struct api *api)

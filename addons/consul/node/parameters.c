@@ -43,8 +43,8 @@ static const char *parameter_read_passing(struct parameters *out, struct span va
                : "passing: must be true or false";
 }
 
-static const char *parameter_read(struct parameters *out, struct span name, struct span value,
-                                  const char *datacenter)
+static const char *parameter_apply(struct parameters *out, struct span name, struct span value,
+                                   const char *datacenter)
 {
     out->is_stale |= parameter_text_is(name, "stale");
     out->is_consistent |= parameter_text_is(name, "consistent");
@@ -78,7 +78,7 @@ const char *parameters_read(struct parameters *out, struct span query, char *roo
 
     http_query_begin(&reader, query, room);
     while ((next = http_query_next(&reader, &parameter)) == QUERY_PARAMETER) {
-        const char *error = parameter_read(out, parameter.name, parameter.value, datacenter);
+        const char *error = parameter_apply(out, parameter.name, parameter.value, datacenter);
 
         if (error != NULL)
             return error;

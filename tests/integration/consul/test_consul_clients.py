@@ -16,8 +16,9 @@ import conda
 from harness import NODE, Node, aurora, run, secret_file, wait_until
 from own_network import own_network  # noqa: F401  (fixture)
 from test_consul_labels import PORT, RULE, container
-from test_consul_routes import add, report
+from test_consul_routes import add, report, statuses
 from test_dns import BLOCKS, ROOT, Town
+from test_service_addresses import HERE, lan  # noqa: F401  (fixture)
 
 pytestmark = [pytest.mark.release_check("needs programs from conda-forge"), pytest.mark.uses_addons]
 
@@ -186,6 +187,15 @@ def test_consuls_own_command_lists_and_watches(consul: pathlib.Path, site: Site)
         assert len(json.loads(run(consul, "watch", *options, "-type", *kind))) == count
 
 
+def test_loopback_address_is_offered_only_on_its_machine(request: pytest.FixtureRequest) -> None:
+    cluster, add_other = request.getfixturevalue("lan")
+    home, other = cluster.add("here", ["--bind", f"{HERE}:0"]), add_other()
+    cluster.wait_all_alive()
+    add(home, "a", "web", address="127.0.0.1")
+    cluster.wait_views_equal()
+    assert (statuses(home), statuses(other)) == ({"a": "passing"}, {"a": "critical"})
+
+
 def comparable(value: Any, key: Optional[str] = None) -> Any:
     """Leaves out what must differ. Consul adds a check of the node to each instance, and keeps the
     instance's own check during maintenance."""
@@ -231,6 +241,7 @@ def test_responses_match_those_of_consul(consul: pathlib.Path, site: Site) -> No
         assert ("X-Consul-Index" in ours.headers) == ("X-Consul-Index" in theirs.headers)
     for query in "index=x", "wait=x", "passing=x", "stale&consistent":
         path = f"health/service/web?{query}"
-        assert node.get(f"/v1/{path}").status_code == node.session.get(f"{agent}/{path}").status_code
+        ours, theirs = node.get(f"/v1/{path}"), node.session.get(f"{agent}/{path}")
+        assert ours.status_code == theirs.status_code, path
     config = node.session.get(f"{agent}/agent/self").json()["Config"]
     assert node.get("/v1/agent/self").json()["Config"].items() <= config.items()

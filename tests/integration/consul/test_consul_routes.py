@@ -13,6 +13,7 @@ from typing import Any, Dict, Iterator, List, Tuple
 import pytest
 import requests
 
+from bulk import register_all
 from harness import NODE, Cluster, Node, aurora, secret_file, wait_until
 
 pytestmark = pytest.mark.uses_addons
@@ -57,7 +58,8 @@ class Query:
     def result(self) -> Tuple[int, int, Any]:
         with contextlib.closing(self.link):
             response = self.link.getresponse()
-            return response.status, int(response.getheader("X-Consul-Index", 0)), json.load(response)
+            index = int(response.getheader("X-Consul-Index", 0))
+            return response.status, index, json.load(response)
 
 
 @pytest.fixture(scope="module", name="filled")
@@ -266,8 +268,8 @@ def test_add_on_can_be_turned_off(cluster: Cluster) -> None:
 def test_long_list_is_whole_and_sorted(node: Node) -> None:
     """It takes many steps to write."""
     names = [f"p{number:03}" for number in range(300)]
-    for name in names:
-        add(node, name, "web", f"own-{name}", metadata={"labels": {"traefik.enable": "true"}})
+    register_all(node, ({"peer_id": name, "archetypes": ["web", f"own-{name}"],
+                         "metadata": {"labels": {"traefik.enable": "true"}}} for name in names))
     assert list(statuses(node)) == names
     services = node.get("/v1/catalog/services").json()
     assert list(services) == [f"own-{name}" for name in names] + ["web"]
