@@ -129,7 +129,14 @@ static bool invitation_parse(const char *word, struct nodes *nodes, struct excha
         char *start = line + strspn(line, " \t");
         start[strcspn(start, " \r\n")] = '\0';
     }
-    return welcome_read_invitation(is_piped ? line : word, nodes, exchange->secret);
+    /* An invitation has no white space, but mail programs and editors add some. */
+    for (size_t len = 0; !is_piped && *word != '\0'; word++) {
+        if (len + 1 == sizeof line)
+            return false;
+        if (strchr(" \t\r\n", *word) == NULL)
+            line[len++] = *word;
+    }
+    return welcome_read_invitation(line, nodes, exchange->secret);
 }
 
 /* Returns the cluster's name, keys and seeds, and another name for the new node if `wish` is taken.

@@ -30,13 +30,8 @@ char *welcome_invitation(const json_t *urls, const char *secret)
     return text;
 }
 
-bool welcome_read_invitation(const char *pasted, struct nodes *nodes, uint8_t secret[])
+bool welcome_read_invitation(const char *text, struct nodes *nodes, uint8_t secret[])
 {
-    /* An invitation has no white space, but mail programs and editors add some. */
-    auto_free char *text = memory_own(calloc(strlen(pasted) + 1, 1));
-    for (char *end = text; *pasted != '\0'; pasted++)
-        if (strchr(" \t\r\n", *pasted) == NULL)
-            *end++ = *pasted;
     const char *slash = strrchr(text, '/');
     size_t len;
     if (slash == NULL || !base64_decode(BASE64_URL, slash + 1, strlen(slash + 1), secret,
