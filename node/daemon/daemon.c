@@ -153,29 +153,6 @@ static bool open_http_listeners(const struct node_config *config, struct http_op
     return true;
 }
 
-/* An address that open_http has replaced may be a floating one, which another machine holds for
- * now, so the node also listens there. It does not advertise that address. */
-static void open_http_standbys(const struct node_config *config, struct http_options *http)
-{
-    for (size_t i = 0; i < http->listener_count; i++) {
-        size_t slot = http->listener_count + http->standby_count;
-        struct addr addr = config->http[i];
-
-        if (addr_is_same_host(&addr, &http->http[i]))
-            continue;
-        addr.port = http->http[i].port;
-        errno = EMFILE;
-        if (slot < HTTP_LISTENERS_MAX &&
-            (http->listeners[slot] = net_open_early(SOCK_STREAM, &addr)) >= 0)
-            http->standby_count++;
-        else
-            log_say(LOG_LEVEL_WARNING, "http.absent",
-                    "cannot keep a listener for this --http address; restart the node when it "
-                    "arrives, or list fewer addresses",
-                    log_addr("addr", &addr), log_text("error", strerror(errno)));
-    }
-}
-
 static bool daemon_open_sockets(struct daemon *daemon)
 {
     const struct node_config *config = daemon->config;
@@ -188,10 +165,7 @@ static bool daemon_open_sockets(struct daemon *daemon)
     daemon->udp = mem_alloc(sizeof *daemon->udp);
     if (!udp_open(daemon->udp, bind, config->bind_count, &failed))
         return say_bind_failed("--bind", &failed);
-    if (!open_http_listeners(config, &daemon->http_options))
-        return false;
-    open_http_standbys(config, &daemon->http_options);
-    return true;
+    return open_http_listeners(config, &daemon->http_options);
 }
 
 static bool open_stun(struct daemon *daemon)
@@ -389,8 +363,7 @@ static void daemon_stop(struct daemon *daemon)
     http_threads_stop(daemon->http, daemon->http_count, HTTP_GRACE_MS);
     dns_server_stop(daemon->dns);
     bool has_listeners = daemon->http_count < daemon->config->http_threads;
-    size_t count = daemon->http_options.listener_count + daemon->http_options.standby_count;
-    for (size_t i = 0; has_listeners && i < count; i++)
+    for (size_t i = 0; has_listeners && i < daemon->http_options.listener_count; i++)
         close(daemon->http_options.listeners[i]);
     http_team_free(daemon->team);
     limiter_free(daemon->http_options.api.pace);

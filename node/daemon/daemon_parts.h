@@ -65,6 +65,9 @@ struct daemon {
     struct loop_timer interfaces_timer;
     /* For each HTTP listener, the machine's first address in its subnet when the node started. */
     struct addr http_primary[HTTP_LISTENERS_MAX];
+    /* For each --http address that was followed to another: it has arrived since. */
+    bool http_has_arrived[HTTP_LISTENERS_MAX];
+    size_t http_added_count;      /* listeners that were opened for those */
     unsigned http_replaced_count; /* consecutive checks that have found a new address for HTTP */
     bool restarts;                /* the node starts again once it has left */
     bool has_saved_members;

@@ -3,6 +3,7 @@
  *
  * Many threads share the sockets and the identity, and derive other state from them. A graceful
  * restart replaces all of that, and keeps the process ID, so that it needs no service manager. */
+#include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
 #include <unistd.h>
@@ -36,6 +37,34 @@ static bool http_address_is_replaced(const struct daemon *daemon)
             return true;
     }
     return false;
+}
+
+/* If an --http address arrives while the machine still has the one that the node has followed it
+ * to, it is a floating address, and the node listens on both. If it arrives in place of that one,
+ * DHCP has changed back, and the node restarts (http_address_is_replaced). */
+static void http_listen_on_arrivals(struct daemon *daemon)
+{
+    const struct http_options *http = &daemon->http_options;
+
+    for (size_t i = 0; i < http->listener_count; i++) {
+        struct addr addr = daemon->config->http[i];
+
+        if (daemon->http_has_arrived[i] || addr_is_same_host(&addr, &http->http[i]) ||
+            net_is_loopback(&http->http[i]) || !net_is_own(&addr) || !net_is_own(&http->http[i]))
+            continue;
+        addr.port = http->http[i].port;
+        bool has_room = http->listener_count + daemon->http_added_count < HTTP_LISTENERS_MAX;
+        int listener = has_room ? net_open_early(SOCK_STREAM, &addr) : -1;
+        if (listener < 0)
+            log_say(LOG_LEVEL_WARNING, "http.absent",
+                    "cannot listen on an --http address that has arrived; restart the node",
+                    log_addr("addr", &addr),
+                    log_text("error", has_room ? strerror(errno) : "too many addresses"));
+        else if (!http_threads_add_listener(daemon->http, daemon->http_count, listener))
+            return;
+        daemon->http_added_count += listener >= 0;
+        daemon->http_has_arrived[i] = true;
+    }
 }
 
 /* Returns the interface or option whose new address the node should now listen on, or NULL. */
@@ -79,6 +108,8 @@ static void interfaces_on_timer(void *context)
     char error[ERROR_MAX_BYTES];
     const char *name = daemon->is_leaving ? NULL : interface_changed(daemon);
 
+    if (!daemon->is_leaving)
+        http_listen_on_arrivals(daemon);
     if (name != NULL && !has_required_addresses(daemon))
         name = NULL;
     /* The node would not come back if its files had become invalid. */

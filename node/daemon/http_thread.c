@@ -40,7 +40,8 @@ struct http_thread {
     struct http_options options;
     pthread_t thread;
     struct loop *loop;
-    struct loop_wake stop_wake, services_wake;
+    struct loop_wake stop_wake, services_wake, listener_wake;
+    atomic_int new_listener;                   /* until this thread takes it; otherwise -1 */
     struct service_list *_Atomic new_services; /* from a reload, until this thread takes them */
     struct loop_idle idle;
     struct loop_timer turn_timer; /* wakes the loop for its next iteration if nothing else does */
@@ -221,6 +222,15 @@ static void http_thread_on_services(void *context)
     mem_free(list);
 }
 
+static void http_thread_on_listener(void *context)
+{
+    struct http_thread *http = context;
+
+    /* A stopping thread has closed its listeners, and leaves this one to thread_free. */
+    if (http->stop_by_ms == 0 && atomic_load(&http->new_listener) >= 0)
+        http_server_add_listener(&http->server, atomic_exchange(&http->new_listener, -1));
+}
+
 static void http_thread_on_stop(void *context)
 {
     struct http_thread *http = context;
@@ -334,6 +344,9 @@ static void thread_free(struct http_thread *http)
     loop_idle_stop(&http->idle);
     loop_wake_stop(&http->stop_wake);
     loop_wake_stop(&http->services_wake);
+    loop_wake_stop(&http->listener_wake);
+    if (http->new_listener >= 0)
+        close(http->new_listener);
     mem_free(http->new_services);
     loop_free(http->loop);
     mem_free(http);
@@ -365,17 +378,31 @@ struct http_thread *http_thread_start(const struct http_options *options)
     set_time(http);
     loop_wake_init(&http->stop_wake, http->loop, http_thread_on_stop, http);
     loop_wake_init(&http->services_wake, http->loop, http_thread_on_services, http);
+    loop_wake_init(&http->listener_wake, http->loop, http_thread_on_listener, http);
+    http->new_listener = -1;
     loop_timer_init(&http->stop_timer, http->loop, on_stop_time, http);
     loop_timer_init(&http->turn_timer, http->loop, on_turn_time, http);
     loop_idle_init(&http->idle, http->loop, before_sleep, http);
     http_team_attach(options->team, options->number, http->loop, on_arrivals, http);
     http_server_start(&http->server, &http->api.http, http->loop, options->listeners,
-                      options->listener_count + options->standby_count);
+                      options->listener_count);
     if (!thread_start(&http->thread, name, http_run, http)) {
         thread_free(http);
         return NULL;
     }
     return http;
+}
+
+bool http_threads_add_listener(struct http_thread *const *threads, size_t count, int listener)
+{
+    struct http_thread *first = threads[count - 1];
+
+    if (!atomic_compare_exchange_strong(&first->new_listener, &(int){-1}, listener)) {
+        close(listener);
+        return false;
+    }
+    loop_wake_send(&first->listener_wake);
+    return true;
 }
 
 void http_threads_set_services(struct http_thread *const *threads, size_t count,

@@ -26,8 +26,6 @@ struct http_options {
     /* Non-blocking listening sockets. The first thread closes them. */
     int listeners[HTTP_LISTENERS_MAX];
     size_t listener_count;
-    /* Further sockets in `listeners`, for configured addresses that `http` has successors for. */
-    size_t standby_count;
     /* addresses of the listeners, with the ports that are actually bound */
     struct addr http[HTTP_LISTENERS_MAX];
     char http_url[NODE_URL_MAX_BYTES + 1];
@@ -42,6 +40,9 @@ struct http_options {
 /* Starts a thread with a copy of `options`. Returns NULL if the system cannot create a thread.
  * Start thread 0 last, because it immediately accepts connections and passes them to the others. */
 struct http_thread *http_thread_start(const struct http_options *options);
+/* Gives the first thread another listening socket, up to HTTP_LISTENERS_MAX in all. Returns false,
+ * and closes the socket, if the thread has yet to take the previous one. */
+bool http_threads_add_listener(struct http_thread *const *, size_t count, int listener);
 /* Replaces the node's static services with a copy of the list. */
 void http_threads_set_services(struct http_thread *const *, size_t count,
                                const struct service_list *);

@@ -243,22 +243,26 @@ void http_server_flush(struct http_server *server)
 void http_server_start(struct http_server *server, struct http *http, struct loop *loop,
                        const int *listeners, size_t count)
 {
-    assert(count <= HTTP_LISTENERS_MAX);
-    *server = (struct http_server){.http = http, .loop = loop, .listener_count = count};
+    *server = (struct http_server){.http = http, .loop = loop};
     server->lingering_max = http_team_capacity(http->team)->lingering;
     server->room = mem_alloc(HTTP_READ_BYTES);
     buffer_init(&server->sealed, 2 * TLS_BATCH_BYTES);
     loop_timer_init(&server->tick, loop, on_server_tick, server);
     loop_timer_init(&server->accept, loop, on_accept_time, server);
-    for (size_t i = 0; i < count; i++) {
-        struct http_listener *listener = &server->listeners[i];
+    for (size_t i = 0; i < count; i++)
+        http_server_add_listener(server, listeners[i]);
+}
 
-        listener->server = server;
-        listener->number = listeners[i];
-        listener_set_options(listeners[i]);
-        loop_fd_init(&listener->fd, loop, listeners[i], on_listener, listener);
-        loop_fd_watch(&listener->fd, LOOP_READ);
-    }
+void http_server_add_listener(struct http_server *server, int socket)
+{
+    assert(server->listener_count < HTTP_LISTENERS_MAX);
+    struct http_listener *listener = &server->listeners[server->listener_count++];
+
+    listener->server = server;
+    listener->number = socket;
+    listener_set_options(socket);
+    loop_fd_init(&listener->fd, server->loop, socket, on_listener, listener);
+    loop_fd_watch(&listener->fd, LOOP_READ);
 }
 
 void http_server_close_listeners(struct http_server *server)

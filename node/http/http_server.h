@@ -37,6 +37,8 @@ struct http_server {
  * `server` must not be moved afterwards. */
 void http_server_start(struct http_server *, struct http *, struct loop *, const int *listeners,
                        size_t count);
+/* Takes ownership of one more listening socket, up to HTTP_LISTENERS_MAX in all. */
+void http_server_add_listener(struct http_server *, int socket);
 /* Starts serving the connections that other threads have passed to this one. */
 void http_server_take_arrivals(struct http_server *);
 /* Runs steps for the queued connections, alternating between clients, until this loop iteration's

@@ -28,11 +28,14 @@ def add_address(address: str) -> None:
 def test_floating_http_address_is_served_beside_the_followed_one(cluster: Cluster) -> None:
     add_address("10.0.0.2")
     options = ["--http", "127.0.0.1:4780,10.0.0.100:4780", "--access", "write"]
+    options += ["--http-threads", "2"]
     node = cluster.add("standby", [*key_options(cluster), *options])
     add_address("10.0.0.100")
+    wait_until(lambda: node.session.get("http://10.0.0.100:4780/health", timeout=5).ok, 10, "open")
     for address in ("10.0.0.100", "10.0.0.2"):
         status = node.session.get(f"http://{address}:4780/v1/status", timeout=5).json()
         assert status["http"] == "http://10.0.0.2:4780"
+    assert node.stop() == 0 and not node.said("interface.changed")
 
 
 @pytest.mark.usefixtures("own_network")
