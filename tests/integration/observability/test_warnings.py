@@ -49,8 +49,8 @@ def test_wrong_key_and_cluster_are_named_only_on_a_terminal(cluster: Cluster) ->
     assert wait_warning(seed, "packet.forged")["fields"]["from"] == wrong_name.gossip
     for node, words in ((seed, ["status"]), (first, ["members", "--all"])):
         shown = on_terminal(node, *words)
-        for part in ("on seed", "--key-file", "same --cluster", wrong_key.gossip, wrong_name.gossip):
-            assert part in shown
+        assert "on seed" in shown and "--key-file" in shown and "same --cluster" in shown
+        assert wrong_key.gossip in shown and wrong_name.gossip in shown
         piped = ended(AURORA, "--node", node.url(""), *words)
         assert piped.returncode == 0 and "packet." not in piped.stdout + piped.stderr
 
@@ -77,7 +77,9 @@ def test_warnings_need_read_and_name_no_token(cluster: Cluster) -> None:
 
 @pytest.mark.extended("needs root")
 @pytest.mark.parametrize("address", ["172.17.0.1", "10.213.77.99"])
-def test_wrong_advertise_is_named(network: Any, cluster: Cluster, address: str) -> None:  # noqa: F811
+def test_wrong_advertise_is_named(
+    network: Any, cluster: Cluster, address: str  # noqa: F811
+) -> None:
     ip("-n", network.hosts[1], "link", "add", "docker0", "up", "type", "bridge")
     ip("-n", network.hosts[1], "link", "add", "container", "master", "docker0", "type", "veth")
     ip("-n", network.hosts[1], "addr", "add", "172.17.0.1/16", "dev", "docker0")
@@ -103,7 +105,9 @@ def test_small_mtu_is_named(network: Any, cluster: Cluster) -> None:  # noqa: F8
 
 
 @pytest.mark.extended("needs root")
-def test_loopback_url_of_a_lost_member_is_no_lead(network: Any, cluster: Cluster) -> None:  # noqa: F811
+def test_loopback_url_of_a_lost_member_is_no_lead(
+    network: Any, cluster: Cluster  # noqa: F811
+) -> None:
     local = cluster.add("local", ["--bind", "10.213.77.254:0"])
     options = ["--bind", "10.213.77.1:4747", "--http", local.http]
     prefix = ["ip", "netns", "exec", network.hosts[0]]

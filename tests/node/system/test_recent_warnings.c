@@ -27,14 +27,14 @@ static const char *warnings_at(uint64_t now_ms)
 Test(recent_warnings, latest_of_each_event_comes_first_until_it_is_old)
 {
     recent_warnings_add(1000, LOG_LEVEL_WARNING, "a", "replaced", NULL);
-    recent_warnings_add(2000, LOG_LEVEL_ERROR, "b", "second", NULL);
+    recent_warnings_add(2000, LOG_LEVEL_ERROR, "b", "middle", NULL);
     recent_warnings_add(3000, LOG_LEVEL_WARNING, "a", "third", NULL);
     const char *text = warnings_at(10000), *third = strstr(text, "third");
 
     cr_assert_null(strstr(text, "replaced"));
     cr_assert(third != NULL && strstr(third, "\"age_seconds\":8,\"level\":\"error\"") != NULL);
     text = warnings_at(2500 + RECENT_WARNINGS_MS);
-    cr_assert(strstr(text, "third") != NULL && strstr(text, "second") == NULL);
+    cr_assert(strstr(text, "third") != NULL && strstr(text, "middle") == NULL);
     cr_assert_str_eq(warnings_at(3001 + RECENT_WARNINGS_MS), "{\"warnings\":[]}");
 }
 
