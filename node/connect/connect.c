@@ -181,7 +181,7 @@ void connect_drop_peer(struct connect *connect)
 void connect_take_peer(struct connect *connect, const struct pending *registration)
 {
     struct api *api = connect->conn.api;
-    struct caller caller = hold_caller(&connect->conn.hold);
+    struct caller caller = client_conn_caller(&connect->conn);
 
     memcpy(connect->token, registration->token, sizeof connect->token);
     connect->terms = connect->asked_terms;

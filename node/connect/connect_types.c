@@ -34,7 +34,7 @@ static void take_registration(struct connect *connect, struct http_exchange *exc
                               struct span shown, bool is_open)
 {
     struct span own = connect->heartbeat.peer_id;
-    struct caller caller = hold_caller(&connect->conn.hold);
+    struct caller caller = client_conn_caller(&connect->conn);
 
     if (!caller_may_register(connect->conn.api, exchange, &caller, &body->registration))
         return;
@@ -277,7 +277,7 @@ static void ask_watch(struct connect *connect, struct http_exchange *exchange,
                       const struct json_object *message)
 {
     char *room = mem_alloc(HTTP_HEAD_MAX_BYTES);
-    struct caller caller = hold_caller(&connect->conn.hold);
+    struct caller caller = client_conn_caller(&connect->conn);
     struct span query;
 
     if (api_is_ready(connect->conn.api, exchange) &&

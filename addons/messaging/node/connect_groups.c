@@ -83,7 +83,7 @@ static void connect_ask_join(struct connect *connect, struct http_exchange *exch
                              const struct json_object *message)
 {
     struct api *api = connect->conn.api;
-    struct caller caller = hold_caller(&connect->conn.hold);
+    struct caller caller = client_conn_caller(&connect->conn);
     char room[GROUP_TEXT_MAX_BYTES + 2];
     struct span name;
 
@@ -147,7 +147,7 @@ static void connect_ask_publish(struct connect *connect, struct http_exchange *e
                                 const struct json_object *message)
 {
     struct api *api = connect->conn.api;
-    struct caller caller = hold_caller(&connect->conn.hold);
+    struct caller caller = client_conn_caller(&connect->conn);
     char room[GROUP_TEXT_MAX_BYTES + 2];
     struct span name, data;
 

@@ -157,7 +157,7 @@ static void ask_send(struct connect *connect, struct http_exchange *exchange,
     struct api *api = connect->conn.api;
     char to_room[PEER_ID_MAX_BYTES + 2], from_room[PEER_ID_MAX_BYTES + 2];
     char key_room[MESSAGE_KEY_MAX_BYTES * 6 + 2]; /* each byte may be escaped */
-    struct caller caller = hold_caller(&connect->conn.hold);
+    struct caller caller = client_conn_caller(&connect->conn);
     struct span from, to, data, wait, key;
 
     if (!connect_take_id(connect, exchange, message) ||

@@ -62,7 +62,7 @@ static void signal_client_hear(struct websocket *websocket, struct span text)
 
     /* These protocols cannot report "too many messages", so slow the client down by reading from it
      * later. */
-    if (caller_wait_s(client->conn.api, &client->conn.hold.caller, RATE_MESSAGES) > 0)
+    if (caller_wait_s(client->conn.api, &client->conn.caller, RATE_MESSAGES) > 0)
         http_conn_pause(websocket->stream.conn);
     if (!signal_is_object(client, text))
         text = span_of_text("{}"); /* treat invalid messages like an empty object */

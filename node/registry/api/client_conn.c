@@ -49,9 +49,19 @@ void client_conn_open(struct client_conn *conn, const struct websocket_functions
     conn->api = api;
     TAILQ_INIT(&conn->requests);
     api->connect_count++;
+    conn->caller = call->caller;
+    conn->caller.claims = NULL;
     hold_begin(api, &conn->hold, &call->caller, client_conn_end_with_token);
     websocket_open(&conn->websocket, functions, &api->http, call->request, call->exchange);
     client_outbox_init(&conn->outbox, &api->http, http_stream_client(&conn->websocket.stream));
+}
+
+struct caller client_conn_caller(const struct client_conn *conn)
+{
+    struct caller caller = conn->caller;
+
+    caller.claims = conn->hold.claims;
+    return caller;
 }
 
 void client_conn_free(struct client_conn *conn)

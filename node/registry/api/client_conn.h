@@ -21,6 +21,7 @@ struct client_conn {
     struct websocket websocket; /* must be first, because pointers to it are cast */
     struct api *api;
     struct hold hold;
+    struct caller caller; /* without `claims`, which client_conn_caller adds */
     TAILQ_HEAD(, client_request) requests; /* oldest first */
     size_t request_count;
     struct client_outbox outbox;
@@ -33,6 +34,7 @@ bool client_conn_may_open(struct api *, const struct api_call *);
  * from mem_alloc, so that client_conn_free can free it. */
 void client_conn_open(struct client_conn *, const struct websocket_functions *, struct api *,
                       const struct api_call *);
+struct caller client_conn_caller(const struct client_conn *);
 /* Frees the client and all its requests in progress. Call this after its connection has closed. */
 void client_conn_free(struct client_conn *);
 

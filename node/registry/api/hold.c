@@ -18,8 +18,6 @@ static void hold_link(struct api *api, struct hold *hold, void (*end)(struct hol
 void hold_begin(struct api *api, struct hold *hold, const struct caller *caller,
                 void (*end)(struct hold *))
 {
-    hold->caller = *caller;
-    hold->caller.claims = NULL;
     if (caller_token_id(api, caller)[0] == '\0')
         return;
     hold->claims = mem_alloc(sizeof *hold->claims);
@@ -46,14 +44,6 @@ void hold_end(struct hold *hold)
     LIST_REMOVE(hold, next);
     mem_free(hold->claims);
     *hold = (struct hold){0};
-}
-
-struct caller hold_caller(const struct hold *hold)
-{
-    struct caller caller = hold->caller;
-
-    caller.claims = hold->claims;
-    return caller;
 }
 
 /* --- Requests that have not been answered completely --- */

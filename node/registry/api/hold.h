@@ -18,10 +18,8 @@ struct hold {
     void (*end)(struct hold *); /* NULL if there is no token */
     struct claims *claims;      /* owned; NULL unless hold_begin has found a token */
     bool keeps_service;         /* a service is removed when the token expires */
-    union {
-        struct caller caller;          /* set by hold_begin; hold_caller adds `claims` */
-        char token_id[CLAIMS_ID_SIZE]; /* set by hold_until_revoked; "" if there is no token */
-    };
+    /* Set by hold_until_revoked; "" if there is no token. */
+    char token_id[CLAIMS_ID_SIZE];
 };
 LIST_HEAD(holds, hold);
 
@@ -34,7 +32,6 @@ void hold_begin(struct api *, struct hold *, const struct caller *, void (*end)(
 bool hold_until_revoked(struct api *, struct hold *, const char *token_id,
                         void (*end)(struct hold *));
 void hold_end(struct hold *);
-struct caller hold_caller(const struct hold *);
 
 /* Cancels this request, as if its client had disconnected, if the caller's token becomes invalid
  * before the response is complete. The client gets 401, or a response that is cut off. */

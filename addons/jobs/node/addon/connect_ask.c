@@ -199,7 +199,7 @@ void connect_ask_job(struct connect *connect, struct http_exchange *exchange,
                      const struct json_object *message)
 {
     struct api *api = connect->conn.api;
-    struct caller caller = hold_caller(&connect->conn.hold);
+    struct caller caller = client_conn_caller(&connect->conn);
     struct job_request_terms ask = {
         .patience_ms = JOB_PATIENCE_MS,
         .is_open = json_object_member(message, "timeout_ms").data == NULL,
