@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import secrets
 import shlex
 from typing import Any
 
@@ -96,11 +97,18 @@ def test_wrong_advertise_is_named(
 def test_small_mtu_is_named(network: Any, cluster: Cluster) -> None:  # noqa: F811
     rules = "table ip t { chain c { type filter hook input priority 0; ip length > 576 drop; }; }"
     run("ip", "netns", "exec", network.hosts[1], "nft", rules)
+    # Otherwise several datagrams cross the virtual link as one packet, and are dropped together.
+    ip("-n", network.hosts[0], "link", "set", "eth0", "gso_max_segs", "1")
     first = add_on_host(cluster, network)
-    for i in range(50):
-        assert first.register(f"peer-{i}", metadata={"text": "x" * 400}).ok
     add_on_host(cluster, network)
-    assert wait_warning(first, "packet.large_lost", 20)["fields"]["member"] == "n1"
+    cluster.wait_all_alive(30)
+
+    def is_noticed() -> bool:
+        first.register("large", metadata={"text": secrets.token_hex(240)})
+        return bool(first.said("packet.large_lost"))
+
+    wait_until(is_noticed, 20, "enough large packets are lost")
+    assert wait_warning(first, "packet.large_lost")["fields"]["member"] == "n1"
     assert "MTU" in on_terminal(first, "status")
 
 
