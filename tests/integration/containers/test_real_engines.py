@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """`aurora containers` with Docker Engine, Compose and Traefik on two hosts."""
 
+import re
 import shlex
 from typing import Iterator
 
@@ -8,7 +9,7 @@ import pytest
 
 from compose_site import (OPERATIONS, RULE, TIMEOUT_S, Load, Site, compose_site, request,
                           undrained_rounds)  # fmt: skip
-from docker_hosts import BUILD
+from docker_hosts import BUILD, ROOT, Lab
 from harness import wait_until
 
 pytestmark = [
@@ -149,3 +150,14 @@ def test_the_static_program_reaches_the_engine(site: Site) -> None:
     site.h1.spawn(f"{BUILD}/static/aurora containers --socket /run/docker.sock", "containers")
     site.deploy(site.h1, 3)
     wait_until(lambda: "h1-shop-web-3" in listed(site), TIMEOUT_S, "it is listed")
+
+
+def test_the_pages_first_line_starts_a_node_on_loopback() -> None:
+    line = re.findall(r"^\$ (.*)", (ROOT / "docs/CONTAINERS.md").read_text(), re.M)[0]
+    with Lab() as lab:
+        (host,) = lab.docker_hosts(1)
+        host.aurora_image()
+        host.do(line)
+        wait_until(lambda: host.get("http://127.0.0.1:4780/ready")[0] == 200, TIMEOUT_S, "ready")
+        sockets = [row.split()[4] for row in host.do("ss -Hlntup | grep aurora").splitlines()]
+        assert all(address.startswith("127.0.0.1:") for address in sockets), sockets
