@@ -102,7 +102,7 @@ static void message_relay(struct msghdr *message, char *text)
         close(((int *)(void *)CMSG_DATA(descriptors))[i]);
 }
 
-static void *relay_thread(void *unused)
+static void *notifications_relay(void *unused)
 {
     for (;;) {
         char text[MESSAGE_MAX_BYTES + 1] = "";
@@ -125,5 +125,5 @@ bool run_notify_relay(pid_t session)
     pthread_t thread;
 
     command_session = session > 0 ? session : getpid();
-    return relay < 0 || pthread_create(&thread, NULL, relay_thread, NULL) == 0;
+    return relay < 0 || pthread_create(&thread, NULL, notifications_relay, NULL) == 0;
 }

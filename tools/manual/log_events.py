@@ -32,6 +32,8 @@ MEANINGS = {
                             "; install the same release on all nodes",
     "service.too_large": "a static service's large metadata exceeds the cluster's quota, or a "
                          "member has an [older release](OPERATIONS.md#older-releases)",
+    "consul.name_conflict": "two services define the same Traefik router, service or middleware, "
+                            "and [the older one keeps it](CONSUL.md#one-definition-for-each-name)",
     "config.warning": "an option or environment variable is probably a mistake, but the node can "
                       "still start",
     "control.failed": "the node cannot open a control socket, which commands such as "

@@ -64,7 +64,7 @@ static bool limit_read(struct query *query, struct span text, uint64_t max)
     return true;
 }
 
-static bool port_read(struct query *query, struct span text)
+static bool port_filter_read(struct query *query, struct span text)
 {
     uint64_t port = 0;
 
@@ -286,7 +286,7 @@ static bool listing_read(struct query *query, const struct http_parameter *param
     if (is_v1 && span_is(name, "status"))
         return status_read(query, value);
     if (is_v1 && span_is(name, "port"))
-        return port_read(query, value);
+        return port_filter_read(query, value);
     if (is_v1 && span_is(name, "address")) {
         query->peers.address = value;
         return true;
