@@ -71,7 +71,7 @@ void known_table_free(struct known_table *table)
 }
 
 /* Returns the index of the first entry whose name is not lower than this one. */
-static size_t table_index(const struct known_table *table, struct span name)
+static size_t known_index_of(const struct known_table *table, struct span name)
 {
     size_t low = 0, high = table->count;
     while (low < high) {
@@ -86,7 +86,7 @@ static size_t table_index(const struct known_table *table, struct span name)
 
 struct known_entry *known_table_find(const struct known_table *table, struct span name)
 {
-    size_t at = table_index(table, name);
+    size_t at = known_index_of(table, name);
     bool exists = at < table->count && span_equal(span_of_text(table->entries[at].name), name);
     return exists ? &table->entries[at] : NULL;
 }
@@ -115,7 +115,7 @@ static struct known_entry *table_store(struct known_table *table, const struct k
             table->refusals++;
             return NULL;
         }
-        size_t at = table_index(table, span_of_text(entry->name));
+        size_t at = known_index_of(table, span_of_text(entry->name));
         table->entries = mem_resize(table->entries, (table->count + 1) * sizeof *slot);
         slot = &table->entries[at];
         memmove(slot + 1, slot, (table->count++ - at) * sizeof *slot);

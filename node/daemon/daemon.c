@@ -293,8 +293,7 @@ static void start_nearby(struct daemon *daemon)
     if (!config_is_nearby(daemon->config))
         return;
     daemon->nearby = nearby_start(&options);
-    /* Without a key file, anyone on any network could make a packet that passes as the cluster's.
-     */
+    /* Without a key file, anyone could make a packet that passes as the cluster's. */
     if (daemon->config->key_file[0] != '\0')
         driver_join_senders(daemon->driver);
 }

@@ -101,7 +101,7 @@ static void host_tick(struct known_site *site, size_t node)
         site->most_entries = host->round.table.count;
 }
 
-static void site_run(struct known_site *site, uint64_t ms)
+static void known_site_run(struct known_site *site, uint64_t ms)
 {
     for (uint64_t at = 0; at < ms; at += KNOWN_TICK_MS) {
         for (size_t node = 0; node < cluster_nodes(site->c); node++)
@@ -263,7 +263,7 @@ static void history_event(struct known_site *site)
     }
 }
 
-static int larger(int a, int b)
+static int greater_of(int a, int b)
 {
     return a > b ? a : b;
 }
@@ -288,9 +288,9 @@ static void model_follow(struct known_site *site, size_t node, size_t name)
             continue;
         if (from->written[name] > host->written[name]) /* a retirement restarts the hour */
             host->streak[name] = host->proven[name] = 0;
-        host->written[name] = larger(host->written[name], from->written[name]);
+        host->written[name] = greater_of(host->written[name], from->written[name]);
         if (from->written[name] == host->written[name])
-            host->proven[name] = larger(host->proven[name], from->proven[name]);
+            host->proven[name] = greater_of(host->proven[name], from->proven[name]);
     }
     if (host->streak[name] > 2 * HOUR_STEPS + 1)
         host->proven[name] = site->step;
@@ -298,7 +298,7 @@ static void model_follow(struct known_site *site, size_t node, size_t name)
 
 static void history_step(struct known_site *site)
 {
-    site_run(site, STEP_MS);
+    known_site_run(site, STEP_MS);
     for (size_t node = 0; node < cluster_nodes(site->c); node++)
         for (size_t name = 0; name < NAMES; name++)
             model_follow(site, node, name);
@@ -345,7 +345,7 @@ static void known_live(struct cell *cell, struct cluster *c)
          site->step++)
         history_step(site);
     uint64_t writes = site->writes;
-    site_run(site, KNOWN_CARRIER_TTL_S * 1000 + STEP_MS);
+    known_site_run(site, KNOWN_CARRIER_TTL_S * 1000 + STEP_MS);
     site_require(site, site->writes == writes, "any", "nodes keep writing");
     for (size_t node = 0; node < cluster_nodes(c); node++) {
         for (size_t name = 0; name < NAMES; name++)
@@ -391,10 +391,10 @@ static void holder_live(struct cell *cell, struct cluster *c)
         snprintf(name, sizeof name, "service-%d", i);
         host_write(site, holder, name, 1);
     }
-    site_run(site, 5000);
+    known_site_run(site, 5000);
     site->writes = 0;
     cluster_crash(c, holder);
-    site_run(site, 2 * (uint64_t)KNOWN_ROUND_MS);
+    known_site_run(site, 2 * (uint64_t)KNOWN_ROUND_MS);
     for (int i = 0; i < HELD_ENTRIES; i++) {
         snprintf(name, sizeof name, "service-%d", i);
         (void)known_carrier_id(name, id);

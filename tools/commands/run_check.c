@@ -118,7 +118,8 @@ void run_check_set_reason(struct run_check *check, struct span output)
     size_t most = last_len < room - FIRST_LINE_MIN_BYTES ? room - last_len : FIRST_LINE_MIN_BYTES;
     size_t len = output_flatten(span_of_text(first), check->reason, most);
     const char *gap = count > 2 || len < strlen(first) ? OMISSION : " ";
-    len = (size_t)(stpcpy(check->reason + len, gap) - check->reason);
+    memcpy(check->reason + len, gap, strlen(gap) + 1);
+    len += strlen(gap);
     output_flatten(span_of_text(last), check->reason + len, HEALTH_REASON_MAX_BYTES - len);
 }
 

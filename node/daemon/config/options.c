@@ -12,55 +12,9 @@
 #include "base/digits.h"
 #include "base/text.h"
 #include "node/daemon/config/interfaces.h"
+#include "node/daemon/config/listen_address.h"
 #include "node/registry/api/confirmation.h"
 #include "node/system/net.h"
-
-/* --- Addresses --- */
-
-/* Parses an address to listen on: an IP address, "localhost" or an interface, each with an optional
- * port, or only a port. A port alone keeps the host of `before`, so that changing the port never
- * opens the node to the network by accident. */
-static bool take_listener(const char *value, uint16_t port, const struct addr *before,
-                          struct addr *out)
-{
-    static const struct addr loopback = {.family = ADDR_IPV4, .ip = {127, 0, 0, 1}};
-    char host[IF_NAMESIZE];
-    size_t len = strspn(value, "0123456789") == strlen(value) ? 0 : strcspn(value, ":");
-    uint64_t number = port;
-
-    if (net_parse(value, port, out))
-        return true;
-    if (len >= sizeof host ||
-        ((len == 0 || value[len] != '\0') &&
-         !digits_read(span_of_text(value + len + (value[len] == ':')), UINT16_MAX, &number)))
-        return false;
-    snprintf(host, sizeof host, "%.*s", (int)len, value);
-    if (len == 0 && before->family != ADDR_NONE)
-        *out = *before;
-    else if (len == 0 || strcasecmp(host, "localhost") == 0)
-        *out = loopback;
-    else if (!interfaces_parse(host, out))
-        return false;
-    out->port = (uint16_t)number;
-    return true;
-}
-
-/* Adds an address to a list, which may hold one per address family. */
-static bool take_addr(struct addr *list, size_t *count, uint16_t port, const char *value,
-                      bool is_first)
-{
-    struct addr addr;
-
-    if (!take_listener(value, port, &list[0], &addr))
-        return false;
-    if (is_first)
-        *count = 0;
-    if (*count == NODE_ADDRESSES_MAX ||
-        (addr.family != ADDR_INTERFACE && net_of_family(list, *count, addr.family) != NULL))
-        return false;
-    list[(*count)++] = addr;
-    return true;
-}
 
 /* --- Options with their own parser --- */
 
@@ -70,7 +24,8 @@ static bool take_addr(struct addr *list, size_t *count, uint16_t port, const cha
 
 SETTER(bind)
 {
-    return take_addr(config->bind, &config->bind_count, CONFIG_GOSSIP_PORT, value, is_first);
+    return listen_address_add(config->bind, &config->bind_count, CONFIG_GOSSIP_PORT, value,
+                              is_first);
 }
 
 SETTER(advertise)
@@ -88,7 +43,7 @@ SETTER(advertise)
     }
     if (net_parse(value, 0, &addr))
         return !net_is_wildcard(&addr) &&
-               take_addr(config->advertise, &config->advertise_count, 0, value, false);
+               listen_address_add(config->advertise, &config->advertise_count, 0, value, false);
     if (config->advertise_name.host[0] != '\0' ||
         !config_parse_endpoint(value, &config->advertise_name))
         return false;
@@ -122,7 +77,7 @@ SETTER(http)
     if (is_first)
         config->http_count = 0;
     if (config->http_count == HTTP_LISTENERS_MAX ||
-        !take_listener(value, CONFIG_HTTP_PORT, &config->http[0], &addr))
+        !listen_address_parse(value, CONFIG_HTTP_PORT, &config->http[0], &addr))
         return false;
     if (!addr_among(&addr, config->http, config->http_count))
         config->http[config->http_count++] = addr;
@@ -131,15 +86,17 @@ SETTER(http)
 
 SETTER(stun)
 {
-    return take_addr(config->stun, &config->stun_count, CONFIG_STUN_PORT, value, is_first);
+    return listen_address_add(config->stun, &config->stun_count, CONFIG_STUN_PORT, value, is_first);
 }
 
 SETTER(dns)
 {
+    struct addr before = config->dns[0];
+
     if (is_first)
         config->dns_count = 0;
     return config->dns_count < DNS_LISTENERS_MAX &&
-           take_listener(value, CONFIG_DNS_PORT, config->dns, &config->dns[config->dns_count++]);
+           listen_address_parse(value, CONFIG_DNS_PORT, &before, &config->dns[config->dns_count++]);
 }
 
 SETTER(dns_domain)

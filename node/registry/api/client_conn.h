@@ -21,7 +21,7 @@ struct client_conn {
     struct websocket websocket; /* must be first, because pointers to it are cast */
     struct api *api;
     struct hold hold;
-    struct caller caller; /* without `claims`, which client_conn_caller adds */
+    struct caller caller;                  /* without `claims`, which client_conn_caller adds */
     TAILQ_HEAD(, client_request) requests; /* oldest first */
     size_t request_count;
     struct client_outbox outbox;

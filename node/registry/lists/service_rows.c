@@ -51,8 +51,8 @@ static struct row row_of(const struct api *api, struct service_row health)
 
 /* --- Writing a row --- */
 
-static void event_put(struct json_writer *json, uint64_t wall_ms, const struct blob *record,
-                      const char *cause)
+static void service_event_put(struct json_writer *json, uint64_t wall_ms, const struct blob *record,
+                              const char *cause)
 {
     char time[TIME_TEXT_ISO_BYTES];
 
@@ -69,7 +69,7 @@ static void loss_put(struct json_writer *json, const char *key, const struct los
 
     if (key != NULL)
         writer_key(json, key);
-    event_put(json, lost->wall_ms, lost->loss.record, down_reason_text(lost->loss, cause));
+    service_event_put(json, lost->wall_ms, lost->loss.record, down_reason_text(lost->loss, cause));
 }
 
 /* Describes the first failing peer, unless the response's budget of visits runs out before it. */
@@ -93,9 +93,10 @@ static void failure_put(const struct view *view, struct span name, size_t *budge
             continue;
         (void)health_read(&record, &health);
         writer_key(json, "failure");
-        event_put(json, peer->is_unhealthy ? health.since_ms : view_wall_ms(view, home->since_ms),
-                  peer->record,
-                  peer->is_unhealthy ? health_reason_text(&health, cause) : "no node checks it");
+        service_event_put(
+            json, peer->is_unhealthy ? health.since_ms : view_wall_ms(view, home->since_ms),
+            peer->record,
+            peer->is_unhealthy ? health_reason_text(&health, cause) : "no node checks it");
         return;
     }
 }
@@ -126,7 +127,7 @@ static void row_put(const struct view *view, const struct row *row, size_t *budg
 /* --- The routes --- */
 
 /* Missing instances come after failures, and before the services that need no attention. */
-static int row_compare(const void *one, const void *other)
+static int listed_row_compare(const void *one, const void *other)
 {
     const struct row *rows[] = {one, other};
     int ranks[2];
@@ -159,7 +160,7 @@ static void rows_respond(struct api *api, struct http_exchange *exchange,
         total += rows[count++].health.status == SERVICE_ABSENT;
     }
     if (known->count > 0)
-        qsort(rows, count, sizeof *rows, row_compare);
+        qsort(rows, count, sizeof *rows, listed_row_compare);
     api_json_begin(api, &json);
     writer_put_array(&json, "services");
     for (size_t i = 0; i < count; i++) {

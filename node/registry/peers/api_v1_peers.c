@@ -120,7 +120,8 @@ void api_v1_heartbeat(struct api *api, const struct api_call *call)
     api_tell_home(api, call->exchange, &command);
 }
 
-static void report_send(struct api *api, const struct api_call *call, const struct command *command)
+static void health_report_submit(struct api *api, const struct api_call *call,
+                                 const struct command *command)
 {
     struct record record;
 
@@ -154,7 +155,7 @@ static void report_health(struct api *api, const struct api_call *call)
                         (struct api_answer){.status = 404, .is_about_peers = true}, "unknown peer",
                         call->id);
     else
-        report_send(api, call, &command);
+        health_report_submit(api, call, &command);
 }
 
 void api_v1_report_health(struct api *api, const struct api_call *call)
