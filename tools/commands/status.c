@@ -13,6 +13,8 @@
 #include "tools/commands/services.h"
 #include "tools/commands/warnings.h"
 
+#define STATUS_ALIGNED_FIELDS 24 /* those of release 1.6.0 */
+
 static json_t *status_summary(const json_t *status)
 {
     long long nodes = json_integer_value(json_object_get(status, "members"));
@@ -125,7 +127,10 @@ static enum exit_status status_run(const struct request *request)
                 shown[count++] = fields[i];
         if (is_terminal)
             verdict_move_first(shown, count);
-        output_fields(answer, shown, count);
+        /* Scripts rely on the column of the values, which a longer title must not move. */
+        size_t aligned = is_terminal ? count : STATUS_ALIGNED_FIELDS;
+        output_fields(answer, shown, aligned);
+        output_fields(answer, shown + aligned, count - aligned);
         puts("");
         if (is_terminal)
             homes_reword(json_object_get(answer, "homes"));

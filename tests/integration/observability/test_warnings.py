@@ -125,3 +125,10 @@ def test_loopback_url_of_a_lost_member_is_no_lead(
     wait_until(lambda: not local.sees_alive(["remote"]), 10, "it is missed")
     done = ended(AURORA, "--node", local.url(""), "--timeout", "1", "members", "--all")
     assert done.returncode == 7 and "only on its own machine" in done.stdout
+
+
+def test_piped_status_keeps_its_released_columns(cluster: Cluster) -> None:
+    node = cluster.add("n0")
+    lines = aurora("--node", node.url(""), "status").splitlines()
+    assert "name        n0" in lines and "compatible  yes" in lines
+    assert "address_warning  -" in lines
