@@ -6,9 +6,11 @@
 
 #include "base/digits.h"
 #include "tools/client/command.h"
+#include "tools/client/json_text.h"
 #include "tools/client/memory.h"
 #include "tools/client/survey.h"
 #include "tools/client/write.h"
+#include "tools/setup/own_ip.h"
 
 #define SURVEY_AGAIN_MS 200
 
@@ -150,6 +152,50 @@ static bool machine_is_confirmed(const struct client *client, bool is_on)
     return !write_is_stranded(client, url);
 }
 
+static bool member_advertises(const json_t *member, const char *ip)
+{
+    auto_free char *prefix = memory_format(own_ip_is_v6(ip) ? "[%s]:" : "%s:", ip);
+    const json_t *each;
+    size_t i;
+
+    json_array_foreach(json_object_get(member, "gossip_all"), i, each) {
+        if (json_is_string(each) && strncmp(json_string_value(each), prefix, strlen(prefix)) == 0)
+            return true;
+    }
+    return false;
+}
+
+/* Keeps the results in `known`, because listing the interfaces for each peer would be slow. */
+static bool ip_is_own(json_t *known, const char *ip)
+{
+    if (json_object_get(known, ip) == NULL)
+        json_object_set_new(known, ip, json_boolean(own_ip_exists(ip)));
+    return json_is_true(json_object_get(known, ip));
+}
+
+/* A peer's home node applies the maintenance, and other nodes know only the addresses that this one
+ * advertises. Names their peers at the machine's other addresses. */
+static void machine_warn_uncovered(const struct client *client)
+{
+    const char *url = client->nodes.urls[0];
+    json_auto_t *members = client_look(client, url, "/v1/members");
+    json_auto_t *list = client_look(client, url, "/discover?with_health=true&limit=100000");
+    json_auto_t *known = json_object();
+    const json_t *self = member_with(members, "self", json_true()), *peer;
+    char ip[INET6_ADDRSTRLEN];
+    size_t i;
+
+    json_array_foreach(json_object_get(list, "peers"), i, peer) {
+        if (self != NULL && !json_is_true(json_object_get(peer, "maintenance")) &&
+            !json_equal(json_object_get(peer, "home"), json_object_get(self, "name")) &&
+            own_ip_parse(json_text_in(peer, "address"), ip) && !own_ip_is_loopback(ip) &&
+            !member_advertises(self, ip) && ip_is_own(known, ip))
+            output_say("warning: the peer at %s may keep its traffic, because it is registered at "
+                       "another node; if it runs here, use `aurora maintenance %s on`",
+                       ip, json_text_in(peer, "peer_id"));
+    }
+}
+
 static enum exit_status machine_set(const struct request *request, bool is_on)
 {
     const char *reason = request_option(request, "reason");
@@ -169,6 +215,8 @@ static enum exit_status machine_set(const struct request *request, bool is_on)
     request_conclude(request, response,
                      is_on ? "this machine is in maintenance"
                            : "this machine is no longer in maintenance");
+    if (is_on)
+        machine_warn_uncovered(&request->client);
     while (request_option(request, WAIT_ALONE) != NULL &&
            !machine_is_confirmed(&request->client, is_on)) {
         if (client_now_ms() >= until_ms) {
