@@ -87,7 +87,8 @@ def main() -> None:
     for (rank, name), text in sorted(found.items()):
         if not text:
             raise SystemExit(f"{name} has no fixed message: describe it in MEANINGS in {__file__}")
-        text = re.sub(r"(?<![\w`-])--[a-z-]+", r"`\g<0>`", text)
+        code_or_option = r"`([^`]*)`|(?<![\w-])(--[a-z-]+)"
+        text = re.sub(code_or_option, r"`\1\2`", text)
         rows.append([f"`{name}`", LEVELS[rank], f"{text[0].upper()}{text[1:]}."])
     print_table(["Event", "Level", "Meaning"], rows)
 
