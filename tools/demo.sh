@@ -67,7 +67,7 @@ start_node() {
     mkdir -p "$folder/$name"
     setpriv --pdeathsig TERM "$build/aurora-node" --name "$name" --cluster demo \
         --bind "127.0.0.1:$gossip" --http "127.0.0.1:$http" --data "$folder/$name" \
-        --cors-origin null "$@" \
+        --key-file "$folder/cluster.key" --cors-origin null "$@" \
         >"$folder/$name.log" 2>&1 &
     pids+=($!)
     within 10 test -s "$folder/$name/ports.json" || fail "$name did not start"
@@ -99,6 +99,7 @@ keep() {
 }
 
 echo "Starting three nodes: ${names[*]}."
+"$build/aurora" key new --file "$folder/cluster.key" 2>/dev/null || fail "cannot create a key"
 start_node red "${gossip_ports[0]}" "${http_ports[0]}"
 seed=$(port_of "$folder/red" gossip)
 start_node green "${gossip_ports[1]}" "${http_ports[1]}" --seed "$seed"

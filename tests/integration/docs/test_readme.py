@@ -110,5 +110,50 @@ def test_cluster_with_a_seed_list_discovers_a_service(in_own_network, checkout):
            prefix=in_own_network)  # fmt: skip
 
 
+def test_readme_repeats_the_figures_of_the_performance_page():
+    _, _, section = (ROOT / "README.md").read_text(encoding="utf-8").partition("## Performance")
+    rows = re.findall(r"^\|.*\| (\d.*) \| (\d.*) \|$", section.replace("**", ""), re.M)
+    page = (ROOT / "docs" / "PERFORMANCE.md").read_text(encoding="utf-8")
+    assert rows
+    for ours, theirs in rows:
+        assert f"| {ours} | Consul 1.7.3 | {theirs} |" in page
+
+
+# Takes a command and a pattern, and repeats the command until its output matches.
+UNTIL = 'until_seen() { for _ in $(seq 600); do eval "$1" | grep -q "$2" && return; done; false; }'
+SERVER = """#!/bin/sh
+touch health
+exec python3 -m http.server --bind 127.0.0.1 8080
+"""
+LOOKUP = """import dns.message, dns.query
+print(dns.query.udp(dns.message.make_query("_web._tcp.aurora", "SRV"), "127.0.0.1", 5, 4753))
+"""
+
+
+def test_cluster_supports_run_dns_weights_maintenance_and_takeover(
+    in_own_network, checkout  # noqa: F811
+):
+    (checkout / "server").write_text(SERVER)
+    (checkout / "server").chmod(0o755)
+    (checkout / "lookup.py").write_text(LOOKUP)
+    run = re.search(r"build/aurora run .*", (ROOT / "README.md").read_text(encoding="utf-8"))[0]
+    peer = "sleep 0.05; curl -s 127.0.0.1:4781/v1/peers/$id"
+    steps = [
+        UNTIL,
+        f"{run} </dev/null >/dev/null & runner=$!",
+        "until_seen '/usr/bin/python3 lookup.py' ' 8080 '",
+        "id=$(build/aurora peers | awk '/ 8080 / { print $1 }')",
+        f"""build/aurora weight $id 5 && until_seen '{peer}' '"weight":5'""",
+        f"""build/aurora maintenance $id on && until_seen '{peer}' '"maintenance":true'""",
+        "build/aurora maintenance $id off",
+        f"""kill -9 %1; until_seen '{peer}' '"home":"[bc]"'""",
+        """until_seen "sleep 0.05; curl -s '127.0.0.1:4782/discover?serving=true'" $id""",
+        "kill $runner; wait $runner; kill $(jobs -pr)",
+    ]
+    start = "Start a cluster with a seed list"
+    sections = {start: SECTIONS[start], "Use": [("sh", f"{step}\n") for step in steps]}
+    follow(checkout, start, "Use", sections=sections, prefix=in_own_network)
+
+
 def test_simulator_prints_the_documented_table(checkout):
     follow(checkout, "Run the simulator")
