@@ -21,7 +21,8 @@ export function staysOf(events, now = Date.now()) {
     if (!/^peer\.(up|update|down)$/.test(event)) continue;
     const home = event === 'peer.down' ? null : node;
     const last = stays.at(-1);
-    if (last?.home === home) continue;
+    /* A server can crash during its stop, when its peer has already deregistered. */
+    if (last?.home === home && (!failed || last.failed)) continue;
     const from = Math.min(timeOf(time), now); /* the node's clock may be ahead of ours */
     if (last) last.to = from;
     stays.push({ from, to: now, home, reason, checkFailed, failed });

@@ -121,6 +121,18 @@ test('a_peer_was_at_one_node_after_the_other_or_away', () => {
   assert.deepEqual(stays.map(({ reason }) => reason), ['left', undefined, undefined, 'expired']);
 });
 
+test('a_crash_during_a_stop_ends_the_timeline_although_the_peer_had_deregistered', () => {
+  const at = (second, event, more) => (
+    { time: `2026-12-21T08:00:0${second}.000000`, event, home: 'red', ...more });
+  const crash = { reason: 'left', failed: true };
+  const stays = staysOf([
+    at(0, 'peer.up'), at(1, 'peer.down', { reason: 'left' }), at(2, 'peer.down', crash),
+    at(3, 'peer.down', crash), /* a failed start, which begins no further stay */
+  ], Date.parse('2026-12-21T09:00:00Z'));
+  assert.deepEqual(stays.map(({ home, failed }) => [home, failed]),
+                   [['red', undefined], [null, undefined], [null, true]]);
+});
+
 test('a_living_node_is_alive_since_its_return_also_after_the_reporting_node_restarted', () => {
   const at = (hour) => `2026-11-22T0${hour}:00:00.000000`;
   const ms = (hour) => Date.parse(`${at(hour)}Z`);
