@@ -224,11 +224,8 @@ static void conflict_log(const struct routing *routing, struct container *contai
         return;
     const struct container *owner = claim_find(routing, label->name_hash)->oldest;
     log_say(LOG_LEVEL_WARNING, "consul.name_conflict",
-            container->is_rejected
-                ? "a container gets no routes, because an older container of another service uses "
-                  "the name in its label; rename the router or service"
-                : "a container's label is ignored, because an older container of another service "
-                  "defines its name differently; rename one of them",
+            "a container gets no routes, because another container has the name in its label; "
+            "rename the router, service or middleware",
             log_text("peer_id", conflict_text(id, sizeof id, container->peer_id)),
             log_text("label", conflict_text(key, sizeof key, label->key)),
             log_text("owner", conflict_text(owner_id, sizeof owner_id, owner->peer_id)));
@@ -247,6 +244,8 @@ static int container_compare_age(const void *left, const void *right)
  * - A name belongs to the service of the oldest accepted container that has it.
  * - A container is rejected if one of its routers or services belongs to another service. Dropping
  *   only that router could make Traefik create a default one, without the middlewares.
+ * - It is also rejected if it defines another service's middleware differently, because the other
+ *   definition could let in clients that its own would refuse.
  * - The newest accepted container of a service defines it and its names, but an unhealthy one only
  *   if all are, so that a failed deployment changes no rule. */
 void routing_resolve(struct routing *routing)
@@ -265,14 +264,21 @@ void routing_resolve(struct routing *routing)
             conflict_log(routing, container, conflict);
             continue;
         }
-        claim_add(routing, claim_hash_of_service(container->service), container);
         for (size_t k = 0; k < container->labels->count; k++)
             if (container->labels->all[k].kind >= LABEL_ROUTER)
                 claim_add(routing, container->labels->all[k].name_hash, container);
     }
-    for (size_t i = 0; i < routing->count; i++)
-        if (!routing->all[i]->is_rejected)
-            conflict_log(routing, routing->all[i], conflict_find(routing, routing->all[i], true));
+    for (size_t i = 0; i < routing->count; i++) {
+        struct container *container = routing->all[i];
+
+        if (container->is_rejected)
+            continue;
+        const struct label *conflict = conflict_find(routing, container, true);
+        conflict_log(routing, container, conflict);
+        container->is_rejected = conflict != NULL;
+        if (!container->is_rejected)
+            claim_add(routing, claim_hash_of_service(container->service), container);
+    }
 }
 
 bool routing_is_rejected(const struct routing *routing, const struct view *view,

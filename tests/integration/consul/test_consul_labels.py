@@ -72,14 +72,31 @@ def test_name_that_traefik_derives_from_the_service_counts(node: Node) -> None:
     assert labels_of(node, "other") == {"b": DISABLED}
 
 
-def test_services_share_the_oldest_definition_of_a_middleware(node: Node) -> None:
+def test_services_share_a_middleware_only_if_they_define_it_alike(node: Node) -> None:
+    """Otherwise, one service's passwords would open the other."""
     container(node, "a", "first", 1, {USERS: "ada"})
     container(node, "b", "same", 2, {USERS: "ada"})
     container(node, "c", "other", 3, {USERS: "kai", USERS.replace("users", "realm"): "x"})
-    assert labels_of(node, "other") == {"c": {**ENABLED, USERS: "ada"}}
+    assert labels_of(node, "same") == {"b": {**ENABLED, USERS: "ada"}}
+    assert labels_of(node, "other") == {"c": DISABLED}
     assert node.stop() == 0
     (line,) = node.said("consul.name_conflict")
     assert "peer_id=c" in line and USERS in line
+
+
+def test_shared_middleware_changes_one_container_at_a_time(node: Node) -> None:
+    container(node, "a-old", "first", 1, {USERS: "ada"})
+    container(node, "b-old", "second", 2, {USERS: "ada", RULE: "old"})
+    container(node, "b-new", "second", 3, {USERS: "kai", RULE: "new"})
+    assert labels_of(node, "second") == {
+        "b-old": {**ENABLED, USERS: "ada", RULE: "old"},
+        "b-new": DISABLED,
+    }
+    container(node, "a-new", "first", 4, {USERS: "kai"})
+    assert labels_of(node, "second") == {
+        "b-old": DISABLED,
+        "b-new": {**ENABLED, USERS: "kai", RULE: "new"},
+    }
 
 
 def test_weight_becomes_a_label_and_only_the_first_archetype_has_routes(node: Node) -> None:

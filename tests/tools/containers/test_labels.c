@@ -209,3 +209,22 @@ Test(container_labels, only_a_near_miss_that_traefik_reads_breaks_the_routing)
     cr_assert_not(spelling_check("traefik.http.routers.a.tls.domains[0].main").is_unknown);
     cr_assert_not(spelling_check("org.opencontainers.image.title").is_unknown);
 }
+
+#define CHECK_LABEL "traefik.http.services.s.loadBalancer.healthCheck."
+
+Test(container_labels, traefiks_health_check_never_reaches_another_port_of_the_host)
+{
+    for (int published = 81; published <= 82; published++) {
+        json_auto_t *warnings = json_array();
+        json_auto_t *container = json_pack(
+            "{s:s, s:{s:{s:s, s:s, s:s}}, s:{s:{s:[{s:o}]}}}", "Name", "/one", "Config", "Labels",
+            "traefik.enable", "true", CHECK_LABEL "path", "/", CHECK_LABEL "port", "81",
+            "NetworkSettings", "Ports", "81/tcp", "HostPort", json_sprintf("%d", published));
+        json_auto_t *body = labels_registration(container, container, "h", warnings);
+
+        cr_assert_eq(json_object_size(labels_member(body, "metadata", "labels")),
+                     published == 81 ? 3 : 1);
+        cr_assert_eq(json_array_size(warnings), published == 81 ? 0 : 1);
+        cr_assert_eq(mentions(warnings, CHECK_LABEL "port"), published != 81);
+    }
+}
