@@ -16,13 +16,20 @@ struct container {
     struct blob *record;
     struct span peer_id, service;
     struct labels *labels;
-    char created[40]; /* in UTC and the format of RFC 3339, which sorts as text */
-    bool is_unhealthy, is_gone, is_rejected;
+    char created[40];                /* in UTC and the format of RFC 3339, which sorts as text */
+    const struct container *definer; /* whose labels apply to it, or NULL if it gets no routes */
+    bool is_unhealthy, is_gone;
     uint64_t logged_conflict; /* identifies the last one, or is 0 */
 };
 
 struct claim {
     const struct container *oldest, *definer; /* both are of the service that has the name */
+};
+
+enum conflict_kind {
+    CONFLICT_ROUTE,             /* another service has the router or service */
+    CONFLICT_SHARED,            /* another service defines the shared name differently */
+    CONFLICT_SHARED_IN_SERVICE, /* any container does, even one of the same service */
 };
 
 /* --- Following the containers --- */
@@ -80,7 +87,7 @@ void routing_on_peer(struct routing *routing, const struct view *view, struct sp
     }
     if (new == NULL)
         return;
-    new->is_rejected = old != NULL && old->is_rejected;
+    new->definer = old != NULL &&span_equal(old->service, new->service) ? old->definer : NULL;
     new->logged_conflict = old != NULL ? old->logged_conflict : 0;
     table_add(&routing->by_id, view_hash(view, peer_id), new);
     if (routing->count == routing->capacity) {
@@ -158,6 +165,17 @@ static uint64_t claim_hash_of_service(struct span service)
     return fnv64_add(~FNV64_START, service);
 }
 
+/* Routers and services have a second claim, among the containers that no middleware rules out. */
+static uint64_t claim_hash_of_route(const struct label *label)
+{
+    return ~label->name_hash;
+}
+
+static bool label_is_route(const struct label *label)
+{
+    return label->kind == LABEL_ROUTER || label->kind == LABEL_SERVICE;
+}
+
 /* Call this for the containers from the oldest to the newest. */
 static void claim_add(struct routing *routing, uint64_t hash, const struct container *container)
 {
@@ -185,19 +203,20 @@ static bool definition_is_in(const struct labels *labels, uint64_t name, const s
     return true;
 }
 
-/* Returns the container's first label for a name that another service has: a router or service, or
- * else a shared name with another definition. */
+/* Returns the container's first label that has this kind of conflict. */
 static const struct label *conflict_find(const struct routing *routing,
-                                         const struct container *container, bool is_shared)
+                                         const struct container *container, enum conflict_kind kind)
 {
     const struct labels *own = container->labels;
+    bool is_shared = kind != CONFLICT_ROUTE;
 
     for (const struct label *one = own->all; one < own->all + own->count; one++) {
         const struct claim *claim =
             one->kind >= LABEL_ROUTER ? claim_find(routing, one->name_hash) : NULL;
 
         if (claim == NULL || (one->kind == LABEL_SHARED) != is_shared ||
-            span_equal(claim->oldest->service, container->service))
+            (kind != CONFLICT_SHARED_IN_SERVICE &&
+             span_equal(claim->oldest->service, container->service)))
             continue;
         if (!is_shared || !definition_is_in(own, one->name_hash, claim->definer->labels) ||
             !definition_is_in(claim->definer->labels, one->name_hash, own))
@@ -212,17 +231,16 @@ static const char *conflict_text(char *out, size_t bytes, struct span text)
     return out;
 }
 
-/* Logs each conflict once. `label` is NULL if the container has none. */
+/* Logs each conflict once. */
 static void conflict_log(const struct routing *routing, struct container *container,
                          const struct label *label)
 {
     char id[PEER_ID_MAX_BYTES + 1], owner_id[PEER_ID_MAX_BYTES + 1], key[256];
-    uint64_t logged = container->logged_conflict;
 
-    container->logged_conflict = label != NULL ? label->name_hash : 0;
-    if (label == NULL || label->name_hash == logged)
+    if (label->name_hash == container->logged_conflict)
         return;
-    const struct container *owner = claim_find(routing, label->name_hash)->oldest;
+    container->logged_conflict = label->name_hash;
+    const struct container *owner = claim_find(routing, label->name_hash)->definer;
     log_say(LOG_LEVEL_WARNING, "consul.name_conflict",
             "a container gets no routes, because another container has the name in its label; "
             "rename the router, service or middleware",
@@ -240,14 +258,45 @@ static int container_compare_age(const void *left, const void *right)
     return order != 0 ? order : span_compare(a->peer_id, b->peer_id);
 }
 
+/* Follows the container's routers and services to one that defines all of its own. Two such
+ * containers have none of those names in common. */
+static const struct container *definer_find(const struct routing *routing,
+                                            const struct container *container)
+{
+    for (size_t i = 0; i < container->labels->count;) {
+        const struct label *label = &container->labels->all[i++];
+        const struct claim *claim = claim_find(routing, claim_hash_of_route(label));
+
+        if (claim != NULL && claim->definer != container) {
+            container = claim->definer;
+            i = 0;
+        }
+    }
+    return container;
+}
+
+/* Rejects the container if the labels that define it have a conflict. Returns true otherwise. */
+static bool container_passes(const struct routing *routing, struct container *container,
+                             enum conflict_kind kind)
+{
+    const struct label *conflict = conflict_find(routing, container->definer, kind);
+
+    if (conflict == NULL)
+        return true;
+    conflict_log(routing, container, conflict);
+    container->definer = NULL;
+    return false;
+}
+
 /* The rule:
  * - A name belongs to the service of the oldest accepted container that has it.
  * - A container is rejected if one of its routers or services belongs to another service. Dropping
  *   only that router could make Traefik create a default one, without the middlewares.
- * - It is also rejected if it defines another service's middleware differently, because the other
- *   definition could let in clients that its own would refuse.
- * - The newest accepted container of a service defines it and its names, but an unhealthy one only
- *   if all are, so that a failed deployment changes no rule. */
+ * - It is also rejected if its middleware has another definition, because that one could let in
+ *   clients that its own would refuse.
+ * - Within a service, the newest accepted container defines its names, and the containers that have
+ *   a router or service in common with it. An unhealthy one does so only if all are, so that a
+ *   failed deployment changes no rule. */
 void routing_resolve(struct routing *routing)
 {
     if (routing->resolved_generation == routing->generation)
@@ -257,13 +306,10 @@ void routing_resolve(struct routing *routing)
     qsort(routing->all, routing->count, sizeof(struct container *), container_compare_age);
     for (size_t i = 0; i < routing->count; i++) {
         struct container *container = routing->all[i];
-        const struct label *conflict = conflict_find(routing, container, false);
 
-        container->is_rejected = conflict != NULL;
-        if (container->is_rejected) {
-            conflict_log(routing, container, conflict);
+        container->definer = container;
+        if (!container_passes(routing, container, CONFLICT_ROUTE))
             continue;
-        }
         for (size_t k = 0; k < container->labels->count; k++)
             if (container->labels->all[k].kind >= LABEL_ROUTER)
                 claim_add(routing, container->labels->all[k].name_hash, container);
@@ -271,29 +317,35 @@ void routing_resolve(struct routing *routing)
     for (size_t i = 0; i < routing->count; i++) {
         struct container *container = routing->all[i];
 
-        if (container->is_rejected)
+        if (container->definer == NULL || !container_passes(routing, container, CONFLICT_SHARED))
             continue;
-        const struct label *conflict = conflict_find(routing, container, true);
-        conflict_log(routing, container, conflict);
-        container->is_rejected = conflict != NULL;
-        if (!container->is_rejected)
-            claim_add(routing, claim_hash_of_service(container->service), container);
+        claim_add(routing, claim_hash_of_service(container->service), container);
+        for (size_t k = 0; k < container->labels->count; k++)
+            if (label_is_route(&container->labels->all[k]))
+                claim_add(routing, claim_hash_of_route(&container->labels->all[k]), container);
+    }
+    for (size_t i = 0; i < routing->count; i++) {
+        struct container *container = routing->all[i];
+
+        if (container->definer == NULL)
+            continue;
+        container->definer = definer_find(routing, container);
+        if (container_passes(routing, container, CONFLICT_SHARED_IN_SERVICE))
+            container->logged_conflict = 0;
     }
 }
 
-bool routing_is_rejected(const struct routing *routing, const struct view *view,
-                         struct span peer_id)
+bool routing_has_service(const struct routing *routing, struct span service)
+{
+    return claim_find(routing, claim_hash_of_service(service)) != NULL;
+}
+
+const struct labels *routing_of_peer(const struct routing *routing, const struct view *view,
+                                     struct span peer_id)
 {
     const struct container *container = container_find(routing, view, peer_id);
 
-    return container != NULL && container->is_rejected;
-}
-
-const struct labels *routing_of_service(const struct routing *routing, struct span service)
-{
-    const struct claim *claim = claim_find(routing, claim_hash_of_service(service));
-
-    return claim != NULL ? claim->definer->labels : NULL;
+    return container != NULL && container->definer != NULL ? container->definer->labels : NULL;
 }
 
 const struct labels *routing_of_name(const struct routing *routing, const struct label *label)

@@ -28,8 +28,10 @@ void routing_on_peer(struct routing *, const struct view *, struct span peer_id)
 /* Updates what the functions below return, and logs new conflicts. */
 void routing_resolve(struct routing *);
 
-bool routing_is_rejected(const struct routing *, const struct view *, struct span peer_id);
-/* Return the labels that apply to all containers of a service, and those that define the name of a
- * LABEL_SHARED among them. The first returns NULL if the service has no accepted container. */
-const struct labels *routing_of_service(const struct routing *, struct span service);
+/* Returns true if the service has an accepted container. */
+bool routing_has_service(const struct routing *, struct span service);
+/* Return the labels that apply to a container, and those that define the name of a LABEL_SHARED
+ * among them. The first returns NULL if the container gets no routes. */
+const struct labels *routing_of_peer(const struct routing *, const struct view *,
+                                     struct span peer_id);
 const struct labels *routing_of_name(const struct routing *, const struct label *);

@@ -32,7 +32,7 @@ static const char *scan_status_of(enum choice_grade grade, enum choice_grade bes
  * TAG_DISABLED, so that tag is left out if another instance has routes. */
 static void scan_merge_tags(struct scan *scan, const struct api *api, struct span service)
 {
-    bool is_routed = routing_of_service(scan->routing, service) != NULL;
+    bool is_routed = routing_has_service(scan->routing, service);
     struct span tag;
 
     if (!scan->is_listed) {

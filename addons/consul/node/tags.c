@@ -106,9 +106,7 @@ bool tags_collect(struct buffer *tags, const struct routing *routing, const stru
     bool is_first = span_equal(peer->archetypes[0], service);
     bool is_routed = is_first && own->is_routed;
     const struct labels *definition =
-        is_routed && !routing_is_rejected(routing, view, peer->peer_id)
-            ? routing_of_service(routing, service)
-            : NULL;
+        is_routed ? routing_of_peer(routing, view, peer->peer_id) : NULL;
 
     for (const struct label *one = own->all; one < own->all + own->count; one++)
         if (one->kind == LABEL_PLAIN || (is_first && !is_routed) ||

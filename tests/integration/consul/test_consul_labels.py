@@ -48,6 +48,24 @@ def test_newest_healthy_container_defines_its_service_but_not_the_ports(node: No
     assert labels_of(node, "shop")["new"] == ENABLED
 
 
+def test_containers_without_a_name_in_common_keep_their_own_routes(node: Node) -> None:
+    """Staging and production run the same Compose project on different hosts."""
+    live = {RULE: "live", PORT: "1001"}
+    staging = {key.replace("shop", "staging"): "1002" for key in live}
+    container(node, "live", "shop", 1, live)
+    container(node, "staging", "shop", 2, staging)
+    assert labels_of(node, "shop") == {
+        "live": {**ENABLED, **live},
+        "staging": {**ENABLED, **staging},
+    }
+    renamed = {RULE.replace("shop", "store"): "renamed", PORT: "1001"}
+    container(node, "renamed", "shop", 3, renamed)
+    assert labels_of(node, "shop")["live"] == {**ENABLED, **renamed}
+    container(node, "renamed", "shop", 3, {**renamed, USERS: "ada"})
+    container(node, "staging", "shop", 4, {**staging, USERS: "guest"})
+    assert labels_of(node, "shop")["live"] == DISABLED
+
+
 def test_second_definition_of_a_router_is_rejected_with_one_warning(node: Node) -> None:
     own = {"traefik.http.routers.blog.rule": "blog"}
     container(node, "blog-1", "blog", 1, own)
