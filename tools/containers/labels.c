@@ -251,6 +251,27 @@ static struct binding binding_of_peer(const struct conversion *c)
 
 /* --- Metadata --- */
 
+/* Traefik checks one port of all of a service's servers, so that port cannot be translated for
+ * each. Returns true for the labels of a check that would therefore reach another port of the host.
+ */
+static bool label_is_of_stray_check(const struct conversion *c, const char *key)
+{
+    const char *field = spelling_after(key, "traefik.*.services.*.loadbalancer.healthcheck.");
+    auto_free char *label = field ? memory_format("%.*sport", (int)(field - key), key) : NULL;
+    const char *text = label != NULL ? label_find(c->labels, label) : NULL;
+    uint64_t port;
+
+    if (text == NULL || !digits_read(input_trim(span_of_text(text)), UINT16_MAX, &port) ||
+        binding_find(c->owner, port, "tcp").port == port)
+        return false;
+    if (label_is(key, label))
+        labels_warn(c,
+                    "label %s: Traefik's health check is left out; remove this label to check the "
+                    "server's port, or add `ports: [\"%u:%u\"]`",
+                    key, (unsigned)port, (unsigned)port);
+    return true;
+}
+
 /* Returns the labels for Traefik, as they are apart from their ports. Returns NULL if a port is not
  * published, because Traefik would send requests to whatever has that port on the host. */
 static json_t *labels_for_traefik(const struct conversion *c)
@@ -262,7 +283,7 @@ static json_t *labels_for_traefik(const struct conversion *c)
     json_object_foreach(c->labels, key, value) {
         if (!json_is_string(value) || spelling_after(key, "traefik.") == NULL ||
             label_is(key, "traefik.enable") || spelling_after(key, "traefik.docker.") != NULL ||
-            spelling_after(key, "traefik.swarm.") != NULL)
+            spelling_after(key, "traefik.swarm.") != NULL || label_is_of_stray_check(c, key))
             continue;
         json_object_set(routing, key, value);
         if (!label_is(key, PORT_LABEL))
