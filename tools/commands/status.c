@@ -13,7 +13,8 @@
 #include "tools/commands/services.h"
 #include "tools/commands/warnings.h"
 
-#define STATUS_ALIGNED_FIELDS 24 /* those of release 1.6.0 */
+/* Piped output has only the fields of 1.6.0, since scripts rely on its lines and columns. */
+#define PIPED_FIELD_COUNT 24
 
 static json_t *status_summary(const json_t *status)
 {
@@ -79,8 +80,7 @@ static enum exit_status status_wait(const struct request *request)
 
 static enum exit_status status_run(const struct request *request)
 {
-    /* Add new fields at the end, since scripts rely on line numbers. Load and limits appear only
-     * with --json. */
+    /* Add new fields at the end. Load and limits appear only with --json. */
     static const struct column fields[] = {
         {"name", "name"},
         {"id", "id"},
@@ -123,14 +123,11 @@ static enum exit_status status_run(const struct request *request)
         json_object_set_new(answer, "summary", status_summary(answer));
         bool is_terminal = isatty(STDOUT_FILENO);
         for (size_t i = 0; i < sizeof fields / sizeof *fields; i++)
-            if (!is_terminal || !is_distracting(answer, fields[i].title))
+            if (is_terminal ? !is_distracting(answer, fields[i].title) : i < PIPED_FIELD_COUNT)
                 shown[count++] = fields[i];
         if (is_terminal)
             verdict_move_first(shown, count);
-        /* Scripts rely on the column of the values, which a longer title must not move. */
-        size_t aligned = is_terminal ? count : STATUS_ALIGNED_FIELDS;
-        output_fields(answer, shown, aligned);
-        output_fields(answer, shown + aligned, count - aligned);
+        output_fields(answer, shown, count);
         puts("");
         if (is_terminal)
             homes_reword(json_object_get(answer, "homes"));
@@ -225,7 +222,7 @@ const struct command command_status = {
         "  slow_disk     whether saving a change has recently taken a second or more\n"
         "  too_old       whether this node needs an upgrade to read all the cluster's data\n"
         "  outdated      a member whose older release suspends the consistency guarantees\n"
-        "  address_warning\n"
+        "  address_warning (not in piped output)\n"
         "                why other machines may not reach this one's services, and how to fix it\n"
         "\n"
         "The table lists each home node, which is a node that owns peer or token records, and the\n"

@@ -61,7 +61,7 @@ def test_register_takes_the_options_of_run(node: Node) -> None:
 
 def test_canary_of_the_manual_gets_the_share_that_a_terminal_shows(node: Node) -> None:
     section = (ROOT / "docs/HEALTH-CHECKS.md").read_text().split("## Weights\n")[1]
-    command, *output = section.split("```console\n$ aurora ")[1].split("\n```")[0].split("\n")
+    command, *output = re.findall(r"^    (?:aurora )?(.*)", section.split("\n#")[0], re.M)
     for peer in "web-1", "web-2", "web-3":
         node.register(peer, ["web"], weight=int(re.findall(r"--weight (\d+)", section)[0]),
                       address=f"192.0.2.{peer[-1]}")  # fmt: skip

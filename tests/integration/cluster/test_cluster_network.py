@@ -89,7 +89,7 @@ def test_address_in_another_network_stays_but_gets_a_warning(start, advertise: s
     here, there = start("--advertise", advertise)
     warning, _ = wait_until(lambda: here.status()["address_warning"], 10, "the warning")
     assert FIX in warning and HERE in warning and HOME in warning
-    assert warning in aurora("--node", here.http, "status")
+    assert warning in aurora("--node", here.http, "status", "--json")
     assert there.status()["address_warning"] is None
     with service("0.0.0.0") as port:
         peer = register(here, port)

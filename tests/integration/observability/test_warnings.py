@@ -131,4 +131,4 @@ def test_piped_status_keeps_its_released_columns(cluster: Cluster) -> None:
     node = cluster.add("n0")
     lines = aurora("--node", node.url(""), "status").splitlines()
     assert "name        n0" in lines and "compatible  yes" in lines
-    assert "address_warning  -" in lines
+    assert lines[lines.index("") - 1].startswith("slow_disk")

@@ -305,8 +305,8 @@ def test_services_on_a_bridge_are_reached_from_another_host(machine, podman):
     if machine.attempt("podman", "image", "exists", "localhost/aurora-web").returncode != 0:
         build_example_service(machine, podman)
 
-    def healthy():
-        peers = json.loads(machine.do("curl", "-s", "10.0.0.2:4780/discover?health=healthy"))
+    def healthy(query="discover?"):
+        peers = json.loads(machine.do("curl", "-s", f"10.0.0.2:4780/{query}health=healthy"))
         return {f"{peer['address']}:{peer['port']}" for peer in peers["peers"]}
 
     try:
@@ -330,8 +330,8 @@ def test_services_on_a_bridge_are_reached_from_another_host(machine, podman):
             wait_until(lambda: machine.do("curl", "-s", "10.0.0.2:4780/v1/peers")
                        .count('"maintenance":true') == count, 30, "all containers follow")
         machine.do(cli, "--data=/run/h1", "leave")
-        wait_until(lambda: machine.do("curl", "-s", "10.0.0.2:4780/v1/peers").count('"home":"h2"')
-                   == 2, 30, "the other node checks both published ports")
+        wait_until(lambda: healthy("v1/peers?home=h2&") >= {"10.0.0.1:18080", "10.0.0.1:18081"}, 30,
+                   "the other node checks both published ports")
     finally:
         machine.variables.pop("AURORA_API_KEY", None)
         podman("rm", "--all", "--force", "--time", "0")
