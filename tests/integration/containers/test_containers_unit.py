@@ -17,6 +17,7 @@ from test_debian import packages  # noqa: F401
 pytestmark = [
     pytest.mark.extended("needs root and `make static`"),
     pytest.mark.release_check("boots systemd"),
+    pytest.mark.xdist_group("test_debian"),  # both files build the packages, in the same folder
     pytest.mark.skipif(not STATIC.exists(), reason="made by `make static`"),
     pytest.mark.skipif(os.geteuid() != 0, reason="only root can make namespaces"),
 ]

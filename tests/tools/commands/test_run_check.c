@@ -72,7 +72,7 @@ Test(run_check, reason_is_valid_for_lines_of_any_length)
     char filler[121] = "", output[400];
 
     for (size_t i = 0; i < sizeof filler - 1; i += 3)
-        memcpy(filler + i, "\xe2\x82\xac", 3); /* some lengths cut this character */
+        memcpy(filler + i, "\xe2\x82\xac", 4); /* some lengths cut this character */
     for (int first = 0; first < (int)sizeof filler; first++) {
         for (int last = 0; last < (int)sizeof filler; last++) {
             snprintf(output, sizeof output, "A%.*s\n%sZ%.*s", first, filler, last % 2 ? "M\n" : "",
