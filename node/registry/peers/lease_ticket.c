@@ -25,17 +25,20 @@ struct ticket_content {
 
 /* Writes the addresses at which a client can reach the member, and returns their number.
  *
- * The first is the advertised one. The address at which the member responds to this node may be a
- * NAT's mapping or a proxy's socket, which works for no other sender. But if it has the advertised
- * port, it is probably forwarded, and may be the only one that works, so it comes second. */
+ * If the member responds to this node at an address that it advertises, that is the only one.
+ * Any other may be a NAT's mapping or a proxy's socket, which works for no other sender, so the
+ * member's main address comes first. But with the same port, the observed address is probably
+ * forwarded, and may be the only one that works, so it comes second. */
 static size_t lease_ticket_addresses(const struct view_member *member, struct addr out[2])
 {
     const struct alive *alive = &member->alive;
+    /* Of two addresses in one family, the second is a local one behind a NAT. */
+    size_t main_index = alive->address_count > 1 &&
+                        alive->addresses[0].family != member->addr.family &&
+                        alive->addresses[1].family == member->addr.family;
+    bool is_advertised = addr_among(&member->addr, alive->addresses, alive->address_count);
 
-    out[0] = alive->addresses[0];
-    for (size_t i = 1; i < alive->address_count; i++)
-        if (alive->addresses[i].family == member->addr.family)
-            out[0] = alive->addresses[i];
+    out[0] = is_advertised ? member->addr : alive->addresses[main_index];
     out[1] = member->addr;
     return out[1].port == out[0].port && !addr_is_same_host(&out[0], &out[1]) ? 2 : 1;
 }

@@ -63,9 +63,15 @@ Test(lease_ticket_nodes, address_of_a_udp_proxy_is_not_listed)
     nodes_expect("[\"10.0.0.2:4747\"]");
 }
 
+Test(lease_ticket_nodes, local_address_of_a_member_behind_a_nat_is_not_listed)
+{
+    member_add("10.0.0.2:54040", "10.0.0.2:4747", "172.17.0.2:4747");
+    nodes_expect("[\"10.0.0.2:4747\"]");
+}
+
 Test(lease_ticket_nodes, family_is_the_one_in_which_the_member_responds)
 {
-    member_add("[2001:db8::2]:4747", "10.0.0.2:4747", "[2001:db8::2]:4747");
+    member_add("[2001:db8::2]:54040", "10.0.0.2:4747", "[2001:db8::2]:4747");
     nodes_expect("[\"[2001:db8::2]:4747\"]");
 }
 
