@@ -14,6 +14,7 @@ DEMAND = re.compile(r"(ratio|value) (>=|<=) ([0-9.]+)")
 # What a side needs to win a row. docs/PERFORMANCE.md states this rule for its readers.
 WIN_FACTOR = 1.05
 WIN_SHARE_OF_ROUNDS = 0.8  # so that one disturbed round of five does not decide
+TIE_FACTOR_MAX = 1.2  # if the results differ by more, a row without a winner is too noisy
 
 
 def row(what, value, rival=None, of="", demand="", slowness=None):
@@ -52,13 +53,18 @@ def ratio_of(value, rival):
     return middle(value) / middle(rival) if middle(rival) else None
 
 
+def comparable_results(one):
+    """Returns both results of a row, scaled to the same total if they are shares."""
+    our_total, their_total = one.get("totals", (1, 1))
+    return one["value"] * their_total, one["rival"] * our_total
+
+
 def is_tie(one):
     """Returns whether a row has a rival, but no winner. A winner is ahead by WIN_FACTOR in both the
     results and the ratio, and is ahead in WIN_SHARE_OF_ROUNDS of the rounds."""
     if one["value"] is None or one["rival"] is None:
         return False
-    our_total, their_total = one.get("totals", (1, 1))
-    results = [(one["value"] * their_total, one["rival"] * our_total)]
+    results = [comparable_results(one)]
     if one["ratio"] is not None:
         results.append((one["ratio"], 1))
     ours, theirs = one.get("rounds") or [], one.get("rival_rounds") or []
@@ -70,6 +76,14 @@ def is_tie(one):
         return is_clear and higher_count >= len(rounds) * WIN_SHARE_OF_ROUNDS
 
     return not is_higher(0, 1) and not is_higher(1, 0)
+
+
+def tie_text(one):
+    """Returns "tie" or "too noisy" for a row without a winner, and otherwise an empty string."""
+    if not is_tie(one):
+        return ""
+    results = comparable_results(one)
+    return "too noisy" if max(results) > min(results) * TIE_FACTOR_MAX else "tie"
 
 
 def at_par(value, demand, slowness):
@@ -139,7 +153,7 @@ def lines(rows, width=0):
         mark = {None: "", True: "yes", False: "no"}[one["holds"]]
         ratio = "-" if one["ratio"] is None else ratio_text(one["ratio"])
         figures = (figure_text(one["value"]), figure_text(one["rival"]), ratio)
-        rival = f"{one['of']} (tie)" if is_tie(one) else one["of"]
+        rival = f"{one['of']} ({tie_text(one)})" if is_tie(one) else one["of"]
         cells.append((one["what"], *figures, one["demand"], mark, rival or par_text(one)))
     first = max(width, *(len(what) for what, *_ in cells))
     for what, here, rival, ratio, demand, mark, of in cells:

@@ -320,7 +320,14 @@ def test_turns_of_a_loop_are_bounded_from_above():
 def test_a_row_without_a_clear_winner_is_a_tie(ours, theirs, is_tie):
     for one in table.row("time", ours, theirs, "nginx"), table.row("time", theirs, ours, "nginx"):
         assert table.is_tie(one) == is_tie
-        assert list(table.lines([one]))[-1].endswith("(tie)") == is_tie
+        assert list(table.lines([one]))[-1].endswith(("(tie)", "(too noisy)")) == is_tie
+
+
+def test_a_tie_between_distant_results_is_too_noisy():
+    assert table.tie_text(table.row("rate", [100, 100, 100], [90, 119, 130], "Redis")) == "tie"
+    noisy = table.row("rate", [100, 100, 100], [90, 121, 130], "Redis")
+    assert list(table.lines([noisy]))[-1].endswith("Redis (too noisy)")
+    assert table.tie_text(table.share_row("failed", (10, 100), (20, 200), "Consul")) == "tie"
 
 
 def test_a_tie_needs_a_rival_and_compares_shares_rather_than_counts():

@@ -53,11 +53,14 @@ def written(tmp_path: pathlib.Path, *words: str, status: int = 0) -> str:
     (bench / "run").write_text(RUN)
     machine = {"cpu": "A CPU", "cores": 2, "date": "2026-12-21T12:00:00+00:00"}
     rivals = [("nginx", 40000, 2.07), ("slow", 1, 82800), ("Redis", 0, None), ("h2o", 7e4, 1)]
+    rivals += [("release 1.6.0", 1e4, 8.3), ("Caddy", 5e4, 1)]
+    size = row("size", rival=3, ratio=2, of="release 1.6.0")
     rows = [row("requests/s", rival=rival, ratio=ratio, of=of) for of, rival, ratio in rivals]
     for part, measured in {
         "some-part": [*rows, row("p99, ms")],
         "no-rival": [rows[0], row("requests/s", of="etcd")],
-        "shares": [row("failed", value=1, rival=4, ratio=0.5, of="Consul", totals=[1000, 2000])],
+        "shares": [row("failed", value=1, rival=4, ratio=0.5, of="Consul", totals=[1000, 2000]),
+                   size],
     }.items():
         for name in (f"bench-{part}.json", f"next-{part}.json"):
             (tmp_path / name).write_text(json.dumps({"machine": machine, "rows": measured}))
@@ -77,6 +80,16 @@ def test_a_table_has_what_was_measured_last(tmp_path: pathlib.Path) -> None:
     assert re.sub(r"-->.*?<!-- end", "--><!-- end", page, flags=re.S) == re.sub(
         r"-->.*?<!-- end", "--><!-- end", PAGE, flags=re.S
     )
+
+
+def test_a_tie_between_distant_results_is_too_noisy(tmp_path: pathlib.Path) -> None:
+    assert "| | | | Caddy | 50,000 | too noisy |" in written(tmp_path)
+
+
+def test_our_own_releases_are_left_out(tmp_path: pathlib.Path) -> None:
+    page = written(tmp_path)
+    assert "| size | lower | 82,800 | | | |" in page
+    assert "1.6.0" not in page and page.count("| requests/s |") == 1
 
 
 def test_only_the_tables_that_are_named_are_written(tmp_path: pathlib.Path) -> None:
