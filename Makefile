@@ -231,10 +231,13 @@ asan ubsan: packages
 	$(Q)$(MAKE) BUILD=$(BUILD)-$@ SANITIZE=$(SET) all unit
 # `make sanitize` and `make fuzz` share a build directory, to avoid compiling everything twice.
 FUZZED := BUILD=$(BUILD)-fuzz CC=clang SANITIZE=fuzzer-no-link,address,undefined
+# ONLY="AREA..." selects the unit tests of those areas.
+SANITIZED := $(if $(ONLY),$(ONLY:%=$(BUILD)-fuzz/tests/test_%),all build-tests)
 sanitize: packages
-	$(Q)$(MAKE) $(FUZZED) all build-tests unit
+	$(Q)$(MAKE) $(FUZZED) $(SANITIZED) $(if $(ONLY),,unit)
+	$(if $(ONLY),$(Q)tests/run --jobs 1 $(SANITIZED))
 build-sanitized: packages
-	$(Q)$(MAKE) $(FUZZED) all build-tests fuzz-build
+	$(Q)$(MAKE) $(FUZZED) $(SANITIZED) fuzz-build
 clang: packages
 	$(Q)$(MAKE) BUILD=$(BUILD)-clang CC=clang all build-tests
 fuzz: packages
@@ -359,7 +362,7 @@ help:
 	@echo 'format          format the source code'
 	@echo 'lint            run clang-tidy, ESLint and the type checkers'
 	@echo 'clang           build with clang'
-	@echo 'sanitize        run the unit tests with sanitizers (or only asan or ubsan)'
+	@echo 'sanitize        run the unit tests with sanitizers (ONLY="AREA..."; or asan, ubsan)'
 	@echo 'fuzz            run each fuzzer (SECONDS=60)'
 	@echo 'cover           measure test coverage'
 	@echo 'mutants         check that the tests detect bugs injected into the node and the command'
@@ -373,7 +376,7 @@ help:
 	@echo '                bench-joining, bench-spreading, bench-detection, bench-cost, and so on'
 	@echo 'bench-traffic   measure wrong answers during ordinary faults, next to Consul (as root)'
 	@echo 'bench-quick     compare Aurora with Consul (about two minutes)'
-	@echo 'bench-page      measure and rewrite all tables of docs/PERFORMANCE.md (half an hour)'
+	@echo 'bench-page      measure and rewrite all tables of docs/PERFORMANCE.md (ONLY=PART)'
 	@echo 'figures         write the latest measurements into docs/PERFORMANCE.md'
 	@echo 'reference       update the generated sections of docs/, such as the list of options'
 	@echo 'screenshots     retake docs/images from the cluster that `make run` started'
