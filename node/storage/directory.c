@@ -108,8 +108,10 @@ void directory_close(struct directory *directory)
 /* --- Power cuts ---
  *
  * The file `running` has the ID of the kernel's boot and a recent time, and exists until everything
- * is synced. Writes that were not synced are safe as long as the kernel's cache has survived, which
- * shows in the same ID being readable without the disk. */
+ * is synced. Writes that were not synced are safe as long as the kernel's cache has survived. That
+ * shows in the same ID, and in a page that can be read without the disk. The kernel also drops
+ * pages that are merely idle, so the end of `snapshot`, which the last heartbeat has touched,
+ * counts too. */
 
 #define TIME_DIGITS   20
 #define BOOT_ID_BYTES 37
@@ -120,6 +122,21 @@ static void boot_id_read(char id[BOOT_ID_BYTES])
         memset(id, '\n', BOOT_ID_BYTES);
 }
 
+/* Also returns true if the file system cannot tell. systemd's filter would forbid mincore(). */
+static bool is_end_cached(int dir, const char *name)
+{
+    struct stat about;
+    struct iovec byte = {&(char){0}, 1};
+    int fd = file_open(dir, name, O_RDONLY, 0);
+
+    if (fd < 0)
+        return false;
+    bool is_cached = fstat(fd, &about) == 0 && about.st_size > 0 &&
+                     (preadv2(fd, &byte, 1, about.st_size - 1, RWF_NOWAIT) >= 0 || errno != EAGAIN);
+    close(fd);
+    return is_cached;
+}
+
 bool directory_has_lost_power(const struct directory *directory, uint64_t *running_wall_ms)
 {
     char id[BOOT_ID_BYTES], saved[BOOT_ID_BYTES + TIME_DIGITS] = "";
@@ -128,7 +145,7 @@ bool directory_has_lost_power(const struct directory *directory, uint64_t *runni
     if (fd < 0)
         return false;
     bool is_cached =
-        preadv2(fd, &(struct iovec){saved, 1}, 1, 0, RWF_NOWAIT) >= 0 || errno != EAGAIN;
+        is_end_cached(directory->fd, "running") || is_end_cached(directory->fd, "snapshot");
     if (read(fd, saved, sizeof saved) == sizeof saved)
         (void)digits_read(span_of(saved + BOOT_ID_BYTES, TIME_DIGITS), INT64_MAX, running_wall_ms);
     close(fd);
