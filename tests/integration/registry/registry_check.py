@@ -64,6 +64,7 @@ FAULT_DELAY_MAX_S = 20  # how much later than its client's last request a fault 
 RECONNECT_S = 5  # how long the sides of a partition may stay apart once the network works again
 CATCH_UP_S = 3  # how long a node that has not confirmed a write may lack it, without a fault
 UNSAVED_S = 1.5  # a node saves a heartbeat within a second, and needs some time for the disk
+UNWRITTEN_S = 0.3  # a node writes a heartbeat within 100 ms, and then it survives kill -9
 
 
 class Anomaly(NamedTuple):
@@ -91,9 +92,9 @@ class Expected:
         return self.state == "live" and time < self.lease_end - MARGIN_S
 
 
-def is_unsaved(acknowledged, crash):
+def is_unsaved(acknowledged, crash, delay_s):
     """A response may still be on its way to the client when the nodes are killed."""
-    return -FRESH_S < crash - acknowledged < UNSAVED_S
+    return -FRESH_S < crash - acknowledged < delay_s
 
 
 def format_counts(counter):
@@ -239,12 +240,14 @@ class Checker:
 
     def crash_limit(self, peer, time):
         """Returns a reason if only heartbeats that no node had saved kept the lease alive."""
-        for crash, _ in self.periods("kill-all"):
+        crashes = [(began, UNSAVED_S, "all nodes") for began, _ in self.periods("kill-all")]
+        crashes += [(each["time"], UNWRITTEN_S, "a node") for each in self.events("crash")]
+        for crash, delay_s, who in crashes:
             saved_ends = [each["began"] + each["ttl_s"] for each in self.renewals(peer, time)
                           if each["kind"] == "register"
-                          or not is_unsaved(each["time"], crash)]  # fmt: skip
+                          or not is_unsaved(each["time"], crash, delay_s)]  # fmt: skip
             if crash < time and max(saved_ends, default=0) - MARGIN_S < time:
-                return "renewed just before all nodes crashed"
+                return f"renewed just before {who} crashed"
         return None
 
     def is_unconfirmed(self, write):

@@ -132,9 +132,15 @@ class Trial:
 
     # --- Faults ---
 
+    def crash(self, node):
+        self.recording.add("crash")
+        node.kill()
+
     def restart(self, fault, node):
         if fault == "term":
             node.stop(30)
+        elif fault == "kill":
+            self.crash(node)
         else:
             node.kill()
         if fault == "kill-wipe":
@@ -172,7 +178,7 @@ class Trial:
         elif fault == "isolate-kill":  # the isolated node misses the last changes of a dead one
             network.isolate(node)
             time.sleep(2)
-            others[0].kill()
+            self.crash(others[0])
             network.heal()
             time.sleep(6)
             network.launch(others[0])

@@ -19,6 +19,12 @@ def report(time, value=True, field="maintenance", outcome="ok"):
     return [{**request("report", time, outcome=outcome), "field": field, "value": value}]
 
 
+def heartbeat_before_crash(lead_s):
+    """The lease then ends as if the heartbeat had never arrived."""
+    return [request("heartbeat", 20 - lead_s), *fault("kill", 20), {"kind": "crash", "time": 20},
+            *watch(62, None, "expired")]  # fmt: skip
+
+
 def watch(time, version, reason=None, nodes=(0, 1)):
     return [{"kind": "watch", "time": time, "node": node, "peer": "p", "version": version,
              "reason": reason} for node in nodes]  # fmt: skip
@@ -104,6 +110,7 @@ WRONG = [
      + watch(61, None, "expired", nodes=[1])),
     ("live lease destroyed",
      [request("heartbeat", 48)] + fault("kill-all", 50) + watch(61, None, "expired")),
+    ("live lease destroyed", heartbeat_before_crash(0.5)),
     ("expiry early", watch(20, None, "expired")),
     ("expiry late", checkpoint(1, 1, time=64)),
     ("nodes differ", [request("register", 5, 2, "unknown")] + checkpoint(1, 2)),
@@ -131,6 +138,7 @@ RIGHT = {
     "difference during a partition": fault("isolate-4", 5) + audits(range(6, 10), 1, None),
 }
 KNOWN_LIMITS = [
+    ("live lease destroyed", heartbeat_before_crash(0.05)),
     ("live lease destroyed",
      [request("heartbeat", 49.5)] + fault("kill-all", 50) + watch(61, None, "expired")),
     ("live lease destroyed", PARTITION + watch(61, None, "expired", nodes=[1])),
