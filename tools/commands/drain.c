@@ -162,10 +162,10 @@ const struct command command_drain = {
         "  --wait TIME      how long to wait for jobs that cannot move to another node (default:\n"
         "                   32 s); after that, their callers receive an error\n"
         "\n"
-        "For a rolling restart of the cluster, run this on each host in turn:\n"
+        "For a rolling restart of three nodes, run this on each host in turn:\n"
         "  sudo aurora drain\n"
         "  sudo systemctl start aurora\n"
-        "  sudo aurora status --wait --timeout 60",
+        "  sudo aurora status --wait --min-nodes 3 --timeout 60",
     .options = "notice wait ",
     .run = drain_run,
 };
