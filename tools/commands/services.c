@@ -9,7 +9,7 @@
 #include "tools/client/json_text.h"
 #include "tools/client/memory.h"
 
-/* `aurora why` asks for a service first, which must not double its wait for a frozen node. */
+/* `aurora why` also looks for a service, which must not double its wait for a frozen node. */
 #define LOOK_MAX_MS 2000
 
 static enum exit_status services_clear(const struct request *request, const char *name)
@@ -240,12 +240,6 @@ static void service_print(const struct request *request, const json_t *service)
         {"LOST PEER", "peer_id"}, {"TIME", "since"}, {"CAUSE", "cause"}};
     const char *name = json_text_in(service, "name");
 
-    if (request->wants_json) {
-        auto_free char *text = json_dumps(service, 0);
-
-        output_json(text);
-        return;
-    }
     output_tell("service %s is %s: %lld running, %lld expected, %lld missing", name,
                 json_text_in(service, "status"), instance_count(service),
                 count_of(service, "expected"), count_of(service, "missing"));
@@ -264,25 +258,38 @@ static void service_print(const struct request *request, const json_t *service)
         output_tell("If it is no longer needed, run `aurora services --retire %s`.", name);
 }
 
-bool services_explain(const struct request *request, const char *name, const char *history_path)
+enum exit_status services_explain(const struct request *request, const char *name)
 {
+    auto_free char *path = service_path(name);
+    json_auto_t *service = NULL;
+    enum exit_status status = request_ask(request, "GET", path, NULL, &service);
+
+    if (service != NULL)
+        service_print(request, service);
+    return status;
+}
+
+void services_mention(const struct request *request, const char *name, bool has_history)
+{
+    bool is_for_person = !request->wants_json && isatty(STDOUT_FILENO);
     auto_free char *path = service_path(name);
     struct client client = request->client;
     json_auto_t *service = NULL;
-    const char *url = NULL;
 
+    if (has_history && !is_for_person)
+        return;
     client.timeout_ms = client.timeout_ms < LOOK_MAX_MS ? client.timeout_ms : LOOK_MAX_MS;
     for (size_t i = client.nodes.last; i < client.nodes.count && service == NULL; i++)
-        service = client_look(&client, url = client.nodes.urls[i], path);
+        service = client_look(&client, client.nodes.urls[i], path);
     if (json_object_get(service, "losses") == NULL)
-        return false;
-    json_auto_t *history = client_look(&request->client, url, history_path);
-    if (history != NULL && (request->wants_json || !isatty(STDOUT_FILENO)))
-        return false;
-    service_print(request, service);
-    if (history != NULL)
+        return;
+    if (is_for_person) {
         putchar('\n');
-    return history == NULL;
+        service_print(request, service);
+        return;
+    }
+    output_say("%s is a service (%lld running, %lld missing); add --service to describe it", name,
+               instance_count(service), count_of(service, "missing"));
 }
 
 const struct command command_services = {

@@ -4,7 +4,8 @@
 
 #include "tools/client/command.h"
 
-/* If `name` is a service, prints how many instances it has and lacks, and why. A peer or node of
- * the same name, whose history is at `history_path`, has priority: the service then only precedes
- * it at a terminal. Returns true if there is nothing more to print. */
-bool services_explain(const struct request *, const char *name, const char *history_path);
+/* Prints how many instances a service has and lacks, and why. */
+enum exit_status services_explain(const struct request *, const char *name);
+/* If `name` is a service, describes it at a terminal. Scripts rely on the standard output of
+ * `aurora why`, so they get only a hint on standard error, if no peer or node has that name. */
+void services_mention(const struct request *, const char *name, bool has_history);

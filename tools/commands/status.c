@@ -181,8 +181,8 @@ static enum exit_status run_why(const struct request *request)
     auto_free char *escaped = client_escape(request->words[0]);
     snprintf(path, sizeof path, "/v1/why/%s", escaped);
     json_auto_t *answer = NULL;
-    if (services_explain(request, request->words[0], path))
-        return EXIT_DONE;
+    if (request_option(request, "service") != NULL)
+        return services_explain(request, request->words[0]);
     enum exit_status status = request_ask(request, "GET", path, NULL, &answer);
     json_t *events = json_object_get(answer, "events");
     events_drop_repeats(events);
@@ -190,6 +190,8 @@ static enum exit_status run_why(const struct request *request)
     if (answer != NULL)
         output_table(events, columns, sizeof columns / sizeof *columns);
     output_trouble(answer);
+    if (status == EXIT_DONE || status == EXIT_NOT_FOUND)
+        services_mention(request, request->words[0], status == EXIT_DONE);
     return status;
 }
 
@@ -238,10 +240,17 @@ const struct command command_status = {
 
 const struct command command_why = {
     .name = "why",
-    .arguments = "PEER|NODE|SERVICE",
+    .arguments = "PEER|NODE | --service NAME",
     .summary = "Show the history of a peer or node, or what a service lacks",
-    .help = "example: aurora why printer-1",
+    .help =
+        "  --service        show a service's instances, peers and losses, with reasons\n"
+        "\n"
+        "Without --service, the exit status is 4 if no peer or node has that name. A service of\n"
+        "that name is then still shown, but only on a terminal.\n"
+        "\n"
+        "example: aurora why printer-1",
     .options = "",
+    .flags = "service ",
     .words_min = 1,
     .words_max = 1,
     .run = run_why,

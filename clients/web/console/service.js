@@ -128,7 +128,8 @@ function lossesCard({ lost = 0, last_loss: last, losses = last ? [last] : [] }) 
  * @returns {import('./verdict.js').Advice} */
 function serviceAdvice(url, { name, failing, last_loss: loss }, [first]) {
   const id = failing && first ? first.peer_id : loss?.peer_id;
-  return { title: 'Find out more', command: commandFor(url, ['why'], [id ?? name]),
+  const words = id ? ['why'] : ['why', '--service'];
+  return { title: 'Find out more', command: commandFor(url, words, [id ?? name]),
            text: id ? phrase`Show the history of ${peerName(id)}:`
              : phrase`Show this service in a terminal:` };
 }

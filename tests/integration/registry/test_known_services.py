@@ -3,13 +3,14 @@
 
 import json
 import pathlib
+import subprocess
 from typing import Any
 
 import pytest
 import requests
 
 import releases
-from harness import Cluster, Node, aurora, free_port, secret_file, wait_until
+from harness import AURORA, Cluster, Node, aurora, environment, free_port, secret_file, wait_until
 from known import (TIMEOUT_S, Clock, at_terminal, carriers, expectations, rows, start_instance,
                    stop_instance, wait_expected)
 
@@ -42,8 +43,8 @@ def test_service_that_never_came_back_is_missing(cluster: Cluster, tmp_path: pat
     assert [line for line in second.get("/metrics").text.splitlines() if "billing" in line] == [
         'aurora_service_missing_peers{archetype="billing"} 1']
     assert "billing absent 0 of 1 " in at_terminal(second, "services")
-    assert "1 missing" in command(second, "why", "billing")
-    assert json.loads(command(second, "why", "billing", "--json"))["missing"] == 1
+    assert "1 missing" in command(second, "why", "billing", status=4)
+    assert json.loads(command(second, "why", "--service", "billing", "--json"))["missing"] == 1
     listed = command(second, "services", "--all").splitlines()[1].split()
     assert listed[:2] + listed[-2:] == ["billing", "absent", "1", "1"]
     command(second, "services", "--retire", "billing")
@@ -70,6 +71,28 @@ def test_existing_programs_get_no_new_rows(node: Node) -> None:
     assert len(json.loads(command(node, "services", "--json", "--all"))["services"]) == 2
 
 
+@pytest.mark.parametrize("options", [[], ["--json"]])
+def test_why_finds_no_peer_with_a_services_name(node: Node, options: list[str]) -> None:
+    def why() -> tuple[int, str]:
+        done = subprocess.run([AURORA, "--node", node.http, "why", "web", *options], text=True,
+                              capture_output=True, env=environment(), timeout=TIMEOUT_S)
+        return done.returncode, done.stdout
+
+    before = why()
+    start_instance(node, "web-1", "web")
+    assert why() == before and before[0] == 4
+
+
+def test_why_describes_a_service_on_request(node: Node) -> None:
+    command(node, "why", "--service", "web", status=4)
+    start_instance(node, "web-1", "web")
+    assert "web-1" in at_terminal(node, "why", "web", status=4)
+    start_instance(node, "web", "other")
+    assert "web-1" in command(node, "why", "--service", "web")
+    assert "web-1" in at_terminal(node, "why", "web")
+    assert "web-1" not in command(node, "why", "web")
+
+
 def test_failing_and_maintained_peers_are_no_instances(node: Node) -> None:
     start_instance(node, "web-1", "web")
     start_instance(node, "web-2", "web")
@@ -78,7 +101,7 @@ def test_failing_and_maintained_peers_are_no_instances(node: Node) -> None:
     command(node, "maintenance", "web-2", "on", "--reason", "new disk")
     wait_until(lambda: rows(node)["db"]["status"] == "down", TIMEOUT_S, "the check fails")
     assert list(rows(node)) == ["db", "web"] and rows(node)["web"]["missing"] == 2
-    assert "new disk" in command(node, "why", "web")
+    assert "new disk" in command(node, "why", "--service", "web")
     assert len(command(node, "services", "web").splitlines()) == 2
     failure = rows(node)["db"]["failure"]
     assert f"{failure['since']} db-1 0 {failure['cause']}" in at_terminal(node, "services")
@@ -90,7 +113,7 @@ def test_retiring_ends_the_outage_too(node: Node) -> None:
     assert expect(node, "db", 1).ok
     failed = {"peer_id": "db-1", "port": 80, "archetypes": ["db"], "exit": "exited with status 1"}
     assert node.post("/v1/losses", failed).ok
-    assert "exited with status 1" in command(node, "why", "db")
+    assert "exited with status 1" in command(node, "why", "--service", "db")
     command(node, "services", "--retire", "db")
     assert rows(node) == {}
 

@@ -63,12 +63,13 @@ def carriers(node: Node) -> Dict[str, Dict[str, Any]]:
     return {peer["metadata"]["service"]: peer for peer in peers if "service" in peer["metadata"]}
 
 
-def at_terminal(node: Node, *words: str) -> str:
-    """Returns what a successful command prints at a terminal, with single spaces."""
+def at_terminal(node: Node, *words: str, status: int = 0) -> str:
+    """Returns what a command prints at a terminal, with single spaces."""
     main, terminal = pty.openpty()
     with open(main, "rb", buffering=0) as screen:
-        subprocess.run([AURORA, "--node", node.http, *words], stdout=terminal, check=True,
-                       env=environment(), timeout=30)
+        done = subprocess.run([AURORA, "--node", node.http, *words], stdout=terminal,
+                              env=environment(), timeout=30)
+        assert done.returncode == status
         os.write(terminal, b"END")
         text = b""
         while not text.endswith(b"END"):
