@@ -5,14 +5,20 @@
 #include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
+#include <linux/magic.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/vfs.h>
 #include <unistd.h>
 
 #include "base/mem.h"
 
 #define NAME_MAX_BYTES 64
+/* Ends a loop of symbolic links. Each link takes PATH_MAX bytes of the stack. */
+#define LINKS_MAX     8
+#define FD_PATH_BYTES 32
 
 static void close_keeping_errno(int fd)
 {
@@ -20,6 +26,102 @@ static void close_keeping_errno(int fd)
 
     close(fd);
     errno = error;
+}
+
+/* Like openat with O_PATH, but fails at any symbolic link on the way that root does not own. Each
+ * link is read through its descriptor, so that nobody can replace it after the check. */
+/* NOLINTNEXTLINE(misc-no-recursion): LINKS_MAX limits the depth */
+static int file_find_by_roots_links(int dir, const char *name, int *links_left)
+{
+    char path[PATH_MAX], *rest = NULL;
+    struct stat about;
+    int fd = openat(dir, name, O_PATH | O_NOFOLLOW | O_CLOEXEC);
+
+    if (fd < 0)
+        return -1;
+    bool is_known = fstat(fd, &about) == 0;
+    if (is_known && !S_ISLNK(about.st_mode))
+        return fd;
+    bool is_trusted = is_known && about.st_uid == 0 && (*links_left)-- > 0;
+    ssize_t len = is_trusted ? readlinkat(fd, "", path, sizeof path - 1) : -1;
+    close(fd);
+    if (len <= 0)
+        return -1;
+    path[len] = '\0';
+    fd = openat(dir, path[0] == '/' ? "/" : ".", O_PATH | O_CLOEXEC);
+    for (char *part = strtok_r(path, "/", &rest); part != NULL && fd >= 0;
+         part = strtok_r(NULL, "/", &rest)) {
+        int parent = fd;
+
+        fd = file_find_by_roots_links(parent, part, links_left);
+        close(parent);
+    }
+    return fd;
+}
+
+static const char *file_path_of(int fd, char room[FD_PATH_BYTES])
+{
+    (void)snprintf(room, FD_PATH_BYTES, "/proc/self/fd/%d", fd);
+    return room;
+}
+
+/* A user's files in /proc do not count, because they let root do more than their owner. */
+static bool file_belongs_to(int fd, uid_t owner)
+{
+    struct stat about;
+    struct statfs system;
+
+    return fstat(fd, &about) == 0 && S_ISREG(about.st_mode) && about.st_uid == owner &&
+           fstatfs(fd, &system) == 0 && system.f_type != PROC_SUPER_MAGIC;
+}
+
+static bool file_name_contains(int fd, const char *name)
+{
+    char path[PATH_MAX] = "";
+
+    if (readlink(file_path_of(fd, (char[FD_PATH_BYTES]){0}), path, sizeof path - 1) <= 0)
+        return false;
+    const char *last = strrchr(path, '/');
+    return last != NULL && strstr(last, name) != NULL;
+}
+
+/* Returns an O_PATH descriptor of a link's target, if that belongs to `owner`, or root has chosen
+ * it. The owner can rename root's links, such as `identity` to `lock`, which root would overwrite.
+ * So the name of a target that root has chosen must contain the link's name. */
+static int file_find_target(int dir, const char *name, uid_t owner)
+{
+    int links_left = LINKS_MAX;
+    int fd = openat(dir, name, O_PATH | O_CLOEXEC);
+
+    if (fd < 0 || file_belongs_to(fd, owner))
+        return fd;
+    close(fd);
+    fd = file_find_by_roots_links(dir, name, &links_left);
+    if (fd >= 0 && file_name_contains(fd, name))
+        return fd;
+    if (fd >= 0)
+        close(fd);
+    errno = ELOOP;
+    return -1;
+}
+
+/* Opens a link's target through the descriptor that was checked, because the link may have changed
+ * since. Opening it before the check would already truncate a file, or start a device. */
+static int file_open_existing(int dir, const char *name, int flags, uid_t owner)
+{
+    int fd = openat(dir, name, flags | O_NOFOLLOW);
+
+    if (fd >= 0 || errno != ELOOP)
+        return fd;
+    int target = file_find_target(dir, name, owner);
+    if (target < 0)
+        return -1;
+    fd = open(file_path_of(target, (char[FD_PATH_BYTES]){0}), flags);
+    /* Without /proc, the file must not seem to be missing, or the node would replace it. */
+    if (fd < 0 && errno == ENOENT)
+        errno = ELOOP;
+    close_keeping_errno(target);
+    return fd;
 }
 
 /* The owner of the directory decides what its names lead to. With a symbolic link, that user could
@@ -32,12 +134,11 @@ int file_open(int dir, const char *name, int flags, mode_t mode)
     flags |= O_CLOEXEC;
     if (geteuid() != 0 || fstat(dir, &about) != 0 || about.st_uid == 0)
         return openat(dir, name, flags, mode);
-    flags |= O_NOFOLLOW;
     if ((flags & O_CREAT) == 0)
-        return openat(dir, name, flags);
+        return file_open_existing(dir, name, flags, about.st_uid);
     int fd = openat(dir, name, flags | O_EXCL, mode);
     if (fd < 0 && errno == EEXIST && (flags & O_EXCL) == 0)
-        return openat(dir, name, flags & ~O_CREAT);
+        return file_open_existing(dir, name, flags & ~O_CREAT, about.st_uid);
     /* Some containers and file systems do not let root give files away. The node works anyway. */
     if (fd >= 0 && fchown(fd, about.st_uid, about.st_gid) != 0)
         errno = 0;

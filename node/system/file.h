@@ -19,7 +19,7 @@ const char *file_error_text(int error, char room[FILE_ERROR_BYTES]);
 /* `dir` is always the file descriptor of a directory. On failure, these functions set errno. */
 
 /* Like openat, for all files in the data directory. If root runs in another user's directory, a new
- * file gets that owner, and symbolic links are refused. */
+ * file gets that owner, and a symbolic link must be root's, or lead to a file of that owner. */
 int file_open(int dir, const char *name, int flags, mode_t mode);
 /* Reads up to `capacity` bytes. Returns the number of bytes read, or -1 on failure. */
 ssize_t file_read(int dir, const char *name, void *out, size_t capacity);

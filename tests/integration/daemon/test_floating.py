@@ -66,3 +66,18 @@ def test_run_as_root_leaves_files_to_the_directorys_owner(cluster: Cluster) -> N
     owners = {path.name: (path.stat().st_uid, path.stat().st_gid) for path in data.iterdir()}
     assert {"identity", "lock", "snapshot", "deletions"} <= set(owners)
     assert set(owners.values()) == {(NOBODY, NOBODY)}, owners
+
+
+@pytest.mark.parametrize("owner", [0, NOBODY])
+def test_run_as_root_follows_a_linked_identity(cluster: Cluster, owner: int) -> None:
+    node = cluster.add("n0")
+    node_id = node.status()["id"]
+    assert node.stop() == 0
+    link, target = cluster.folder / "n0/identity", cluster.folder / "identity"
+    link.rename(target)
+    link.symlink_to(target)
+    os.chown(link.parent, NOBODY, NOBODY)
+    for path in link, target:
+        os.chown(path, owner, owner, follow_symlinks=False)
+    node.start()
+    assert node.status()["id"] == node_id

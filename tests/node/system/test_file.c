@@ -74,17 +74,67 @@ Test(file, only_new_files_get_the_directorys_owner)
     cr_assert(belongs_to("old", 0));
 }
 
-Test(file, root_follows_no_link_in_another_users_directory)
+static void link_put(const char *name, const char *target, uid_t owner)
+{
+    cr_assert_eq(symlinkat(target, folder_at, name), 0);
+    cr_assert_eq(fchownat(folder_at, name, owner, owner, AT_SYMLINK_NOFOLLOW), 0);
+}
+
+static void assert_refused(const char *name)
 {
     char text[8];
 
-    folder_put("target", "secret", 6);
-    cr_assert_eq(symlinkat("target", folder_at, "link"), 0);
-    cr_assert_eq(symlinkat("missing", folder_at, "dangling"), 0);
-    cr_assert_eq(file_read(folder_at, "link", text, sizeof text), 6);
+    cr_assert_eq(file_read(folder_at, name, text, sizeof text), -1, "%s", name);
+    cr_assert_eq(file_open(folder_at, name, O_WRONLY | O_CREAT | O_TRUNC, 0600), -1, "%s", name);
+}
+
+Test(file, a_users_link_leads_root_to_no_other_users_file)
+{
     folder_give_away();
-    cr_assert_eq(file_read(folder_at, "link", text, sizeof text), -1);
-    cr_assert_eq(file_open(folder_at, "link", O_WRONLY | O_CREAT | O_TRUNC, 0600), -1);
-    cr_assert_eq(file_open(folder_at, "dangling", O_WRONLY | O_CREAT, 0600), -1);
-    cr_assert(belongs_to("target", 0) && folder_size("target") == 6);
+    folder_put("link.target", "secret", 6);
+    link_put("link", "link.target", OTHER_ID);
+    link_put("dangling", "missing", OTHER_ID);
+    assert_refused("link");
+    assert_refused("dangling");
+    cr_assert(belongs_to("link.target", 0) && folder_size("link.target") == 6);
+    cr_assert_neq(faccessat(folder_at, "missing", F_OK, 0), 0);
+}
+
+Test(file, roots_link_cannot_be_renamed_or_redirected)
+{
+    folder_give_away();
+    folder_put("old.identity", "secret", 6);
+    link_put("lock", "old.identity", 0);
+    assert_refused("lock");
+    link_put("identity", "folder/old.identity", 0);
+    link_put("folder", ".", OTHER_ID);
+    assert_refused("identity");
+    link_put("loop", "loop", 0);
+    assert_refused("loop");
+    cr_assert_eq(folder_size("old.identity"), 6);
+}
+
+Test(file, root_follows_a_link_to_a_file_of_the_directorys_owner)
+{
+    char text[8];
+
+    folder_give_away();
+    cr_assert(file_replace(folder_at, "target", "mine", 4, 0600));
+    link_put("link", "target", OTHER_ID);
+    cr_assert_eq(file_read(folder_at, "link", text, sizeof text), 4);
+    cr_assert_eq(close(file_open(folder_at, "link", O_WRONLY | O_CREAT | O_TRUNC, 0600)), 0);
+    cr_assert_eq(folder_size("target"), 0);
+}
+
+Test(file, root_follows_its_own_links)
+{
+    char text[8];
+
+    folder_give_away();
+    folder_put("old.identity", "secret", 6);
+    link_put("folder", ".", 0);
+    link_put("identity", folder_path("folder/old.identity"), 0);
+    cr_assert_eq(file_read(folder_at, "identity", text, sizeof text), 6);
+    cr_assert_eq(close(file_open(folder_at, "identity", O_WRONLY | O_CREAT, 0600)), 0);
+    cr_assert(belongs_to("old.identity", 0));
 }
