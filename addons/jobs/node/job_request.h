@@ -71,7 +71,7 @@ struct job_request_terms {
     uint64_t patience_ms;
     /* If true, the timeout patience_ms no longer applies once a worker has started the job. */
     bool is_open;
-    bool waits, waits_once_queued, repeats; /* as in jobs/jobs.h */
+    bool waits, waits_once_queued, repeats; /* as in scheduler/jobs.h */
     bool is_pipe;          /* the worker may switch to a different protocol; see job_request_hear */
     struct left_jobs left; /* jobs to continue, if the client has come from another node */
     /* all matching peers do the job, and each peer's answer becomes a part of the whole answer */

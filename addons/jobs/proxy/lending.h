@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* lending.h - passes connections to our HTTP server to a node on the same machine, which then sends
- * most requests there itself (node/jobs/upstream/upstream.h) */
+ * most requests there itself (addons/jobs/node/upstream/upstream.h) */
 #pragma once
 
 #include <jansson.h>

@@ -2,7 +2,7 @@
 /* agent.h - keeps track of agents that use this node through MCP, and of their tool calls
  *
  * An agent has no permanent connection, because each tool call is a separate HTTP request
- * (api_mcp.c). Between calls, the node keeps the agent registered (node/messaging/messages/) and
+ * (api_mcp.c). Between calls, the node keeps the agent registered (addons/messaging/) and
  * its jobs running. If a job takes longer than a call may last, the agent gets the answer as a
  * message. */
 #pragma once

@@ -27,7 +27,7 @@ bool choice_is_remote_loopback(const struct view *, const struct view_peer *);
 /* Returns true if the member is known to run on another machine than this node. */
 bool choice_is_other_machine(const struct view_member *);
 /* Returns true if a worker that matches the query may get its jobs. Unlike other peers, a worker
- * that is only failing its jobs is always allowed: jobs/workers.c pauses it, and needs to try it
- * again to notice that it has recovered. */
+ * that is only failing its jobs is always allowed: addons/jobs/scheduler/workers.c pauses it, and
+ * needs to try it again to notice that it has recovered. */
 bool choice_allows_worker(const struct view *, struct choice_cache *, const struct peer_query *,
                           struct span query_text, const struct view_peer *);

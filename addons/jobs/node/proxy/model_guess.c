@@ -4,7 +4,7 @@
 
 #include "addons/jobs/node/work.h"
 
-/* Within this time, every worker reads its server's list (tools/proxy/server_watch.c). */
+/* Within this time, every worker reads its server's list (addons/jobs/proxy/server_watch.c). */
 #define NEW_LIST_MS 2300
 
 static struct unknown_model *unknown_model_find(struct work_routes *routes, uint64_t key)
