@@ -54,7 +54,8 @@ groups:
       - alert: AuroraServiceFlapping
         expr: >
           quantile by (job, archetype) (0.5, resets(aurora_service_down[10m])) >= 2
-          or quantile by (job, archetype) (0.5, changes(aurora_service_losses_total[10m])) >= 3
+          or quantile by (job, archetype) (0.5, changes(aurora_service_losses_total[10m])
+            - resets(aurora_service_losses_total[10m])) >= 3
           or quantile by (job, archetype)
             (0.5, resets(aurora_service_peers{health="failing"}[10m])) >= 3
         labels: {severity: warning}

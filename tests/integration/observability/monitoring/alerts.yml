@@ -19,6 +19,8 @@ tests:
       # `restarts` is back before each scrape. `web` lost five instances with one host.
       - {series: 'aurora_service_losses_total{job="aurora",instance="a",archetype="restarts"}', values: '0 1 1 2 2 3'}
       - {series: 'aurora_service_losses_total{job="aurora",instance="a",archetype="web"}', values: '0 0 4 5 5 5'}
+      # `twice` has lost two instances, and the node has restarted in between.
+      - {series: 'aurora_service_losses_total{job="aurora",instance="a",archetype="twice"}', values: '0 1 0 1 1 1'}
       - {series: 'aurora_service_peers{job="aurora",instance="a",archetype="web",health="failing"}', values: '0 0 2 2 2 0'}
       - {series: 'aurora_service_peers{job="aurora",instance="a",archetype="payments",health="failing"}', values: '0 0 1 1 1 0'}
       - {series: 'aurora_service_peers{job="aurora",instance="a",archetype="blip",health="maintenance"}', values: '1x5'}
