@@ -89,6 +89,7 @@ def test_a_crash_is_a_loss_and_decisions_outlast_a_recreation(site: Site) -> Non
     assert listed(site)["h1-shop-web-2"]["maintenance"]
     site.h2.do("aurora weight h1-shop-web-1 default; aurora maintenance h1-shop-web-2 off")
     assert not site.losses()
+    site.h1.do("docker update --restart no shop-web-1")  # or its return would end the loss
     site.h1.do("kill -KILL $(docker inspect -f '{{.State.Pid}}' shop-web-1)")
     wait_until(lambda: site.losses() == {"shop-web": 1}, TIMEOUT_S, "it is lost")
     site.h2.do("aurora services --clear shop-web")
