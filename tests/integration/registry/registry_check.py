@@ -446,7 +446,18 @@ class Checker:
         if self.is_consul:  # it waits for twice the TTL, and each new leader starts again
             return restarted + 2 * before.ttl_s
         # A fault may restart the TTL, for example by orphaning the peer, but only once.
-        return min(restarted, known.contacted + before.ttl_s + FAULT_DELAY_MAX_S) + before.ttl_s
+        due = known.contacted + before.ttl_s
+        if self.is_orphaned_twice(due, time):
+            due += before.ttl_s
+        return min(restarted, due + FAULT_DELAY_MAX_S) + before.ttl_s
+
+    def is_orphaned_twice(self, due, time):
+        """A lease that is due while its node is down lasts as long as its orphan would. If the node
+        is then wiped, the others cannot know that lease's age, and begin a grace period."""
+        crashes = [*self.periods("kill"), *self.periods("isolate-kill")]
+        wipes = [*self.periods("kill-wipe"), *self.periods("replace")]
+        return (any(began < due < ended for began, ended in crashes)
+                and any(due < began < time for began, _ in wipes))  # fmt: skip
 
     def run(self):
         for event in itertools.chain(*self.requests.values()):

@@ -113,6 +113,8 @@ WRONG = [
     ("live lease destroyed", heartbeat_before_crash(0.5)),
     ("expiry early", watch(20, None, "expired")),
     ("expiry late", checkpoint(1, 1, time=64)),
+    ("expiry late", fault("kill", 50) + fault("kill-wipe", 110) + checkpoint(1, 1, time=160)),
+    ("expiry late", fault("kill", 58) + fault("kill", 110) + checkpoint(1, 1, time=160)),
     ("nodes differ", [request("register", 5, 2, "unknown")] + checkpoint(1, 2)),
     ("nodes differ", checkpoint(1, 1, digests_match=False)),
     ("nodes differ", fault("kill", 5) + audits(range(6, 10), 1, None)),
@@ -123,6 +125,7 @@ WRONG = [
     ("cluster did not recover", fault("kill", 5, is_whole=False)),
 ]  # fmt: skip
 RIGHT = {
+    "orphaned twice": fault("kill", 58) + fault("kill-wipe", 110) + checkpoint(1, 1, time=160),
     "report and update": report(5) + update(5) + showing(2, maintenance=True),
     "hidden report": report(5, field="unhealthy") + report(6) + showing(1, maintenance=True),
     "late report": report(5, outcome="unknown") + report(6, False) + showing(1, maintenance=True),
