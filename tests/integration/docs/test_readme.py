@@ -123,7 +123,7 @@ def test_readme_repeats_the_figures_of_the_performance_page():
 UNTIL = 'until_seen() { for _ in $(seq 600); do eval "$1" | grep -q "$2" && return; done; false; }'
 SERVER = """#!/bin/sh
 touch health
-exec python3 -m http.server --bind 127.0.0.1 3000
+exec python3 -m http.server --bind 127.0.0.1 8080
 """
 LOOKUP = """import dns.message, dns.query
 print(dns.query.udp(dns.message.make_query("_web._tcp.aurora", "SRV"), "127.0.0.1", 5, 4753))
@@ -141,8 +141,8 @@ def test_cluster_supports_run_dns_weights_maintenance_and_takeover(
     steps = [
         UNTIL,
         f"{run} </dev/null >/dev/null & runner=$!",
-        "until_seen '/usr/bin/python3 lookup.py' ' 3000 '",
-        "id=$(build/aurora peers | awk '/ 3000 / { print $1 }')",
+        "until_seen '/usr/bin/python3 lookup.py' ' 8080 '",
+        "id=$(build/aurora peers | awk '/ 8080 / { print $1 }')",
         f"""build/aurora weight $id 5 && until_seen '{peer}' '"weight":5'""",
         f"""build/aurora maintenance $id on && until_seen '{peer}' '"maintenance":true'""",
         "build/aurora maintenance $id off",
