@@ -138,8 +138,8 @@
 #define HTTP_TRIALS_MAX         2000 /* simultaneous first trials of other nodes' checks */
 /* Connections to the HTTP servers behind workers on this machine. */
 #define HTTP_UPSTREAMS_MAX 256
-/* Maximum number of TCP connections to other nodes, and separately from them (node/jobs/channels/).
- * In a cluster with more nodes, they go to the nodes with which we have recently exchanged jobs. */
+/* Maximum number of TCP connections for jobs to other nodes, and separately from them. In a cluster
+ * with more nodes, they go to the nodes with which we have recently exchanged jobs. */
 #define HTTP_CHANNELS_MAX 64
 /* Even if file descriptors are scarce, HTTP gets at least a sixth of them. */
 #define HTTP_FEW_SHARE 6
