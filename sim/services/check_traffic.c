@@ -248,8 +248,10 @@ void check_traffic_step(struct services *services)
         witnesses_update(service);
         drops_verify(service);
         /* Each change of the truth gives the nodes new time to notice it. */
-        if (service->server->changed_us + SERVICES_STEP_US >= services->world->now_us)
-            for (size_t node = 0; node < services->nodes; node++)
+        bool has_changed =
+            service->server->changed_us + SERVICES_STEP_US >= services->world->now_us;
+        for (size_t node = 0; node < services->nodes; node++)
+            if (has_changed || traffic_limits_must_detect_again(service, node))
                 service->listings[node].stale_us = service->listings[node].stale_limit_us = 0;
     }
     for (size_t node = 0; node < services->nodes; node++)

@@ -195,6 +195,8 @@ void traffic_limits_on_registration(const struct service *);
 bool traffic_limits_is_established(const struct service *);
 /* Returns true if the node has a way to find out that its listing is wrong. */
 bool traffic_limits_can_notice(const struct service *, size_t node);
+/* Returns true if the node has just heard that the home node is alive, although that is gone. */
+bool traffic_limits_must_detect_again(const struct service *, size_t node);
 /* Returns true if the witness must take over the check for the sake of `node`, if necessary. */
 bool traffic_limits_must_help(const struct service *, size_t witness, size_t node);
 /* Return for how long a node may choose a broken service, and omit a working one. */

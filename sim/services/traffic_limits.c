@@ -46,6 +46,23 @@ bool traffic_limits_can_notice(const struct service *service, size_t node)
             contact_is_steady(services, node, home));
 }
 
+/* A home node may have refuted a suspicion just before it failed. If a cut delays that news, the
+ * node that gets it cannot tell its age, and must detect the failure a second time. */
+bool traffic_limits_must_detect_again(const struct service *service, size_t node)
+{
+    const struct world *world = service->services->world;
+    const struct listing *listing = &service->listings[node];
+    size_t home = listing->record == NULL ? SIZE_MAX : world_node_of_tag(world, listing->home);
+
+    if (home == SIZE_MAX)
+        return false;
+    const struct seen_member *member =
+        observe_member(&world->nodes[node].seen, world->nodes[home].number);
+    return member->is_known && member->state == MEMBER_ALIVE &&
+           member->since_us + SERVICES_STEP_US >= world->now_us &&
+           member->since_us > service->services->hosts[home].audible_us;
+}
+
 /* A witness has no reason to take over from a node that it still reaches. */
 static bool is_home_partly_reachable(const struct service *service, size_t witness, size_t node)
 {
