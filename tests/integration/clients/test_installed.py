@@ -34,7 +34,10 @@ with AuroraP2PClient(sys.argv[1], "python", archetypes=["script"]) as client:
 needs_git = pytest.mark.skipif(not (ROOT / ".git").exists(), reason="no checkout of git")
 
 
-@pytest.mark.parametrize("source", [pytest.param("url", marks=needs_git), "archive"])
+@pytest.mark.parametrize("source", [
+    pytest.param("url", marks=[needs_git, pytest.mark.release_check("clones the whole history")]),
+    "archive",
+])  # fmt: skip
 def test_the_npm_package(node, tmp_path, source):
     what = URL
     if source == "archive":

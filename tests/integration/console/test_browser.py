@@ -79,6 +79,7 @@ def calm(tmp_path_factory):
     made.close()
 
 
+@pytest.mark.release_check("keeps a browser busy for minutes")
 @pytest.mark.xdist_group("browser-calm")  # runs beside the file's other tests
 @pytest.mark.parametrize(
     "scenario",

@@ -225,6 +225,7 @@ def test_systemd_restarts_an_upgraded_service_unless_it_is_disabled(packages, ho
     assert (host.service("UnitFileState"), host.service("ActiveState")) == ("disabled", "inactive")
 
 
+@only_long
 def test_systemd_switches_between_the_installer_and_the_packages(packages, host):
     install_packages(host, packages.values())
     assert host.sh("stat -c '%U %a' /etc/aurora/keys /usr/bin/aurora") == "root 600\nroot 755\n"

@@ -15,7 +15,7 @@ from lease_kinds import Plain, throughout
 from lease_kinds import make_peers, network  # noqa: F401  (fixtures)
 from test_conflicts import Link
 
-pytestmark = pytest.mark.extended("needs root")
+pytestmark = pytest.mark.extended("needs root", minutes=1)
 
 GRACE_S = 2
 SAVE_S = 1.5  # a node saves a change within a second

@@ -18,7 +18,7 @@ from lease_kinds import network  # noqa: F401  (fixture)
 from releases import RELEASES, program
 from running import Running
 
-pytestmark = pytest.mark.extended("needs root")
+pytestmark = pytest.mark.extended("needs root", minutes=2)
 
 SERVICE = "192.0.2.7"  # like the other addresses here, it exists only in the test's namespace
 CHECK = {"path": "/", "interval_seconds": 1, "timeout_seconds": 1}
