@@ -202,6 +202,20 @@ static uint64_t hidden_ms(const struct storm *storm)
     return are_clocks_wrong ? bound_hidden_us(&storm->world->config) / 1000 : 0;
 }
 
+/* After a restart of all nodes, a saved member that stays down is listed again until it has been
+ * declared dead (gossip/membership/recall.c). Until then, it might have any peer. */
+static void wait_absent_members_dead(struct storm *storm, size_t node)
+{
+    const struct world *world = storm->world;
+    uint64_t end_us = world->now_us + bound_detect_us(&world->config, storm->nodes);
+    size_t running_count = 0;
+
+    for (size_t i = 0; i < storm->nodes; i++)
+        running_count += cluster_is_running(storm->cluster, i);
+    while (world->nodes[node].seen.voters > running_count && world->now_us < end_us)
+        storm_run_until(storm, world->now_us + 100000);
+}
+
 /* A client registers again only after "unknown peer", so a converged node must be able to say it.
  * A malicious member can prevent that, by claiming writes that it never sends. */
 static void check_unknown_peer(struct storm *storm)
@@ -214,8 +228,11 @@ static void check_unknown_peer(struct storm *storm)
             return;
     if (!cluster_is_running(storm->cluster, node))
         return;
-    for (int attempt = 0; attempt < 3 && result != RESULT_UNKNOWN_PEER; attempt++)
+    for (int attempt = 0; attempt < 3 && result != RESULT_UNKNOWN_PEER; attempt++) {
+        if (attempt > 0)
+            wait_absent_members_dead(storm, node);
         result = cluster_heartbeat(storm->cluster, node, "never-registered");
+    }
     if (result != RESULT_UNKNOWN_PEER)
         cell_late(storm->cell, I6, "node %zu has converged, but cannot rule out a peer", node);
 }
