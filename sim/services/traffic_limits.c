@@ -249,6 +249,12 @@ static void successor_excuse(struct service *service, const struct service *succ
 {
     uint64_t now_us = service->services->world->now_us;
 
+    /* Only the node that had not heard of the successor knew that its pass was in doubt. */
+    bool has_moved = service->awaits_successor && listing_home(service, node) != node &&
+                     successor->listings[node].record != NULL &&
+                     health_state_of(service->listings[node].result) == HEALTH_HEALTHY;
+
+    service->is_masked |= has_moved;
     service->successor = successor;
     service->awaits_successor = successor->listings[node].record == NULL;
     bool is_seamless = service->interrupted_us < service->server->changed_us;
