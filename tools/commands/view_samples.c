@@ -58,9 +58,10 @@ static uint64_t changes_applied(const json_t *status)
     return sum;
 }
 
-const char *view_samples_reference(const json_t *rounds)
+/* Returns a node with the round's most common digest, and sets `size` to how many have it. */
+static const char *largest_group(const json_t *round, json_int_t *size)
 {
-    json_t *statuses = json_object_get(json_array_get(rounds, 0), "statuses"), *status;
+    json_t *statuses = json_object_get(round, "statuses"), *status;
     json_auto_t *counts = json_object();
     const char *id, *best = NULL;
     json_int_t best_count = 0;
@@ -76,6 +77,22 @@ const char *view_samples_reference(const json_t *rounds)
             best = id;
             best_count = count;
             best_changes = changes;
+        }
+    }
+    *size = best_count;
+    return best;
+}
+
+/* Changes in flight can hide the majority in any one round. */
+const char *view_samples_reference(const json_t *rounds)
+{
+    const char *best = NULL;
+    json_int_t best_size = 0, size;
+    for (size_t i = 0; i < json_array_size(rounds); i++) {
+        const char *id = largest_group(json_array_get(rounds, i), &size);
+        if (size > best_size) {
+            best = id;
+            best_size = size;
         }
     }
     return best;

@@ -30,8 +30,9 @@ enum view_verdict {
  * between the two times. */
 void view_samples_add(json_t *rounds, const json_t *nodes, int64_t began_ms, int64_t ended_ms);
 
-/* Returns the id of the reference node, or NULL if no node has reported a digest. It has the most
- * common digest of the first round, and of several such nodes, it has applied the most changes. */
+/* Returns the id of the reference node, or NULL if no node has reported a digest. It belongs to
+ * the largest group that had the same digest in any round. In a tie, the earlier round counts, and
+ * then the node that has applied the most changes. */
 const char *view_samples_reference(const json_t *rounds);
 
 enum view_verdict view_samples_judge(const json_t *rounds, const char *reference, const char *id);

@@ -101,6 +101,22 @@ Test(view_samples, reference_is_the_majority_or_else_the_most_advanced_node)
     cr_assert_str_eq(view_samples_reference(rounds), "b");
 }
 
+Test(view_samples, majority_of_a_later_round_becomes_the_reference)
+{
+    const struct sample odd = {.low = 9, .version = 9}, usual = {.low = 3, .version = 3};
+    json_auto_t *in_flight =
+        json_pack("[o, o, o]", node_of("a", odd), node_of("b", (struct sample){.low = 1}),
+                  node_of("c", (struct sample){.low = 2}));
+    json_auto_t *settled =
+        json_pack("[o, o, o]", node_of("a", odd), node_of("b", usual), node_of("c", usual));
+    view_samples_add(rounds, in_flight, 0, 0);
+    cr_assert_str_eq(view_samples_reference(rounds), "a");
+    view_samples_add(rounds, settled, 100, 100);
+    cr_assert_str_eq(view_samples_reference(rounds), "b");
+    view_samples_add(rounds, in_flight, 200, 200);
+    cr_assert_str_eq(view_samples_reference(rounds), "b");
+}
+
 Test(view_samples, node_without_a_valid_digest_is_not_judged)
 {
     json_auto_t *nodes = json_pack("[{s:s, s:{s:s}}]", "id", "b", "status", "view", "short");
