@@ -208,7 +208,7 @@ def build_example_service(machine, podman):
     for path in (busybox, *re.findall(r"/\S+", ended("ldd", busybox).stdout)):
         run("install", "-D", path, f"{base}{path}")
     run("install", "-d", "-m", "1777", base / "tmp", base / "sbin")
-    for name in ("sh", "hostname", "httpd"):
+    for name in run(busybox, "--list").split():
         (base / "sbin" / name).symlink_to(busybox)
     run("tar", "-C", base, "-cf", f"{base}.tar", ".")
     podman("import", "--change", f"ENV PATH={PATH}", f"{base}.tar", "docker.io/library/busybox")
