@@ -36,6 +36,16 @@ def test_differs():
 def test_differs_too():
     assert False
 """
+HANGING_TESTS = """
+import pytest, threading
+
+def test_hangs():
+    threading.Event().wait()
+
+@pytest.mark.timeout(0)
+def test_next():
+    pass
+"""
 
 
 @pytest.fixture(scope="module")
@@ -65,6 +75,18 @@ def test_only_a_lasting_difference_without_an_entry_fails(
         "no longer differs: old test_old.py::test_is_isolated",
     ]
     assert runner["totals"](outcomes) == "1 passed, 1 failed, 1 flaky, 1 permitted, 0 skipped"
+
+
+@pytest.mark.skipif(os.geteuid() != 0, reason="needs root")
+def test_old_test_that_hangs_fails_without_ending_its_suite(
+    runner: Any, monkeypatch: pytest.MonkeyPatch, tmp_path: pathlib.Path
+) -> None:
+    (tmp_path / "tree").mkdir()
+    (tmp_path / "tree/test_old.py").write_text(HANGING_TESTS)
+    monkeypatch.setitem(runner, "TEST_TIMEOUT_S", 0.5)
+    monkeypatch.setitem(runner, "PYTEST_TIMEOUT_S", 60)
+    outcomes = runner["pytest"](tmp_path, ["-n", "1", "test_old.py"], is_whole=False)
+    assert outcomes == {"test_old.py::test_hangs": "failed", "test_old.py::test_next": "passed"}
 
 
 def test_correction_changes_only_its_own_assertion(runner: Any) -> None:
