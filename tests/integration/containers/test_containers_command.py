@@ -145,6 +145,22 @@ def test_maintenance_and_weight_outlast_a_recreation(
     wait_peer(node, "one", port=new.published(), maintenance=True, weight=9)
 
 
+def test_a_late_removal_spares_the_successor(node: Node, engine: MockEngine, start: Start) -> None:
+    start(node)
+    old = engine.run("one", WEB)
+    wait_listed(node, "one")
+    engine.is_silent = True
+    engine.remove(old)
+    engine.is_silent = False
+    new = engine.run("one", WEB)
+    wait_peer(node, "one", port=new.published())
+    engine.emit(old, "destroy")
+    engine.run("marker", WEB)
+    wait_peer(node, "marker", archetypes=["web"])
+    # Polling would hide a wrong removal, which the next periodic comparison repairs.
+    assert peers(node).get("n0-one", {}).get("port") == new.published()
+
+
 def test_a_drained_container_gets_its_images_signal_after_the_delay(
     node: Node, engine: MockEngine, start: Start
 ) -> None:

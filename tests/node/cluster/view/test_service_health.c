@@ -6,6 +6,7 @@
 
 #include "base/prng.h"
 #include "node/cluster/view/health.h"
+#include "node/registry/lists/service_rows.h"
 
 #include "tests/node/restarts.h"
 
@@ -187,6 +188,15 @@ Test(service_health, limits_omit_healthy_services_first)
     snprintf(omitted, sizeof omitted, "\naurora_services_omitted %d\n",
              SERVICE_ROWS_MAX + 2 - SERVICE_METRICS_MAX);
     cr_assert(says(metrics, omitted));
+}
+
+Test(service_health, failing_instance_counts_as_missing)
+{
+    peer_set("p", "web", passing);
+    peer_set("q", "web", unchecked);
+    cr_assert_eq(service_rows_missing(&stage->api.view, span_of_text("web"), 2), 0);
+    peer_set("p", "web", failing);
+    cr_assert_eq(service_rows_missing(&stage->api.view, span_of_text("web"), 2), 1);
 }
 
 /* --- Outages --- */

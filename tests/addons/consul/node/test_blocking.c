@@ -1,0 +1,69 @@
+// SPDX-License-Identifier: Apache-2.0
+/* test_blocking.c - when a blocking query of Consul's catalogue returns */
+#include <criterion/criterion.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "addons/consul/node/blocking.h"
+#include "tests/node/asking.h"
+
+TestSuite(consul_blocking, .init = stage_begin, .fini = stage_end);
+
+static void checked_peer_add(const char *id)
+{
+    uint8_t room[OBSERVED_MAX_BYTES];
+    const struct health passing = {
+        .by = STAGE_OTHER, .sight = 200, .at = {ADDR_IPV4, {192, 0, 2, 7}, 80}};
+
+    stage_peer_as(stage, STAGE_OTHER,
+                  &(struct gossip_registration){.peer = {.peer_id = span_of_text(id),
+                                                         .archetypes = {span_of_text("web")},
+                                                         .archetype_count = 1,
+                                                         .address = span_of_text("192.0.2.7"),
+                                                         .port = 80,
+                                                         .ttl_s = 300},
+                                                .seen = health_write(&passing, room)});
+}
+
+static struct http_conn *query_send(unsigned long long index)
+{
+    char request[128];
+
+    snprintf(request, sizeof request,
+             "GET /v1/health/service/web?passing&wait=10m&index=%llu HTTP/1.1\r\nHost: n1\r\n\r\n",
+             index);
+    return conn_told(request);
+}
+
+/* Lets a minute pass, and returns the response, or "" if the query still blocks. A shorter time
+ * could fail on a busy machine, as a query rests in proportion to the real duration of its scan. */
+static const char *query_poll(struct http_conn *conn)
+{
+    stage_wait(stage, 60000);
+    while (blocking_turn(&stage->api) == 0)
+        continue;
+    return answer_heard(conn);
+}
+
+Test(consul_blocking, query_returns_when_an_orphan_stops_counting_as_good)
+{
+    static const char header[] = "X-Consul-Index: ";
+
+    stage_peer(stage, STAGE_OWN, "survivor", "web", "{}");
+    checked_peer_add("stranded");
+    stage->api.view.expects_takeover = true;
+    stage_home(stage, STAGE_OTHER, HOME_GONE, STAGE_WALL_MS);
+    /* Grades use the real clock, so the test moves the start of the wait for a takeover instead. */
+    struct view_home *home = view_home_find(&stage->api.view, STAGE_OTHER, STAGE_EPOCH);
+    home->noticed_ms = INT64_MAX / 2;
+    const char *list = query_poll(query_send(0));
+    cr_assert(says(list, header) && says(list, "stranded"), "%s", list);
+
+    struct http_conn *conn = query_send(strtoull(strstr(list, header) + strlen(header), NULL, 10));
+    cr_assert_str_empty(query_poll(conn));
+    cr_assert_str_empty(query_poll(conn));
+    home->noticed_ms = INT64_MIN / 2;
+    list = query_poll(conn);
+    cr_assert(says(list, "survivor") && !says(list, "stranded"), "response: '%s'", list);
+}
