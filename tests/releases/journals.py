@@ -19,7 +19,8 @@ from harness import Node, aurora, wait_until
 FILES = ("messages", "past", "departures", "ended", "tokens", "revoked")
 FILES_SINCE_1_4 = ("command-tokens",)
 FILES_SINCE_1_5 = ("deletions", "orphans")
-FILES_SINCE_1_6 = ("maintenance",)  # only the systemd service writes `machine-id`
+FILES_SINCE_1_6 = ("maintenance", "machine-id")
+FILES_SINCE_1_7 = ("services",)  # and `running`, which a clean stop removes
 TOKEN_LIFETIME_S = 400 * 86400
 JSON = "application/json"
 
@@ -161,6 +162,45 @@ def operations(node: Node, neighbour: Node) -> Dict[str, Any]:
     loss = {"peer_id": "crashed", "port": 1, "archetypes": ["lossy"], "exit": "status 3"}
     node.post("/v1/losses", loss).raise_for_status()
     return {"copies": sorted(copies), "weighted": "a day", "in_maintenance": "metadata"}
+
+
+def services(node: Node) -> Dict[str, Any]:
+    """Adds known services, a retired one, and a permanent peer whose check fails."""
+    expected = {"web": 3, "Büro Drucker": 0, "database": 1}
+    for name, count in {**expected, "retired": 2}.items():
+        aurora("--data", node.data, "services", "--expect", f"{name}={count}")
+    aurora("--data", node.data, "services", "--retire", "retired")
+    node.register("permanent", ["database"], 9, "127.0.0.1", check={},
+                  permanent=True).raise_for_status()  # fmt: skip
+    return {"expected": expected, "permanent": "permanent"}
+
+
+def stop(node: Node, peer_id: str) -> None:
+    """A deregistration without `exit` would discard the peer's maintenance and weight."""
+    url = node.url(peer_path(peer_id))
+    node.session.delete(url, json={"exit": "stopped"}, timeout=5).raise_for_status()
+
+
+def inheritance(node: Node) -> Dict[str, Any]:
+    """Ends two peers in maintenance, so that their deletions have an `owner`. Another service then
+    takes the second ID, which moves its decisions to a deletion under an `ed25519:` ID."""
+    ids = {"with_owner": "ended in maintenance", "set_aside": "taken by another service"}
+    owner, decisions = "queue", {"maintenance": True, "weight": 7}
+    for peer_id in ids.values():
+        node.register(peer_id, [owner], ttl_seconds=86400).raise_for_status()
+        node.post(peer_path(peer_id) + "/health", decisions).raise_for_status()
+        stop(node, peer_id)
+    come_and_go(node, ids["set_aside"])
+    return {**ids, "owner": owner, "decisions": decisions}
+
+
+def running(node: Node) -> bytes:
+    """Returns the file `running` after its next update, so that its time differs from the times at
+    which the peers were registered."""
+    file = node.data / "running"
+    before = file.read_bytes()
+    wait_until(lambda: file.read_bytes() != before, 120, "the node updates `running`")
+    return file.read_bytes()
 
 
 def fill(node: Node) -> Dict[str, Any]:

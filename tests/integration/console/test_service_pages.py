@@ -15,7 +15,7 @@ import releases
 from running import Running
 from test_browser import QUICK, Browser
 
-pytestmark = pytest.mark.release_check("needs a browser")
+pytestmark = pytest.mark.extended("needs a browser")
 
 
 @pytest.fixture(scope="module")
@@ -65,7 +65,8 @@ def test_warnings_of_a_node_that_the_browser_cannot_reach(browser, cluster, tmp_
     """n2 has another key, and its packets go to n1. `old` is a release without the warnings."""
     cluster.options = [*QUICK, "--key-file", key_file(tmp_path / "key")]
     cluster.start(2)
-    cluster.program = releases.program(releases.RELEASES[-1])
+    old = next(one for one in releases.RELEASES if one.version == "1.6.0")
+    cluster.program = releases.program(old)
     cluster.add("old")
     cluster.wait_all_alive()
     cluster.nodes[1].register("lamp").raise_for_status()

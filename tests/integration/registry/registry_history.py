@@ -3,7 +3,7 @@
 """Runs clients against real nodes under faults, and compares the registry with what they were told.
 
     registry_history.py --passes 5               # all faults; about 4 minutes per pass
-    registry_history.py --upgrade-from 1.6.0     # a rolling upgrade to this build, and a rollback
+    registry_history.py --upgrade-from 1.7.0     # a rolling upgrade to this build, and a rollback
     registry_history.py --system consul          # the same clients and faults against Consul
     registry_history.py --check history.jsonl    # checks the history of an earlier run again
 

@@ -187,7 +187,9 @@ def test_only_administrators_write_and_keys_rotate(cluster: Cluster,
 
 @pytest.mark.extended("builds older releases")
 def test_entries_survive_a_rollback(cluster: Cluster) -> None:
-    today, previous = cluster.program, releases.program(releases.RELEASES[-1])
+    """1.6.0 is the last release that carries the entries without reading them."""
+    old = next(one for one in releases.RELEASES if one.version == "1.6.0")
+    today, previous = cluster.program, releases.program(old)
     first, second = cluster.start(2)
     command(first, "services", "--expect", "web=3", "--expect", "old=1")
     wait_expected(cluster, {"web": 3, "old": 1})

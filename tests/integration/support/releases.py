@@ -31,6 +31,7 @@ RELEASES = [
     Release("1.4.0", "8d0583deddc50022a8ea4af1a232993f7ddc0189"),
     Release("1.5.0", "a78d46cfd5606939c9ae4534d509031233a560e4"),
     Release("1.6.0", "42b943778439c80263d46adbb04a33d1d72b1d81"),
+    Release("1.7.0", "bdda2951f8159b2c58967d1845c2caf17ef650ee"),
 ]
 TODAY = Release("today", "")
 

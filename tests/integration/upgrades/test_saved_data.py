@@ -16,12 +16,14 @@ from typing import Any, Dict, Iterator, List
 import pytest
 
 from harness import Cluster, Node, run, secret_file, wait_until
+from known import expectations
 
 RELEASES = pathlib.Path(__file__).resolve().parents[2] / "releases"
 sys.path.append(str(RELEASES))
 
-import snapshot  # noqa: E402  (needs the path above)
-from journals import command_token, peer_path  # noqa: E402
+import machine  # noqa: E402  (needs the path above)
+import snapshot  # noqa: E402
+from journals import command_token, peer_path, stop  # noqa: E402
 from snapshot import Entry  # noqa: E402
 
 # Responses of a node that ran the old release, recorded just before it was stopped.
@@ -62,10 +64,10 @@ def said(release: pathlib.Path) -> Said:
 @pytest.fixture
 def node(cluster: Cluster, release: pathlib.Path, said: Said, set_clock: pathlib.Path) -> Node:
     """Returns a node that is not started yet, with a copy of the release's data directory. Its
-    clock shows a time just after the release stopped."""
+    clock shows a time just after the release stopped. That stop removed the file `running`."""
     made = Node("saved", cluster.folder, ["--join-wait", "0.1"])
     cluster.nodes.append(made)
-    shutil.copytree(release, made.data, ignore=shutil.ignore_patterns("said.json"))
+    shutil.copytree(release, made.data, ignore=shutil.ignore_patterns("said.json", "running"))
     entries = entries_of(made)
     put_entries(made, without_members(entries))
     stopped_s = max(entry.wall_ms for entry in entries) // 1000
@@ -308,3 +310,78 @@ def test_maintenance_and_weights_are_restored(node: Node, said: Said) -> None:
 def test_lost_peer_is_still_counted(node: Node, said: Said) -> None:
     for _ in two_starts(node, said):
         assert 'aurora_service_lost_peers{archetype="lossy"} 1\n' in node.get("/metrics").text
+
+
+# --- What 1.7.0 added ---
+
+SINCE_1_7 = sorted(path.parent for path in RELEASES.glob("*/said.json")
+                   if tuple(map(int, path.parent.name.split("."))) >= (1, 7))  # fmt: skip
+since_1_7 = pytest.mark.parametrize("release", SINCE_1_7, ids=lambda path: path.name)
+UNSYNCED_S = 60  # SAVE_LAZY_MS: a power cut can lose the heartbeats of this period
+
+
+@since_1_7
+@pytest.mark.parametrize("source", ["file", "carriers"])
+def test_known_services_are_restored_from_either_source(
+    node: Node, said: Said, source: str
+) -> None:
+    if source == "file":
+        put_entries(node, [one for one in entries_of(node) if b"known-service-" not in one.content])
+    else:
+        (node.data / "services").unlink()
+    for saved in two_starts(node, said):
+        wanted = saved["services"]["expected"]
+        wait_until(lambda: expectations(node) == wanted, 10, f"the known services are {wanted}")
+
+
+@since_1_7
+def test_permanent_peer_stays_permanent(node: Node, said: Said) -> None:
+    for saved in two_starts(node, said):
+        assert node.get(peer_path(saved["services"]["permanent"])).json().get("permanent")
+
+
+def inherited(node: Node, peer_id: str, service: str) -> Said:
+    """Returns the maintenance and weight that a new peer of the service gets under this ID."""
+    node.wait_converged().register(peer_id, [service]).raise_for_status()
+    peer = node.get(peer_path(peer_id)).json()
+    stop(node, peer_id)
+    return {field: peer[field] for field in ("maintenance", "weight") if field in peer}
+
+
+@since_1_7
+@pytest.mark.parametrize("deletion", ["with_owner", "set_aside"])
+def test_decisions_pass_only_to_their_own_service(node: Node, said: Said, deletion: str) -> None:
+    for saved in two_starts(node, said):
+        ended = saved["inheritance"]
+        assert inherited(node, ended[deletion], "another service") == {}
+        assert inherited(node, ended[deletion], ended["owner"]) == ended["decisions"]
+
+
+@since_1_7
+def test_lease_counts_from_the_last_sign_of_life_before_a_power_cut(
+    node: Node, said: Said, release: pathlib.Path
+) -> None:
+    """The sample's boot ID is not this machine's. Its time is long after the peer's renewal."""
+    shutil.copy(release / "running", node.data)
+    running_s = int((release / "running").read_text().split()[1]) // 1000
+    outage_s, started = 1000, time.monotonic()
+    node.prefix.append(f"CLOCK_BACK_S={int(time.time()) - running_s - outage_s}")
+    node.start()
+    left_s, _ = wait_until(lambda: node.get(peer_path("a day")).json().get("expires_in"), 10,
+                           "the peer is restored")  # fmt: skip
+    assert left_s == pytest.approx(86400 + UNSYNCED_S - outage_s,
+                                   abs=3 + time.monotonic() - started)  # fmt: skip
+
+
+@since_1_7
+@pytest.mark.extended("needs root")
+@pytest.mark.skipif(os.geteuid() != 0, reason="needs root")
+@pytest.mark.parametrize("is_clone", [False, True], ids=["original", "clone"])
+def test_only_the_original_machine_records_its_new_host_name(
+    node: Node, said: Said, is_clone: bool
+) -> None:
+    machine.install(node, machine.ID[::-1] if is_clone else machine.ID, "renamed")
+    start(node, said)
+    assert node.stop() == 0
+    host_name = machine.HOST_NAME if is_clone else "renamed"
+    assert (node.data / "machine-id").read_text() == machine.ID + host_name
