@@ -8,7 +8,8 @@ import sys
 from typing import NamedTuple
 
 ENTRY = re.compile(
-    r"(\S+) (\S+::\S+) (reworded|corrected|raised|superseded): \S.*((?:\n +- .+\n +\+ .+)*)"
+    r"(\S+) (\S+::\S+) (reworded|corrected|raised|superseded|repaired): \S.*"
+    r"((?:\n +- .+\n +\+ .+)*)"
 )
 EDIT = re.compile(r"\n +- (.+)\n +\+ (.+)")
 
@@ -16,7 +17,16 @@ EDIT = re.compile(r"\n +- (.+)\n +\+ (.+)")
 class Difference(NamedTuple):
     suite: str
     test: str  # FILE::TEST
-    edits: list[tuple[str, str]]  # old and new text; without any, the whole test may fail
+    reason: str
+    edits: list[tuple[str, str]]  # old and new text
+
+    @property
+    def is_replaced(self) -> bool:
+        return not self.edits and self.reason == "repaired"
+
+    @property
+    def may_fail(self) -> bool:
+        return not self.edits and not self.is_replaced
 
 
 def parse(text: str, suites: list[str], latest_version: str) -> list[Difference]:
@@ -32,7 +42,10 @@ def parse(text: str, suites: list[str], latest_version: str) -> list[Difference]
             sys.exit(f"differences.txt: no release has superseded the latest one: {entry}")
         if reason in ("corrected", "raised") and not edits:
             sys.exit(f"differences.txt: add the false expectation and its correction: {entry}")
-        entries.append(Difference(suite, test, EDIT.findall(edits)))
+        # A later version of the test would not run with this release's clients or nodes.
+        if reason == "repaired" and not edits and not suite.startswith("tests-"):
+            sys.exit(f"differences.txt: add the flaky code and its repair: {entry}")
+        entries.append(Difference(suite, test, reason, EDIT.findall(edits)))
     return entries
 
 

@@ -5,7 +5,6 @@ difference that is neither permitted nor flaky."""
 from __future__ import annotations
 
 import argparse
-import filecmp
 import os
 import pathlib
 import re
@@ -14,7 +13,7 @@ from typing import Any
 
 import pytest
 
-from releases import ROOT
+from releases import RELEASES, ROOT, Release
 
 pytestmark = pytest.mark.extended("needs root")
 
@@ -66,9 +65,9 @@ def test_only_a_lasting_difference_without_an_entry_fails(
     permitted = ["test_old.py::test_differs", "test_old.py::test_is_isolated",
                  "test_old.py::test_not_selected"]  # fmt: skip
     selection = runner["Selection"](["tests/test_old.py"])
-    arguments = argparse.Namespace(all=False, options=[])
+    arguments = argparse.Namespace(options=[])
     outcomes = runner["run_suite"](runner["suites"]()[0], selection, permitted, tmp_path, arguments)
-    runner["retry"](tmp_path, outcomes, is_whole=False)
+    runner["retry"](tmp_path, outcomes)
     assert sorted(runner["summarize"]("old", outcomes, permitted)) == [
         "failed: old tests/test_old.py::test_differs_too",
         "flaky: old tests/test_old.py::test_flaky",
@@ -85,7 +84,7 @@ def test_old_test_that_hangs_fails_without_ending_its_suite(
     (tmp_path / "tree/test_old.py").write_text(HANGING_TESTS)
     monkeypatch.setitem(runner, "TEST_TIMEOUT_S", 0.5)
     monkeypatch.setitem(runner, "PYTEST_TIMEOUT_S", 60)
-    outcomes = runner["pytest"](tmp_path, ["-n", "1", "test_old.py"], is_whole=False)
+    outcomes = runner["pytest"](tmp_path, ["-n", "1", "test_old.py"])
     assert outcomes == {"test_old.py::test_hangs": "failed", "test_old.py::test_next": "passed"}
 
 
@@ -102,20 +101,63 @@ def test_correction_changes_only_its_own_assertion(runner: Any) -> None:
         differences.apply(entry, edited, must_match=True)
 
 
-def test_early_release_runs_only_with_all_and_keeps_its_libraries(
-    runner: Any, tmp_path: pathlib.Path
-) -> None:
-    if not (ROOT / ".git").exists():
-        pytest.skip("needs the git history")
-    [suite] = [one for one in runner["suites"]() if one.release.version == "0.1.0"]
-    assert runner["select"](suite, [], is_whole=False).tests == []
-    selection = runner["select"](suite, [], is_whole=True)
-    assert any("/test_cluster.py::" in test for test in selection.tests)
-    runner["prepare"](suite, selection, tmp_path)
-    assert (tmp_path / "clients/python/aurora_p2p/budget.py").exists()  # removed in 1.2.0
-    assert (tmp_path / "build/web/aurora.wasm").exists()
-    for name in ("aurora", "aurora-node"):
-        assert filecmp.cmp(tmp_path / "build" / name, runner["BUILD"] / name, shallow=False)
+# --- Whole suites and repaired tests ---
+
+
+@pytest.fixture
+def select(runner: Any, monkeypatch: pytest.MonkeyPatch, tmp_path: pathlib.Path) -> Any:
+    """Returns a function that lists the selected tests of the last three releases, oldest first.
+    Each release has another `test_timed`, and the working tree lacks `test_removed`."""
+
+    def python_tests(release: Any) -> Any:
+        text = f"def test_same(): pass\ndef test_timed(): wait('{release.version}')\n"
+        if release != runner["TODAY"]:
+            text += "def test_removed(): check()\n"
+        return runner["changes"].Suite({"t/test_cli.py": text}).tests
+
+    def names(entries: str = "", wants_all: bool = False, kind: str = "tests") -> list[str]:
+        (tmp_path / "differences.txt").write_text(entries)
+        suites = [runner["Suite"](kind, release) for release in RELEASES[-3:]]
+        chosen = [runner["select"](one, runner["permitted_in"](one), wants_all) for one in suites]
+        return [" ".join(sorted(test.rpartition("_")[2] for test in one.tests)) for one in chosen]
+
+    monkeypatch.setitem(runner, "HERE", tmp_path)
+    monkeypatch.setitem(runner, "python_tests", python_tests)
+    monkeypatch.setitem(runner, "sources", lambda *_: {})
+    monkeypatch.setitem(runner, "has_changed", lambda *_: True)
+    return names
+
+
+def repaired(name: str, release: Release = RELEASES[-1], kind: str = "tests") -> str:
+    return f"{kind}-{release.version} test_cli.py::test_{name} repaired: it needed a fast machine"
+
+
+def test_only_the_latest_release_runs_whole_suites(select: Any) -> None:
+    assert select() == ["timed", "timed", "removed timed"]
+    assert select(wants_all=True) == ["timed", "timed", "removed same timed"]
+    assert select(wants_all=True, kind="nodes") == ["", "", "removed same timed"]
+
+
+def test_clients_of_the_last_two_releases_run_by_default(select: Any) -> None:
+    assert select(kind="clients") == ["", "removed same timed", "removed same timed"]
+
+
+def test_repaired_test_replaces_its_earlier_versions(select: Any) -> None:
+    assert select(repaired("timed", RELEASES[-2])) == ["", "", "removed timed"]
+    assert select(repaired("timed"), wants_all=True) == ["", "", "removed same"]
+
+
+@pytest.mark.parametrize("name", ["removed", "misspelt"])
+def test_repaired_entry_needs_a_replacement(select: Any, name: str) -> None:
+    with pytest.raises(SystemExit, match="no replacement"):
+        select(repaired(name))
+
+
+def test_repaired_test_of_old_clients_is_edited_and_still_runs(select: Any) -> None:
+    entry = repaired("timed", kind="clients")
+    with pytest.raises(SystemExit, match="its repair"):
+        select(entry, kind="clients")
+    assert "timed" in select(f"{entry}\n    - wait\n    + poll", kind="clients")[-1]
 
 
 # --- Selecting Python tests ---
