@@ -34,13 +34,35 @@ fail() {
     exit 1
 }
 
-# Use the default ports if all are free, so that the examples in the README work as they are.
-is_free() { ! (exec 3<>"/dev/tcp/127.0.0.1/$1") 2>/dev/null; }
+# Prints the first of the given ports that a node could not bind. $1 is `tcp` or `udp`.
+first_busy() {
+    python3 - "$@" <<'PYTHON'
+import socket, sys
+is_tcp = sys.argv[1] == "tcp"
+for port in sys.argv[2:]:
+    with socket.socket(type=socket.SOCK_STREAM if is_tcp else socket.SOCK_DGRAM) as probe:
+        # The closed connections of an earlier demo do not keep a node from listening.
+        probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, is_tcp)
+        try:
+            probe.bind(("127.0.0.1", int(port)))
+        except OSError:
+            print(port)
+            break
+PYTHON
+}
+
+# Use the default ports if they are free, so that the manual's examples work as they are. Those
+# need only the HTTP ports, so a busy gossip port does not move them.
 gossip_ports=(4747 4748 4749)
 http_ports=(4780 4781 4782)
 busy_port=
-for port in "${http_ports[@]}"; do is_free "$port" || busy_port=$port; done
-[ -z "$busy_port${ANY_PORTS:-}" ] || { gossip_ports=(0 0 0); http_ports=(0 0 0); }
+[ -n "${ANY_PORTS:-}" ] || busy_port=$(first_busy tcp "${http_ports[@]}")
+if [ -n "$busy_port${ANY_PORTS:-}" ]; then
+    gossip_ports=(0 0 0)
+    http_ports=(0 0 0)
+elif [ -n "$(first_busy udp "${gossip_ports[@]}"; first_busy tcp "${gossip_ports[@]}")" ]; then
+    gossip_ports=(0 0 0)
+fi
 
 # Prints an address from ports.json in the data directory $1; $2 is `gossip` or `http`.
 port_of() {
@@ -74,10 +96,13 @@ start_node() {
     urls+=("http://$(port_of "$folder/$name" http)")
 }
 
-sees_three() { [ "$("$build/aurora" --node "$1" --json members | grep -c '"alive"')" = 3 ]; }
-finds() { [ "$(curl -fsS "$1/discover" | grep -o '"peer_id"' | wc -l)" = "$2" ]; }
+# A proxy from the environment would look for the nodes on its own machine.
+request() { curl --noproxy '*' -fsS -m 5 "$@"; }
 
-register() { curl -fsS -m 5 "$1/register" -H 'Content-Type: application/json' -d "$2"; }
+sees_three() { [ "$("$build/aurora" --node "$1" --json members | grep -c '"alive"')" = 3 ]; }
+finds() { [ "$(request "$1/discover" | grep -o '"peer_id"' | wc -l)" = "$2" ]; }
+
+register() { request "$1/register" -H 'Content-Type: application/json' -d "$2"; }
 
 samples=(
     '{"peer_id":"tab-7f3a","address":"198.51.100.20","port":0,
@@ -131,7 +156,7 @@ cat <<TEXT
 Open this in a browser:  ${urls[0]}/#try
 
 Or try these commands in another terminal:
-  curl '${urls[1]}/discover?archetype=printer'
+  curl --noproxy '*' '${urls[1]}/discover?archetype=printer'
   $build/aurora watch
   kill -9 ${pids[2]}        # crashes blue; its peers move to the other nodes
 TEXT

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Tests the demo of `make run`: its nodes are found without an address, survive a killed one, and
-end with the script."""
+end with the script. A proxy or a busy port does not stop it."""
 
 from __future__ import annotations
 
@@ -8,13 +8,17 @@ import json
 import os
 import pathlib
 import shutil
+import signal
 import subprocess
 from typing import Any, Dict, Iterator, Tuple
 
 import pytest
 
 from dialogue import Program
-from harness import AURORA, NODE, ended, environment, wait_until
+from harness import AURORA, NODE, ended, environment, run, wait_until
+from own_network import in_own_network  # noqa: F401
+from refusing_proxy import refusing_proxy
+from walkthrough import Shell, shell  # noqa: F401
 
 SCRIPT = pathlib.Path(__file__).resolve().parents[3] / "tools" / "demo.sh"
 
@@ -72,3 +76,32 @@ def test_its_nodes_end_with_it_even_when_it_is_killed(
         return path.exists() and path.read_text().rpartition(")")[2].split()[0] != "Z"
 
     wait_until(lambda: not any(map(is_running, pids.values())), 10, "all nodes have ended")
+
+
+def test_demo_and_its_suggested_commands_bypass_a_proxy(tmp_path: pathlib.Path) -> None:
+    shutil.copy(AURORA, tmp_path)
+    shutil.copy(NODE, tmp_path)
+    with refusing_proxy() as proxy:
+        variables = environment(BUILD=".", TMPDIR=str(tmp_path), ANY_PORTS="1", **proxy)
+        options = {"env": variables, "cwd": tmp_path}
+        with Program(str(SCRIPT), **options) as script:
+            try:
+                script.says("^Or try these commands")
+                discover, watch, crash = [script.says("^  (.*)") for _ in range(3)]
+                assert "printer-1" in run("sh", "-c", discover, **options)
+                with Program(*watch.split(), **options) as watcher:
+                    watcher.says("printer-1")
+                    run("sh", "-c", crash)
+                    watcher.says("! .*blue")
+            finally:
+                script.ends(signal.SIGTERM)
+
+
+@pytest.mark.parametrize("gossip, http", [(4747, 4790), (4749, 4790), (4757, 4781)])
+def test_demo_avoids_the_ports_of_another_node(
+    shell: Shell, gossip: int, http: int  # noqa: F811
+) -> None:
+    shell.run(f"build/aurora-node --bind {gossip} --http {http} 2> build/other.log &")
+    shell.run(f"build/aurora --node {http} status --wait --timeout 60")
+    members = shell.run("make run ONCE=1")
+    assert ("http://127.0.0.1:4780 " in members) == (http == 4790), "free HTTP ports are kept"
