@@ -63,8 +63,9 @@ def hosts(own_network, tmp_path):  # noqa: F811
 @pytest.fixture
 def instances(hosts, tmp_path):
     """Yields the processes of `aurora run` by their servers' URLs."""
-    line = re.search(r"aurora (run .*) \./server", README.read_text())[1]
-    (tmp_path / "health").touch()
+    line = re.search(r"aurora (run .* --) ", README.read_text())[1]
+    line = re.sub(r"--id \S+", "", line)  # each instance needs its own ID
+    (tmp_path / "index.html").touch()
     started = {}
     for number in range(3 * len(SERVICES)):
         node, port = hosts[number % 3], str(8000 + number)
@@ -116,7 +117,7 @@ def test_instances_survive_their_node_and_stop_without_a_lost_request(hosts, ins
                 instances[url].terminate()
                 stopped.add(url)
             if now_s - in_either[url] < CACHED_S:
-                run("busybox", "wget", "-qO-", "-Y", "off", f"{url}/health")
+                run("busybox", "wget", "-qO-", "-Y", "off", f"{url}/")
         return now_s > OBSERVED_S and all(instances[url].poll() for url in stopped)
 
     wait_until(observe, 60, "both instances have stopped")
