@@ -65,20 +65,34 @@ class Proxies(Town):
         return any(words in path.read_text() for path in self.folder.glob("file-*"))
 
 
-@pytest.fixture(scope="module", name="town")
-def fixture_town(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Proxies]:
+@contextlib.contextmanager
+def running_proxies(folder: pathlib.Path) -> Iterator[Proxies]:
     programs = {name: conda.program(name, version) for name, version in VERSIONS.items()}
     found = {name: path for name, path in programs.items() if path is not None}
     if len(found) < len(programs):
         pytest.skip("the proxies are in conda-forge, and there is no micromamba here")
     try:
         with own_loopback():
-            town = Proxies(tmp_path_factory.mktemp("upstreams"), found)
+            town = Proxies(folder, found)
             with town.stack:
                 town.begin()
                 yield town
     except PermissionError as error:
         pytest.skip(f"no network namespaces here: {error}")
+
+
+@pytest.fixture(scope="module", name="town")
+def fixture_town(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Proxies]:
+    with running_proxies(tmp_path_factory.mktemp("upstreams")) as town:
+        yield town
+
+
+@pytest.fixture(name="own_town")
+def fixture_own_town(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Proxies]:
+    """Proxies that have seen no other test's changes. Traefik applies a list up to two seconds
+    after it has fetched it, so the shared one may still switch to an earlier test's weights."""
+    with running_proxies(tmp_path_factory.mktemp("upstreams")) as town:
+        yield town
 
 
 def wait_both(name: str) -> None:
@@ -118,7 +132,8 @@ def test_canary_gets_its_share(town: Proxies) -> None:
                    f"{each} has equal weights again")  # fmt: skip
 
 
-def test_no_request_fails_while_the_node_restarts(town: Proxies) -> None:
+def test_no_request_fails_while_the_node_restarts(own_town: Proxies) -> None:
+    town = own_town
     for name in PORTS:
         wait_both(name)
     for peer in PEERS:
