@@ -133,8 +133,10 @@ def test_compose_recipes_work_in_any_order_without_restarting_a_node(compose: Ho
     compose.write("/var/client.yaml", yaml.safe_dump({"services": {"client": client}}))
     for name, expected in [("web.aurora:8080", "200 OK"), ("aurora:4780/ready", "200 OK"),
                            ("example.net", "10.0.0.80")]:
-        assert expected in compose.run("docker compose -f compose.yaml -f /var/client.yaml run -T "
-                                       f"--rm client timeout 4 wget -SO /dev/null {name}")[1]
+        # `up` does not wait for the resolver, whose node may also list the instances later.
+        request = ("docker compose -f compose.yaml -f /var/client.yaml run -T "
+                   f"--rm client timeout 4 wget -SO /dev/null {name}")
+        wait_until(lambda: expected in compose.run(request)[1], 60, f"{name} gives {expected}")
     assert '"web-1"' in follow(compose, "Using the cluster")
     compose.do(f"{DOWN} --volumes --timeout 0")
     assert compose.do("docker ps -aq; docker network ls -qf name=aurora; docker volume ls -q") == ""
