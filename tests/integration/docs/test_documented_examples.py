@@ -134,6 +134,7 @@ def programs(tmp_path: pathlib.Path) -> Iterator[Programs]:
 def demo(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
     """Runs `make run` in a network namespace where its ports are free. All examples share this
     cluster, as they would for a reader who tries one after the other."""
+    npm.installed(BROWSER)  # may download packages, which needs the machine's network
     folder = tmp_path_factory.mktemp("demo")
     for program in (harness.NODE, harness.AURORA):
         (folder / program.name).symlink_to(program)
