@@ -391,7 +391,6 @@ static enum exit_status request_run(struct request *request)
     if (status == EXIT_REFUSED)
         explain_swapped_tokens(request);
     curl_global_cleanup();
-    nodes_free(&request->client.nodes);
     if (fflush(stdout) != 0 || ferror(stdout)) {
         output_say("cannot write to standard output");
         return EXIT_REFUSED;
@@ -404,6 +403,30 @@ static const char *or_default(const char *value, const char *otherwise)
     return value != NULL && value[0] != '\0' ? value : otherwise;
 }
 
+static enum exit_status command_line_run(struct request *request, int argc, char **argv)
+{
+    if (argc > 1 && strcmp(argv[1], "--help=markdown") == 0) {
+        print_reference();
+        return EXIT_DONE;
+    }
+    enum parsed parsed = parse(request, argc, argv);
+    if (parsed == PARSED_WRONG)
+        return EXIT_USAGE;
+    if (parsed == PARSED_VERSION) {
+        version_print("aurora");
+        return EXIT_DONE;
+    }
+    if (parsed == PARSED_HELP && request->command != NULL) {
+        print_command_help(request->command, true);
+        return EXIT_DONE;
+    }
+    if (parsed != PARSED_RUN || request->command == NULL) {
+        print_help(parsed == PARSED_HELP_ALL);
+        return parsed != PARSED_RUN ? EXIT_DONE : EXIT_USAGE;
+    }
+    return request_run(request);
+}
+
 int main(int argc, char **argv)
 {
     standard_streams_reserve();
@@ -413,24 +436,7 @@ int main(int argc, char **argv)
                    .timeout_ms = DEFAULT_TIMEOUT_MS},
         .data = or_default(getenv("AURORA_DATA"), NULL),
     };
-    if (argc > 1 && strcmp(argv[1], "--help=markdown") == 0) {
-        print_reference();
-        return EXIT_DONE;
-    }
-    enum parsed parsed = parse(&request, argc, argv);
-    if (parsed == PARSED_WRONG)
-        return EXIT_USAGE;
-    if (parsed == PARSED_VERSION) {
-        version_print("aurora");
-        return EXIT_DONE;
-    }
-    if (parsed == PARSED_HELP && request.command != NULL) {
-        print_command_help(request.command, true);
-        return EXIT_DONE;
-    }
-    if (parsed != PARSED_RUN || request.command == NULL) {
-        print_help(parsed == PARSED_HELP_ALL);
-        return parsed != PARSED_RUN ? EXIT_DONE : EXIT_USAGE;
-    }
-    return (int)request_run(&request);
+    enum exit_status status = command_line_run(&request, argc, argv);
+    nodes_free(&request.client.nodes);
+    return (int)status;
 }
