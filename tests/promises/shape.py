@@ -15,6 +15,8 @@ Offer = Dict[str, Any]
 # times or sentences for people.
 WORDS = {"message", "status", "issued_by", "reason", "cause", "pass"}
 SENTENCES = {"unknown peer"}  # an error text that clients compare, so it must not change
+# Which warnings a node lists depends on timing. logs.py promises the fields of each log event.
+TYPE_ONLY = (".warnings[].message", ".warnings[].fields")
 TYPES = {bool: "boolean", int: "integer", float: "number", str: "string", type(None): "null"}
 
 
@@ -45,6 +47,8 @@ def type_of(value: Any, key: str, words: AbstractSet[str] = WORDS) -> str:
 def fields(value: Any, path: str = "", words: AbstractSet[str] = WORDS) -> Dict[str, str]:
     """Returns the JSON types of a value and of everything in it, by path, such as
     `.peers[].port`."""
+    if path.endswith(TYPE_ONLY):
+        return {path: {**TYPES, dict: "object", list: "array"}[type(value)]}
     inside: List[Any] = []
     if isinstance(value, dict):
         inside = [(f"{path}.{key}", each) for key, each in value.items()]
