@@ -3,9 +3,11 @@
 that misbehave; tests that are coroutines; which tests may run side by side."""
 
 import asyncio
+import errno
 import inspect
 import os
 import pathlib
+import random
 import re
 import socket
 import subprocess
@@ -17,6 +19,7 @@ import pytest
 sys.path[:0] = [str(folder) for folder in sorted(pathlib.Path(__file__).resolve().parent.iterdir())
                 if folder.is_dir()]
 
+import crashes  # noqa: E402
 import harness  # noqa: E402
 import python_stage  # noqa: E402
 from certificates import Authority  # noqa: E402
@@ -65,6 +68,49 @@ def pytest_pyfunc_call(pyfuncitem):
 
     asyncio.run(asyncio.wait_for(run(), 60))
     return True
+
+
+@pytest.hookimpl(hookwrapper=True)
+def pytest_runtest_protocol(item):
+    """Hides the user's proxy, which cannot reach this machine's loopback, from a quick test and all
+    of its fixtures. Extended tests may need the proxy for downloads."""
+    with pytest.MonkeyPatch.context() as patch:
+        if not item.get_closest_marker("extended"):
+            for name in [name for name in os.environ if name.lower().endswith("_proxy")]:
+                patch.delenv(name)
+        yield
+
+
+@pytest.fixture(autouse=True, scope="session")
+def sanitizer_reports():
+    with crashes.collecting_reports():
+        yield
+        crashes.assert_none()
+
+
+@pytest.fixture(autouse=True)
+def no_crashes():
+    """Also covers nodes that outlive the test, or belong to no cluster."""
+    yield
+    crashes.assert_none()
+
+
+@pytest.fixture(autouse=True)
+def fixed_seed():
+    """With new random inputs, a test could fail for a reason other than the change under test."""
+    seed = os.environ.get("SEED", "1")
+    print(f"SEED={seed}")
+    random.seed(seed)
+
+
+@pytest.fixture
+def needs_ipv6():
+    try:
+        socket.create_server(("::1", 0), family=socket.AF_INET6).close()
+    except OSError as error:
+        if error.errno not in (errno.EADDRNOTAVAIL, errno.EAFNOSUPPORT):
+            raise
+        pytest.skip("needs IPv6")
 
 
 @pytest.fixture(autouse=True)
@@ -200,6 +246,9 @@ def pytest_runtest_setup(item):
     for mark in item.iter_markers("extended"):
         if not (mark.args and mark.args[0] or mark.kwargs.get("reason")):
             pytest.fail("the marker `extended` needs a reason", pytrace=False)
+    if item.get_closest_marker("release_check") and not item.get_closest_marker("extended"):
+        pytest.fail("without the marker `extended`, `make test` runs this `release_check` test",
+                    pytrace=False)
 
 
 def minutes_of(item):

@@ -20,7 +20,7 @@ from test_consul_routes import add, report, statuses
 from test_dns import BLOCKS, ROOT, Town
 from test_service_addresses import HERE, lan  # noqa: F401  (fixture)
 
-pytestmark = [pytest.mark.release_check("needs programs from conda-forge"), pytest.mark.uses_addons]
+pytestmark = [pytest.mark.extended("needs programs from conda-forge"), pytest.mark.uses_addons]
 
 PRINTED = dict(BLOCKS.findall((ROOT / "docs" / "CONSUL.md").read_text(encoding="utf-8")))
 TRAEFIK = """entryPoints: {all: {address: "127.0.0.1:8003"}}

@@ -17,6 +17,8 @@ import time
 
 import requests
 
+import crashes
+
 BUILD = pathlib.Path(os.environ.get("AURORA_BUILD", "build")).resolve()
 NODE = pathlib.Path(os.environ.get("AURORA_TEST_NODE", BUILD / "aurora-node")).resolve()
 AURORA = BUILD / "aurora"
@@ -147,9 +149,11 @@ class Node:
         for seed in seeds:
             command += ["--seed", seed if isinstance(seed, str) else seed.gossip]
         with open(self.folder / f"{self.name}.log", "ab") as log:
+            offset = os.fstat(log.fileno()).st_size
             self.process = subprocess.Popen(
                 command, stdout=log, stderr=log, stdin=subprocess.DEVNULL
             )
+        crashes.watch(self.process, pathlib.Path(log.name), offset)
         self.spawned = time.monotonic()
         if wait:
             self.wait_ready()
@@ -350,3 +354,4 @@ class Cluster:
                 node.process.send_signal(signal.SIGCONT)
                 node.process.kill()
                 node.process.wait()
+        crashes.assert_none()
