@@ -58,7 +58,7 @@ def test_a_seed_may_be_a_host_name(cluster):
     wait_until(lambda: second.sees_alive(["n0", "n1"]), 10, "joined by name")
 
 
-def test_ipv6_only_nodes_form_a_cluster(cluster):
+def test_ipv6_only_nodes_form_a_cluster(needs_ipv6, cluster):
     v6 = ["--bind", "[::1]:0", "--http", "[::1]:0"]
     first = cluster.add("n0", v6)
     second = cluster.add("n1", v6)

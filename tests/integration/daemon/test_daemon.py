@@ -101,7 +101,7 @@ def test_sighup_names_what_needs_a_restart(cluster, tmp_path):
     assert lines[0].endswith('options="zone, ttl"')
 
 
-def test_any_ipv6_address_takes_clients_of_both_families(cluster):
+def test_any_ipv6_address_takes_clients_of_both_families(needs_ipv6, cluster):
     node = cluster.add("n0", ["--http", "[::]:0"])
     port = node.http.rsplit(":", 1)[1]
     for host in ("127.0.0.1", "[::1]"):

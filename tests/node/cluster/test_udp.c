@@ -14,6 +14,7 @@
 #include "node/system/closed_port.h"
 #include "node/system/counters.h"
 #include "node/system/net.h"
+#include "tests/support/ipv6.h"
 
 static struct udp a, b;
 
@@ -121,6 +122,7 @@ Test(udp, both_families_share_one_node)
 {
     bool is_empty;
 
+    ipv6_require();
     open_on(&a, "127.0.0.1", "::1");
     open_on(&b, "127.0.0.1", "::1");
     cr_assert_eq(b.addrs[0].port, b.addrs[1].port);
@@ -206,6 +208,11 @@ static void nobody_listens(const char *address)
 Test(udp, where_nobody_listens_is_noted_and_no_other_datagram_is_lost)
 {
     nobody_listens("127.0.0.1");
+}
+
+Test(udp, closed_ipv6_port_is_recorded_and_no_other_datagram_is_lost)
+{
+    ipv6_require();
     nobody_listens("::1");
 }
 

@@ -11,6 +11,7 @@
 
 #include "crypto/key.h"
 #include "node/system/net.h"
+#include "tests/support/ipv6.h"
 
 /* The two length bytes of DNS over TCP, and a question for the SOA record of "aurora". The expected
  * answer is SERVFAIL, because the node does not know any peers yet. */
@@ -23,7 +24,8 @@ static struct dns_server *server;
 static struct bridge *bridge;
 static struct addr listens[2];
 
-static void server_begin(void)
+/* Listens on IPv4, and also on IPv6 if `count` is 2. */
+static void server_listen(size_t count)
 {
     struct dns_options options = {.node_name = "n1", .zone = "", .tag = 1};
     struct addr failed;
@@ -31,10 +33,15 @@ static void server_begin(void)
     cr_assert(key_library_init());
     cr_assert(dns_domain_read("aurora", &options.domain));
     cr_assert(net_parse("127.0.0.1", 0, &listens[0]) && net_parse("::1", 0, &listens[1]));
-    server = dns_server_open(listens, 2, &failed);
+    server = dns_server_open(listens, count, &failed);
     cr_assert_not_null(server, "%s", strerror(errno));
     bridge = bridge_new(1);
     cr_assert(dns_server_start(server, &options, bridge_end_of(bridge, 0)));
+}
+
+static void server_begin(void)
+{
+    server_listen(1);
 }
 
 static void server_end(void)
@@ -45,14 +52,18 @@ static void server_end(void)
 
 TestSuite(dns_server, .init = server_begin, .fini = server_end);
 
-static int client_of(int type, const struct addr *to)
+static int client_connect(int fd, const struct addr *to)
 {
     struct sockaddr_storage name;
     socklen_t len = net_to_system(to, &name);
-    int fd = socket(to->family == ADDR_IPV6 ? AF_INET6 : AF_INET, type, 0);
 
     cr_assert(fd >= 0 && connect(fd, (struct sockaddr *)&name, len) == 0, "%s", strerror(errno));
     return fd;
+}
+
+static int client_of(int type, const struct addr *to)
+{
+    return client_connect(socket(to->family == ADDR_IPV6 ? AF_INET6 : AF_INET, type, 0), to);
 }
 
 /* Returns the number of bytes received, or 0 if the connection ends or nothing arrives within five
@@ -81,22 +92,33 @@ static bool hears_answer(int fd)
     return at == sizeof heard && memcmp(heard, answer, at) == 0;
 }
 
-Test(dns_server, answers_over_udp_and_tcp_on_one_port_of_both_families)
+static void assert_responds_over_udp_and_tcp(const struct addr *to)
 {
-    uint8_t heard[512];
+    uint8_t response[512];
+    int udp = client_of(SOCK_DGRAM, to), tcp = client_of(SOCK_STREAM, to);
 
+    says_to(udp, question + 2, sizeof question - 2);
+    cr_assert_eq(hear(udp, response, sizeof response), sizeof answer - 2);
+    cr_assert_arr_eq(response, answer + 2, sizeof answer - 2);
+    says_to(tcp, question, sizeof question);
+    cr_assert(hears_answer(tcp));
+    close(udp);
+    close(tcp);
+}
+
+Test(dns_server, responds_over_udp_and_tcp_on_one_port)
+{
+    assert_responds_over_udp_and_tcp(&listens[0]);
+}
+
+Test(dns_server, responds_over_ipv6_on_the_same_port)
+{
+    ipv6_require();
+    server_end();
+    server_listen(2);
     cr_assert_eq(listens[0].port, listens[1].port);
-    for (int i = 0; i < 2; i++) {
-        int udp = client_of(SOCK_DGRAM, &listens[i]), tcp = client_of(SOCK_STREAM, &listens[i]);
-
-        says_to(udp, question + 2, sizeof question - 2);
-        cr_assert_eq(hear(udp, heard, sizeof heard), sizeof answer - 2);
-        cr_assert_arr_eq(heard, answer + 2, sizeof answer - 2);
-        says_to(tcp, question, sizeof question);
-        cr_assert(hears_answer(tcp));
-        close(udp);
-        close(tcp);
-    }
+    assert_responds_over_udp_and_tcp(&listens[0]);
+    assert_responds_over_udp_and_tcp(&listens[1]);
 }
 
 Test(dns_server, takes_questions_together_and_in_pieces)
@@ -144,9 +166,12 @@ Test(dns_server, hangs_up_on_whoever_sends_something_else)
 Test(dns_server, closes_the_oldest_of_a_client_with_too_many)
 {
     int fds[CLIENT_MAX + 1];
-    int other = client_of(SOCK_STREAM, &listens[1]);
+    struct sockaddr_in source = {.sin_family = AF_INET, .sin_addr = {htonl(INADDR_LOOPBACK + 1)}};
+    int other = socket(AF_INET, SOCK_STREAM, 0);
     uint8_t heard;
 
+    cr_assert_eq(bind(other, (struct sockaddr *)&source, sizeof source), 0);
+    client_connect(other, &listens[0]);
     for (int i = 0; i <= CLIENT_MAX; i++) {
         fds[i] = client_of(SOCK_STREAM, &listens[0]);
         says_to(fds[i], question, sizeof question);

@@ -12,6 +12,7 @@
 #include "node/adapters/stun/limits.h"
 #include "node/system/counters.h"
 #include "node/system/net.h"
+#include "tests/support/ipv6.h"
 
 static const uint8_t request[20] = {0x00, 0x01, 0x00, 0x00, 0x21, 0x12, 0xa4, 0x42, 'n', 'a',
                                     'm',  'e',  ' ',  'o',  'f',  ' ',  'i',  't',  '.', '.'};
@@ -66,6 +67,7 @@ static void ask(int fd)
 
 Test(stun_server, both_families_share_a_port_and_are_answered)
 {
+    ipv6_require();
     start("127.0.0.1", "::1");
     cr_assert_eq(listens[0].port, listens[1].port);
     int four = client_of("127.0.0.1", listens[0].port), six = client_of("::1", listens[1].port);
