@@ -6,9 +6,13 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
+import websockets.version
 
 from harness import Cluster, Node, aurora, secret_file, wait_until
 from test_connect import connect
+
+WEBSOCKETS_MAJOR = int(websockets.version.version.split(".")[0])
+HEADERS_OPTION = "additional_headers" if WEBSOCKETS_MAJOR >= 14 else "extra_headers"
 
 
 def bearer(token: str) -> dict[str, str]:
@@ -22,7 +26,7 @@ def expect(response: Any, status: int, prefix: str) -> None:
 async def expect_over_websocket(
     node: Node, status: int, prefix: str, kind: str, members: Any, token: str = ""
 ) -> None:
-    client = await connect(node, extra_headers=bearer(token) if token else {})
+    client = await connect(node, **{HEADERS_OPTION: bearer(token) if token else {}})
     await client.say(kind, **members)
     error = await client.until("error")
     assert (error["status"], error["error"][: len(prefix)]) == (status, prefix)
