@@ -159,6 +159,21 @@ def test_criterion_skips_are_counted(tmp_path: pathlib.Path, program: pathlib.Pa
     assert lines[-1] == "4 passed, 0 failed, 2 skipped"
 
 
+def test_saved_skips_select_exactly_the_skipped_tests(tmp_path, program) -> None:
+    write_suite(tmp_path, """
+@pytest.mark.parametrize("name", ["a b", "::1"])
+def test_skips(name):
+    pytest.skip("needs root")
+""")
+    saved = tmp_path / "skipped"
+    runner(tmp_path, "--only", "quick", "suite", program, AURORA_TEST_SKIPPED=str(saved))
+    tests = saved.read_text().splitlines()
+    status, lines = runner(tmp_path, *tests, AURORA_TEST_SKIPPED=str(saved))
+    assert (status, lines[-1]) == (0, "0 passed, 0 failed, 3 skipped")
+    assert sorted(saved.read_text().splitlines()) == sorted(tests)
+    assert runner(tmp_path, *tests)[0] == 1  # nothing has run, and nothing will
+
+
 def test_criterion_failures_and_crashes_are_named(
     tmp_path: pathlib.Path, program: pathlib.Path
 ) -> None:
