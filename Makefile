@@ -202,7 +202,7 @@ RUN      := $(IN_BUILD) tests/run
 # Between them, `test`, `test-all` and `release-check` run every test (tests/README.md).
 test: all $(UNIT) $(SCENARIO)
 	$(Q)$(RUN) --only quick tests/integration $(SCENARIO) $(UNIT)
-test-all: all static $(UNIT) $(SCENARIO) $(BUILD)/tests/bench/asker
+test-all: build-integration $(UNIT) $(SCENARIO)
 	$(Q)$(RUN) --only extended $(if $(RETRY),--retry) tests/integration $(SCENARIO) $(UNIT)
 # Criterion itself leaks memory if tests with time limits run at once, which sanitizers report.
 # The largest program then runs as two halves, so that it does not end long after the others.
@@ -211,19 +211,23 @@ unit: $(UNIT)
 	$(Q)$(RUN) $(if $(SANITIZE),--jobs 1 $(HALVED),$(UNIT))
 scenario: $(SCENARIO)
 	$(Q)$(RUN) $(SCENARIO)
-integration: all static $(BUILD)/tests/bench/asker
+integration: build-integration
 	$(Q)$(RUN) tests/integration
 test-agents: all # runs real AI agents' programs, so it is not part of `test-all`
 	$(Q)$(IN_BUILD) /usr/bin/python3 -B -m pytest -p no:cacheprovider tests/agents
-test-systemd: all static # needs root
+test-systemd: build-integration # needs root
 	$(Q)$(IN_BUILD) AURORA_TEST_BOOTS=50 \
 	    /usr/bin/python3 -B -m pytest -p no:cacheprovider -v -k test_systemd \
 	    $(addprefix tests/integration/packaging/,test_systemd.py test_debian.py)
-compatibility: all # needs root
+compatibility: all releases # needs root
 	$(Q)$(IN_BUILD) tests/compatibility/run
 release-check: # needs root; STEPS="NAME..."
 	$(Q).ci/release $(STEPS)
 build-tests: $(UNIT) $(SCENARIO)
+build-integration: all static releases $(BUILD)/tests/bench/asker
+# A test would build a missing release itself, but the compiler would then delay the other tests.
+releases: packages
+	$(Q)$(IN_BUILD) tests/releases/build
 
 asan:     SET = address
 ubsan:    SET = undefined
@@ -238,6 +242,10 @@ sanitize: packages
 	$(if $(ONLY),$(Q)tests/run --jobs 1 $(SANITIZED))
 build-sanitized: packages
 	$(Q)$(MAKE) $(FUZZED) $(SANITIZED) fuzz-build
+test-sanitized: packages
+	$(Q)$(MAKE) $(FUZZED) all
+	$(Q)AURORA_BUILD=$(call quoted,$(abspath $(BUILD)-fuzz)) \
+	    tests/run --only quick tests/integration
 clang: packages
 	$(Q)$(MAKE) BUILD=$(BUILD)-clang CC=clang all build-tests
 fuzz: packages
@@ -280,6 +288,8 @@ guards: packages # needs root; ONLY=WORD
 	+$(Q)CFLAGS=-O0 tests/mutants/guards $(BUILD)-guards $(ONLY)
 sim: $(BUILD)/aurora-sim
 	$(Q)tests/sim/run $(BUILD)/aurora-sim
+sim-explore: $(BUILD)/aurora-sim
+	$(Q)tests/sim/run --explore $(BUILD)/aurora-sim
 sim-grid: all # takes hours; continues where it was interrupted
 	$(Q)tests/sim/grid --program $(BUILD)/aurora-sim
 sim-determinism: packages
@@ -356,6 +366,7 @@ help:
 	@echo 'release-check   run the checks that are too slow for .ci/run (STEPS="NAME...")'
 	@echo 'test-agents     run the tests that use real coding agents'
 	@echo 'test-no-addons  run the registry, DNS and health tests on a node without add-ons'
+	@echo 'test-sanitized  run the quick tests with real nodes that are built with sanitizers'
 	@echo 'test-systemd    install by each method, and boot each 50 times with systemd'
 	@echo 'compatibility   test this build with the tests, clients and nodes of earlier releases'
 	@echo 'tidy            check the rules for style and structure'
@@ -367,7 +378,8 @@ help:
 	@echo 'cover           measure test coverage'
 	@echo 'mutants         check that the tests detect bugs injected into the node and the command'
 	@echo 'guards          check that the threat model tests fail without their protections'
-	@echo 'sim             run randomised simulations with fixed and fresh seeds'
+	@echo 'sim             run randomised simulations with fixed seeds'
+	@echo 'sim-explore     run them with new seeds, to look for unknown bugs'
 	@echo 'sim-mutants     check that the simulator detects deliberately injected bugs'
 	@echo 'sim-determinism check that simulations give the same results with every compiler'
 	@echo 'sim-grid        run the full lifeguard-interval experiment (takes hours; resumable)'
@@ -390,6 +402,7 @@ help:
     asan ubsan sanitize clang fuzz test-agents fuzz-build web cover tidy lint format run sim \
     sim-determinism sim-grid sim-mutants build-sanitized test-systemd test-no-addons compatibility \
     guards mutants screenshots reference bench bench-quick bench-page figures bench-programs \
-    bench-packages deb static packages clean help
+    bench-packages deb static packages clean help test-sanitized sim-explore build-integration \
+    releases
 .SECONDARY:
 -include $(shell find $(BUILD) -name '*.d' -type f 2>/dev/null)

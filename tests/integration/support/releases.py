@@ -34,6 +34,7 @@ RELEASES = [
     Release("1.7.0", "bdda2951f8159b2c58967d1845c2caf17ef650ee"),
 ]
 TODAY = Release("today", "")
+PROGRAMS = ("aurora-node", "aurora")
 
 
 def rolling_steps(old: Release) -> List[Release]:
@@ -62,19 +63,20 @@ def unpack(release: Release, folder: pathlib.Path) -> None:
 
 
 def build(release: Release, kept: pathlib.Path, is_optimised: bool) -> None:
-    """Builds the program `kept.name`. Uses a temporary folder, because our own `make` would read
-    any dependency files under BUILD. Clears MAKEFLAGS, which a `make` that runs these tests
-    sets."""
+    """Builds PROGRAMS, and puts them into `kept`. Uses a temporary folder, because our own `make`
+    would read any dependency files under BUILD. Clears MAKEFLAGS, which a `make` that runs these
+    tests sets."""
     with tempfile.TemporaryDirectory(prefix="aurora-release-") as name:
         folder = pathlib.Path(name)
         unpack(release, folder)
         quick = ["OPTIMISE=-O0 -pipe", "HARDEN=", "WARNINGS="]  # because other tests are waiting
         flags = [f"-j{os.cpu_count()}"] if is_optimised else quick
-        words = ["make", *flags, "BUILD=build", f"build/{kept.name}"]
+        words = ["make", *flags, "BUILD=build", *(f"build/{name}" for name in PROGRAMS)]
         why = f"Release {release.version} cannot be built:"
         run(words, folder, why, MAKEFLAGS="", MAKELEVEL="0")
-        shutil.copy(folder / "build" / kept.name, kept.with_suffix(".new"))
-    kept.with_suffix(".new").rename(kept)
+        for name in PROGRAMS:
+            shutil.copy(folder / "build" / name, kept / "new")
+            (kept / "new").rename(kept / name)
 
 
 def program(
@@ -89,5 +91,5 @@ def program(
     kept = BUILD / "releases" / (release.commit + ("-O2" if is_optimised else "")) / name
     with alone_in(kept.parent):
         if not kept.exists():
-            build(release, kept, is_optimised)
+            build(release, kept.parent, is_optimised)
     return kept
