@@ -1,0 +1,108 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Tests what decides which checks run: .ci/run, .ci/fresh, tests/changed and the workflow."""
+
+import os
+import pathlib
+import shutil
+
+import pytest
+import yaml
+
+import conda
+from harness import ended, environment, run
+
+pytestmark = pytest.mark.extended("tests the CI scripts, and not the programs")
+
+ROOT = pathlib.Path(__file__).resolve().parents[3]
+WORKFLOW = ROOT / ".github/workflows/ci.yml"
+
+
+def write(path, text=""):
+    path.parent.mkdir(parents=True, exist_ok=True)
+    path.write_text(text)
+    path.chmod(0o755)
+
+
+def with_programs_of(folder):
+    return environment(PATH=f"{folder}:{os.environ['PATH']}")
+
+
+def test_workflow_only_calls_each_job():
+    (job,) = yaml.safe_load(WORKFLOW.read_text())["jobs"].values()
+    assert job["strategy"]["matrix"]["job"] == run(ROOT / ".ci/run", "--list").split()
+    assert [step["run"] for step in job["steps"] if "run" in step] == [".ci/run ${{ matrix.job }}"]
+
+
+def test_workflow_passes_actionlint():
+    run(conda.program("actionlint", "1.7") or pytest.skip("needs micromamba"), WORKFLOW)
+
+
+def test_failed_job_fails_the_run_and_later_jobs_still_run(tmp_path):
+    for name, status in {".ci/packages": 0, ".ci/fresh": 2, "make": 0}.items():
+        write(tmp_path / name, f"#!/bin/sh\nexit {status}\n")
+    script = shutil.copy(ROOT / ".ci/run", tmp_path / ".ci")
+    done = ended(script, "fresh", "fuzzers", env=with_programs_of(tmp_path))
+    assert done.returncode == 1
+    assert "ci: fresh FAILED" in done.stdout and "ci: fuzzers passed" in done.stdout
+    assert "no job 'fuzz'" in run(script, "fuzz", status=2)
+
+
+@pytest.mark.skipif(os.geteuid() != 0, reason="needs root")
+def test_system_that_cannot_be_set_up_fails_with_the_reason(tmp_path):
+    write(tmp_path / "mmdebstrap", "#!/bin/sh\necho 'E: the mirror is down' >&2; exit 25\n")
+    error = run(ROOT / ".ci/fresh", "bookworm", status=2, env=with_programs_of(tmp_path))
+    assert "cannot set up Debian bookworm: E: the mirror is down" in error
+
+
+# --- tests/changed ---
+
+SUBJECTS = sorted({path.parent.name for path in ROOT.glob("tests/integration/*/test_*.py")})
+
+
+def git(repository, *words):
+    run("git", "-c", "user.name=test", "-c", "user.email=test@example.com", *words, cwd=repository)
+
+
+@pytest.fixture
+def repository(tmp_path):
+    """A repository with the real table, and an empty test file for each subject."""
+    for subject in SUBJECTS:
+        write(tmp_path / f"tests/integration/{subject}/test_{subject}.py")
+    write(tmp_path / "tests/integration/cli/middle.py", "import helper\n")
+    write(tmp_path / "tests/integration/jobs/test_jobs.py", "from middle import thing\n")
+    write(tmp_path / "monitoring/alerts.yml", "groups: []\n")
+    for name in ("changed", "changed.txt"):
+        shutil.copy(ROOT / "tests" / name, tmp_path / "tests")
+    for words in (["init"], ["add", "."], ["commit", "-m", "base"], ["tag", "base"]):
+        git(tmp_path, *words)
+    return tmp_path
+
+
+def selected(repository):
+    listed = run(repository / "tests/changed", "--list", "base")
+    return listed.replace("tests/integration/", "").split()
+
+
+@pytest.mark.parametrize("path, expected", [
+    ("CHANGES.md", []),
+    ("tools/containers/new file.c", ["containers", "packaging"]),
+    ("gossip/lease/lease.c", SUBJECTS),
+    ("tests/integration/support/harness.py", SUBJECTS),
+    ("tests/integration/dns/helper.py", ["dns", "jobs/test_jobs.py"]),
+])
+def test_changed_file_selects_its_tests(repository, path, expected):
+    write(repository / path)
+    assert selected(repository) == expected
+
+
+def test_moved_file_selects_the_tests_of_both_folders(repository):
+    git(repository, "mv", "monitoring", "deploy")
+    git(repository, "commit", "-m", "move")
+    assert {"observability", "packaging"} <= set(selected(repository))
+
+
+def test_unknown_commit_or_subject_is_an_error(repository):
+    script = repository / "tests/changed"
+    assert "typo" in run(script, "--list", "typo", status=1)
+    write(repository / "tests/changed.txt", "addons/ : typo\n")
+    assert "changed.txt:1: there are no tests in" in run(script, "--list", "base", status=1)
