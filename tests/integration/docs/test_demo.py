@@ -63,6 +63,13 @@ def test_its_peers_live_through_the_death_of_their_node(
     wait_until(has_moved, 30, "the printer has another home")
 
 
+def is_running(pid: int) -> bool:
+    try:
+        return pathlib.Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[0] != "Z"
+    except (FileNotFoundError, ProcessLookupError):
+        return False
+
+
 def test_its_nodes_end_with_it_even_when_it_is_killed(
     demo: Tuple[subprocess.Popen[str], pathlib.Path],
 ) -> None:
@@ -70,11 +77,6 @@ def test_its_nodes_end_with_it_even_when_it_is_killed(
     pids = pids_of(folder)
     assert set(pids) == {"red", "green", "blue"}
     script.kill()
-
-    def is_running(pid: int) -> bool:
-        path = pathlib.Path(f"/proc/{pid}/stat")
-        return path.exists() and path.read_text().rpartition(")")[2].split()[0] != "Z"
-
     wait_until(lambda: not any(map(is_running, pids.values())), 10, "all nodes have ended")
 
 

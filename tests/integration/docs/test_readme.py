@@ -1,11 +1,15 @@
 # SPDX-License-Identifier: Apache-2.0
 """Runs the README from top to bottom as printed, and compares the output with the README's."""
 
+import os
 import re
+import signal
 
 import pytest
 
+from harness import wait_until
 from own_network import in_own_network  # noqa: F401
+from test_demo import is_running
 from walkthrough import README, ROOT, Step, matches, shell, steps_of  # noqa: F401
 
 QUICK_START, *STEPS = steps_of(README)
@@ -41,6 +45,19 @@ def test_readme_works_from_top_to_bottom_twice(shell):  # noqa: F811
         run_quick_start(shell)
         shell.follow(steps)
         shell.assert_all_stopped()
+
+
+def test_closing_the_terminal_stops_the_cluster(shell):  # noqa: F811
+    shell.run("trap - EXIT")  # the fixture's own cleanup
+    shell.follow(step for step in STEPS if step.heading == "Start a cluster with a seed list")
+    nodes = [int(pid) for pid in shell.run("jobs -p").split()]
+    assert len(nodes) == 3
+    shell.process.kill()
+    try:
+        wait_until(lambda: not any(map(is_running, nodes)), 30, "all nodes have stopped")
+    finally:
+        for pid in filter(is_running, nodes):
+            os.kill(pid, signal.SIGKILL)
 
 
 def test_readme_repeats_the_figures_of_the_performance_page():
