@@ -86,6 +86,7 @@ def selected(repository):
 @pytest.mark.parametrize("path, expected", [
     ("CHANGES.md", []),
     ("tools/containers/new file.c", ["containers", "packaging"]),
+    ("clients/python/README.md", SUBJECTS),
     ("gossip/lease/lease.c", SUBJECTS),
     ("tests/integration/support/harness.py", SUBJECTS),
     ("tests/integration/dns/helper.py", ["dns", "jobs/test_jobs.py"]),
