@@ -56,7 +56,7 @@ def test_gate_replaces_open_seeds(script):
     script.open_seeds.write_text("# None are open.\n")
     script.run("./stand-in")
     before = set(script.seeds())
-    script.open_seeds.write_text("".join(f"I6  | replay {arguments}  | Nodes differ.\n"
+    script.open_seeds.write_text("".join(f"I6  | replay  {arguments}\t| Nodes differ.\r\n\r\n"
                                          for arguments in (1, 12, 13, "5 --nodes 3")))  # fmt: skip
     script.run("./stand-in")
     assert before - set(script.seeds()) == {1, 12, 13}
