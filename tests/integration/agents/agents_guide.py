@@ -1,11 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Finds the commands of docs/AGENTS.md, so that tests can run them as printed."""
+"""Finds the commands of the pages on coding agents, so that tests can run them as printed."""
 
-import pathlib
-import re
+import manual
 
-TEXT = (pathlib.Path(__file__).resolve().parents[3] / "docs" / "AGENTS.md").read_text("utf-8")
-BLOCKS = re.findall(r"^```(?:sh|json)\n(.*?)^```$", TEXT, re.M | re.S)
+PAGES = {manual.page(name) for name in ("mcp-quick-start", "mcp-stdio", "mcp-conversations")}
+BLOCKS = [one.text for page in PAGES for one in manual.parse(page)
+          if one.language in ("sh", "json")]  # fmt: skip
 
 
 def block(words):

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Follows docs/AGENTS.md step by step, exactly as printed, with a program in place of the model."""
+"""Follows docs/addons/mcp.md, exactly as printed, with a program in place of the model."""
 
 from __future__ import annotations
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Follows docs/MODELS.md, exactly as printed, with a small server in place of Ollama."""
+"""Follows docs/addons/models.md, exactly as printed, with a small server in place of Ollama."""
 
 from __future__ import annotations
 
@@ -10,6 +10,7 @@ import shlex
 
 import pytest
 
+import manual
 from harness import Cluster, aurora, secret_file, wait_until
 from model_server import model_server
 from own_network import own_network  # noqa: F401  (a fixture)
@@ -18,12 +19,9 @@ from test_agents_guide import done, home, running  # noqa: F401  (`home` is a fi
 
 pytestmark = pytest.mark.extended("needs root")
 
-GUIDE = pathlib.Path(__file__).resolve().parents[3] / "docs" / "MODELS.md"
-
 
 def test_a_model_on_another_machine(home: pathlib.Path) -> None:  # noqa: F811
-    text = GUIDE.read_text(encoding="utf-8")
-    serve, tell, ask = re.findall(r"^```sh\n(.*?)^```$", text, re.M | re.S)
+    serve, tell, ask = map(manual.example, ("models-serve", "models-base-url", "models-list"))
     ollama = model_server("llama3.2:latest", port=11434)
     with ollama, running(home, "aurora-node --data node") as node:
         node.says(" ready: ")
@@ -41,7 +39,8 @@ def test_a_model_on_another_machine(home: pathlib.Path) -> None:  # noqa: F811
 def test_the_tokens_of_the_guide_are_enough(cluster: Cluster) -> None:
     keys = secret_file(cluster.folder / "keys", aurora("key", "new"))
     node = cluster.add("n0", ["--key-file", keys, "--access", "all"])
-    commands = re.findall(r"\$\(sudo aurora (token new .*)\)", GUIDE.read_text(encoding="utf-8"))
+    text = "".join(block.text for block in manual.blocks("models-tokens"))
+    commands = re.findall(r"\$\(sudo aurora (token new .*)\)", text)
     own, key = (aurora(*shlex.split(command), "--data", node.data) for command in commands)
     with model_server("llama3.2") as server:
         words = ["--id", "pc", "--archetype", "gpu", "--http", server.url, "--inference-only"]

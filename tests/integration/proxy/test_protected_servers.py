@@ -10,13 +10,12 @@ import shlex
 
 import pytest
 
+import manual
 from certificates import Authority
 from harness import aurora, run, secret_file
 from model_server import model_server, running, serving
 from raw_server import SWITCH, RawServer, exchange, open_websocket
 from running import Running
-
-GUIDE = pathlib.Path(__file__).resolve().parents[3] / "docs" / "PROXY.md"
 
 
 @pytest.mark.parametrize("option, content, header", [
@@ -72,9 +71,8 @@ def test_a_url_may_end_in_v1(node):
 
 def test_the_examples_of_the_guide(node, tmp_path, monkeypatch):
     """Runs them as printed, except for the ports."""
-    text = GUIDE.read_text(encoding="utf-8")
-    share, fetch, protect = re.findall(r"^```sh\n(.*?)^```$", text, re.M | re.S)
-    (output,) = re.findall(r"^```text\n(.*?)^```$", text, re.M | re.S)
+    share, protect = manual.example("proxy-share"), manual.example("proxy-credentials")
+    fetch, output = manual.example("proxy-fetch", "sh"), manual.example("proxy-fetch", "text")
     monkeypatch.chdir(tmp_path)
     pathlib.Path("hello.txt").write_text("Hello from the file server\n")
     handler = functools.partial(http.server.SimpleHTTPRequestHandler, directory=tmp_path)
