@@ -230,11 +230,13 @@ static void client_explain(const char *url, long http, const json_t *answer, boo
             "pass the peer's lease token with --lease-token (or --token), or in AURORA_TOKEN");
     else if (http == 403 && admin_is_limited())
         output_say("this command requires administrator rights; try sudo");
+    else if (http == 401 && admin_may && admin_is_limited())
+        output_say("try sudo, or pass the peer's lease token with --lease-token or AURORA_TOKEN");
     else if (http == 401 && admin_may)
         output_say(
             "pass the peer's lease token with --lease-token or AURORA_TOKEN, or act as an "
-            "administrator: use --data DIR on a node's machine, or --access-token. A cluster "
-            "without a --key-file has no administrators");
+            "administrator: use --data DIR on a node's machine (sudo for an installed node), or "
+            "--access-token. A cluster without a --key-file has no administrators");
     else if (http == 401 && (error == NULL || strstr(error, "static service") == NULL))
         output_say("pass the lease token that the peer got when it registered, with --lease-token "
                    "(or --token), or in AURORA_TOKEN");

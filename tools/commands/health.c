@@ -263,7 +263,8 @@ static enum exit_status maintenance_run(const struct request *request)
     "  --reason TEXT    shown by `aurora peers` and `aurora why`; at most 100 bytes\n" WAIT_HELP \
     "\n"                                                                                         \
     "If the peer has a lease token, pass it with --token, or use an administrator's access\n"    \
-    "token. If the local node has a --key-file, this command gets a token automatically.\n"      \
+    "token. If the local node has a --key-file, root and the node's own user get one\n"          \
+    "automatically. So on an installed node, use sudo for a service under `aurora run`.\n"       \
     "\n"
 
 const struct command command_health = {
@@ -273,7 +274,7 @@ const struct command command_health = {
     .help = "An unhealthy peer receives no traffic as long as a healthy one is available. If its\n"
             "health check fails, the peer is unhealthy regardless of what you report.\n"
             "The report lasts until the peer is reported as healthy, or is removed.\n"
-            "\n" REPORT_HELP "example: aurora health web-1 unhealthy --reason 'disk full'",
+            "\n" REPORT_HELP "example: sudo aurora health web-1 unhealthy --reason 'disk full'",
     .options = "reason wait ",
     .words_min = 2,
     .words_max = 2,
@@ -293,8 +294,8 @@ const struct command command_maintenance = {
         "  --wait           without a value: wait until the peer can be stopped, which is when\n"
         "                   all running nodes have confirmed and --drain-delay has passed. The\n"
         "                   exit status is 7 if one did not confirm\n" DELAY_HELP REPORT_HELP
-        "example: aurora maintenance --machine on --reason 'kernel update'\n"
-        "example: aurora maintenance web-1 on --wait && systemctl stop web",
+        "example: sudo aurora maintenance --machine on --reason 'kernel update'\n"
+        "example: sudo aurora maintenance web-1 on --wait && sudo systemctl stop web",
     .options = "reason wait drain-delay ",
     .flags = "machine ",
     .words_min = 1,
@@ -313,7 +314,7 @@ const struct command command_weight = {
         "A peer's share is its weight divided by the sum for its service, and a terminal shows "
         "it.\n"
         "The default is 1, so for a canary, first give the other peers a weight such as 100.\n"
-        "\n" REPORT_HELP "example: aurora weight web-canary 10 --reason 'rollout, step 2'",
+        "\n" REPORT_HELP "example: sudo aurora weight web-canary 10 --reason 'rollout, step 2'",
     .options = "reason wait ",
     .words_min = 2,
     .words_max = 2,

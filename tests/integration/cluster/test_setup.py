@@ -396,6 +396,18 @@ def test_the_group_has_no_administrators_rights(host):
         assert "try sudo" in host.sh(f"aurora {command}", OWNER, status=3), command
 
 
+@pytest.mark.parametrize("requires_tokens", [False, True])
+def test_changing_a_peer_without_its_lease_token_suggests_sudo(host, requires_tokens):
+    if requires_tokens:
+        invite(host, "--bind 10.0.0.1")
+    host.sh("aurora register p", OWNER)
+    for command in ("maintenance p on", "weight p 5", "health p unhealthy", "deregister p"):
+        error = host.sh(f"aurora {command}", OWNER, status=3)
+        assert "try sudo" in error and "--lease-token" in error and "--data" not in error, error
+        assert "sudo" in host.sh(f"aurora {command}", STRANGER, status=3)
+        host.sh(f"aurora {command}")
+
+
 def test_invite_edits_the_lines_that_the_file_has(host):
     configure(host, "advertise = 10.0.0.8\nzone = last\n")
     invite(host, "--bind 10.0.0.1 --advertise 10.0.0.9")
