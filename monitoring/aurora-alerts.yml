@@ -15,14 +15,14 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "Node {{ $labels.instance }} cannot be scraped: it is down, unreachable, or rejecting requests"
-          runbook_url: docs/MONITORING.md#node-down
+          runbook_url: docs/operate/alerts.md#auroranodegone
       - alert: AuroraMemberDead
         expr: max by (job) (aurora_members{state="dead"}) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "{{ $value }} node(s) are dead and have not rejoined or been removed"
-          runbook_url: docs/MONITORING.md#node-down
+          runbook_url: docs/operate/alerts.md#auroramemberdead
       # Every node reports every service. Half of them must agree, so that one node that is out of
       # sync can neither raise nor suppress the alert.
       - alert: AuroraServiceDown
@@ -31,7 +31,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "Service {{ $labels.archetype }} has no healthy peer"
-          runbook_url: docs/MONITORING.md#service-down
+          runbook_url: docs/operate/alerts.md#auroraservicedown
       - alert: AuroraInstancesLost
         expr: >
           ceil(quantile by (job, archetype) (0.5, aurora_service_lost_peers)) > 0
@@ -40,7 +40,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Service {{ $labels.archetype }} has lost {{ $value }} instance(s)"
-          runbook_url: docs/MONITORING.md#service-down
+          runbook_url: docs/operate/alerts.md#aurorainstanceslost
       - alert: AuroraInstancesFailing
         expr: >
           ceil(quantile by (job, archetype) (0.5, aurora_service_peers{health="failing"})) > 0
@@ -49,7 +49,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Service {{ $labels.archetype }} has {{ $value }} failing instance(s)"
-          runbook_url: docs/MONITORING.md#service-down
+          runbook_url: docs/operate/alerts.md#aurorainstancesfailing
       # In a crash loop, each restart ends the outage before the alerts above fire.
       - alert: AuroraServiceFlapping
         expr: >
@@ -61,28 +61,28 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Service {{ $labels.archetype }} keeps failing"
-          runbook_url: docs/MONITORING.md#service-down
+          runbook_url: docs/operate/alerts.md#auroraserviceflapping
       - alert: AuroraNotConverged
         expr: aurora_converged == 0
         for: 2m
         labels: {severity: warning}
         annotations:
           summary: "Node {{ $labels.instance }} is out of sync and may be missing peers"
-          runbook_url: docs/MONITORING.md#registry-out-of-sync
+          runbook_url: docs/operate/alerts.md#auroranotconverged
       - alert: AuroraLogDiverged
         expr: aurora_logs{state=~"diverged|equivocating"} > 0
         for: 2m
         labels: {severity: critical}
         annotations:
           summary: "Node {{ $labels.instance }} has an inconsistent copy of another node's records"
-          runbook_url: docs/MONITORING.md#registry-out-of-sync
+          runbook_url: docs/operate/alerts.md#auroralogdiverged
       - alert: AuroraUnreachableMember
         expr: aurora_members{state="unreachable"} > 0
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "Node {{ $labels.instance }} cannot reach a member that other nodes can reach"
-          runbook_url: docs/MONITORING.md#node-down
+          runbook_url: docs/operate/alerts.md#auroraunreachablemember
       # A node that is isolated or syncing responds with 503 by design, and has its own alert.
       - alert: AuroraRegistrationsRefused
         expr: >
@@ -92,20 +92,20 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Node {{ $labels.instance }} is rejecting requests with status {{ $labels.status }}"
-          runbook_url: docs/MONITORING.md#requests-rejected
+          runbook_url: docs/operate/alerts.md#auroraregistrationsrefused
       - alert: AuroraDiskFails
         expr: increase(aurora_store_errors_total[3m]) > 10 # the node retries every second
         labels: {severity: critical}
         annotations:
           summary: "Node {{ $labels.instance }} cannot write to its data directory"
-          runbook_url: docs/MONITORING.md#disk-full-or-read-only
+          runbook_url: docs/operate/alerts.md#auroradiskfails
       - alert: AuroraClocksApart
         expr: abs(aurora_time_seconds - timestamp(aurora_time_seconds)) > 5
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "The clock of node {{ $labels.instance }} is off by {{ $value | humanizeDuration }}"
-          runbook_url: docs/MONITORING.md#clock-skew
+          runbook_url: docs/operate/alerts.md#auroraclocksapart
       # Most certificates are renewed when a third of their lifetime is left, whether that lifetime is
       # 90 days or one day. Releases before 1.2.0 do not report when the validity began.
       - alert: AuroraCertificateEnds
@@ -116,31 +116,31 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The certificate of node {{ $labels.instance }} {{ if gt $value 0.0 }}expires in {{ $value | humanizeDuration }}{{ else }}has expired{{ end }}"
-          runbook_url: docs/SECURING.md#tls-and-https
+          runbook_url: docs/operate/alerts.md#auroracertificateends
       - alert: AuroraTokenEnds
         expr: min by (job) (aurora_token_end_seconds > 0) - time()
         labels: {severity: warning}
         annotations:
           summary: "An access token that is in use expires in {{ $value | humanizeDuration }}"
-          runbook_url: docs/DEPLOYING.md#replacing-an-access-token
+          runbook_url: docs/operate/alerts.md#auroratokenends
       - alert: AuroraWrongKey
         expr: increase(aurora_drops_total{reason="unknown_key"}[3m]) > 0
         for: 4m
         labels: {severity: warning}
         annotations:
           summary: "Node {{ $labels.instance }} is receiving packets with an unknown cluster key"
-          runbook_url: docs/SECURING.md#key-rotation
+          runbook_url: docs/operate/alerts.md#aurorawrongkey
       - alert: AuroraIncompatible
         expr: min by (job) (aurora_compatible) == 0
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "Some nodes are running incompatible releases"
-          runbook_url: docs/OPERATIONS.md#upgrading
+          runbook_url: docs/operate/alerts.md#auroraincompatible
       - alert: AuroraUpgradeUnfinished
         expr: max by (job) (aurora_mixed) == 1
         for: 3d
         labels: {severity: warning}
         annotations:
           summary: "The nodes have been running different releases for three days"
-          runbook_url: docs/OPERATIONS.md#upgrading
+          runbook_url: docs/operate/alerts.md#auroraupgradeunfinished

@@ -17,4 +17,4 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Service {{ $labels.archetype }} has lacked {{ $value }} instance(s) for 15 minutes"
-          runbook_url: docs/SERVICES.md#when-an-instance-is-missing
+          runbook_url: docs/operate/alerts.md#aurorainstancesmissing

@@ -11,6 +11,7 @@ import sys
 
 import pytest
 
+import manual
 from harness import (AURORA, Cluster, Node, aurora, ended, free_port, run, secret_file,
                      wait_until)  # fmt: skip
 from running import Running
@@ -18,8 +19,6 @@ from test_run import IDLE, listed, run_alone, wait_listed, wait_state
 from test_run_checks import Check, wait_health
 
 pytestmark = pytest.mark.extended("has more cases than `make test` has time for")
-
-ROOT = pathlib.Path(__file__).resolve().parents[3]
 
 
 @pytest.mark.parametrize("command", [
@@ -60,12 +59,13 @@ def test_register_takes_the_options_of_run(node: Node) -> None:
 
 
 def test_canary_of_the_manual_gets_the_share_that_a_terminal_shows(node: Node) -> None:
-    section = (ROOT / "docs/HEALTH-CHECKS.md").read_text().split("## Weights\n")[1]
-    command, *output = re.findall(r"^    (?:aurora )?(.*)", section.split("\n#")[0], re.M)
+    (command,) = re.findall(r"^sudo aurora (.*)", manual.example("canary-weight", "sh"), re.M)
+    blocks = manual.parse(manual.page("canary-weight"))
+    output = blocks[blocks.index(manual.blocks("canary-weight")[0]) + 1].text.splitlines()
+    (weight,) = re.findall(r"--weight (\d+)", manual.example("service-unit"))
     for peer in "web-1", "web-2", "web-3":
-        node.register(peer, ["web"], weight=int(re.findall(r"--weight (\d+)", section)[0]),
-                      address=f"192.0.2.{peer[-1]}")  # fmt: skip
-    node.register("web-canary", ["web"])
+        node.register(peer, ["web"], weight=int(weight), address=f"192.0.2.{peer[-1]}")
+    node.register(command.split()[1], ["web"], weight=int(weight))
     aurora("--node", node.http, "maintenance", "web-3", "on")
 
     def on_terminal(words: str) -> list[str]:

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The checks of `aurora run`, and the recipes of COMMAND-CHECKS.md."""
+"""The checks of `aurora run`, and the manual's recipes for command checks."""
 
 import contextlib
 import os
@@ -18,13 +18,13 @@ import dns.query
 import pytest
 
 import conda
+import manual
 from harness import AURORA, aurora, ended, free_port, run, wait_until
 from running import Running
 from test_run import TIMEOUT_S, listed, run_alone, wait_listed, wait_state
 
 pytestmark = pytest.mark.extended("waits for checks, and needs PostgreSQL and etcd")
 
-PAGE = pathlib.Path(__file__).resolve().parents[3] / "docs/COMMAND-CHECKS.md"
 QUICK = ["--check-interval=1", "--drain-delay=0s"]
 
 
@@ -262,10 +262,9 @@ def test_standby_that_fails_later_is_no_failed_start(node, tmp_path):
         assert node.status()["services_down"] == 0
 
 
-def recipe(heading, name):
-    """Saves the section's script in the current directory. Returns its commands."""
-    section = PAGE.read_text().split(f"\n## {heading}")[1]
-    script, commands = re.findall(r"```sh\n(.*?)```", section, re.DOTALL)[:2]
+def recipe(example, name):
+    """Saves the example's script in the current directory. Returns its commands."""
+    script, commands = (block.text for block in manual.blocks(example, "sh"))
     pathlib.Path(name).write_text(script)
     os.chmod(name, 0o755)
     return commands.replace("aurora run", shlex.join(["run", *QUICK])).splitlines()
@@ -303,7 +302,7 @@ def test_dns_names_follow_a_postgresql_promotion(cluster, postgres, tmp_path, mo
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("PGHOST", "127.0.0.1")
     monkeypatch.setenv("PGUSER", "postgres")
-    commands = recipe("PostgreSQL", "pg-role")
+    commands = recipe("postgresql-check", "pg-role")
     with contextlib.ExitStack() as stack:
         for name, create in ("a", "initdb"), ("b", "pg_basebackup -R -c fast"):
             postgres(*create.split(), "-D", name, "-U", "postgres", "--no-sync")
@@ -323,7 +322,7 @@ def test_dns_names_follow_a_postgresql_promotion(cluster, postgres, tmp_path, mo
 def test_grpc_recipe_checks_a_real_server(node, tmp_path, monkeypatch):
     etcd = conda.program("etcd", "3.4.16") or pytest.skip("needs micromamba")
     monkeypatch.chdir(tmp_path)
-    (line,), port = recipe("gRPC", "grpc-health"), free_port()
+    (line,), port = recipe("grpc-check", "grpc-health"), free_port()
     url = f"http://127.0.0.1:{port}"
     server = (f"{etcd} --listen-client-urls {url} --advertise-client-urls {url} "
               f"--listen-peer-urls http://127.0.0.1:{free_port()}")

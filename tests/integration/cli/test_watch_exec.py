@@ -3,19 +3,17 @@
 
 import contextlib
 import json
-import pathlib
-import re
 import subprocess
 
 import pytest
 import requests
 
+import manual
 from harness import aurora, free_port, secret_file, wait_until
 from running import Running
 
 pytestmark = pytest.mark.extended("needs nginx")
 
-PAGE = pathlib.Path(__file__).resolve().parents[3] / "docs/DEPLOYING.md"
 TIMEOUT_S = 20
 
 
@@ -139,7 +137,7 @@ def test_incomplete_list_is_replaced_by_the_next_nodes(server, node, headers):
 def test_documented_script_updates_nginx(node, tmp_path, monkeypatch):
     front, back = free_port(), free_port()
     upstream, config = tmp_path / "web-upstream.conf", tmp_path / "nginx.conf"
-    (script,) = re.findall(r"```sh\n(#!/bin/sh -e\nfile=.*?)```", PAGE.read_text(), re.DOTALL)
+    script = manual.example("upstreams-script")
     nginx = f"/usr/sbin/nginx -e stderr -c {config}"
     script = script.replace("/etc/nginx/conf.d", str(tmp_path)).replace("nginx -", f"{nginx} -")
     (tmp_path / "update-upstreams").write_text(script)

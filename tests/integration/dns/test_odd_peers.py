@@ -5,14 +5,14 @@ connects to the generated addresses. SEED=N repeats a run, and PEERS=N makes it 
 import json
 import os
 import random
-import re
 
 import pytest
 
 import conda
+import manual
 from harness import AURORA, wait_until
 from own_network import own_network  # noqa: F401 (a fixture)
-from test_dns import ROOT, Town
+from test_dns import Town
 from traffic import VERSIONS
 
 pytestmark = pytest.mark.extended("needs Traefik, Prometheus, jq and nginx")
@@ -61,10 +61,10 @@ def registrations(rng, count):
 
 def start_script(town):
     """Runs the manual's script, with `nginx -t` but without a reload. Returns the accepted file."""
-    folder, page = town.folder, (ROOT / "docs/DEPLOYING.md").read_text()
+    folder = town.folder
     config = town.write(f"pid {folder}/pid; events {{}} "
                         f"http {{ access_log off; include {folder}/web-upstream.conf; }}")
-    script = re.search(r"#!/bin/sh -e\nfile=.*?(?=```)", page, re.S)[0]
+    script = manual.example("upstreams-script")
     script = script.replace("/etc/nginx/conf.d", str(folder))
     script = script.replace("nginx -t", f"/usr/sbin/nginx -e stderr -c {config} -t")
     script = script.replace("nginx -s reload", f'cp "$file" {folder}/accepted')

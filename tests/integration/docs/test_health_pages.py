@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Runs the examples of docs/HEALTH-CHECKS.md and the first one of docs/DNS.md as printed."""
+"""Runs the examples of the health rules, and the first DNS lookup, as printed."""
 
 import contextlib
 import pathlib
@@ -9,17 +9,13 @@ import sys
 import pytest
 
 import harness
+import manual
 from own_network import own_loopback
 from test_health import Page
 
 pytestmark = pytest.mark.extended("needs root")
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
-TEXT = "".join((ROOT / "docs" / name).read_text() for name in ("HEALTH-CHECKS.md", "DNS.md"))
-
-
-def blocks(kind):
-    return re.findall(rf"^```{kind}\n(.*?)^```$", TEXT, re.M | re.S)
 
 
 def test_examples_print_what_the_pages_show(tmp_path):
@@ -34,14 +30,18 @@ def test_examples_print_what_the_pages_show(tmp_path):
         node.wait_converged()
         env = {"PATH": f"{harness.AURORA.parent}:/usr/bin:/bin", "HOME": str(tmp_path),
                "PYTHONPATH": str(ROOT / "clients" / "python")}  # fmt: skip
-        steps = re.findall(r"^\$ (.*)\n((?:[^$].*\n)*)", "".join(blocks("console")), re.M)
-        assert len(steps) == TEXT.count("\n$ ") > 0
+        text = "".join(block.text for block in manual.blocks("health-api"))
+        assert f"\n{text}".count("\n$ ") == manual.page("health-api").count("\n$ ")
+        text += manual.example("dns-lookup")
+        # The test already runs as root.
+        steps = re.findall(r"^\$ (?:sudo )?(.*)\n((?:[^$].*\n)*)", text, re.M)
+        assert len(steps) == f"\n{text}".count("\n$ ") > 0
         for command, output in steps:
             harness.wait_until(
                 lambda: harness.ended("sh", "-c", command, env=env).stdout == output, 10, command
             )
-        (script,) = blocks("python")
+        script = manual.example("health-library")
         assert f"# {harness.run(sys.executable, '-c', script, env=env)}" in script
-        (tmp_path / "node.conf").write_text(*blocks("ini"))
+        (tmp_path / "node.conf").write_text(manual.example("static-services"))
         harness.run(harness.NODE, "--check", "--config", tmp_path / "node.conf", "--bind",
                     "127.0.0.1:0", "--http", "127.0.0.1:0")  # fmt: skip

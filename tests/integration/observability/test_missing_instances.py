@@ -3,23 +3,21 @@
 
 import json
 import pathlib
-import re
 import subprocess
 from typing import Any
 
 import pytest
 import yaml
 
+import manual
 from harness import Cluster, Node, aurora, free_port, run, wait_until
 from known import ROOT, start_instance
 
 pytestmark = pytest.mark.extended("needs Prometheus")
 
-MANUAL = (ROOT / "docs/MONITORING.md").read_text(encoding="utf-8")
 
-
-def printed(start: str) -> Any:
-    return yaml.safe_load(re.findall(f"```yaml\n({start}.*?)```", MANUAL, re.S)[0])
+def printed(name: str) -> Any:
+    return yaml.safe_load(manual.example(name, "yaml"))
 
 
 def test_alert_fires_only_when_it_must() -> None:
@@ -29,7 +27,7 @@ def test_alert_fires_only_when_it_must() -> None:
 
 def test_package_has_the_rules_that_the_manual_loads() -> None:
     packaged = (ROOT / "debian/aurora-node.install").read_text(encoding="utf-8")
-    names = [pathlib.Path(path).name for path in printed("rule_files")["rule_files"]]
+    names = [pathlib.Path(path).name for path in printed("prometheus-alerts")["rule_files"]]
     assert sorted(names) == sorted(path.name for path in ROOT.glob("monitoring/*.yml"))
     assert all(f"monitoring/{name} usr/share/aurora\n" in packaged for name in names)
 
@@ -44,14 +42,15 @@ def test_real_prometheus_alerts_with_the_manuals_setup(node: Node, tmp_path: pat
     node.register("app", ["app"], 1, "127.0.0.1", metadata={"metrics_port": port})
     aurora("--node", node.http, "services", "--expect", "billing=1", "--expect", "web=1")
     texts = [(ROOT / "monitoring" / pathlib.Path(path).name).read_text(encoding="utf-8")
-             for path in printed("rule_files")["rule_files"]]
-    texts.append(yaml.dump({"groups": [{"name": "own", "rules": printed("- alert: Several")}]}))
+             for path in printed("prometheus-alerts")["rule_files"]]
+    own_rules = printed("several-primaries-alert")
+    texts.append(yaml.dump({"groups": [{"name": "own", "rules": own_rules}]}))
     for i, text in enumerate(texts):
         (tmp_path / f"rules{i}.yml").write_text(text.replace("15m", "3s").replace(": 1m", ": 1s"))
     (tmp_path / "prometheus.yml").write_text(json.dumps({
         "global": {"scrape_interval": "1s", "evaluation_interval": "1s"},
         "rule_files": ["rules*.yml"],
-        "scrape_configs": [{"job_name": "aurora", **printed("relabel_configs"), "http_sd_configs": [
+        "scrape_configs": [{"job_name": "aurora", **printed("metrics-port"), "http_sd_configs": [
             {"url": node.url("/v1/prometheus?archetype=app")}]}],
     }))
     web = f"127.0.0.1:{free_port()}"

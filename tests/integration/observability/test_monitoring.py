@@ -34,9 +34,11 @@ def test_each_alert_comes_when_it_must():
 
 
 def test_each_alert_leads_to_its_paragraph():
-    links = re.findall(r"runbook_url: (\S+)#(\S+)", ALERTS.read_text(encoding="utf-8"))
-    assert links
-    for page, anchor in links:
+    rules = "".join(path.read_text(encoding="utf-8") for path in ALERTS.parent.glob("*.yml"))
+    links = re.findall(r"alert: (\w+).*?runbook_url: (\S+)#(\S+)", rules, re.S)
+    assert len(links) == rules.count("- alert: ") > 0
+    for alert, page, anchor in links:
+        assert anchor == alert.lower()
         heads = re.findall(r"^#+ (.*)", (ROOT / page).read_text(encoding="utf-8"), re.M)
         assert anchor in {re.sub(r"[^\w -]", "", head.lower()).replace(" ", "-") for head in heads}
 
@@ -105,7 +107,7 @@ def test_prometheus_finds_peers_and_scrapes_them(cluster, tmp_path):
 
 
 def test_prometheus_shows_a_token_and_knows_the_authority(cluster, tmp_path):
-    """Uses the settings that docs/MONITORING.md recommends."""
+    """Uses the settings that the manual recommends."""
     authority = Authority(tmp_path / "authority")
     chain, key = authority.sign("node")
     keys, token = tmp_path / "keys", tmp_path / "token"

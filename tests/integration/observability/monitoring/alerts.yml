@@ -32,29 +32,29 @@ tests:
           - exp_labels: {severity: warning, job: aurora, archetype: web}
             exp_annotations:
               summary: Service web has 2 failing instance(s)
-              runbook_url: docs/MONITORING.md#service-down
+              runbook_url: docs/operate/alerts.md#aurorainstancesfailing
       - eval_time: 3m
         alertname: AuroraInstancesLost
         exp_alerts:
           - exp_labels: {severity: warning, job: aurora, archetype: web}
             exp_annotations:
               summary: Service web has lost 2 instance(s)
-              runbook_url: docs/MONITORING.md#service-down
+              runbook_url: docs/operate/alerts.md#aurorainstanceslost
       - eval_time: 5m
         alertname: AuroraServiceFlapping
         exp_alerts:
           - exp_labels: {severity: warning, job: aurora, archetype: loop}
             exp_annotations:
               summary: Service loop keeps failing
-              runbook_url: docs/MONITORING.md#service-down
+              runbook_url: docs/operate/alerts.md#auroraserviceflapping
           - exp_labels: {severity: warning, job: aurora, archetype: errors}
             exp_annotations:
               summary: Service errors keeps failing
-              runbook_url: docs/MONITORING.md#service-down
+              runbook_url: docs/operate/alerts.md#auroraserviceflapping
           - exp_labels: {severity: warning, job: aurora, archetype: restarts}
             exp_annotations:
               summary: Service restarts keeps failing
-              runbook_url: docs/MONITORING.md#service-down
+              runbook_url: docs/operate/alerts.md#auroraserviceflapping
       - {eval_time: 2m, alertname: AuroraServiceDown, exp_alerts: []}
       - eval_time: 3m
         alertname: AuroraServiceDown
@@ -62,7 +62,7 @@ tests:
           - exp_labels: {severity: critical, job: aurora, archetype: payments}
             exp_annotations:
               summary: Service payments has no healthy peer
-              runbook_url: docs/MONITORING.md#service-down
+              runbook_url: docs/operate/alerts.md#auroraservicedown
       - {eval_time: 5m, alertname: AuroraServiceDown, exp_alerts: []}
   - interval: 1m
     input_series:
@@ -80,7 +80,7 @@ tests:
           - exp_labels: {severity: critical, job: aurora, instance: a}
             exp_annotations:
               summary: "Node a cannot be scraped: it is down, unreachable, or rejecting requests"
-              runbook_url: docs/MONITORING.md#node-down
+              runbook_url: docs/operate/alerts.md#auroranodegone
       - {eval_time: 20m, alertname: AuroraMemberDead, exp_alerts: []}
       - eval_time: 28m
         alertname: AuroraMemberDead
@@ -88,7 +88,7 @@ tests:
           - exp_labels: {severity: warning, job: aurora}
             exp_annotations:
               summary: 2 node(s) are dead and have not rejoined or been removed
-              runbook_url: docs/MONITORING.md#node-down
+              runbook_url: docs/operate/alerts.md#auroramemberdead
       - {eval_time: 5m, alertname: AuroraNotConverged, exp_alerts: []}
       - eval_time: 12m
         alertname: AuroraNotConverged
@@ -96,7 +96,7 @@ tests:
           - exp_labels: {severity: warning, job: aurora, instance: b}
             exp_annotations:
               summary: Node b is out of sync and may be missing peers
-              runbook_url: docs/MONITORING.md#registry-out-of-sync
+              runbook_url: docs/operate/alerts.md#auroranotconverged
       - {eval_time: 6m, alertname: AuroraDiskFails, exp_alerts: []}
       - {eval_time: 20m, alertname: AuroraDiskFails, exp_alerts: []}
       - eval_time: 12m
@@ -105,7 +105,7 @@ tests:
           - exp_labels: {severity: critical, job: aurora, instance: b}
             exp_annotations:
               summary: Node b cannot write to its data directory
-              runbook_url: docs/MONITORING.md#disk-full-or-read-only
+              runbook_url: docs/operate/alerts.md#auroradiskfails
       - {eval_time: 14m, alertname: AuroraLogDiverged, exp_alerts: []}
       - eval_time: 25m
         alertname: AuroraLogDiverged
@@ -113,7 +113,7 @@ tests:
           - exp_labels: {severity: critical, job: aurora, instance: b, state: diverged}
             exp_annotations:
               summary: Node b has an inconsistent copy of another node's records
-              runbook_url: docs/MONITORING.md#registry-out-of-sync
+              runbook_url: docs/operate/alerts.md#auroralogdiverged
   - interval: 1m
     input_series:
       - {series: 'aurora_http_responses_total{instance="a",status="200"}', values: '0+900x20'}
@@ -133,14 +133,14 @@ tests:
           - exp_labels: {severity: warning, instance: a, status: "429"}
             exp_annotations:
               summary: Node a is rejecting requests with status 429
-              runbook_url: docs/MONITORING.md#requests-rejected
+              runbook_url: docs/operate/alerts.md#auroraregistrationsrefused
       - eval_time: 15m
         alertname: AuroraUnreachableMember
         exp_alerts:
           - exp_labels: {severity: warning, instance: a, state: unreachable}
             exp_annotations:
               summary: Node a cannot reach a member that other nodes can reach
-              runbook_url: docs/MONITORING.md#node-down
+              runbook_url: docs/operate/alerts.md#auroraunreachablemember
       - {eval_time: 18m, alertname: AuroraWrongKey, exp_alerts: []}
       - eval_time: 11m
         alertname: AuroraWrongKey
@@ -148,7 +148,7 @@ tests:
           - exp_labels: {severity: warning, instance: a, reason: unknown_key}
             exp_annotations:
               summary: Node a is receiving packets with an unknown cluster key
-              runbook_url: docs/SECURING.md#key-rotation
+              runbook_url: docs/operate/alerts.md#aurorawrongkey
   - interval: 1m # the first sample is at the second 0
     input_series:
       - {series: 'aurora_time_seconds{instance="a"}', values: '0+60x20'}
@@ -160,7 +160,7 @@ tests:
           - exp_labels: {severity: warning, instance: b}
             exp_annotations:
               summary: The clock of node b is off by 30s
-              runbook_url: docs/MONITORING.md#clock-skew
+              runbook_url: docs/operate/alerts.md#auroraclocksapart
   - interval: 1h
     input_series:
       - {series: 'aurora_token_end_seconds{instance="a"}', values: '0x3'}
@@ -172,7 +172,7 @@ tests:
           - exp_labels: {severity: warning}
             exp_annotations:
               summary: An access token that is in use expires in 1d 0h 0m 0s
-              runbook_url: docs/DEPLOYING.md#replacing-an-access-token
+              runbook_url: docs/operate/alerts.md#auroratokenends
   - interval: 1h # a and b are made for 90 days, c for one; d says only when it ends
     input_series:
       - {series: 'aurora_http_certificate_begin_seconds{instance="a"}', values: '-6048000x9'}
@@ -189,41 +189,41 @@ tests:
           - exp_labels: {severity: warning, instance: b}
             exp_annotations:
               summary: The certificate of node b expires in 9d 21h 0m 0s
-              runbook_url: docs/SECURING.md#tls-and-https
+              runbook_url: docs/operate/alerts.md#auroracertificateends
           - exp_labels: {severity: warning, instance: d}
             exp_annotations:
               summary: The certificate of node d expires in 9d 21h 0m 0s
-              runbook_url: docs/SECURING.md#tls-and-https
+              runbook_url: docs/operate/alerts.md#auroracertificateends
       - eval_time: 5h
         alertname: AuroraCertificateEnds
         exp_alerts:
           - exp_labels: {severity: warning, instance: b}
             exp_annotations:
               summary: The certificate of node b expires in 9d 19h 0m 0s
-              runbook_url: docs/SECURING.md#tls-and-https
+              runbook_url: docs/operate/alerts.md#auroracertificateends
           - exp_labels: {severity: warning, instance: c}
             exp_annotations:
               summary: The certificate of node c expires in 3h 0m 0s
-              runbook_url: docs/SECURING.md#tls-and-https
+              runbook_url: docs/operate/alerts.md#auroracertificateends
           - exp_labels: {severity: warning, instance: d}
             exp_annotations:
               summary: The certificate of node d expires in 9d 19h 0m 0s
-              runbook_url: docs/SECURING.md#tls-and-https
+              runbook_url: docs/operate/alerts.md#auroracertificateends
       - eval_time: 9h
         alertname: AuroraCertificateEnds
         exp_alerts:
           - exp_labels: {severity: warning, instance: b}
             exp_annotations:
               summary: The certificate of node b expires in 9d 15h 0m 0s
-              runbook_url: docs/SECURING.md#tls-and-https
+              runbook_url: docs/operate/alerts.md#auroracertificateends
           - exp_labels: {severity: warning, instance: c}
             exp_annotations:
               summary: The certificate of node c has expired
-              runbook_url: docs/SECURING.md#tls-and-https
+              runbook_url: docs/operate/alerts.md#auroracertificateends
           - exp_labels: {severity: warning, instance: d}
             exp_annotations:
               summary: The certificate of node d expires in 9d 15h 0m 0s
-              runbook_url: docs/SECURING.md#tls-and-https
+              runbook_url: docs/operate/alerts.md#auroracertificateends
   - interval: 4m
     input_series:
       - {series: 'aurora_mixed{job="aurora",instance="a"}', values: '1x1250'}
@@ -236,7 +236,7 @@ tests:
           - exp_labels: {severity: warning, job: aurora}
             exp_annotations:
               summary: "Some nodes are running incompatible releases"
-              runbook_url: docs/OPERATIONS.md#upgrading
+              runbook_url: docs/operate/alerts.md#auroraincompatible
       - {eval_time: 2d, alertname: AuroraUpgradeUnfinished, exp_alerts: []}
       - eval_time: 80h
         alertname: AuroraUpgradeUnfinished
@@ -244,4 +244,4 @@ tests:
           - exp_labels: {severity: warning, job: aurora}
             exp_annotations:
               summary: The nodes have been running different releases for three days
-              runbook_url: docs/OPERATIONS.md#upgrading
+              runbook_url: docs/operate/alerts.md#auroraupgradeunfinished

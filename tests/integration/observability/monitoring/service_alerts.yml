@@ -27,7 +27,7 @@ tests:
           - exp_labels: {severity: warning, job: aurora, archetype: billing}
             exp_annotations:
               summary: Service billing has lacked 2 instance(s) for 15 minutes
-              runbook_url: docs/SERVICES.md#when-an-instance-is-missing
+              runbook_url: docs/operate/alerts.md#aurorainstancesmissing
       - {eval_time: 36m, alertname: AuroraInstancesMissing, exp_alerts: []}
       - eval_time: 60m
         alertname: AuroraInstancesMissing
@@ -35,4 +35,4 @@ tests:
           - exp_labels: {severity: warning, job: aurora, archetype: crashed}
             exp_annotations:
               summary: Service crashed has lacked 1 instance(s) for 15 minutes
-              runbook_url: docs/SERVICES.md#when-an-instance-is-missing
+              runbook_url: docs/operate/alerts.md#aurorainstancesmissing
