@@ -20,7 +20,7 @@ KNOT_MAX = 4
 # The area of the Makefile that each part of an add-on, addons/NAME/PART/, is compiled into.
 PART_AREAS = {"scheduler": "jobs", "http": "http", "node": "node", "client": "tools",
               "proxy": "tools", "commands": "tools"}  # fmt: skip
-PAGE = "docs/ARCHITECTURE.md"
+PAGE = "docs/internals/architecture.md"
 SHOWN = re.compile(r"^\| `((?:addons|gossip|node|sim|tools)/(?:\w+/)*)` \|", re.M)
 INCLUDE = re.compile(r'^\s*#\s*include\s*"([^"]+)"', re.M)
 
@@ -150,7 +150,7 @@ def in_order(modules: dict[str, list[str]], folder: str) -> list[str]:
 
 
 def check_page(modules: dict[str, list[str]]) -> list[str]:
-    """Checks that docs/ARCHITECTURE.md lists the same modules in the same order."""
+    """Checks that docs/internals/architecture.md lists the same modules in the same order."""
     with open(PAGE, encoding="utf-8") as file:
         shown = SHOWN.findall(file.read().partition("\n## Modules\n")[2])
     wanted = [path for folder in modules if "/" not in folder for path in in_order(modules, folder)]

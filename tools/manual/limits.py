@@ -1,6 +1,6 @@
 #!/usr/bin/python3 -B
 # SPDX-License-Identifier: Apache-2.0
-"""Prints limits.txt for docs/LIMITS.md, replacing each {CONSTANT} with its value in the C sources.
+"""Prints limits.txt for docs/reference/limits.md, with the C value of each {CONSTANT}.
 
 The unit comes from the constant's suffix: _BYTES, _MS or _S. Any other constant is a count.
 """

@@ -1,6 +1,6 @@
 #!/usr/bin/python3 -B
 # SPDX-License-Identifier: Apache-2.0
-"""Prints the table of log events for docs/METRICS.md, with the messages that the node logs.
+"""Prints the table for docs/reference/log-events.md, with the messages that the node logs.
 
 tests/node/cluster/test_narrate.c checks the table against the events that are actually logged.
 """

@@ -1,6 +1,6 @@
 #!/usr/bin/python3 -B
 # SPDX-License-Identifier: Apache-2.0
-"""Prints the tables of metrics for docs/METRICS.md.
+"""Prints the tables of metrics for docs/reference/metrics.md.
 
 It reads the source instead of querying a node, because some metrics exist only with HTTPS.
 """
@@ -58,7 +58,7 @@ def main() -> None:
         heading = next(each for each, pattern in SECTIONS.items() if re.match(pattern, name))
         rows[heading].append([f"`aurora_{name}`", kind, text])
     for heading, table in rows.items():
-        print(f"\n### {heading}\n")
+        print(f"\n## {heading}\n")
         print_table(["Metric", "Type", "Description"], table)
 
 

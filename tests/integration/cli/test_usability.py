@@ -2,19 +2,19 @@
 """The command line accepts common spellings and suggests corrections, and its examples work."""
 
 import json
-import pathlib
 import re
 import shlex
 
 import pytest
 
 import harness
+import manual
 from harness import AURORA, NODE, aurora, run
 from test_cli import shown
 
 pytestmark = pytest.mark.extended("has more cases than `make test` has time for")
 
-PAGE = (pathlib.Path(__file__).resolve().parents[3] / "docs" / "CLI.md").read_text()
+PAGE = manual.page("cli-introduction")
 EXAMPLES = re.findall(r"^example: (?!.* --transport )(.*)", PAGE, re.M)
 
 
@@ -172,7 +172,7 @@ def shell(node, folder, line):
 
 
 def test_introduction_prints_what_the_page_shows(node, tmp_path):
-    steps = re.findall(r"^\$ (.*)\n((?:[^$`].*\n)*)", PAGE, re.M)
+    steps = re.findall(r"^\$ (.*)\n((?:[^$`].*\n)*)", manual.example("cli-introduction"), re.M)
     assert len(steps) == 3
     for command, output in steps:
         assert shell(node, tmp_path, command) == output

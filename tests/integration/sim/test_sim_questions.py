@@ -14,6 +14,7 @@ import subprocess
 
 import pytest
 
+import manual
 from harness import wait_until
 from test_sim import SIM, sim
 
@@ -228,18 +229,11 @@ def test_why_reads_the_traces_of_older_releases(tmp_path: pathlib.Path) -> None:
     assert tally in said
 
 
-# --- docs/SIMULATION.md
-
-
-def documented(language: str) -> list[str]:
-    page = (PLANS.parents[1] / "docs" / "SIMULATION.md").read_text(encoding="utf-8")
-    blocks = re.findall(rf"^```{language}\n(.*?)^```$", page, re.M | re.S)
-    assert blocks
-    return blocks
+# --- The manual's examples
 
 
 def test_documented_plan_is_valid(tmp_path: pathlib.Path) -> None:
-    check_plan(documented("plan")[0], tmp_path)
+    check_plan(manual.example("simulator-plan"), tmp_path)
 
 
 def test_documented_commands_print_what_is_shown(tmp_path: pathlib.Path) -> None:
@@ -248,7 +242,8 @@ def test_documented_commands_print_what_is_shown(tmp_path: pathlib.Path) -> None
     def without_figures(text: str) -> str:
         return re.sub(r"\s+", "", re.sub(r"\b\d+(\.\d+)?\b", "0", text))
 
-    for step in re.split(r"^\$ aurora-sim ", "".join(documented("console")), flags=re.M)[1:]:
+    session = "".join(block.text for block in manual.blocks("simulator-commands"))
+    for step in re.split(r"^\$ aurora-sim ", session, flags=re.M)[1:]:
         command, shown = step.split("\n", 1)
         parts = re.split(r"^\.\.\.$", shown, flags=re.M)
         pattern = ".*".join(re.escape(without_figures(part)) for part in parts)

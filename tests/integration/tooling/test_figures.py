@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""tests/bench/figures writes the tables of docs/PERFORMANCE.md from measured results."""
+"""tests/bench/figures writes the tables of docs/reference/performance.md from results."""
 
 from __future__ import annotations
 
@@ -46,8 +46,8 @@ def row(what: str, **more: object) -> dict[str, object]:
 
 def written(tmp_path: pathlib.Path, *words: str, status: int = 0) -> str:
     """Runs the program in a copy of its files. Returns the page that it has changed."""
-    page, bench = tmp_path / "docs" / "PERFORMANCE.md", tmp_path / "tests" / "bench"
-    page.parent.mkdir()
+    page, bench = tmp_path / "docs/reference/performance.md", tmp_path / "tests" / "bench"
+    page.parent.mkdir(parents=True)
     page.write_text(PAGE)
     shutil.copytree(BENCH, bench)
     (bench / "run").write_text(RUN)
@@ -105,7 +105,7 @@ def test_a_failed_measurement_keeps_its_table_and_stops_no_other(tmp_path: pathl
 
 
 def test_the_page_names_parts_that_there_are() -> None:
-    page = (ROOT / "docs" / "PERFORMANCE.md").read_text(encoding="utf-8")
+    page = (ROOT / "docs/reference/performance.md").read_text(encoding="utf-8")
     named = " ".join(re.findall(r"<!-- bench ([^:]+): ", page)).split()
     parts = harness.run(BENCH / "run", "--help", env={**os.environ, "COLUMNS": "9999"}).split()
     assert named and set(named) <= set(parts)

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* test_narrate.c - log events have the names and levels documented in docs/METRICS.md */
+/* test_narrate.c - log events have the names and levels in docs/reference/log-events.md */
 #include "node/cluster/narrate.h"
 
 #include <criterion/criterion.h>
@@ -266,7 +266,7 @@ Test(narrate, why_a_member_is_forgotten)
     cr_assert(tells(3, MEMBER_FORGOTTEN, 5, true, "removed with `aurora forget`"));
 }
 
-/* --- docs/METRICS.md --- */
+/* --- docs/reference/log-events.md --- */
 
 /* Adds to `said` all events that a source file can log. */
 static void note_source(const char *path)
@@ -313,7 +313,7 @@ static void take_row(char *row)
 
 Test(narrate, the_table_for_operators_has_every_event_with_its_level)
 {
-    FILE *file = fopen("docs/METRICS.md", "re");
+    FILE *file = fopen("docs/reference/log-events.md", "re");
     char row[4096];
     glob_t sources;
 
