@@ -5,8 +5,8 @@ info:
   version: 1.8.0
   description: >-
     Aurora is a decentralized service registry. Every node serves this API from its own copy of the registry;
-    docs/HTTP.md is the guide. Every route is also available under the prefixes /dev, /staging and /prod, which
-    --http-prefix can change. `x-right` is the permission that an access token needs on a node that runs with
+    docs/develop/http.md is the guide. Every route is also available under the prefixes /dev, /staging and /prod,
+    which --http-prefix can change. `x-right` is the permission that an access token needs on a node that runs with
     --access; without it, the node returns 401 or 403. Clients that exceed a rate limit get 429. The routes of
     an add-on that is turned off, for example with --jobs off, return 404.
   license: {name: Apache-2.0, url: https://www.apache.org/licenses/LICENSE-2.0}
@@ -96,14 +96,15 @@ paths:
         - {$ref: "#/components/parameters/Health"}
         - {$ref: "#/components/parameters/MinReputation"}
         - {$ref: "#/components/parameters/Serving"}
-        - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 100000, default: 10000}}
+        - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 100000, default: 10000}, description:
+            "The maximum number of peers: 10,000 by default, and up to 100,000"}
         - name: reputation
           in: query
-          description: Adds reputation_hint to each peer
+          description: If `true`, adds each peer's reputation as `reputation_hint`
           schema: {type: boolean, default: false}
         - name: with_health
           in: query
-          description: Adds each peer's status, health and related fields
+          description: If `true`, adds each peer's `status`, `health` and related fields, and its `weight` if it has one
           schema: {type: boolean, default: false}
         - {$ref: "#/components/parameters/IfNoneMatch"}
       responses:
@@ -174,15 +175,17 @@ paths:
         - {$ref: "#/components/parameters/Health"}
         - {$ref: "#/components/parameters/MinReputation"}
         - {$ref: "#/components/parameters/Serving"}
-        - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 10000, default: 10000}}
+        - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 10000, default: 10000}, description:
+            "The number of peers on a page: 10,000 by default, which is also the maximum"}
         - name: sort
           in: query
+          description: Sorts by `peer_id` (the default), `registered_at` or `-registered_at`
           schema: {type: string, enum: [peer_id, registered_at, -registered_at], default: peer_id}
         - name: contains
           in: query
           description: >-
-            A case-insensitive substring of the peer's ID, archetypes, description or metadata. Up to eight can be
-            given, and all must match.
+            A case-insensitive substring of the peer's ID, address, archetypes, description or metadata. Up to eight
+            can be given, and all must match.
           schema: {type: array, maxItems: 8, items: {type: string}}
         - name: address
           in: query
@@ -198,11 +201,13 @@ paths:
           schema: {type: string}
         - name: status
           in: query
-          description: Returns only peers with this status
+          description: Returns only peers with this status, `live` or `orphaned`
           schema: {type: string, enum: [live, orphaned]}
         - name: cursor
           in: query
-          description: The cursor from the previous response. Keep the other parameters unchanged.
+          description: >-
+            Returns the next page. Pass the `cursor` of the previous response, which is `null` on the last page. Keep
+            the other parameters unchanged.
           schema: {type: string}
         - {$ref: "#/components/parameters/IfNoneMatch"}
       responses:
@@ -438,7 +443,8 @@ paths:
       tags: [v1]
       summary: Open a WebSocket for registration, watches, messages and jobs
       description: >-
-        Messages are JSON objects with a `type`, as described in docs/WEBSOCKET.md. The peer stays registered while
+        Messages are JSON objects with a `type`, as described in docs/reference/websocket.md.
+        The peer stays registered while
         the client responds to pings.
       parameters:
         - {name: Upgrade, in: header, required: true, schema: {type: string, enum: [websocket]}}
@@ -525,7 +531,7 @@ paths:
     get:
       operationId: proxyToArchetype
       tags: [urls]
-      summary: Forward a request to an idle worker with this archetype
+      summary: Forward a request of any method to an idle worker with this archetype
       x-right: send
       responses: &passed
         default:
@@ -546,7 +552,7 @@ paths:
     get:
       operationId: proxyToPeer
       tags: [urls]
-      summary: Forward a request to a specific worker
+      summary: Forward a request of any method to a specific worker
       x-right: send
       responses: *passed
   /v1/peers/{id}/messages:
@@ -979,7 +985,8 @@ paths:
       summary: Exchange an invitation for the cluster's keys
       description: >-
         Used by `aurora accept`. The invitation contains a 16-byte secret, which is never transmitted. Values are in
-        base64url; docs/PROTOCOL.md defines `hash` and the packet format, and both packets use the cluster name
+        base64url; docs/internals/protocol.md defines `hash` and the packet format,
+        and both packets use the cluster name
         `invitation`. `question` is the new node's X25519 public key, followed by a packet encrypted with
         hash("invitation-question", secret, public key). That packet contains the new node's hostname, padded with
         zeros to 64 bytes. `answer` is this node's X25519 public key, followed by a packet encrypted with
@@ -1794,30 +1801,36 @@ components:
       name: meta
       in: query
       description: >-
-        Up to 8 metadata filters, sent as meta[KEY]=VALUE or meta.KEY=VALUE. Write strings without quotes, and other
-        values as JSON.
+        Up to 8 metadata filters, sent as `meta[KEY]=VALUE` or `meta.KEY=VALUE`, where KEY is a top-level field.
+        Write strings without quotes, and other values as JSON.
       style: deepObject
       explode: true
       schema: {type: object, additionalProperties: {type: string}}
     Exclude:
       name: exclude
       in: query
+      description: Omits the peer with this ID. It can be given up to 64 times.
       schema: {type: array, maxItems: 64, items: {$ref: "#/components/schemas/PeerId"}}
       explode: true
     Serving:
       name: serving
       in: query
-      description: Returns only those of the matching peers that should get traffic, as DNS does
+      description: >-
+        If `true`, returns only those of the matching peers that should get traffic, as DNS does. On `/discover`, it
+        implies `with_health=true`.
       schema: {type: boolean, default: false}
     MinReputation:
       name: min_reputation
       in: query
-      description: Returns only peers with at least this reputation score
+      description: Returns only peers with at least this reputation score, from 0 to 1
       schema: {type: number, minimum: 0, maximum: 1, multipleOf: 0.01}
     Health:
       name: health
       in: query
-      description: Returns only peers with this health. If it is repeated, any of the values matches.
+      description: >-
+        Returns only peers with this health (`healthy`, `unhealthy`, `unknown` or `any`), and adds each peer's health
+        to the response. If it is repeated, any of the values matches. An orphaned peer matches by its last known
+        health.
       schema: {type: array, items: {type: string, enum: [healthy, unhealthy, unknown, any]}}
       explode: true
     Wait:
@@ -1881,7 +1894,9 @@ components:
       description: peer_version is not greater than the current version
       content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}
     TooLarge:
-      description: The body exceeds 64 KiB, a message 1 MiB, the metadata 8 KiB (less with older releases; see OPERATIONS.md), or the rest of the record its limit
+      description: >-
+        The body exceeds 64 KiB, a message 1 MiB, the metadata 8 KiB (less with older releases; see
+        docs/reference/compatibility.md), or the rest of the record its limit
       content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}
     WrongType:
       description: The request's content type is not JSON
@@ -1982,7 +1997,8 @@ components:
         tags: {type: array, items: {type: string}, description: The peer's archetypes}
         representativeQueries: {type: array, items: {type: string}, description:
             "The `examples` field of the peer's metadata"}
-    PeerId: {type: string, minLength: 1, maxLength: 128}
+    PeerId: {type: string, minLength: 1, maxLength: 128, description:
+        "A unique name of up to 128 bytes in UTF-8, without control characters"}
     Time:
       type: string
       description: A UTC time in ISO 8601 format, with microseconds and without a time zone
@@ -1998,21 +2014,31 @@ components:
           maxLength: 255
           nullable: true
           description: >-
-            An IPv4 address, IPv6 address or hostname, without a port. The default is the request's source address.
+            An IPv4 address, IPv6 address or hostname, without a port. The default is the request's source address, or
+            the address of the client's machine.
             Behind an untrusted proxy, the field is required unless the port is 0.
         address_is_fallback: {type: boolean, description: Lets a node on the same machine choose the address as if it were missing}
         health_is_fallback: {type: boolean, description: Applies the health in `health_report` only if the peer does not exist}
         maintenance_is_fallback: {type: boolean, description: Applies the maintenance in `health_report` only if the peer does not exist}
         ip: {type: string, description: "An alias of `address`, for older clients"}
-        port: {oneOf: [{type: integer, minimum: 0, maximum: 65535}, {type: string, pattern: '^\d{1,5}(\.0)?$'}]}
-        archetypes: {type: array, nullable: true, maxItems: 16, items: {type: string, minLength: 1, maxLength: 64}}
-        metadata: {type: object, nullable: true, description: "Up to 8 KiB of JSON, returned exactly as sent"}
+        port: {oneOf: [{type: integer, minimum: 0, maximum: 65535}, {type: string, pattern: '^\d{1,5}(\.0)?$'}], description:
+            "The peer's port, or 0 if it accepts no connections"}
+        archetypes: {type: array, nullable: true, maxItems: 16, items: {type: string, minLength: 1, maxLength: 64}, description:
+            "Up to 16 service names or tags, of up to 64 bytes each. The default is none."}
+        metadata: {type: object, nullable: true, description:
+            "A JSON object of up to 8 KiB, which is returned exactly as sent. The default is `{}`."}
         ttl_seconds:
+          description: >-
+            How long the peer stays listed without a heartbeat, from 10 to 86,400. The default is the node's `--ttl`.
           oneOf:
             - {type: integer, nullable: true, minimum: 10, maximum: 86400}
             - {type: string, pattern: '^\d{2,5}(\.0)?$'}
-        weight: {type: integer, nullable: true, minimum: 1, maximum: 1000, description: The peer's relative share of the traffic. The default is 1.}
-        permanent: {type: boolean, nullable: true, description: Keeps a peer with a check registered while that fails.}
+        weight: {type: integer, nullable: true, minimum: 1, maximum: 1000, description:
+            "The peer's relative share of the traffic: 1 (the default) to 1,000. Any other value is ignored, with a
+            warning."}
+        permanent: {type: boolean, nullable: true, description:
+            "If `true`, keeps a peer with a `check` registered while the check fails. Without a check, this field is
+            ignored, with a warning."}
         check:
           type: object
           nullable: true
@@ -2039,9 +2065,12 @@ components:
             https: {type: boolean, default: false, description: "Uses HTTPS. Requires `path`."}
             verify: {type: boolean, default: true, description: "If false, an HTTPS check accepts any certificate"}
         health_report: {$ref: "#/components/schemas/HealthReport"}
-        public_key: {type: string, pattern: "^[0-9a-f]{64}$"}
-        peer_version: {type: integer, minimum: 1}
-        signature: {type: string, pattern: "^[0-9A-Fa-f]{128}$"}
+        public_key: {type: string, pattern: "^[0-9a-f]{64}$", description:
+            "The key of a self-certifying ID, in hex"}
+        peer_version: {type: integer, minimum: 1, description:
+            "For a self-certifying ID, a number that increases with every change"}
+        signature: {type: string, pattern: "^[0-9A-Fa-f]{128}$", description:
+            "For a self-certifying ID, the peer's signature in hex"}
     Confirmation:
       type: object
       required: [confirmed]
@@ -2094,6 +2123,7 @@ components:
         static: &static {type: boolean, description: Present if a node's configuration declares the peer}
     HealthReport:
       type: object
+      description: A report of the peer's health or maintenance
       additionalProperties: false
       properties:
         health: {type: string, enum: [healthy, unhealthy]}

@@ -1,6 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Runs the framework examples of docs/PYTHON.md and docs/JAVASCRIPT.md exactly as printed, each
-started as its users do."""
+"""Runs the manual's framework examples exactly as printed, each started as its users do."""
 
 from __future__ import annotations
 
@@ -214,14 +213,14 @@ def page_shown(place: Place) -> Iterator[Program]:
 
 
 START: Dict[str, Callable[[Place, str], Callable[[], None]]] = {
-    "FastAPI": fastapi,
-    "Django": django,
-    "Celery": celery,
-    "React": part_of_the_page("Printers.jsx"),
-    "Vue": part_of_the_page("Agents.vue"),
-    "Service worker": part_of_the_page("worker.js"),
-    "Deno": deno,
-    "Bun": bun,
+    "framework-fastapi": fastapi,
+    "framework-django": django,
+    "framework-celery": celery,
+    "framework-react": part_of_the_page("Printers.jsx"),
+    "framework-vue": part_of_the_page("Agents.vue"),
+    "framework-service-worker": part_of_the_page("worker.js"),
+    "framework-deno": deno,
+    "framework-bun": bun,
 }
 
 

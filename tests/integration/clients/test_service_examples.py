@@ -16,12 +16,12 @@ from typing import Any
 
 import pytest
 
+import manual
 from dialogue import Program
 from harness import BUILD, Cluster, aurora, free_port, run, secret_file, wait_until
 from history_peers import peer_environment
 from own_network import own_network  # noqa: F401 (a fixture)
 from releases import ROOT
-from test_documented_examples import examples
 from test_service_addresses import HERE, lan  # noqa: F401 (a fixture)
 
 pytestmark = pytest.mark.extended("needs Node.js and web frameworks")
@@ -44,17 +44,17 @@ process.stdin.resume();"""],
 ]  # fmt: skip
 
 
-def example(page: str, heading: str | None = None) -> str:
-    sections = examples(ROOT / page)
-    return str(sections[heading or next(iter(sections))][0][1])
+def readme(client: str) -> str:
+    return str((ROOT / "clients" / client / "README.md").read_text(encoding="utf-8"))
 
 
 def test_examples_with_a_port_have_a_check_and_heartbeats() -> None:
-    for page in ("docs/PYTHON.md", "docs/JAVASCRIPT.md", "clients/python/README.md",
-                 "clients/web/README.md"):  # fmt: skip
-        texts = [text for blocks in examples(ROOT / page).values() for _, text in blocks]
+    guides = [manual.page(f"{language}-register") + manual.page(f"{language}-jobs")
+              for language in ("python", "javascript")]  # fmt: skip
+    for page in (*guides, readme("python"), readme("web")):
+        texts = [block.text for block in manual.parse(page)]
         services = [text for text in texts if re.search(r"port(=|: )[1-9]", text)]
-        assert services and "AURORA_NODE" in (ROOT / page).read_text()
+        assert services and "AURORA_NODE" in page
         for text in services:
             assert re.search("check[=:]", text) and re.search(r"start_?[hH]eartbeat\(", text), text
 
@@ -81,16 +81,16 @@ def start_services(stack: contextlib.ExitStack, folder: pathlib.Path, **variable
                                               env=peer_environment(**variables)))  # fmt: skip
         stack.callback(os.killpg, program.process.pid, signal.SIGKILL)
 
-    (folder / "main.py").write_text(example("docs/PYTHON.md", "FastAPI"))
+    (folder / "main.py").write_text(manual.example("framework-fastapi"))
     start(sys.executable, "-m", "uvicorn", "main:app")
     run(sys.executable, "-m", "django", "startproject", "mysite", cwd=folder)
-    (folder / "mysite/mysite/wsgi.py").write_text(example("docs/PYTHON.md", "Django"))
+    (folder / "mysite/mysite/wsgi.py").write_text(manual.example("framework-django"))
     start("gunicorn", "-k", "gevent", "-b", "127.0.0.1:8001", "mysite.wsgi", cwd=folder / "mysite")
-    (folder / "tasks.py").write_text(example("docs/PYTHON.md", "Celery"))
+    (folder / "tasks.py").write_text(manual.example("framework-celery"))
     start(sys.executable, "-m", "celery", "-A", "tasks", "-b", "memory://", "worker", "-c", "1")
     start(sys.executable, ROOT / "clients/python/examples/server.py")
     shutil.copytree(BUILD / "web", folder / "node_modules" / "aurora-p2p")
-    start("node", "--input-type=module", "-e", example("clients/web/README.md"))
+    start("node", "--input-type=module", "-e", manual.parse(readme("web"))[0].text)
 
 
 @pytest.mark.release_check("waits for longer than a lease")
@@ -119,7 +119,7 @@ def test_readme_service_gets_traffic_while_its_node_is_down(
     home = cluster.add("home", ["--bind", f"{HERE}:0", "--http", "127.0.0.1:4780"])
     other, _ = add_other(), cluster.add("third", ["--bind", f"{HERE}:0", "--check-takeover", "off"])
     cluster.wait_all_alive()
-    start = example("clients/python/README.md").partition("    client.wait_for")[0]
+    start = manual.parse(readme("python"))[0].text.partition("    client.wait_for")[0]
     program = start + """    import http.server as h
     h.ThreadingHTTPServer(("", 8080), h.SimpleHTTPRequestHandler).serve_forever()"""
     (tmp_path / "health").touch()

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Runs the examples of GETTING-STARTED.md, the API pages and the console exactly as printed,
-against the nodes of `make run`."""
+"""Runs the examples of the API pages and the console exactly as printed, against the nodes of
+`make run`."""
 
 from __future__ import annotations
 
@@ -17,6 +17,7 @@ from typing import Any, Callable, Dict, Iterator, List, Tuple
 import pytest
 
 import harness
+import manual
 import npm
 import pages
 from dialogue import LINE_TIMEOUT_S, Program
@@ -28,64 +29,43 @@ pytestmark = pytest.mark.extended("needs a browser")
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 BROWSER = pathlib.Path(__file__).resolve().parents[1] / "console" / "browser"
-TUTORIAL = ROOT / "docs" / "GETTING-STARTED.md"
 HELLO = ROOT / "clients" / "examples"
-PARTS = re.compile(r"^#+ ([^\n]+)$|^```(\w+)\n(.*?)^```$", re.M | re.S)
 TRIED = re.compile(r'<pre data-language="(\w+)">\n(.*?)</pre>', re.S)
-BLOCKS = re.compile(r"(?:^    .*\n)+", re.M)
 
-API_PAGES = ("HTTP", "WEBSOCKET", "MESSAGES", "JOBS", "PYTHON", "JAVASCRIPT", "WEBRTC")
+# This file runs every example whose name begins with one of these topics.
+TOPICS = ("http", "websocket", "messages", "jobs", "python", "javascript", "webrtc")
+HELLO_EXAMPLES = ("hello-start", "hello-curl", "hello-script", "hello-page")
+# Languages of output, transcripts and configuration files.
+NOT_PROGRAMS = ("text", "console", "json", "ini", "nginx")
+# Commands that install from the network, or in which the reader must fill in a value.
+NOT_RUN = re.compile("pip install |AURORA_NODE=HOST:|echo SECRET ")
 TIME = re.compile(r"\d{4}-\d\d-\d\dT[\d:.]+")
 
-# Sections whose examples run until they are stopped, with patterns for the output that the page
+# Examples that run until they are stopped, with patterns for the output that the page
 # does not show.
 ENDLESS = {
-    "MESSAGES: Publish/subscribe groups": ["^published"],
-    "PYTHON: Watch for changes": [],
-    "JAVASCRIPT: Register, discover and watch": [],
-    "WEBRTC: Connect two browsers": ["window 0: .* says hello", "window 1: .* says hello"],
+    "messages-publishsubscribe-groups": ["^published"],
+    "python-watch": [],
+    "javascript-register": [],
+    "webrtc-connect-two-browsers": ["window 0: .* says hello", "window 1: .* says hello"],
 }
-# Sections that continue the example of an earlier one.
+# Examples that continue an earlier one.
 CONTINUES = {
-    "HTTP: Send heartbeats": "HTTP: Register a peer",
-    "HTTP: Discover peers": "HTTP: Register a peer",
+    "http-heartbeat": "http-register",
+    "http-discover": "http-register",
 }
 
 
-def examples(page: pathlib.Path) -> Dict[str, List[Tuple[str, str]]]:
-    """Returns {heading: [(language, text), ...]} for all sections with examples."""
-    found: Dict[str, List[Tuple[str, str]]] = {}
-    heading = ""
-    for title, language, text in PARTS.findall(page.read_text(encoding="utf-8")):
-        heading = title or heading
-        if language:
-            found.setdefault(heading, []).append((language, text))
-    return found
+def examples(*topics: str) -> Dict[str, List[Tuple[str, str]]]:
+    """Returns {name: [(language, text), ...]} for all examples of these topics."""
+    names = [block.name for page in manual.pages().values() for block in manual.parse(page)]
+    return {name: [(block.language, block.text) for block in manual.blocks(name)]
+            for topic in topics for name in names if name.startswith(f"{topic}-")}  # fmt: skip
 
 
-def commands(word: str) -> str:
-    """Returns the tutorial's only code block that contains this word."""
-    blocks = BLOCKS.findall(TUTORIAL.read_text(encoding="utf-8"))
-    (block,) = [block for block in blocks if word in block]
-    return str(block)
-
-
-def api_examples() -> Tuple[Dict[str, Any], Dict[str, Any]]:
-    """Returns the examples that this file runs, and those that test_frameworks.py runs."""
-    own, frameworks = {}, {}
-    for name in API_PAGES:
-        page = ROOT / "docs" / f"{name}.md"
-        _, _, after = page.read_text(encoding="utf-8").partition("\n## Frameworks")
-        for heading, blocks in examples(page).items():
-            if f"\n### {heading}\n" in after:
-                frameworks[heading] = blocks
-            elif blocks[0][0] != "nginx":
-                own[f"{name}: {heading}"] = blocks
-    return own, frameworks
-
-
-EXAMPLES, FRAMEWORKS = api_examples()
-RECEIVERS = dict(EXAMPLES.pop("MESSAGES: Receiving in a program"))  # these need a sender
+EXAMPLES = examples(*TOPICS)
+FRAMEWORKS = examples("framework")  # test_frameworks.py runs these
+RECEIVERS = dict(EXAMPLES.pop("messages-receiving-in-a-program"))  # these need a sender
 
 
 class Programs:
@@ -208,6 +188,18 @@ def is_shown(shown: str, lines: List[str]) -> bool:
     return re.fullmatch(pattern, normalised("".join(lines))) is not None
 
 
+def test_every_program_in_the_api_pages_has_a_name_that_is_run() -> None:
+    assert [topic for topic in TOPICS if not examples(topic)] == []
+    tested = {*examples(*TOPICS), *FRAMEWORKS, *HELLO_EXAMPLES}
+    for path, page in manual.pages().items():
+        blocks = manual.parse(page)
+        if path.stem in TOPICS or any(block.name in tested for block in blocks):
+            untested = [block.text for block in blocks
+                        if block.name not in tested and block.language not in NOT_PROGRAMS
+                        and not NOT_RUN.search(block.text)]  # fmt: skip
+            assert untested == [], f"add <!-- example: TOPIC-NAME --> in {path}"
+
+
 @pytest.mark.parametrize("section", [name for name in EXAMPLES if name not in ENDLESS])
 def test_example_prints_the_documented_output(demo: None, programs: Programs, section: str) -> None:
     blocks = EXAMPLES.get(CONTINUES.get(section, ""), []) + EXAMPLES[section]
@@ -257,8 +249,7 @@ def test_example_receives_a_message(demo: None, programs: Programs, language: st
 
 
 def test_the_tutorial_prints_the_two_programs_that_it_starts() -> None:
-    programs = examples(TUTORIAL)["Call a script from a web page"]
-    (_, script), (_, page) = programs
+    script, page = manual.example("hello-script"), manual.example("hello-page")
     assert script == (HELLO / "hello.py").read_text(encoding="utf-8")
     assert page == (HELLO / "hello.html").read_text(encoding="utf-8")
 
@@ -266,7 +257,7 @@ def test_the_tutorial_prints_the_two_programs_that_it_starts() -> None:
 @pytest.mark.parametrize("first", ["script", "page"])
 def test_a_page_asks_and_a_script_answers(demo: None, programs: Programs, first: str) -> None:
     def start_script() -> Program:
-        script = programs.start("sh", "-ec", commands("hello.py"), cwd=ROOT, PYTHONPATH="")
+        script = programs.start("sh", "-ec", manual.example("hello-start"), cwd=ROOT, PYTHONPATH="")
         script.says("^Press Enter")
         return script
 
@@ -277,7 +268,7 @@ def test_a_page_asks_and_a_script_answers(demo: None, programs: Programs, first:
         open_file(programs, HELLO / "hello.html", windows=1)
         script = start_script()
     programs.print_all(["^asked to shout hello$", "^window 0: HELLO!$"])
-    assert programs.start("sh", "-ec", commands("/v1/ask")).says("HELLO!")
+    assert programs.start("sh", "-ec", manual.example("hello-curl")).says("HELLO!")
     script.tell("")
     assert script.ends() == 0, script.lines
 
@@ -299,9 +290,7 @@ def test_examples_run_with_the_documented_token_where_writes_need_one(
     keys = harness.secret_file(programs.folder / "keys", harness.aurora("key", "new"))
     options = ["--access", "write", "--key-file", keys, "--http", "127.0.0.1:4780"]
     node = cluster.add("n0", options).wait_converged()
-    page = (ROOT / "docs" / "SECURING.md").read_text(encoding="utf-8")
-    (setup,) = [block for block in BLOCKS.findall(page) if "curl()" in block]
-    setup = setup.replace("sudo aurora", f"aurora --data {node.data}")
-    (_, text), (_, shown) = EXAMPLES["HTTP: Register a peer"][:2]
+    setup = manual.example("token-for-curl").replace("sudo aurora", f"aurora --data {node.data}")
+    (_, text), (_, shown) = EXAMPLES["http-register"][:2]
     run_sh(programs, f"node=http://{node.http}\n{setup}{text}")
     assert programs.all[-1].ends() == 0 and is_shown(shown, programs.lines()), programs.lines()

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""docs/openapi.yaml and docs/HTTP.md describe every route of the node and its add-ons, and its real
-answers."""
+"""docs/openapi.yaml and docs/reference/routes.md describe every route of the node and its add-ons,
+and its real answers."""
 
 import pathlib
 import re
@@ -79,8 +79,8 @@ def has_field(schema, path):
 def test_each_route_is_described():
     described = {route: said.get("x-right") for route, said in operations().items()}
     assert described == {**routes(), **PAGES}, "method, path and x-right in docs/openapi.yaml"
-    text = plain((ROOT / "docs" / "HTTP.md").read_text(encoding="utf-8"))
-    assert [route for route in routes() if f"`{route}`" not in text] == [], "in docs/HTTP.md"
+    text = plain((ROOT / "docs/reference/routes.md").read_text(encoding="utf-8"))
+    assert [route for route in routes() if f"`{route}`" not in text] == [], "run `make reference`"
 
 
 def lacks(asked, answer, said):
