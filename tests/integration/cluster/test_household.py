@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Follows docs/INVITATIONS.md as printed, with a home server behind a forwarded port, a desktop, a
+"""Follows the manual's invitations, with a home server behind a forwarded port, a desktop, a
 roaming laptop and a cloud machine."""
 
 import contextlib
@@ -12,9 +12,10 @@ import time
 
 import pytest
 
+import manual
 import releases
 from harness import BUILD, aurora, run, wait_until
-from hosts import OWNER, ROOT, Host
+from hosts import OWNER, Host
 
 pytestmark = [
     pytest.mark.extended("needs root and `make static`", minutes=2),
@@ -31,6 +32,22 @@ ROUTER = """table ip nat {
 }"""
 FORWARDED = """iifname wan udp dport 4747 dnat to 192.168.1.10
                iifname wan tcp dport 4780 dnat to 192.168.1.10"""
+
+EVERYDAY_USE = """
+desktop$ aurora serve --id kai --archetype shout -- tr a-z A-Z &
+laptop$ aurora ask --wait shout hello
+HELLO
+desktop$ aurora serve --archetype gpu --http http://127.0.0.1:11434 --inference-only &
+laptop$ curl -fsS http://127.0.0.1:4780/at/gpu/v1/models \
+-H "Authorization: Bearer $(aurora token new --can send:gpu)"
+...llama3.2...
+"""
+UPGRADE = """
+server$ sudo aurora members --all
+All 4 nodes agree...
+desktop$ sudo build/static/install
+desktop$ aurora status --wait --timeout 60
+"""
 
 
 class World:
@@ -120,16 +137,17 @@ def pattern(text):
     return ".*".join(map(re.escape, text.split("...")))
 
 
-def manual():
-    """Returns {heading: [(machine, command, lines of output)]}."""
-    sections = {}
-    for section in (ROOT / "docs/INVITATIONS.md").read_text(encoding="utf-8").split("\n## ")[1:]:
-        blocks = "".join(re.findall(r"```console\n(.*?)```", section, re.S))
-        parts = re.split(r"^(\w+)\$ (.*)\n", blocks, flags=re.M)[1:]
-        steps = list(zip(parts[::3], parts[1::3], map(str.splitlines, parts[2::3])))
-        if steps:
-            sections[section.partition("\n")[0]] = steps
-    return sections
+def steps_of(session):
+    """Returns [(machine, command, lines of output)]."""
+    parts = re.split(r"^(\w+)\$ (.*)\n", session, flags=re.M)[1:]
+    assert parts
+    return list(zip(parts[::3], parts[1::3], map(str.splitlines, parts[2::3])))
+
+
+def example(name, host4="desktop"):
+    """Returns an example's steps, with the household's machines in place of the guides' hosts."""
+    text = "".join(block.text for block in manual.blocks(name)).replace("host4", host4)
+    return steps_of(text.replace("host1", "server").replace("10.0.0.1", "192.168.1.10"))
 
 
 def start_model_server(machine):
@@ -145,8 +163,8 @@ def delegate_through_mcp(machine):
     assert "FROM AN AGENT" in machine.sh(f"echo {shlex.quote(call)} | aurora mcp", OWNER)
 
 
-def rotate_key(world, status):
-    """Edits the key files as SECURING.md describes."""
+def rotate_key(world):
+    """Edits the key files as the security guide describes."""
     machines = [machine for name, machine in world.machines.items() if name != "cloud"]
     old, new = machines[0].sh("cat /etc/aurora/keys").strip(), aurora("key", "new")
     steps = ([old, new], "has both keys"), ([new, old], "uses the new"), ([new], "the same key")
@@ -158,7 +176,7 @@ def rotate_key(world, status):
             return advice in machines[0].sh("aurora key status")
 
         wait_until(is_done, 30, f"step {advice}")
-        world.enter(*status)
+        world.enter("server", "sudo aurora key status", [])
 
 
 def roll_back(machine, address):
@@ -172,15 +190,14 @@ def roll_back(machine, address):
 
 
 def test_a_household_follows_the_manual(tmp_path):
-    sections = manual()
     with contextlib.ExitStack() as stack:
         world = World(tmp_path, stack)
         laptop = world.machines["laptop"]
-        for heading in ("Creating a cluster", "Adding a machine", "Inviting over the internet"):
-            world.follow(sections.pop(heading))
+        for name in ("first-invitation", "invite-host", "invite-over-internet"):
+            world.follow(example(name))
 
         start_model_server(world.machines["desktop"])
-        worker, job, lender, model = sections.pop("Using the node without sudo")
+        worker, job, lender, model = steps_of(EVERYDAY_USE)
         world.follow([worker, lender, job])
         world.eventually(model)
         delegate_through_mcp(laptop)
@@ -192,17 +209,16 @@ def test_a_household_follows_the_manual(tmp_path):
         print(f"{time.monotonic() - started:.1f} s from changing networks to the first answer")
         world.eventually(model)
 
-        check, *upgrade = sections.pop("Upgrading the cluster")
+        check, *upgrade = steps_of(UPGRADE)
         for name, address in zip(world.machines, ("", "192.168.1.20", "10.9.0.55", "172.31.0.5")):
             world.eventually(check)
             roll_back(world.machines[name], address)
             world.follow([(name, *step[1:]) for step in upgrade])
             world.eventually(job)
 
-        reset, forget, key_status = sections.pop("Leaving a cluster")
+        reset, forget = example("remove-host", host4="cloud")
         world.enter(*reset)
         world.eventually(forget)
-        rotate_key(world, key_status)
+        rotate_key(world)
         world.eventually(job)
         world.eventually((*check[:2], ["All 3 nodes agree..."]))
-    assert not sections, "all examples were run"

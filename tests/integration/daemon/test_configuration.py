@@ -1,17 +1,16 @@
 # SPDX-License-Identifier: Apache-2.0
-"""How a node chooses the address that it advertises, and the examples of docs/CONFIGURATION.md."""
+"""How a node chooses the address that it advertises, and the manual's example configurations."""
 
 import os
-import pathlib
 import re
 
 import pytest
+import manual
 from harness import BUILD, NODE, aurora, ended, environment, run, secret_file, wait_until
 from own_network import any_address, own_network  # noqa: F401
 
 pytestmark = pytest.mark.extended("has more cases than `make test` has time for")
 
-PAGE = pathlib.Path(__file__).resolve().parents[3] / "docs/CONFIGURATION.md"
 needs_network = pytest.mark.usefixtures("own_network")
 
 
@@ -72,7 +71,7 @@ def test_advertise_takes_an_interface_or_a_host_name(tmp_path):
 
 
 def test_the_documented_commands_print_what_the_page_shows():
-    (block,) = re.findall(r"```console\n(.*?)```", PAGE.read_text(), re.DOTALL)
+    block = manual.example("check-configuration")
     examples = re.findall(r"^\$ (.*)\n((?:[^$].*\n)*)", block, re.MULTILINE)
     assert len(examples) == 2
     for command, output in examples:
@@ -82,7 +81,7 @@ def test_the_documented_commands_print_what_the_page_shows():
 
 @pytest.mark.usefixtures("any_address")
 def test_the_documented_file_is_valid(tmp_path):
-    (text,) = re.findall(r"```ini\n(.*?)```", PAGE.read_text(), re.DOTALL)
+    text = manual.example("configuration-file")
     (tmp_path / "node.conf").write_text(text)
     key = secret_file(tmp_path / "keys", aurora("key", "new"))
     variables = {"AURORA_CONFIG": str(tmp_path / "node.conf"), "AURORA_KEY_FILE": key,

@@ -4,12 +4,11 @@ covers the packages. `make test-systemd` runs the long version of both."""
 
 import json
 import os
-import re
 import shutil
-import textwrap
 
 import pytest
 
+import manual
 from harness import BUILD, ended, run, wait_until
 from hosts import ROOT, UNIT_DIRECTORY, connected_hosts
 from installations import (LONG, OLD, STATIC, check_boots, check_key_is_followed, fingerprints,
@@ -70,11 +69,10 @@ def test_installed_and_invited_machines_boot(tmp_path):
 
 @only_long
 def test_make_install_and_the_steps_of_the_manual(host):
-    manual = (ROOT / "docs/INSTALL.md").read_text(encoding="utf-8")
-    steps = re.search(r"(?:^    .*\n)+", manual.partition("## Running a node as")[2], re.M)[0]
+    steps = manual.example("service-after-make-install")
     run("make", "-C", ROOT, f"BUILD={os.path.relpath(BUILD, ROOT)}", "-o", "all", "install",
         f"DESTDIR={host.folder}", "PREFIX=/usr/local")  # fmt: skip
-    host.sh("set -e\n" + textwrap.dedent(steps).replace("sudo ", ""))
+    host.sh("set -e\n" + steps.replace("sudo ", ""))
     check_boots(host, BIN)
     host.sh(f"make -C {ROOT} uninstall PURGE=1")
     assert host.sh("find /etc /var/lib /usr/local -name '*aurora*'") == ""
@@ -181,8 +179,7 @@ def test_an_upgrade_leaves_a_template_without_secrets(host):
 
 
 def test_machines_of_a_template_join_with_the_script_of_the_manual(tmp_path):
-    manual = (ROOT / "docs/INSTALL.md").read_text(encoding="utf-8")
-    script = re.search(r"```sh\n(.*?)```", manual.partition("## System images")[2], re.S)[1]
+    script = manual.example("first-boot")
     with connected_hosts(tmp_path, 2) as (first, second):
         first.install_like_the_packages()
         first.sh("aurora reset --template --yes")
