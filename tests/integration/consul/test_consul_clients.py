@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Real Consul clients work with the examples of docs/CONSUL.md, and the responses match those of a
+"""Real Consul clients work with the examples of the manual, and the responses match those of a
 real Consul. Each test has its own network namespace, so it can use the printed port."""
 
 from __future__ import annotations
@@ -14,15 +14,15 @@ import pytest
 
 import conda
 from harness import NODE, Node, aurora, run, secret_file, wait_until
+from manual import example
 from own_network import own_network  # noqa: F401  (fixture)
 from test_consul_labels import PORT, RULE, container
 from test_consul_routes import add, report, statuses
-from test_dns import BLOCKS, ROOT, Town
+from test_dns import Town
 from test_service_addresses import HERE, lan  # noqa: F401  (fixture)
 
 pytestmark = [pytest.mark.extended("needs programs from conda-forge"), pytest.mark.uses_addons]
 
-PRINTED = dict(BLOCKS.findall((ROOT / "docs" / "CONSUL.md").read_text(encoding="utf-8")))
 TRAEFIK = """entryPoints: {all: {address: "127.0.0.1:8003"}}
 global: {checkNewVersion: false}
 """
@@ -109,7 +109,7 @@ def test_traefik_follows_labels_weights_and_maintenance(
     traefik: pathlib.Path, site: Site, mode: str
 ) -> None:
     node = site.node
-    site.start_traefik(traefik, PRINTED["traefik"].replace("watch: true", mode))
+    site.start_traefik(traefik, example("traefik-catalogue").replace("watch: true", mode))
     deploy(node, "a", "shop v1", 1, "old")
     site.wait_shares("old", {"a": 4})
     deploy(node, "b", "shop", 2, "new")
@@ -131,9 +131,8 @@ def test_traefik_follows_the_manuals_peer_to_another_address(
     traefik: pathlib.Path, site: Site
 ) -> None:
     """Neither its tags nor its status change, and its Traefik service has no label."""
-    text = (ROOT / "docs" / "CONSUL.md").read_text(encoding="utf-8")
-    body = json.JSONDecoder().raw_decode(text, text.index('{"peer_id"'))[0]
-    site.start_traefik(traefik, PRINTED["traefik"])
+    body = json.loads(example("labelled-peer"))
+    site.start_traefik(traefik, example("traefik-catalogue"))
     for peer in "ab":
         assert site.node.post("/register", {**body, "address": ADDRESSES[peer]}).ok
         site.wait_shares("shop.example.com", {peer: 2})
@@ -148,9 +147,10 @@ def test_prometheus_finds_tagged_peers_that_are_not_in_maintenance(
     for peer in "ab":
         add(site.node, peer, "shop", "metrics", address=ADDRESSES[peer], port=8080)
     own = f"[metrics], token: {site.token}, refresh_interval: 100ms"
+    configuration = example("consul-prometheus").replace("[metrics]", own)
     site.start(prometheus, "--web.listen-address=127.0.0.1:9090",
                f"--storage.tsdb.path={site.folder}/prometheus",
-               f"--config.file={site.write(PRINTED['prometheus'].replace('[metrics]', own))}")
+               f"--config.file={site.write(configuration)}")
 
     def targets() -> Set[str]:
         response = site.node.session.get("http://127.0.0.1:9090/api/v1/targets", timeout=5)
@@ -165,7 +165,7 @@ def test_prometheus_finds_tagged_peers_that_are_not_in_maintenance(
 
 def test_python_library_reads_and_blocks(site: Site) -> None:
     add(site.node, "a", "shop", "v2")
-    program_text = PRINTED["python"].replace("4780", f"4780, token={site.token!r}") + f"""
+    program_text = example("consul-python").replace("4780", f"4780, token={site.token!r}") + f"""
 import time
 client = consul.Consul(port=4780, token={site.token!r}, dc="dc1", consistency="stale")
 assert [one["Service"]["ID"] for one in instances] == ["a"]

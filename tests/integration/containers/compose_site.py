@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Two hosts that each have a Docker Engine, a node and `aurora containers`, and Traefik on the
-second one. Its options and the Compose service are those that docs/CONTAINERS.md prints.
+second one. Its options and the Compose service are those that the manual prints.
 
 Each host has its own /run, so the engine's socket is always the one that the test has started.
 """
@@ -15,11 +15,11 @@ import threading
 import time
 from typing import Any, Callable, Iterator
 
-from docker_hosts import ROOT, Host, Lab, from_conda
+from docker_hosts import Host, Lab, from_conda
 from harness import wait_until
+from manual import example
 from traffic import VERSIONS
 
-PAGE = (ROOT / "docs/CONTAINERS.md").read_text().partition("\n## Registering containers")[2]
 SOCKET = "unix:///run/docker.sock"
 PORT = 8000
 REQUEST_EVERY_S = 0.02
@@ -27,16 +27,12 @@ TIMEOUT_S = 60
 RULE = "Host(`shop.example.com`)"
 
 
-def example(language: str) -> str:
-    return re.findall(rf"```{language}\n(.*?)```", PAGE, re.S)[0]
-
-
 def traefik_options() -> list[str]:
-    return re.findall(r"--providers\.\S+", example("sh"))
+    return re.findall(r"--providers\.\S+", example("traefik-options"))
 
 
 def compose_file(image: str = "web", rule: str = RULE, drains: bool = True) -> str:
-    text = example("yaml")
+    text = example("labelled-service")
     assert RULE in text and "image: shop" in text and "stop_signal" in text
     text = text.replace(RULE, rule).replace("image: shop", f"image: {image}")
     return text if drains else re.sub(r".*stop_signal.*\n", "", text)

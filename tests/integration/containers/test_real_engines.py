@@ -9,8 +9,9 @@ import pytest
 
 from compose_site import (OPERATIONS, RULE, TIMEOUT_S, Load, Site, compose_site, request,
                           undrained_rounds)  # fmt: skip
-from docker_hosts import BUILD, ROOT, Lab
+from docker_hosts import BUILD, Lab
 from harness import wait_until
+from manual import example
 
 pytestmark = [
     pytest.mark.extended("needs root, Docker Engine, Compose and Traefik", minutes=5),
@@ -154,7 +155,7 @@ def test_the_static_program_reaches_the_engine(site: Site) -> None:
 
 
 def test_the_pages_first_line_starts_a_node_on_loopback() -> None:
-    line = re.findall(r"^\$ (.*)", (ROOT / "docs/CONTAINERS.md").read_text(), re.M)[0]
+    line = re.findall(r"^\$ (.*)", example("docker-demo"), re.M)[0]
     with Lab() as lab:
         (host,) = lab.docker_hosts(1)
         host.aurora_image()

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Ordinary programs find peers by DNS with the configuration from docs/DNS.md. They run in their
+"""Ordinary programs find peers by DNS with the configuration from the manual. They run in their
 own network namespace, so they can use the ports that are printed there."""
 
 from __future__ import annotations
@@ -22,15 +22,12 @@ import pytest
 import harness
 import resolved
 from harness import run, wait_until
+from manual import example
 from own_network import own_loopback
 
 pytestmark = pytest.mark.extended("needs dig and other DNS software")
 
-ROOT = pathlib.Path(__file__).resolve().parents[3]
-BLOCKS = re.compile(r"^```(\S+)\n(.*?)^```$", re.M | re.S)
-PRINTED = dict(BLOCKS.findall((ROOT / "docs" / "DNS.md").read_text(encoding="utf-8")))
-
-LEFT_S = 5  # docs/DNS.md: a peer that has left gets no new connections after this many seconds
+LEFT_S = 5  # documented: a peer that has left gets no new connections after this many seconds
 PEERS = {"web-a": "127.0.0.2", "web-b": "127.0.0.3"}
 
 NGINX = "daemon off; pid {folder}/nginx.pid; events {{}} http {{ access_log off; {printed} }}"
@@ -78,19 +75,20 @@ class Town:
         # This node never becomes ready, because nothing listens on its seed's address.
         lost = ["--dns", "127.0.0.57:53", "--seed", "127.0.0.1:9", "--join-wait", "600"]
         self.start_node("lost", lost, is_converged=False)
-        self.start("dnsmasq", "-k", "-C", self.write(f"{PRINTED['dnsmasq']}no-resolv\nno-hosts\n"
+        forwarding = example("dnsmasq-forwarding")
+        self.start("dnsmasq", "-k", "-C", self.write(f"{forwarding}no-resolv\nno-hosts\n"
                    "user=root\nbind-interfaces\nlisten-address=127.0.0.56\n"))  # fmt: skip
-        configuration = PRINTED["systemd-resolved"] + PRINTED["container"]
+        configuration = example("resolved-forwarding") + example("resolved-for-containers")
         self.start(*resolved.command(self.folder, configuration))
-        nginx = NGINX.format(folder=self.folder, printed=PRINTED["nginx"])
+        nginx = NGINX.format(folder=self.folder, printed=example("nginx-variable"))
         self.start("nginx", "-e", "stderr", "-c", self.write(nginx))
-        backend = PRINTED["haproxy"].partition("\n\n")[2].replace(" check", "")
+        backend = example("haproxy-backend").partition("\n\n")[2].replace(" check", "")
         many = backend.replace("web", "many").replace(" 10 ", f" {MANY} ")
-        haproxy = HAPROXY.format(folder=self.folder, printed=PRINTED["haproxy"], many=many)
+        haproxy = HAPROXY.format(folder=self.folder, printed=example("haproxy-backend"), many=many)
         self.start("haproxy", "-db", "-f", self.write(haproxy))
         self.start(*self.asking("127.0.0.53"), "prometheus", "--web.listen-address=127.0.0.1:9090",
                    f"--storage.tsdb.path={self.folder}/prometheus",
-                   f"--config.file={self.write(PRINTED['prometheus'] + SCRAPING)}")  # fmt: skip
+                   f"--config.file={self.write(example('dns-prometheus') + SCRAPING)}")
 
     def start_container(self) -> None:
         """Starts a container with its own network and a link to this one. Without a link,

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The real Traefik routes to 40 services with the one URL from docs/DNS.md. It runs in its own
+"""The real Traefik routes to 40 services with the one URL from the manual. It runs in its own
 network namespace, so it can use the printed port. One Caddy plays all peers."""
 
 from __future__ import annotations
@@ -12,8 +12,9 @@ import pytest
 import conda
 from certificates import Authority
 from harness import wait_until
+from manual import example
 from own_network import own_loopback
-from test_dns import PRINTED, Town
+from test_dns import Town
 from test_upstreams import VERSIONS
 
 pytestmark = pytest.mark.extended("needs programs from conda-forge")
@@ -49,7 +50,7 @@ class Fleet(Town):
                    "--config", self.write(CADDY.format(chain=chain, key=key)))  # fmt: skip
         static = f"checked 127.0.0.1:8443 check=https ca={authority.file} interval=1"
         self.node = self.start_node("n0", ["--http", "127.0.0.1:4780", "--service", static])
-        printed = PRINTED["traefik"].replace("known=true", "known=true&domain=example.com")
+        printed = example("traefik-http").replace("known=true", "known=true&domain=example.com")
         file = self.write(printed + TRAEFIK.format(authority=authority.file))
         self.start(traefik, f"--configFile={file.rename(self.folder / 'traefik.yml')}")
 

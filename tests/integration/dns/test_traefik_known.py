@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The real Traefik 2 and 3, with hand-written routers and the URLs of docs/DNS.md."""
+"""The real Traefik 2 and 3, with hand-written routers and the URLs of the manual."""
 
 import http.server
 import json
@@ -12,13 +12,14 @@ from typing import Iterator, Tuple
 import pytest
 
 import conda
+import manual
 from harness import Node, free_port, wait_until
-from known import ROOT, start_instance, stop_instance
+from known import start_instance, stop_instance
 
 pytestmark = [pytest.mark.extended("needs programs from conda-forge"),
               pytest.mark.release_check("needs programs from conda-forge")]
 
-MANUAL = (ROOT / "docs/DNS.md").read_text(encoding="utf-8")
+MANUAL = manual.page("traefik-http")
 URLS = {"3.7.1": re.findall(r"endpoint: http://[\d.:]+(/v1/traefik\S*)", MANUAL)[0],
         "2.11.2": re.findall(r"For Traefik 2, use `(.*?)`", MANUAL)[0]}
 ROUTERS = {"http": {

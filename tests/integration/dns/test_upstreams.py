@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Proxies use peers as servers with the configuration from docs/DNS.md, also while the node
+"""Proxies use peers as servers with the configuration from the manual, also while the node
 restarts. Debian 12 has no Traefik, and its nginx cannot read SRV records."""
 
 from __future__ import annotations
@@ -18,8 +18,9 @@ import bulk
 import conda
 import harness
 from harness import wait_until
+from manual import example
 from own_network import own_loopback
-from test_dns import HAPROXY, NGINX, PEERS, PRINTED, Town, through, wait_left
+from test_dns import HAPROXY, NGINX, PEERS, Town, through, wait_left
 
 pytestmark = pytest.mark.extended("needs programs from conda-forge")
 
@@ -47,16 +48,17 @@ class Proxies(Town):
         self.node = self.start_node("n0", ["--http", "127.0.0.1:4780", "--dns", "127.0.0.1:4753"])
         for peer, address in PEERS.items():
             self.serve(peer, address)
-        for program, block in [("nginx", "nginx"), (self.programs["nginx"], "nginx-upstream")]:
-            text = NGINX.format(folder=self.folder, printed=PRINTED[block])
+        for program, block in [("nginx", "nginx-variable"),
+                               (self.programs["nginx"], "nginx-upstream")]:
+            text = NGINX.format(folder=self.folder, printed=example(block))
             self.start(program, "-e", "stderr", "-c", self.write(f"user root; {text}"))
-        haproxy = HAPROXY.format(folder=self.folder, printed=PRINTED["haproxy"], many="")
+        haproxy = HAPROXY.format(folder=self.folder, printed=example("haproxy-backend"), many="")
         self.start("haproxy", "-db", "-f", self.write(haproxy))
         self.start("env", f"HOME={self.folder}", self.programs["caddy"], "run", "--adapter",
-                   "caddyfile", "--config", self.write(PRINTED["caddy"]))  # fmt: skip
+                   "caddyfile", "--config", self.write(example("caddy-proxy")))  # fmt: skip
         # Traefik recognises the file's format by its extension.
         rules = self.write(RULES).rename(self.folder / "rules.yml")
-        traefik = self.write(PRINTED["traefik"] + TRAEFIK.format(rules=rules))
+        traefik = self.write(example("traefik-http") + TRAEFIK.format(rules=rules))
         self.start(self.programs["traefik"],
                    f"--configFile={traefik.rename(self.folder / 'traefik.yml')}")  # fmt: skip
 
@@ -165,8 +167,9 @@ def node_down(town: Proxies) -> Iterator[None]:
 def test_haproxy_keeps_its_servers_during_a_long_outage(town: Proxies) -> None:
     """Shortens the default holds from 30 seconds. A second HAProxy, which lacks the manual's holds
     and has longer defaults than the first, shows when they have run out."""
-    without_holds = re.sub(r" *hold (timeout|other) .*\n", "", PRINTED["haproxy"])
-    for port, printed, hold in (8011, PRINTED["haproxy"], "1s"), (8012, without_holds, "4s"):
+    with_holds = example("haproxy-backend")
+    without_holds = re.sub(r" *hold (timeout|other) .*\n", "", with_holds)
+    for port, printed, hold in (8011, with_holds, "1s"), (8012, without_holds, "4s"):
         defaults = f"\n hold timeout {hold}\n hold other {hold}\n timeout retry 200ms\n"
         printed = printed.replace("\n", defaults, 1)
         text = HAPROXY.format(folder=town.folder, printed=printed, many="")
@@ -178,7 +181,7 @@ def test_haproxy_keeps_its_servers_during_a_long_outage(town: Proxies) -> None:
 
 
 def test_nginx_may_start_before_the_node(tmp_path: pathlib.Path, town: Proxies) -> None:
-    printed = PRINTED["nginx-upstream"].replace("8004", "8006")
+    printed = example("nginx-upstream").replace("8004", "8006")
     config = town.write(f"user root; {NGINX.format(folder=tmp_path, printed=printed)}")
     log = town.write("")
     with node_down(town):
@@ -192,7 +195,7 @@ def test_nginx_has_room_for_800_peers(tmp_path: pathlib.Path, town: Proxies) -> 
     ports = range(20000, 20800)
     peer = {"address": "127.0.0.4", "archetypes": ["many"]}
     bulk.register_all(town.node, ({**peer, "peer_id": f"{n:036}", "port": n} for n in ports))
-    printed = PRINTED["nginx-upstream"].replace("=web", "=many").replace("8004", "8005")
+    printed = example("nginx-upstream").replace("=web", "=many").replace("8004", "8005")
     config = town.write(f"user root; {NGINX.format(folder=tmp_path, printed=printed)}")
     log = tmp_path / "error.log"
     town.start(town.programs["nginx"], "-e", log, "-g", f"error_log {log};", "-c", config)

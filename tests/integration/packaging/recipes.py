@@ -7,23 +7,19 @@ import json
 import re
 from typing import Any
 
-from docker_hosts import ROOT, Host
+from docker_hosts import Host
 from harness import wait_until
+from manual import example
 
 
-def blocks(page: str, section: str, language: str) -> list[str]:
-    text = (ROOT / "docs" / page).read_text().split(f"\n## {section}\n")[1].split("\n## ")[0]
-    return re.findall(rf"^```{language}\n(.*?)^```$", text, re.M | re.S)
-
-
-def commands(section: str, page: str = "CONTAINERS.md") -> list[str]:
-    found = re.findall(r"^\$ ((?:.*\\\n)*.*)", "".join(blocks(page, section, "console")), re.M)
-    assert found, section
+def commands(name: str) -> list[str]:
+    found = re.findall(r"^\$ ((?:.*\\\n)*.*)", example(name, "console"), re.M)
+    assert found, name
     return found
 
 
-def follow(host: Host, section: str, page: str = "CONTAINERS.md") -> str:
-    return host.do("\n".join(commands(section, page)), timeout_s=300)
+def follow(host: Host, name: str) -> str:
+    return host.do("\n".join(commands(name)), timeout_s=300)
 
 
 def fetch(host: Host, url: str) -> Any:

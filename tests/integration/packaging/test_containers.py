@@ -17,10 +17,10 @@ import conda
 import pytest
 import yaml
 from harness import BUILD, ended, free_port, run, wait_until
+from manual import example
 from own_network import own_network  # noqa: F401
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
-PAGE = ROOT / "docs/CONTAINERS.md"
 IMAGE = "localhost/aurora"
 PATH = "/usr/sbin:/usr/bin:/sbin:/bin"
 
@@ -110,18 +110,17 @@ def coredns_program():
     return from_conda("coredns", "1.8.4")
 
 
-def documented(section, page):
-    """Returns the commands in a section of the page, each with the output shown below it."""
-    text = page.read_text().split(f"\n## {section}\n")[1].split("\n## ")[0]
-    blocks = "".join(re.findall(r"```console\n(.*?)```", text, re.DOTALL))
-    examples = re.findall(r"^\$ ((?:.*\\\n)*.*)\n((?:[^$].*\n)*)", blocks, re.MULTILINE)
-    assert examples, section
+def documented(name):
+    """Returns the commands of an example in the manual, each with the output shown below it."""
+    block = example(name, "console")
+    examples = re.findall(r"^\$ ((?:.*\\\n)*.*)\n((?:[^$].*\n)*)", block, re.MULTILINE)
+    assert examples, name
     return examples
 
 
-def run_documented(machine, section, page=PAGE):
-    """Runs the section's commands in one shell. In the output shown, "..." stands for anything."""
-    examples = documented(section, page)
+def run_documented(machine, name):
+    """Runs the example's commands in one shell. In the output shown, "..." stands for anything."""
+    examples = documented(name)
     script = "set -e\n" + "".join(f"{command}\necho @@\n" for command, _ in examples)
     outputs = machine.do("bash", "-c", script).split("@@\n")
     for (command, shown), output in zip(examples, outputs):
@@ -229,9 +228,9 @@ def test_compose_starts_protected_nodes_that_survive_being_recreated(machine, po
         return ids_at(4780)
 
     assert json.loads(compose("config", "--format", "json"))["name"] == "aurora"
-    run_documented(machine, "Docker Compose")
+    run_documented(machine, "compose-up")
     before = wait_for_three()
-    run_documented(machine, "Using the cluster")
+    run_documented(machine, "compose-usage")
     refused = request(4780, "/register", "-d", '{"peer_id":"x","port":1}', "-w", "%{http_code}")
     assert refused.endswith("401")
     for name in ("aurora-node-1-1", "aurora-node-2-1", "aurora-node-3-1"):
@@ -245,7 +244,7 @@ def test_compose_starts_protected_nodes_that_survive_being_recreated(machine, po
         return json.loads(request(4781, "/discover?archetype=web&health=healthy"))["count"]
 
     build_example_service(machine, podman)
-    run_documented(machine, "Docker Compose", ROOT / "docs/DEPLOYING.md")
+    run_documented(machine, "compose-web")
     wait_until(lambda: web_count() == 2, 60, "both instances of the example are healthy")
     podman("kill", "aurora-web-1")
     wait_until(lambda: web_count() == 1, 10, "the killed instance is removed")
@@ -288,7 +287,7 @@ def test_containers_in_compose_resolve_services_through_the_last_node(machine, p
 
 
 def test_the_documented_single_container_starts_protected(machine, podman):
-    run_documented(machine, "One container per host")
+    run_documented(machine, "container-per-host")
     podman("rm", "--force", "--time", "0", "aurora")
 
 
@@ -313,7 +312,7 @@ def test_services_on_a_bridge_are_reached_from_another_host(machine, podman):
         machine.do(cli, "--node=10.0.0.2", "status", "--wait")
         token = machine.do(cli, "--data=/run/h1", "token", "new", "--can=register:web")
         machine.variables["AURORA_API_KEY"] = machine.variables["token"] = token.strip()
-        run_documented(machine, "Services on a bridge network")
+        run_documented(machine, "bridge-services")
         wait_until(lambda: healthy() == {"10.0.0.1:18080", "10.0.0.1:18081"}, 30, "both pass")
         names = {machine.do(*other, "curl", "-fs", f"{at}/etc/hostname") for at in healthy()}
         assert len(names) == 2
@@ -355,7 +354,7 @@ def coredns(coredns_program, own_network, tmp_path):  # noqa: F811
 
     def start(service_address):
         port = free_port()
-        (block,) = re.findall(r"```corefile\n(.*?)```", PAGE.read_text(), re.DOTALL)
+        block = example("kubernetes-stub-domain")
         text = block.replace(":53", f":{port}").replace("10.96.0.47", service_address)
         (tmp_path / "Corefile").write_text(text)
         started.append(subprocess.Popen([coredns_program], cwd=tmp_path))
@@ -452,7 +451,7 @@ def kubectl(machine):
 @pytest.mark.release_check("runs the Kubernetes control plane")
 def test_an_api_server_accepts_the_manifests_under_the_restricted_policy(machine, kubectl):
     kubectl("label", "namespace", "default", "pod-security.kubernetes.io/warn=restricted")
-    run_documented(machine, "Kubernetes")
+    run_documented(machine, "kubernetes-apply")
     key = kubectl("get", "secret", "aurora-key", "-o", "jsonpath={.data.cluster\\.key}")
     run(BUILD / "aurora-node", "--check", "--key-file", "/dev/stdin",
         input=run("base64", "-d", input=key))

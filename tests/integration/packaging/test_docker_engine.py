@@ -11,7 +11,8 @@ import pytest
 import yaml
 from docker_hosts import ROOT, Host, Lab, copy_program, from_conda
 from harness import BUILD, wait_until
-from recipes import alive_ids, await_healthy, blocks, commands, fetch, follow, healthy, token_ids
+from manual import example, page
+from recipes import alive_ids, await_healthy, commands, fetch, follow, healthy, token_ids
 
 pytestmark = [
     pytest.mark.extended("needs root and `make static`", minutes=5),
@@ -115,9 +116,9 @@ def node_starts(host: Host) -> list[str]:
 
 
 def test_compose_recipes_work_in_any_order_without_restarting_a_node(compose: Host) -> None:
-    recipes = {"up": "\n".join(commands("Docker Compose")),
-               "dns": "\n".join(commands("DNS in Compose")),
-               "web": "\n".join(commands("Docker Compose", "DEPLOYING.md")),
+    recipes = {"up": "\n".join(commands("compose-up")),
+               "dns": "\n".join(commands("compose-dns")),
+               "web": "\n".join(commands("compose-web")),
                "released web": RELEASED_WEB}
     serve_other_names(compose.lab)
     compose.write("/etc/resolv.conf", "nameserver 10.0.0.53\n")
@@ -128,7 +129,7 @@ def test_compose_recipes_work_in_any_order_without_restarting_a_node(compose: Ho
         compose.do(recipes[name], timeout_s=300)
         assert node_starts(compose) == started, name
     await_healthy(compose, NODE, 2)
-    (settings,) = blocks("CONTAINERS.md", "DNS in Compose", "yaml")
+    settings = example("compose-dns", "yaml")
     client = {"image": "web", **yaml.safe_load(settings)}
     compose.write("/var/client.yaml", yaml.safe_dump({"services": {"client": client}}))
     for name, expected in [("web.aurora:8080", "200 OK"), ("aurora:4780/ready", "200 OK"),
@@ -137,7 +138,7 @@ def test_compose_recipes_work_in_any_order_without_restarting_a_node(compose: Ho
         request = ("docker compose -f compose.yaml -f /var/client.yaml run -T "
                    f"--rm client timeout 4 wget -SO /dev/null {name}")
         wait_until(lambda: expected in compose.run(request)[1], 60, f"{name} gives {expected}")
-    assert '"web-1"' in follow(compose, "Using the cluster")
+    assert '"web-1"' in follow(compose, "compose-usage")
     compose.do(f"{DOWN} --volumes --timeout 0")
     assert compose.do("docker ps -aq; docker network ls -qf name=aurora; docker volume ls -q") == ""
 
@@ -158,13 +159,13 @@ def test_a_stack_of_the_previous_release_keeps_its_nodes_and_services(compose: H
 
 
 def test_compose_survives_a_new_token_an_upgrade_and_an_engine_restart(compose: Host) -> None:
-    follow(compose, "Docker Compose")
+    follow(compose, "compose-up")
     members = await_three_nodes(compose, COMPOSE_NODES)
-    follow(compose, "Docker Compose", "DEPLOYING.md")
+    follow(compose, "compose-web")
     instances = await_healthy(compose, NODE, 2)
 
     (old_token,) = token_ids(compose, IN_NODE_1)
-    compose.do(commands("Docker Compose", "DEPLOYING.md")[0])
+    compose.do(commands("compose-web")[0])
     assert compose.run("docker compose run --rm -T web-token")[0] != 0, "there is no input"
     compose.do(f"{IN_NODE_1} token revoke {old_token}")
 
@@ -174,7 +175,7 @@ def test_compose_survives_a_new_token_an_upgrade_and_an_engine_restart(compose: 
     compose.spawn("sh -c 'while :; do curl -fso /dev/null {}/ready || curl -fso /dev/null {}/ready "
                   "|| curl -fso /dev/null {}/ready; echo $?; sleep 0.2; done'"
                   .format(*COMPOSE_NODES), "ready")
-    follow(compose, "Upgrading in Compose")
+    follow(compose, "compose-upgrade")
     compose.signal("ready")
     assert set(compose.log("ready").split()) == {"0"}, "some node was always ready"
     assert not set(before) & set(node_starts(compose))
@@ -195,7 +196,7 @@ def prepare_hosts(lab: Lab) -> list[Host]:
     for host in hosts:
         host.aurora_image()
         host.do("docker tag web busybox; docker build -t localhost/aurora-web deploy/compose/web")
-    hosts[0].do("\n".join(commands("One container per host")[:-1]))
+    hosts[0].do("\n".join(commands("container-per-host")[:-1]))
     hosts[0].do(f"tar -C /var/lib -cf {lab.folder}/keys.tar aurora-keys")
     for host in hosts[1:]:
         host.do(f"tar -C /var/lib -xf {lab.folder}/keys.tar")
@@ -211,12 +212,12 @@ def test_services_stay_listed_while_their_hosts_node_is_down(lab: Lab,
     for host in hosts:
         if not is_in_host_network:
             host.do(KEEP_REWRITTEN_PORTS if host is first else REWRITE_PORT)
-        host.do(commands("One container per host")[-1] if is_in_host_network else
+        host.do(commands("container-per-host")[-1] if is_in_host_network else
                 NODE_WITH_PORTS.format(name=host.name, address=host.address))
         host.do("docker exec aurora aurora status --wait --timeout 60")
     await_three_nodes(first, [f"http://{host.address}:4780" for host in hosts])
     first.do("token=$(docker exec aurora aurora token new --can register:web)\n" +
-             "\n".join(commands("Services on a bridge network")))
+             "\n".join(commands("bridge-services")))
     instances = await_healthy(last, NODE, 2)
     log = first.do("docker logs web-18080")
 
@@ -240,8 +241,7 @@ def test_services_stay_listed_while_their_hosts_node_is_down(lab: Lab,
 
 @pytest.mark.parametrize("is_in_container", [False, True], ids=["before-the-bridge", "container"])
 def test_containers_resolve_auroras_names_and_others(lab: Lab, is_in_container: bool) -> None:
-    section = "DNS.md", "Forwarding from the system resolver"
-    (setting,), (engine,) = blocks(*section, "bridge-node"), blocks(*section, "bridge-engine")
+    setting, engine = example("dns-on-bridge", "ini"), example("dns-on-bridge", "json")
     serve_other_names(lab)
     host = lab.host("h1", "10.0.0.1")
     host.write("/etc/docker/daemon.json", engine)
@@ -249,8 +249,8 @@ def test_containers_resolve_auroras_names_and_others(lab: Lab, is_in_container: 
         host.start_engine()
         host.aurora_image()
         host.do("echo 53 >/proc/sys/net/ipv4/ip_unprivileged_port_start")  # of this host only
-        (variable,) = re.findall("`(-e AURORA_DNS=.*?)`", (ROOT / "docs/DNS.md").read_text())
-        host.do("\n".join(commands("One container per host"))
+        (variable,) = re.findall("`(-e AURORA_DNS=.*?)`", page("dns-on-bridge"))
+        host.do("\n".join(commands("container-per-host"))
                 .replace("--network host", f"--network host {variable}"))
         aurora = "docker exec aurora aurora"
     else:

@@ -11,14 +11,15 @@ import yaml
 from docker_hosts import Lab
 from harness import wait_until
 from kube_hosts import Kubernetes
-from recipes import alive_ids, await_healthy, blocks, commands, follow, token_ids
+from manual import example
+from recipes import alive_ids, await_healthy, commands, follow, token_ids
 
 pytestmark = [
     pytest.mark.extended("needs root and `make static`", minutes=6),
     pytest.mark.release_check("runs Kubernetes"),
 ]
 
-IMAGE = commands("Kubernetes")[0].split()[-1]
+IMAGE = commands("kubernetes-apply")[0].split()[-1]
 IN_POD = "kubectl exec aurora-0 -- aurora"
 WEB_IMAGE = f"""FROM localhost/web
 COPY --from={IMAGE} /usr/bin/aurora /usr/bin/
@@ -66,7 +67,7 @@ def started() -> Iterator[tuple[Kubernetes, list[set[str]]]]:
         cluster.load(IMAGE)
         cluster.first.do("kubectl label namespace default "
                          "pod-security.kubernetes.io/enforce=restricted")
-        follow(cluster.first, "Kubernetes")
+        follow(cluster.first, "kubernetes-apply")
         await_rollout(cluster, "statefulset/aurora")
         yield cluster, members_by_pod(cluster)
 
@@ -75,14 +76,14 @@ def started() -> Iterator[tuple[Kubernetes, list[set[str]]]]:
 def cluster(started: tuple[Kubernetes, list[set[str]]]) -> Kubernetes:
     """Adds the manual's stub domain and Deployment, and a pod that uses both."""
     cluster, _ = started
-    (stub_domain,) = blocks("CONTAINERS.md", "Kubernetes", "corefile")
+    stub_domain = example("kubernetes-stub-domain")
     cluster.extend_corefile(stub_domain.replace("10.96.0.47", service_address(cluster)))
-    spec = yaml.safe_load(blocks("DEPLOYING.md", "Kubernetes", "yaml")[0])["spec"]
+    spec = yaml.safe_load(example("kubernetes-service", "yaml"))["spec"]
     image = restricted(spec["template"]["spec"])["containers"][0]["image"]
     spec["template"]["metadata"] = {"labels": {"app": "web"}}
     cluster.first.build(image, WEB_IMAGE)
     cluster.load(image)
-    follow(cluster.first, "Kubernetes", "DEPLOYING.md")
+    follow(cluster.first, "kubernetes-service")
     client = {"name": "client", "image": image, "command": ["sh", "-c", CLIENT]}
     cluster.apply({"apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": "web"},
                    "spec": {**spec, "replicas": 2, "selector": {"matchLabels": {"app": "web"}}}},
@@ -124,7 +125,7 @@ def test_a_service_outlasts_its_first_token(cluster: Kubernetes) -> None:
         return {cluster.first.do(f"kubectl exec {pod} -- cat /run/tokens/token") for pod in pods}
 
     (old_id,), old = token_ids(cluster.first, IN_POD), mounted_tokens()
-    follow(cluster.first, "Kubernetes", "DEPLOYING.md")
+    follow(cluster.first, "kubernetes-service")
     wait_until(lambda: not mounted_tokens() & old, 120, "the pods have the new token")
     cluster.first.do(f"{IN_POD} token revoke {old_id}")
     assert await_healthy(cluster.first, node, 2) == instances
