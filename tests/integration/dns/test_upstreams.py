@@ -171,7 +171,8 @@ def test_haproxy_keeps_its_servers_during_a_long_outage(town: Proxies) -> None:
     without_holds = re.sub(r" *hold (timeout|other) .*\n", "", with_holds)
     for port, printed, hold in (8011, with_holds, "1s"), (8012, without_holds, "4s"):
         defaults = f"\n hold timeout {hold}\n hold other {hold}\n timeout retry 200ms\n"
-        printed = printed.replace("\n", defaults, 1)
+        assert "resolvers aurora\n" in printed
+        printed = printed.replace("resolvers aurora\n", f"resolvers aurora{defaults}")
         text = HAPROXY.format(folder=town.folder, printed=printed, many="")
         town.start("haproxy", "-db", "-f", town.write(text.replace(":8001", f":{port}")))
     wait_until(lambda: through(8011) == through(8012) == set(PEERS), 20, "both find the peers")
