@@ -76,7 +76,8 @@ def test_messages_are_safe():
 
 
 def test_documentation_is_safe():
-    patterns = ("README.md", "SECURITY.md", "docs/*.md", "clients/*/README.md", "packaging/*.conf")
+    patterns = ("README.md", "SECURITY.md", "docs/**/*.md", "clients/*/README.md",
+                "packaging/README.md", "packaging/*.conf")  # fmt: skip
     paths = [path for pattern in patterns for path in ROOT.glob(pattern)]
-    assert {"OPERATIONS.md", "node.conf"} <= {path.name for path in paths}
+    assert {"machines.md", "options.md", "node.conf"} <= {path.name for path in paths}
     assert [(path.name, fault) for path in paths for fault in faults(path.read_text("utf-8"))] == []

@@ -1,21 +1,22 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Every relative link in a Markdown file, and every page that other files name, exists."""
+"""Links and the pages that other files name exist, and the manual keeps its structure."""
 
-import collections
-import functools
 import os
 import pathlib
 import re
-import urllib.parse
 
 import pytest
+
+import manual
+from markdown_links import exists, links, prose
 
 pytestmark = pytest.mark.extended("has more cases than `make test` has time for")
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
-FENCED = re.compile(r"^ *```.*?^ *```$", re.M | re.S)
-LINK = re.compile(r"\]\(([^)\s]+)\)|^\[[^]\n]+\]: (\S+)$", re.M)
-PAGE = re.compile(r"(?<![\w-])docs/[A-Z][A-Z-]*\.md(?:#[\w-]+)?")
+# A path in docs/, with or without that folder, or a bare name in upper case.
+FOLDERS = "|".join(sorted({page.parent.name for page in manual.pages()}))
+PAGE = re.compile(rf"(?:(?<![\w-])(?:{FOLDERS})/[\w/-]+|(?<![\w/-])[A-Z][A-Z-]+)\.md\b(?:#[\w-]+)?")
+GUIDE_MAX_WORDS = 1100
 
 
 def files():
@@ -25,36 +26,19 @@ def files():
             name
             for name in folders
             if not re.fullmatch(r"build(-.*)?|node_modules|__pycache__|corpus|\.(?!ci$).*", name)
+            and folder != str(ROOT / "debian")  # `make deb` copies the manual there while it runs
         ]
         yield from (pathlib.Path(folder, name) for name in names)
 
 
-def prose(page):
-    return FENCED.sub("", page.read_text(encoding="utf-8"))
+def is_page(name):
+    return any(exists(name, folder / "README.md") for folder in (ROOT, manual.DOCS))
 
 
-@functools.lru_cache(maxsize=None)
-def anchors(page):
-    """Returns the anchors that GitHub gives to the page's headings."""
-    seen = collections.Counter()
-    found = set()
-    for heading in re.findall(r"^#+ (.+)$", prose(page), re.M):
-        text = re.sub(r"\]\([^)]*\)", "", heading.strip().lower())
-        name = re.sub(r"[^\w -]", "", text).replace(" ", "-")
-        found.add(f"{name}-{seen[name]}" if seen[name] else name)
-        seen[name] += 1
-    return found
-
-
-def exists(link, page):
-    path, _, anchor = urllib.parse.unquote(link).partition("#")
-    target = (page.parent / path).resolve() if path else page
-    return target.exists() and (not anchor or target.suffix != ".md" or anchor in anchors(target))
-
-
-def links(page):
-    found = [inline or named for inline, named in LINK.findall(re.sub(r"`[^`]*`", "", prose(page)))]
-    return [link for link in found if not re.match(r"[a-z]+:", link)]
+def test_stale_names_of_pages_are_detected():
+    stale = ["docs/GONE.md", "GONE.md", "docs/start/gone.md", "start/gone.md", "README.md#gone"]
+    text = " ".join(["docs/README.md", "CHANGES.md", "tests/README.md", "notes.md", *stale])
+    assert [name for name in PAGE.findall(text) if not is_page(name)] == stale
 
 
 def test_missing_pages_and_anchors_are_detected(tmp_path):
@@ -83,18 +67,44 @@ def test_pages_named_by_programs_and_alerts_exist():
         for link in PAGE.findall(path.read_text(encoding="utf-8", errors="replace"))
     ]
     assert len(found) > 10
-    broken = [f"{path}: {link}" for path, link in found if not exists(link, ROOT / "README.md")]
+    broken = [f"{path}: {link}" for path, link in found if not is_page(link)]
     assert not broken, "\n".join(broken)
 
 
 def test_index_lists_every_page():
-    listed = set(links(ROOT / "docs" / "README.md")) | {"README.md"}
-    assert {page.name for page in (ROOT / "docs").glob("*.md")} - listed == set()
+    index = manual.DOCS / "README.md"
+    assert set(manual.pages()) - {index, *(manual.DOCS / link for link in links(index))} == set()
 
 
-def test_only_the_operations_page_names_older_releases():
+def test_only_the_compatibility_page_names_older_releases():
     """The protocol's specification and the benchmarks have to name them too."""
-    release = re.compile(r"(?:[Rr]eleases?|older than| version|runs|before) [01]\.[1-5](?:\.0)?\b")
-    for page in [ROOT / "README.md", *ROOT.glob("docs/*.*")]:
-        if not page.name.startswith(("OPERATIONS", "PROTOCOL", "PERFORMANCE")):
-            assert not release.findall(page.read_text(encoding="utf-8")), page.name
+    release = re.compile(r"(?:[Rr]eleases?|older than|\sversion|runs|before)\s[01]\.[1-5]\b")
+    allowed = {manual.DOCS / f"{name}.md" for name in (
+        "reference/compatibility", "reference/performance", "internals/protocol",
+        "internals/protocol-messages")}  # fmt: skip
+    for page in {ROOT / "README.md", manual.DOCS / "openapi.yaml", *manual.pages()} - allowed:
+        assert not release.findall(page.read_text(encoding="utf-8")), page
+
+
+def test_guides_are_short():
+    """Troubleshooting is for look-up, like the reference."""
+    words = {str(page.relative_to(manual.DOCS)): len(text.split())
+             for page, text in manual.pages().items()}  # fmt: skip
+    others = ("README.md", "reference/", "internals/", "operate/troubleshooting.md")
+    guides = [name for name in words if not name.startswith(others)]
+    assert len(guides) > 20
+    too_long = {name: words[name] for name in guides if words[name] > GUIDE_MAX_WORDS}
+    assert not too_long, f"move a topic to the reference: {too_long}"
+
+
+def test_each_example_marker_precedes_a_block():
+    for page, text in manual.pages().items():
+        markers = re.findall(r"(?<!`)<!--\s*example\b:?\s*(.*?)\s*-->", prose(page))
+        assert markers == [block.name for block in manual.parse(text) if block.name], page
+
+
+def test_each_example_stands_on_one_page():
+    names = {block.name for text in manual.pages().values() for block in manual.parse(text)} - {""}
+    assert len(names) > 20
+    for name in names:
+        assert manual.page(name)
