@@ -10,6 +10,7 @@ import subprocess
 import pytest
 
 from harness import BUILD, ended, run
+from markdown_links import assert_has_whole_manual
 
 pytestmark = pytest.mark.extended("tests the packaging, and not the programs")
 
@@ -95,7 +96,7 @@ def test_install_keeps_the_settings_of_the_build(tree):
     make(tree, OBJECT, "CFLAGS=-O1 -DPRICE='\"$$5 #\"'")
     recorded = (tree / "build/flags").read_text()
     make(tree, "-o", "all", "-o", "man", "--eval", f"install: {OBJECT}", "install",
-         "each_installed=", "UNITDIR=packaging/systemd")
+         "each_installed=", "UNITDIR=packaging/systemd", "DOCDIR=unused")
     assert "-O1" in recorded and (tree / "build/flags").read_text() == recorded
 
 
@@ -108,8 +109,14 @@ def test_uninstall_removes_what_install_installed(tree, tmp_path, prefix):
     stage = tmp_path / "staged files"
     words = [f"DESTDIR={stage}", f"PREFIX={prefix}", "--old-file=all",
              *(f"--old-file=build/{file.name}" for file in programs)]
-    make(tree, "install", *words)
+    (tree / "tests").symlink_to(ROOT / "tests")  # the manual links to some of its files
     top = stage / prefix[1:]
+    old_page = top / "share/doc/aurora/OPERATIONS.md"  # as earlier releases installed it
+    old_page.parent.mkdir(parents=True)
+    old_page.touch()
+    make(tree, "install", *words)
+    assert not old_page.exists()
+    assert_has_whole_manual(top / "share/doc/aurora")
     for name in ("aurora", "aurora-node", "aurora-sim"):
         assert run(top / "bin" / name, "--version") == run(BUILD / name, "--version")
     for name in os.listdir(top / "bin"):
@@ -117,11 +124,12 @@ def test_uninstall_removes_what_install_installed(tree, tmp_path, prefix):
     assert (top / "share/doc/aurora/NOTICE").exists()
     assert (top / "lib/sysusers.d/aurora.conf").exists()
     unit = (top / "lib/systemd/system/aurora.service").read_text()
-    paths = re.findall(r'(?:=-?"?|file://)(/[\w/ ]+/aurora(?:-node|/OPERATIONS.md)?)["\s]', unit)
+    paths = re.findall(r'(?:=-?"?|file://)(/[\w/ ]+/aurora(?:-node|/docs/README.md)?)["\s]', unit)
     assert len(paths) == 4 and all((stage / path[1:]).exists() for path in paths), paths
     assert str(stage) not in unit
 
     (top / "bin/other").touch()
+    old_page.touch()
     make(tree, "uninstall", *words)
     assert [file for file in stage.rglob("*") if not file.is_dir()] == [top / "bin/other"]
     assert not list(stage.rglob("aurora*"))

@@ -13,6 +13,7 @@ from harness import BUILD, aurora, run, wait_until
 from hosts import connected_hosts
 from installations import (STATIC, assert_runs, check_boots, check_key_is_followed,
                            install_packages, membership, only_long, release_packages)  # fmt: skip
+from markdown_links import assert_has_whole_manual
 
 pytestmark = pytest.mark.extended("needs root and `make static`", minutes=5)
 
@@ -107,6 +108,15 @@ def older(file, folder):
     run("dpkg-deb", "-Znone", "--build", tree, folder / f"older-{file.name}")
     shutil.rmtree(tree)
     return folder / f"older-{file.name}"
+
+
+@pytest.mark.release_check("builds the packages")
+def test_the_commands_package_has_the_whole_manual(packages, tmp_path):
+    run("dpkg-deb", "--extract", packages["aurora"], tmp_path)
+    assert_has_whole_manual(tmp_path / "usr/share/doc/aurora")
+    units = "".join(path.read_text() for path in ROOT.glob("debian/*.service"))
+    pages = re.findall(r"file:///(\S+)", units)
+    assert pages and all((tmp_path / page).is_file() for page in pages), pages
 
 
 @pytest.mark.release_check("runs lintian")
