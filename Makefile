@@ -273,6 +273,10 @@ lint: packages
 	$(Q)CPPFLAGS=$(call quoted,$(LIBRARY_CFLAGS) $(TEST_CFLAGS) $(CPPFLAGS)) tests/lint/run $(BUILD)
 reference: all # updates the generated sections of the manual
 	$(Q)tools/reference $(BUILD)
+site: packages
+	$(Q)PYTHONDONTWRITEBYTECODE=1 mkdocs build --strict --config-file packaging/site/mkdocs.yml \
+	    --site-dir $(call quoted,$(abspath $(BUILD)/site))
+	@echo 'The search needs a web server: python3 -m http.server -b 127.0.0.1 -d $(BUILD)/site'
 format: packages
 	$(Q)clang-format -i $$(git ls-files '*.c' '*.h')
 
@@ -320,11 +324,11 @@ bench: bench-programs bench-packages
 	$(Q)BUILD=$(BUILD) tests/bench/run
 bench-quick: bench-programs # compares only with Consul, so needs no packages
 	$(Q)BUILD=$(BUILD) tests/bench/run quick
-bench-page: bench-programs bench-packages # measures the tables of docs/PERFORMANCE.md; ONLY=WORD
+bench-page: bench-programs bench-packages # measures the tables of the performance page; ONLY=WORD
 	$(Q)BUILD=$(BUILD) tests/bench/figures --measure $(ONLY)
 bench-%: bench-programs bench-packages
 	$(Q)BUILD=$(BUILD) tests/bench/run $*
-figures: # updates docs/PERFORMANCE.md with the latest measurements; ONLY=WORD
+figures: # updates the performance page with the latest measurements; ONLY=WORD
 	$(Q)BUILD=$(BUILD) tests/bench/figures $(ONLY)
 
 include packaging/static.mk # has the goals `static` and `static-arm64`
@@ -359,6 +363,7 @@ help:
 	@echo 'static          build static programs and their installer in $(BUILD)/static/'
 	@echo 'static-arm64    build them for 64-bit ARM in $(BUILD)-arm64/static/'
 	@echo 'web             build the package for browsers and Node.js in $(BUILD)/web/'
+	@echo 'site            build the manual as a web site with search in $(BUILD)/site/'
 	@echo 'clean           delete the build directories $(BUILD)/ and $(BUILD)-*/'
 	@echo 'test            run the C tests, the scenarios, and the quick tests with real nodes'
 	@echo 'test-all        run most tests that `test` leaves out; needs root and many packages'
@@ -388,8 +393,8 @@ help:
 	@echo '                bench-joining, bench-spreading, bench-detection, bench-cost, and so on'
 	@echo 'bench-traffic   measure wrong answers during ordinary faults, next to Consul (as root)'
 	@echo 'bench-quick     compare Aurora with Consul (about two minutes)'
-	@echo 'bench-page      measure and rewrite all tables of docs/PERFORMANCE.md (ONLY=PART)'
-	@echo 'figures         write the latest measurements into docs/PERFORMANCE.md'
+	@echo 'bench-page      measure and rewrite all tables of the performance page (ONLY=PART)'
+	@echo 'figures         write the latest measurements into the performance page'
 	@echo 'reference       update the generated sections of docs/, such as the list of options'
 	@echo 'screenshots     retake docs/images from the cluster that `make run` started'
 	@echo
@@ -403,6 +408,6 @@ help:
     sim-determinism sim-grid sim-mutants build-sanitized test-systemd test-no-addons compatibility \
     guards mutants screenshots reference bench bench-quick bench-page figures bench-programs \
     bench-packages deb static packages clean help test-sanitized sim-explore build-integration \
-    releases
+    releases site
 .SECONDARY:
 -include $(shell find $(BUILD) -name '*.d' -type f 2>/dev/null)
