@@ -11,6 +11,7 @@ from pathlib import Path
 
 from mkdocs.config.defaults import MkDocsConfig
 from mkdocs.structure.files import File, Files
+from mkdocs.structure.pages import Page
 
 ROOT = Path(__file__).resolve().parents[2]
 SECTIONS = {"start": "Getting started", "services": "Services", "operate": "Operations",
@@ -41,7 +42,8 @@ def on_files(files: Files, config: MkDocsConfig) -> Files:
     return Files(theme + [File(path, str(ROOT), config["site_dir"], False) for path in documents()])
 
 
-def on_page_markdown(markdown: str, config: MkDocsConfig, **_: object) -> str:
+def on_page_markdown(markdown: str, page: Page, config: MkDocsConfig, **_: object) -> str:
+    page.title = page.title.replace("`", "")  # the navigation does not render Markdown
     seen: collections.Counter[str] = collections.Counter()
 
     def github_anchor(heading: str, separator: str) -> str:
