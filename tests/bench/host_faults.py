@@ -10,7 +10,6 @@ packets, so requests are sent at a fixed rate, without waiting for earlier ones.
 import concurrent.futures
 import contextlib
 import os
-import pathlib
 import re
 import subprocess
 import sys
@@ -20,6 +19,7 @@ import time
 import conda
 import consul
 import harness
+import manual
 from harness import AURORA, run, wait_until
 from own_network import own_loopback
 from traffic import HAPROXY, INSTANCE, PORTS, TIMEOUT_S, Balancers, programs, request
@@ -31,7 +31,6 @@ REQUEST_EVERY_S = 0.05
 CHECK = {"interval": "5s", "timeout": "2s"}
 SCRIPT, DOCUMENTED = "nginx with watch --exec", "HAProxy, DNS every second"
 ALL_PORTS = {**PORTS, SCRIPT: 8004, DOCUMENTED: 8005}
-PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs/DEPLOYING.md"
 SERVER = [sys.executable, "-c", INSTANCE.replace("(sys.argv[1], 8080)", '("", 8080)')]
 NGINX = """user root; daemon off; pid {folder}/script.pid; events {{}}
 http {{
@@ -125,7 +124,7 @@ class Front(Balancers):
         """Adds nginx with the manual's script, and HAProxy with the manual's DNS timings."""
         config = self._file("script.conf", NGINX.format(folder=self.folder))
         nginx = f"{programs()['nginx']} -e stderr -c {config}"
-        script = re.search(r"#!/bin/sh -e\nfile=.*?(?=```)", PAGE.read_text(), re.S)[0]
+        script = manual.example("upstreams-script")
         script = script.replace("nginx -", f"{nginx} -")
         script = self._file("script", script.replace("/etc/nginx/conf.d", str(self.folder)))
         self._file("web-upstream.conf", "upstream web { server 127.0.0.1:1 down; }")

@@ -29,13 +29,14 @@ JOB_NOTICE = re.compile(r"\[\d+\][-+ ] .*")
 PROGRAMS = ("curl", "rm")
 BLOCK_TIMEOUT_S = 300  # the simulator is slow with sanitizers on a busy machine
 END = "failed commands of the block:"
+TERMINAL_SETUP = """PS1= PS2=; trap 'failed+=" $?"' ERR"""
 # `-o all` keeps make from rebuilding the programs while other tests use them.
-SETUP = f"""PS1= PS2= whole_path=$PATH PATH=$PWD/bin
+SETUP = f"""{TERMINAL_SETUP}
+whole_path=$PATH PATH=$PWD/bin
 make() {{
     PATH=$whole_path command make -C {shlex.quote(str(ROOT))} -o all -o packages \\
         BUILD="$PWD/build" "$@"
 }}
-trap 'failed+=" $?"' ERR
 trap 'kill -9 $(jobs -p)' EXIT
 test -t 1"""
 
@@ -62,36 +63,29 @@ def steps_of(page):
 
 
 def matches(printed, output):
-    """Compares without white space and varying values. In `printed`, a line `...` is any text."""
+    """Compares without white space and varying values. In `printed`, `...` is any text."""
 
     def normalised(text):
         return re.sub(r"\s+", "", VARYING.sub("*", text))
 
-    parts = re.split(r"^\.\.\.$", printed, flags=re.M)
+    parts = printed.split("...")
     pattern = ".*".join(re.escape(normalised(part)) for part in parts)
     return re.fullmatch(pattern, normalised(output)) is not None
 
 
-class Shell(Program):
-    """Bash on a terminal, with job control, and with all proxy variables set."""
+class Terminal(Program):
+    """Bash on a terminal, with job control. `prefix` is the command that starts the terminal."""
 
-    def __init__(self, folder, prefix):
-        self.folder = folder
-        variables = {name: text for name, text in os.environ.items() if "SAN_OPTIONS" in name}
-        variables.update(PATH=os.environ["PATH"], HOME=str(folder), TMPDIR=str(folder))
+    def __init__(self, prefix, **options):
         bash = "stty -onlcr; exec bash --norc --noediting"
-        super().__init__(*prefix, sys.executable, refusing_proxy.__file__, "script", "--quiet",
-                         "--echo=never", "--command", bash, "/dev/null",
-                         cwd=folder, env=variables)  # fmt: skip
-
-    def provide(self, *programs):
-        for name in programs:
-            (self.folder / "bin" / name).symlink_to(shutil.which(name))
+        super().__init__(*prefix, "script", "--quiet", "--echo=never", "--command", bash,
+                         "/dev/null", **options)  # fmt: skip
 
     def run(self, commands):
         """Types commands, each of which must succeed. Returns their output and their errors."""
         start = len(self.lines)
-        self.tell(f'failed=\n{commands}\nprintf "\\n{END}%s\\n" "$failed"')
+        # `exit` reports the failure of a list with &&, which the trap for ERR does not see.
+        self.tell(f'failed=\n{commands}\n(exit $?)\nprintf "\\n{END}%s\\n" "$failed"')
         statuses = self.says(f"^{END}(.*)", BLOCK_TIMEOUT_S)
         output = "\n".join(self.lines[start:]).partition(END)[0]
         assert not statuses, f"exit status{statuses}:\n{commands}\n{output}"
@@ -105,7 +99,7 @@ class Shell(Program):
     def wait_for(self, commands, pattern):
         harness.wait_until(lambda: re.search(pattern, self.run(commands)), LINE_TIMEOUT_S, pattern)
 
-    def follow(self, steps):
+    def follow(self, steps, timeout_s=LINE_TIMEOUT_S):
         """A reader is slower than the nodes. This is not, so it repeats a block until the output
         is as printed. The commands must succeed every time."""
         for step in steps:
@@ -113,7 +107,22 @@ class Shell(Program):
                 self.run(step.commands)
             else:
                 harness.wait_until(lambda: matches(step.printed, self.run(step.commands)),
-                                   LINE_TIMEOUT_S, step)  # fmt: skip
+                                   timeout_s, step)  # fmt: skip
+
+
+class Shell(Terminal):
+    """A terminal in a checkout, with all proxy variables set."""
+
+    def __init__(self, folder, prefix):
+        self.folder = folder
+        variables = {name: text for name, text in os.environ.items() if "SAN_OPTIONS" in name}
+        variables.update(PATH=os.environ["PATH"], HOME=str(folder), TMPDIR=str(folder))
+        super().__init__([*prefix, sys.executable, refusing_proxy.__file__],
+                         cwd=folder, env=variables)  # fmt: skip
+
+    def provide(self, *programs):
+        for name in programs:
+            (self.folder / "bin" / name).symlink_to(shutil.which(name))
 
     def logs(self):
         return "".join(f"--- {path.name}\n{path.read_text(errors='replace')}"

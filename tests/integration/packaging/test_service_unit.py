@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The unit and the deployment commands of DEPLOYING.md, under a real systemd."""
+"""The unit and the deployment commands of the manual, under a real systemd."""
 
 import json
 import os
@@ -9,8 +9,9 @@ from typing import Iterator
 
 import pytest
 
+import manual
 from harness import wait_until
-from hosts import ROOT, Host, connected_hosts
+from hosts import Host, connected_hosts
 
 pytestmark = [
     pytest.mark.extended("needs root"),
@@ -52,7 +53,7 @@ while command.poll() is None:
     time.sleep(0.02)
 print(json.dumps([command.returncode, sorted(set(ports))]))
 """
-PAGE = (ROOT / "docs/DEPLOYING.md").read_text(encoding="utf-8")
+UNIT = re.sub("python3 .*", "/srv/web/server --port %i", manual.example("service-unit"))
 
 
 @pytest.fixture(name="host")
@@ -62,7 +63,7 @@ def host_with_an_instance(tmp_path: pathlib.Path) -> Iterator[Host]:
         with open(host.folder / "etc/aurora/node.conf", "a", encoding="utf-8") as config:
             config.write("access = write\n")
         units = host.folder / "etc/systemd/system"
-        (units / "web@.service").write_text(PAGE.split("```systemd\n")[1].split("```")[0])
+        (units / "web@.service").write_text(UNIT)
         (units / "web@.service.d").mkdir()
         (units / "web@.service.d/test.conf").write_text(
             "[Service]\nWatchdogSec=3\nTimeoutStartSec=15\nLimitCORE=0\n")
@@ -76,7 +77,7 @@ def host_with_an_instance(tmp_path: pathlib.Path) -> Iterator[Host]:
 
 def deploy(host: Host, old: int, new: int) -> object:
     """Returns the exit status of the manual's commands, and the ports that got requests."""
-    (command,) = re.findall(r"^    (systemctl start .*)", PAGE, re.M)
+    command = manual.example("deploy").replace("sudo ", "")
     command = command.replace("8081", "NEW").replace("8080", str(old)).replace("NEW", str(new))
     return json.loads(host.do("python3", "-c", CLIENT, command))
 

@@ -1,0 +1,81 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Gives a machine of hosts.py what the guides expect: Debian, and a user who may run sudo.
+
+sudo, systemd, HAProxy and Prometheus are real, with Debian's units and configuration. The machines
+have no package mirror and no SSH server, and the programs are already built, so small scripts stand
+in for apt-get, scp and make.
+"""
+
+import shutil
+
+from harness import BUILD
+from hosts import OWNER, PATH, ROOT, UNIT_DIRECTORY
+from walkthrough import TERMINAL_SETUP, Terminal
+
+SERVERS = ("haproxy", "prometheus")
+APT_GET = """test "$(id -u)" = 0
+for word; do
+    case $word in
+    update | install | -y | curl | bind9-dnsutils | python3 | make | gcc) ;;
+    *)
+        cp -r "/var/packages/$word/." /etc
+        systemd-sysusers --inline "u $word"
+        install -d -o "$word" "/var/lib/$word" "/run/$word"
+        systemctl daemon-reload
+        systemctl start "$word"
+    esac
+done
+"""
+SCP = 'number=${3#10.0.0.}; cp "$1" "$2" /run/homes/host${number%:}'
+MAKE = 'test "$*" = static && mkdir -p build && cp -r /var/static build'
+
+
+def write(path, text, mode=0o644):
+    path.parent.mkdir(parents=True, exist_ok=True)
+    path.write_text(text)
+    path.chmod(mode)
+
+
+def prepare(host):
+    """Call this before the machine boots."""
+    folder = host.folder
+    write(folder / "etc/hosts", f"127.0.0.1 localhost\n127.0.1.1 {host.name}\n")
+    write(folder / "etc/sudoers", f"Defaults secure_path={PATH}\n{OWNER} ALL=(ALL) NOPASSWD: ALL\n",
+          0o440)  # fmt: skip
+    write(folder / "etc/pam.d/sudo",
+          "".join(f"{kind} required pam_permit.so\n" for kind in ("auth", "account", "session")))
+    write(folder / "run/bin/apt-get", f"#!/bin/sh -e\n{APT_GET}", 0o755)
+    (folder / "root/dev/log").touch()  # HAProxy's unit mounts it
+    for name in SERVERS:
+        package = folder / "var/packages" / name
+        shutil.copytree(f"/etc/{name}", package / name, symlinks=True)
+        write(package / f"systemd/system/{name}.service",
+              (UNIT_DIRECTORY / f"{name}.service").read_text())  # fmt: skip
+        write(package / "default" / name, "")
+
+
+def add_source(host, others):
+    """Adds ~/source, and lets the user copy files to the other machines' home directories."""
+    folder = host.folder
+    write(folder / "run/bin/make", f"#!/bin/sh\n{MAKE}\n", 0o755)
+    write(folder / "run/bin/scp", f"#!/bin/sh\n{SCP}\n", 0o755)
+    shutil.copytree(BUILD / "static", folder / "var/static")
+    shutil.copytree(ROOT / "monitoring", folder / "run" / OWNER / "source/monitoring")
+    host.do("chown", "-R", OWNER, f"/run/{OWNER}")
+    for other in others:
+        host.do("mount", "--mkdir", "--bind", other.folder / "run" / OWNER,
+                f"/run/homes/{other.name}")  # fmt: skip
+
+
+def log_in(host, stack):
+    """Returns the user's terminal, which the stack closes."""
+    host.do("chmod", "666", "/dev/pts/ptmx")  # of the machine's own devpts
+    prefix = ["nsenter", "--target", str(host.init_pid), "--all", "--root", "--wd",
+              "setpriv", f"--reuid={OWNER}", f"--regid={OWNER}", "--init-groups",
+              "--pdeathsig=KILL"]  # fmt: skip
+    variables = {"PATH": "/run/bin:/usr/local/bin:/usr/bin", "HOME": f"/run/{OWNER}",
+                 "LANG": "C.UTF-8", "TERM": "dumb"}  # fmt: skip
+    terminal = stack.enter_context(Terminal(prefix, env=variables))
+    stack.callback(lambda: print(f"--- {host.name}", *terminal.lines[-40:], sep="\n"))
+    terminal.run(f"{TERMINAL_SETUP}; cd; test $(id -u) != 0")
+    return terminal
