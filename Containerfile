@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# Containerfile - the image of an Aurora node; see docs/CONTAINERS.md
+# Containerfile - the image of an Aurora node; see docs/operate/docker.md
 #
 #   docker build -f Containerfile -t localhost/aurora .
 #   podman build --format docker -t localhost/aurora .     (the default format drops HEALTHCHECK)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# compose.yaml - three Aurora nodes with a cluster key and access control; see docs/CONTAINERS.md
+# compose.yaml - three Aurora nodes with a cluster key and access control; see docs/operate/docker.md
 #
 #   docker compose up -d
 name: aurora
@@ -76,7 +76,7 @@ services:
     cap_drop: [ALL]
     cap_add: [NET_BIND_SERVICE]
 
-  # An example service, which starts only if you name it; see docs/DEPLOYING.md.
+  # An example service, which starts only if you name it; see docs/reference/containers.md.
   web:
     profiles: [example]
     image: localhost/aurora-web

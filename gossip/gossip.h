@@ -48,8 +48,8 @@ void gossip_free(struct gossip *);
  * false if the ALIVE statement is invalid. */
 bool gossip_restore_member(struct gossip *, struct span alive_statement);
 /* Adds a lease from before the restart: our own RECORD from an older epoch, and the wall time of
- * its last heartbeat. It is reissued after the first sync (docs/PROTOCOL.md, section 9.6). Keeps a
- * reference to the record.
+ * its last heartbeat. It is reissued after the first sync (docs/internals/protocol.md,
+ * section 9.6). Keeps a reference to the record.
  *
  * The host must have checked the bytes for damage, because only one signature per epoch is
  * verified. Returns false if the record is invalid, or from another cluster. */

@@ -118,7 +118,7 @@ static void print_command_help(const struct command *command, bool with_summary)
         printf("\n%s\n", command->help);
 }
 
-/* Prints the generated part of docs/CLI.md. */
+/* Prints the generated part of docs/reference/cli.md. */
 static void print_reference(void)
 {
     puts("| Command | Purpose |\n|---|---|");

@@ -107,7 +107,7 @@ export interface Peer {
 
 export type Health = 'healthy' | 'unhealthy' | 'unknown';
 
-/** A health check that the peer's node runs: see docs/HEALTH-CHECKS.md. */
+/** A health check that the peer's node runs: see docs/reference/health.md. */
 export interface Check {
   /** The path to request over HTTP. Without it, the check only opens a TCP connection. */
   path?: string;
@@ -152,7 +152,7 @@ export interface Interaction {
   success: boolean;
 }
 
-/** A peer as returned by /v1: see "Peer records" in docs/HTTP.md. */
+/** A peer as returned by /v1: see "Peer records" in docs/reference/http.md. */
 export interface PeerRecord extends Peer {
   home: string;
   status: 'live' | 'orphaned';

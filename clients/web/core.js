@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* core.js - validates peer descriptions, and encodes them for signing
  *
- * docs/PROTOCOL.md, section 3, "Self-certifying peers", defines the encoding. The test
+ * docs/internals/protocol.md, section 3, "Self-certifying peers", defines the encoding. The test
  * vectors in tests/vectors (peers.json, fields.json) ensure that nodes and all clients encode peers
  * identically. */
 import { invalid } from './error.js';

@@ -2,7 +2,7 @@
 /* handled.js - remembers which messages a peer has handled, across restarts and reloads
  *
  * Nodes deliver a message again if its acknowledgement was lost. In Node.js, the ids are in the
- * files that the command line and the Python client also use: see docs/CONFIGURATION.md. */
+ * files that the command line and the Python client also use: see docs/reference/node.md. */
 import { builtin, isNode } from './host.js';
 
 /* Size at which a peer's file replaces its predecessor, NAME.old. That is over 2,000 ids, the most

@@ -2,7 +2,7 @@
 /* rtc.js - WebRTC connections between peers, which exchange the handshake as messages
  *
  * Implements the W3C's "perfect negotiation": each side may send an offer at any time, and if two
- * offers collide, the peer with the smaller id withdraws its own. See docs/WEBRTC.md,
+ * offers collide, the peer with the smaller id withdraws its own. See docs/reference/webrtc.md,
  * "Signalling protocol", for the messages. */
 import { AuroraError, isNodeFault } from './error.js';
 import { hexOf } from './identity.js';
@@ -158,7 +158,7 @@ export class Call {
     const urls = this.ice.servers.flatMap((server) => server.urls);
     const relay = urls.find((url) => /^turns?:/.test(url));
     const advice = relay ? `the TURN relay ${relay} also failed`
-      : `add a TURN server, see docs/WEBRTC.md${this.ice.why ? ` (${this.ice.why})` : ''}`;
+      : `add a TURN server, see docs/addons/webrtc.md${this.ice.why ? ` (${this.ice.why})` : ''}`;
     return new AuroraError('no-path', `no network path to ${this.peerId}: ${advice}`);
   }
 

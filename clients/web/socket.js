@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* socket.js - a WebSocket to a node, for requests, the peer's lease and a watch
  *
- * docs/WEBSOCKET.md describes the messages. Any protocol error closes the
+ * docs/reference/websocket.md describes the messages. Any protocol error closes the
  * socket, and rejects all pending requests. */
 import { AuroraError, faultOf, invalid } from './error.js';
 import { Queue } from './events.js';

@@ -2,7 +2,7 @@
 /* working.js - runs jobs from other peers
  *
  * Jobs arrive over the WebSocket that keeps the peer registered. If a node stops, and the client
- * knows another one, its jobs move there: see docs/WEBSOCKET.md. */
+ * knows another one, its jobs move there: see docs/reference/websocket.md. */
 import { Asking, unpacked } from './asking.js';
 import { AuroraError, invalid } from './error.js';
 import { Job } from './job.js';

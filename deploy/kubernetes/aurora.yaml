@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# aurora.yaml - three Aurora nodes in Kubernetes; see docs/CONTAINERS.md
+# aurora.yaml - three Aurora nodes in Kubernetes; see docs/operate/kubernetes.md
 #
 # The pods need the Secret `aurora-key`, and do not start without it. The script `apply` next to
 # this file creates the Secret and applies these manifests.

@@ -46,7 +46,8 @@ static_assert(STATEMENT_MAX_BYTES + SPREAD_OVERHEAD_MAX_BYTES <= MESSAGE_MAX_BYT
 #define WIRE_DEPTH_MAX 6
 #define WIRE_LIST_MAX  128 /* maximum length of any list in a message */
 
-/* The latest protocol version that this program understands (docs/PROTOCOL.md, "Versions"). */
+/* The latest protocol version that this program understands (docs/internals/protocol.md,
+ * "Versions"). */
 #define PROTOCOL_VERSION 9
 
 /* --- Fields of a peer --- */

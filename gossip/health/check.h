@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 /* check.h - the state machine of one peer's health check on one node
  *
- * It applies the five rules of docs/HEALTH-CHECKS.md. A node's role follows from the peer's record
- * and the members, so all nodes agree on it. The peer's identity follows from what this node has
- * seen. checker.c decides when each check runs. docs/ARCHITECTURE.md has a diagram. */
+ * It applies the five rules of docs/reference/health.md. A node's role follows from the peer's
+ * record and the members, so all nodes agree on it. The peer's identity follows from what this node
+ * has seen. checker.c decides when each check runs. docs/internals/architecture.md has a diagram.
+ */
 #pragma once
 
 #include "gossip/core/core.h"

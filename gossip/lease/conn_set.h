@@ -2,7 +2,7 @@
 /* conn_set.h - tracks which connections keep a lease alive, so that it ends when the last one
  * closes
  *
- * Connections for the same peer in the same HTTP thread of a node form a set. PROTOCOL.md calls
+ * Connections for the same peer in the same HTTP thread of a node form a set. protocol.md calls
  * that thread a keeper of the lease. Heartbeats sent as single HTTP requests do not belong to a
  * set. */
 #pragma once

@@ -5,7 +5,7 @@
  * write the format of a version only while every known member can read that version. DEAD and LEFT
  * members count, because they may return. Our ALIVE announces the highest version that we have
  * written in this epoch (`oldest`). If an older member joins later, we begin a new epoch and
- * rewrite everything in the old format: docs/PROTOCOL.md, "Versions". */
+ * rewrite everything in the old format: docs/internals/protocol.md, "Versions". */
 #pragma once
 
 #include <stdbool.h>

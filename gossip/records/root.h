@@ -12,7 +12,7 @@
  *                 or 32 zero bytes for a child without records)
  *
  * A statement is identified by its signature and place (statement_place), because nobody can create
- * a second statement with the same ones (docs/PROTOCOL.md, section 7.6). */
+ * a second statement with the same ones (docs/internals/protocol.md, section 7.6). */
 #pragma once
 
 #include <stdbool.h>

@@ -3,9 +3,9 @@
  * well its recent jobs went
  *
  * The home node, which holds the peer's lease, stores both in the peer's record
- * (docs/PROTOCOL.md, "Health data in records"). If an older release takes over the peer, it copies
- * this field without running any checks. So the field is only valid if it was written by the
- * record's home node. */
+ * (docs/internals/protocol.md, "Health data in records"). If an older release takes over the peer,
+ * it copies this field without running any checks. So the field is only valid if it was written by
+ * the record's home node. */
 #pragma once
 
 #include <stdbool.h>

@@ -312,7 +312,7 @@ struct command {
     bool has_token;
     uint8_t token_hash[LEASE_TOKEN_HASH_BYTES];
     /* Heartbeats only: number of the set of connections that keeps the lease alive (conn_set.h), or
-     * 0 if the client sent a single HTTP request. PROTOCOL.md calls this `keeper`. */
+     * 0 if the client sent a single HTTP request. protocol.md calls this `keeper`. */
     uint64_t conn_set;
     /* True if the last connection of `conn_set` has closed. The command then does not renew the
      * lease. Older home nodes treat it as a heartbeat. */

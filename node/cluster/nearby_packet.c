@@ -13,7 +13,7 @@
  * same key, so there is no need to send them. */
 #define HEAD_BYTES (1 + SEAL_TAG_BYTES)
 
-static_assert(NEARBY_PACKET_BYTES == 95, "as the drawing and docs/PROTOCOL.md say");
+static_assert(NEARBY_PACKET_BYTES == 95, "as the drawing and docs/internals/protocol.md say");
 static_assert(HEAD_BYTES + NEARBY_PACKET_BYTES == NEARBY_PLAIN_BYTES + SEAL_OVERHEAD, "all parts");
 
 void nearby_keyring(const struct seal_keyring *cluster, struct seal_keyring *out)

@@ -2,7 +2,7 @@
 /* connect_types.c - handles the messages that clients send over GET /v1/connect
  *
  * To add a type of message, add a line to the table `types` and a function, and describe it in
- * docs/WEBSOCKET.md. */
+ * docs/reference/websocket.md. */
 #include <stdio.h>
 #include <string.h>
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* journal_record.h - the format of journal files: writes records, and finds them again
  *
- * A record is a header line and a payload line (see docs/PROTOCOL.md):
+ * A record is a header line and a payload line (see docs/internals/protocol.md):
  *
  *     0x1e LENGTH " " CHECKSUM "\n" PAYLOAD "\n"
  *

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 /* bounds.h - the limits that the checkers enforce on times, counts and sizes, each with its reason
  *
- * They deliberately duplicate the promises of docs/PROTOCOL.md, so that a check fails if a limit is
- * changed only in the core. Times are in microseconds of virtual time. */
+ * They deliberately duplicate the promises of docs/internals/protocol.md, so that a check fails if
+ * a limit is changed only in the core. Times are in microseconds of virtual time. */
 #pragma once
 
 #include <stddef.h>

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* exceptions.c - what an available system cannot promise: the only exceptions to I39 to I42
  *
- * Each section is one sentence of the list in docs/CONCEPTS.md. */
+ * Each section is one sentence of the list in docs/reference/consistency.md. */
 #include "sim/checks/checks_impl.h"
 
 /* --- 1. If two nodes change the same field of a peer before either has received the other's

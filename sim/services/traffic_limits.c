@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /* traffic_limits.c - what health checks cannot promise: the only exceptions to I45 to I48
  *
- * Each section is one item of the list in docs/SIMULATION.md. */
+ * Each section is one item of the list in docs/internals/simulation.md. */
 #include "sim/checks/checks_impl.h"
 #include "sim/services/services_impl.h"
 

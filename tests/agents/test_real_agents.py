@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The commands of docs/AGENTS.md work, as printed, with the real coding agents."""
+"""The commands of docs/addons/mcp.md work, as printed, with the real coding agents."""
 
 import re
 import subprocess

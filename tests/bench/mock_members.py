@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Thousands of mock members that speak docs/PROTOCOL.md over UDP to one real node.
+"""Thousands of mock members that speak docs/internals/protocol.md over UDP to one real node.
 
     mocks = MockCluster(1000)
     mocks.members[0].register("web-1", ["web"])         # the node pulls this when it joins

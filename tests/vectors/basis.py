@@ -47,7 +47,7 @@ class Raw:
         self.raw = raw
 
 
-# --- Hashes, scopes and signatures: docs/PROTOCOL.md, "Keys, hashes and signatures" ---
+# --- Hashes, scopes and signatures: docs/internals/protocol.md, "Keys, hashes and signatures" ---
 
 def hash_of(domain, data):
     return hashlib.blake2b(b"aurora-v1:" + domain.encode() + b"\0" + data, digest_size=32).digest()

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: Apache-2.0
 """Writes the test vectors: a second implementation of each encoding, based only on
-docs/PROTOCOL.md.
+docs/internals/protocol.md.
 
 Usage: tests/vectors/make.py              writes the vectors
        tests/vectors/make.py --check      writes nothing; fails if a file would change
@@ -399,7 +399,7 @@ def peers_file():
             "peers": good, "bad": bad}
 
 
-# --- Valid and invalid registrations: docs/PROTOCOL.md, "Statements", and docs/HTTP.md ---
+# --- Valid and invalid registrations: docs/internals/protocol.md, "Statements", and docs/reference/http.md ---
 
 CONTROLS = ["\x01", "\t", "\n", "\x1f", "\x7f", "\x80", "\x9f"]
 ORDINARY = with_(DESCRIPTION, peer_id="peer-1", peer_version=None)

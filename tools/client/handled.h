@@ -3,7 +3,7 @@
  *
  * Nodes deliver a message again if its acknowledgement was lost. The ids are kept in
  * ~/.local/state/aurora/handled/, which the Python and JavaScript clients also use. See
- * docs/CONFIGURATION.md for the format. */
+ * docs/reference/node.md for the format. */
 #pragma once
 
 #include <stdbool.h>

@@ -15,7 +15,8 @@
 /* The error with which nodes older than 1.5.0 reject the parameter, without making the change. */
 #define OLD_NODE_ERROR "wait: unknown query parameter"
 
-/* The load balancer configurations in docs/DNS.md stop using a peer within this time. */
+/* The load balancer configurations in docs/services/load-balancers.md stop using a peer within this
+ * time. */
 #define DEFAULT_DELAY_MS 5000
 #define DELAY_MAX_MS     3600000
 

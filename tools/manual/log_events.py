@@ -26,14 +26,14 @@ MEANINGS = {
     "config.overridden": "one setting of an option overrides another; the message names both",
     "data.directory": "the data directory that the node uses, and where it was set",
     "bind.moved": "the host no longer has a configured address, so the node uses its "
-                  "[new address](NETWORKING.md#roaming-and-dhcp)",
+                  "[new address](addresses.md#roaming-and-dhcp)",
     "certificate.out_of_time": "the TLS certificate has expired or is not valid yet",
-    "cluster.incompatible": "some members run [incompatible releases](OPERATIONS.md#older-releases)"
+    "cluster.incompatible": "some members run [incompatible releases](compatibility.md#older-releases)"
                             "; install the same release on all nodes",
     "service.too_large": "a static service's large metadata exceeds the cluster's quota, or a "
-                         "member has an [older release](OPERATIONS.md#older-releases)",
+                         "member has an [older release](compatibility.md#older-releases)",
     "consul.name_conflict": "two services define the same Traefik router, service or middleware, "
-                            "and [the older one keeps it](CONSUL.md#one-definition-for-each-name)",
+                            "and [the older one keeps it](consul.md#one-definition-for-each-name)",
     "config.warning": "an option or environment variable is probably a mistake, but the node can "
                       "still start",
     "control.failed": "the node cannot open a control socket, which commands such as "
@@ -41,11 +41,11 @@ MEANINGS = {
     "cut_off": "the node receives no packets from any member, so its data may be stale",
     "data.unusable": "the node cannot start, because it cannot use the data directory",
     "http.absent": "the host does not currently have an --http address, which is served "
-                   "[once it arrives](NETWORKING.md#floating-addresses)",
+                   "[once it arrives](addresses.md#floating-addresses)",
     "http.no_thread": "the node cannot start, because it cannot create its HTTP threads",
     "join.failed": "no seed has responded; the message lists each seed and the likely cause",
     "journal.damaged": "the node skipped incomplete, damaged or unknown records in a "
-                       "[journal](PROTOCOL.md#journal-format)",
+                       "[journal](docs/internals/protocol.md#journal-format)",
     "journal.not_cut": "the node cannot remove a failed write from a journal, and keeps trying",
     "journal.not_read": "the node cannot read a journal, and starts without its content",
     "journal.not_saved": "the node cannot append to a journal, and keeps trying",

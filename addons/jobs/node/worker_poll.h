@@ -4,7 +4,8 @@
  * Only a worker's own node knows whether its server is up, which models it has, how busy it is, and
  * which conversations it has served. Replicating all that would cost every node a message for each
  * change. Asking costs a request one round trip, and the answers are never out of date. A machine
- * that has frozen gives no answer, and so gets no requests. See docs/PROTOCOL-MESSAGES.md. */
+ * that has frozen gives no answer, and so gets no requests. See
+ * docs/internals/protocol-messages.md. */
 #pragma once
 
 #include <stdbool.h>

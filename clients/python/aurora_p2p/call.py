@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """WebRTC connections to other peers, with the same handshake as the web client.
 
-docs/WEBRTC.md describes the messages under "Signalling protocol". aiortc has two
+docs/reference/webrtc.md describes the messages under "Signalling protocol". aiortc has two
 limitations: it cannot withdraw an offer, so a peer whose offer has lost starts again with a new
 connection; and it cannot search for a new path when the network changes.
 """

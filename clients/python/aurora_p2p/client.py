@@ -61,7 +61,7 @@ class AuroraP2PClient(Asker, Messenger, Linker):
     """Registers a peer with an Aurora network, finds other peers, and communicates with them.
 
     All methods may be called from any thread. All failures raise AuroraError. Times are in seconds.
-    See docs/PYTHON.md for a guide.
+    See docs/develop/python.md for a guide.
 
     The peer stays registered inside `with`, and from start_heartbeat() until the program ends. In a
     forked child process, the client starts afresh: it can send requests, and register() its peer.
@@ -120,7 +120,7 @@ class AuroraP2PClient(Asker, Messenger, Linker):
             programs that pass the same string.
         api_key: the access token, for nodes that require one. Default: AURORA_API_KEY.
         check: a health check that the node runs: {"path": "/health"} for HTTP, or {} for TCP.
-            docs/HEALTH-CHECKS.md describes its other fields.
+            docs/reference/health.md describes its other fields.
         wait: the nodes that must show a registration, deregistration or health report before the
             call returns: "none", "nearby", "all" or a number. Default: the node's --write-wait.
             The call also succeeds if some nodes do not confirm; see `confirmation`.
@@ -250,7 +250,7 @@ class AuroraP2PClient(Asker, Messenger, Linker):
     is_registered: bool = part_of("_life", "is_listed", "Whether this client's peer has a lease.")
     state: State = part_of(
         "_life", "shown_state",
-        "`starting`, `registered`, `lost`, `ending` or `ended`: see docs/PYTHON.md.",
+        "`starting`, `registered`, `lost`, `ending` or `ended`: see docs/reference/libraries.md.",
     )
     confirmation: Confirmation | None = part_of(
         "_life", "confirmation",

@@ -2,7 +2,7 @@
 """Remembers which messages a peer has handled, across restarts.
 
 Nodes deliver a message again if its acknowledgement was lost. The command line and the JavaScript
-client use the same files: see docs/CONFIGURATION.md.
+client use the same files: see docs/reference/node.md.
 """
 
 from __future__ import annotations

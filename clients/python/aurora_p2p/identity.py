@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Validates and encodes peer descriptions, and signs them for peers whose id is their public key.
 
-The encoding is defined in docs/PROTOCOL.md, section 3, "Self-certifying peers". The test
+The encoding is defined in docs/internals/protocol.md, section 3, "Self-certifying peers". The test
 vectors in tests/vectors (peers.json, fields.json) ensure that nodes and all clients encode peers
 identically.
 """

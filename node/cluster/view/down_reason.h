@@ -6,7 +6,8 @@
 #include "node/cluster/view/health.h"
 
 struct down_reason {
-    const char *name; /* as shown by /v1/watch, /v1/why and the log; documented in docs/HTTP.md */
+    const char *
+        name; /* as shown by /v1/watch, /v1/why and the log; documented in docs/reference/http.md */
     const char *text; /* the rest of a sentence that starts with the peer's name */
     /* The reason's original name. The log still writes it in the field `reason`, for programs that
      * parse the log. */

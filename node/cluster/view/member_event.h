@@ -9,7 +9,8 @@
 
 struct member_event {
     enum log_level level;
-    const char *name; /* as shown by the log and /v1/why; documented in docs/METRICS.md */
+    const char
+        *name; /* as shown by the log and /v1/why; documented in docs/reference/log-events.md */
     const char *text; /* the rest of a sentence that starts with the member's name */
 };
 

@@ -251,9 +251,9 @@ const struct view_member *view_outdated_member(const struct view *);
  * written to `room`. */
 struct span view_node_name(const struct view *, uint64_t tag, char room[NUMBER_HEX_SIZE]);
 
-/* Returns when the peer was last seen, as defined in docs/HTTP.md. On the peer's home node, that is
- * the time of its last heartbeat. On other nodes, it is the current time while the home node is
- * alive, and after that the time at which the home node was last known to be alive. */
+/* Returns when the peer was last seen, as defined in docs/reference/http.md. On the peer's home
+ * node, that is the time of its last heartbeat. On other nodes, it is the current time while the
+ * home node is alive, and after that the time at which the home node was last known to be alive. */
 uint64_t view_last_seen_us(const struct view *, const struct view_peer *, uint64_t now_wall_us);
 bool view_peer_is_orphaned(const struct view *, const struct view_peer *);
 /* Returns true if clients see the peer as "orphaned": its home node is gone, or a node has adopted

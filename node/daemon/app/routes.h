@@ -3,7 +3,7 @@
  *
  * To add a route, add a line here, write its function, and declare the function in its module's
  * routes.h. tests/integration/docs/test_routes.py reports what is missing from docs/openapi.yaml
- * and docs/HTTP.md. */
+ * and docs/reference/routes.md. */
 #pragma once
 
 #include "node/connect/routes.h"

@@ -3,7 +3,7 @@
  * descriptions
  *
  * The command line, the environment, the configuration file, --help and error messages all use it.
- * `make reference` writes it into docs/CONFIGURATION.md. */
+ * `make reference` writes it into docs/reference/options.md. */
 #pragma once
 
 #include <stdbool.h>
@@ -78,5 +78,5 @@ const char *option_expected(const struct option *, char out[OPTION_TEXT_BYTES]);
 
 /* Prints the text of --help: the common options, and optionally all others. */
 void options_print_help(FILE *, bool wants_all);
-/* Prints the option reference of docs/CONFIGURATION.md. */
+/* Prints the option reference of docs/reference/options.md. */
 void options_print_markdown(FILE *);

@@ -35,7 +35,7 @@ struct addon_metric {
 /* Everything but the name is optional. Arrays end with an element of zeros. */
 struct addon {
     const char *name; /* entries with the same name are turned off together */
-    /* Its bit in the field `disabled` that each node announces (docs/PROTOCOL.md). */
+    /* Its bit in the field `disabled` that each node announces (docs/internals/protocol.md). */
     uint16_t flag;
     bool refuses_when_off; /* it is always started, because older nodes send it work anyway */
     /* Earlier entries whose state this one uses. They are started for it even if they are off. */

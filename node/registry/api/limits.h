@@ -26,7 +26,7 @@
 /* Maximum total size of cached responses. A single larger response is still cached. */
 #define ANSWER_CACHE_MAX_BYTES (64u << 20)
 #define ANSWER_CACHE_KEY_BYTES 256 /* longer queries are not cached */
-/* How old a cached response may be (documented in docs/HTTP.md). */
+/* How old a cached response may be (documented in docs/reference/http.md). */
 #define ANSWER_CACHE_MS 1000
 /* Responses are only cached for queries that are repeated within this time. */
 #define ANSWER_CACHE_SEEN_MS (2 * ANSWER_CACHE_MS)
@@ -130,13 +130,15 @@
 /* No more records are added to a page of peers once it has reached this size. Such a page usually
  * fits into a socket's buffer, and 10,000 unsent pages fit into memory. */
 #define WATCHER_PAGE_BYTES 16384
-#define WATCH_PAGES        512  /* cached pages; enough for about 10,000 peers */
-#define WATCH_PAGE_MS      5000 /* how old a cached page may be (documented in docs/HTTP.md) */
-#define WATCHER_PAGE_LOOKS 256  /* peers to check per step, before other requests are served */
+#define WATCH_PAGES        512 /* cached pages; enough for about 10,000 peers */
+#define WATCH_PAGE_MS      5000 /* how old a cached page may be (documented in docs/reference/http.md) \
+                                 */
+#define WATCHER_PAGE_LOOKS 256 /* peers to check per step, before other requests are served */
 /* Maximum number of peers per page if their metadata must be read, which takes 500 us. */
 #define WATCHER_PAGE_METADATA 64
 #define WATCHER_LOOKS         64 /* changes to check before reading the clock again */
-/* Silence after which a watcher gets a keep-alive. docs/HTTP.md promises one every 15 s. */
+/* Silence after which a watcher gets a keep-alive. docs/reference/http.md promises one every 15 s.
+ */
 #define WATCHER_KEEP_ALIVE_MS 12000
 /* How long services may need to register again after an outage: the libraries' longest backoff. */
 #define WATCH_COLD_START_S 30

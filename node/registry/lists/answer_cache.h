@@ -3,9 +3,9 @@
  * a copy
  *
  * A response is valid until one of its peers changes, but for no more than a second, because
- * last_seen and timestamp may lag by that much (docs/HTTP.md). A response is not stored until its
- * query is made a second time: many queries are unique to one client, such as those with its own ID
- * in `exclude`. */
+ * last_seen and timestamp may lag by that much (docs/reference/http.md). A response is not stored
+ * until its query is made a second time: many queries are unique to one client, such as those with
+ * its own ID in `exclude`. */
 #pragma once
 
 #include <stdbool.h>

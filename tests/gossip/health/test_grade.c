@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-/* test_grade.c - the groups of "How peers are chosen" in docs/HEALTH-CHECKS.md, as tables */
+/* test_grade.c - the groups of "How peers are chosen" in docs/reference/health.md, as tables */
 #include "gossip/health/grade.h"
 
 #include <criterion/criterion.h>

@@ -20,8 +20,8 @@ static struct cast *make(void)
     return cast;
 }
 
-/* Returns true if the actor must probe the core now, according to docs/PROTOCOL.md, section
- * 10.1. */
+/* Returns true if the actor must probe the core now, according to docs/internals/protocol.md,
+ * section 10.1. */
 static bool must_ask_us(const struct cast *cast, const struct actor *actor)
 {
     const struct members *members = cast->core->members;

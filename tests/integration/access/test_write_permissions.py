@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Permission is decided on the record that a write changes. Each test tries every combination of
 write, caller and record on peers in one state, and compares the results with a model of the rule in
-docs/SECURING.md. test_forward.c covers a lookup without depending on timing."""
+docs/reference/access.md. test_forward.c covers a lookup without depending on timing."""
 
 import asyncio
 import collections

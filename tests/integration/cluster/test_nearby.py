@@ -59,7 +59,7 @@ def introduce(network: Any) -> None:  # noqa: F811
                 ip("-n", host, "neigh", "replace", *words)
 
 
-# --- What a stranger can do: docs/PROTOCOL.md, "Finding nodes on the local network" ---
+# --- What a stranger can do: docs/internals/protocol.md, "Finding nodes on the local network" ---
 
 
 def hash_of(domain: str, data: bytes) -> bytes:

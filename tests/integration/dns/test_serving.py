@@ -94,7 +94,7 @@ def put(node, port, state):
 
 
 def best_of(states):
-    """The rule of HEALTH-CHECKS.md."""
+    """The rule of docs/reference/health.md."""
     for group in ({"unchecked", "healthy"}, {"orphaned"}, {"pending"}, {"unhealthy"}):
         if ports := {port for port, state in states.items() if state in group}:
             return ports

@@ -23,7 +23,7 @@ from walkthrough import Step
 GUIDES = ("three-hosts", "load-balancer", "service-unit", "static-service", "prometheus-alerts",
           "upgrade")  # fmt: skip
 FIRST_LINE = re.compile(r"# On (every host|host\d)(?:, (save as|append to) (/\S+))?\n")
-ALERT_TIMEOUT_S = 180
+ALERT_TIMEOUT_S = 120
 REQUESTS = "while :; do curl -sm 10 --rate 20/s -w '=%{http_code}\n' '10.0.0.1:8000/?[1-20]'; done"
 
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The delivery guarantee of queued messages (docs/MESSAGES.md), at real nodes."""
+"""The delivery guarantee of queued messages (docs/reference/messages.md), at real nodes."""
 
 import contextlib
 import http.client

@@ -82,7 +82,7 @@ class Peer:
 
 
 def best(peers: Iterable[Peer]) -> List[Peer]:
-    """The rule of docs/HEALTH-CHECKS.md, "How peers are chosen"."""
+    """The rule of docs/reference/health.md, "How peers are chosen"."""
     grades = collections.defaultdict(list)
     for peer in peers:
         if peer.state != "maintenance":

@@ -49,7 +49,7 @@ static const char *described(size_t len, enum journal_lines lines)
     return found.data;
 }
 
-/* The example in docs/PROTOCOL.md. Files on disk depend on these bytes. */
+/* The example in docs/internals/protocol.md. Files on disk depend on these bytes. */
 Test(journal_record, format_is_stable)
 {
     put("{\"name\":\"kai\",\"gone\":1798270000000}");

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 /* message_head.h - encodes and decodes the letters that carry messages to another node
  *
- * docs/PROTOCOL-MESSAGES.md has the layouts. A *batch* contains any number of messages to one
- * receiver. Nodes of protocol version 5 get one message per letter, with a header. The id lets the
- * receiver's node drop duplicates. Messages to even older nodes have no header, only data. A direct
- * message has no id, and its header names the client, for quotas and revocation. A message from a
- * web page of another site never has an id. Its header is a single byte, so that the receiver's
- * node can keep it from agents. */
+ * docs/internals/protocol-messages.md has the layouts. A *batch* contains any number of messages to
+ * one receiver. Nodes of protocol version 5 get one message per letter, with a header. The id lets
+ * the receiver's node drop duplicates. Messages to even older nodes have no header, only data. A
+ * direct message has no id, and its header names the client, for quotas and revocation. A message
+ * from a web page of another site never has an id. Its header is a single byte, so that the
+ * receiver's node can keep it from agents. */
 #pragma once
 
 #include <stdbool.h>

@@ -71,7 +71,8 @@ enum message_state message_state_after(enum message_state, enum message_event);
 enum message_copy message_copy_after(enum message_copy, enum message_event);
 enum message_disk message_disk_after(enum message_disk, enum message_event);
 
-/* Returns the state that senders see (docs/MESSAGES.md), which hides this node's details. */
+/* Returns the state that senders see (docs/reference/messages.md), which hides this node's details.
+ */
 enum message_state message_status(enum message_state);
 const char *message_state_name(enum message_state);
 

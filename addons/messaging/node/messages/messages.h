@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 /* messages.h - delivers messages between peers, and stores them while the receiver is offline
  *
- * docs/MESSAGES.md states the guarantee. The node that has accepted a message keeps it until the
- * receiver has acknowledged it, and sends a copy to each node where the receiver registers
- * (transfer.c). That node stores it (transfer_receive.c) in a *mailbox*, which the peer polls or
- * has attached to its connection (mailbox.c). It then treats its copy in the same way, so that the
- * message stays readable while the first node is off. status_inquiry.h explains how the other
- * copies are removed.
+ * docs/reference/messages.md states the guarantee. The node that has accepted a message keeps it
+ * until the receiver has acknowledged it, and sends a copy to each node where the receiver
+ * registers (transfer.c). That node stores it (transfer_receive.c) in a *mailbox*, which the peer
+ * polls or has attached to its connection (mailbox.c). It then treats its copy in the same way, so
+ * that the message stays readable while the first node is off. status_inquiry.h explains how the
+ * other copies are removed.
  *
  * All of this happens on the first HTTP thread. */
 #pragma once

@@ -387,7 +387,7 @@ Test(watch, without_changes_even_an_old_id_is_good)
 
 /* --- A client that follows the stream --- */
 
-/* The list of peers that a client builds from the stream, as docs/HTTP.md describes. */
+/* The list of peers that a client builds from the stream, as docs/reference/http.md describes. */
 struct picture {
     json_t *now, *coming;
     size_t pages, largest_page;

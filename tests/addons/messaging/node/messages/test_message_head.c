@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 /* test_message_head.c - the header of messages between nodes, compared with the example in
- * PROTOCOL.md */
+ * protocol.md */
 #include "addons/messaging/node/messages/message_head.h"
 
 #include <criterion/criterion.h>
