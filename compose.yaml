@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# compose.yaml - three Aurora nodes with a cluster key and access control; see docs/operate/docker.md
+# compose.yaml - three Aurora nodes with a cluster key and tokens; see docs/operate/docker.md
 #
 #   docker compose up -d
 name: aurora

@@ -399,7 +399,7 @@ def peers_file():
             "peers": good, "bad": bad}
 
 
-# --- Valid and invalid registrations: docs/internals/protocol.md, "Statements", and docs/reference/http.md ---
+# --- Valid and invalid registrations: protocol.md, "Statements", and http.md ---
 
 CONTROLS = ["\x01", "\t", "\n", "\x1f", "\x7f", "\x80", "\x9f"]
 ORDINARY = with_(DESCRIPTION, peer_id="peer-1", peer_version=None)

@@ -28,7 +28,8 @@ MEANINGS = {
     "bind.moved": "the host no longer has a configured address, so the node uses its "
                   "[new address](addresses.md#roaming-and-dhcp)",
     "certificate.out_of_time": "the TLS certificate has expired or is not valid yet",
-    "cluster.incompatible": "some members run [incompatible releases](compatibility.md#older-releases)"
+    "cluster.incompatible": "some members run "
+                            "[incompatible releases](compatibility.md#older-releases)"
                             "; install the same release on all nodes",
     "service.too_large": "a static service's large metadata exceeds the cluster's quota, or a "
                          "member has an [older release](compatibility.md#older-releases)",

@@ -289,7 +289,8 @@ class Worker(Changing):
     """Runs jobs, in the client's event loop. `work` starts a job, or returns None if the program
     has released the client.
 
-    If a node stops, and the client knows another, its jobs move there: see docs/reference/websocket.md."""
+    If a node stops, and the client knows another, its jobs move there:
+    see docs/reference/websocket.md."""
 
     def __init__(
         self, registration: Registration, work: Work, loop: Loop, knows_others: bool

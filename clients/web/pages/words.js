@@ -69,7 +69,8 @@ export function reasonOf(error) {
   return /[.!?]$/.test(text) ? text : `${text}.`;
 }
 
-/* Descriptions of the reasons why a peer is gone: those listed in docs/reference/http.md, and the client's
+/* Descriptions of the reasons why a peer is gone: those listed in docs/reference/http.md,
+ * and the client's
  * own `not-in-snapshot`. */
 const REASONS = {
   left: 'it deregistered', expired: 'its lease expired', 'home-dead': 'its home node went down',

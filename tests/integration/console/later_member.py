@@ -20,7 +20,7 @@ ALIVE, JOIN = 1, 6
 
 
 def join_packet(cluster, port):
-    """Returns a JOIN for a cluster that has no key file (docs/internals/protocol.md, "Packets and bytes")."""
+    """Returns a JOIN for a cluster that has no key file (protocol.md, "Packets and bytes")."""
     epoch = int(time.time())
     address = socket.inet_aton("127.0.0.1") + port.to_bytes(2, "big")
     body = pack([ALIVE, HOME_ID, epoch, 1, NAME, "", "", [address], PROTOCOL, PROTOCOL, RELEASE])

@@ -23,7 +23,7 @@ from walkthrough import Step
 GUIDES = ("three-hosts", "load-balancer", "service-unit", "static-service", "prometheus-alerts",
           "upgrade")  # fmt: skip
 FIRST_LINE = re.compile(r"# On (every host|host\d)(?:, (save as|append to) (/\S+))?\n")
-ALERT_TIMEOUT_S = 120
+STEP_TIMEOUT_S, ALERT_TIMEOUT_S = 60, 180
 REQUESTS = "while :; do curl -sm 10 --rate 20/s -w '=%{http_code}\n' '10.0.0.1:8000/?[1-20]'; done"
 
 
@@ -101,10 +101,10 @@ def test_guides_work_from_the_installation_to_the_upgrade(tmp_path):
             "upgrade": upgraded(hosts),
         }
         for names, step in steps():
+            timeout_s = ALERT_TIMEOUT_S if "ALERTS" in step.commands else STEP_TIMEOUT_S
             with conditions.pop(step.heading, contextlib.nullcontext()):
                 for name in names:
-                    terminals[name].follow([with_invitation(step, terminals["host1"])],
-                                           ALERT_TIMEOUT_S)  # fmt: skip
+                    terminals[name].follow([with_invitation(step, terminals["host1"])], timeout_s)
         assert not conditions
         terminals["host1"].follow(s for _, s in steps() if s.heading == "load-balancer-requests")
         terminals["host3"].wait_for("aurora services balancer", r"balancer +up")

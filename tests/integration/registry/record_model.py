@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A reference model of peers' records, written from docs/reference/health.md and docs/reference/messages.md.
+"""A reference model of peers' records, written from docs/reference/health.md and messages.md.
 
 It knows nothing about nodes, leases or replication: a record is what clients have last asked for.
 Each operation returns the HTTP status that it expects."""

@@ -18,7 +18,7 @@ def hash_of(domain, data):
 
 
 def verify(statement, key, cluster):
-    """Verifies a signed record as section 3 of docs/internals/protocol.md describes. Returns whether it
+    """Verifies a signed record as section 3 of protocol.md describes. Returns whether it
     shares its signature with another record."""
     signature, rest = statement[:64], statement[64:]
     scope = hash_of(b"sign-scope", cluster.encode())[:16]
