@@ -130,9 +130,9 @@
 /* No more records are added to a page of peers once it has reached this size. Such a page usually
  * fits into a socket's buffer, and 10,000 unsent pages fit into memory. */
 #define WATCHER_PAGE_BYTES 16384
-#define WATCH_PAGES        512 /* cached pages; enough for about 10,000 peers */
+#define WATCH_PAGES        512  /* cached pages; enough for about 10,000 peers */
 #define WATCH_PAGE_MS      5000 /* how old a cached page may be (docs/reference/http.md) */
-#define WATCHER_PAGE_LOOKS 256 /* peers to check per step, before other requests are served */
+#define WATCHER_PAGE_LOOKS 256  /* peers to check per step, before other requests are served */
 /* Maximum number of peers per page if their metadata must be read, which takes 500 us. */
 #define WATCHER_PAGE_METADATA 64
 #define WATCHER_LOOKS         64 /* changes to check before reading the clock again */
