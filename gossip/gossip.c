@@ -65,6 +65,12 @@ void gossip_config_defaults(struct gossip_config *config)
     config->deletions_max = DELETIONS_MAX;
     config->records_per_home_max = RECORDS_PER_HOME_MAX;
     config->egress_bytes_per_s = EGRESS_BYTES_PER_S;
+    config->pulls_max = PULLS_MAX;
+    config->gaps_max = GAPS_MAX;
+    config->hops_max = HOPS_MAX;
+    config->reorder_batches_max = REORDER_BATCHES_TOTAL_MAX;
+    config->groups_elsewhere_max = GROUPS_ELSEWHERE_MAX;
+    config->origins_max = MEMBERS_MAX;
     config->relay = RELAY_ON;
     config->is_open = false;
     config->disabled = 0;

@@ -116,4 +116,7 @@ struct gossip_config {
     uint32_t deletions_max;
     uint32_t records_per_home_max;
     uint32_t egress_bytes_per_s;
+    /* Sizes of pools, from 1 to their defaults in limits.h. Tests reduce them, so that a few nodes
+     * show what otherwise takes hundreds. */
+    uint32_t pulls_max, gaps_max, hops_max, reorder_batches_max, groups_elsewhere_max, origins_max;
 };

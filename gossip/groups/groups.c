@@ -97,7 +97,7 @@ struct reach *group_reach(struct gossip *g, struct group *group, uint64_t tag, b
     for (uint32_t i = 0; i < group->reach_count; i++)
         if (group->reaches[i].tag == tag)
             return &group->reaches[i];
-    if (!is_wanted || g->groups->reach_count >= GROUPS_ELSEWHERE_MAX)
+    if (!is_wanted || g->groups->reach_count >= g->config.groups_elsewhere_max)
         return NULL;
     if (group->reach_count == group->reach_capacity) {
         group->reach_capacity = group->reach_capacity == 0 ? 2 : 2 * group->reach_capacity;

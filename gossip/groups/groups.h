@@ -55,6 +55,9 @@ struct neighbour {
     /* True if the neighbour has sent us the full list of its groups and we have not missed an
      * update since. */
     bool has_list;
+    /* True if one of its groups did not fit into our table. Until its next full list, it gets the
+     * messages of all groups. */
+    bool has_overflowed;
     /* Number of full lists received from the neighbour, used to find groups missing from the last
      * one. */
     uint32_t lists;
@@ -78,6 +81,7 @@ struct groups {
     struct table neighbours; /* hash table of struct neighbour, by tag */
     /* Time after which we no longer wait for new members to report their groups. */
     uint64_t known_ms;
+    bool has_overflowed; /* true once any neighbour has */
     /* Ring buffer of clients that are waiting to join a group (presence.c). */
     struct joining *joinings;
     size_t joining_first, joining_count, joining_capacity;

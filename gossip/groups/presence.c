@@ -296,6 +296,7 @@ static void on_entry(struct gossip *g, struct neighbour *from, const uint8_t *en
         reach->list = from->lists;
     } else if (members > 0) {
         drop_count(g, DROP_LIMIT);
+        from->has_overflowed = g->groups->has_overflowed = true;
     }
     group_check(g, group);
 }
@@ -312,6 +313,7 @@ void presence_on_here(struct gossip *g, struct member *member, struct span body)
     struct neighbour *from = neighbour_of(g, member);
     bool is_whole = body.data[1] != 0;
     from->lists += is_whole;
+    from->has_overflowed &= !is_whole;
     for (size_t at = HEAD_BYTES; at < body.len; at += ENTRY_BYTES)
         on_entry(g, from, body.data + at);
     if (is_whole)
@@ -329,7 +331,7 @@ static bool neighbour_follow(struct gossip *g, struct neighbour *neighbour)
     const struct member *member = members_find(g, neighbour->tag);
     if (member == NULL || member->life->epoch != neighbour->epoch || member->state == MEMBER_LEFT) {
         neighbour_forget(g, neighbour->tag, UINT32_MAX);
-        neighbour->has_list = false;
+        neighbour->has_list = neighbour->has_overflowed = false;
         neighbour->sent = neighbour->acked = 0;
         neighbour->epoch = member == NULL ? 0 : member->life->epoch;
     } else if (member->state == MEMBER_DEAD) {
@@ -357,8 +359,11 @@ void presence_on_member(struct gossip *g, uint64_t tag)
 
 bool presence_is_unknown(const struct gossip *g, const struct member *member)
 {
-    if (!stream_reaches(g, member) || (int64_t)g->now.mono_ms >= member->since_ms + GROUPS_MEET_MS)
+    if (!stream_reaches(g, member))
         return false;
     const struct neighbour *neighbour = neighbour_find(g, member->life->tag);
-    return neighbour == NULL || !neighbour->has_list;
+    bool is_new = (int64_t)g->now.mono_ms < member->since_ms + GROUPS_MEET_MS;
+    if (neighbour == NULL)
+        return is_new;
+    return neighbour->has_overflowed || (is_new && !neighbour->has_list);
 }

@@ -24,6 +24,6 @@ void presence_on_here(struct gossip *, struct member *from, struct span body);
 void presence_on_end(struct gossip *, uint64_t tag, const struct body *);
 /* If the node has joined, died or restarted, updates what we know about its groups. */
 void presence_on_member(struct gossip *, uint64_t tag);
-/* Returns true if this member has just joined the cluster and has not reported its groups yet. Any
- * group may have members there. */
+/* Returns true if this member has just joined the cluster and has not reported its groups yet, or
+ * if they did not fit into our table. Any group may have members there. */
 bool presence_is_unknown(const struct gossip *, const struct member *);

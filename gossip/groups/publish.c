@@ -60,13 +60,14 @@ static bool message_send(struct gossip *g, uint64_t tag, uint64_t sender, uint32
     return true;
 }
 
-/* Sends the message to nodes that have just joined the cluster and have not reported their groups
- * yet, since they may have members of this group. Returns the number of these nodes. */
+/* Sends the message to nodes whose groups we do not fully know, usually because they have just
+ * joined. They may have members of this group. Returns the number of these nodes. */
 static uint32_t send_to_the_new(struct gossip *g, struct group *group, uint64_t sender,
                                 uint32_t ticket, struct letter *letter)
 {
     uint32_t count = 0;
-    for (size_t i = 0; i < g->members->count && g->now.mono_ms < g->groups->known_ms; i++) {
+    bool may_be_unknown = g->now.mono_ms < g->groups->known_ms || g->groups->has_overflowed;
+    for (size_t i = 0; i < g->members->count && may_be_unknown; i++) {
         const struct member *member = g->members->ring[i];
         if (presence_is_unknown(g, member) &&
             (group == NULL || group_reach(g, group, member->life->tag, false) == NULL))

@@ -128,3 +128,9 @@ enum gossip_result permit_check_report(const struct command *command, const stru
         return result;
     return RESULT_WRONG_TOKEN;
 }
+
+bool permit_allows_any_report(const struct permit *permit)
+{
+    return permit->is_admin && permit->overrides_token &&
+           (permit->scope.len == 0 || permit_scope_has((const char *)permit->scope.data, "admin"));
+}

@@ -28,6 +28,8 @@ enum gossip_result permit_check(const struct permit *, const struct record *, st
 /* The same for a report, including its lease token. */
 enum gossip_result permit_check_report(const struct command *, const struct record *,
                                        struct span *refused);
+/* Returns true if permit_check_report succeeds whatever the record is. */
+bool permit_allows_any_report(const struct permit *);
 
 /* Returns true if the scope allows registering this peer with all its archetypes. Otherwise sets
  * *wrong to the first one that is not allowed. A peer without archetypes is treated as if it had an

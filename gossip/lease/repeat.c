@@ -107,7 +107,8 @@ static void repeat_end(struct gossip *g, struct repeat *repeat, bool must_write)
 }
 
 /* Takes the next step while all members agree. The client waits only for those that a write would
- * wait for, so a distant member can still cause the write after the reply. */
+ * wait for, so a distant member can still cause the write after the reply. Even with
+ * WAIT_NONE, it waits for a home node that could refuse the report because of a newer record. */
 static void repeat_advance(struct gossip *g, struct repeat *repeat)
 {
     struct gossip_reply *reply = &repeat->reply;
@@ -116,6 +117,11 @@ static void repeat_advance(struct gossip *g, struct repeat *repeat)
         repeat_end(g, repeat, false);
         return;
     }
+    bool may_be_refused =
+        repeat->report.kind == COMMAND_REPORT && !permit_allows_any_report(&repeat->report.permit);
+    for (size_t i = 0; may_be_refused && i < repeat->awaited_count; i++)
+        if (repeat->awaited[i] == home)
+            return;
     for (size_t i = 0; reply->wait != WAIT_NONE && i < repeat->awaited_count; i++) {
         const struct member *member = members_find(g, repeat->awaited[i]);
         if (reply->wait == WAIT_ALL || repeat->awaited[i] == home ||

@@ -58,6 +58,17 @@ void deletes_keep_from(struct gossip *g, const struct log *log)
     }
 }
 
+void deletes_move_to_kept(struct gossip *g, struct entry *delete)
+{
+    const struct peer *peer = entry_peer(g, delete);
+    struct deletion deletion;
+    if (left_ms(g, delete) == 0 || !statement_read_deletion(blob_span(delete->blob), &deletion))
+        return;
+    deletes_keep(g, deletion, left_ms(g, delete));
+    registry_entry_drop(g, delete, PEER_DOWN_SWEPT);
+    registry_check_deletion(g, peer);
+}
+
 void deletes_drop_record(struct gossip *g, struct entry *record, enum peer_down_reason reason)
 {
     const struct peer *peer = entry_peer(g, record);

@@ -18,6 +18,9 @@ struct log;
 void deletes_keep(struct gossip *, struct deletion, uint64_t keep_ms);
 /* Call this before dropping a log. Keeps the deletes in it that are their peers' winners. */
 void deletes_keep_from(struct gossip *, const struct log *);
+/* Moves a delete out of its log, because other copies of the log lack it. This node then publishes
+ * it again if it hides a record (conflict_deletion_is_due). */
+void deletes_move_to_kept(struct gossip *, struct entry *);
 /* Drops a record for which no deletion has arrived, and keeps one instead if it was the winner. */
 void deletes_drop_record(struct gossip *, struct entry *, enum peer_down_reason);
 /* Handles TIMER_FLOOR: forgets deletes that are old enough. */

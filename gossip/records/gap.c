@@ -47,7 +47,7 @@ void gap_announced(struct gossip *g, struct log *log, const struct member *from,
         }
         return;
     }
-    if (g->puller->gap_count >= GAPS_MAX) {
+    if (g->puller->gap_count >= g->config.gaps_max) {
         drop_count(g, DROP_LIMIT);
         return;
     }

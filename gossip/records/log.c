@@ -210,13 +210,18 @@ static void reset_begin(struct log *log)
 }
 
 /* Drops records that were missing from a reset, which is a new copy of the whole log. Deletes are
- * kept, because the sender may have forgotten them although they still apply. */
-static void sweep(struct gossip *g, struct log *log, uint64_t reached)
+ * kept, because the sender may have forgotten them although they still apply. But they must leave
+ * a current log, whose deletes count as known to all nodes. */
+static void sweep(struct gossip *g, struct log *log, uint64_t reached, uint64_t floor)
 {
     for (size_t i = 0; i < log->slot_count && slot_version(log, i) <= reached; i++) {
         struct entry *entry = slot_entry(log, i);
-        if (entry != NULL && !entry->is_delete && !entry->is_in_reset)
+        if (entry == NULL || entry->is_in_reset)
+            continue;
+        if (!entry->is_delete)
             deletes_drop_record(g, entry, PEER_DOWN_SWEPT);
+        else if (entry_version(entry) <= floor && !log_is_ended(log))
+            deletes_move_to_kept(g, entry);
     }
     g->stats.sweeps++;
 }
@@ -226,7 +231,7 @@ static void reset_end(struct gossip *g, struct log *log, const struct wire_batch
     uint64_t highest = entries_highest(log);
     uint64_t signed_to = highest > log->head.version ? highest : log->head.version;
     uint64_t reached = batch->v1 < signed_to ? batch->v1 : signed_to;
-    sweep(g, log, reached);
+    sweep(g, log, reached, batch->floor);
     if (reached > log->applied)
         log->applied = reached;
     floor_raise(log, batch->floor);

@@ -125,10 +125,15 @@ static void wanted_remove(struct puller *puller, struct log *log)
     log->wanted.is_waiting = false;
 }
 
+void pull_enqueue_repair(struct gossip *g, struct log *log)
+{
+    wanted_add(g->puller, log);
+}
+
 static bool pull_may_start(const struct gossip *g, const struct log *log)
 {
     const struct puller *puller = g->puller;
-    return puller->pull_count < PULLS_MAX &&
+    return puller->pull_count < g->config.pulls_max &&
            (backlog_kind(log) == PULL_GAP ||
             (puller->bulk_count < PULLS_IN_MAX && !pull_is_held(g)));
 }
@@ -195,25 +200,32 @@ static void pull_start(struct gossip *g, struct log *log)
         pull_ask(g, pull);
 }
 
+/* Returns the log to pull next, or NULL if none may start. Removes those that need nothing. */
+static struct log *wanted_choose(struct gossip *g)
+{
+    struct log *best = NULL, *log = TAILQ_FIRST(&g->puller->wanted), *next;
+    for (int seen = 0; seen < WANTED_SCAN_MAX && log != NULL; log = next) {
+        next = TAILQ_NEXT(log, wanted.next);
+        if (log->pull != NULL || (backlog_bytes(log) == 0 && log->state != LOG_DIVERGED)) {
+            wanted_remove(g->puller, log);
+            continue;
+        }
+        seen++;
+        if (pull_may_start(g, log) && (best == NULL || backlog_bytes(log) > backlog_bytes(best)))
+            best = log;
+    }
+    return best;
+}
+
 void pull_next(struct gossip *g)
 {
-    struct puller *puller = g->puller;
-    while (!TAILQ_EMPTY(&puller->wanted) && puller->pull_count < PULLS_MAX) {
-        struct log *best = NULL;
-        struct log *log = TAILQ_FIRST(&puller->wanted);
-        for (int i = 0; i < WANTED_SCAN_MAX && log != NULL; i++) {
-            struct log *next = TAILQ_NEXT(log, wanted.next);
-            if (log->pull != NULL || log->applied >= log_target(log))
-                wanted_remove(puller, log);
-            else if (pull_may_start(g, log) &&
-                     (best == NULL || backlog_bytes(log) > backlog_bytes(best)))
-                best = log;
-            log = next;
-        }
-        if (best == NULL)
-            return;
-        wanted_remove(puller, best);
-        pull_start(g, best);
+    struct log *log;
+    while (g->puller->pull_count < g->config.pulls_max && (log = wanted_choose(g)) != NULL) {
+        wanted_remove(g->puller, log);
+        if (backlog_bytes(log) > 0)
+            pull_start(g, log);
+        else
+            repair_check(g, log);
     }
 }
 
@@ -337,7 +349,8 @@ void pull_end(struct gossip *g, struct pull *pull)
 {
     struct log *log = pull->log;
     pull_forget(g, pull);
-    repair_check(g, log);
+    if (log_state_check(g, log))
+        pull_enqueue_repair(g, log); /* at the back, or a failing repair would keep its slot */
     sync_check_first(g);
     pull_next(g);
 }
@@ -467,7 +480,9 @@ void pull_reset_from(struct gossip *g, struct pull *pull, uint64_t from)
 
 void pull_log_gone(struct gossip *g, struct log *log)
 {
-    if (log->pull != NULL)
-        pull_forget(g, log->pull);
     wanted_remove(g->puller, log);
+    if (log->pull == NULL)
+        return;
+    pull_forget(g, log->pull);
+    pull_next(g);
 }

@@ -91,7 +91,7 @@ struct serving; /* a bulk pull by another member (serve.c) */
 struct puller {
     struct pull *pulls[PULLS_MAX];
     size_t pull_count, bulk_count;
-    TAILQ_HEAD(, log) wanted; /* logs that are waiting to be pulled */
+    TAILQ_HEAD(, log) wanted; /* logs that are waiting to be pulled or repaired */
     size_t gap_count;
     struct serving *serving; /* bulk pulls by other members: array of PULLS_OUT_MAX, or NULL */
     uint64_t next_request;
@@ -119,6 +119,8 @@ void pull_log_gone(struct gossip *, struct log *);
 
 /* --- For pull.c, range.c and repair.c only --- */
 struct pull *pull_new(struct gossip *, struct log *, struct member *from);
+/* Queues a diverged log for pull_next. Its digest is right, so no comparison would find it. */
+void pull_enqueue_repair(struct gossip *, struct log *);
 /* Ends the pull. If the log still lacks operations or needs a repair, another pull follows. */
 void pull_end(struct gossip *, struct pull *);
 struct pull *pull_find(const struct gossip *, uint64_t request);

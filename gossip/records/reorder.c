@@ -38,10 +38,10 @@ static struct buffered_batch *reorder_new(const struct wire_batch *batch,
     return buffered;
 }
 
-static bool reorder_is_full(const struct registry *registry, const struct log *log)
+static bool reorder_is_full(const struct gossip *g, const struct log *log)
 {
     return log->reorder_count >= REORDER_BATCHES_MAX ||
-           registry->reorder_count >= REORDER_BATCHES_TOTAL_MAX;
+           g->registry->reorder_count >= g->config.reorder_batches_max;
 }
 
 static struct buffered_batch **reorder_last(struct log *log)
@@ -88,7 +88,7 @@ enum batch_verdict reorder_add(struct gossip *g, struct log *log, const struct w
      * the gap will fetch the later ones as well. Otherwise, a busy home node's latest batches would
      * fill the buffer, and the pull would transfer everything twice. */
     struct buffered_batch **last = reorder_last(log);
-    if (reorder_is_full(registry, log) && (*last == NULL || (*last)->v0 <= batch->v0))
+    if (reorder_is_full(g, log) && (*last == NULL || (*last)->v0 <= batch->v0))
         return BATCH_FULL;
     if (!operation_take_all(g, log, batch, verified, statements, &count)) {
         while (count > 0)
@@ -96,7 +96,7 @@ enum batch_verdict reorder_add(struct gossip *g, struct log *log, const struct w
         return BATCH_BAD;
     }
     assert(count > 0);
-    if (reorder_is_full(registry, log))
+    if (reorder_is_full(g, log))
         reorder_drop(registry, log, last);
     log_see(log, statement_version_of(blob_span(statements[count - 1])));
     struct buffered_batch *buffered = reorder_new(batch, statements, count);

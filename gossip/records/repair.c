@@ -40,8 +40,12 @@ static struct member *repair_source(struct gossip *g, const struct log *log, uin
 static void repair_begin(struct gossip *g, struct log *log)
 {
     assert(log->state == LOG_DIVERGED && log != g->registry->own);
-    if (log->pull != NULL || g->puller->pull_count == PULLS_MAX)
-        return; /* repair_check will try again */
+    if (log->pull != NULL)
+        return; /* pull_end checks the log again */
+    if (g->puller->pull_count == g->config.pulls_max) {
+        pull_enqueue_repair(g, log);
+        return;
+    }
     /* Skip the home node every other time, in case it is malicious. */
     struct member *from = repair_source(g, log, log->repair.count % 2 == 1 ? log->home : 0);
     if (from == NULL)

@@ -235,7 +235,7 @@ static void hop_begin(struct gossip *g, struct payload *payload, struct arc arc,
 {
     if (to == NULL || is_wasted(g, payload, to))
         return;
-    if (g->spread->hop_count >= HOPS_MAX) {
+    if (g->spread->hop_count >= g->config.hops_max) {
         /* No room to track this packet. If it gets lost, comparing logs will make up for it. */
         drop_count(g, DROP_LIMIT);
         struct hop unwatched = {.payload = payload, .arc = arc};

@@ -140,3 +140,27 @@ Test(repair, release_0_1_0_is_told_that_everything_differs)
     while (wire_list_uint(&page.buckets.list, &hash))
         cr_assert_eq(hash, 1);
 }
+
+/* Makes actor 1's log diverge while the repair of actor 0's log has the only slot. */
+static struct log *queued_repair(void)
+{
+    stage->core->config.pulls_max = 1;
+    stage_fill(stage, 1, 0, 1);
+    cast_give(stage, stage_head(stage, 1, 1, &(struct hash){{1}}));
+    cr_assert_null(stage_log(stage, 1)->pull);
+    return stage_log(stage, 1);
+}
+
+Test(repair, failed_repair_passes_its_slot_on)
+{
+    const struct log *queued = queued_repair();
+    show_from(3);
+    cr_assert_not_null(queued->pull);
+}
+
+Test(repair, frozen_log_passes_its_slot_on)
+{
+    const struct log *queued = queued_repair();
+    cast_give(stage, stage_head(stage, 0, 8, &(struct hash){{1}}));
+    cr_assert_not_null(queued->pull);
+}
