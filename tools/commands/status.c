@@ -63,9 +63,17 @@ static void verdict_move_first(struct column *fields, size_t count)
 /* Replaces the API's term for a verified copy with one that people know. */
 static void homes_reword(json_t *homes)
 {
-    for (size_t i = 0; i < json_array_size(homes); i++)
-        if (strcmp(json_text_in(json_array_get(homes, i), "state"), "proved") == 0)
-            json_object_set_new(json_array_get(homes, i), "state", json_string("in sync"));
+    for (size_t i = 0; i < json_array_size(homes); i++) {
+        json_t *home = json_array_get(homes, i);
+        const char *state = json_text_in(home, "state");
+        /* Nodes drop a gone home's records, so a later copy can never match its signature. */
+        bool is_final = strcmp(json_text_in(home, "standing"), "gone") == 0 &&
+                        json_integer_value(json_object_get(home, "behind_by")) == 0;
+        if (strcmp(state, "proved") == 0)
+            json_object_set_new(home, "state", json_string("in sync"));
+        else if (strcmp(state, "behind") == 0 && is_final)
+            json_object_set_new(home, "state", json_string("gone"));
+    }
 }
 
 static enum exit_status status_wait(const struct request *request)
@@ -231,6 +239,7 @@ const struct command command_status = {
         "state of the local copy of those records:\n"
         "  in sync       the copy matches the home node's signature (`proved` in piped output)\n"
         "  behind        missing records are being fetched\n"
+        "  gone          the home node is down or has restarted (`behind` by 0 in piped output)\n"
         "  diverged      the copy is incorrect, and is being repaired\n"
         "  equivocating  the home node signed conflicting data, so its updates are ignored",
     .options = "min-nodes ",
